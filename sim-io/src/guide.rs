@@ -1,4 +1,4 @@
-//! Guide for users, in five chapters.
+//! Guide for users.
 //!
 //! | chapter | for |
 //! |---|---|
@@ -7,6 +7,7 @@
 //! | [Reading a failure](reading_a_failure) | the way from a failed test to the cause |
 //! | [In CI](in_ci) | tests on each commit, and longer searches |
 //! | [How it works](how_it_works) | what happens in a run, and what a result means |
+//! | [Fault model](fault_model) | the effects of faults on messages and files |
 //!
 //! The text is in `sim-io/docs`. Its links lead to files. The links before each text replace them here: of two definitions of a
 //! link, the first counts.
@@ -19,6 +20,7 @@ pub mod your_service {}
 
 /// [Your service]: your_service
 /// [Reading a failure]: reading_a_failure
+/// [Fault model]: fault_model
 ///
 #[doc = include_str!("../docs/your_protocol.md")]
 pub mod your_protocol {}
@@ -36,6 +38,10 @@ pub mod reading_a_failure {}
 pub mod in_ci {}
 
 /// [Your service]: your_service
+/// [Fault model]: fault_model
 ///
 #[doc = include_str!("../docs/how_it_works.md")]
 pub mod how_it_works {}
+
+#[doc = include_str!("../docs/fault_model.md")]
+pub mod fault_model {}

@@ -316,13 +316,21 @@ impl Definition for WallStep {
     }
 }
 
+impl Drift {
+    /// The largest drift, fast or slow, of a fault that a seed or a search draws. While the fault lasts, its drift replaces
+    /// that of the node's clock: drifts never add up.
+    pub const MAX_DRAWN_PPM: u32 = Self::MIN_DRAWN_PPM << (Self::DOUBLINGS + 1);
+    const MIN_DRAWN_PPM: u32 = 50;
+    const DOUBLINGS: u32 = 10;
+}
+
 impl Definition for Drift {
     fn properties() -> Properties {
         Properties { weight: 10, ..Properties::new(&["clocks drifting"], &[sim_runtime::time::DRIFTING]) }
     }
     fn draw(draws: &mut Draws<'_>) -> Self {
         // From a quartz on a hot day to a clock that is slewed as fast as possible.
-        let ppm = draws.doubled(50, 10) as i64;
+        let ppm = draws.doubled(Self::MIN_DRAWN_PPM.into(), Self::DOUBLINGS.into()) as i64;
         Self { ppm: draws.either_way(ppm) as i32, target: draws.one() }
     }
     fn effect(&self, cluster: &Cluster) -> Option<Effect> {

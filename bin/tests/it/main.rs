@@ -1,0 +1,14 @@
+//! The integration tests of this crate, as one executable.
+
+mod blind;
+mod cli;
+mod common;
+mod documented;
+mod exploring;
+mod output;
+mod shrinking;
+mod signals;
+mod story;
+mod swarm;
+mod terminal;
+mod timelines;

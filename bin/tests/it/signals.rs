@@ -1,0 +1,105 @@
+//! Signals: the first one ends a command with its results, the second one at once.
+
+#![expect(clippy::disallowed_methods, reason = "a command line deals with real files and real time")]
+
+use std::fs;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use crate::common::{command, folder, stdout, text};
+
+/// Starts a command and sends it a signal after a while.
+fn signalled(mut command: Command, signal: &str) -> Child {
+    let child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("it starts");
+    std::thread::sleep(Duration::from_millis(1_500));
+    send(signal, &child);
+    child
+}
+
+fn send(signal: &str, to: &Child) {
+    let sent = Command::new("kill").args([signal, &to.id().to_string()]).status();
+    assert!(sent.expect("kill exists").success());
+}
+
+#[test]
+fn every_signal_that_ends_a_campaign_leaves_its_results() {
+    let folder = folder("signals");
+    for signal in ["-INT", "-TERM", "-HUP"] {
+        let file = folder.join(signal);
+        // Without the limit it would go on for ever where the tests themselves run under `nohup`.
+        let args = ["campaign", "--seeds", "1000000", "--time", "60s", "--json", text(&file)];
+        let campaign = command(&args);
+        let output = signalled(campaign, signal).wait_with_output().expect("it ends");
+        let told = stdout(&output);
+        assert_eq!(output.status.code(), Some(3), "{signal}: {told}");
+        assert!(
+            told.contains("interrupted: ") && told.contains(" of 1,000,000 seeds run"),
+            "{signal}: {told}"
+        );
+        let result: serde_json::Value =
+            serde_json::from_slice(&fs::read(&file).expect("it was written")).expect("it is JSON");
+        assert_eq!(result["stopped"], "interrupt", "{signal}");
+    }
+}
+
+/// One run is made to take long, so that it is still in progress at the second signal.
+#[test]
+fn a_second_signal_ends_the_process_at_once() {
+    let long =
+        ["campaign", "--seeds", "2", "--jobs", "1", "--profile", "reference", "--duration-ms", "3600000"];
+    for (first, second, status) in [("-TERM", "-TERM", 143), ("-INT", "-TERM", 143), ("-TERM", "-INT", 130)] {
+        let mut child = signalled(command(&long), first);
+        std::thread::sleep(Duration::from_millis(300));
+        assert!(child.try_wait().expect("it is a child").is_none(), "the run in progress is finished first");
+        send(second, &child);
+        assert_eq!(child.wait().expect("it ends").code(), Some(status), "{first}, {second}");
+    }
+}
+
+#[test]
+fn nohup_keeps_a_campaign_running_when_the_terminal_is_closed() {
+    let mut nohup = Command::new("nohup");
+    nohup.args([env!("CARGO_BIN_EXE_raft-sim"), "campaign", "--seeds", "1000000", "--time", "3s"]);
+    let output = signalled(nohup, "-HUP").wait_with_output().expect("it ends");
+    assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
+    assert!(stdout(&output).contains("time limit reached: "), "{}", stdout(&output));
+}
+
+#[test]
+fn a_signal_during_a_campaign_prevents_shrinking() {
+    let folder = folder("signal-shrink");
+    let args =
+        ["campaign", "--seeds", "1000000", "--mutant", "kv_no_dedup", "--shrink", "--corpus", text(&folder)];
+    let output = signalled(command(&args), "-TERM").wait_with_output().expect("it ends");
+    assert_eq!(output.status.code(), Some(1), "{}", stdout(&output));
+    let names = fs::read_dir(&folder).expect("it is there").map(|entry| entry.expect("readable").file_name());
+    let names: Vec<_> = names.map(|name| name.to_string_lossy().into_owned()).collect();
+    assert!(!names.is_empty() && !names.iter().any(|name| name.contains("shrunk")), "{names:?}");
+}
+
+#[test]
+fn an_interrupted_check_of_determinism_reports_its_progress() {
+    let args = ["check-determinism", "--seeds", "100000", "--profile", "reference"];
+    let output = signalled(command(&args), "-TERM").wait_with_output().expect("it ends");
+    let told = stdout(&output);
+    assert_eq!(output.status.code(), Some(3), "{told}");
+    assert!(told.contains("interrupted: ") && told.contains(" of 100000 seeds checked"), "{told}");
+}
+
+#[test]
+fn an_abort_names_the_seeds_in_flight_and_ends_the_process() {
+    let child = Command::new(env!("CARGO_BIN_EXE_raft-sim"))
+        .args(["campaign", "--seeds", "1000000"])
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("it starts");
+    std::thread::sleep(Duration::from_millis(500));
+    let abort = Command::new("kill").args(["-ABRT", &child.id().to_string()]).status();
+    assert!(abort.expect("kill exists").success());
+    let output = child.wait_with_output().expect("it ends");
+    assert_eq!(output.status.code(), None, "a signal ended it");
+    let error = String::from_utf8_lossy(&output.stderr);
+    let seeds = error.split("seeds in flight:").nth(1).expect("they are named");
+    assert!(seeds.split_whitespace().next().is_some_and(|seed| seed.parse::<u64>().is_ok()), "{error}");
+}

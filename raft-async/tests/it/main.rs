@@ -1,0 +1,6 @@
+//! The integration tests of this crate, as one executable.
+
+mod cluster;
+mod halts;
+mod members;
+mod retries;

@@ -1,0 +1,65 @@
+//! Node processes run where a container forbids what Docker forbids by default.
+#![cfg(target_arch = "x86_64")]
+#![allow(unsafe_code, reason = "filters are the kernel's")]
+#![expect(clippy::disallowed_methods, reason = "the test starts itself anew")]
+
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+use std::{env, io, thread};
+
+use sim_io::checks;
+use sim_io::simulation::Simulation;
+use sim_process::process;
+
+/// Its events reach the run, and its threads run.
+#[sim_io::test(seeds = 3)]
+#[ignore = "the test below starts it"]
+#[should_panic(expected = "at most once: n1 reports \"paid\"")]
+fn pays_twice() -> Simulation {
+    let pay = || tracing::info!(order = 7, "paid");
+    Simulation::new("container")
+        .processes(1, move |_| process(move || (0..2).for_each(|_| thread::spawn(pay).join().unwrap())))
+        .invariant(|| checks::at_most_once("paid", "order"))
+}
+
+/// Of the calls that Docker's default profile refuses, those that could matter here: `clone3`, `pidfd_getfd`, unusual arguments of
+/// `personality`, and numbers that it does not know.
+fn forbid() -> io::Result<()> {
+    const LAST_KNOWN: u32 = 462;
+    let code = |parts: u32| parts as u16;
+    let (load, give) = (code(libc::BPF_LD | libc::BPF_W | libc::BPF_ABS), code(libc::BPF_RET | libc::BPF_K));
+    let is = code(libc::BPF_JMP | libc::BPF_JEQ | libc::BPF_K);
+    let is_above = code(libc::BPF_JMP | libc::BPF_JGT | libc::BPF_K);
+    let line = |code, jt, jf, k| libc::sock_filter { code, jt, jf, k };
+    let fail = |number: i32| line(give, 0, 0, libc::SECCOMP_RET_ERRNO | number as u32);
+    let mut filter = [
+        line(load, 0, 0, 0),
+        line(is_above, 0, 1, LAST_KNOWN),
+        fail(libc::EPERM),
+        line(is, 0, 1, libc::SYS_pidfd_getfd as u32),
+        fail(libc::EPERM),
+        line(is, 0, 1, libc::SYS_clone3 as u32),
+        fail(libc::ENOSYS),
+        line(is, 0, 3, libc::SYS_personality as u32),
+        line(load, 0, 0, 16),
+        line(is, 1, 0, 0),
+        fail(libc::EPERM),
+        line(give, 0, 0, libc::SECCOMP_RET_ALLOW),
+    ];
+    let program = libc::sock_fprog { len: filter.len() as u16, filter: filter.as_mut_ptr() };
+    // SAFETY: the arguments are those that the calls are documented with.
+    let result = unsafe {
+        libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+        libc::prctl(libc::PR_SET_SECCOMP, libc::SECCOMP_MODE_FILTER, &raw const program)
+    };
+    if result == 0 { Ok(()) } else { Err(io::Error::last_os_error()) }
+}
+
+#[test]
+fn a_container_is_enough() {
+    let mut command = Command::new(env::current_exe().unwrap());
+    command.args(["container::pays_twice", "--exact", "--ignored"]);
+    // SAFETY: the function makes two system calls and allocates nothing.
+    let output = unsafe { command.pre_exec(forbid) }.output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+}

@@ -1,0 +1,17 @@
+//! The integration tests of this crate, as one executable.
+
+mod container;
+mod datagrams;
+mod exec;
+mod ext4;
+mod growth;
+mod hangs;
+mod isolation;
+mod phases;
+mod power_loss;
+mod redis;
+mod signals;
+mod sockets;
+mod spin;
+mod std_files;
+mod std_programs;

@@ -1,0 +1,9 @@
+//! The integration tests of this crate, as one executable.
+
+mod attribute;
+mod campaign;
+mod context;
+mod isolation;
+mod last_words;
+mod shrinking;
+mod third_party;

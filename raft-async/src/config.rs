@@ -56,7 +56,8 @@ pub struct Config {
     pub step_down_after_ms: Option<u64>,
     /// Delay between commitment and application.
     pub apply_delay_us: u64,
-    /// Number of applied entries between two snapshots; `None`: no snapshots (§7).
+    /// Number of applied entries between two snapshots; `None`: no snapshots (§7). Half as many entries stay in the log
+    /// behind a snapshot, and more while a follower catches up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snapshot_interval: Option<u64>,
     /// Size of the parts in which a snapshot is sent. The size of a frame limits it, too.

@@ -12,6 +12,8 @@ use crate::connection::{Connection, Reply};
 use crate::membership::Members;
 use crate::types::{Index, ServerId};
 use crate::wire::{Goal, GoalState, Message, OperatorReply, OperatorRequest};
+use sim_runtime::sync::Mutex;
+use sim_runtime::time::{Instant, timeout};
 use std::cell::Cell;
 use std::io;
 use std::time::Duration;
@@ -30,17 +32,20 @@ pub enum NotReached {
     TimedOut,
 }
 
-/// A connection of an operator to the cluster.
+/// A connection of an operator to the cluster. Calls that overlap take turns, each within its own time limit.
 #[derive(Debug)]
 pub struct Operator {
     config: ClientConfig,
-    connection: Connection,
+    /// A call holds it to its end, so that it reads no replies to another call.
+    connection: Mutex<Connection>,
     /// Number of requests so far.
     requests: Cell<u64>,
     /// The index of the latest configuration that a leader has reported.
     configuration: Cell<Index>,
     /// Earlier requests that were not successful can no longer do anything from this configuration on.
     reached_from: Cell<Index>,
+    /// Whether the latest call has not succeeded: it is running, has failed, or was dropped.
+    is_unfinished: Cell<bool>,
 }
 
 impl Operator {
@@ -54,10 +59,11 @@ impl Operator {
     pub async fn new(config: &ClientConfig) -> io::Result<Self> {
         Ok(Self {
             config: config.clone(),
-            connection: Connection::open(config).await?,
+            connection: Mutex::new(Connection::open(config).await?),
             requests: Cell::new(0),
             configuration: Cell::new(Index::ZERO),
             reached_from: Cell::new(Index::ZERO),
+            is_unfinished: Cell::new(false),
         })
     }
 
@@ -82,6 +88,14 @@ impl Operator {
     }
 
     async fn reach(&self, goal: Goal, time_limit: Duration) -> Result<(), NotReached> {
+        let began = Instant::now();
+        let connection =
+            timeout(time_limit, self.connection.lock()).await.map_err(|_| NotReached::TimedOut)?;
+        let time_left = time_limit.saturating_sub(began.elapsed());
+        if self.is_unfinished.replace(true) {
+            self.reached_from.set(self.configuration.get().next());
+        }
+        let first = self.requests.get() + 1;
         let request = || {
             self.requests.set(self.requests.get() + 1);
             Message::OperatorRequest(OperatorRequest {
@@ -91,19 +105,14 @@ impl Operator {
                 reached_from: self.reached_from.get(),
             })
         };
-        let answer = self.connection.ask_until_answered(&self.config, time_limit, request, |message| {
-            match message {
-                Message::OperatorReply(reply) if reply.number == self.requests.get() => {
-                    Some(self.receive(&reply))
-                }
-                // The reply to an earlier request.
-                _ => None,
-            }
+        let answer = connection.ask_until_answered(&self.config, time_left, request, |message| {
+            let Message::OperatorReply(reply) = message else { return None };
+            // A confirmation waits for a quorum, which may take longer than one attempt.
+            let oldest = if reply.state == GoalState::Reached { first } else { self.requests.get() };
+            (oldest..=self.requests.get()).contains(&reply.number).then(|| self.receive(&reply))
         });
         let answer = answer.await.unwrap_or(Err(NotReached::TimedOut));
-        if answer.is_err() {
-            self.reached_from.set(self.configuration.get().next());
-        }
+        self.is_unfinished.set(answer.is_err());
         answer
     }
 

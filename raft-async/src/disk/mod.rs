@@ -4,13 +4,15 @@
 //!   server ──term, vote──► storage ──► hard_state (two slots)
 //!          ──snapshots───►         ──► snapshot (one file)
 //!          ──entries─────► segments ─► wal (frames)
-//!                                       └──► image: the same recovery, for oracles
+//!                           │           └──► image: the same recovery, for oracles
+//!                           └──► remover: compacted segments
 //! ```
 //!
 //! Not here: when to write (`server/`), simulated disks (crate `sim-io`).
 
 pub(crate) mod storage;
 pub(crate) mod segments;
+mod remover;
 pub mod hard_state;
 pub mod snapshot;
 pub mod wal;

@@ -11,6 +11,7 @@
 
 use crate::config::Config;
 use crate::disk::image::Corrupt;
+use crate::disk::remover::Remover;
 use crate::disk::storage::{open, sync, sync_dir};
 use crate::disk::wal::{self, Place, SegmentBytes, SegmentHeader};
 use crate::entries::{Base, Entries};
@@ -22,6 +23,7 @@ use crate::types::{Index, Term};
 use sim_io::fs::{self, File, OpenOptions};
 use sim_runtime::{Handle, probe};
 use std::path::PathBuf;
+use std::rc::Rc;
 
 struct Segment {
     header: SegmentHeader,
@@ -36,6 +38,7 @@ pub(crate) struct Segments {
     world: Handle,
     planted: Planted,
     segments: Vec<Segment>,
+    remover: Rc<Remover>,
     /// The last entry before the first segment.
     before: Index,
     /// The place of each entry after that.
@@ -95,6 +98,7 @@ impl Segments {
             world: world.clone(),
             planted: config.planted,
             segments: Vec::new(),
+            remover: Rc::new(Remover::new(config, world)),
             before: found.before,
             places: found.places,
             unsynced_cut: false,
@@ -107,6 +111,10 @@ impl Segments {
         }
         if let Some(number) = found.headerless {
             fs::remove_file(files.path(number)).await.map_err(Halt::DiskFailed)?;
+            if !continues {
+                // The other segments are removed next, and this one must not come back without them.
+                sync_dir(&config.dir, config.planted).await?;
+            }
         }
         if let Some((_, bytes)) = contents.get(files.segments.len().wrapping_sub(1)) {
             files.make_durable(bytes, found.known_durable, found.cut).await?;
@@ -138,6 +146,11 @@ impl Segments {
 
     fn path(&self, number: u64) -> PathBuf {
         self.dir.join(wal::segment_name(number))
+    }
+
+    /// The remover of compacted segments. It must run beside the log writer.
+    pub(crate) fn remover(&self) -> Rc<Remover> {
+        self.remover.clone()
     }
 
     /// The last entry that the files hold.
@@ -257,18 +270,17 @@ impl Segments {
         Ok(())
     }
 
-    /// Removes the segments whose entries are all covered by a durable snapshot up to `base`, apart from the last segment.
-    pub(crate) async fn compact(&mut self, base: Index) -> Result<(), Halt> {
+    /// Passes segments to the remover if a durable snapshot up to `base` covers all their entries. The last segment stays.
+    pub(crate) fn compact(&mut self, base: Index) {
         while let Some(second) = self.segments.get(1)
             && second.header.first <= base.next()
         {
             let before = second.header.first.prev();
-            self.remove(0).await?;
+            self.remover.remove_later(self.segments.remove(0).header.number);
             self.places.drain(..(before.0 - self.before.0) as usize);
             self.places.iter_mut().for_each(|place| place.segment -= 1);
             self.before = before;
         }
-        Ok(())
     }
 
     /// Removes all segments, because a durable snapshot up to `base` replaces the whole log.
@@ -276,6 +288,8 @@ impl Segments {
         while let Some(last) = self.segments.len().checked_sub(1) {
             self.remove(last).await?;
         }
+        // The next segment does not continue the old ones, so none of them may be left.
+        self.remover.finished().await;
         self.places.clear();
         (self.before, self.unsynced_cut) = (base, false);
         Ok(())
@@ -284,9 +298,6 @@ impl Segments {
     /// Removes a segment durably.
     async fn remove(&mut self, at: usize) -> Result<(), Halt> {
         let number = self.segments.remove(at).header.number;
-        fs::remove_file(self.path(number)).await.map_err(Halt::DiskFailed)?;
-        sync_dir(&self.dir, self.planted).await?;
-        self.world.count("log segment removed", 1);
-        Ok(())
+        self.remover.remove(number).await
     }
 }

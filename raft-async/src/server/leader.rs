@@ -34,13 +34,14 @@ use crate::server::voter::answer_vote;
 use crate::trace::RoleKind;
 use crate::types::{Command, Entry, Index, ServerId, Term};
 use crate::wire::{Answer, AppendOutcome, AppendReply, ClientReply, ClientRequest, Message, SnapshotReply};
-use goals::Handover;
+use goals::{Handover, Unconfirmed};
 use lease::Lease;
 use sessions::SessionClock;
 use sim_runtime::probe::WindowGuard;
 use sim_runtime::time::{Instant, Sleep};
 use sim_runtime::{probe, select, time};
 use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
 use std::future::pending;
 use std::net::SocketAddr;
 use std::rc::Rc;
@@ -118,6 +119,8 @@ struct Leader<'a> {
     lease: Lease,
     /// The voters that an operator has requested.
     wanted: Option<Members>,
+    /// Goals that are reached if this server still leads, in the order of their rounds.
+    unconfirmed: VecDeque<Unconfirmed>,
     /// Open while this leader's configuration is joint.
     joint: Option<WindowGuard>,
     /// The leadership is being transferred.
@@ -139,6 +142,7 @@ impl<'a> Leader<'a> {
             followers: RefCell::new(followers),
             round: Cell::new(0),
         });
+        node.leadership.replace(Rc::downgrade(&leadership));
         let first_entry = node.log.append(Entry { term: node.term(), command: Command::Noop });
         let replicator = Replicator::new(node, &leadership);
         Self {
@@ -149,6 +153,7 @@ impl<'a> Leader<'a> {
             may_send: true,
             lease: Lease::new(node.planted()),
             wanted: None,
+            unconfirmed: VecDeque::new(),
             joint: goals::joint_window(&node.configuration()),
             handover: None,
             clock: SessionClock::new(first_entry),
@@ -274,7 +279,7 @@ impl<'a> Leader<'a> {
             node.pending_replies.when_applied(node, self.term(), node.commit(), read);
         } else if self.may_take_read_index() {
             self.reads.begin(read, node.commit(), &self.leadership.round);
-            self.confirm_reads();
+            self.confirm_rounds();
             self.may_send = true;
         } else {
             self.reads.postpone(read);
@@ -313,7 +318,7 @@ impl<'a> Leader<'a> {
             }
         }
         if answered_round {
-            self.confirm_reads();
+            self.confirm_rounds();
         }
         if refused || more {
             self.may_send = true;
@@ -357,26 +362,37 @@ impl<'a> Leader<'a> {
     fn begin_postponed_reads(&mut self) {
         if self.reads.are_postponed() && self.may_take_read_index() {
             self.reads.begin_postponed(self.node.commit(), &self.leadership.round);
-            self.confirm_reads();
+            self.confirm_rounds();
             self.may_send = true;
         }
     }
 
-    fn confirm_reads(&mut self) {
+    /// Answers the reads and operators whose round a quorum has answered.
+    fn confirm_rounds(&mut self) {
+        loop {
+            let confirmed = self.confirmed_round();
+            if self.lease.confirm(confirmed) {
+                self.node.leader_heard_at.set(Some(Instant::now()));
+            }
+            self.confirm_goals(confirmed);
+            let began_another =
+                self.reads.confirmed(self.node, self.term(), confirmed, &self.leadership.round);
+            if !began_another {
+                return;
+            }
+            // A sole voter confirms that round at once: no reply will arrive for it.
+            self.may_send = true;
+        }
+    }
+
+    /// The latest round that a quorum has answered.
+    fn confirmed_round(&mut self) -> u64 {
         let (node, leadership) = (self.node, &self.leadership);
         self.rounds.clear();
         self.rounds.push((leadership.round.get(), node.me()));
         let followers = leadership.followers.borrow();
         self.rounds.extend(followers.iter().map(|f| (f.progress.borrow().round(), f.id)));
-        let confirmed = leadership.configuration(node).reached_by_quorum(&mut self.rounds, node.planted());
-        drop(followers);
-        if self.lease.confirm(confirmed) {
-            node.leader_heard_at.set(Some(Instant::now()));
-        }
-        let began_another = self.reads.confirmed(self.node, self.term(), confirmed, &leadership.round);
-        if began_another {
-            self.may_send = true;
-        }
+        leadership.configuration(node).reached_by_quorum(&mut self.rounds, node.planted())
     }
 
     /// Leases, and servers that ignore vote requests while there is a leader, need to know how long a majority has followed
@@ -438,6 +454,9 @@ impl<'a> Leader<'a> {
         }
         for PendingSession { request, client, .. } in self.node.pending_replies.abandon_sessions() {
             self.node.redirect_new_client(request, client);
+        }
+        for Unconfirmed { request, operator, .. } in &self.unconfirmed {
+            self.node.redirect_operator(request, *operator);
         }
         for read in self.reads.abandon() {
             self.node.redirect(&read.request, read.client);

@@ -7,8 +7,8 @@
 //! ```
 //!
 //! Group commit: entries that are appended during a sync form the next batch, with one write and one sync. A truncation
-//! takes effect in memory at once, and in the files before later entries are written. So does the removal of entries that a
-//! snapshot covers (§7).
+//! takes effect in memory at once, and in the files before later entries are written. Segments that a snapshot covers (§7)
+//! are removed beside the writes.
 //!
 //! Invariants: `durable` never covers an entry that was removed or replaced after its write; after a failed sync, the
 //! writer and the server stop.
@@ -187,6 +187,28 @@ impl Log {
         self.work.notify_one();
     }
 
+    /// Compares the files with the log, and prepares the writer's next step.
+    ///
+    /// The log can change whenever the writer waits. So all decisions are made here, where nothing can wait, and each holds
+    /// for one step.
+    fn next_step(&self, files: &mut Segments) -> WriterStep {
+        let keep = self.shortest.replace(Index(u64::MAX));
+        if keep < files.last() {
+            return WriterStep::Cut { keep };
+        }
+        let entries = self.entries();
+        let base = entries.base().last.index;
+        if files.last() < base {
+            return WriterStep::Restart { base };
+        }
+        files.compact(base);
+        if entries.last().index <= files.last() {
+            return WriterStep::Wait;
+        }
+        files.encode_batch(&entries);
+        WriterStep::Write
+    }
+
     /// The writer has synced all entries up to `last`, apart from those that were removed meanwhile. Returns whether
     /// more is durable than before.
     fn synced_up_to(&self, last: Index) -> bool {
@@ -199,30 +221,32 @@ impl Log {
     }
 }
 
+/// One step of the log writer.
+enum WriterStep {
+    /// Removes the entries after `keep`, which have left the log.
+    Cut { keep: Index },
+    /// Removes all files, because they end before the log begins.
+    Restart { base: Index },
+    /// Writes the encoded batch.
+    Write,
+    /// Waits for a change of the log.
+    Wait,
+}
+
 /// The log writer: copies changes of the log in memory to the files, for ever.
 pub(crate) async fn write(node: &Node, mut files: Segments) -> Result<Infallible, Halt> {
     let log = &node.log;
     loop {
-        let keep = log.shortest.replace(Index(u64::MAX));
-        if keep < files.last() {
-            files.cut(keep).await?;
-            // The log may have become shorter still.
-            continue;
-        }
-        let covered = log.entries().base().last.index;
-        if files.last() < covered {
-            files.restart_after(covered).await?;
-            continue;
-        }
-        files.compact(covered).await?;
-        if log.last().index <= files.last() {
-            log.work.notified().await;
-            continue;
-        }
-        files.encode_batch(&log.entries());
-        files.write().await?;
-        if log.synced_up_to(files.last()) {
-            node.log_synced();
+        match log.next_step(&mut files) {
+            WriterStep::Cut { keep } => files.cut(keep).await?,
+            WriterStep::Restart { base } => files.restart_after(base).await?,
+            WriterStep::Write => {
+                files.write().await?;
+                if log.synced_up_to(files.last()) {
+                    node.log_synced();
+                }
+            }
+            WriterStep::Wait => log.work.notified().await,
         }
     }
 }

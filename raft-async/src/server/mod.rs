@@ -16,6 +16,7 @@
 //! | `log` | §5.3 | the log of a running server, and the task that writes it to disk |
 //! | `applier` | §5.3 | application of committed entries, replies to clients |
 //! | `snapshots` | §7 | snapshots of the state machine, and log compaction |
+//! | `retention` | §7 | entries that stay in the log behind a snapshot |
 //! | `transfer`, `install` | §7 | snapshots for followers whose next entry is compacted |
 //! | `planted` | | planted defects that need more than one line |
 
@@ -34,6 +35,7 @@ mod reads;
 mod log;
 mod applier;
 mod snapshots;
+mod retention;
 mod transfer;
 mod install;
 mod planted;

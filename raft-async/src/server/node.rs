@@ -19,6 +19,7 @@ use crate::rules::{self, Voter};
 use crate::server::applier::{self, PendingReplies};
 use crate::server::follower::{self, LeaderState};
 use crate::server::install::Incoming;
+use crate::server::leader::Leadership;
 use crate::server::log::Log;
 use crate::server::planted;
 use crate::server::snapshots::Snapshots;
@@ -33,6 +34,7 @@ use sim_runtime::sync::Notify;
 use sim_runtime::time::Instant;
 use std::cell::{Cell, RefCell};
 use std::net::SocketAddr;
+use std::rc::Weak;
 
 /// The role of a server.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -58,6 +60,8 @@ pub(crate) struct Node {
     pub(crate) committed: Notify,
     /// Of a follower with a leader: the state of their replication.
     pub(crate) leader_state: Cell<Option<LeaderState>>,
+    /// Of a leader: its followers, for which the log keeps entries.
+    pub(crate) leadership: RefCell<Weak<Leadership>>,
     /// The leader of the current term, if known.
     pub(crate) leader: Cell<Option<ServerId>>,
     /// The last sign of a leader. For the leader itself: the last sign that a majority follows it.
@@ -95,6 +99,7 @@ impl Node {
             commit,
             committed: Notify::new(),
             leader_state: Cell::new(None),
+            leadership: RefCell::default(),
             leader: Cell::new(None),
             leader_heard_at,
             machine: RefCell::new(machine),
@@ -135,10 +140,13 @@ impl Node {
         if self.config.pre_vote { Role::PreCandidate } else { Role::Candidate }
     }
 
-    /// Whether there was a sign of a leader within the shortest election timeout.
+    /// Whether there was a sign of a leader within the shortest election timeout. A leader that is the only voter gets no
+    /// replies, and needs none.
     pub(crate) fn hears_leader(&self) -> bool {
         let shortest = self.config.shortest_election_timeout();
         self.leader_heard_at.get().is_some_and(|at| at.elapsed() < shortest)
+            || self.leader.get() == Some(self.me())
+                && self.configuration().all_voters() == Members::one(self.me())
     }
 
     /// The message that arrived, unless it is to be ignored: "if a server receives a RequestVote RPC within the minimum

@@ -21,6 +21,7 @@ use crate::server::transfer::Transfer;
 use crate::types::Index;
 use crate::wire::ConflictHint;
 use std::collections::VecDeque;
+use std::ops::RangeInclusive;
 use std::rc::Rc;
 
 /// A request with entries that is not acknowledged.
@@ -40,6 +41,8 @@ pub struct Progress {
     probing: bool,
     /// A snapshot that is being sent, because the next entry is compacted.
     transfer: Option<Transfer>,
+    /// It has replied during a transfer, and has not caught up since. The log keeps entries for it.
+    catches_up: bool,
     /// The latest read round that the follower answered.
     round: u64,
 }
@@ -53,6 +56,7 @@ impl Progress {
             in_flight: VecDeque::new(),
             probing: true,
             transfer: None,
+            catches_up: false,
             round: 0,
         }
     }
@@ -106,8 +110,26 @@ impl Progress {
         self.transfer.get_or_insert_with(|| Transfer::new(latest)).next_chunk(max_bytes)
     }
 
+    /// Gives up a transfer that is of no use: a late acknowledgement shows that the follower's next entry is in the log, or
+    /// nothing has arrived yet and the log no longer continues the snapshot, so that a second one would have to follow.
+    pub(crate) fn drop_outdated_transfer(&mut self, log: &Entries) {
+        self.transfer.take_if(|transfer| {
+            !log.is_compacted(self.next.prev()) || !transfer.has_begun() && log.is_compacted(transfer.last())
+        });
+    }
+
+    /// The log is about to be compacted to an index in `range`. Returns the index after which this follower needs all entries,
+    /// if it catches up from a snapshot. That ends when it leaves the range, on either side.
+    pub(crate) fn retain_within(&mut self, range: &RangeInclusive<Index>) -> Option<Index> {
+        let position = self.transfer.as_ref().map_or(self.matched, Transfer::last);
+        let has_caught_up = self.transfer.is_none() && position >= *range.end();
+        self.catches_up &= position >= *range.start() && !has_caught_up;
+        self.catches_up.then_some(position)
+    }
+
     /// The follower has `received` bytes of a snapshot. Returns whether the next part may be sent.
     pub fn received(&mut self, id: SnapshotId, received: u32) -> bool {
+        self.catches_up |= self.transfer.is_some();
         self.transfer.as_mut().is_some_and(|transfer| transfer.answered(id, received))
     }
 
@@ -118,6 +140,7 @@ impl Progress {
 
     /// The follower acknowledged its log up to `index`. Returns whether that is more than before.
     pub fn acknowledged(&mut self, index: Index, planted: Planted) -> bool {
+        self.catches_up |= self.transfer.is_some();
         let has_advanced = index > self.matched;
         self.matched = self.matched.max(index);
         if planted.has(Mutant::MatchFromNext) {
@@ -260,6 +283,40 @@ mod tests {
         assert_eq!(follower.next_chunk(snapshot, 60).1, 60, "only the lost part is repeated");
         assert!(follower.acknowledged(Index(5), SOUND));
         assert!(!follower.is_waiting() && !follower.received(id, 82));
+    }
+
+    /// A follower without entries, to which the first part of a snapshot up to 5 was sent.
+    fn receiving() -> (Progress, SnapshotId) {
+        let last = LastEntry { term: Term(1), index: Index(5) };
+        let mut follower = Progress::new(Index(0));
+        let (id, ..) = follower.next_chunk(Rc::new(Snapshot::new(Base { last, ..Base::default() }, &[])), 10);
+        (follower, id)
+    }
+
+    #[test]
+    fn a_transfer_ends_when_the_next_entry_turns_out_to_be_in_the_log() {
+        let (mut leader, (mut follower, _)) = (log(&[1; 6]), receiving());
+        leader.compact(Index(3));
+        for (matched, continues) in [(2, true), (3, false)] {
+            follower.acknowledged(Index(matched), SOUND);
+            follower.drop_outdated_transfer(&leader);
+            assert_eq!(follower.is_waiting(), continues);
+        }
+    }
+
+    #[test]
+    fn entries_are_retained_from_the_first_reply_until_the_follower_is_current_or_too_far_behind() {
+        let (mut follower, id) = receiving();
+        let range = Index(0)..=Index(20);
+        assert_eq!(follower.retain_within(&range), None, "it may be down");
+        follower.received(id, 10);
+        assert_eq!(follower.retain_within(&range), Some(Index(5)));
+        assert_eq!(follower.clone().retain_within(&(Index(6)..=Index(20))), None);
+        follower.acknowledged(Index(12), SOUND);
+        assert_eq!(follower.retain_within(&range), Some(Index(12)));
+        follower.acknowledged(Index(20), SOUND);
+        assert_eq!(follower.retain_within(&range), None);
+        assert_eq!(follower.retain_within(&(Index(0)..=Index(40))), None);
     }
 
     #[test]

@@ -124,6 +124,7 @@ impl Sending<'_> {
         }
         let window = self.node.config.max_inflight_appends;
         while progress.may_send(self.node.log.last().index, window) {
+            progress.drop_outdated_transfer(&self.node.log.entries());
             if !self.node.log.entries().is_compacted(progress.next().prev()) {
                 self.send_entries(progress);
             } else if self.node.planted().has(Mutant::PurgedNoSnapshot) {

@@ -26,7 +26,7 @@ use crate::server::planted;
 use crate::server::snapshots::{self, Snapshots};
 use crate::trace::{self, Became, Halted, RoleKind};
 use crate::wire::Ballot;
-use futures::future::try_join;
+use futures::future::try_join3;
 use sim_runtime::{Handle, JoinHandle, node, select, task};
 use std::convert::Infallible;
 use std::rc::Rc;
@@ -80,7 +80,10 @@ async fn serve(config: Config, machine: Box<dyn StateMachine>, world: &Handle) -
 
     let mut writer = {
         let node = node.clone();
-        let writers = async move { try_join(log::write(&node, segments), snapshots::write(&node)).await };
+        let remover = segments.remover();
+        let writers = async move {
+            try_join3(log::write(&node, segments), snapshots::write(&node), remover.run()).await
+        };
         AbortOnDrop(task("log writer").spawn(writers))
     };
     let mut applier = {
@@ -92,7 +95,7 @@ async fn serve(config: Config, machine: Box<dyn StateMachine>, world: &Handle) -
         halt = &mut roles.0 => halt.unwrap_or(Err(Halt::TaskFailed)),
         _ = &mut applier.0 => Err(Halt::TaskFailed),
         halt = &mut writer.0 => match halt.unwrap_or(Err(Halt::TaskFailed)) {
-            Ok((never, _)) => match never {},
+            Ok((never, ..)) => match never {},
             Err(halt) => Err(halt),
         },
         () = node::shutdown_requested() => Err(Halt::Shutdown),

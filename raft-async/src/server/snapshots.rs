@@ -16,6 +16,7 @@ use crate::halt::Halt;
 use crate::moments;
 use crate::mutant::Mutant;
 use crate::server::node::Node;
+use crate::server::retention;
 use crate::types::Index;
 use sim_runtime::probe;
 use sim_runtime::sync::{Mutex, Notify};
@@ -78,11 +79,22 @@ pub(crate) async fn write(node: &Node) -> Result<Infallible, Halt> {
     loop {
         node.snapshots.work.notified().await;
         let Some(taken) = node.snapshots.taken.borrow().clone() else { continue };
-        let index = taken.base().last.index;
-        store(node, taken).await?;
-        node.log.compact(index);
+        store(node, taken.clone()).await?;
+        compact(node, &taken);
         node.snapshots.taken.replace(None);
     }
+}
+
+/// Removes the entries that a durable snapshot covers and that no reader needs.
+fn compact(node: &Node, snapshot: &Snapshot) {
+    let range = retention::compactable(&node.config, snapshot.base().last.index, snapshot.file().len());
+    let mut readers = vec![node.log.durable()];
+    if let Some(leadership) = node.leadership.borrow().upgrade() {
+        let followers = leadership.followers.borrow();
+        readers.extend(followers.iter().filter_map(|f| f.progress.borrow_mut().retain_within(&range)));
+    }
+    let earliest = readers.into_iter().filter(|reader| range.contains(reader)).min();
+    node.log.compact(earliest.unwrap_or(*range.end()));
 }
 
 /// Makes a snapshot durable, unless there is a newer one.

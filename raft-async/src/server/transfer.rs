@@ -3,7 +3,7 @@
 //! One chunk is in flight at a time. The follower replies with the number of bytes that it has, and the next chunk begins
 //! there. So a lost message costs one chunk, and a new leader continues where the old one stopped.
 //!
-//! A leader holds the snapshot until its transfer ends, although it may have taken newer ones.
+//! Once a chunk has arrived, a leader holds the snapshot until the transfer ends, although it may have taken newer ones.
 
 use crate::disk::snapshot::{Snapshot, SnapshotId};
 use crate::types::Index;
@@ -26,6 +26,11 @@ impl Transfer {
     /// The last entry that the snapshot covers.
     pub(super) fn last(&self) -> Index {
         self.snapshot.base().last.index
+    }
+
+    /// Whether the follower has a part of the snapshot.
+    pub(super) fn has_begun(&self) -> bool {
+        self.received > 0
     }
 
     /// Whether a chunk is sent and not answered.

@@ -1,6 +1,9 @@
 //! The integration tests of this crate, as one executable.
 
+mod catching_up;
 mod cluster;
+mod compaction;
+mod confirmations;
 mod halts;
 mod members;
 mod retries;

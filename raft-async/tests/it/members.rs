@@ -1,36 +1,44 @@
 //! Members, leaders and sessions of a running cluster come and go.
 
+use futures::future::join_all;
 use raft_async::membership::Members;
+use raft_async::moments::LEADER;
 use raft_async::operator::{NotReached, Operator};
 use raft_async::types::{Index, Key, Op, OpReply, Sequence, ServerId, SessionId, Value};
 use raft_async::wire::{
     self, Answer, ClientRequest, Goal, GoalState, Message, OperatorReply, OperatorRequest,
 };
 use raft_async::{Client, ClientConfig, Config, Kv, Planted, Sessions, Unknown, run};
+use sim_io::fs::{DiskConfig, Disks};
 use sim_io::net::{Net, UdpSocket, addr_of};
-use sim_runtime::time::sleep;
+use sim_runtime::time::{sleep, timeout};
+use sim_runtime::verdict::RunReport;
 use sim_runtime::{Handle, NodeId, Options, World};
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-const LIMIT: Duration = Duration::from_secs(10);
+pub const LIMIT: Duration = Duration::from_secs(10);
 
-fn voters(ids: &[u16]) -> Members {
+pub fn voters(ids: &[u16]) -> Members {
     ids.iter().copied().map(ServerId).collect()
 }
 
 /// A client and an operator of a cluster.
-struct Cluster {
-    world: Handle,
-    servers: BTreeMap<ServerId, SocketAddr>,
-    operator: Operator,
-    client: Client,
+pub struct Cluster {
+    pub world: Handle,
+    pub servers: BTreeMap<ServerId, SocketAddr>,
+    pub operator: Operator,
+    pub client: Client,
 }
 
 impl Cluster {
-    async fn put(&self, value: u64) {
+    pub async fn lead(&self, server: u16) {
+        assert_eq!(self.operator.transfer_leadership(ServerId(server), LIMIT).await, Ok(()));
+    }
+
+    pub async fn put(&self, value: u64) {
         let reply = self.client.call(Op::Put { key: Key(1), value }, LIMIT).await;
         assert!(matches!(reply, Ok(OpReply::Done { .. })), "{reply:?}");
     }
@@ -43,7 +51,7 @@ impl Cluster {
     }
 
     /// Sends a server the first request of an operator, and returns the answer.
-    async fn late_request(&self, server: u16, voters: Members) -> GoalState {
+    pub async fn late_request(&self, server: u16, voters: Members) -> GoalState {
         let (goal, configuration, reached_from) = (Goal::Voters(voters), Index(0), Index(0));
         let late = OperatorRequest { number: 1, goal, configuration, reached_from };
         self.ask(server, Message::OperatorRequest(late), |reply| match reply {
@@ -65,10 +73,10 @@ impl Cluster {
 }
 
 /// Runs five servers, of which the first three found the cluster.
-fn with_cluster<F: Future<Output = ()> + 'static>(
+pub fn with_cluster<F: Future<Output = ()> + 'static>(
     configure: fn(&mut Config),
     scene: impl FnOnce(Cluster) -> F + 'static,
-) {
+) -> RunReport {
     let mut world = World::new(1, Options::default());
     let servers: BTreeMap<_, _> = (1..=5).map(|id| (ServerId(id), addr_of(NodeId(id), 7_000))).collect();
     for id in 1..=5 {
@@ -84,15 +92,16 @@ fn with_cluster<F: Future<Output = ()> + 'static>(
         world.handle().boot(node);
     }
     let handle = world.handle();
-    world
-        .run(async move {
-            let config = ClientConfig::new(SessionId(1), servers.clone());
-            let operator = Operator::new(&config).await.expect("a port is free");
-            let client = Client::new(config).await.expect("a port is free");
-            scene(Cluster { world: handle, servers, operator, client }).await;
-        })
-        .expect("the run goes to its end");
-    assert_eq!(world.report().findings.failures, []);
+    let ended = world.run(async move {
+        let config = ClientConfig::new(SessionId(1), servers.clone());
+        let operator = Operator::new(&config).await.expect("a port is free");
+        let client = Client::new(config).await.expect("a port is free");
+        scene(Cluster { world: handle, servers, operator, client }).await;
+    });
+    let report = world.report();
+    assert_eq!(report.findings.failures, []);
+    ended.expect("the run goes to its end");
+    report
 }
 
 /// "joint consensus allows the cluster to continue servicing client requests throughout the configuration change" (§6).
@@ -217,6 +226,50 @@ fn a_removed_server_forgets_its_leader() {
                 })
                 .await;
             assert_eq!(answer, Answer::NotLeader { hint: None });
+        },
+    );
+}
+
+/// The removed servers never get the last configuration, so they campaign for ever.
+#[test]
+fn removed_servers_do_not_depose_a_sole_voter() {
+    let report = with_cluster(
+        |_| {},
+        |cluster| async move {
+            cluster.lead(1).await;
+            assert_eq!(cluster.operator.change_voters(voters(&[1]), LIMIT).await, Ok(()));
+            for _ in 0..500 {
+                sleep(Duration::from_millis(10)).await;
+                assert_eq!(cluster.world.latest_with_role(LEADER), Some(NodeId(1)));
+            }
+            cluster.put(1).await;
+            assert_eq!(cluster.operator.change_voters(voters(&[1, 2, 3]), LIMIT).await, Ok(()));
+        },
+    );
+    assert!(report.coverage.get("vote requests ignored, because there is a leader") > 10);
+}
+
+/// The second read waits for a round of its own, to which no follower replies.
+#[test]
+fn a_sole_voter_answers_all_reads_that_waited_for_its_first_entry() {
+    with_cluster(
+        |config| config.founders = voters(&[1]),
+        |cluster| async move {
+            let slow = DiskConfig { fsync_min_us: 50_000, fsync_max_us: 50_000, ..DiskConfig::default() };
+            cluster.world.device::<Disks>().configure(slow);
+            while cluster.world.latest_with_role(LEADER).is_none() {
+                sleep(Duration::from_millis(1)).await;
+            }
+            let reads = [1, 2].map(Sequence).map(|sequence| {
+                let op = Op::Get { key: Key(1) };
+                let request = ClientRequest { session: SessionId(2), sequence, ack_below: Sequence(1), op };
+                cluster.ask(1, Message::ClientRequest(request), |reply| match reply {
+                    Message::ClientReply(reply) => Some(reply.answer),
+                    _ => None,
+                })
+            });
+            let answers = timeout(LIMIT, join_all(reads)).await.expect("both are answered");
+            assert_eq!(answers, vec![Answer::Done(OpReply::Value(None)); 2]);
         },
     );
 }

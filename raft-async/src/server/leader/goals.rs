@@ -1,8 +1,10 @@
 //! What a leader does for operators: changes of the members (§6), and leadership transfer (thesis, §3.10).
 //!
-//! An operator names the state that it wants, and asks again until it is reached. So a leader keeps no operator waiting, and
-//! a new leader needs no memory of the request.
+//! An operator names the state that it wants, and asks again until it is reached. So a new leader needs no memory of the
+//! request.
 //!
+//! Invariant: the answer `Reached` is a linearizable read. The leader has committed an entry of its term, and a quorum has
+//! answered a round that began after the request arrived.
 //! Not here: the steps of a change (`rules/members.rs`).
 
 use super::{Follower, Leader};
@@ -25,6 +27,15 @@ pub(super) struct Handover {
     is_asked: bool,
 }
 
+/// A request whose goal is reached, unless this leader has been deposed.
+#[derive(Copy, Clone)]
+pub(super) struct Unconfirmed {
+    /// The round that a quorum must answer.
+    round: u64,
+    pub(super) request: OperatorRequest,
+    pub(super) operator: SocketAddr,
+}
+
 /// Open while a joint configuration is in force, so that faults can aim at it.
 pub(super) fn joint_window(configuration: &Configuration) -> Option<WindowGuard> {
     configuration.is_joint().then(|| probe::window(moments::JOINT_CONFIGURATION, None))
@@ -36,7 +47,37 @@ impl Leader<'_> {
             Goal::Leader(server) => self.wants_leader(server),
             Goal::Voters(voters) => self.wants_voters(voters, request),
         };
-        self.node.answer_operator(request, state, operator);
+        if state != GoalState::Reached {
+            return self.node.answer_operator(request, state, operator);
+        }
+        // A deposed leader never answers, so the operator tries another server.
+        let round = self.leadership.round.get() + 1;
+        self.leadership.round.set(round);
+        self.unconfirmed.push_back(Unconfirmed { round, request: *request, operator });
+        self.may_send = true;
+        self.confirm_rounds();
+    }
+
+    /// A quorum has answered the round `confirmed`.
+    pub(super) fn confirm_goals(&mut self, confirmed: u64) {
+        while let Some(&Unconfirmed { round, request, operator }) = self.unconfirmed.front()
+            && round <= confirmed
+        {
+            self.unconfirmed.pop_front();
+            let state = if self.still_holds(request.goal) { GoalState::Reached } else { GoalState::UnderWay };
+            self.node.answer_operator(&request, state, operator);
+        }
+    }
+
+    /// Whether a goal holds after its round, during which another change may have begun.
+    fn still_holds(&self, goal: Goal) -> bool {
+        let (index, current) = self.node.log.entries().configuration();
+        let holds = match goal {
+            Goal::Leader(_) => self.handover.is_none(),
+            Goal::Voters(voters) => current == Configuration::of(voters) && index <= self.node.commit(),
+        };
+        // Until an entry of this term is committed, a configuration of an earlier leader can still win.
+        holds && self.may_take_read_index()
     }
 
     fn wants_leader(&mut self, to: ServerId) -> GoalState {
@@ -161,7 +202,7 @@ impl Leader<'_> {
         node.world.count("configurations appended", 1);
 
         let members = configuration.members().without(Members::one(node.me()));
-        let followers = &mut *self.leadership.followers.borrow_mut();
+        let mut followers = self.leadership.followers.borrow_mut();
         followers.retain(|follower| members.contains(follower.id));
         let known: Members = followers.iter().map(|follower| follower.id).collect();
         let new = members.without(known);
@@ -171,6 +212,9 @@ impl Leader<'_> {
             self.leadership.round.set(round);
             followers.extend(new.iter().map(|id| Follower::new(node, id, index.prev(), round)));
         }
+        drop(followers);
         self.may_send = true;
+        // The new quorum may have answered a round that the old one has not.
+        self.confirm_rounds();
     }
 }

@@ -205,7 +205,7 @@ impl Checkers {
         match event {
             Event::FsyncDone | Event::DirSynced => self.synced(at, disks, report),
             Event::EntryAppended => self.entry_appended(at, record, report),
-            Event::EntryWritten => self.entry_written(at, record),
+            Event::EntryWritten => self.entry_written(at, record, disks, report),
             Event::CommitAdvanced => self.commit_advanced(at, record, report),
             Event::AppendSent => self.append_sent(at, record, report),
             Event::AppendReplySent => self.append_answered(at, record, report),
@@ -256,8 +256,10 @@ impl Checkers {
     }
 
     #[inline(never)]
-    fn entry_written(&mut self, at: usize, record: &Record) {
-        self.cluster.entry_written(at, &decode(record));
+    fn entry_written(&mut self, at: usize, record: &Record, disks: &impl DiskState, report: &mut Report<'_>) {
+        let entry = decode(record);
+        log_matching::writes(&self.cluster, at, &entry, disks, report);
+        self.cluster.entry_written(at, &entry);
     }
 
     #[inline(never)]

@@ -4,7 +4,10 @@
 //! Equal logs are one node of the tree, so a violation is a second node with the same index and term. Only a new log
 //! can cause one, so the replication of a known log needs no check.
 
+use raft_async::trace::EntryWritten;
+
 use crate::cluster::Cluster;
+use crate::disk_state::DiskState;
 use crate::log_tree::Prefix;
 use crate::property::{Property, Report};
 
@@ -25,6 +28,34 @@ pub fn holds(cluster: &Cluster, at: usize, log: Prefix, report: &mut Report<'_>)
         let other = other.map_or_else(|| "a log from before".to_owned(), |s| format!("that of {}", s.node()));
         format!("the log of {node} and {other} both have entry {index} of term {term}, yet they differ from entry {parts} on")
     });
+}
+
+/// Server `at` writes an entry. Its files are a log, too: the one that it has after a crash. They may lag behind the log in
+/// memory, but must not continue a removed tail with new entries. A server can repair that before any disk is decoded, so it is
+/// checked at the write.
+pub(crate) fn writes(
+    cluster: &Cluster,
+    at: usize,
+    entry: &EntryWritten,
+    disks: &impl DiskState,
+    report: &mut Report<'_>,
+) {
+    let (server, tree) = (cluster.server(at), &cluster.tree);
+    let Some((index, term, location)) = server.last_written else { return };
+    if index + 1 != entry.index {
+        return;
+    }
+    let Some(log) = cluster.entry(at, entry.index, entry.term) else { return };
+    let (node, expected) = (server.node(), tree.term(tree.parent(log)));
+    if term != expected && location.is_durable(node, disks) {
+        let shape = "an entry is written behind one that it does not follow";
+        report.because([tree.record(log)]).violation(Property::LogMatching, shape, || {
+            format!(
+                "{node} writes entry {} of term {} behind one of term {term}, but it follows one of term {expected}",
+                entry.index, entry.term
+            )
+        });
+    }
 }
 
 /// Server `at` recovered a log that was not in the trace.

@@ -114,6 +114,8 @@ pub struct Replica {
     pub log_unknown: bool,
     pub(crate) log: Vec<Slot>,
     pub(crate) durable: usize,
+    /// Index, term and location of the latest entry that this incarnation wrote, even if it has left the log.
+    pub(crate) last_written: Option<(u64, u64, Location)>,
     /// The log that its latest durable snapshot stands for.
     pub(crate) snapshot: Prefix,
     /// The number of entries of its log that this snapshot covers.
@@ -143,6 +145,7 @@ impl Replica {
             log_unknown: false,
             log: Vec::with_capacity(FIRST_ROOM),
             durable: 0,
+            last_written: None,
             snapshot: Prefix::EMPTY,
             covered: 0,
             pending_snapshot: None,
@@ -212,6 +215,7 @@ impl Replica {
         self.owner.incarnation = incarnation;
         self.up = true;
         self.recovering = true;
+        self.last_written = None;
         if self.power_failed {
             self.pending_hard.clear();
         }
@@ -249,12 +253,14 @@ impl Replica {
 
     /// An entry was written to a file. An entry that left the log meanwhile is ignored.
     pub fn entry_written(&mut self, tree: &LogTree, entry: &EntryWritten) {
+        let location =
+            Location::File { file: entry.file, offset: entry.place >> 24, len: entry.place & 0xff_ffff };
+        self.last_written = Some((entry.index, entry.term, location));
         let position = entry.index as usize;
         let Some(slot) = self.log.get_mut(position.wrapping_sub(1)) else { return };
         let held = (tree.term(slot.prefix), tree.command(slot.prefix));
         if held == (entry.term, entry.digest) {
-            slot.location =
-                Location::File { file: entry.file, offset: entry.place >> 24, len: entry.place & 0xff_ffff };
+            slot.location = location;
             self.durable = self.durable.min(position - 1).max(self.covered);
         }
     }

@@ -118,6 +118,22 @@ mod log_matching {
             s.append(2, &[(1, 1), (3, 0)]);
         };
 
+        /// The log in memory is right, and the server does not crash.
+        a_file_continues_a_removed_tail |s: &mut Script| {
+            s.append(1, &[(1, 0), (1, 1)]);
+            s.truncate(1, 2);
+            s.append_in_memory(1, (2, 0));
+            s.append(1, &[(2, 1)]);
+        },
+        but_a_snapshot_may_replace_the_file_with_that_tail |s: &mut Script| {
+            s.append(1, &[(1, 0), (1, 1)]);
+            s.truncate(1, 2);
+            s.append_in_memory(1, (2, 0));
+            s.store_snapshot(1, 2);
+            s.remove_file(1);
+            s.append(1, &[(2, 1)]);
+        };
+
         /// A conflicting entry is overwritten, and what follows it is kept.
         a_tail_outlives_what_it_followed |s: &mut Script| {
             s.append(1, &[(1, 0), (2, 1), (2, 2)]);

@@ -45,7 +45,11 @@ pub(super) async fn run(me: Node, parameters: OperatorParameters) {
             let reached = operator.transfer_leadership(to, limit).await;
             (reached, "leadership transfers completed", "leadership transfers not completed")
         } else {
-            let reached = operator.change_voters(some_servers(&me, &sample), limit).await;
+            let voters = some_servers(&me, &sample);
+            let reached = operator.change_voters(voters, limit).await;
+            if reached.is_ok() && voters.len() == 1 {
+                world.count("changes to one voter completed", 1);
+            }
             (reached, "changes of voters completed", "changes of voters not completed")
         };
         world.count(if reached.is_ok() { done } else { not_done }, 1);
@@ -61,10 +65,11 @@ pub(super) async fn run(me: Node, parameters: OperatorParameters) {
     }
 }
 
-/// At least two servers, or all.
+/// Any servers. A single one is rare, because most defects need a quorum of several.
 fn some_servers(me: &Node, sample: &Sample) -> Members {
     let mut servers = me.processes();
-    let count = sample.split(2).range(2.min(servers.len() as u64), servers.len() as u64);
+    let (size, all) = (sample.split(2), servers.len() as u64);
+    let count = if all == 1 || size.split(0).chance(125_000) { 1 } else { size.range(2, all) };
     let mut chosen = Members::NONE;
     for nth in 0..count {
         let at = sample.split(3 + nth).range(0, servers.len() as u64 - 1) as usize;

@@ -13,6 +13,7 @@ use std::time::Duration;
 use raft_async::Transport;
 use raft_async::config::Config as ServerConfig;
 use sim_io::fs::DiskConfig;
+use sim_io::nemesis::faults::Drift;
 use sim_io::net::{NetConfig, TcpConfig};
 use sim_io::simulation::{Draws, LastingFault, Simulation};
 use sim_runtime::NodeId;
@@ -26,8 +27,8 @@ pub(super) const TIMEOUT_MS: u64 = 100;
 /// Estimated number of messages per run, without retransmissions and elections. A reference run has about as many.
 const MESSAGES: u64 = 2_800;
 
-/// The largest drift of a clock by a fault, rounded up.
-const FAULTY_CLOCK_PERCENT: u8 = 6;
+/// The largest drift of a clock by a fault, rounded up. Every lease allows at least this much.
+const FAULTY_CLOCK_PERCENT: u8 = Drift::MAX_DRAWN_PPM.div_ceil(10_000) as u8;
 
 impl Raft {
     pub(super) fn swarm(&self, raft: Simulation<Parameters>) -> Simulation<Parameters> {
@@ -206,7 +207,8 @@ fn keep_leaders(draws: &Draws, config: &mut Config, clock_drift_percent: u8) {
     raft.pre_vote = needs_pre_vote || draws.chance("pre-vote", if may_overlap { 100_000 } else { 300_000 });
     let lease_per_million = if may_overlap { 30_000 } else { 150_000 };
     if draws.pursuit() == Some("leases") || draws.chance("lease", lease_per_million) {
-        let drift_percent = draws.pick("drift", &[FAULTY_CLOCK_PERCENT, 25, 40]).max(clock_drift_percent);
+        let drift_percent =
+            draws.pick("drift", &[0, 25, 40]).max(FAULTY_CLOCK_PERCENT).max(clock_drift_percent);
         raft.lease_drift_percent = Some(drift_percent);
         let most_ppm = u64::from(drift_percent) * 10_000;
         for node in (1..=config.processes).map(NodeId) {

@@ -5,10 +5,14 @@ use std::sync::Arc;
 
 use raft_async::Transport;
 use raft_sim::raft::{Profile, Raft};
+use sim_io::nemesis::faults::Drift;
+use sim_io::nemesis::{Fault, FaultKind, Plan, PlanConfig};
 use sim_runner::campaign::{self, Settings, Summary};
 use sim_runner::scenario::Scenario;
 use sim_runtime::schedule::Schedule;
 use sim_runtime::verdict::Category;
+
+use crate::common::{bin, stderr, stdout};
 
 fn passes(raft: Raft, seeds: u64) -> Summary {
     let settings = Settings { jobs: 2, ..Settings::default() };
@@ -21,9 +25,15 @@ fn passes(raft: Raft, seeds: u64) -> Summary {
 #[test]
 fn a_correct_raft_passes_whatever_is_drawn() {
     let summary = passes(Raft::of(Profile::Swarm), 300);
-    for fault in
-        ["power losses: all", "crashes: several", "pauses", "partitions with a bridge", "disk stalls"]
-    {
+    for fault in [
+        "power losses: all",
+        "crashes: several",
+        "pauses",
+        "partitions with a bridge",
+        "disk stalls",
+        "snapshots installed",
+        "changes to one voter completed",
+    ] {
         assert!(summary.coverage.get(fault) > 0, "{fault}");
     }
 }
@@ -87,6 +97,43 @@ fn clocks_that_drift_do_no_harm() {
     let drifts: BTreeSet<i32> = clocks.into_values().map(|clock| clock.drift_ppm).collect();
     assert!(drifts.len() > 1 && drifts.iter().all(|ppm| ppm.abs() <= 100_000), "{drifts:?}");
     passes(raft, 150);
+}
+
+/// A search may insert any drift that can be drawn, so every lease must allow the largest.
+#[test]
+fn no_clock_drifts_more_than_the_lease_allows() {
+    let drifts = PlanConfig::only(&[FaultKind::Drift]).for_nodes(3, 1);
+    let faults = (1..=500).flat_map(|seed| Plan::derive(seed, &drifts).faults);
+    let drawn = faults.filter_map(|fault| match fault.what {
+        Fault::Drift(drift) => Some(drift.ppm.unsigned_abs()),
+        _ => None,
+    });
+    let largest = drawn.max().expect("drifts are drawn");
+    assert!((Drift::MAX_DRAWN_PPM * 9 / 10..=Drift::MAX_DRAWN_PPM).contains(&largest), "{largest}");
+
+    for clock_drift_percent in [0, 5, 30, 50] {
+        let raft = Raft { clock_drift_percent, ..Raft::of(Profile::Swarm) }.simulation();
+        let mut leases = 0;
+        for seed in (1..=300).chain([930_810_618]) {
+            let config = raft.config(seed);
+            let Some(percent) = config.parameters.raft.lease_drift_percent else { continue };
+            let clocks = config.clocks.values().map(|clock| clock.drift_ppm.unsigned_abs());
+            let worst = clocks.fold(Drift::MAX_DRAWN_PPM, u32::max);
+            assert!(
+                worst <= u32::from(percent) * 10_000,
+                "seed {seed}: {worst} ppm, and a lease for {percent} %"
+            );
+            leases += 1;
+        }
+        assert!(leases > 30, "{leases}");
+    }
+}
+
+#[test]
+fn a_stored_run_with_a_kill_after_a_cut_during_compaction_passes() {
+    let replay =
+        bin(&["replay", concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/cut-during-compaction.json")]);
+    assert!(replay.status.success(), "{}{}", stdout(&replay), stderr(&replay));
 }
 
 /// "Clients … several operations outstanding": the second of a session begins before the first has ended.

@@ -19,13 +19,17 @@ use sim_runtime::frames::Frames;
 use sim_runtime::monitor::describe_wait_with;
 
 use crate::host_call::HostCall;
-use crate::seccomp::{Answer, Next};
+use crate::native::policy::Reply;
+use crate::native::seccomp::{Answer, Next};
 use crate::start::Started;
 
 /// No program uses it: it stands for an error of a processor that nobody has.
 const SIGNAL: c_int = libc::SIGSTKFLT;
 
 const PATIENCE: Duration = Duration::from_secs(4);
+
+/// A backtrace takes a few calls for each library. A program that blocks the signal may never stop making calls.
+const MAX_CALLS: u32 = 10_000;
 
 thread_local! {
     /// The process that this thread waits for.
@@ -47,15 +51,25 @@ fn describe() -> Option<String> {
     // SAFETY: only integers.
     unsafe { libc::syscall(libc::SYS_tgkill, process.id, process.running.get(), SIGNAL) };
     let mut stack = None;
-    while let Next::Call(call) = process.listener.next_within(PATIENCE) {
+    for _ in 0..MAX_CALLS {
+        let Next::Call(call) = process.listener.next_within(PATIENCE) else { break };
         if HostCall::of(&call) == Some(HostCall::Stack) {
             let [_, address, len, ..] = call.arguments;
             let text = process.memory().bytes(address, len as usize).unwrap_or_default();
             stack = Some(String::from_utf8_lossy(&text).into_owned());
             break;
         }
-        // It reads its own executable, for the names of functions.
-        process.listener.answer(&call, Answer::Native);
+        // The handler makes none of these calls, so the program has gone on instead.
+        if matches!(
+            call.number,
+            libc::SYS_exit | libc::SYS_exit_group | libc::SYS_execve | libc::SYS_clone | libc::SYS_clone3
+        ) {
+            break;
+        }
+        // The handler reads its own executable, for the names of functions. glibc aborts if a futex call fails.
+        let answer = if call.number == libc::SYS_futex { Answer::Value(0) } else { Answer::Native };
+        let reply = process.policy.check(&call, answer);
+        process.reply(reply.unwrap_or_else(|denial| Reply::error(&call, denial.errno())));
     }
     process.kill();
     let stack = stack.unwrap_or_else(|| "its stack is not known".to_owned());

@@ -7,7 +7,7 @@ use std::ffi::c_int;
 use std::slice;
 use std::sync::atomic::AtomicU64;
 
-use crate::seccomp::SystemCall;
+use crate::native::seccomp::SystemCall;
 
 /// What a message is about.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

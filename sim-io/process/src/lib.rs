@@ -9,8 +9,12 @@
 //!      └────────────answer◄─────────────┘
 //! ```
 //!
-//! A node can run any Linux program: std, tokio, C libraries. The program needs no changes and no special build. Each start of a node
-//! is a new process, so a kill destroys memory, statics, threads and open files.
+//! A node runs a Linux program that consists of one process and uses the simulated system calls: std, tokio, C libraries. The
+//! program needs no changes and no special build. Each start of a node is a new process, so a kill destroys memory, statics, threads
+//! and open files.
+//!
+//! A node cannot change real files, or reach real sockets or other processes. It reads only the real files that
+//! [`Process::reads`] describes. This protects against accidents. **It is not a sandbox for hostile code.**
 //!
 //! | module | contents |
 //! |---|---|
@@ -22,7 +26,7 @@
 //! | `host_call` | messages from that code to the simulation |
 //! | `spin` | threads that wait for others without a system call |
 //! | `hang` | stack of a process that makes no system call for too long |
-//! | `seccomp` | system calls of another process |
+//! | `native` | system calls of another process, and the limits on its access to the real machine |
 //! | `memory` | memory of another process |
 //! | `kernel` | answers to system calls |
 //! | `input` | lines that a process reads |
@@ -53,7 +57,7 @@ mod hang;
 #[cfg(supported)]
 mod spin;
 #[cfg(supported)]
-mod seccomp;
+mod native;
 #[cfg(supported)]
 mod memory;
 #[cfg(supported)]

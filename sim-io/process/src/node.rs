@@ -15,10 +15,11 @@ use sim_io::simulation::read_phase_with;
 use sim_runtime::event::export_events;
 use sim_runtime::export::{Exported, export_with};
 
+use crate::hang;
 use crate::host_call::{HostCall, bytes_of};
 use crate::kernel::PROCESS_ID;
+use crate::native::seccomp;
 use crate::start::Main;
-use crate::{hang, seccomp};
 
 /// Nanoseconds on the monotonic and on the wall clock, and the phase of the run. The simulation writes them.
 static CLOCKS: [AtomicU64; 3] = [const { AtomicU64::new(0) }; 3];

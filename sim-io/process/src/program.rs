@@ -27,8 +27,10 @@ use crate::exec::finish_exec;
 use crate::hang::await_process;
 use crate::input::Input;
 use crate::kernel::{Ended, Kernel, Threads};
+use crate::native::grants::{Grants, Program};
+use crate::native::policy::Reply;
+use crate::native::seccomp::{Answer, SystemCall};
 use crate::ptrace::Traced;
-use crate::seccomp::{Answer, SystemCall};
 use crate::spin::{Observed, await_call, observe, observe_spinning};
 use crate::start::{Main, Started, start};
 
@@ -44,6 +46,9 @@ pub fn process<T: Outcome>(main: impl FnOnce() -> T + 'static) -> Process {
 /// Program, arguments, environment variables and working directory are taken from `command`. Its other settings are ignored. The
 /// program does not inherit the environment variables of the test, so that runs are the same on every machine.
 ///
+/// The program cannot start other processes. It can replace itself with a program in the system's folders, such as `/usr/bin`, in
+/// the `PATH` of `command`, or in a path given to [`Process::reads`].
+///
 /// ```no_run
 /// # use std::process::Command;
 /// # use sim_io::simulation::Simulation;
@@ -56,11 +61,13 @@ pub fn exec(command: &mut Command) -> Process {
     if let Some(folder) = command.get_current_dir() {
         copy.current_dir(folder);
     }
-    process(move || -> io::Result<()> {
+    let mut node = process(move || -> io::Result<()> {
         let error = copy.exec();
         let program = copy.get_program().to_string_lossy();
         Err(io::Error::new(error.kind(), format!("cannot start {program}: {error}")))
-    })
+    });
+    node.settings.program = Some(Program::of(command));
+    node
 }
 
 /// The main future of a node that is a process of its own. Dropping it kills the process.
@@ -72,17 +79,22 @@ pub struct Process {
 #[derive(Default)]
 pub(crate) struct Settings {
     /// Real files and folders that the program may read.
-    pub(crate) readable: Vec<PathBuf>,
+    readable: Vec<PathBuf>,
+    /// The executable, if the node runs one.
+    program: Option<Program>,
     pub(crate) input: Input,
     pub(crate) changes_take_time: bool,
 }
 
 impl Process {
-    /// Lets the program read the real file at `path`, or all files in a real folder.
+    /// Lets the program read and execute the real file at the absolute `path`, or all files in a real folder.
     ///
     /// Otherwise, a program sees only the files on the simulated disk of its node. There, `/tmp` and the home folder exist, and the
     /// home folder is the working directory. Real files cannot be written. If their content differs between two machines, runs may
-    /// differ, too.
+    /// differ, too. They must not change during a run.
+    ///
+    /// `path` may be a symbolic link. A link inside the folder works only if its target is readable, too. Real devices, named pipes
+    /// and sockets cannot be opened, and the folders of other processes in `/proc` stay hidden.
     ///
     /// ```no_run
     /// # use sim_process::process;
@@ -170,20 +182,24 @@ impl Future for Process {
         let errors = running.kernel.last_errors();
         let with_errors = |text: String| {
             let text = if errors.is_empty() { text } else { format!("{text}; it printed:\n{errors}") };
-            Err(ProcessError(text))
+            Err(ProcessError(with_help(text, running.kernel.denied_file.as_deref())))
         };
         Poll::Ready(match ended {
             Ended::Returned(None) | Ended::Exited(0) => Ok(()),
-            Ended::Returned(Some(error)) => Err(ProcessError(match running.kernel.hidden_file.take() {
-                Some(path) => format!(
-                    "{error}; help: {path} exists outside the simulation: to let the node read it, add `.reads({path:?})`"
-                ),
-                None => error,
-            })),
+            Ended::Returned(Some(error)) => {
+                Err(ProcessError(with_help(error, running.kernel.hidden_file.as_deref())))
+            }
             Ended::Exited(status) => with_errors(format!("exit status {status}")),
             Ended::Killed(signal) => with_errors(format!("signal {signal}")),
         })
     }
+}
+
+fn with_help(error: String, hidden_file: Option<&str>) -> String {
+    let Some(path) = hidden_file else { return error };
+    format!(
+        "{error}; help: {path} exists outside the simulation: to let the node read it, add `.reads({path:?})`"
+    )
 }
 
 struct Running {
@@ -194,11 +210,17 @@ struct Running {
 
 impl Running {
     fn start(main: Main, settings: Settings) -> Result<Self, ProcessError> {
-        let process = sim_guard::unwatched(|| start(main))
+        let grants =
+            Rc::new(sim_guard::unwatched(|| Grants::new(&settings.readable, settings.program.as_ref())));
+        let process = sim_guard::unwatched(|| start(main, &grants))
             .map_err(|error| ProcessError(format!("cannot start a node process: {error}")))?;
         let mut threads = Threads::default();
         threads.expect(0);
-        Ok(Self { kernel: Kernel::new(process.memory(), settings), threads, process: Rc::new(process) })
+        Ok(Self {
+            kernel: Kernel::new(process.memory(), settings, grants),
+            threads,
+            process: Rc::new(process),
+        })
     }
 
     fn poll(&mut self, cx: &Context<'_>) -> Poll<Ended> {
@@ -297,11 +319,13 @@ impl Running {
     /// Has `call` return, and its thread go on.
     fn finish(&mut self, call: &SystemCall, answer: Answer) -> io::Result<()> {
         self.kernel.update_clocks();
-        match (Sysno::new(call.number as usize), answer) {
-            (Some(Sysno::execve), Answer::Native) => return self.execute(call),
+        let reply = self.process.policy.check(call, answer);
+        let reply = reply.unwrap_or_else(|denial| Reply::error(call, self.kernel.report_denial(&denial)));
+        match (Sysno::new(call.number as usize), reply.answer()) {
+            (Some(Sysno::execve), _) => return self.execute(call, reply),
             (Some(Sysno::exit), _) => {
                 let ends_at = self.threads.remove(call.thread);
-                self.process.answer(call, answer);
+                self.process.reply(reply);
                 self.kernel.thread_ended(ends_at);
                 return Ok(());
             }
@@ -310,16 +334,21 @@ impl Running {
             }
             _ => {}
         }
-        self.process.answer(call, answer);
+        self.process.reply(reply);
         Ok(())
     }
 
     /// Has another program begin in the process. Returns when it has, or when the call has failed.
-    fn execute(&mut self, call: &SystemCall) -> io::Result<()> {
-        let thread = Traced::stop(self.process.id, call.thread)?;
-        self.process.listener.answer(call, Answer::Native);
+    fn execute(&mut self, call: &SystemCall, reply: Reply) -> io::Result<()> {
+        // Every attempt draws, so that the run does not depend on whether the policy or Linux refuses it.
         let mut random = [0; 16];
         rand_core::Rng::fill_bytes(&mut sim_runtime::rng(), &mut random);
+        if reply.answer() != Answer::Native {
+            self.process.reply(reply);
+            return Ok(());
+        }
+        let thread = Traced::stop(self.process.id, call.thread)?;
+        self.process.listener.reply(reply);
         if finish_exec(thread, random)? {
             self.kernel.executed();
             self.threads.keep(call.thread, self.process.id);

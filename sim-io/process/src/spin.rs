@@ -17,8 +17,8 @@ use std::time::Duration;
 
 use sim_guard::unwatched;
 
+use crate::native::seccomp::{Next, SystemCall};
 use crate::ptrace::{Registers, Traced, instruction_pointer, stack_pointer};
-use crate::seccomp::{Next, SystemCall};
 use crate::start::Started;
 
 /// A thread is looked at each time it has run for as long.

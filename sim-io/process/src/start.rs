@@ -13,12 +13,13 @@
 
 use std::cell::Cell;
 use std::env;
-use std::io::{self, ErrorKind, IoSlice, IoSliceMut};
+use std::io::{self, ErrorKind, IoSlice, IoSliceMut, Read};
 use std::mem::MaybeUninit;
-use std::os::fd::{AsFd, FromRawFd, OwnedFd};
+use std::os::fd::{AsFd, AsRawFd, FromRawFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command};
+use std::rc::Rc;
 use std::sync::atomic::{AtomicI32, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
@@ -36,9 +37,12 @@ use sim_runner::isolation;
 use crate::HOME;
 use crate::exec::finish_exec;
 use crate::memory::Memory;
+use crate::native::grants::Grants;
+use crate::native::policy::{Policy, Reply};
+use crate::native::seccomp::Listener;
+use crate::native::{inherited, landlock};
 use crate::node;
 use crate::ptrace::Traced;
-use crate::seccomp::{Answer, Listener, SystemCall};
 
 /// The main function of a process. Returns its error, if it has one.
 pub(crate) type Main = Box<dyn FnOnce() -> Option<String>>;
@@ -49,6 +53,7 @@ pub(crate) struct Started {
     pub(crate) id: i32,
     handle: OwnedFd,
     pub(crate) listener: Listener,
+    pub(crate) policy: Policy,
     /// The thread that was answered last.
     pub(crate) running: Cell<i32>,
 }
@@ -58,10 +63,10 @@ impl Started {
         Memory(self.id)
     }
 
-    /// Has `call` return, so that its thread runs.
-    pub(crate) fn answer(&self, call: &SystemCall, answer: Answer) {
-        self.running.set(call.thread);
-        self.listener.answer(call, answer);
+    /// Has a call return, so that its thread runs.
+    pub(crate) fn reply(&self, reply: Reply) {
+        self.running.set(reply.call().thread);
+        self.listener.reply(reply);
     }
 
     /// Ends it at once, as a crash does. Nothing of its code runs.
@@ -96,11 +101,11 @@ fn forget_ended() {
     ended.retain(|id| unsafe { libc::waitpid(*id, std::ptr::null_mut(), libc::WNOHANG | libc::__WALL) } == 0);
 }
 
-/// Starts a process with `main`.
+/// Starts a process with `main`, confined to `grants`.
 ///
 /// # Errors
 /// Where the operating system does not allow it, and in a test that runs beside others.
-pub(crate) fn start(main: Main) -> io::Result<Started> {
+pub(crate) fn start(main: Main, grants: &Rc<Grants>) -> io::Result<Started> {
     if !alone::is_alone() {
         return Err(io::Error::new(
             ErrorKind::Unsupported,
@@ -112,7 +117,7 @@ pub(crate) fn start(main: Main) -> io::Result<Started> {
     forget_ended();
     let mut main = Some(main);
     for _ in 0..TRIES {
-        if let Some(started) = fork(&mut main)? {
+        if let Some(started) = fork(&mut main, grants)? {
             return Ok(started);
         }
     }
@@ -125,23 +130,29 @@ const PATIENCE: Duration = Duration::from_secs(5);
 const TRIES: u32 = 5;
 
 /// `None` if the new process does not begin.
-fn fork(main: &mut Option<Main>) -> io::Result<Option<Started>> {
-    let (ours, theirs) = UnixStream::pair()?;
-    ours.set_read_timeout(Some(PATIENCE))?;
-    let id = isolation::exclusively(move || {
+fn fork(main: &mut Option<Main>, grants: &Rc<Grants>) -> io::Result<Option<Started>> {
+    let uses_landlock = landlock::is_enabled()?;
+    let (id, ours) = isolation::exclusively(move || {
+        // Created here, so that no other node process inherits `theirs` and delays its end.
+        let (ours, theirs) = UnixStream::pair()?;
+        ours.set_read_timeout(Some(PATIENCE))?;
         // SAFETY: other threads hold no locks that the new process needs: those of simulations have stopped, and there are no tests
         // beside.
         match unsafe { libc::fork() } {
-            0 => run(main.take().expect("it is taken in the new process only"), theirs),
-            id => id,
+            0 => {
+                confine(&theirs, grants, uses_landlock);
+                run(main.take().expect("it is taken in the new process only"), theirs)
+            }
+            id => io::Result::Ok((id, ours)),
         }
-    });
+    })?;
     let Some(process) = Pid::from_raw(id).filter(|_| id > 0) else { return Err(io::Error::last_os_error()) };
     let handle = pidfd_open(process, PidfdFlags::empty())?;
     match receive_listener(&ours) {
         Ok(listener) => {
             let listener = Listener::new(listener);
-            Ok(Some(Started { id, handle, listener, running: Cell::new(id) }))
+            let policy = Policy::new(id, grants.clone());
+            Ok(Some(Started { id, handle, listener, policy, running: Cell::new(id) }))
         }
         Err(error) => {
             end(id, &handle);
@@ -152,7 +163,7 @@ fn fork(main: &mut Option<Main>) -> io::Result<Option<Started>> {
 }
 
 /// Waits for the listener of a new process, or for the error that it has instead.
-fn receive_listener(process: &UnixStream) -> io::Result<OwnedFd> {
+fn receive_listener(mut process: &UnixStream) -> io::Result<OwnedFd> {
     let (mut space, mut error) = ([MaybeUninit::uninit(); cmsg_space!(ScmRights(1))], [0; 4]);
     let mut passed = RecvAncillaryBuffer::new(&mut space);
     recvmsg(process, &mut [IoSliceMut::new(&mut error)], &mut passed, RecvFlags::CMSG_CLOEXEC)?;
@@ -160,6 +171,8 @@ fn receive_listener(process: &UnixStream) -> io::Result<OwnedFd> {
         RecvAncillaryMessage::ScmRights(mut descriptors) => descriptors.next(),
         _ => None,
     });
+    // The program must not run until the process has closed its copy of the listener and this socket.
+    process.read_to_end(&mut Vec::new())?;
     listeners.ok_or_else(|| match i32::from_ne_bytes(error) {
         0 => ErrorKind::UnexpectedEof.into(),
         error => io::Error::from_raw_os_error(error),
@@ -230,6 +243,20 @@ const FOREIGN: [&str; 10] = [
     "ALL_PROXY",
     "NO_PROXY",
 ];
+
+/// In the new process: gives up its access to the real machine, or reports the error and exits.
+fn confine(simulation: &UnixStream, grants: &Grants, uses_landlock: bool) {
+    // SAFETY: the process has just been forked, and `run` never returns.
+    if let Err(error) = unsafe { inherited::release(simulation.as_raw_fd()) } {
+        let _ = send_listener(simulation, -error.raw_os_error().unwrap_or(libc::EIO));
+        // SAFETY: it has no demands.
+        unsafe { libc::_exit(1) };
+    }
+    if uses_landlock {
+        // A container may forbid Landlock. The policy holds without it.
+        let _ = landlock::restrict(grants);
+    }
+}
 
 /// In the new process.
 fn run(main: Main, simulation: UnixStream) -> ! {

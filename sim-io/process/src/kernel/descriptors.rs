@@ -21,6 +21,7 @@ use super::socket::Socket;
 use super::timer::Timer;
 use super::unix::UnixSocket;
 use super::{Answer, Errno, Kernel, Result, Wait};
+use crate::native::policy::FIRST_SIMULATED as FIRST;
 
 /// What a number stands for. `dup` makes another number for the same.
 pub(super) struct Open {
@@ -48,8 +49,6 @@ pub(super) struct Events {
     /// Changes whenever something happens that edge-triggered waits report.
     pub(super) version: u64,
 }
-
-const FIRST: c_int = 1_000;
 
 struct Number {
     open: Rc<Open>,
@@ -192,9 +191,9 @@ impl Open {
     }
 }
 
-/// Whether the process has opened a real file under this number.
-pub(super) fn is_real(fd: c_int) -> bool {
-    (libc::STDERR_FILENO + 1..FIRST).contains(&fd)
+/// The standard streams are never closed, also not by `execve`: the next real file would get their number.
+fn is_standard_stream(fd: c_int) -> bool {
+    (libc::STDIN_FILENO..=libc::STDERR_FILENO).contains(&fd)
 }
 
 /// A part of the memory of a process: where it begins, and how long it is.
@@ -324,6 +323,9 @@ impl Kernel {
     }
 
     pub(super) fn close(&mut self, fd: c_int) -> Poll<Result<Answer>> {
+        if is_standard_stream(fd) {
+            return Poll::Ready(Ok(Answer::Value(0)));
+        }
         if !Descriptors::is_simulated(fd) {
             return Poll::Ready(Ok(Answer::Native));
         }
@@ -335,6 +337,9 @@ impl Kernel {
     }
 
     pub(super) fn fcntl(&mut self, fd: c_int, command: c_int, argument: u64) -> Poll<Result<Answer>> {
+        if is_standard_stream(fd) && command == libc::F_SETFD {
+            return Poll::Ready(Ok(Answer::Value(0)));
+        }
         if !Descriptors::is_simulated(fd) {
             return Poll::Ready(Ok(Answer::Native));
         }

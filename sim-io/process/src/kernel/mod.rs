@@ -26,7 +26,7 @@
 //!
 //! Invariants: a call takes no virtual time unless it waits, or `pace` says so; a call that is not in the table fails with ENOSYS and
 //! is reported by its name.
-//! Not here: how calls arrive (`seccomp`).
+//! Not here: how calls arrive, and whether the real kernel may run one (`native`).
 
 mod clocks;
 mod threads;
@@ -49,6 +49,7 @@ mod unix;
 use std::ffi::c_int;
 use std::io;
 use std::pin::Pin;
+use std::rc::Rc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -62,11 +63,13 @@ use syscalls::Sysno;
 use crate::host_call::HostCall;
 use crate::input::Input;
 use crate::memory::{Memory, zeroed};
+use crate::native::grants::Grants;
+use crate::native::policy::{Denial, is_real};
+use crate::native::seccomp::{Answer, SystemCall};
 use crate::output::Output;
 use crate::program::Settings;
-use crate::seccomp::{Answer, SystemCall};
 use clocks::{monotonic, timespec};
-use descriptors::{Descriptors, is_real};
+use descriptors::Descriptors;
 use fifo::Fifos;
 use files::{Files, is_about_locks};
 use futex::Futexes;
@@ -153,6 +156,8 @@ pub(crate) struct Kernel {
     clocks_set: Option<(u64, Phase)>,
     /// A real file that the process has asked for in vain.
     pub(crate) hidden_file: Option<String>,
+    /// The last hidden file that it tried to execute, or to open through a link.
+    pub(crate) denied_file: Option<String>,
     pub(crate) ended: Option<Ended>,
     /// To be delivered before the call returns that sent it.
     pub(crate) sent: Option<Signal>,
@@ -160,12 +165,12 @@ pub(crate) struct Kernel {
 }
 
 impl Kernel {
-    pub(crate) fn new(memory: Memory, settings: Settings) -> Self {
-        let Settings { readable, input, changes_take_time } = settings;
+    pub(crate) fn new(memory: Memory, settings: Settings, grants: Rc<Grants>) -> Self {
+        let Settings { input, changes_take_time, .. } = settings;
         Self {
             memory,
             descriptors: Descriptors::default(),
-            files: Files::new(readable),
+            files: Files::new(grants),
             futexes: Futexes::default(),
             names: Names::default(),
             limits: Limits::default(),
@@ -176,6 +181,7 @@ impl Kernel {
             clocks_at: None,
             clocks_set: None,
             hidden_file: None,
+            denied_file: None,
             ended: None,
             sent: None,
             pace: Pace::new(changes_take_time),
@@ -336,6 +342,9 @@ impl Kernel {
             Sysno::wait4 | Sysno::waitid => done(Err(Errno(libc::ECHILD))),
             Sysno::getrandom => done(self.random(a, b, c)),
             Sysno::uname => Poll::Ready(Ok(Answer::Native)),
+            // The filter lets the harmless options of these two pass.
+            Sysno::prctl => done(self.prctl(a as c_int)),
+            Sysno::madvise => done(self.refuse_option(&format!("madvise, advice {}", c as c_int))),
             Sysno::prlimit64 => done(self.limit(b as u32, c, d)),
             #[cfg(target_arch = "x86_64")]
             Sysno::getrlimit => done(self.limit(a as u32, 0, b)),
@@ -405,6 +414,32 @@ impl Kernel {
         Handle::current().count("system calls that are not supported", 1);
         tracing::warn!(call = name, "a system call is not supported");
         Err(Errno(libc::ENOSYS))
+    }
+
+    /// The same for an option, with the error of a Linux that does not have it.
+    fn refuse_option(&self, name: &str) -> Result<i64> {
+        self.refuse(name).map_err(|_| Errno(libc::EINVAL))
+    }
+
+    /// Records that the policy has denied a call, and returns the error of that call.
+    pub(crate) fn report_denial(&mut self, denial: &Denial) -> Errno {
+        match denial {
+            Denial::Fails(_) => {}
+            Denial::Hidden(path) => {
+                self.denied_file = Some(path.to_string_lossy().into_owned());
+                self.hidden_file.clone_from(&self.denied_file);
+            }
+            Denial::Unlisted(name) => drop(self.refuse(name)),
+        }
+        denial.errno()
+    }
+
+    fn prctl(&self, option: c_int) -> Result<i64> {
+        match option {
+            // In a node, no parent ends, no core is dumped and no debugger attaches.
+            libc::PR_SET_PDEATHSIG | libc::PR_SET_DUMPABLE | libc::PR_SET_PTRACER => Ok(0),
+            _ => self.refuse_option(&format!("prctl, option {option}")),
+        }
     }
 
     /// A message from our own code in the process.

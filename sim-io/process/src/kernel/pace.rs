@@ -8,7 +8,7 @@ use std::time::Duration;
 use sim_runtime::Handle;
 
 use crate::host_call::HostCall;
-use crate::seccomp::SystemCall;
+use crate::native::seccomp::SystemCall;
 
 /// So many calls take no time. A process that makes more works for a while in reality, too, or waits for a clock.
 const FREE_CALLS: u64 = 20_000;

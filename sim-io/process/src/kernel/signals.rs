@@ -18,7 +18,7 @@ use std::fs;
 use syscalls::Sysno;
 
 use super::{Answer, Ended, Errno, Kernel, PROCESS_ID, Result};
-use crate::seccomp::SystemCall;
+use crate::native::seccomp::SystemCall;
 
 /// A signal to the own process.
 #[derive(Copy, Clone, Debug)]

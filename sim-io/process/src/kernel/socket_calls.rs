@@ -14,7 +14,7 @@ use super::options::Options;
 use super::socket::{Received, Socket, Stage};
 use super::unix::UnixSocket;
 use super::{Errno, Kernel, Result};
-use crate::seccomp::SystemCall;
+use crate::native::seccomp::SystemCall;
 
 const TYPE_MASK: c_int = !(libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC);
 

@@ -18,7 +18,7 @@ use sim_runtime::rng;
 use super::{PROCESS_ID, Wait};
 use crate::host_call::HostCall;
 use crate::memory::Memory;
-use crate::seccomp::SystemCall;
+use crate::native::seccomp::SystemCall;
 use crate::spin::Spinning;
 
 /// Wakes the task of the process, unless that looks for woken threads anyway.

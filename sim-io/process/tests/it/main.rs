@@ -1,5 +1,6 @@
 //! The integration tests of this crate, as one executable.
 
+mod confinement;
 mod container;
 mod datagrams;
 mod exec;

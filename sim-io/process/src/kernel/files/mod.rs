@@ -39,7 +39,8 @@ use syscalls::Sysno;
 use super::pipe::Waiting;
 use super::{Answer, Errno, Kernel, Result, Wait};
 use crate::HOME;
-use crate::seccomp::SystemCall;
+use crate::native::grants::Grants;
+use crate::native::seccomp::SystemCall;
 pub(super) use locks::is_about_locks;
 use mapping::Mappings;
 pub(super) use open_file::OpenFile;
@@ -55,15 +56,14 @@ pub(super) struct Files {
     /// Permissions that new files do not get.
     umask: u32,
     /// Real files and folders that the process may read.
-    readable: Vec<PathBuf>,
+    grants: Rc<Grants>,
     mappings: Rc<Mappings>,
     /// Woken when a lock is given up.
     unlocked: Rc<Waiting>,
 }
 
 impl Files {
-    /// `readable` are the real files and folders that the process may read, beside those that every process may.
-    pub(super) fn new(readable: Vec<PathBuf>) -> Self {
+    pub(super) fn new(grants: Rc<Grants>) -> Self {
         let world = Handle::current();
         let folders = world.device::<Disks>().create_initial_folders(world.owner().node, &FOLDERS);
         // An earlier process may have put a file where one of them was.
@@ -71,7 +71,7 @@ impl Files {
         Self {
             folder: PathBuf::from(HOME),
             umask: 0o022,
-            readable,
+            grants,
             mappings: Rc::default(),
             unlocked: Rc::default(),
         }

@@ -22,7 +22,7 @@ use super::system_files::Device;
 use crate::METADATA_CHANGED;
 use crate::kernel::descriptors::{Object, Part};
 use crate::kernel::{Answer, Errno, Kernel, Result, Wait};
-use crate::seccomp::SystemCall;
+use crate::native::seccomp::SystemCall;
 
 pub(super) enum Body {
     File(DiskFile),

@@ -8,11 +8,11 @@
 //! | all others | on the disk of the node |
 //!
 //! Invariant: whether a real file exists has no effect on a path that is not allowed.
+//! Not here: links, flags and kinds of real files (`native::policy`).
 
 use std::ffi::c_int;
-use std::fs::read_link;
 use std::os::unix::ffi::OsStrExt;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -27,42 +27,18 @@ use super::open_file::{Body, OpenFile};
 use super::status::is_fifo;
 use super::system_files;
 use crate::METADATA_CHANGED;
-use crate::kernel::descriptors::{Object, is_real};
+use crate::kernel::descriptors::Object;
 use crate::kernel::{Answer, Errno, Kernel, Result};
-
-/// Code and time zones, which are the same wherever a program runs. A program that cannot find its libraries does not start.
-const ALWAYS_READABLE: [&str; 9] = [
-    "/lib",
-    "/lib64",
-    "/usr/lib",
-    "/usr/lib64",
-    "/usr/local/lib",
-    "/etc/ld.so.cache",
-    "/usr/share/zoneinfo",
-    "/proc/self/exe",
-    "/proc/self/maps",
-];
+use crate::native::lookup::{Lookup, normal};
+use crate::native::policy::is_real;
 
 /// What a path leads to.
 pub(super) enum Location {
     /// On the disk of the node, which may have nothing there.
     Disk(PathBuf),
     System(Body),
-    /// The process reads it by itself.
+    /// The process reads it by itself, if the policy approves.
     Real,
-}
-
-/// Without `.` and `..`. There are no links that these could lead out of.
-fn normal(path: &Path) -> PathBuf {
-    let mut normal = PathBuf::from("/");
-    for component in path.components() {
-        match component {
-            Component::Normal(name) => normal.push(name),
-            Component::ParentDir => drop(normal.pop()),
-            Component::RootDir | Component::CurDir | Component::Prefix(_) => {}
-        }
-    }
-    normal
 }
 
 /// Sets permissions and times of a new file or folder.
@@ -97,15 +73,15 @@ impl Kernel {
         if path.as_os_str().is_empty() {
             return Err(Errno(libc::ENOENT));
         }
-        if path.is_relative() && is_real(folder) {
-            return Ok(Location::Real);
-        }
-        let is_absolute = path.is_absolute();
-        let path = if is_absolute { path } else { self.folder(folder)?.join(path) };
+        let (path, may_be_real) = if path.is_absolute() {
+            (path, true)
+        } else if is_real(folder) {
+            (sim_guard::unwatched(|| Lookup(self.memory.0).open_folder(folder))?.join(path), true)
+        } else {
+            (self.folder(folder)?.join(path), false)
+        };
         let normal = normal(&path);
-        let is_allowed =
-            ALWAYS_READABLE.iter().map(Path::new).chain(self.files.readable.iter().map(PathBuf::as_path));
-        if is_absolute && is_allowed.into_iter().any(|allowed| normal.starts_with(allowed)) {
+        if may_be_real && self.files.grants.is_real(&normal) && system_files::device(&normal).is_none() {
             return Ok(Location::Real);
         }
         Ok(match system_files::find(&normal) {
@@ -211,9 +187,7 @@ impl Kernel {
 
     /// Whether the process runs the program at `path`.
     fn is_executable(&self, path: &Path) -> bool {
-        sim_guard::unwatched(|| {
-            read_link(format!("/proc/{}/exe", self.memory.0)).is_ok_and(|exe| exe == path)
-        })
+        sim_guard::unwatched(|| Lookup(self.memory.0).is_running(path))
     }
 
     /// What is known of the file at `path`, if that is on the disk.

@@ -13,9 +13,10 @@ use super::now;
 use super::open_file::{Body, OpenFile};
 use super::paths::Location;
 use crate::kernel::clocks::timespec;
-use crate::kernel::descriptors::{Object, is_real};
+use crate::kernel::descriptors::Object;
 use crate::kernel::{Answer, Errno, Kernel, Result, USER};
 use crate::memory::zeroed;
+use crate::native::policy::is_real;
 
 /// What is known of a file, folder or other object.
 struct Status {

@@ -22,14 +22,20 @@ pub(super) enum Device {
     Random,
 }
 
+/// The device at `path`. It is simulated even if the node may read the real `/dev`.
+pub(super) fn device(path: &Path) -> Option<Device> {
+    match path.to_str()? {
+        "/dev/null" => Some(Device::Null),
+        "/dev/zero" => Some(Device::Zero),
+        "/dev/random" | "/dev/urandom" => Some(Device::Random),
+        _ => None,
+    }
+}
+
 /// The text or device at `path`, if there is one.
 pub(super) fn find(path: &Path) -> Option<Body> {
     let text = |text: &str| Some(Body::Text(text.as_bytes().to_vec()));
     match path.to_str()? {
-        "/dev/null" => Some(Body::Device(Device::Null)),
-        "/dev/zero" => Some(Body::Device(Device::Zero)),
-        "/dev/random" | "/dev/urandom" => Some(Body::Device(Device::Random)),
-
         "/etc/hosts" => text(&hosts()),
         "/etc/hostname" | "/proc/sys/kernel/hostname" => {
             text(&format!("{}\n", Handle::current().owner().node))
@@ -51,7 +57,7 @@ pub(super) fn find(path: &Path) -> Option<Body> {
         "/proc/sys/net/core/somaxconn" => text("4096\n"),
         "/proc/sys/vm/overcommit_memory" => text("1\n"),
         "/sys/kernel/mm/transparent_hugepage/enabled" => text("always madvise [never]\n"),
-        _ => None,
+        _ => device(path).map(Body::Device),
     }
 }
 

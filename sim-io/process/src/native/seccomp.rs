@@ -3,14 +3,14 @@
 //! ```text
 //!   node process ──system call──► kernel ──Listener::next──► simulation
 //!        ▲  sleeps meanwhile                                     │
-//!        └──────────────── Listener::answer ◄───────────────────┘
+//!        └──────────────── Listener::reply ◄────────────────────┘
 //! ```
 //!
 //! The kernel's filter for system calls (seccomp) can ask another process what a call returns. Calls that only concern memory
 //! and signal masks of the process itself are not asked about.
 //!
 //! Invariant: a call is answered once.
-//! Not here: what the answers are (`kernel`).
+//! Not here: what the answers are (`kernel`), and which calls the real kernel may run (`policy`).
 #![allow(unsafe_code, reason = "these are the kernel's own interfaces")]
 
 use std::ffi::{c_int, c_long, c_uint, c_ulong};
@@ -22,24 +22,7 @@ use std::time::Duration;
 
 use libc::{seccomp_data, seccomp_notif, seccomp_notif_resp, sock_filter, sock_fprog};
 
-/// Calls that a node process makes without asking.
-const NATIVE: &[c_long] = &[
-    libc::SYS_brk,
-    libc::SYS_munmap,
-    libc::SYS_mremap,
-    libc::SYS_mprotect,
-    libc::SYS_madvise,
-    libc::SYS_membarrier,
-    libc::SYS_rseq,
-    libc::SYS_prctl,
-    libc::SYS_rt_sigaction,
-    libc::SYS_rt_sigprocmask,
-    libc::SYS_rt_sigreturn,
-    libc::SYS_sigaltstack,
-    libc::SYS_restart_syscall,
-    #[cfg(target_arch = "x86_64")]
-    libc::SYS_arch_prctl,
-];
+use super::policy::{Arguments, Reply, UNSUPERVISED};
 
 #[cfg(target_arch = "x86_64")]
 const ARCHITECTURE: u32 = 0xc000_003e;
@@ -64,18 +47,25 @@ fn filter() -> Vec<sock_filter> {
         finish(libc::SECCOMP_RET_KILL_PROCESS),
         load(offset_of!(seccomp_data, nr)),
     ];
-    for number in NATIVE {
-        program.extend([unless(*number as u32, 1), finish(libc::SECCOMP_RET_ALLOW)]);
+    let (allow, ask) = (finish(libc::SECCOMP_RET_ALLOW), finish(libc::SECCOMP_RET_USER_NOTIF));
+    for (number, arguments) in UNSUPERVISED {
+        let rule = match arguments {
+            Arguments::Any => vec![allow],
+            Arguments::Only(index, ranges) => {
+                let tests = ranges.iter().flat_map(|range| {
+                    [
+                        instruction(libc::BPF_JMP | libc::BPF_JGE | libc::BPF_K, 0, 2, *range.start() as u32),
+                        instruction(libc::BPF_JMP | libc::BPF_JGT | libc::BPF_K, 1, 0, *range.end() as u32),
+                        allow,
+                    ]
+                });
+                [argument(*index)].into_iter().chain(tests).chain([ask]).collect()
+            }
+        };
+        program.push(unless(*number as u32, u8::try_from(rule.len()).expect("a rule is short")));
+        program.extend(rule);
     }
-    // Memory without a file.
-    program.extend([
-        unless(libc::SYS_mmap as u32, 4),
-        argument(4),
-        unless(u32::MAX, 1),
-        finish(libc::SECCOMP_RET_ALLOW),
-        finish(libc::SECCOMP_RET_USER_NOTIF),
-        finish(libc::SECCOMP_RET_USER_NOTIF),
-    ]);
+    program.push(ask);
     program
 }
 
@@ -116,7 +106,7 @@ pub(crate) enum Answer {
     Value(i64),
     /// An error, by its number.
     Error(c_int),
-    /// What the operating system makes of it.
+    /// What the operating system makes of it, if the policy approves.
     Native,
     /// The same, once the process has our `descriptor` as `number`.
     NativeWith {
@@ -215,12 +205,13 @@ impl Listener {
         if given < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
     }
 
-    /// Has `call` return. A process that was killed meanwhile needs no answer.
-    pub(crate) fn answer(&self, call: &SystemCall, answer: Answer) {
+    /// Has a call return. A process that was killed meanwhile needs no answer.
+    pub(crate) fn reply(&self, reply: Reply) {
+        let call = reply.call();
         // SAFETY: zeros are valid.
         let mut response: seccomp_notif_resp = unsafe { zeroed() };
         response.id = call.id;
-        match answer {
+        match reply.answer() {
             Answer::Value(value) => response.val = value,
             Answer::Error(number) => response.error = -number,
             Answer::Native => response.flags = libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32,

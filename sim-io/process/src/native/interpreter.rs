@@ -1,0 +1,110 @@
+//! The files that Linux loads in one `execve`: the program, the interpreter of a script, and the dynamic linker.
+
+use std::ffi::OsStr;
+use std::fs::{File, FileType};
+use std::iter;
+use std::mem::offset_of;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+
+use libc::{Elf64_Ehdr, Elf64_Phdr};
+
+use super::lookup::{LastLink, Lookup, Target};
+
+/// Linux loads at most five nested scripts, an executable and its dynamic linker.
+const MAX_FILES: usize = 7;
+/// Linux reads this much of a script (`BINPRM_BUF_SIZE`).
+const HEAD_BYTES: usize = 256;
+
+/// `program` and its interpreters, in the order in which Linux opens them.
+#[expect(clippy::disallowed_methods, reason = "programs are real files")]
+pub(super) fn loaded_files(lookup: Lookup, program: &Path) -> impl Iterator<Item = Target> + use<> {
+    let next = move |target: &Target| {
+        // Opening a pipe or a device has effects.
+        if !target.kind.as_ref().is_ok_and(FileType::is_file) {
+            return None;
+        }
+        let file = File::open(lookup.for_simulator(&target.path)).ok()?;
+        Some(lookup.resolve(&interpreter(&file)?, LastLink::Follow))
+    };
+    iter::successors(Some(lookup.resolve(program, LastLink::Follow)), next).take(MAX_FILES)
+}
+
+fn interpreter(file: &File) -> Option<PathBuf> {
+    let head = read(file, 0, HEAD_BYTES)?;
+    let name = match &head[..] {
+        [b'#', b'!', rest @ ..] => {
+            let line = rest.split(|byte| b"\n\0".contains(byte)).next()?;
+            line.split(|byte| b" \t".contains(byte)).find(|word| !word.is_empty())?.to_vec()
+        }
+        // The filter ends a 32-bit program at its first system call.
+        [0x7f, b'E', b'L', b'F', libc::ELFCLASS64, ..] => dynamic_linker(file, &head)?,
+        _ => return None,
+    };
+    Some(OsStr::from_bytes(&name).into())
+}
+
+fn dynamic_linker(file: &File, head: &[u8]) -> Option<Vec<u8>> {
+    const ENTRY_BYTES: usize = size_of::<Elf64_Phdr>();
+    let table_at = u64::from_ne_bytes(field(head, offset_of!(Elf64_Ehdr, e_phoff))?);
+    let count = u16::from_ne_bytes(field(head, offset_of!(Elf64_Ehdr, e_phnum))?);
+    let table = read(file, table_at, usize::from(count) * ENTRY_BYTES)?;
+    let entry = table.chunks(ENTRY_BYTES).find(|entry| entry.starts_with(&libc::PT_INTERP.to_ne_bytes()))?;
+    let name_at = u64::from_ne_bytes(field(entry, offset_of!(Elf64_Phdr, p_offset))?);
+    let name = read(file, name_at, libc::PATH_MAX as usize)?;
+    name.split(|byte| *byte == 0).next().filter(|name| !name.is_empty()).map(Vec::from)
+}
+
+fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
+    bytes.get(offset..)?.first_chunk().copied()
+}
+
+/// At most `len` bytes.
+fn read(file: &File, offset: u64, len: usize) -> Option<Vec<u8>> {
+    let mut bytes = vec![0; len];
+    let count = file.read_at(&mut bytes, offset).ok()?;
+    bytes.truncate(count);
+    Some(bytes)
+}
+
+#[cfg(test)]
+mod tests {
+    use sim_runtime::rng::hash_bytes;
+
+    use super::*;
+    use crate::memory::create_memory_file;
+
+    fn interpreter_of(bytes: &[u8]) -> Option<PathBuf> {
+        let file = create_memory_file("program").unwrap();
+        file.write_all_at(bytes, 0).unwrap();
+        interpreter(&file)
+    }
+
+    #[test]
+    fn a_script_names_its_interpreter_in_the_first_word() {
+        for script in ["#!/bin/sh", "#!/bin/sh\nls", "#! \t/bin/sh -e\n"] {
+            assert_eq!(interpreter_of(script.as_bytes()), Some("/bin/sh".into()), "{script:?}");
+        }
+        for script in ["", "#!", "#! \n/bin/sh", " #!/bin/sh"] {
+            assert_eq!(interpreter_of(script.as_bytes()), None, "{script:?}");
+        }
+    }
+
+    #[test]
+    #[expect(clippy::disallowed_methods, reason = "programs are real files")]
+    fn a_damaged_executable_gives_a_valid_path_or_none() {
+        let intact = read(&File::open("/proc/self/exe").unwrap(), 0, 2_048).unwrap();
+        assert!(interpreter_of(&intact).is_some_and(|linker| linker.is_file()));
+        for seed in 0..2_000 {
+            let random = |draw: u8| hash_bytes(seed, &[draw]) as usize;
+            let mut bytes = intact.clone();
+            (1..8).for_each(|draw| bytes[random(draw) % HEAD_BYTES] = random(draw + 8) as u8);
+            bytes.truncate(random(0) % intact.len());
+            if let Some(path) = interpreter_of(&bytes) {
+                let name = path.as_os_str().as_bytes();
+                assert!(!name.is_empty() && !name.contains(&0), "seed {seed}: {path:?}");
+            }
+        }
+    }
+}

@@ -71,6 +71,7 @@ pub mod liveness;
 pub mod fidelity;
 pub mod premises;
 pub mod property;
+mod deprecated;
 
 pub use clients::{Call, Recorder};
 pub use cluster::Cluster;
@@ -80,3 +81,6 @@ pub use instrumented::Instrumented;
 pub use judge::Judge;
 pub use observer::RecordObserver;
 pub use property::{Premise, Property};
+
+#[allow(deprecated)]
+pub use crate::deprecated::{Witness, shadow, truth, witness};

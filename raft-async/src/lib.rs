@@ -88,6 +88,7 @@ pub mod kv;
 pub mod trace;
 pub mod moments;
 pub mod mutant;
+mod deprecated;
 
 /// For operators: members, leaders, lost disks, and servers that stop.
 ///
@@ -103,3 +104,6 @@ pub use mutant::{Mutant, Planted};
 pub use server::{ELECTION_TIMEOUT, run};
 pub use sessions::Sessions;
 pub use transport::Transport;
+
+#[allow(deprecated)]
+pub use crate::deprecated::{Carrier, Machine, hard_state, image, link, progress, wal};

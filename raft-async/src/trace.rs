@@ -13,6 +13,9 @@ use crate::types::{Command, Term, extend_digest};
 use sim_runtime::Handle;
 use sim_runtime::trace::Word;
 
+#[allow(deprecated)]
+pub use crate::deprecated::{AppendAnswered, VoteAnswered, VoteAsked};
+
 /// A role, in [`Became`].
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[repr(u8)]

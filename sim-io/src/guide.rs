@@ -8,9 +8,13 @@
 //! | [In CI](in_ci) | tests on each commit, and longer searches |
 //! | [How it works](how_it_works) | what happens in a run, and what a result means |
 //! | [Fault model](fault_model) | the effects of faults on messages and files |
+//! | [Upgrading](upgrading) | programs and files of earlier releases |
 //!
 //! The text is in `sim-io/docs`. Its links lead to files. The links before each text replace them here: of two definitions of a
 //! link, the first counts.
+
+#[doc = include_str!("../docs/upgrading.md")]
+pub mod upgrading {}
 
 /// [Your own protocol]: your_protocol
 /// [Reading a failure]: reading_a_failure

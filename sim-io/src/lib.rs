@@ -70,6 +70,7 @@ pub mod simulation;
 pub mod checks;
 #[doc(hidden)]
 pub mod compiled;
+mod deprecated;
 
 pub use sim_runner as runner;
 pub use sim_runtime as runtime;

@@ -34,6 +34,7 @@
 //! | `search` | shortcuts for searches and checks of determinism |
 //! | `stories` | the explanation of a run |
 //! | `check` | validation of timelines from files |
+//! | `deprecated` | functions and timelines of release 97254d4 |
 //!
 //! Not here: many seeds (`sim_runner::campaign`), protocols.
 
@@ -54,6 +55,7 @@ mod scenario;
 mod search;
 mod stories;
 mod check;
+mod deprecated;
 
 use std::any::{type_name, type_name_of_val};
 use std::collections::BTreeSet;
@@ -73,6 +75,8 @@ use sim_runtime::{NodeId, World};
 
 pub use check::check;
 pub use config::{Clock, Parameters, SimulationConfig};
+#[allow(deprecated)]
+pub use deprecated::{parameter, processes, processes_in, read_timeline};
 pub use draws::Draws;
 pub use lasting::LastingFault;
 pub use phase::Phase;
@@ -148,6 +152,7 @@ pub struct Simulation<P = ()> {
     config: SimulationConfig<P>,
     choices: Choices<P>,
     signature: fn() -> Box<dyn Signature>,
+    named_parameters: deprecated::NamedParameters,
     reads: Option<Reads>,
     framing: Option<Framing>,
     story: Option<ReadStory<P>>,
@@ -221,6 +226,7 @@ impl<P: Parameters> Simulation<P> {
             config: SimulationConfig::new(parameters),
             choices: Choices::default(),
             signature: || Box::new(General::default()),
+            named_parameters: deprecated::NamedParameters::new(),
             reads: None,
             framing: None,
             story: None,

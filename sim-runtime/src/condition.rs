@@ -127,6 +127,7 @@ pub const ALL_CONDITIONS: &str = "*";
 #[serde(deny_unknown_fields)]
 pub struct Override {
     /// The name of the condition, or [`ALL_CONDITIONS`].
+    #[serde(alias = "field")]
     pub condition: String,
     /// The link, disk, node or task that it concerns; all of them if absent.
     pub key: Option<u64>,
@@ -143,6 +144,7 @@ pub struct Override {
 #[serde(rename_all = "snake_case")]
 pub enum Set {
     /// Nothing happens: every chance fails, every range gives its low end.
+    #[serde(alias = "calm")]
     Disabled,
     /// These bits.
     Bits(u64),

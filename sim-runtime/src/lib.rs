@@ -99,6 +99,7 @@ pub mod monitor;
 mod process_exit;
 pub mod frames;
 pub mod words;
+mod deprecated;
 
 pub use executor::WAKE_HOLD;
 pub use handle::Handle;
@@ -107,3 +108,22 @@ pub use options::Options;
 pub use rng::{rng, rng_named};
 pub use task::{JoinError, JoinHandle, spawn, task, yield_now};
 pub use world::World;
+
+#[allow(deprecated)]
+pub use sim_macros::sim_runtime_test as test;
+
+// These are in `sim-runner`, which depends on this crate. The compiler quotes the line in its error for an old import.
+#[cfg(false)]
+pub use sim_io::runner::campaign; // moved: see sim-io/docs/upgrading.md
+#[cfg(false)]
+pub use sim_io::runner::check_determinism; // moved: see sim-io/docs/upgrading.md
+#[cfg(false)]
+pub use sim_io::runner::determinism; // moved: see sim-io/docs/upgrading.md
+#[cfg(false)]
+pub use sim_io::runner::explore; // moved: see sim-io/docs/upgrading.md
+#[cfg(false)]
+pub use sim_io::runner::scenario; // moved: see sim-io/docs/upgrading.md
+#[cfg(false)]
+pub use sim_io::runner::shrink; // moved: see sim-io/docs/upgrading.md
+#[cfg(false)]
+pub use sim_io::runner::testing; // moved: see sim-io/docs/upgrading.md

@@ -98,7 +98,7 @@ fn names() -> MutexGuard<'static, BTreeSet<&'static str>> {
     NAMES.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-fn kept(name: String) -> &'static str {
+pub(crate) fn kept(name: String) -> &'static str {
     let mut names = names();
     if let Some(known) = names.get(name.as_str()) {
         return known;

@@ -35,6 +35,7 @@ pub trait Scheduler {
 pub enum Schedule {
     /// By hash of (task identity, bucket of 2 ms).
     #[default]
+    #[serde(alias = "field")]
     Shuffled,
     /// In order of waking.
     Fifo,

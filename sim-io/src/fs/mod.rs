@@ -68,3 +68,6 @@ pub use folders::{
 pub use names::FileId;
 pub use options::OpenOptions;
 pub use syncs::FSYNC_IN_FLIGHT;
+
+#[allow(deprecated)]
+pub use crate::deprecated::{FSYNC_WINDOW, Trouble};

@@ -45,3 +45,6 @@ pub use incident::Incident;
 pub use plan::{Aim, Plan, PlanConfig};
 pub use planned::{Links, PlannedFault, Target, When};
 pub(crate) use words::{describe, percent, speed};
+
+#[allow(deprecated)]
+pub use crate::deprecated::{fault, kind, lively};

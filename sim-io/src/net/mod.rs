@@ -88,3 +88,6 @@ pub use tcp::{
     Incoming, OwnedReadHalf, OwnedWriteHalf, ReadHalf, Tcp, TcpConfig, TcpListener, TcpStream, WriteHalf,
 };
 pub use udp::{MAX_DATAGRAM_BYTES, UdpSocket};
+
+#[allow(deprecated)]
+pub use crate::deprecated::Burst;

@@ -4,7 +4,7 @@
 //!   Simulation ──begin──► CurrentPhase ──written into its memory──► node process ──► Run::phase, Run::until
 //! ```
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::sync::OnceLock;
 use std::thread;
 use std::time::Duration;
@@ -12,6 +12,8 @@ use std::time::Duration;
 use futures::channel::oneshot;
 use sim_runtime::Handle;
 use sim_runtime::device::{Device, DeviceId};
+
+use super::deprecated::RunSettings;
 
 /// The phases of a run, in their order.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -29,16 +31,19 @@ pub enum Phase {
 
 /// The phase of a world, for code that does not know the type of its run.
 #[derive(Debug)]
-pub struct CurrentPhase(Cell<Phase>);
+pub struct CurrentPhase {
+    phase: Cell<Phase>,
+    pub(super) settings: RefCell<RunSettings>,
+}
 
 impl CurrentPhase {
     /// The phase.
     pub fn get(&self) -> Phase {
-        self.0.get()
+        self.phase.get()
     }
 
     pub(super) fn set(&self, phase: Phase) {
-        self.0.set(phase);
+        self.phase.set(phase);
     }
 }
 
@@ -46,7 +51,7 @@ impl Device for CurrentPhase {
     const ID: DeviceId = DeviceId(3);
 
     fn new(_world: &Handle) -> Self {
-        Self(Cell::new(Phase::Faults))
+        Self { phase: Cell::new(Phase::Faults), settings: RefCell::default() }
     }
 
     fn fire(&self, _world: &Handle, _token: u64) {}

@@ -80,6 +80,7 @@ impl<P: Parameters> Simulation<P> {
             ..Options::default()
         };
         let mut world = context.world(timeline.seed, options);
+        self.publish_settings(&world.handle(), timeline);
         let recording = is_recorded.then(|| Recording::start(&mut world));
         self.observers.iter().for_each(|observer| observer(&run, &mut world));
         world.attach(watch);

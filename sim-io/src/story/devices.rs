@@ -12,7 +12,7 @@ use crate::records as io;
 
 /// What has to be remembered to say what follows from what.
 #[derive(Debug, Default)]
-pub(super) struct Devices {
+pub(crate) struct Devices {
     down: BTreeMap<NodeId, u64>,
     faults: BTreeMap<u64, u64>,
     latest_fault: Option<u64>,
@@ -43,7 +43,7 @@ impl Devices {
         self.files.get(&(node, file)).cloned().unwrap_or_else(|| format!("file {file}"))
     }
 
-    pub(super) fn describe(&mut self, ordinal: u64, record: &Record) -> Description {
+    pub(crate) fn describe(&mut self, ordinal: u64, record: &Record) -> Description {
         let description = self.of_record(ordinal, record);
         let origin = if description.origin == Origin::Fault { Origin::Fault } else { Origin::Device };
         description.by(origin)

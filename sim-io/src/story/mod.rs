@@ -32,7 +32,7 @@ pub mod description;
 pub mod frames;
 mod resp;
 mod plain;
-mod devices;
+pub(crate) mod devices;
 pub mod entries;
 pub mod proof;
 pub mod causal_slice;
@@ -61,3 +61,6 @@ pub use proof::Proof;
 pub use removable::Removable;
 pub use spans::{TimelineSpan, spans};
 pub use tape::{Recording, Tape};
+
+#[allow(deprecated)]
+pub use crate::deprecated::{Deed, Deeds, Reach, Told, deeds, past, told, usual_words};

@@ -35,11 +35,15 @@ pub mod interrupt;
 pub mod support;
 #[cfg(interposed)]
 mod interpose;
+mod deprecated;
 
 pub use host_call::{Clock, HostCall, Variable};
 pub use interrupt::ThreadSlot;
 pub use support::GuardSupport;
 pub use watch::{ReadClock, Watcher, set_process_clock, set_thread_hook, unwatched, watched};
+
+#[allow(deprecated)]
+pub use crate::deprecated::{Door, STANDS, Standing, door, standing};
 
 /// Whether host calls are intercepted: with the feature `interpose`, on a supported platform.
 pub const IS_ACTIVE: bool = cfg!(interposed);

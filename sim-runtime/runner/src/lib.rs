@@ -36,6 +36,7 @@ pub mod shrink;
 pub mod explore;
 pub mod determinism;
 mod target;
+mod deprecated;
 
 pub use determinism::check_determinism;
 pub use scenario::{Scenario, Timeline};

@@ -55,6 +55,9 @@ use divergence::Answer;
 use perform::perform;
 use process::{Children, Part};
 
+#[allow(deprecated)]
+pub use crate::deprecated::DoorNote;
+
 /// How to check.
 #[derive(Clone, Debug)]
 pub struct Settings {

@@ -27,8 +27,10 @@ use crate::scenario::{Scenario, Timeline, run_in};
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Change {
     /// Sets a condition, see [`Override`].
+    #[serde(alias = "field")]
     Condition {
         /// Its name; [`sim_runtime::condition::ALL_CONDITIONS`] for all, and the streams of programs too.
+        #[serde(alias = "field")]
         condition: String,
         /// At which key; at all when absent.
         key: Option<u64>,

@@ -35,6 +35,9 @@ use crate::scenario::{Scenario, Timeline};
 pub use disable::{disable_conditions, disable_in_part};
 use trial::{Candidates, Runner, Seeded, Wanted};
 
+#[allow(deprecated)]
+pub use crate::deprecated::{calmer, calmer_in_part};
+
 /// How to shrink.
 #[derive(Clone, Debug)]
 pub struct Settings {

@@ -14,13 +14,19 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand, ValueEnum};
 use sim_cli::out::Out;
 use sim_cli::timeline_file::arguments_among;
-use sim_cli::{Error, Program, Status, execute};
+use sim_cli::{Error, Program, execute};
+pub use sim_cli::{Status, Workers};
 
-use crate::check_history::{self, CheckHistoryArgs};
+use crate::check_history;
+pub use crate::check_history::CheckHistoryArgs;
 #[cfg(feature = "guard")]
 use crate::engine::Engine;
-use crate::mutants::{self, MutantsArgs};
-use crate::raft::Raft;
+pub use crate::mutants::MutantsArgs;
+use crate::mutants::deprecated::{Features, MutantsCommand, ReportCommand};
+use crate::raft::{Raft, format_1};
+
+#[allow(deprecated)]
+pub use crate::deprecated::{Initial, Mutants, ResultFile, Unusable, create, write_json, write_text};
 
 /// A protocol to test.
 #[derive(ValueEnum, Copy, Clone, PartialEq, Eq, Debug)]
@@ -44,6 +50,30 @@ struct Flags<F: Args> {
     own: F,
 }
 
+/// Flags of Raft.
+#[derive(Args, Clone, Debug)]
+struct RaftFlags {
+    #[command(flatten)]
+    raft: Raft,
+    #[command(flatten)]
+    features: Features,
+}
+
+impl RaftFlags {
+    fn of(command: &sim_cli::Command<Flags<Self>>) -> Option<&Self> {
+        let flags = match command {
+            sim_cli::Command::Campaign(args) => &args.flags,
+            sim_cli::Command::Replay(args) => &args.flags,
+            sim_cli::Command::Shrink(args) => &args.flags,
+            sim_cli::Command::Explore(args) => &args.flags,
+            sim_cli::Command::CheckDeterminism(args) => &args.flags,
+            sim_cli::Command::Bench(args) => &args.flags,
+            sim_cli::Command::Merge(_) => return None,
+        };
+        Some(&flags.values.own)
+    }
+}
+
 /// Flags of Paxos.
 #[derive(Args, Clone, Debug)]
 struct Paxos {
@@ -60,12 +90,12 @@ fn paxos_mutants() -> impl Iterator<Item = &'static str> {
 #[derive(Subcommand, Debug)]
 enum Command {
     #[command(flatten)]
-    Any(sim_cli::Command<Flags<Raft>>),
+    Any(sim_cli::Command<Flags<RaftFlags>>),
     /// Measure for each planted defect the number of seeds and the CPU time until it is caught.
     ///
     /// Exit status: 0 if all defects were caught; 1 if a control raised an alarm; 3 if a defect was not caught in any range,
     /// or the search was interrupted.
-    Mutants(MutantsArgs),
+    Mutants(MutantsCommand),
     /// Check recorded histories for linearizability, and explain violations.
     CheckHistory(CheckHistoryArgs),
     /// Test a storage engine with power losses, up to the first failure, and explain that.
@@ -74,13 +104,16 @@ enum Command {
     // For the help: `with_long_command` replaces it in other cases.
     #[cfg(feature = "guard")]
     Engine(Engine),
+    #[command(flatten)]
+    Report(ReportCommand),
 }
 
 impl Command {
     fn results(&self) -> Vec<&Path> {
         match self {
             Self::Any(command) => command.results(),
-            Self::Mutants(args) => args.result.json.as_deref().into_iter().collect(),
+            Self::Mutants(command) => command.args.result.json.as_deref().into_iter().collect(),
+            Self::Report(command) => command.result().into_iter().collect(),
             Self::CheckHistory(args) => {
                 [&args.result.json, &args.html].into_iter().filter_map(Option::as_deref).collect()
             }
@@ -92,9 +125,16 @@ impl Command {
     fn run(&self, out: &mut Out) -> Result<Status, Error> {
         match self {
             Self::Any(command) => {
-                command.run(&Program::new(|flags: &Flags<Raft>| flags.own.simulation()), out)
+                if let Some(RaftFlags { raft, features }) = RaftFlags::of(command) {
+                    features.check(raft.profile)?;
+                }
+                let program = Program::new(|Flags { own, .. }: &Flags<RaftFlags>| {
+                    own.raft.simulation_without(own.features.without())
+                });
+                command.run(&program.with_migration(format_1::migrate), out)
             }
-            Self::Mutants(args) => mutants::run(args, out),
+            Self::Mutants(command) => command.run(out),
+            Self::Report(command) => command.run(out),
             Self::CheckHistory(args) => check_history::run(args, out),
             #[cfg(feature = "guard")]
             Self::Engine(_) => unreachable!("`main` replaces it by `campaign`"),

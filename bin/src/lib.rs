@@ -21,3 +21,7 @@ pub mod mutants;
 pub mod check_history;
 #[cfg(feature = "guard")]
 mod engine;
+mod deprecated;
+
+#[allow(deprecated)]
+pub use crate::deprecated::{out, say, seeds, signals};

@@ -17,6 +17,7 @@ mod search;
 mod report;
 mod statistics;
 mod cpu;
+pub(crate) mod deprecated;
 
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
@@ -25,6 +26,7 @@ use sim_cli::files::{create, write_json};
 use sim_cli::out::{Out, print_error};
 use sim_cli::{Error, ResultFile, Status, Workers, say, signals};
 
+use crate::raft::features::Without;
 use crate::raft::{Profile, Raft, mutant, mutant_names};
 use report::Report;
 use search::{Defect, Search};
@@ -95,17 +97,27 @@ fn mutants(text: &str) -> Result<Mutants, String> {
 ///
 /// # Errors
 /// When a file cannot be written, signal handlers cannot be installed, or no defects are compiled in.
-#[expect(clippy::disallowed_methods, reason = "the duration is real time")]
 pub fn run(args: &MutantsArgs, out: &mut Out) -> Result<Status, Error> {
+    run_without(args, Without::default(), out)
+}
+
+/// Checks that defects can be planted, and returns settings that a signal stops.
+fn prepare(workers: Workers) -> Result<Settings, Error> {
     if !cfg!(feature = "mutants") {
         return Err(Error::Other("this binary was built without the feature `mutants`".to_owned()));
     }
-    let settings = Settings { jobs: args.workers.count(), ..Settings::default() };
+    let settings = Settings { jobs: workers.count(), ..Settings::default() };
     signals::install(&settings.stop)?;
+    Ok(settings)
+}
+
+#[expect(clippy::disallowed_methods, reason = "the duration is real time")]
+fn run_without(args: &MutantsArgs, without: Without, out: &mut Out) -> Result<Status, Error> {
+    let settings = prepare(args.workers)?;
     let file = create(args.result.json.as_deref())?;
     let started = Instant::now();
-    let Searched { defects, interrupted } = search(args, &settings);
-    let report = Report::of(args, &defects);
+    let Searched { defects, interrupted } = search(args, without, &settings);
+    let report = Report::of(args, without, &defects);
     report.print(out);
     let runs: u64 = defects.iter().flat_map(|defect| &defect.ranges).map(|range| range.runs).sum();
     let seconds = started.elapsed().as_secs_f64();
@@ -140,8 +152,13 @@ struct Searched {
 
 /// Searches for the defects in `args`.
 #[expect(clippy::disallowed_methods, reason = "progress is reported in real time")]
-fn search(args: &MutantsArgs, settings: &Settings) -> Searched {
-    let search = Search::new(&Raft::of(args.profile), &args.mutants(), args.budget, args.repeat);
+fn search(args: &MutantsArgs, without: Without, settings: &Settings) -> Searched {
+    let search = Search::new(
+        Raft::of(args.profile).simulation_without(without),
+        &args.mutants(),
+        args.budget,
+        args.repeat,
+    );
     let search = Arc::new(search.until_expected(args.expected));
     let started = Instant::now();
     let mut told = started;

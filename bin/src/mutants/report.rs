@@ -17,6 +17,7 @@ use sim_cli::{command_line, say};
 use super::MutantsArgs;
 use super::statistics::{Rate, Spread, wilson};
 use crate::raft::Profile;
+use crate::raft::features::{Feature, Without};
 
 /// The results for one defect.
 struct Row {
@@ -109,16 +110,18 @@ pub(super) fn pooled(ranges: &[Range]) -> (Rate, u64) {
 /// The whole report.
 pub(super) struct Report<'a> {
     args: &'a MutantsArgs,
+    without: Vec<&'static str>,
     rows: Vec<Row>,
     controls: Vec<(&'static str, &'a Range)>,
 }
 
 impl<'a> Report<'a> {
-    pub(super) fn of(args: &'a MutantsArgs, defects: &'a [Defect]) -> Self {
+    pub(super) fn of(args: &'a MutantsArgs, without: Without, defects: &'a [Defect]) -> Self {
         let (controls, defects): (Vec<_>, Vec<_>) = defects.iter().partition(|defect| defect.is_control());
         let control = |defect: &&'a Defect| (defect.mutant.name(), &defect.ranges[0]);
         Self {
             args,
+            without: without.features().map(Feature::name).collect(),
             rows: defects.into_iter().map(Row::of).collect(),
             controls: controls.iter().map(control).collect(),
         }
@@ -128,6 +131,7 @@ impl<'a> Report<'a> {
         let control = |(name, range): &(&str, &Range)| json!({ "name": name, "seeds": range.runs, "alarms": range.failed, "premise": range.premise });
         json!({
             "profile": self.args.profile.to_string(),
+            "without": self.without,
             "budget": self.args.budget,
             "ranges": self.args.repeat,
             "until_expected": self.args.expected,
@@ -207,7 +211,10 @@ impl<'a> Report<'a> {
         print(table, out);
         let profile = self.args.profile;
         let is_default = profile == Profile::default();
-        let flags = if is_default { vec![] } else { vec!["--profile".to_owned(), profile.to_string()] };
+        let mut flags = if is_default { vec![] } else { vec!["--profile".to_owned(), profile.to_string()] };
+        if !self.without.is_empty() {
+            flags.extend(["--without".to_owned(), self.without.join(",")]);
+        }
         let command = command_line(&["replay", "FIRST", "--mutant", "DEFECT"], &flags);
         say!(out, "reproduce: {command}");
     }

@@ -20,7 +20,7 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
 use super::cpu::thread_cpu_us;
-use crate::raft::{Parameters, Raft};
+use crate::raft::Parameters;
 
 /// The result of one range of seeds.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -89,7 +89,7 @@ fn abbreviation(oracle: &str) -> &str {
 
 /// All that objected, if it makes a catch of `mutant`. A crash is a symptom, and a catch only where the registry says
 /// that it is all there is to see; fidelity says that a server and its records part ways, which is no harm yet.
-fn catch(mutant: Mutant, failures: &[Failure], seed: u64) -> Option<Catch> {
+pub(super) fn catch(mutant: Mutant, failures: &[Failure], seed: u64) -> Option<Catch> {
     let wrong = failures.iter().filter(|failure| failure.category.is_failure());
     let oracles: BTreeSet<String> = wrong.map(|failure| oracle(failure).to_owned()).collect();
     let is_expected = |oracle: &String| mutant.row().expected.contains(&abbreviation(oracle));
@@ -127,14 +127,14 @@ fn decode(code: u64) -> (usize, u64) {
 
 impl Search {
     /// `ranges` of `budget` seeds for each mutant, the same for all; one for a control, which nothing should end.
-    pub(super) fn new(raft: &Raft, mutants: &[Mutant], budget: u64, ranges: u64) -> Self {
+    pub(super) fn new(raft: Simulation<Parameters>, mutants: &[Mutant], budget: u64, ranges: u64) -> Self {
         let defect = |mutant: &Mutant| {
             let ranges = if mutant.row().part == Part::Control { 1 } else { ranges };
             let range = |n: u64| Range { before: n * budget, ..Range::default() };
             Defect { mutant: *mutant, ranges: (0..ranges).map(range).collect() }
         };
         let defects = Mutex::new(mutants.iter().map(defect).collect());
-        Self { raft: raft.simulation(), budget, expected_only: false, defects }
+        Self { raft, budget, expected_only: false, defects }
     }
 
     /// A range goes on until an oracle objects of which the catalogue expects it.
@@ -236,10 +236,10 @@ mod tests {
     use sim_runtime::verdict::Findings;
 
     use super::*;
-    use crate::raft::Profile;
+    use crate::raft::{Profile, Raft};
 
     fn search(mutants: &[Mutant], budget: u64, ranges: u64, jobs: usize) -> Vec<Defect> {
-        let search = Arc::new(Search::new(&Raft::of(Profile::Swarm), mutants, budget, ranges));
+        let search = Arc::new(Search::new(Raft::of(Profile::Swarm).simulation(), mutants, budget, ranges));
         let (mut defects, interrupted) = search.run(&Settings { jobs, ..Settings::default() }, |_| {});
         assert!(!interrupted);
         defects.iter_mut().flat_map(|defect| &mut defect.ranges).for_each(|range| range.cpu_us = 0);
@@ -272,7 +272,8 @@ mod tests {
     fn a_range_can_go_on_until_an_expected_oracle_objects() {
         let ranges = |expected_only| {
             let raft = Raft::of(Profile::Swarm);
-            let search = Search::new(&raft, &[Mutant::UnpersistedVote], 60, 4).until_expected(expected_only);
+            let search = Search::new(raft.simulation(), &[Mutant::UnpersistedVote], 60, 4)
+                .until_expected(expected_only);
             Arc::new(search).run(&Settings::default(), |_| {}).0.remove(0).ranges
         };
         let seeds = |ranges: &[Range]| -> Vec<_> {

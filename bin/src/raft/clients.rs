@@ -23,7 +23,7 @@ use std::time::Duration;
 use oracles::Recorder;
 use raft_async::types::{Key, Op, OpReply, Sequence, SessionId, Value};
 use raft_async::{Client, ClientConfig, Unknown};
-use sim_io::simulation::Phase;
+use sim_io::simulation::{ENDLESS_OPERATIONS, Phase};
 use sim_runtime::condition::Condition;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::mix;
@@ -55,6 +55,11 @@ pub(super) fn allow_recovery(config: &mut Config) {
     config.grace_ms = recovery.as_millis() as u64 + config.parameters.operation_timeout_ms;
 }
 
+/// The entry of `omitted` that leaves out a whole lane, other than the first. In format 1, clients differ in their lanes.
+pub(super) fn whole_lane(client: u16, lane: u16) -> (u16, u64) {
+    (client, ENDLESS_OPERATIONS + u64::from(lane))
+}
+
 /// Main function of a client.
 pub(super) async fn run(me: Node) {
     let lanes = me.parameters().outstanding;
@@ -64,6 +69,7 @@ pub(super) async fn run(me: Node) {
         Rc::new(Shared { me, sessions: Cell::new(0), processes: Cell::new(0), session: RefCell::new(None) });
     let mut first = Lane::new(0, shared.clone());
     let others: Vec<_> = (1..lanes)
+        .filter(|lane| !shared.me.config().omitted.contains(&whole_lane(shared.me.workload(), *lane)))
         .map(|lane| {
             let mut lane = Lane::new(lane, shared.clone());
             task("lane").key(u64::from(lane.number)).spawn(async move { lane.work().await })

@@ -9,11 +9,15 @@
 //! | `cluster_stats` | statistics of the cluster |
 //! | `state_signature` | signature of a cluster state, for searches |
 //! | [`story`] | explanation of a run in Raft's words |
+//! | [`format_1`] | migration of timeline files of format 1 |
+//! | [`features`] | features of the swarm that `--without` switches off |
 //!
 //! Not here: phases, faults, shrinking (`sim_io::simulation`), the properties (crate `oracles`).
 
 pub mod parameters;
 pub mod story;
+pub mod format_1;
+pub mod features;
 mod swarm;
 mod plans;
 mod clients;
@@ -42,6 +46,9 @@ use sim_runtime::{Handle, World};
 use cluster_stats::{ClusterStats, ReplicationLag};
 pub use parameters::{Config, Parameters};
 use state_signature::StateSignature;
+
+#[allow(deprecated)]
+pub use crate::deprecated::{Expected, Milestones, Saved, Unreadable, config, coverage, validate};
 
 /// A timeline of Raft.
 pub type RaftTimeline = SimulationTimeline<Parameters>;
@@ -152,6 +159,11 @@ impl Raft {
 
     /// The program under test.
     pub fn simulation(&self) -> Simulation<Parameters> {
+        self.simulation_without(features::Without::default())
+    }
+
+    /// The same without some features of the swarm.
+    pub fn simulation_without(&self, without: features::Without) -> Simulation<Parameters> {
         let mut parameters = Parameters::default();
         parameters.raft.planted = self.planted;
         let raft = Simulation::with_parameters("raft", parameters)
@@ -172,7 +184,7 @@ impl Raft {
             .bad_disks(if self.disk_errors { 100 } else { 0 });
         let raft = match self.profile {
             Profile::Reference => self.reference(raft),
-            Profile::Swarm => self.swarm(raft),
+            Profile::Swarm => self.swarm(raft, without),
         };
         match self.duration_ms {
             Some(duration_ms) => raft.duration(Duration::from_millis(duration_ms)),

@@ -13,11 +13,13 @@ use std::time::Duration;
 use raft_async::Transport;
 use raft_async::config::Config as ServerConfig;
 use sim_io::fs::DiskConfig;
+use sim_io::nemesis::PlanConfig;
 use sim_io::nemesis::faults::Drift;
 use sim_io::net::{NetConfig, TcpConfig};
 use sim_io::simulation::{Draws, LastingFault, Simulation};
 use sim_runtime::NodeId;
 
+use super::features::{Feature, Without};
 use super::parameters::{Config, OperatorParameters, Parameters};
 use super::{Raft, clients, plans};
 
@@ -31,20 +33,29 @@ const MESSAGES: u64 = 2_800;
 const FAULTY_CLOCK_PERCENT: u8 = Drift::MAX_DRAWN_PPM.div_ceil(10_000) as u8;
 
 impl Raft {
-    pub(super) fn swarm(&self, raft: Simulation<Parameters>) -> Simulation<Parameters> {
-        let servers = self.servers.map_or_else(|| vec![3, 3, 5, 5, 7], |servers| vec![servers]);
+    pub(super) fn swarm(&self, raft: Simulation<Parameters>, without: Without) -> Simulation<Parameters> {
+        let servers = self.servers.or(without.has(Feature::ThreeServers).then_some(5));
+        let servers = servers.map_or_else(|| vec![3, 3, 5, 5, 7], |servers| vec![servers]);
         let (clients, transport, snapshot_every) = (self.clients, self.transport, self.snapshot_every);
         let (clock_drift_percent, disk_errors) = (self.clock_drift_percent, self.disk_errors);
+        let raft = if without.has(Feature::ShortTimeouts) {
+            raft.configure(|config| config.timeout_ms = TIMEOUT_MS)
+        } else {
+            raft.timeout(Duration::from_millis(TIMEOUT_MS))
+        };
+        let raft = if without.has(Feature::Pursuit) {
+            raft.faults(PlanConfig { aims: Vec::new(), ..plans::usual_faults() })
+        } else {
+            raft.faults(plans::usual_faults())
+                .pursuit("leaders", 4, plans::leaders())
+                .pursuit("elections", 7, plans::elections())
+                .pursuit("members", 2, plans::members())
+                .pursuit("leases", 2, plans::leases())
+                .pursuit("late replies", 1, plans::late_replies())
+        };
         let raft = raft
-            .timeout(Duration::from_millis(TIMEOUT_MS))
             .network(network())
             .disk(DiskConfig { lying_fsync: self.lying_fsync, ..disk() })
-            .faults(plans::usual_faults())
-            .pursuit("leaders", 4, plans::leaders())
-            .pursuit("elections", 7, plans::elections())
-            .pursuit("members", 2, plans::members())
-            .pursuit("leases", 2, plans::leases())
-            .pursuit("late replies", 1, plans::late_replies())
             .swarm(&servers)
             .draw(move |draws, config| {
                 if draws.pursuit() == Some("elections") && !disk_errors {
@@ -59,8 +70,15 @@ impl Raft {
                 draw(draws, config, transport, clock_drift_percent);
                 let raft = &mut config.parameters.raft;
                 raft.snapshot_interval = snapshot_every.or(raft.snapshot_interval);
+                without.apply(draws, config);
             });
-        if self.disk_errors { raft } else { raft.bad_disks(12).lost_disks(6).lasting_faults(20) }
+        if self.disk_errors {
+            raft
+        } else if without.has(Feature::BadDisks) {
+            raft.lasting_faults(20)
+        } else {
+            raft.bad_disks(12).lost_disks(6).lasting_faults(20)
+        }
     }
 }
 

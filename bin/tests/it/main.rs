@@ -6,6 +6,8 @@ mod common;
 mod documented;
 mod exploring;
 mod output;
+mod released_commands;
+mod released_files;
 mod shrinking;
 mod signals;
 mod story;

@@ -14,6 +14,7 @@ use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::Category;
 
 use crate::commands::{Error, ResultFile, Status, Workers};
+use crate::comparison::SIMULATOR_CHANGED;
 use crate::corpus::{self, Corpus, UnreadableFile};
 use crate::files::{check_folder, create, write_json, write_text};
 use crate::numbers::{counted, grouped};
@@ -107,6 +108,12 @@ impl<F: ProgramFlags> CampaignArgs<F> {
         signals::install(&settings.stop)?;
 
         let corpus = corpus.map(|corpus| corpus.run(&settings));
+        for file in corpus.iter().flat_map(|corpus| &corpus.not_reproduced) {
+            print_error(&escaped(&format!(
+                "warning: {} no longer fails, but {SIMULATOR_CHANGED}",
+                file.display()
+            )));
+        }
         let total = self.seeds.count();
         let share = shard.share(total);
         let mut progress = Progress::of_seeds(share, self.quiet);
@@ -158,7 +165,7 @@ impl<F: ProgramFlags> CampaignArgs<F> {
         if summary_file.is_some() {
             write_text(summary_file, &pull_request::summary(&scenario, &outcome, &verdict))?;
         }
-        write_json(file, &serde_json::to_value(&outcome).expect("an outcome is plain data"))?;
+        write_json(file, &outcome.to_json())?;
         Ok(status)
     }
 }
@@ -194,7 +201,7 @@ fn shrink_failures<F: ProgramFlags, P: Parameters>(
             continue;
         }
         std::fs::create_dir_all(&folder).map_err(|error| Error::Write(folder.clone(), error))?;
-        let file = shrink::beside(&folder.join(corpus::file_name(kind, &args.flags.words, run.seed)));
+        let file = shrink::beside::<P>(&folder.join(corpus::file_name(kind, &args.flags.words, run.seed)));
         let start = TimelineFile::new(scenario, &args.flags.words, scenario.timeline(run.seed));
         let shrunk = shrink::shrink_to(scenario, &start, &settings, &file, args.quiet, out)?;
         if let Some((_, story)) = shrunk.filter(|_| !args.quiet) {

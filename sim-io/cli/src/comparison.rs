@@ -4,7 +4,7 @@
 //! |---|---|---|---|
 //! | a failure | the same (fingerprint) | none, or a note that behaviour or draws differ | 1 |
 //! | a failure | another | the failure differs | 1 |
-//! | a failure | none | the failure no longer occurs, with the first difference | 3 |
+//! | a failure | none | the failure no longer occurs, whether the simulator has changed, the first difference | 3 |
 //! | no failure | the same verdict | none, or a note | that of the run |
 //! | no failure | another verdict | the verdict differs | that of the run |
 //! | nothing | any | none | that of the run |
@@ -18,6 +18,9 @@ use crate::commands::Status;
 use crate::milestones::survey;
 use crate::out::escaped;
 use crate::timeline_file::{Expected, TimelineFile, program_version};
+
+/// Explains a stored failure that does not occur with this version of the simulator.
+pub(crate) const SIMULATOR_CHANGED: &str = "the simulator has changed since the file was written, so the defect may still exist: search for it with `campaign`";
 
 /// The messages, and the exit status where the run alone does not determine it.
 pub(crate) struct Comparison {
@@ -80,6 +83,7 @@ impl Comparison {
                 let mut lines = vec![format!(
                     "the failure no longer occurs: the file records {was}, but this run has {verdict}"
                 )];
+                lines.extend(saved.simulator_changed().then(|| SIMULATOR_CHANGED.to_owned()));
                 lines.extend(difference(simulation, saved, expected));
                 Self { lines, status: Some(Status::NotAPass) }
             }

@@ -5,7 +5,7 @@
 //!   failing seeds ──► one timeline per fingerprint ──► FOLDER/FINGERPRINT-SEED.json
 //! ```
 //!
-//! Invariant: a file that cannot be read does not stop the campaign, which then is not a pass.
+//! Invariants: a file that cannot be read does not stop the campaign, which then is not a pass; no stored timeline is lost.
 
 use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -23,10 +23,11 @@ use sim_runtime::verdict::{Category, Failure, RunReport};
 
 use crate::commands::Error;
 use crate::files::{check_folder, create, write_text};
+use crate::input::is_json;
 use crate::outcome::Shard;
 use crate::program::{Program, ProgramFlags};
 use crate::replay::reproduce_file;
-use crate::timeline_file::TimelineFile;
+use crate::timeline_file::{TimelineFile, free_path};
 
 /// A timeline file whose run was not a pass.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -56,17 +57,41 @@ pub struct UnreadableFile {
 
 /// The results of the files of a corpus.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "StoredOutcome")]
 pub struct CorpusOutcome {
     /// Number of files that were run.
     pub files: u64,
     /// Files whose run was not a pass, by name.
     pub failures: Vec<FailedFile>,
-    /// Files that used to fail and pass now, by name.
+    /// Files that used to fail and pass now with the same simulator, by name.
     pub fixed: Vec<PathBuf>,
+    /// Files that failed with another version of the simulator and do not fail now, by name.
+    pub not_reproduced: Vec<PathBuf>,
     /// Files that could not be run, by name.
-    #[serde(default)]
     pub unreadable: Vec<UnreadableFile>,
+}
+
+/// A [`CorpusOutcome`] of any release.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct StoredOutcome {
+    files: u64,
+    failures: Vec<FailedFile>,
+    fixed: Option<Vec<PathBuf>>,
+    /// The name of `fixed` in release 97254d4.
+    #[serde(default)]
+    mended: Vec<PathBuf>,
+    #[serde(default)]
+    not_reproduced: Vec<PathBuf>,
+    #[serde(default)]
+    unreadable: Vec<UnreadableFile>,
+}
+
+impl From<StoredOutcome> for CorpusOutcome {
+    fn from(stored: StoredOutcome) -> Self {
+        let StoredOutcome { files, failures, fixed, mended, not_reproduced, unreadable } = stored;
+        Self { files, failures, fixed: fixed.unwrap_or(mended), not_reproduced, unreadable }
+    }
 }
 
 impl CorpusOutcome {
@@ -82,6 +107,8 @@ impl CorpusOutcome {
         self.failures.sort_unstable();
         self.fixed.extend(other.fixed);
         self.fixed.sort_unstable();
+        self.not_reproduced.extend(other.not_reproduced);
+        self.not_reproduced.sort_unstable();
         self.unreadable.extend(other.unreadable);
         self.unreadable.sort_unstable();
     }
@@ -110,7 +137,7 @@ impl<P: Parameters> Corpus<P> {
         let mut files = Vec::new();
         for entry in std::fs::read_dir(folder).map_err(refuse)? {
             let file = entry.map_err(refuse)?.path();
-            if file.extension().is_some_and(|extension| extension == "json") {
+            if is_json(&file) {
                 files.push(file);
             }
         }
@@ -134,18 +161,27 @@ impl<P: Parameters> Corpus<P> {
     pub(crate) fn run(self, settings: &Settings) -> CorpusOutcome {
         let files = Arc::new(self);
         let count = files.timelines.len() as u64;
-        let mut fixed = Vec::new();
+        let (mut fixed, mut not_reproduced) = (Vec::new(), Vec::new());
         let corpus = files.clone();
         let run_one = move |place: u64, context: &RunContext| {
             let (_, simulation, saved) = &corpus.timelines[place as usize];
             RunReport { seed: place, ..run_in(simulation, &saved.timeline(), context) }
         };
         let summary = campaign::run_each(run_one, 0..count, settings, |report, _| {
-            let passes = report.filter(|report| report.findings.category() == Category::Pass);
-            let known = passes.map(|report| &files.timelines[report.seed as usize]);
-            fixed.extend(known.filter(|(_, _, saved)| saved.is_failure()).map(|(file, ..)| file.clone()));
+            let Some(report) = report else { return };
+            let ((file, _, saved), verdict) =
+                (&files.timelines[report.seed as usize], report.findings.category());
+            if !saved.is_failure() || verdict.is_failure() {
+                return;
+            }
+            if saved.simulator_changed() {
+                not_reproduced.push(file.clone());
+            } else if verdict == Category::Pass {
+                fixed.push(file.clone());
+            }
         });
         fixed.sort_unstable();
+        not_reproduced.sort_unstable();
         let failed = |run: &campaign::FailedRun| {
             let file = files.timelines[run.seed as usize].0.clone();
             FailedFile {
@@ -160,6 +196,7 @@ impl<P: Parameters> Corpus<P> {
             files: summary.runs,
             failures: summary.failures.iter().map(failed).collect(),
             fixed,
+            not_reproduced,
             unreadable: files.unreadable.clone(),
         }
     }
@@ -182,6 +219,7 @@ pub(crate) fn keep_failures<P: Parameters>(
         if kinds.insert(kind) {
             let file = folder.join(file_name(kind, flags, run.seed));
             let timeline = TimelineFile::new(simulation, flags, simulation.timeline(run.seed));
+            let file = free_path(&file, |old| old.timeline() == timeline.timeline());
             write_text(create(Some(&file))?, &with_outcome(simulation, timeline, &run.first).to_text())?;
             kept.push(file);
         }

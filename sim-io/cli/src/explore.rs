@@ -154,7 +154,7 @@ impl<F: ProgramFlags> ExploreArgs<F> {
                 if settings.stop.load(Ordering::Relaxed) {
                     break;
                 }
-                let shrunk = shrink::beside(file);
+                let shrunk = shrink::beside::<P>(file);
                 let start = TimelineFile::new(&*scenario, &self.flags.words, finding.timeline.clone());
                 shrink::shrink_to(&scenario, &start, &settings, &shrunk, self.quiet, out)?;
             }

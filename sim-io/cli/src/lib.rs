@@ -46,7 +46,7 @@
 //! | `corpus` | a folder of timelines of known failures |
 //! | [`timeline_file`], [`milestones`] | timelines with their expected results; `file_kind`: files given by mistake |
 //! | `invocation` | the command that reproduces a run |
-//! | [`seeds`], [`files`], [`out`], [`tabular`], `numbers`, [`signals`], `progress` | what all commands need |
+//! | [`seeds`], `input`, [`files`], [`out`], [`tabular`], `numbers`, [`signals`], `progress` | what all commands need |
 //!
 //! Not here: runs and searches (`sim_runner`), the simulated world and its faults (`sim_io`).
 
@@ -70,6 +70,7 @@ pub mod milestones;
 mod file_kind;
 mod invocation;
 pub mod seeds;
+mod input;
 pub mod files;
 pub mod out;
 pub mod tabular;

@@ -7,6 +7,7 @@ use clap::Args;
 use crate::commands::{Error, Status};
 use crate::file_kind::{CAMPAIGN, other_kind};
 use crate::files::{create, write_json};
+use crate::input::read_text;
 use crate::out::{Out, print_error};
 use crate::outcome::{Outcome, Shard};
 
@@ -37,7 +38,7 @@ impl MergeArgs {
         }
         let whole = merge(parts)?;
         let output = create(self.json.as_deref())?;
-        let value = serde_json::to_value(&whole).expect("an outcome is plain data");
+        let value = whole.to_json();
         if output.is_some() {
             write_json(output, &value)?;
         } else {
@@ -53,7 +54,7 @@ impl MergeArgs {
 }
 
 fn read(file: &Path) -> Result<Outcome, Error> {
-    let text = std::fs::read_to_string(file).map_err(|error| Error::Read(file.to_owned(), error))?;
+    let text = read_text(file).map_err(|error| Error::Read(file.to_owned(), error))?;
     serde_json::from_str(&text).map_err(|error| match other_kind(&text, CAMPAIGN) {
         Some(kind) => Error::NotAResult(file.to_owned(), kind),
         None => Error::Outcome(file.to_owned(), error),
@@ -82,6 +83,12 @@ fn merge(mut parts: Vec<(&Path, Outcome)>) -> Result<Outcome, Error> {
         expected += 1;
         match &mut whole {
             None => whole = Some(part),
+            // Release 97254d4 did not name the simulation, and its seeds mean other runs.
+            Some(whole) if whole.simulation.is_empty() != part.simulation.is_empty() => {
+                return refuse(
+                    "the files are of different releases: all shards must run with the same one".to_owned(),
+                );
+            }
             Some(whole) if whole.simulation != part.simulation => {
                 let (theirs, ours) = (&part.simulation, &whole.simulation);
                 return refuse(format!("it is of `{theirs}`, but another file is of `{ours}`"));

@@ -309,6 +309,15 @@ impl Outcome {
         Ok(())
     }
 
+    /// The result as JSON. It repeats `corpus.fixed` under the deprecated key `mended`.
+    pub(crate) fn to_json(&self) -> serde_json::Value {
+        let mut value = serde_json::to_value(self).expect("an outcome is plain data");
+        if self.corpus.is_some() {
+            value["corpus"]["mended"] = value["corpus"]["fixed"].clone();
+        }
+        value
+    }
+
     /// Runs with that verdict.
     pub fn count(&self, category: Category) -> u64 {
         self.verdicts.get(&category).copied().unwrap_or(0)

@@ -15,6 +15,8 @@ use clap::{ArgAction, ArgMatches, Args, FromArgMatches};
 use sim_io::simulation::{Parameters, Simulation};
 
 use crate::Error;
+use crate::input::read_text;
+use crate::out::{escaped, print_error};
 use crate::timeline_file::{TimelineFile, Unreadable};
 
 /// Flags of a program: any struct with `#[derive(clap::Args, Clone, Debug)]`.
@@ -88,8 +90,14 @@ fn given<F: Args>(matches: &ArgMatches) -> Vec<String> {
 /// Builds the simulation for some flags.
 type Build<F, P> = Box<dyn Fn(&F) -> Simulation<P> + Send + Sync>;
 
+/// Reads the text of a timeline file of format 1.
+type Migration<P> = fn(&str) -> Result<TimelineFile<P>, Unreadable>;
+
 /// A program under test.
-pub struct Program<F, P>(Build<F, P>);
+pub struct Program<F, P> {
+    build: Build<F, P>,
+    migration: Option<Migration<P>>,
+}
 
 impl<F, P> Debug for Program<F, P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -100,12 +108,18 @@ impl<F, P> Debug for Program<F, P> {
 impl<F: ProgramFlags, P: Parameters> Program<F, P> {
     /// The program that `simulation` builds.
     pub fn new(simulation: impl Fn(&F) -> Simulation<P> + Send + Sync + 'static) -> Self {
-        Self(Box::new(simulation))
+        Self { build: Box::new(simulation), migration: None }
+    }
+
+    /// Reads timeline files of format 1, whose configuration belongs to one program, with `migration`.
+    #[must_use]
+    pub fn with_migration(self, migration: Migration<P>) -> Self {
+        Self { migration: Some(migration), ..self }
     }
 
     /// The simulation with these flags.
     pub fn simulation(&self, flags: &Flags<F>) -> Simulation<P> {
-        (self.0)(&flags.values)
+        (self.build)(&flags.values)
     }
 
     /// Reads a timeline file, and builds the simulation that it is of.
@@ -113,9 +127,12 @@ impl<F: ProgramFlags, P: Parameters> Program<F, P> {
     /// # Errors
     /// [`Error::Read`], [`Error::Timeline`].
     pub(crate) fn read(&self, file: &Path) -> Result<(Simulation<P>, TimelineFile<P>), Error> {
-        let text = std::fs::read_to_string(file).map_err(|error| Error::Read(file.to_owned(), error))?;
+        let text = read_text(file).map_err(|error| Error::Read(file.to_owned(), error))?;
         let read = || {
-            let saved = TimelineFile::parse(&text)?;
+            let saved = match (TimelineFile::parse(&text), self.migration) {
+                (Err(Unreadable::Format(1)), Some(migrate)) => migrate(&text)?,
+                (parsed, _) => parsed?,
+            };
             let flags = Flags::parse(&saved.arguments)
                 .map_err(|why| Unreadable::Arguments(saved.arguments.join(" "), why))?;
             let simulation = self.simulation(&flags);
@@ -123,6 +140,13 @@ impl<F: ProgramFlags, P: Parameters> Program<F, P> {
                 return Err(Unreadable::Program(saved.simulation, simulation.name()));
             }
             simulation.check(&saved.timeline()).map_err(Unreadable::Invalid)?;
+            for (setting, value) in &saved.unsupported {
+                let warning = format!(
+                    "warning: {}: `{setting}: {value}` has no effect any more; see sim-io/docs/upgrading.md",
+                    file.display()
+                );
+                print_error(&escaped(&warning));
+            }
             Ok((simulation, saved))
         };
         read().map_err(|why| Error::Timeline(file.to_owned(), why))

@@ -15,6 +15,7 @@ use sim_runtime::words::counted;
 use crate::commands::{Error, ResultFile, Status};
 use crate::comparison::Comparison;
 use crate::files::{create, write_json, write_text};
+use crate::input::is_json;
 use crate::invocation::command_line;
 use crate::out::{Out, escaped};
 use crate::program::{Flags, Program, ProgramFlags};
@@ -47,7 +48,7 @@ impl FromStr for SeedOrFile {
             && seed < 1 << 63
         {
             Ok(Self::Seed(seed))
-        } else if Path::new(text).extension().is_some_and(|extension| extension == "json") {
+        } else if is_json(Path::new(text)) {
             Ok(Self::File(text.into()))
         } else {
             Err("expected a whole number below 2^63 or a file named *.json".to_owned())

@@ -75,7 +75,10 @@ impl fmt::Display for Seeds {
 }
 
 /// A duration such as `10m`, `90s`, `2h` or `500ms`.
-pub(crate) fn duration(text: &str) -> Result<Duration, String> {
+///
+/// # Errors
+/// A message that says what is expected.
+pub fn duration(text: &str) -> Result<Duration, String> {
     let digits = text.len() - text.trim_start_matches(|c: char| c.is_ascii_digit()).len();
     let (number, unit) = text.split_at(digits);
     let unit_ms = match unit {

@@ -12,12 +12,14 @@ use sim_runner::shrink::{self, Settings, Shrunk};
 use sim_runtime::words::counted;
 
 use crate::commands::{Error, ResultFile, Status, Workers};
+use crate::comparison::SIMULATOR_CHANGED;
 use crate::files::{create, write_json, write_text};
+use crate::input::is_json;
 use crate::out::{Out, escaped};
 use crate::program::{Flags, Program, ProgramFlags};
 use crate::progress::Progress;
 use crate::replay::{SeedOrFile, reproduce_file, tell_briefly, timeline_of};
-use crate::timeline_file::TimelineFile;
+use crate::timeline_file::{TimelineFile, free_path};
 use crate::{say, signals};
 
 /// `shrink`
@@ -45,7 +47,7 @@ pub struct ShrinkArgs<F: ProgramFlags> {
 
 /// `replay` reads timelines from files only.
 fn a_file(text: &str) -> Result<PathBuf, String> {
-    if Path::new(text).extension().is_some_and(|extension| extension == "json") {
+    if is_json(Path::new(text)) {
         Ok(text.into())
     } else {
         Err("expected a file named *.json, not standard output".to_owned())
@@ -66,11 +68,18 @@ impl<F: ProgramFlags> ShrinkArgs<F> {
         let page = create(self.html.as_deref())?;
         let (simulation, start) = timeline_of(&self.what, &self.flags, program)?;
         let seed = start.timeline().seed;
-        let file = self.out.clone().unwrap_or_else(|| PathBuf::from(format!("shrunk-{seed}.json")));
+        let file = self
+            .out
+            .clone()
+            .unwrap_or_else(|| free_path(Path::new(&format!("shrunk-{seed}.json")), |old| *old != start));
         let began = Instant::now();
         let before = size(&start.timeline());
         let Some((shrunk, story)) = shrink_to(&simulation, &start, &settings, &file, false, out)? else {
-            return Err(Error::Passes(self.what.clone()));
+            let passes = Error::Passes(self.what.clone());
+            if start.is_failure() && start.simulator_changed() {
+                return Err(Error::Other(format!("{passes}, but {SIMULATOR_CHANGED}")));
+            }
+            return Err(passes);
         };
         let wall_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
         tell_briefly(&story, out);
@@ -134,9 +143,9 @@ pub(crate) fn shrink_to<P: Parameters>(
 }
 
 /// The default file for the shrunk timeline of `file`: X.json becomes X-shrunk.json.
-pub(crate) fn beside(file: &Path) -> PathBuf {
+pub(crate) fn beside<P: Parameters>(file: &Path) -> PathBuf {
     let name = file.file_stem().unwrap_or_default().to_string_lossy();
-    file.with_file_name(format!("{name}-shrunk.json"))
+    free_path::<P>(&file.with_file_name(format!("{name}-shrunk.json")), |_| true)
 }
 
 /// One seed for each reduction means a quick search: few reductions are tried, and only the result is run without its faults.
@@ -153,7 +162,8 @@ pub(crate) fn settings(jobs: Option<u16>, seeds: Option<u32>) -> Settings {
 /// The size of a timeline.
 fn size<P>(timeline: &SimulationTimeline<P>) -> Value {
     let SimulationConfig { processes, workloads, operations, omitted, recovers, .. } = &timeline.config;
-    let planned = operations.saturating_mul(u64::from(*workloads)).saturating_sub(omitted.len() as u64);
+    let omitted = omitted.iter().filter(|(_, operation)| operation <= operations).count();
+    let planned = operations.saturating_mul(u64::from(*workloads)).saturating_sub(omitted as u64);
     json!({
         "nodes": processes,
         "clients": workloads,

@@ -82,7 +82,16 @@ pub(crate) fn print(outcome: &Outcome, elapsed: Duration, jobs: usize, has_table
     }
     if let Some(corpus) = &outcome.corpus {
         let timelines = counted(corpus.files, "timeline");
-        say!(out, "corpus: {timelines}, {} failed, {} fixed", corpus.failed(), corpus.fixed.len());
+        let not_reproduced = match corpus.not_reproduced.len() {
+            0 => String::new(),
+            files => format!(", {files} not reproduced after a change of the simulator"),
+        };
+        say!(
+            out,
+            "corpus: {timelines}, {} failed, {} fixed{not_reproduced}",
+            corpus.failed(),
+            corpus.fixed.len()
+        );
     }
     print_digest(outcome, out);
 }

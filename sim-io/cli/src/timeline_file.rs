@@ -1,6 +1,6 @@
 //! Timeline files: a timeline and its expected result.
 //!
-//!   { format, program, target, arguments, expected { verdict, property, fingerprint, digests, milestones }, seed, config,
+//!   { format, simulator, program, target, arguments, expected { verdict, property, fingerprint, digests, milestones }, seed, config,
 //!     plan, overrides }
 //!
 //! A file contains everything that the run depends on, so it needs no options. `expected` is missing in files that
@@ -9,8 +9,9 @@
 //! Invariant: a file that was read can be run. Unknown, contradictory or absurd values are refused with a one-line
 //! error. Not here: comparison with the expected result (`comparison.rs`).
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
@@ -21,10 +22,15 @@ use sim_runtime::condition::Override;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
 use crate::file_kind::{TIMELINE, other_kind};
+use crate::input::{is_json, read_text};
 use crate::milestones::{Milestones, survey};
 
-/// The format that is written, and the only one that is read. In format 1, configurations were Raft's own.
+/// The format that is written, and read by every program. Only Raft has files of format 1: see
+/// [`Program::with_migration`](crate::Program::with_migration).
 const FORMAT: u32 = 2;
+
+/// The version of the simulator. Increase the last number with every change that makes a stored timeline run differently.
+const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+3");
 
 /// The version of this program, a checksum of its executable: two processes that have it run every timeline alike.
 #[expect(clippy::disallowed_methods, reason = "the executable is a real file")]
@@ -42,6 +48,12 @@ pub fn program_version() -> &'static str {
 pub struct TimelineFile<P> {
     /// The version of this format.
     format: u32,
+    /// The version of the simulator that ran it. Releases 97254d4 and 0502f30 did not write one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    simulator: Option<String>,
+    /// Settings of an earlier format that have no effect any more, with their values.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) unsupported: BTreeMap<String, serde_json::Value>,
     /// The name of the simulation.
     #[serde(default)]
     pub simulation: String,
@@ -99,12 +111,21 @@ impl Expected {
     }
 }
 
+impl<P> TimelineFile<P> {
+    /// Whether another version of the simulator has written it. Then a failure can be gone although the program is not fixed.
+    pub(crate) fn simulator_changed(&self) -> bool {
+        self.simulator.as_deref() != Some(SIMULATOR)
+    }
+}
+
 impl<P: Parameters> TimelineFile<P> {
     /// A timeline without a result, of `simulation` with these flags.
     pub fn new(simulation: &Simulation<P>, arguments: &[String], timeline: SimulationTimeline<P>) -> Self {
         let Timeline { seed, config, plan, overrides } = timeline;
         Self {
             format: FORMAT,
+            simulator: Some(SIMULATOR.to_owned()),
+            unsupported: BTreeMap::new(),
             simulation: simulation.name().to_owned(),
             program: program_version().to_owned(),
             target: Some(sim_runner::target()),
@@ -121,7 +142,11 @@ impl<P: Parameters> TimelineFile<P> {
     #[must_use]
     pub fn with_outcome(self, simulation: &Simulation<P>) -> Self {
         let (report, milestones) = survey(simulation, &self.timeline());
-        Self { expected: Some(Expected::of(&report, milestones)), ..self }
+        Self {
+            expected: Some(Expected::of(&report, milestones)),
+            simulator: Some(SIMULATOR.to_owned()),
+            ..self
+        }
     }
 
     /// Whether it failed when it was written.
@@ -159,6 +184,21 @@ impl<P: Parameters> TimelineFile<P> {
     }
 }
 
+/// Chooses the file for a result whose name the user has not given: `path`, or else `NAME-2.json`, `NAME-3.json` and so on. An
+/// existing file is chosen only if this version of the simulator has written it, and `may_replace` agrees.
+pub(crate) fn free_path<P: Parameters>(
+    path: &Path,
+    may_replace: impl Fn(&TimelineFile<P>) -> bool,
+) -> PathBuf {
+    let is_free = |path: &PathBuf| match read_text(path) {
+        Ok(text) => TimelineFile::parse(&text).is_ok_and(|old| !old.simulator_changed() && may_replace(&old)),
+        Err(_) => !path.is_file(),
+    };
+    let name = path.file_stem().unwrap_or_default().to_string_lossy();
+    let numbered = (2_u64..).map(|number| path.with_file_name(format!("{name}-{number}.json")));
+    std::iter::once(path.to_owned()).chain(numbered).find(is_free).expect("there are more numbers than files")
+}
+
 /// The flags of the program in a timeline file; none if it cannot be read.
 pub(crate) fn arguments_of(file: &Path) -> Vec<String> {
     #[derive(Deserialize)]
@@ -166,13 +206,13 @@ pub(crate) fn arguments_of(file: &Path) -> Vec<String> {
         #[serde(default)]
         arguments: Vec<String>,
     }
-    let text = std::fs::read_to_string(file).unwrap_or_default();
+    let text = read_text(file).unwrap_or_default();
     serde_json::from_str(&text).map(|Any { arguments }| arguments).unwrap_or_default()
 }
 
 /// The flags of the program in the first timeline file among `args` that has any.
 pub fn arguments_among(args: &[OsString]) -> Vec<String> {
-    let files = args.iter().map(Path::new).filter(|arg| arg.extension().is_some_and(|end| end == "json"));
+    let files = args.iter().map(Path::new).filter(|arg| is_json(arg));
     files.map(arguments_of).find(|saved| !saved.is_empty()).unwrap_or_default()
 }
 

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [Your service](your_service) | tests of a tokio service |
 //! | [Your own protocol](your_protocol) | tests of a program that is written for `sim-io` |
+//! | [Your own faults](your_faults) | faults that only your program knows |
 //! | [Reading a failure](reading_a_failure) | the way from a failed test to the cause |
 //! | [In CI](in_ci) | tests on each commit, and longer searches |
 //! | [How it works](how_it_works) | what happens in a run, and what a result means |
@@ -28,6 +29,9 @@ pub mod your_service {}
 ///
 #[doc = include_str!("../docs/your_protocol.md")]
 pub mod your_protocol {}
+
+#[doc = include_str!("../docs/your_faults.md")]
+pub mod your_faults {}
 
 /// [commands]: ../../../sim_cli/index.html
 /// [In CI]: in_ci

@@ -26,7 +26,7 @@
 //! | What does each fault do? | `nemesis/faults.rs` |
 //! | What is drawn for the configuration of a seed? | `simulation/swarm.rs` |
 //! | How is a failing timeline made smaller? | `simulation/reduce.rs`; the search is `sim_runner::shrink` |
-//! | Where is a new kind of fault added? | `nemesis/faults.rs` |
+//! | Where is a new kind of fault added? | as a [`CustomFault`]; `nemesis/table.rs` joins those with the built-in ones |
 //!
 //! A program and its tests find what they need at the root of this crate. The rest of the simulator is in [`runtime`]
 //! (one run: executor, trace, invariants) and [`runner`] (many runs: campaigns, shrinking, checks of determinism).
@@ -38,6 +38,7 @@
 //! | seed | number from which everything random in a run is derived |
 //! | timeline | seed, configuration, fault plan and overrides: everything that a run depends on |
 //! | fault plan | list of faults with their times and targets |
+//! | custom fault | fault that the program defines |
 //! | override | change of a condition during an interval |
 //! | condition | property of a link, disk or node at a time, such as latency; a function of the seed |
 //! | node | simulated machine with clock, network address and disk |
@@ -76,6 +77,7 @@ pub use sim_runner as runner;
 pub use sim_runtime as runtime;
 
 // For programs.
+pub use nemesis::{ActiveFault, FaultName};
 pub use sim_runtime::{NodeId, probe, rng, select, spawn, sync, time};
 pub use sim_runtime::{assert_always, assert_sometimes};
 
@@ -87,4 +89,4 @@ pub use sim_runner::check_determinism;
 pub use sim_runner::scenario::Scenario;
 pub use sim_runtime::invariant::{Cursor, Invariant, View};
 pub use sim_runtime::verdict::{Category, Findings};
-pub use simulation::{Node, Phase, Simulation};
+pub use simulation::{CustomFault, Node, Phase, Simulation};

@@ -157,3 +157,14 @@ sim_runtime::records! {
     /// A planned fault ended.
     FaultEnded = 131 { /** The fault's id in its plan. */ id, /** Hash of its kind's name. */ kind }
 }
+
+/// The details of a custom fault that do not fit its [`FaultBegan`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct FaultDetails {
+    pub id: u64,
+    pub name: &'static str,
+    pub nodes: Vec<NodeId>,
+    /// The words between nodes and duration in a sentence.
+    pub phrase: String,
+    pub lasts_us: u64,
+}

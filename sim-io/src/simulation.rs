@@ -24,6 +24,7 @@
 //! |---|---|
 //! | `config` | [`SimulationConfig`]: everything but the faults, as data |
 //! | `run` | [`Run`] and [`Node`]: what the program may ask |
+//! | `custom_fault` | [`CustomFault`]: a fault that the program defines |
 //! | `play` | one run: builds the world and leads it through its phases |
 //! | `operator` | restarts processes that a failing disk has stopped |
 //! | `workload_watch` | whether workloads make progress after the faults, and so how long a run goes on |
@@ -41,6 +42,7 @@
 mod config;
 mod phase;
 mod run;
+mod custom_fault;
 mod play;
 mod operator;
 mod workload_watch;
@@ -75,6 +77,7 @@ use sim_runtime::{NodeId, World};
 
 pub use check::check;
 pub use config::{Clock, Parameters, SimulationConfig};
+pub use custom_fault::CustomFault;
 #[allow(deprecated)]
 pub use deprecated::{parameter, processes, processes_in, read_timeline};
 pub use draws::Draws;
@@ -89,6 +92,7 @@ use crate::fs::DiskConfig;
 use crate::nemesis::{Plan, PlanConfig};
 use crate::net::NetConfig;
 use crate::story::{Framing, Reads, Story};
+use custom_fault::Definitions;
 use swarm::Choices;
 
 /// The main future of a node, for each boot; its output is the error that it ended with.
@@ -151,6 +155,7 @@ pub struct Simulation<P = ()> {
     asserting: BTreeSet<&'static str>,
     config: SimulationConfig<P>,
     choices: Choices<P>,
+    custom_faults: Definitions<P>,
     signature: fn() -> Box<dyn Signature>,
     named_parameters: deprecated::NamedParameters,
     reads: Option<Reads>,
@@ -225,6 +230,7 @@ impl<P: Parameters> Simulation<P> {
             asserting: BTreeSet::new(),
             config: SimulationConfig::new(parameters),
             choices: Choices::default(),
+            custom_faults: Definitions::new(),
             signature: || Box::new(General::default()),
             named_parameters: deprecated::NamedParameters::new(),
             reads: None,
@@ -294,7 +300,11 @@ impl<P: Parameters> Simulation<P> {
     /// ```
     #[must_use]
     pub fn configure(mut self, change: impl FnOnce(&mut SimulationConfig<P>)) -> Self {
+        let was_none = self.config.faults.is_none();
         change(&mut self.config);
+        if self.config.faults.is_none() != was_none {
+            self.custom_faults.set_enabled(was_none);
+        }
         self
     }
 
@@ -311,7 +321,8 @@ impl<P: Parameters> Simulation<P> {
     /// # Errors
     /// The first invalid value, in a sentence.
     pub fn check(&self, timeline: &SimulationTimeline<P>) -> Result<(), String> {
-        (self.check)(timeline)
+        (self.check)(timeline)?;
+        check::custom_faults(timeline, &self.custom_faults.table)
     }
 
     /// How many operations each workload carries out. Workloads ask which ones ([`Node::operations`]), so that shrinking can
@@ -390,10 +401,24 @@ impl<P: Parameters> Simulation<P> {
     }
 
     /// What goes wrong. The numbers of nodes are filled in, and its end is that of [`Simulation::duration`].
+    ///
+    /// [`PlanConfig::none`] also switches off the [custom faults](Simulation::custom_fault) that are defined so far.
     #[must_use]
     pub fn faults(mut self, faults: PlanConfig) -> Self {
         let heal_at_ms = self.config.faults.heal_at_ms;
         self.config.faults = PlanConfig { heal_at_ms, ..faults };
+        self.custom_faults.set_enabled(!self.config.faults.is_none());
+        self
+    }
+
+    /// Adds a fault that the program defines. It is drawn beside those of [`Simulation::faults`], and changes none of them.
+    ///
+    /// # Panics
+    /// If another fault has its name.
+    #[must_use]
+    #[track_caller]
+    pub fn custom_fault(mut self, fault: CustomFault<P>) -> Self {
+        self.custom_faults.add(fault);
         self
     }
 

@@ -66,7 +66,8 @@ impl Handle {
 }
 
 /// The same text for the rest of the process. There are as many as a program has names in its events.
-pub(crate) fn interned(text: &str) -> &'static str {
+#[doc(hidden)]
+pub fn interned(text: &str) -> &'static str {
     static KNOWN: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(known) = known.get(text) {

@@ -3,6 +3,7 @@
 mod blind;
 mod cli;
 mod common;
+mod custom_faults;
 mod documented;
 mod exploring;
 mod output;

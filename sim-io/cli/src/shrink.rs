@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use clap::Args;
 use serde_json::{Value, json};
-use sim_io::nemesis::Plan;
+use sim_io::nemesis::{Plan, PlannedCustomFault};
 use sim_io::simulation::{ENDLESS_OPERATIONS, Parameters, Simulation, SimulationConfig, SimulationTimeline};
 use sim_io::story::Story;
 use sim_runner::shrink::{self, Settings, Shrunk};
@@ -164,13 +164,14 @@ fn size<P>(timeline: &SimulationTimeline<P>) -> Value {
     let SimulationConfig { processes, workloads, operations, omitted, recovers, .. } = &timeline.config;
     let omitted = omitted.iter().filter(|(_, operation)| operation <= operations).count();
     let planned = operations.saturating_mul(u64::from(*workloads)).saturating_sub(omitted as u64);
+    let custom = PlannedCustomFault::all_in(timeline).len();
     json!({
         "nodes": processes,
         "clients": workloads,
         "operations": (*operations < ENDLESS_OPERATIONS).then_some(planned),
         "final_reads": recovers,
-        "faults": timeline.plan.faults.len(),
-        "overrides": timeline.overrides.len(),
+        "faults": timeline.plan.faults.len() + custom,
+        "overrides": timeline.overrides.len() - custom,
         "duration_ms": timeline.plan.heal_at_ns / 1_000_000,
     })
 }

@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
-use sim_io::FaultKind;
 use sim_io::checks::OPERATIONS_OK;
+use sim_io::{FaultKind, FaultName};
 use sim_runtime::device::Coverage;
 
 use crate::corpus::FailedFile;
@@ -109,6 +109,9 @@ fn print_faults(coverage: &Coverage, out: &mut Out) {
             None => totals.push((name, count)),
         }
     }
+    let custom =
+        coverage.iter().filter_map(|(name, count)| Some((FaultName::of_counter(name)?.as_str(), count)));
+    totals.splice(..0, custom);
     totals.retain(|(_, total)| *total > 0);
     let mut faults: Vec<_> =
         totals.iter().take(FAULTS).map(|(name, total)| format!("{name} {}", grouped(*total))).collect();

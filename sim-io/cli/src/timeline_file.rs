@@ -1,7 +1,7 @@
 //! Timeline files: a timeline and its expected result.
 //!
 //!   { format, simulator, program, target, arguments, expected { verdict, property, fingerprint, digests, milestones }, seed, config,
-//!     plan, overrides }
+//!     plan, custom_faults, overrides }
 //!
 //! A file contains everything that the run depends on, so it needs no options. `expected` is missing in files that
 //! were not run yet, such as the output of `replay SEED --plan`.
@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
-use sim_io::nemesis::Plan;
+use sim_io::nemesis::{Plan, PlannedCustomFault};
 use sim_io::simulation::{Parameters, Simulation, SimulationConfig, SimulationTimeline};
 use sim_runner::scenario::Timeline;
 use sim_runtime::condition::Override;
@@ -70,6 +70,8 @@ pub struct TimelineFile<P> {
     seed: u64,
     config: SimulationConfig<P>,
     plan: Plan,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    custom_faults: Vec<PlannedCustomFault>,
     overrides: Vec<Override>,
 }
 
@@ -120,7 +122,12 @@ impl<P> TimelineFile<P> {
 
 impl<P: Parameters> TimelineFile<P> {
     /// A timeline without a result, of `simulation` with these flags.
-    pub fn new(simulation: &Simulation<P>, arguments: &[String], timeline: SimulationTimeline<P>) -> Self {
+    pub fn new(
+        simulation: &Simulation<P>,
+        arguments: &[String],
+        mut timeline: SimulationTimeline<P>,
+    ) -> Self {
+        let custom_faults = PlannedCustomFault::take_from(&mut timeline);
         let Timeline { seed, config, plan, overrides } = timeline;
         Self {
             format: FORMAT,
@@ -134,6 +141,7 @@ impl<P: Parameters> TimelineFile<P> {
             seed,
             config,
             plan,
+            custom_faults,
             overrides,
         }
     }
@@ -156,8 +164,10 @@ impl<P: Parameters> TimelineFile<P> {
 
     /// The timeline.
     pub fn timeline(&self) -> SimulationTimeline<P> {
-        let Self { seed, config, plan, overrides, .. } = self.clone();
-        Timeline { seed, config, plan, overrides }
+        let Self { seed, config, plan, custom_faults, overrides, .. } = self.clone();
+        let mut timeline = Timeline { seed, config, plan, overrides };
+        custom_faults.into_iter().for_each(|fault| fault.add_to(&mut timeline));
+        timeline
     }
 
     /// The text of the file.

@@ -23,15 +23,24 @@ pub(crate) enum HostCall {
     Busy,
     /// The stack of the thread that was asked for it.
     Stack,
+    /// A query for a custom fault, which the answer replaces.
+    Fault,
 }
 
 impl HostCall {
-    const ALL: [Self; 5] = [Self::Clocks, Self::Exported, Self::Returned, Self::Busy, Self::Stack];
+    const ALL: [Self; 6] =
+        [Self::Clocks, Self::Exported, Self::Returned, Self::Busy, Self::Stack, Self::Fault];
 
     /// Sends `bytes`.
     pub(crate) fn send(self, bytes: &[u8]) {
         // SAFETY: the bytes are there. No other kernel than the simulation takes them.
         unsafe { libc::syscall(libc::SYS_write, self as c_int, bytes.as_ptr(), bytes.len()) };
+    }
+
+    /// Sends `bytes`, which the simulation overwrites with its answer.
+    pub(crate) fn exchange(self, bytes: &mut [u8]) {
+        // SAFETY: the bytes are there and borrowed exclusively. The simulation writes no others.
+        unsafe { libc::syscall(libc::SYS_write, self as c_int, bytes.as_mut_ptr(), bytes.len()) };
     }
 
     /// The message that `call` is, if it is one.

@@ -11,6 +11,7 @@ use std::ptr::null_mut;
 use std::sync::atomic::{AtomicI32, AtomicU32, AtomicU64, Ordering};
 
 use sim_guard::Clock;
+use sim_io::nemesis::query_faults_with;
 use sim_io::simulation::read_phase_with;
 use sim_runtime::event::export_events;
 use sim_runtime::export::{Exported, export_with};
@@ -47,6 +48,7 @@ pub(crate) fn run(main: Main, listener: &AtomicI32) -> ! {
     HostCall::Clocks.send(bytes_of(&CLOCKS));
     sim_guard::set_process_clock(read_clock);
     read_phase_with(|| CLOCKS[2].load(Ordering::Relaxed));
+    query_faults_with(|query| HostCall::Fault.exchange(query));
     hang::tell_stack_when_asked();
     export_with(export);
     // On every thread, whatever subscriber the program sets.

@@ -52,8 +52,8 @@ pub(super) struct Cluster {
     pub fault: u64,
     /// The node that it was aimed at.
     pub hit: Option<NodeId>,
-    /// Faults that have not ended, with the nodes that they struck.
-    pub active: Vec<(FaultKind, Vec<NodeId>)>,
+    /// Faults that have not ended: the names of their kinds, and the nodes that they struck.
+    pub active: Vec<(&'static str, Vec<NodeId>)>,
 }
 
 impl Cluster {
@@ -71,7 +71,7 @@ impl Cluster {
 
     /// Whether a fault of this kind strikes the node already.
     pub(super) fn is_struck(&self, kind: FaultKind, node: NodeId) -> bool {
-        self.active.iter().any(|(active, nodes)| *active == kind && nodes.contains(&node))
+        self.active.iter().any(|(active, nodes)| *active == kind.name() && nodes.contains(&node))
     }
 
     /// The running processes of `target`.

@@ -5,10 +5,19 @@
 use sim_runtime::NodeId;
 
 use super::faults::{Fault, Partition};
+use super::full_plan::{FullPlan, PlanEntry};
 use super::plan::Plan;
-use super::planned::{PlannedFault, Target, When};
+use super::planned::{Target, When};
+use super::table::AnyFault;
 
 impl Fault {
+    /// Every node that it names.
+    pub fn nodes(&self) -> Vec<NodeId> {
+        AnyFault::BuiltIn(self.clone()).nodes()
+    }
+}
+
+impl AnyFault {
     /// Every node that it names.
     pub fn nodes(&self) -> Vec<NodeId> {
         let named = |target: &mut Target| match target {
@@ -17,7 +26,7 @@ impl Fault {
         };
         let mut fault = self.clone();
         match &fault {
-            Self::Partition(Partition { sides }) => sides.concat(),
+            Self::BuiltIn(Fault::Partition(Partition { sides })) => sides.concat(),
             _ => fault.targets().into_iter().flat_map(named).collect(),
         }
     }
@@ -43,7 +52,7 @@ impl Fault {
     /// The same fault where nodes have other numbers; `None` when nobody is left to whom it could happen.
     fn renumbered(&self, number: &impl Fn(NodeId) -> Option<NodeId>) -> Option<Self> {
         let mut fault = self.clone();
-        if let Self::Partition(Partition { sides }) = &mut fault {
+        if let Self::BuiltIn(Fault::Partition(Partition { sides })) = &mut fault {
             for side in sides.iter_mut() {
                 *side = side.iter().filter_map(|node| number(*node)).collect();
             }
@@ -62,7 +71,7 @@ impl Fault {
     }
 }
 
-impl PlannedFault {
+impl PlanEntry {
     fn renumbered(&self, number: &impl Fn(NodeId) -> Option<NodeId>) -> Option<Self> {
         let mut fault = Self { what: self.what.renumbered(number)?, ..self.clone() };
         if let When::Window { node: Some(node), .. } = &mut fault.when {
@@ -76,16 +85,7 @@ impl Plan {
     /// Plans with faults as they came in a run of this one, which is what [`super::run`] returned: all of them; all that
     /// came, as they were planned; one of them as it came, for each.
     pub fn concrete(&self, came: &Self) -> Vec<Self> {
-        let as_it_came = |fault: &PlannedFault| came.faults.iter().find(|other| other.id == fault.id);
-        let mut only_those = self.clone();
-        only_those.faults.retain(|fault| as_it_came(fault).is_some());
-        let one = |at: usize| {
-            let mut plan = self.clone();
-            plan.faults[at] = as_it_came(&plan.faults[at])?.clone();
-            Some(plan)
-        };
-        let singly = (0..self.faults.len()).filter(|at| self.faults[*at].when.is_aimed()).filter_map(one);
-        [came.clone(), only_those].into_iter().chain(singly).collect()
+        self.variants(|plan| plan.concrete(&came.full()))
     }
 
     /// The same plan for the first `servers` servers and `clients` clients. Faults to others go, and so do the others'
@@ -101,6 +101,27 @@ impl Plan {
 
     /// The same plan for the nodes of these numbers, rising, which are numbered anew from 1. Faults to others go, and so
     /// do the others' places in partitions.
+    pub fn for_those(&self, kept: &[u16]) -> Self {
+        self.full().for_those(kept).built_in()
+    }
+}
+
+impl FullPlan {
+    /// See [`Plan::concrete`].
+    pub fn concrete(&self, came: &Self) -> Vec<Self> {
+        let as_it_came = |fault: &PlanEntry| came.faults.iter().find(|other| other.id == fault.id);
+        let mut only_those = self.clone();
+        only_those.faults.retain(|fault| as_it_came(fault).is_some());
+        let one = |at: usize| {
+            let mut plan = self.clone();
+            plan.faults[at] = as_it_came(&plan.faults[at])?.clone();
+            Some(plan)
+        };
+        let singly = (0..self.faults.len()).filter(|at| self.faults[*at].when.is_aimed()).filter_map(one);
+        [came.clone(), only_those].into_iter().chain(singly).collect()
+    }
+
+    /// See [`Plan::for_those`].
     pub fn for_those(&self, kept: &[u16]) -> Self {
         let number = |node: NodeId| match node {
             NodeId::HOST => Some(node),
@@ -118,6 +139,7 @@ mod tests {
     use sim_runtime::probe::Role;
 
     use super::*;
+    use crate::nemesis::PlannedFault;
     use crate::nemesis::faults::{Isolate, Kill, PowerOff};
 
     const LEADER: Role = Role::new("leader");

@@ -12,8 +12,10 @@ use sim_runtime::rng::Stream;
 
 use super::definition::Impact;
 use super::faults::FaultKind;
+use super::full_plan::PlanEntry;
 use super::plan::{Aim, PlanConfig};
-use super::planned::{Links, PlannedFault, Target, When};
+use super::planned::{Links, Target, When};
+use super::table::Kind;
 
 /// Faults that only cut links or pause nodes last this many times longer than a restart.
 const NOTICEABLE: u64 = 20;
@@ -27,11 +29,13 @@ pub(super) struct Draws<'a> {
 }
 
 impl Draws<'_> {
-    pub(super) fn fault(mut self, kind: FaultKind, id: u32, at_ns: u64) -> PlannedFault {
-        let lasts_us = kind.lasts_us(&mut self);
-        let when = self.when(at_ns);
-        self.hit_is_known = when.is_aimed();
-        PlannedFault { id, when, what: kind.draw(&mut self), lasts_us }
+    pub(super) fn fault(self, kind: Kind<'_>, id: u32, at_ns: u64) -> PlanEntry {
+        let config = kind.config(self.config);
+        let mut draws = Draws { config: &config, ..self };
+        let lasts_us = kind.lasts_us(&mut draws);
+        let when = draws.when(at_ns);
+        draws.hit_is_known = when.is_aimed();
+        PlanEntry { id, when, what: kind.draw(&mut draws), lasts_us }
     }
 
     /// One of the kinds that share a sequence, by weight.
@@ -47,11 +51,14 @@ impl Draws<'_> {
         unreachable!("the draw is below the sum of the weights")
     }
 
-    /// Heavy-tailed: every doubling from the least to the greatest is as likely as the next. What only cuts
-    /// links or pauses lasts as long as an election at least, or nobody would notice.
+    /// What only cuts links or pauses lasts as long as an election at least, or nobody would notice.
     pub(super) fn lasts_us(&mut self, impact: Impact) -> u64 {
         let least = self.config.lasts_min_us.max(1) * if impact == Impact::Down { 1 } else { NOTICEABLE };
-        let most = self.config.lasts_max_us.max(least);
+        self.heavy_tailed(least, self.config.lasts_max_us.max(least))
+    }
+
+    /// Every doubling from `least`, which is 1 or more, to `most` is as likely as the next.
+    pub(super) fn heavy_tailed(&mut self, least: u64, most: u64) -> u64 {
         let doublings = u64::from((most / least).ilog2());
         let low = least << self.stream.below(doublings + 1);
         self.stream.range(low, (low * 2).min(most))

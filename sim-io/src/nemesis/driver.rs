@@ -22,9 +22,10 @@ use sim_runtime::time::sleep;
 use sim_runtime::{Handle, NodeId, probe, task};
 
 use super::cluster::{Cluster, Effect, End};
-use super::faults::{Fault, FaultKind};
+use super::full_plan::{FullPlan, PlanEntry};
 use super::plan::Plan;
-use super::planned::{PlannedFault, When};
+use super::planned::When;
+use super::table::{AnyFault, Kind, Table};
 use crate::fs::Disks;
 use crate::net::Net;
 use crate::records::{FaultBegan, FaultEnded};
@@ -45,6 +46,11 @@ const CLIENTS: &str = "clients killed or paused";
 /// # Panics
 /// Outside a run, or if the plan names nodes that do not exist, or two of its faults have the same id.
 pub async fn run(plan: Plan) -> Plan {
+    run_full(plan.into(), Table::default()).await.built_in()
+}
+
+/// [`run`] for faults of any kind in `table`.
+pub(crate) async fn run_full(plan: FullPlan, table: Table) -> FullPlan {
     let ids: BTreeSet<u32> = plan.faults.iter().map(|fault| fault.id).collect();
     assert_eq!(ids.len(), plan.faults.len(), "each fault of a plan has an id of its own");
     let world = Handle::current();
@@ -54,13 +60,14 @@ pub async fn run(plan: Plan) -> Plan {
         net: world.device(),
         disks: world.device(),
         plan,
+        table,
         active: RefCell::default(),
         unfired: RefCell::default(),
         taken: RefCell::default(),
         begun: RefCell::default(),
     });
     nemesis.declare_counters();
-    let drive = |(at, fault): (usize, &PlannedFault)| {
+    let drive = |(at, fault): (usize, &PlanEntry)| {
         let nemesis = nemesis.clone();
         task("fault")
             .key(u64::from(fault.id))
@@ -72,13 +79,14 @@ pub async fn run(plan: Plan) -> Plan {
     nemesis.heal();
     let mut faults = nemesis.begun.take();
     faults.sort_by_key(|fault| (fault.when.earliest_ns(), fault.id));
-    let Plan { servers, clients, ref kinds, .. } = nemesis.plan;
-    Plan { servers, clients, kinds: kinds.clone(), faults, heal_at_ns, take_turns: false }
+    let FullPlan { servers, clients, ref kinds, .. } = nemesis.plan;
+    FullPlan { servers, clients, kinds: kinds.clone(), faults, heal_at_ns, take_turns: false }
 }
 
 /// A fault that has begun.
 struct Active {
-    kind: FaultKind,
+    /// The name of its kind.
+    kind: &'static str,
     nodes: Vec<NodeId>,
     end: End,
 }
@@ -87,7 +95,8 @@ struct Nemesis {
     world: Handle,
     net: Rc<Net>,
     disks: Rc<Disks>,
-    plan: Plan,
+    plan: FullPlan,
+    table: Table,
     /// By id of the fault.
     active: RefCell<BTreeMap<u32, Active>>,
     /// Aimed faults that have not fired yet.
@@ -95,17 +104,20 @@ struct Nemesis {
     /// By moment: when a fault last began at it.
     taken: RefCell<BTreeMap<Moment, u64>>,
     /// Faults as they began.
-    begun: RefCell<Vec<PlannedFault>>,
+    begun: RefCell<Vec<PlanEntry>>,
 }
 
 impl Nemesis {
     /// Counters of what is switched on exist from the beginning: 0 says "on, but never reached". Those for which 0 is the
     /// best result are left out.
     fn declare_counters(&self) {
-        let kinds = self.plan.kinds.iter().copied();
-        let kinds = kinds.chain(self.plan.faults.iter().map(|fault| fault.what.kind()));
-        let possible = |kind: FaultKind| kind.counters_in(self.plan.servers, self.plan.clients);
-        for counter in kinds.flat_map(|kind| possible(kind).chain(kind.effects().iter().copied())) {
+        let kinds = self.plan.kinds.iter().copied().map(Kind::BuiltIn);
+        let kinds = kinds.chain(self.table.enabled_custom().map(|(kind, _)| kind));
+        let kinds = kinds.chain(self.plan.faults.iter().map(|fault| self.table.kind_of(&fault.what)));
+        let kinds: BTreeMap<_, _> = kinds.map(|kind| (kind.number(), kind)).collect();
+        for counter in
+            kinds.values().flat_map(|kind| kind.expected_counters(self.plan.servers, self.plan.clients))
+        {
             self.world.count(counter, 0);
         }
         if self.plan.faults.iter().any(|fault| self.stops_a_client(&fault.what)) {
@@ -122,11 +134,11 @@ impl Nemesis {
         node.0 > self.plan.servers
     }
 
-    fn stops_a_client(&self, fault: &Fault) -> bool {
-        fault.kind().stops_nodes() && fault.nodes().into_iter().any(|node| self.is_client(node))
+    fn stops_a_client(&self, fault: &AnyFault) -> bool {
+        self.table.kind_of(fault).stops_nodes() && fault.nodes().into_iter().any(|node| self.is_client(node))
     }
 
-    async fn drive(&self, fault: &PlannedFault) {
+    async fn drive(&self, fault: &PlanEntry) {
         let hit = self.moment(&fault.when).await;
         if fault.when.is_aimed() {
             self.unfired.borrow_mut().retain(|id| *id != fault.id);
@@ -175,14 +187,14 @@ impl Nemesis {
     }
 
     /// Applies the fault; false when it found nothing to do.
-    fn begin(&self, fault: &PlannedFault, hit: Option<NodeId>) -> bool {
-        let (id, kind) = (u64::from(fault.id), fault.what.kind());
+    fn begin(&self, fault: &PlanEntry, hit: Option<NodeId>) -> bool {
+        let (id, kind) = (u64::from(fault.id), self.table.kind_of(&fault.what));
         let cluster = self.cluster(id, hit);
-        let Some(Effect { nodes, begin }) = fault.what.definition().effect(&cluster) else {
+        let Some(Effect { nodes, begin }) = fault.what.effect(&cluster, fault.lasts_us) else {
             self.world.count(IDLE, 1);
             return false;
         };
-        self.begun.borrow_mut().push(PlannedFault {
+        self.begun.borrow_mut().push(PlanEntry {
             when: When::At { at_ns: self.world.now_ns() },
             what: fault.what.concrete(|target| cluster.nodes(target)),
             ..fault.clone()
@@ -190,7 +202,8 @@ impl Nemesis {
         let mask = nodes.iter().filter(|node| node.0 < 64).fold(0, |mask, node| mask | 1 << node.0);
         self.world.emit(FaultBegan { id, kind: hash_name(kind.name()), nodes: mask });
         self.count(kind, &nodes);
-        self.active.borrow_mut().insert(fault.id, Active { kind, nodes, end: begin() });
+        let end = begin();
+        self.active.borrow_mut().insert(fault.id, Active { kind: kind.name(), nodes, end });
         true
     }
 
@@ -207,7 +220,7 @@ impl Nemesis {
         }
     }
 
-    fn count(&self, kind: FaultKind, nodes: &[NodeId]) {
+    fn count(&self, kind: Kind<'_>, nodes: &[NodeId]) {
         let counter = match (kind.counters(), nodes.len()) {
             ([counter], _) | ([counter, ..], 0 | 1) => counter,
             ([_, several, _], n) if n < usize::from(self.plan.servers) => several,
@@ -224,7 +237,7 @@ impl Nemesis {
     fn end(&self, id: u32) {
         let Active { kind, end, .. } = self.active.borrow_mut().remove(&id).expect("the fault has begun");
         end();
-        self.world.emit(FaultEnded { id: u64::from(id), kind: hash_name(kind.name()) });
+        self.world.emit(FaultEnded { id: u64::from(id), kind: hash_name(kind) });
     }
 
     fn heal(&self) {

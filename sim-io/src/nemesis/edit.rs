@@ -11,9 +11,10 @@ use sim_runtime::NodeId;
 use sim_runtime::rng::{Stream, mix};
 
 use super::draws::Draws;
-use super::faults::FaultKind;
+use super::full_plan::{FullPlan, PlanEntry};
 use super::plan::{Plan, PlanConfig};
 use super::planned::{PlannedFault, Target, When};
+use super::table::{Kind, Table};
 
 /// A change of a plan after a moment on a node.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -51,24 +52,12 @@ impl PlanEdit {
         at_ns: u64,
         stream: &mut Stream,
     ) -> Option<Self> {
-        let kinds: Vec<FaultKind> =
-            config.kinds.iter().filter(|(_, weight)| **weight > 0).map(|(kind, _)| *kind).collect();
-        let later = plan.later_than(at_ns).len() as u64;
-        match stream.below(100) {
-            0..25 if !kinds.is_empty() => Some(Self::Redraw { seed: stream.range(0, u64::MAX - 1) }),
-            25..80 if !kinds.is_empty() => {
-                // Harm comes of what goes down more than of anything else.
-                let down: Vec<FaultKind> = kinds.iter().copied().filter(|kind| kind.takes_down()).collect();
-                let takes_down = !down.is_empty() && stream.chance(500_000);
-                let kind = *stream.pick(if takes_down { &down } else { &kinds });
-                Some(Self::Insert(inserted(config, kind, node, stream)))
-            }
-            80..90 if later > 0 => Some(Self::Remove { nth: stream.below(later) as usize }),
-            90..100 if later > 0 => {
-                Some(Self::Move { nth: stream.below(later) as usize, delay_us: soon_us(stream) })
-            }
-            _ => None,
-        }
+        Some(match FullEdit::draw(&plan.full(), config, &Table::default(), node, at_ns, stream)? {
+            FullEdit::Insert(fault) => Self::Insert(fault.built_in()?),
+            FullEdit::Remove { nth } => Self::Remove { nth },
+            FullEdit::Move { nth, delay_us } => Self::Move { nth, delay_us },
+            FullEdit::Redraw { seed } => Self::Redraw { seed },
+        })
     }
 
     /// As [`PlanEdit::draw`], as plain data: [`Scenario::plan_edit`] of whatever has such a plan.
@@ -98,11 +87,70 @@ impl PlanEdit {
 
     /// `plan` with this change after a moment on `node` at `at_ns`; `None` when there is no such fault.
     pub fn apply(&self, plan: &Plan, config: &PlanConfig, node: NodeId, at_ns: u64) -> Option<Plan> {
+        let edit = match self.clone() {
+            Self::Insert(fault) => FullEdit::Insert(fault.into()),
+            Self::Remove { nth } => FullEdit::Remove { nth },
+            Self::Move { nth, delay_us } => FullEdit::Move { nth, delay_us },
+            Self::Redraw { seed } => FullEdit::Redraw { seed },
+        };
+        edit.apply(&plan.full(), config, &Table::default(), node, at_ns).map(FullPlan::built_in)
+    }
+}
+
+/// A [`PlanEdit`] for faults of any kind. It has the same form as data.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub(crate) enum FullEdit {
+    Insert(PlanEntry),
+    Remove { nth: usize },
+    Move { nth: usize, delay_us: u64 },
+    Redraw { seed: u64 },
+}
+
+impl FullEdit {
+    /// See [`PlanEdit::draw`].
+    pub fn draw(
+        plan: &FullPlan,
+        config: &PlanConfig,
+        table: &Table,
+        node: NodeId,
+        at_ns: u64,
+        stream: &mut Stream,
+    ) -> Option<Self> {
+        let kinds: Vec<_> = table.enabled(config).into_iter().map(|(kind, _)| kind).collect();
+        let later = plan.later_than(at_ns).len() as u64;
+        match stream.below(100) {
+            0..25 if !kinds.is_empty() => Some(Self::Redraw { seed: stream.range(0, u64::MAX - 1) }),
+            25..80 if !kinds.is_empty() => {
+                // Harm comes of what goes down more than of anything else.
+                let down: Vec<_> = kinds.iter().copied().filter(|kind| kind.takes_down()).collect();
+                let takes_down = !down.is_empty() && stream.chance(500_000);
+                let kind = *stream.pick(if takes_down { &down } else { &kinds });
+                Some(Self::Insert(inserted(config, kind, node, stream)))
+            }
+            80..90 if later > 0 => Some(Self::Remove { nth: stream.below(later) as usize }),
+            90..100 if later > 0 => {
+                Some(Self::Move { nth: stream.below(later) as usize, delay_us: soon_us(stream) })
+            }
+            _ => None,
+        }
+    }
+
+    /// See [`PlanEdit::apply`].
+    pub fn apply(
+        &self,
+        plan: &FullPlan,
+        config: &PlanConfig,
+        table: &Table,
+        node: NodeId,
+        at_ns: u64,
+    ) -> Option<FullPlan> {
         let mut edited = plan.clone();
         // What begins with the moment itself is before it.
         let after_ns = at_ns + 1;
         match self {
             Self::Insert(fault) => {
+                table.check(&fault.what).ok()?;
                 let mut fault = fault.clone();
                 fault.when.shift(|ns| after_ns.saturating_add(ns));
                 if !fault.when.is_aimed() {
@@ -121,9 +169,9 @@ impl PlanEdit {
             }
             Self::Redraw { seed } => {
                 edited.faults.retain(|fault| fault.when.earliest_ns() <= at_ns);
-                let others = Plan::derive(mix(*seed, 1), config).faults.into_iter();
+                let others = FullPlan::derive(mix(*seed, 1), config, table).faults.into_iter();
                 let later = others.filter(|fault| fault.when.earliest_ns() > at_ns);
-                let renamed = (edited.free_id()..).zip(later).map(|(id, fault)| PlannedFault { id, ..fault });
+                let renamed = (edited.free_id()..).zip(later).map(|(id, fault)| PlanEntry { id, ..fault });
                 edited.faults.extend(renamed);
             }
         }
@@ -137,7 +185,7 @@ fn soon_us(stream: &mut Stream) -> u64 {
     stream.range(low, low * 2)
 }
 
-fn inserted(config: &PlanConfig, kind: FaultKind, node: NodeId, stream: &mut Stream) -> PlannedFault {
+fn inserted(config: &PlanConfig, kind: Kind<'_>, node: NodeId, stream: &mut Stream) -> PlanEntry {
     let own = Stream::derive(stream.range(0, u64::MAX - 1), "inserted fault");
     let delay_ns = soon_us(stream) * 1_000;
     let mut fault = Draws { config, stream: own, hit_is_known: false }.fault(kind, 0, delay_ns);
@@ -161,7 +209,7 @@ impl When {
     }
 }
 
-impl Plan {
+impl FullPlan {
     /// The places of the faults that begin after `at_ns`, in the order of time.
     fn later_than(&self, at_ns: u64) -> Vec<usize> {
         let begins = |at: &usize| (self.faults[*at].when.earliest_ns(), self.faults[*at].id);

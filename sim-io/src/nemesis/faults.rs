@@ -1,4 +1,5 @@
-//! All faults. A new one is a row at the end of the table and an `impl Definition` below, and nothing elsewhere.
+//! The built-in faults: each is a row of the table and an `impl Definition` below. [`Fault`] is exhaustive, so a new
+//! fault is a [`CustomFault`](crate::CustomFault).
 //!
 //! The row says: number, name in files, type { parameters }. From it follow the variants of [`Fault`] and [`FaultKind`],
 //! the form in files, plans, shrinking and explanations. See `definition.rs` for what an `impl` contains.

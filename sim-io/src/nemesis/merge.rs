@@ -4,8 +4,10 @@
 //! earlier by a millisecond or more, so shrinking ends.
 //! Not here: leaving faults out (`plan.rs`), what one fault for two is (`milder.rs`).
 
+use super::full_plan::{FullPlan, PlanEntry};
 use super::plan::Plan;
-use super::planned::{PlannedFault, When};
+use super::planned::When;
+use super::table::Table;
 
 /// With more faults than this, no two are made one.
 const FEW: usize = 16;
@@ -17,10 +19,29 @@ const BRIEF_US: u64 = 2_000;
 const LEAST_SHIFT_NS: u64 = 1_000_000;
 
 impl Plan {
+    /// Plans in which a fault, all later ones and the end of the faults come earlier: by most, half and a quarter of the time since
+    /// the fault before.
+    pub fn sooner(&self) -> Vec<Self> {
+        self.variants(FullPlan::sooner)
+    }
+
+    /// Plans in which one fault lasts half as long.
+    pub fn briefer(&self) -> Vec<Self> {
+        self.variants(|plan| plan.briefer(&Table::default()))
+    }
+
+    /// The plan up to `heal_at_ns`.
+    #[must_use]
+    pub fn healed_at(self, heal_at_ns: u64) -> Self {
+        FullPlan::from(self).healed_at(heal_at_ns).built_in()
+    }
+}
+
+impl FullPlan {
     /// Plans in which two faults are one: at the time of the first, or at that of the second, until both are over.
     ///
     /// None where there are many: what does not matter goes first, and pairs of what is left are few.
-    pub(super) fn merged(&self) -> Vec<Self> {
+    pub(super) fn merged(&self, table: &Table) -> Vec<Self> {
         let mut plans = Vec::new();
         if self.faults.len() > FEW {
             return plans;
@@ -30,12 +51,15 @@ impl Plan {
                 let (When::At { at_ns: one }, When::At { at_ns: other }) = (&first.when, &second.when) else {
                     continue;
                 };
-                let Some(what) = first.what.with(&second.what) else { continue };
+                let Some(what) = first.what.with(&second.what, table) else { continue };
                 let (early, late) = (*one.min(other), *one.max(other));
                 let end_ns = end_ns(first).max(end_ns(second));
                 for begin_ns in [early, late] {
                     let lasts_us = end_ns.saturating_sub(begin_ns) / 1_000;
-                    let both = PlannedFault {
+                    if !table.kind_of(&what).durations_us().contains(&lasts_us) {
+                        continue;
+                    }
+                    let both = PlanEntry {
                         when: When::At { at_ns: begin_ns },
                         what: what.clone(),
                         lasts_us,
@@ -51,8 +75,7 @@ impl Plan {
         plans
     }
 
-    /// Plans in which a fault, all later ones and the end of the faults come earlier: by most, half and a quarter of the time since
-    /// the fault before.
+    /// See [`Plan::sooner`].
     pub fn sooner(&self) -> Vec<Self> {
         let mut times: Vec<u64> = self.faults.iter().map(|fault| fault.when.earliest_ns()).collect();
         times.sort_unstable();
@@ -75,14 +98,17 @@ impl Plan {
             .collect()
     }
 
-    /// Plans in which one fault lasts half as long.
-    pub fn briefer(&self) -> Vec<Self> {
-        let halve = |at: usize| {
-            let mut briefer = self.clone();
-            briefer.faults[at].lasts_us /= 2;
-            briefer
+    /// Plans in which one fault lasts half as long, or as briefly as its kind allows.
+    pub fn briefer(&self, table: &Table) -> Vec<Self> {
+        let halve = |(at, fault): (usize, &PlanEntry)| {
+            let least_us = *table.kind_of(&fault.what).durations_us().start();
+            (fault.lasts_us > BRIEF_US.max(least_us)).then(|| {
+                let mut briefer = self.clone();
+                briefer.faults[at].lasts_us = (fault.lasts_us / 2).max(least_us);
+                briefer
+            })
         };
-        (0..self.faults.len()).filter(|at| self.faults[*at].lasts_us > BRIEF_US).map(halve).collect()
+        self.faults.iter().enumerate().filter_map(halve).collect()
     }
 
     /// The plan up to `heal_at_ns`.
@@ -94,7 +120,7 @@ impl Plan {
     }
 }
 
-fn end_ns(fault: &PlannedFault) -> u64 {
+fn end_ns(fault: &PlanEntry) -> u64 {
     fault.when.earliest_ns().saturating_add(fault.lasts_us.saturating_mul(1_000))
 }
 
@@ -103,8 +129,8 @@ mod tests {
     use sim_runtime::NodeId;
 
     use super::*;
-    use crate::nemesis::Target;
     use crate::nemesis::faults::{Fault, Isolate, Kill, PowerOff};
+    use crate::nemesis::{PlannedFault, Target};
 
     fn fault(id: u32, at_ms: u64, what: impl Into<Fault>, lasts_ms: u64) -> PlannedFault {
         PlannedFault {
@@ -131,9 +157,10 @@ mod tests {
     #[test]
     fn two_faults_become_one_that_does_what_both_did() {
         let both = |at_ms, lasts_ms| fault(1, at_ms, PowerOff { target: nodes(&[1, 3]) }, lasts_ms);
-        let merged: Vec<_> = plan().merged().into_iter().map(|plan| plan.faults[0].clone()).collect();
+        let plans = plan().variants(|plan| plan.merged(&Table::default()));
+        let merged: Vec<_> = plans.iter().map(|plan| plan.faults[0].clone()).collect();
         assert_eq!(merged, [both(100, 50), both(120, 30)]);
-        assert!(plan().merged().iter().all(|plan| plan.faults.len() == 2));
+        assert!(plans.iter().all(|plan| plan.faults.len() == 2));
     }
 
     #[test]

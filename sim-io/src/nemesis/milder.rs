@@ -6,12 +6,12 @@
 
 use sim_runtime::NodeId;
 
-use super::faults::Fault;
 use super::planned::{Links, Target};
+use super::table::{AnyFault, Table};
 
-impl Fault {
+impl AnyFault {
     /// The same fault, milder: with one node in place of several, or of a milder kind.
-    pub(super) fn milder(&self, servers: u16) -> Vec<Self> {
+    pub(super) fn milder(&self, servers: u16, table: &Table) -> Vec<Self> {
         let mut milder = Vec::new();
         for (at, target) in self.clone().targets().into_iter().enumerate() {
             milder.extend(target.single_nodes(servers).into_iter().map(|single| {
@@ -20,13 +20,15 @@ impl Fault {
                 fault
             }));
         }
-        milder.extend(self.definition().milder());
+        milder.extend(table.milder(self));
         milder
     }
 
     /// One fault for both: what happens to the nodes of either. `None` where there is no such fault.
-    pub(super) fn with(&self, other: &Self) -> Option<Self> {
-        self.united(other).or_else(|| self.with_milder(other)).or_else(|| other.with_milder(self))
+    pub(super) fn with(&self, other: &Self, table: &Table) -> Option<Self> {
+        self.united(other)
+            .or_else(|| self.with_milder(other, table))
+            .or_else(|| other.with_milder(self, table))
     }
 
     /// Both, where they differ in their nodes only.
@@ -43,8 +45,8 @@ impl Fault {
     }
 
     /// This one for the nodes of both, where the other is of a milder kind.
-    fn with_milder(&self, other: &Self) -> Option<Self> {
-        let mut united = self.definition().milder().iter().find_map(|milder| milder.united(other))?;
+    fn with_milder(&self, other: &Self, table: &Table) -> Option<Self> {
+        let mut united = table.milder(self).iter().find_map(|milder| milder.united(other))?;
         let mut both = self.clone();
         for (target, union) in both.targets().into_iter().zip(united.targets()) {
             *target = union.clone();

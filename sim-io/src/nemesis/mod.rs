@@ -6,9 +6,11 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | [`faults`] | all faults. To add one, edit only this file |
+//! | [`faults`] | the built-in faults |
 //! | `definition` | what defines a fault, and the types that follow from it |
 //! | `planned` | [`PlannedFault`]: a fault with its time and targets |
+//! | `custom`, `stored`, `active_custom` | a program's own faults: as data, in a timeline, during a run |
+//! | `table`, `full_plan` | built-in and custom faults as one table of kinds and one plan, for all modules below |
 //! | [`plan`] | a list of faults from a seed, and its simpler variants |
 //! | `draws` | draws one fault of a plan |
 //! | [`Incident`] | a deployment, an outage of a zone, .., composed of faults |
@@ -26,6 +28,11 @@
 pub mod faults;
 mod definition;
 mod planned;
+mod custom;
+mod stored;
+mod active_custom;
+mod table;
+mod full_plan;
 pub mod plan;
 mod draws;
 mod incident;
@@ -38,13 +45,26 @@ mod concrete;
 pub mod active_conditions;
 mod edit;
 
+pub use active_custom::ActiveFault;
+#[doc(hidden)]
+pub use active_custom::{FAULT_QUERY_BYTES, answer_fault_query, query_faults_with};
+pub use custom::FaultName;
 pub use driver::run;
 pub use edit::PlanEdit;
 pub use faults::{Fault, FaultKind};
 pub use incident::Incident;
 pub use plan::{Aim, Plan, PlanConfig};
 pub use planned::{Links, PlannedFault, Target, When};
-pub(crate) use words::{describe, percent, speed};
+pub use stored::PlannedCustomFault;
+
+pub(crate) use active_custom::{Actions, CustomFaults};
+pub(crate) use custom::{CustomKind, is_custom_counter};
+pub(crate) use driver::run_full;
+pub(crate) use edit::FullEdit;
+pub(crate) use full_plan::{FullPlan, PlanEntry};
+pub(crate) use stored::holds_fault;
+pub(crate) use table::Table;
+pub(crate) use words::{describe, describe_custom, percent, speed};
 
 #[allow(deprecated)]
 pub use crate::deprecated::{fault, kind, lively};

@@ -8,7 +8,7 @@
 //!
 //! Each fault has a random stream of its own, so one more fault does not change the earlier ones. Kinds that take nodes
 //! down or cut links share one sequence: enabling a kind does not change the times of the others. Every other kind (slow
-//! links, clocks, disks) has a sequence of its own: enabling it changes no other fault.
+//! links, clocks, disks, custom faults) has a sequence of its own: enabling it changes no other fault.
 //!
 //! Invariants: a plan is a function of seed and configuration; clients go down or are paused only where the configuration
 //! says so ([`PlanConfig::strike_clients`]); what stays down at the end is nothing, since [`super::run`] heals everything at `heal_at_ns`.
@@ -22,8 +22,10 @@ use sim_runtime::rng::{Stream, mix};
 
 use super::draws::Draws;
 use super::faults::FaultKind;
+use super::full_plan::{FullPlan, PlanEntry};
 use super::incident::Incident;
 use super::planned::PlannedFault;
+use super::table::{AnyFault, Kind, Table};
 
 /// Everything that goes wrong in a run.
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -145,6 +147,11 @@ impl PlanConfig {
         }
     }
 
+    /// Whether this is [`PlanConfig::none`], for any nodes and any duration.
+    pub(crate) fn is_none(&self) -> bool {
+        *self == Self { heal_at_ms: self.heal_at_ms, ..Self::none().for_nodes(self.servers, self.clients) }
+    }
+
     /// Every kind that a correct program rides out, a fault every 80-400 ms for 6 s and others beside it; not
     /// those of [`PlanConfig::failing_disks`].
     pub fn all() -> Self {
@@ -199,6 +206,9 @@ impl PlanConfig {
 /// How many ids a kind with a sequence of its own has: they start at its place among the kinds, times this.
 const IDS_OF_A_KIND: u32 = 1_000_000;
 
+/// With more faults than this, no custom one is made milder: each parameter adds several copies of the plan.
+const FEW_FAULTS: usize = 32;
+
 impl Plan {
     /// Nothing goes wrong.
     pub fn none(heal_at_ns: u64) -> Self {
@@ -210,6 +220,24 @@ impl Plan {
     /// # Panics
     /// If a kind is switched on and there are no servers, or the shortest time between faults is 0.
     pub fn derive(seed: u64, config: &PlanConfig) -> Self {
+        FullPlan::derive(seed, config, &Table::default()).built_in()
+    }
+
+    /// The same without one fault.
+    pub fn without(&self, id: u32) -> Self {
+        self.full().without(id).built_in()
+    }
+
+    /// Plans that are one step simpler, the most promising first: without half of the faults, without a
+    /// quarter, without one; then with two in one; then with milder faults; then healed earlier.
+    pub fn simpler(&self) -> Vec<Self> {
+        self.variants(|plan| plan.simpler(&Table::default()))
+    }
+}
+
+impl FullPlan {
+    /// See [`Plan::derive`].
+    pub fn derive(seed: u64, config: &PlanConfig, table: &Table) -> Self {
         let mut plan = Self {
             servers: config.servers,
             clients: config.clients,
@@ -223,17 +251,18 @@ impl Plan {
         plan.kinds.extend(incidents.iter().map(|fault| fault.what.kind()));
         plan.kinds.sort_unstable();
         plan.kinds.dedup();
-        if config.kinds.values().all(|weight| *weight == 0) {
+        let incidents: Vec<PlanEntry> = incidents.into_iter().map(PlanEntry::from).collect();
+        let kinds = table.enabled(config);
+        if kinds.is_empty() {
             return Self { faults: incidents, ..plan };
         }
         assert!(config.servers > 0, "a plan needs servers to harm");
         assert!(config.every_min_ms > 0, "faults without any time between them would never end");
-        let kinds = || config.kinds.iter().filter(|(_, weight)| **weight > 0).map(|(kind, _)| *kind);
-        if kinds().any(|kind| !kind.has_own_sequence()) {
+        if kinds.iter().any(|(kind, _)| kind.shares_sequence()) {
             plan.add_shared_sequence(seed, config);
         }
-        for kind in kinds().filter(|kind| kind.has_own_sequence()) {
-            plan.add_sequence_of(kind, seed, config);
+        for (kind, weight) in kinds.into_iter().filter(|(kind, _)| !kind.shares_sequence()) {
+            plan.add_sequence_of(kind, weight.into(), seed, config);
         }
         plan.faults.extend(incidents);
         plan
@@ -247,15 +276,14 @@ impl Plan {
             let id = self.faults.len() as u32 + 1;
             let stream = Stream::derive(mix(seed, u64::from(id)), "planned fault");
             let mut draws = Draws { config, stream, hit_is_known: false };
-            let kind = draws.kind();
+            let kind = Kind::BuiltIn(draws.kind());
             self.faults.push(draws.fault(kind, id, at_ns));
             at_ns += times.range(config.every_min_ms * 1_000_000, config.every_max_ms * 1_000_000);
         }
     }
 
-    fn add_sequence_of(&mut self, kind: FaultKind, seed: u64, config: &PlanConfig) {
-        let percent = u64::from(config.kinds[&kind]);
-        let first_id = IDS_OF_A_KIND * kind as u32 + 1;
+    fn add_sequence_of(&mut self, kind: Kind<'_>, percent: u64, seed: u64, config: &PlanConfig) {
+        let first_id = IDS_OF_A_KIND * kind.number() + 1;
         let mut times = Stream::derive(seed, kind.name());
         let mut gap_ns = |least_ms: u64| {
             times.range(least_ms * 1_000_000, config.every_max_ms * 1_000_000).saturating_mul(100) / percent
@@ -278,9 +306,8 @@ impl Plan {
         plan
     }
 
-    /// Plans that are one step simpler, the most promising first: without half of the faults, without a
-    /// quarter, without one; then with two in one; then with milder faults; then healed earlier.
-    pub fn simpler(&self) -> Vec<Self> {
+    /// See [`Plan::simpler`].
+    pub fn simpler(&self, table: &Table) -> Vec<Self> {
         let mut plans = Vec::new();
         let total = self.faults.len();
         let mut chunk = total.div_ceil(2);
@@ -292,15 +319,18 @@ impl Plan {
             }
             chunk = if chunk == 1 { 0 } else { chunk.div_ceil(2) };
         }
-        plans.extend(self.merged());
+        plans.extend(self.merged(table));
         for (at, fault) in self.faults.iter().enumerate() {
-            plans.extend(fault.what.milder(self.servers).into_iter().map(|what| {
+            if total > FEW_FAULTS && matches!(fault.what, AnyFault::Custom(_)) {
+                continue;
+            }
+            plans.extend(fault.what.milder(self.servers, table).into_iter().map(|what| {
                 let mut plan = self.clone();
                 plan.faults[at].what = what;
                 plan
             }));
         }
-        let ends_ns = |fault: &PlannedFault| fault.when.earliest_ns() + fault.lasts_us * 1_000;
+        let ends_ns = |fault: &PlanEntry| fault.when.earliest_ns() + fault.lasts_us * 1_000;
         let last_end_ns = self.faults.iter().map(ends_ns).max().unwrap_or(0).max(1_000_000);
         if last_end_ns < self.heal_at_ns {
             plans.push(Self { heal_at_ns: last_end_ns, ..self.clone() });

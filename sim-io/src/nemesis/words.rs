@@ -5,10 +5,18 @@
 use sim_runtime::NodeId;
 
 use super::planned::{Links, PlannedFault, Target};
+use crate::records::FaultDetails;
 
 /// What a fault does, with nodes as `name` calls them.
 pub(crate) fn describe(fault: &PlannedFault, name: impl Fn(NodeId) -> String) -> String {
     fault.what.definition().describe(&Words { name: &name, lasts_us: fault.lasts_us })
+}
+
+/// The same for a custom fault that has begun.
+pub(crate) fn describe_custom(fault: &FaultDetails, name: impl Fn(NodeId) -> String) -> String {
+    let words = Words { name: &name, lasts_us: fault.lasts_us };
+    let each = if fault.nodes.len() > 1 { "each of " } else { "" };
+    format!("{each}{} {} {}", words.list(&fault.nodes), fault.phrase, words.lasts())
 }
 
 /// How a clock deviates: "8 % fast".

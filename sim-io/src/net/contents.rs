@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 
 use sim_runtime::NodeId;
 
+use crate::records::FaultDetails;
+
 /// All that was sent over a network.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Contents {
@@ -14,6 +16,8 @@ pub struct Contents {
     datagrams: BTreeMap<u64, Vec<u8>>,
     /// By connection and receiver: everything written, whether or not it has arrived.
     streams: BTreeMap<(u64, NodeId), Vec<u8>>,
+    /// The custom faults of the run. They are here because no other part of a `Tape` can gain a field.
+    pub(crate) custom_faults: Vec<FaultDetails>,
 }
 
 impl Contents {

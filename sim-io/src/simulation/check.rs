@@ -8,7 +8,7 @@ use sim_runtime::{NodeId, WAKE_HOLD};
 
 use super::{LastingFault, MS, SimulationConfig, SimulationTimeline};
 use crate::fs::{self, DiskConfig};
-use crate::nemesis::{Plan, PlannedFault};
+use crate::nemesis::{FullPlan, PlanEntry, PlannedCustomFault, Table, holds_fault};
 use crate::net;
 
 /// The longest run, and the longest delay in it.
@@ -66,8 +66,23 @@ pub fn check<P>(timeline: &SimulationTimeline<P>, conditions: Option<&[Condition
         let drift_ppm = clock.drift_ppm;
         return Err(format!("invalid clock drift of {drift_ppm} ppm on {node}: expected at most 500000 ppm"));
     }
-    check_faults(&timeline.plan, exists)?;
-    timeline.overrides.iter().try_for_each(|edit| check_override(edit, conditions))
+    check_faults(&FullPlan::of(timeline), exists)?;
+    timeline
+        .overrides
+        .iter()
+        .filter(|edit| !holds_fault(edit))
+        .try_for_each(|edit| check_override(edit, conditions))
+}
+
+/// Checks the custom faults of a timeline against their definitions.
+pub(super) fn custom_faults<P>(timeline: &SimulationTimeline<P>, table: &Table) -> Result<(), String> {
+    let nodes = 1..=timeline.config.processes.saturating_add(timeline.config.workloads);
+    for fault in timeline.overrides.iter().filter_map(PlannedCustomFault::decode) {
+        let fault = PlanEntry::from(fault.map_err(|why| format!("invalid custom fault: {why}"))?);
+        table.check(&fault.what).map_err(|why| format!("fault {}: {why}", fault.id))?;
+        check_nodes(&fault, |node| nodes.contains(&node.0))?;
+    }
+    Ok(())
 }
 
 fn check_disk(disk: &DiskConfig) -> Result<(), String> {
@@ -82,9 +97,9 @@ fn check_disk(disk: &DiskConfig) -> Result<(), String> {
     }
 }
 
-fn check_faults(plan: &Plan, exists: impl Fn(&NodeId) -> bool) -> Result<(), String> {
+fn check_faults(plan: &FullPlan, exists: impl Fn(&NodeId) -> bool) -> Result<(), String> {
     let mut ids = BTreeSet::new();
-    for PlannedFault { id, when, what, lasts_us } in &plan.faults {
+    for fault @ PlanEntry { id, when, lasts_us, .. } in &plan.faults {
         if !ids.insert(id) {
             return Err(format!("duplicate fault {id}"));
         }
@@ -92,11 +107,16 @@ fn check_faults(plan: &Plan, exists: impl Fn(&NodeId) -> bool) -> Result<(), Str
         if ends_ns.is_none_or(|ns| ns > LONGEST_MS * MS) {
             return Err(format!("fault {id} does not end within 24 h"));
         }
-        if let Some(nobody) = what.nodes().into_iter().find(|node| !exists(node)) {
-            return Err(format!("fault {id}: unknown node {nobody}"));
-        }
+        check_nodes(fault, &exists)?;
     }
     Ok(())
+}
+
+fn check_nodes(fault: &PlanEntry, exists: impl Fn(&NodeId) -> bool) -> Result<(), String> {
+    match fault.what.nodes().into_iter().find(|node| !exists(node)) {
+        Some(nobody) => Err(format!("fault {}: unknown node {nobody}", fault.id)),
+        None => Ok(()),
+    }
 }
 
 fn check_override(edit: &Override, conditions: Option<&[Condition]>) -> Result<(), String> {
@@ -118,7 +138,7 @@ mod tests {
 
     use super::*;
     use crate::nemesis::faults::Kill;
-    use crate::nemesis::{PlanConfig, Target, When};
+    use crate::nemesis::{PlanConfig, PlannedFault, Target, When};
     use crate::simulation::{Clock, Simulation};
 
     const OWN: Condition = Condition::new("own");

@@ -16,14 +16,14 @@ use sim_runtime::time::{Instant, sleep};
 use sim_runtime::verdict::{Category, RunReport};
 use sim_runtime::{Handle, NodeId, Options, World};
 
-use super::idle;
 use super::operator::Operator;
 use super::workload_watch::WorkloadWatch;
 use super::{
     Distance, MS, Node, Parameters, Phase, PhaseHook, Quorum, Run, Simulation, SimulationTimeline, lasting,
 };
+use super::{check, idle};
 use crate::fs::Disks;
-use crate::nemesis::{self, Plan};
+use crate::nemesis::{self, FullPlan, Table, holds_fault};
 use crate::net::Net;
 use crate::story::{Recording, Tape};
 
@@ -44,7 +44,7 @@ pub struct Recorded<P = ()> {
     /// The run with its shared values.
     pub run: Run<P>,
     /// The faults as they struck, unless the run ended before they were over.
-    pub(super) struck: Option<Plan>,
+    pub(super) struck: Option<FullPlan>,
 }
 
 impl<P: Parameters> Simulation<P> {
@@ -65,12 +65,16 @@ impl<P: Parameters> Simulation<P> {
         is_recorded: bool,
         observe: impl FnOnce(&mut World),
     ) -> Recorded<P> {
+        let table = self.custom_faults.table.clone();
+        if let Err(why) = check::custom_faults(timeline, &table) {
+            panic!("invalid timeline: {why}");
+        }
         let config = &timeline.config;
         let run = Run::new(config.clone());
         let from_ns = timeline.plan.heal_at_ns.max(config.work_from_ms.saturating_mul(MS));
         let watch = WorkloadWatch::new(run.clone(), from_ns);
         let options = Options {
-            overrides: timeline.overrides.clone(),
+            overrides: timeline.overrides.iter().filter(|edit| !holds_fault(edit)).cloned().collect(),
             schedule: config.schedule,
             hold_per_million: config.hold_per_million,
             long_hold_per_million: config.long_hold_per_million,
@@ -81,6 +85,7 @@ impl<P: Parameters> Simulation<P> {
         };
         let mut world = context.world(timeline.seed, options);
         self.publish_settings(&world.handle(), timeline);
+        self.custom_faults.install(&world.handle(), &run);
         let recording = is_recorded.then(|| Recording::start(&mut world));
         self.observers.iter().for_each(|observer| observer(&run, &mut world));
         world.attach(watch);
@@ -99,12 +104,12 @@ impl<P: Parameters> Simulation<P> {
             distance: self.distance.clone(),
             quorum: self.quorum.clone(),
         };
-        let plan = timeline.plan.clone();
-        world.run(async move { director.lead(plan).await });
+        let plan = FullPlan::of(timeline);
+        world.run(async move { director.lead(plan, table).await });
         let mut report = world.finish();
         idle::judge(&mut report, config.processes.saturating_add(config.workloads));
-        let struck: Option<Plan> = struck.take();
-        let faults = || struck.as_ref().unwrap_or(&timeline.plan).faults.clone();
+        let struck: Option<FullPlan> = struck.take();
+        let faults = || struck.clone().map_or_else(|| timeline.plan.clone(), FullPlan::built_in).faults;
         let tape = recording.map(|recording| recording.into_tape(faults())).unwrap_or_default();
         Recorded { timeline: timeline.clone(), report, tape, run, struck }
     }
@@ -216,17 +221,17 @@ struct Director<P> {
     run: Run<P>,
     operator: Rc<Operator<P>>,
     unfinished: Rc<Unfinished>,
-    struck: Rc<RefCell<Option<Plan>>>,
+    struck: Rc<RefCell<Option<FullPlan>>>,
     phase_hook: Option<PhaseHook<P>>,
     distance: Option<Distance<P>>,
     quorum: Quorum<P>,
 }
 
 impl<P: Parameters> Director<P> {
-    async fn lead(self, plan: Plan) {
+    async fn lead(self, plan: FullPlan, table: Table) {
         let world = Handle::current();
         (1..world.node_count()).for_each(|id| world.boot(NodeId(id)));
-        self.struck.replace(Some(nemesis::run(plan).await));
+        self.struck.replace(Some(nemesis::run_full(plan, table).await));
         if !self.run.config().recovers {
             return;
         }

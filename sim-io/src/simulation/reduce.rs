@@ -19,7 +19,7 @@ use sim_runtime::verdict::Failure;
 use super::{MS, Parameters, Simulation, SimulationConfig, SimulationTimeline};
 use crate::fs::DiskConfig;
 use crate::nemesis::active_conditions::{active_conditions, disabled_in_part};
-use crate::nemesis::{Plan, PlanConfig};
+use crate::nemesis::{FullPlan, PlanConfig, Table, holds_fault};
 use crate::net::NetConfig;
 
 /// With more faults than this, no single one is made briefer or comes sooner, and no condition of a single link is disabled.
@@ -39,12 +39,17 @@ pub(super) struct Reductions<'a, P> {
     /// Numbers of processes with which the program can run.
     processes: BTreeSet<u16>,
     parameters: &'a P,
+    table: &'a Table,
 }
 
 impl<P: Parameters> Simulation<P> {
     pub(super) fn reducer(&self) -> Reductions<'_, P> {
         let processes = self.choices.processes.iter().chain(&self.choices.fewer_processes).copied();
-        Reductions { processes: processes.collect(), parameters: &self.config.parameters }
+        Reductions {
+            processes: processes.collect(),
+            parameters: &self.config.parameters,
+            table: &self.custom_faults.table,
+        }
     }
 }
 
@@ -59,7 +64,7 @@ pub(super) fn without_faults<P: Parameters>(timeline: &SimulationTimeline<P>) ->
     healthy.config.clocks.clear();
     healthy.config.lasting = None;
     healthy.config.long_hold_per_million = 0;
-    healthy.overrides.retain(|edit| edit.set == Set::Disabled);
+    healthy.overrides.retain(|edit| edit.set == Set::Disabled && !holds_fault(edit));
     healthy
 }
 
@@ -70,10 +75,10 @@ impl<P: Parameters> Reductions<'_, P> {
         timeline: &SimulationTimeline<P>,
         failure: &Failure,
     ) -> Vec<SimulationTimeline<P>> {
-        let (plan, config) = (&timeline.plan, &timeline.config);
+        let (plan, config) = (FullPlan::of(timeline), &timeline.config);
         let mut reduced = shorter(timeline, failure);
         reduced.extend(with_configs(timeline, later(timeline, failure)));
-        reduced.extend(with_plans(timeline, plan.simpler()));
+        reduced.extend(with_plans(timeline, plan.simpler(self.table)));
         if plan.faults.len() <= VERY_FEW_FAULTS {
             reduced.extend(with_plans(timeline, plan.sooner()));
         }
@@ -82,11 +87,12 @@ impl<P: Parameters> Reductions<'_, P> {
             .extend(with_configs(timeline, with_fewer_operations(config, needs_recovery(timeline, failure))));
         reduced.extend(with_configs(timeline, self.plainer(config)));
         let holds = config.hold_per_million + config.long_hold_per_million > 0;
-        let conditions: Vec<_> = active_conditions(&config.network, &config.disk, holds, plan).collect();
+        let conditions: Vec<_> =
+            active_conditions(&config.network, &config.disk, holds, &timeline.plan).collect();
         reduced.extend(disable_conditions(timeline, &conditions));
         // What does not matter goes first: little is left then.
         if plan.faults.len() <= FEW_FAULTS {
-            reduced.extend(with_plans(timeline, plan.briefer()));
+            reduced.extend(with_plans(timeline, plan.briefer(self.table)));
             if plan.faults.len() > VERY_FEW_FAULTS {
                 reduced.extend(with_plans(timeline, plan.sooner()));
             }
@@ -103,8 +109,9 @@ impl<P: Parameters> Reductions<'_, P> {
         timeline: &SimulationTimeline<P>,
         failure: &Failure,
     ) -> Vec<SimulationTimeline<P>> {
-        let plan = &timeline.plan;
-        let fewer = plan.simpler().into_iter().filter(|simpler| simpler.faults.len() < plan.faults.len());
+        let plan = FullPlan::of(timeline);
+        let fewer =
+            plan.simpler(self.table).into_iter().filter(|simpler| simpler.faults.len() < plan.faults.len());
         let mut reduced: Vec<_> = with_plans(timeline, fewer).collect();
         reduced.extend(self.with_one_workload(timeline, failure));
         reduced.extend(self.with_fewer_nodes(timeline));
@@ -273,9 +280,9 @@ fn size<P>(config: &SimulationConfig<P>) -> u64 {
 
 fn with_plans<P: Parameters>(
     timeline: &SimulationTimeline<P>,
-    plans: impl IntoIterator<Item = Plan>,
+    plans: impl IntoIterator<Item = FullPlan>,
 ) -> impl Iterator<Item = SimulationTimeline<P>> {
-    plans.into_iter().map(|plan| Timeline { plan, ..timeline.clone() })
+    plans.into_iter().map(|plan| plan.put_in(timeline))
 }
 
 fn with_configs<P: Parameters>(
@@ -287,9 +294,8 @@ fn with_configs<P: Parameters>(
 
 /// The timeline with faults until then.
 fn ends_at<P: Parameters>(timeline: &SimulationTimeline<P>, heal_at_ms: u64) -> SimulationTimeline<P> {
-    let mut ended = timeline.clone();
+    let mut ended = FullPlan::of(timeline).healed_at(heal_at_ms * MS).put_in(timeline);
     ended.config.faults.heal_at_ms = heal_at_ms;
-    ended.plan = ended.plan.healed_at(heal_at_ms * MS);
     ended
 }
 
@@ -334,8 +340,7 @@ fn choices(all: u16, fewer: u16) -> Vec<Vec<u16>> {
 
 /// The timeline with only these nodes, which are numbered anew.
 fn with_nodes<P: Parameters>(timeline: &SimulationTimeline<P>, kept: &[u16]) -> SimulationTimeline<P> {
-    let mut fewer = timeline.clone();
-    fewer.plan = timeline.plan.for_those(kept);
+    let mut fewer = FullPlan::of(timeline).for_those(kept).put_in(timeline);
     let (old, config) = (&timeline.config, &mut fewer.config);
     let number = |node: &NodeId| kept.iter().position(|kept| *kept == node.0).map(|at| NodeId(at as u16 + 1));
     config.processes = kept.iter().filter(|node| **node <= old.processes).count() as u16;

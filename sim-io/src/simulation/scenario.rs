@@ -3,26 +3,39 @@
 use serde_json::Value;
 use sim_runner::explore::Signature;
 use sim_runner::isolation::isolated;
-use sim_runner::scenario::{Scenario, Timeline};
+use sim_runner::scenario::Scenario;
 use sim_runtime::NodeId;
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
 use super::{Parameters, Simulation, SimulationConfig, SimulationTimeline, reduce};
-use crate::nemesis::{FaultKind, Plan, PlanEdit};
+use crate::nemesis::{FaultKind, FullEdit, FullPlan, Plan, Table, is_custom_counter};
 use crate::story::{Limit, Style};
+
+impl<P: Parameters> Simulation<P> {
+    /// The configuration of a seed, and the table with the weights that custom faults have in it.
+    fn configure_seed(&self, seed: u64) -> (SimulationConfig<P>, Table) {
+        let mut table = self.custom_faults.table.clone();
+        (self.choices.configure(seed, self.config.clone(), &mut table), table)
+    }
+}
 
 impl<P: Parameters> Scenario for Simulation<P> {
     type Config = SimulationConfig<P>;
     type Plan = Plan;
 
     fn config(&self, seed: u64) -> SimulationConfig<P> {
-        self.choices.configure(seed, self.config.clone())
+        self.configure_seed(seed).0
     }
 
     fn plan(&self, seed: u64, config: &SimulationConfig<P>) -> Plan {
         Plan::derive(seed, &config.faults)
+    }
+
+    fn timeline(&self, seed: u64) -> SimulationTimeline<P> {
+        let (config, table) = self.configure_seed(seed);
+        FullPlan::derive(seed, &config.faults, &table).into_timeline(seed, config)
     }
 
     fn run(&self, timeline: &SimulationTimeline<P>, context: &RunContext) -> RunReport {
@@ -68,8 +81,8 @@ impl<P: Parameters> Scenario for Simulation<P> {
 
     fn concrete(&self, timeline: &SimulationTimeline<P>) -> Vec<SimulationTimeline<P>> {
         let struck = isolated(|context| self.play(timeline, &context, false, |_| {}).struck);
-        let plans = struck.map(|struck| timeline.plan.concrete(&struck)).unwrap_or_default();
-        plans.into_iter().map(|plan| Timeline { plan, ..timeline.clone() }).collect()
+        let plans = struck.map(|struck| FullPlan::of(timeline).concrete(&struck)).unwrap_or_default();
+        plans.into_iter().map(|plan| plan.put_in(timeline)).collect()
     }
 
     fn section(&self, counter: &str) -> &'static str {
@@ -91,7 +104,9 @@ impl<P: Parameters> Scenario for Simulation<P> {
         at_ns: u64,
         stream: &mut Stream,
     ) -> Option<Value> {
-        PlanEdit::draw_data(&timeline.plan, &timeline.config.faults, node, at_ns, stream)
+        let (plan, (_, table)) = (FullPlan::of(timeline), self.configure_seed(timeline.seed));
+        let edit = FullEdit::draw(&plan, &timeline.config.faults, &table, node, at_ns, stream)?;
+        Some(serde_json::to_value(edit).expect("an edit is plain data"))
     }
 
     fn edit_plan(
@@ -101,7 +116,21 @@ impl<P: Parameters> Scenario for Simulation<P> {
         at_ns: u64,
         edit: &Value,
     ) -> Option<Plan> {
-        PlanEdit::apply_data(edit, &timeline.plan, &timeline.config.faults, node, at_ns)
+        let edited = self.edit_timeline(timeline, node, at_ns, edit)?;
+        // A plan cannot hold a change of custom faults.
+        (edited.overrides == timeline.overrides).then_some(edited.plan)
+    }
+
+    fn edit_timeline(
+        &self,
+        timeline: &SimulationTimeline<P>,
+        node: NodeId,
+        at_ns: u64,
+        edit: &Value,
+    ) -> Option<SimulationTimeline<P>> {
+        let edit: FullEdit = serde_json::from_value(edit.clone()).ok()?;
+        let (plan, (_, table)) = (FullPlan::of(timeline), self.configure_seed(timeline.seed));
+        Some(edit.apply(&plan, &timeline.config.faults, &table, node, at_ns)?.put_in(timeline))
     }
 
     fn explored_until_ns(&self, timeline: &SimulationTimeline<P>) -> u64 {
@@ -150,7 +179,8 @@ const SECTIONS: [(&str, &[&str]); 5] = [
 
 /// The section of a counter that is not the program's own.
 fn section(counter: &str) -> Option<&'static str> {
-    if FaultKind::ALL.into_iter().any(|kind| kind.counters().contains(&counter)) {
+    if is_custom_counter(counter) || FaultKind::ALL.into_iter().any(|kind| kind.counters().contains(&counter))
+    {
         return Some("faults");
     }
     let is_in = |(_, names): &&(&str, &[&str])| names.iter().any(|name| counter.starts_with(name));

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use super::Draws;
 use crate::fs::DiskConfig;
-use crate::nemesis::{Aim, FaultKind, PlanConfig};
+use crate::nemesis::{Aim, FaultKind, PlanConfig, Table};
 use crate::net::{NetConfig, TcpConfig};
 
 /// `usual`, so many times.
@@ -115,8 +115,9 @@ impl Surroundings<'_> {
         }
     }
 
-    pub(super) fn faults(&self, usual: &PlanConfig, network: &NetConfig) -> PlanConfig {
-        if usual.kinds.is_empty() {
+    /// Also draws the weights of the custom faults in `table`.
+    pub(super) fn faults(&self, usual: &PlanConfig, network: &NetConfig, table: &mut Table) -> PlanConfig {
+        if usual.kinds.is_empty() && table.enabled_custom().next().is_none() {
             return usual.clone();
         }
         let is_pursuit = self.draws.pursuit().is_some();
@@ -135,7 +136,7 @@ impl Surroundings<'_> {
             every_max_ms,
             lasts_min_us,
             lasts_max_us: self.scaled("longest fault", usual.lasts_max_us, lengths).max(lasts_min_us),
-            kinds: self.kinds(&usual.kinds),
+            kinds: self.kinds(&usual.kinds, FaultKind::name),
             // Behind a point, what it sent is on its way.
             behind_point_us: self
                 .draws
@@ -143,6 +144,7 @@ impl Surroundings<'_> {
                 .max(200),
             ..usual.clone()
         };
+        self.weigh_custom(usual, table);
         if !is_pursuit {
             let is_wanted = |aim: &Aim| self.draws.chance(&format!("aim {aim:?}"), 500_000);
             faults.aims.retain(is_wanted);
@@ -155,22 +157,38 @@ impl Surroundings<'_> {
         faults
     }
 
+    /// Custom kinds are chosen among all kinds. Built-in kinds are chosen among themselves, so a custom fault changes none
+    /// of them.
+    fn weigh_custom(&self, usual: &PlanConfig, table: &mut Table) {
+        if table.custom.is_empty() {
+            return;
+        }
+        let built_in = usual.kinds.iter().map(|(kind, weight)| (kind.name(), *weight));
+        let custom = table.enabled_custom().map(|(kind, weight)| (kind.name(), weight));
+        let weights = self.kinds(&built_in.chain(custom).collect(), |name| name);
+        for kind in &mut table.custom {
+            kind.weight = weights.get(kind.name.as_str()).copied().unwrap_or(0);
+        }
+    }
+
     /// One kind, some, or all, with other weights. A pursuit has all, because its faults have to follow each other.
-    fn kinds(&self, usual: &BTreeMap<FaultKind, u32>) -> BTreeMap<FaultKind, u32> {
-        let lot = |kind: &FaultKind| {
-            self.draws.stream(&format!("fault kind {}", kind.name())).range(0, u64::MAX - 1)
-        };
+    fn kinds<K: Copy + Ord>(
+        &self,
+        usual: &BTreeMap<K, u32>,
+        name: fn(K) -> &'static str,
+    ) -> BTreeMap<K, u32> {
+        let lot = |kind: &K| self.draws.stream(&format!("fault kind {}", name(*kind))).range(0, u64::MAX - 1);
         let only = usual.keys().copied().max_by_key(lot);
         let is_pursuit = self.draws.pursuit().is_some();
         let breadth = self.draws.stream("breadth of faults").below(8);
-        let is_on = |kind: &FaultKind| match breadth {
+        let is_on = |kind: &K| match breadth {
             _ if is_pursuit => true,
             0 => Some(*kind) == only,
             1..4 => true,
             _ => Some(*kind) == only || lot(kind) % 2 == 0,
         };
-        let weight = |(kind, weight): (&FaultKind, &u32)| {
-            let by = self.draws.pick(&format!("weight of {}", kind.name()), &[1, 2, 4, 8, 16]);
+        let weight = |(kind, weight): (&K, &u32)| {
+            let by = self.draws.pick(&format!("weight of {}", name(*kind)), &[1, 2, 4, 8, 16]);
             (*kind, (weight * by / 4).max(1))
         };
         usual.iter().filter(|(kind, _)| is_on(kind)).map(weight).collect()

@@ -17,7 +17,7 @@ use sim_runtime::schedule::Schedule;
 
 use super::surroundings::{Surroundings, per_million};
 use super::{Draws, Parameters, Simulation, SimulationConfig, bad_disks, lasting, millis};
-use crate::nemesis::PlanConfig;
+use crate::nemesis::{PlanConfig, Table};
 
 /// Which ready task runs next; the horizon is filled in.
 const SCHEDULES: [Schedule; 8] = {
@@ -139,17 +139,26 @@ impl<P: Parameters> Simulation<P> {
 }
 
 impl<P: Parameters> Choices<P> {
-    /// The configuration of `seed`, where the simulation says `config`.
-    pub(super) fn configure(&self, seed: u64, mut config: SimulationConfig<P>) -> SimulationConfig<P> {
+    /// The configuration of `seed`, where the simulation says `config`. Sets the weights of custom faults in `table`.
+    pub(super) fn configure(
+        &self,
+        seed: u64,
+        mut config: SimulationConfig<P>,
+        table: &mut Table,
+    ) -> SimulationConfig<P> {
         let mut draws = Draws::new(seed);
         let duration_ms = config.faults.heal_at_ms;
         if !self.processes.is_empty() {
-            self.draw_surroundings(&mut draws, &mut config);
+            self.draw_surroundings(&mut draws, &mut config, table);
         }
         self.draw_lasting_conditions(&draws, &mut config);
         if !self.processes.is_empty() {
             if let Some(draw) = &self.draw {
+                let was_none = config.faults.is_none();
                 draw(&draws, &mut config);
+                if !was_none && config.faults.is_none() {
+                    table.disable_custom();
+                }
             }
             if self.has_duration {
                 config.faults.heal_at_ms = duration_ms;
@@ -176,7 +185,7 @@ impl<P: Parameters> Choices<P> {
         }
     }
 
-    fn draw_surroundings(&self, draws: &mut Draws, config: &mut SimulationConfig<P>) {
+    fn draw_surroundings(&self, draws: &mut Draws, config: &mut SimulationConfig<P>, table: &mut Table) {
         let usual_timeout_ms = config.timeout_ms;
         if self.has_timeout {
             // Short ones are the better half: more happens in the same time.
@@ -185,6 +194,9 @@ impl<P: Parameters> Choices<P> {
             config.timeout_ms = (usual_timeout_ms * percent / 100).max(1);
         }
         let faults = self.pursue(draws, &config.faults);
+        if draws.pursuit().is_some() && faults.is_none() {
+            table.disable_custom();
+        }
         config.processes = draws.pick("processes", &self.processes);
         if draws.pursuit().is_some() {
             // The fewer there are, the fewer faults it takes.
@@ -195,7 +207,7 @@ impl<P: Parameters> Choices<P> {
         let swarm = Surroundings { draws, timeout_ms: (config.timeout_ms, usual_timeout_ms) };
         config.network = swarm.network(&config.network);
         config.disk = swarm.disk(&config.disk);
-        config.faults = swarm.faults(&faults, &config.network);
+        config.faults = swarm.faults(&faults, &config.network, table);
         config.schedule = draws.pick("schedule", &SCHEDULES);
         config.hold_per_million = per_million(draws, "holds", config.hold_per_million, &[0, 1, 1, 4]);
         config.long_hold_per_million =

@@ -7,6 +7,7 @@ use sim_runtime::probe::Moment;
 use sim_runtime::trace::{Down, NodeDown, NodePaused, NodeUp, Record, TaskPanicked, WindowHit};
 
 use super::description::{Description, Origin, Span, Weight};
+use super::tape::Tape;
 use crate::nemesis::FaultKind;
 use crate::records as io;
 
@@ -18,6 +19,8 @@ pub(crate) struct Devices {
     latest_fault: Option<u64>,
     /// By id: what faults do, where their plan is known.
     planned: BTreeMap<u64, String>,
+    /// By id: the names of custom faults.
+    custom: BTreeMap<u64, &'static str>,
     /// Syncs that have begun, by node and file, the oldest first.
     syncs: BTreeMap<(NodeId, u64), Vec<u64>>,
     /// The last parts of paths, by the hash of the path.
@@ -33,9 +36,15 @@ pub(crate) struct Devices {
 }
 
 impl Devices {
-    /// For a run with these faults, in words, and these names of files.
-    pub(super) fn new(planned: BTreeMap<u64, String>, names: BTreeMap<u64, String>) -> Self {
-        Self { planned, names, ..Self::default() }
+    /// For the run of a tape, with nodes as `name` calls them.
+    pub(super) fn new(tape: &Tape, name: impl Fn(NodeId) -> String) -> Self {
+        let custom = tape.contents.custom_faults.iter().map(|fault| (fault.id, fault.name)).collect();
+        Self {
+            planned: tape.fault_sentences(name),
+            custom,
+            names: tape.file_names.clone(),
+            ..Self::default()
+        }
     }
 
     /// What a file is called in a story.
@@ -98,23 +107,26 @@ impl Devices {
     }
 
     fn of_faults(&mut self, ordinal: u64, record: &Record) -> Option<Description> {
-        let name = |hash| FaultKind::of_hash(hash).map_or("a fault", FaultKind::name).replace('_', " ");
+        let name = |id, hash| match self.custom.get(&id) {
+            Some(name) => (*name).to_owned(),
+            None => FaultKind::of_hash(hash).map_or("a fault", FaultKind::name).replace('_', " "),
+        };
         if let Some(io::FaultBegan { id, kind, nodes }) = record.get() {
             self.faults.insert(id, ordinal);
             self.latest_fault = Some(ordinal);
             let struck: Vec<NodeId> = (1..64).filter(|n| nodes >> n & 1 == 1).map(NodeId).collect();
             let text = self.planned.get(&id).cloned().unwrap_or_else(|| {
                 let nodes: String = struck.iter().map(|node| format!(" {node}")).collect();
-                format!("{} of{nodes}", name(kind))
+                format!("{} of{nodes}", name(id, kind))
             });
-            let span = Span::Begins(format!("fault {id}"), name(kind));
+            let span = Span::Begins(format!("fault {id}"), name(id, kind));
             let description = Description::new(weight_of(kind), format!("fault: {text}")).marked('#');
             Some(Description { struck, span, ..description.by(Origin::Fault) })
         } else {
             let io::FaultEnded { id, kind } = record.get()?;
             let began = self.faults.get(&id).copied();
             let description =
-                Description::new(weight_of(kind), format!("fault ends: {}", name(kind))).marked('#');
+                Description::new(weight_of(kind), format!("fault ends: {}", name(id, kind))).marked('#');
             Some(Description { span: Span::Ends(format!("fault {id}")), ..description.after(began) })
         }
     }

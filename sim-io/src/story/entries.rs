@@ -16,7 +16,6 @@ use super::description::{Description, Origin, Program, Seen, Weight, describe};
 use super::devices::{Devices, loses_data, lost, millis};
 use super::frames::Frame;
 use super::tape::Tape;
-use crate::nemesis::{self, PlannedFault};
 use crate::net::Contents;
 use crate::records as io;
 
@@ -83,12 +82,10 @@ impl Index<u64> for TimelineEntries {
 impl TimelineEntries {
     /// Reads a tape with the words of `program`.
     pub fn read(tape: &Tape, program: &mut impl Program) -> Self {
-        let in_words =
-            |fault: &PlannedFault| (u64::from(fault.id), nemesis::describe(fault, |node| program.name(node)));
         let mut reader = Reader {
             contents: &tape.contents,
             frames: frames(&tape.contents, program),
-            devices: Devices::new(tape.faults.iter().map(in_words).collect(), tape.file_names.clone()),
+            devices: Devices::new(tape, |node| program.name(node)),
             datagrams: BTreeMap::new(),
             flights: BTreeMap::new(),
             all: Vec::with_capacity(tape.records.len()),

@@ -12,7 +12,7 @@ use super::causal_slice::FEW_FAULTS;
 use super::devices::millis;
 use super::tape::Tape;
 use crate::nemesis::faults::{Kill, PowerOff};
-use crate::nemesis::{self, Fault, Plan, PlannedFault};
+use crate::nemesis::{self, Fault, FullPlan, Plan};
 use crate::net::{DUPLICATION, LOSS, NetConfig, REORDERING, SLOWNESS};
 use crate::records::FaultBegan;
 
@@ -43,15 +43,16 @@ pub fn all<C: Clone>(
     let Some(failure) = report.findings.first() else { return Vec::new() };
     let before = tape.records.iter().take(failure.record as usize);
     let began = before.filter_map(|record| Some((record.time_ns, record.get::<FaultBegan>()?.id)));
+    let sentences = tape.fault_sentences(name);
     let struck = began.filter_map(|(at_ns, id)| {
-        let fault = tape.faults.iter().find(|fault| u64::from(fault.id) == id)?;
-        Some(without_fault(timeline, fault, at_ns, &name))
+        Some((u32::try_from(id).ok()?, format!("{}: {}", millis(at_ns), sentences.get(&id)?)))
     });
     let struck: Vec<_> = struck.collect();
     if struck.len() > FEW_FAULTS {
         return Vec::new();
     }
-    [struck, others, of_network(timeline, network)].concat()
+    let struck = struck.into_iter().map(|(id, sentence)| without_fault(timeline, tape, id, sentence));
+    struck.chain(others).chain(of_network(timeline, network)).collect()
 }
 
 /// A condition of the whole run.
@@ -65,21 +66,21 @@ pub fn condition<T>(what: &str, without: T) -> Removable<T> {
 
 fn without_fault<C: Clone>(
     timeline: &Timeline<C, Plan>,
-    fault: &PlannedFault,
-    at_ns: u64,
-    name: impl Fn(NodeId) -> String,
+    tape: &Tape,
+    id: u32,
+    fault: String,
 ) -> Removable<Timeline<C, Plan>> {
     let with = |plan| Timeline { plan, ..timeline.clone() };
     let mut without = Vec::new();
-    if let Fault::PowerOff(PowerOff { target }) = &fault.what {
+    let struck = tape.faults.iter().find(|fault| fault.id == id).map(|fault| &fault.what);
+    if let Some(Fault::PowerOff(PowerOff { target })) = struck {
         let mut plan = timeline.plan.clone();
-        for planned in plan.faults.iter_mut().filter(|planned| planned.id == fault.id) {
+        for planned in plan.faults.iter_mut().filter(|planned| planned.id == id) {
             planned.what = Kill { target: target.clone() }.into();
         }
         without.push((KILL_INSTEAD, with(plan)));
     }
-    without.push((WITHOUT_IT, with(timeline.plan.without(fault.id))));
-    let fault = format!("{}: {}", millis(at_ns), nemesis::describe(fault, name));
+    without.push((WITHOUT_IT, FullPlan::of(timeline).without(id).put_in(timeline)));
     Removable { fault, is_condition: false, without }
 }
 

@@ -4,14 +4,14 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use sim_runtime::World;
 use sim_runtime::event::Event;
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::trace::{Kind, Record};
 use sim_runtime::verdict::Findings;
+use sim_runtime::{NodeId, World};
 
 use crate::fs::Disks;
-use crate::nemesis::PlannedFault;
+use crate::nemesis::{self, CustomFaults, PlannedFault};
 use crate::net::{Contents, Net};
 
 /// What a run left.
@@ -25,7 +25,7 @@ pub struct Tape {
     pub contents: Contents,
     /// The last parts of paths, by the hash of the path.
     pub file_names: BTreeMap<u64, String>,
-    /// Faults as they struck: when, and which nodes.
+    /// Built-in faults as they struck: when, and which nodes.
     pub faults: Vec<PlannedFault>,
 }
 
@@ -34,6 +34,13 @@ impl Tape {
     pub fn event(&self, record: u64) -> Option<&Event> {
         let at = self.events.binary_search_by_key(&record, |event| event.record);
         at.ok().map(|at| &self.events[at])
+    }
+
+    /// A sentence for each fault, by its id.
+    pub(super) fn fault_sentences(&self, name: impl Fn(NodeId) -> String) -> BTreeMap<u64, String> {
+        let built_in = self.faults.iter().map(|fault| (fault.id.into(), nemesis::describe(fault, &name)));
+        let custom = self.contents.custom_faults.iter();
+        built_in.chain(custom.map(|fault| (fault.id, nemesis::describe_custom(fault, &name)))).collect()
     }
 }
 
@@ -72,7 +79,8 @@ impl Invariant for Recording {
         let (first, records) = view.held();
         assert_eq!(first, 0, "a run whose story is told keeps its trace");
         let events = view.events(&mut Cursor::default()).to_vec();
-        let contents = view.device::<Net>().take_contents();
+        let mut contents = view.device::<Net>().take_contents();
+        contents.custom_faults = view.device::<CustomFaults>().begun();
         let file_names = view.device::<Disks>().take_names();
         self.0.replace(Tape { records: records.to_vec(), events, contents, file_names, faults: Vec::new() });
     }

@@ -1,6 +1,7 @@
 //! The integration tests of this crate, as one executable.
 
 mod checks;
+mod custom_faults;
 mod fs_conformance;
 mod fs_folders;
 mod fs_model;

@@ -169,6 +169,18 @@ pub trait Scenario: Sync {
         None
     }
 
+    /// `timeline` with such an edit, which is what a search runs. By default only the plan changes, by
+    /// [`Scenario::edit_plan`]; a scenario that has faults outside its plan changes those, too.
+    fn edit_timeline(
+        &self,
+        timeline: &Timeline<Self::Config, Self::Plan>,
+        node: NodeId,
+        at_ns: u64,
+        edit: &Value,
+    ) -> Option<Timeline<Self::Config, Self::Plan>> {
+        Some(Timeline { plan: self.edit_plan(timeline, node, at_ns, edit)?, ..timeline.clone() })
+    }
+
     /// From when on nothing is worth a search any more: the faults are over.
     fn explored_until_ns(&self, timeline: &Timeline<Self::Config, Self::Plan>) -> u64 {
         let _ = timeline;

@@ -54,6 +54,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures::future::LocalBoxFuture;
+use sim_io::nemesis::{FAULT_QUERY_BYTES, answer_fault_query};
 use sim_io::simulation::Phase;
 use sim_runtime::Handle;
 use sim_runtime::ambient;
@@ -450,6 +451,10 @@ impl Kernel {
             HostCall::Exported => {
                 let exported = serde_json::from_slice(&self.memory.bytes(address, len as usize)?);
                 Handle::current().import(exported.map_err(|_| Errno(libc::EINVAL))?);
+            }
+            HostCall::Fault => {
+                let answer = answer_fault_query(&self.memory.bytes(address, FAULT_QUERY_BYTES)?);
+                self.memory.write(address, &answer.ok_or(Errno(libc::EINVAL))?)?;
             }
             HostCall::Returned => {
                 let error = self.memory.bytes(address, len as usize)?;

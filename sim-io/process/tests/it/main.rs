@@ -2,6 +2,7 @@
 
 mod confinement;
 mod container;
+mod custom_faults;
 mod datagrams;
 mod exec;
 mod ext4;

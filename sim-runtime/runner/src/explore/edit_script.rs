@@ -39,7 +39,7 @@ pub enum Change {
         /// To what.
         set: Set,
     },
-    /// The plan is another one: what the scenario makes of it, see [`Scenario::edit_plan`].
+    /// The plan is another one: what the scenario makes of it, see [`Scenario::edit_timeline`].
     Plan(Value),
 }
 
@@ -118,8 +118,8 @@ pub(super) fn changed<S: Scenario>(
                 });
             }
             Change::Plan(value) => {
-                let plan = scenario.edit_plan(&changed, anchor.node, at_ns, value);
-                changed.plan = plan.ok_or_else(|| value.clone())?;
+                let edited = scenario.edit_timeline(&changed, anchor.node, at_ns, value);
+                changed = edited.ok_or_else(|| value.clone())?;
             }
         }
     }

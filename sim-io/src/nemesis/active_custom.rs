@@ -1,0 +1,218 @@
+//! Custom faults during a run: their effect, and the question whether one is active.
+//!
+//! ```text
+//!   driver ──begin, end──► CustomFaults ◄── FaultName::active, in a task or from a node process
+//!                               └──► the program's actions
+//! ```
+//!
+//! Invariant: a fault is active at most once on a node, so its beginnings and ends alternate there.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use sim_runtime::device::{Device, DeviceId};
+use sim_runtime::rng::hash_name;
+use sim_runtime::{Handle, NodeId};
+
+use super::cluster::{Cluster, Effect, End};
+use super::custom::{Custom, CustomKind, FaultName, Values};
+use crate::records::FaultDetails;
+
+/// A custom fault on one node, between its beginning and its end.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ActiveFault {
+    /// Its id in the timeline, as [`Handle::kill`] takes it.
+    pub id: u64,
+    /// The node that it strikes.
+    pub node: NodeId,
+    /// Its planned duration. It ends earlier if the phase of faults does.
+    pub lasts: Duration,
+    pub(crate) values: Values,
+}
+
+impl ActiveFault {
+    /// The value of a [parameter](crate::CustomFault::parameter).
+    ///
+    /// # Panics
+    /// If the fault has no such parameter.
+    #[track_caller]
+    pub fn value(&self, parameter: &str) -> u64 {
+        let Some(value) = self.values.get(parameter) else {
+            panic!("unknown parameter `{parameter}`: the fault has {:?}", self.values.keys());
+        };
+        *value
+    }
+}
+
+/// The program's part of a custom fault, for one run.
+pub(crate) trait Actions {
+    fn may_strike(&self, node: NodeId) -> bool;
+
+    /// What the node does or suffers: "drops its cache".
+    fn describe(&self, fault: &ActiveFault) -> String;
+
+    fn begin(&self, fault: &ActiveFault) -> End;
+}
+
+/// The custom faults of a world, by the hashes of their names.
+#[derive(Default)]
+pub(crate) struct CustomFaults {
+    kinds: RefCell<BTreeMap<u64, CustomKind>>,
+    actions: RefCell<BTreeMap<u64, Rc<dyn Actions>>>,
+    active: RefCell<BTreeMap<(u64, NodeId), ActiveFault>>,
+    begun: RefCell<Vec<FaultDetails>>,
+}
+
+impl CustomFaults {
+    pub fn define(&self, kind: CustomKind, actions: Rc<dyn Actions>) {
+        let key = hash_name(kind.name.as_str());
+        self.kinds.borrow_mut().insert(key, kind);
+        self.actions.borrow_mut().insert(key, actions);
+    }
+
+    /// The faults that have begun.
+    pub fn begun(&self) -> Vec<FaultDetails> {
+        self.begun.borrow().clone()
+    }
+}
+
+impl Device for CustomFaults {
+    const ID: DeviceId = DeviceId(8);
+
+    fn new(_world: &Handle) -> Self {
+        Self::default()
+    }
+
+    fn fire(&self, _world: &Handle, _token: u64) {}
+
+    fn clear(&self) {
+        self.actions.take();
+    }
+}
+
+impl Custom {
+    pub(super) fn effect(&self, cluster: &Cluster, lasts_us: u64) -> Option<Effect> {
+        let (state, id, name) = (cluster.world.device::<CustomFaults>(), cluster.fault, self.name.as_str());
+        let key = hash_name(name);
+        let actions = state.actions.borrow()[&key].clone();
+        let mut nodes = cluster.nodes(&self.target);
+        nodes.sort_unstable();
+        nodes.dedup();
+        nodes.retain(|node| !state.active.borrow().contains_key(&(key, *node)));
+        nodes.retain(|node| actions.may_strike(*node));
+
+        let (values, lasts) = (state.kinds.borrow()[&key].values_of(self), Duration::from_micros(lasts_us));
+        let on = move |node: &NodeId| ActiveFault { id, node: *node, lasts, values: values.clone() };
+        let phrase = actions.describe(&on(nodes.first()?));
+        Some(Effect::new(nodes.clone(), move || {
+            state.begun.borrow_mut().push(FaultDetails { id, name, nodes: nodes.clone(), phrase, lasts_us });
+            state.active.borrow_mut().extend(nodes.iter().map(|node| ((key, *node), on(node))));
+            let ends: Vec<End> = nodes.iter().map(|node| actions.begin(&on(node))).collect();
+            move || {
+                state.active.borrow_mut().retain(|_, fault| fault.id != id);
+                ends.into_iter().for_each(|end| end());
+            }
+        }))
+    }
+}
+
+impl FaultName {
+    /// Whether the fault is active on the caller's node; see [`FaultName::active`].
+    #[track_caller]
+    pub fn is_active(self) -> bool {
+        self.active().is_some()
+    }
+
+    /// The fault, if it is active on the caller's node. Works in tasks and on every thread of a node process. Outside a
+    /// simulation it returns `None`.
+    ///
+    /// # Panics
+    /// If the simulation does not define the fault, or the caller is the host: see [`FaultName::active_on`].
+    #[track_caller]
+    pub fn active(self) -> Option<ActiveFault> {
+        self.ask(None)
+    }
+
+    /// The fault, if it is active on `node`. For invariants and actions: it does not count as seen by the program.
+    ///
+    /// # Panics
+    /// If the simulation does not define the fault.
+    #[track_caller]
+    pub fn active_on(self, node: NodeId) -> Option<ActiveFault> {
+        self.ask(Some(node))
+    }
+
+    #[track_caller]
+    fn ask(self, node: Option<NodeId>) -> Option<ActiveFault> {
+        let query = Query { key: hash_name(self.as_str()), node };
+        let answer = match EXCHANGE.get() {
+            Some(exchange) => {
+                let mut message = encode(&query);
+                exchange(&mut message);
+                serde_json::from_slice(&message).expect("the simulation answers a node process")
+            }
+            None => query.answer(&Handle::try_current()?),
+        };
+        match answer {
+            Ok(fault) => fault,
+            Err(Refusal::Undefined) => {
+                panic!("unknown custom fault `{self}`: define it with `Simulation::custom_fault`")
+            }
+            Err(Refusal::Host) => panic!("`{self}` is never active on the host: use `FaultName::active_on`"),
+        }
+    }
+}
+
+/// Asks for a fault on a node; without one, on the caller's.
+#[derive(Serialize, Deserialize)]
+struct Query {
+    key: u64,
+    node: Option<NodeId>,
+}
+
+#[derive(Serialize, Deserialize)]
+enum Refusal {
+    Undefined,
+    Host,
+}
+
+impl Query {
+    fn answer(&self, world: &Handle) -> Result<Option<ActiveFault>, Refusal> {
+        let state = world.device::<CustomFaults>();
+        let seen = state.kinds.borrow().get(&self.key).ok_or(Refusal::Undefined)?.seen_counter;
+        let caller = Some(world.owner().node).filter(|node| *node != NodeId::HOST);
+        let node = self.node.or(caller).ok_or(Refusal::Host)?;
+        let fault = state.active.borrow().get(&(self.key, node)).cloned();
+        if fault.is_some() && self.node.is_none() {
+            world.count(seen, 1);
+        }
+        Ok(fault)
+    }
+}
+
+/// The size of a query of a node process, and of its answer: JSON, padded with spaces. Escapes can double a name.
+pub const FAULT_QUERY_BYTES: usize = 256 + CustomKind::PARAMETERS * (2 * CustomKind::NAME_BYTES + 24);
+
+static EXCHANGE: OnceLock<fn(&mut [u8])> = OnceLock::new();
+
+/// Sets how this node process has a query replaced by the result of [`answer_fault_query`].
+pub fn query_faults_with(exchange: fn(&mut [u8])) {
+    EXCHANGE.get_or_init(|| exchange);
+}
+
+/// Answers the query of a process on the current node; `None` if the bytes are no query.
+pub fn answer_fault_query(query: &[u8]) -> Option<Vec<u8>> {
+    let query: Query = serde_json::from_slice(query).ok()?;
+    Some(encode(&query.answer(&Handle::current())))
+}
+
+fn encode(message: &impl Serialize) -> Vec<u8> {
+    let mut bytes = vec![b' '; FAULT_QUERY_BYTES];
+    serde_json::to_writer(&mut bytes[..], message).expect("names and parameters are limited");
+    bytes
+}

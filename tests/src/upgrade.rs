@@ -18,6 +18,7 @@ pub(crate) mod program {
 
 /// The parts of the program read arguments and variables, so each runs in a process: this test, with `PROGRAM_PART` set.
 #[test]
+#[expect(clippy::disallowed_methods, reason = "the variable is read outside a run")]
 fn the_program_runs() {
     if let Ok(part) = env::var("PROGRAM_PART") {
         let [correct, mistaken] = program::tests();

@@ -241,7 +241,7 @@ impl OldConfig {
     /// Settings of the experiments of `stability`. No command wrote them to a file.
     fn unsupported(&self) -> BTreeMap<&'static str, Value> {
         let settings = [
-            self.visitor.then(|| ("visitor", json!(true))),
+            self.visitor.then_some(("visitor", json!(true))),
             self.raft.chatter_ms.map(|every_ms| ("chatter_ms", json!(every_ms))),
             (self.chance != Chance::Fields).then(|| ("chance", json!(self.chance))),
         ];

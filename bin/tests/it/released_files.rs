@@ -1,6 +1,7 @@
 //! Files that earlier releases wrote open whole, and stay as they are.
 
 #![cfg(feature = "mutants")]
+#![expect(clippy::disallowed_methods, reason = "the files are real")]
 
 use std::fs;
 use std::path::{Path, PathBuf};

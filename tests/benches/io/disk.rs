@@ -1,4 +1,4 @@
-//! How fast a disk is. Not a test: `cargo test --release -p sim-io --test fs_speed -- --ignored --nocapture`.
+//! How fast a disk is.
 
 use std::future::Future;
 use std::time::Duration;
@@ -36,9 +36,7 @@ async fn log() -> File {
     File::create("/log").await.expect("created")
 }
 
-#[test]
-#[ignore = "a measurement"]
-fn nanoseconds_a_write_and_a_sync() {
+pub fn nanoseconds_a_write_and_a_sync() {
     speed("sleep", || async {
         for _ in 0..COUNT {
             time::sleep(Duration::from_millis(4)).await;
@@ -87,9 +85,7 @@ fn nanoseconds_a_write_and_a_sync() {
     });
 }
 
-#[test]
-#[ignore = "a measurement"]
-fn nanoseconds_a_run() {
+pub fn nanoseconds_a_run() {
     let runs = 200_u32;
     let begin = now();
     for seed in 0..runs {

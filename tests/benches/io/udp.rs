@@ -1,4 +1,4 @@
-//! How fast datagrams are. Not a test: `cargo test --release -p sim-io --test net_speed -- --ignored --nocapture`.
+//! How fast datagrams are.
 //!
 //! A run is measured in slices of some 100,000 datagrams, and the fastest slice counts: the others say what
 //! else the machine was doing.
@@ -64,9 +64,7 @@ fn speed(nodes: u16, outstanding: u32, config: NetConfig) -> f64 {
     (0..SLICES).map(one).fold(f64::MAX, f64::min)
 }
 
-#[test]
-#[ignore = "a measurement"]
-fn datagrams_per_second() {
+pub fn datagrams_per_second() {
     for (nodes, outstanding) in [(5, 8), (5, 32), (101, 1), (1_000, 1)] {
         // A copy would be echoed for ever, a loss would end a conversation.
         let rough = NetConfig { loss_per_million: 0, duplicate_per_million: 0, ..NetConfig::default() };
@@ -81,8 +79,6 @@ fn datagrams_per_second() {
 }
 
 /// For `valgrind --tool=callgrind`, which counts instructions whatever else the machine does.
-#[test]
-#[ignore = "a measurement"]
-fn four_hundred_thousand_datagrams() {
+pub fn four_hundred_thousand_datagrams() {
     world(5, 8, NetConfig::reliable()).run(time::sleep(Duration::from_secs(25))).expect("the time comes");
 }

@@ -1,5 +1,4 @@
-//! How fast streams are: the twin of `net_speed.rs`.
-//! Not a test: `cargo test --release -p sim-io --test tcp_speed -- --ignored --nocapture`.
+//! How fast streams are.
 //!
 //! A message is 64 bytes that one program writes and another reads, with a call each, so that what is measured
 //! is comparable with datagrams. A run is measured in slices, and the fastest slice counts.
@@ -78,9 +77,7 @@ fn speed(nodes: u16, outstanding: u32, config: NetConfig) -> (f64, f64) {
     (fastest, messages / coverage.get("flights delivered") as f64)
 }
 
-#[test]
-#[ignore = "a measurement"]
-fn messages_per_second() {
+pub fn messages_per_second() {
     for (nodes, outstanding) in [(5, 1), (5, 8), (5, 32), (101, 1), (1_000, 1)] {
         for (name, config) in [("calm", NetConfig::reliable()), ("rough", NetConfig::default())] {
             let (each_ns, per_flight) = speed(nodes, outstanding, config);
@@ -94,9 +91,7 @@ fn messages_per_second() {
 }
 
 /// 1 GB through one connection.
-#[test]
-#[ignore = "a measurement"]
-fn bytes_per_second() {
+pub fn bytes_per_second() {
     const BYTES: u64 = 1 << 30;
     let mut world = World::new(7, Options::default());
     let handle = world.handle();

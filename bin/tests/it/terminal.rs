@@ -4,6 +4,8 @@
 
 use std::process::{Command, Stdio};
 
+use test_needs::needs;
+
 /// What a terminal with so many columns shows.
 fn on_terminal(columns: usize, args: &str) -> String {
     let program = env!("CARGO_BIN_EXE_raft-sim");
@@ -38,6 +40,7 @@ fn words<'a>(text: &'a str, start: &str) -> Vec<&'a str> {
     before.split_whitespace().chain(after.split_whitespace()).filter(|word| *word != "\\").collect()
 }
 
+#[needs(script)]
 #[test]
 fn lines_fit_the_terminal_and_words_stay_whole() {
     for (args, start) in [
@@ -59,6 +62,7 @@ fn lines_fit_the_terminal_and_words_stay_whole() {
     }
 }
 
+#[needs(script)]
 #[test]
 fn a_story_has_a_column_for_each_node() {
     for columns in [80, 120] {

@@ -1,9 +1,6 @@
-//! The page of a run, used in headless Chromium where there is one.
-
-#![expect(clippy::disallowed_methods, reason = "a browser reads real files")]
+//! The page of a run, used in headless Chromium.
 
 use std::io;
-use std::process::Command;
 use std::time::Duration;
 
 use sim_io::checks;
@@ -12,6 +9,7 @@ use sim_io::nemesis::{FaultKind, PlanConfig};
 use sim_io::simulation::Simulation;
 use sim_runner::scenario::Scenario;
 use sim_runtime::time::sleep;
+use test_needs::needs;
 
 /// Counts in a file, which it syncs at every tenth number.
 async fn counter() -> io::Result<()> {
@@ -43,22 +41,14 @@ fn counters(count: u16, duration: Duration) -> Simulation {
 }
 
 /// What a script of the test, run after the page's own, found: its last expression.
-fn used(name: &str, page: &str, script: &str) -> Option<String> {
-    let path = std::env::temp_dir().join(format!("sim-io-{}-{name}.html", std::process::id()));
+fn used(page: &str, script: &str) -> String {
     let script = format!("<script>{{ {script} }}</script></body>");
-    std::fs::write(&path, page.replace("</body>", &script)).expect("a page can be written");
-    let arguments = ["--headless", "--no-sandbox", "--disable-gpu", "--window-size=1400,900", "--dump-dom"];
-    let output = Command::new("chromium").args(arguments).arg(format!("file://{}", path.display())).output();
-    let _ = std::fs::remove_file(&path);
-    let Ok(output) = output else {
-        println!("skipped: there is no chromium");
-        return None;
-    };
-    let dom = String::from_utf8_lossy(&output.stdout);
+    let dom = test_browser::dom(&page.replace("</body>", &script), &["--window-size=1400,900"]);
     let (_, found) = dom.rsplit_once("data-found=\"").unwrap_or_else(|| panic!("the script failed: {dom}"));
-    Some(found.split('"').next().unwrap_or_default().to_owned())
+    found.split('"').next().unwrap_or_default().to_owned()
 }
 
+#[needs(chromium)]
 #[test]
 fn clicks_lead_from_a_violation_to_the_write_that_was_lost() {
     let simulation = counters(1, Duration::from_secs(1));
@@ -76,11 +66,12 @@ fn clicks_lead_from_a_violation_to_the_write_that_was_lost() {
         for (const part of ["up again", "loses unsynced data", "writes count"]) path.push(follow(part));
         document.body.dataset.found = path.join(" | ");
     "##;
-    let Some(found) = used("clicks", &page, script) else { return };
+    let found = used(&page, script);
     let path: Vec<&str> = found.split(" | ").collect();
     assert!(path.len() == 4 && path[0].contains("counts") && path[3].contains("writes count"), "{path:#?}");
 }
 
+#[needs(chromium)]
 #[test]
 fn filter_and_zoom_are_fast_with_30_000_records() {
     let simulation = counters(3, Duration::from_secs(64));
@@ -104,7 +95,7 @@ fn filter_and_zoom_are_fast_with_30_000_records() {
         const step = fastest(() => press("ArrowDown"));
         document.body.dataset.found = [shown.length, filtered, filter, whole, zoom, step].join(" ");
     "#;
-    let Some(found) = used("speed", &page, script) else { return };
+    let found = used(&page, script);
     let found: Vec<f64> = found.split(' ').map(|number| number.parse().expect("a number")).collect();
     println!("records, of one node, milliseconds to filter, show all, zoom, go on: {found:?}");
     assert!(found[0] >= 30_000.0 && found[1] > 0.0 && found[1] < found[0], "{found:?}");

@@ -1,12 +1,9 @@
-//! The page, drawn and used in headless Chromium where there is one.
-
-#![expect(clippy::disallowed_methods, reason = "a browser reads real files")]
-
-use std::process::Command;
+//! The page, drawn and used in headless Chromium.
 
 use linearizability::models::CasRegister;
 use linearizability::read::{FailedCas, Format, Model, Reading, Recorded, read};
 use linearizability::{Options, check_keys, html};
+use test_needs::needs;
 
 fn page(text: &str) -> String {
     let reading = Reading {
@@ -22,33 +19,22 @@ fn page(text: &str) -> String {
     html::page(&spec, history, &verdicts, &file.names, &file.processes, "a <history>")
 }
 
-/// The page after its script has run; `None` without a browser.
-fn drawn(name: &str, page: &str) -> Option<String> {
-    let path = std::env::temp_dir().join(format!("linearizability-{}-{name}.html", std::process::id()));
-    std::fs::write(&path, page).expect("a page can be written");
-    let url = format!("file://{}", path.display());
-    let arguments =
-        ["--headless", "--no-sandbox", "--disable-gpu", "--virtual-time-budget=5000", "--dump-dom"];
-    let output = Command::new("chromium").args(arguments).arg(url).output();
-    let _ = std::fs::remove_file(&path);
-    match output {
-        Ok(output) => Some(String::from_utf8_lossy(&output.stdout).into_owned()),
-        Err(_) => {
-            println!("skipped: there is no chromium");
-            None
-        }
-    }
+/// The page after its script has run.
+fn drawn(page: &str) -> String {
+    test_browser::dom(page, &["--virtual-time-budget=5000"])
 }
 
+#[needs(chromium)]
 #[test]
 fn a_history_that_fails_at_its_first_operation_is_drawn() {
     let page = page("{:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value 3}");
     assert!(page.contains("No operation writes 3."));
-    let Some(dom) = drawn("first", &page) else { return };
+    let dom = drawn(&page);
     assert!(dom.contains("data-drawn=\"yes\"") && dom.contains("class=\"op culprit\""), "{dom}");
     assert!(!dom.contains("class=\"point\""), "nothing is legal: {dom}");
 }
 
+#[needs(chromium)]
 #[test]
 fn lanes_intervals_points_and_unknown_operations_are_drawn() {
     let page = page(
@@ -58,7 +44,7 @@ fn lanes_intervals_points_and_unknown_operations_are_drawn() {
          {:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value 1}",
     );
     assert!(!page.contains("<b>") && page.contains("a &lt;history&gt;"), "texts are escaped");
-    let Some(dom) = drawn("lanes", &page) else { return };
+    let dom = drawn(&page);
     assert_eq!(dom.matches("<rect").count(), 4, "{dom}");
     assert_eq!(dom.matches("class=\"op culprit\"").count(), 2, "{dom}");
     assert_eq!(dom.matches("class=\"op part\"").count(), 1, "the write that was seen: {dom}");
@@ -119,13 +105,14 @@ result.textContent = "used: " + seen.join(" ");
 "#;
 
 /// What `USE` found on a page, or why it did not finish.
-fn used(name: &str, page: &str) -> Option<String> {
+fn used(page: &str) -> String {
     let page = page.replace("</body>", &format!("<script>{{{USE}}}</script></body>"));
-    let dom = drawn(name, &page)?;
+    let dom = drawn(&page);
     let (_, found) = dom.rsplit_once("used: ").unwrap_or_else(|| panic!("the script failed: {dom}"));
-    Some(found.split('<').next().unwrap_or_default().to_owned())
+    found.split('<').next().unwrap_or_default().to_owned()
 }
 
+#[needs(chromium)]
 #[test]
 fn keys_wheel_and_pointer_zoom_and_move_and_every_operation_can_be_reached() {
     let mut text = String::new();
@@ -135,7 +122,7 @@ fn keys_wheel_and_pointer_zoom_and_move_and_every_operation_can_be_reached() {
         text += &format!("{{:process {process} :type :ok :f :write :value {value}}}\n");
     }
     text += "{:process 1 :type :invoke :f :read} {:process 1 :type :ok :f :read :value 5}";
-    let Some(found) = used("use", &page(&text)) else { return };
+    let found = used(&page(&text));
     let expected = "home=0 right=160 left=80 end=true wider=1.4 stays=true as-before=true other-keys=true \
                     plain-wheel-scrolls=true wheel-zooms=true dragged=350 let-go=350 reachable=true named=true \
                     keeps-focus=1 least=true most=101";
@@ -143,13 +130,14 @@ fn keys_wheel_and_pointer_zoom_and_move_and_every_operation_can_be_reached() {
 }
 
 /// One operation is narrower than the window, so there is nowhere to move; zooming and focus work all the same.
+#[needs(chromium)]
 #[test]
 fn a_history_that_fails_at_its_first_operation_can_be_used_like_any_other() {
     let page = page(
         "{:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value 3}
          {:process 1 :type :invoke :f :write :value 3}",
     );
-    let Some(found) = used("first-use", &page) else { return };
+    let found = used(&page);
     for part in ["home=0", "wider=1.3", "as-before=true", "wheel-zooms=true", "reachable=true", "most=2"] {
         assert!(found.split(' ').any(|pair| pair == part), "{part}: {found}");
     }

@@ -45,12 +45,10 @@ fn histories_of_other_tools_get_their_published_verdicts() {
 
 /// `LIN_DATA` names a folder with a `MANIFEST.tsv` of more such files.
 #[test]
+#[ignore = "needs published histories in LIN_DATA"]
 #[expect(clippy::disallowed_methods, reason = "it says where data is, and real files hold it")]
 fn all_files_of_a_manifest_get_their_published_verdicts() {
-    let Ok(folder) = std::env::var("LIN_DATA") else {
-        println!("skipped: LIN_DATA is not set");
-        return;
-    };
+    let folder = std::env::var("LIN_DATA").expect("LIN_DATA is set");
     let manifest = std::fs::read_to_string(format!("{folder}/MANIFEST.tsv")).expect("a manifest");
     let begun = std::time::Instant::now();
     let mut files = 0;
@@ -73,6 +71,7 @@ fn all_files_of_a_manifest_get_their_published_verdicts() {
         }
         files += 1;
     }
+    assert!(files > 0, "the manifest is empty");
     println!("{files} files in {:?}", begun.elapsed());
 }
 

@@ -1,34 +1,26 @@
-//! Published engines: failures that are known, and settings that are safe. Without its engine, a test says so and does nothing.
-//! (`.ci/packages` installs them on Debian and Ubuntu.)
+//! Published engines: failures that are known, and settings that are safe.
 
 use sim_engines::drivers::Driver;
 use sim_engines::{Options, Workload, engine_with};
 use sim_io::fs::DiskConfig;
 use sim_io::simulation::Simulation;
 use sim_runner::scenario::Scenario;
+use test_needs::needs;
 
-/// The engine behind a known driver; `None` if it cannot be tested here.
-fn known(driver: &str) -> Option<Simulation<Workload>> {
+/// The engine behind a known driver.
+fn known(driver: &str) -> Simulation<Workload> {
     known_with(1, driver)
 }
 
 /// The same with so many clients.
-fn known_with(clients: u64, driver: &str) -> Option<Simulation<Workload>> {
-    match Driver::new(driver) {
-        Ok(driver) => {
-            Some(engine_with(Options { clients, ..Options::default() }, move || driver.start(clients)))
-        }
-        Err(error) => {
-            eprintln!("skipped: {error}");
-            None
-        }
-    }
+fn known_with(clients: u64, driver: &str) -> Simulation<Workload> {
+    let driver = Driver::new(driver).unwrap_or_else(|error| panic!("{error}"));
+    engine_with(Options { clients, ..Options::default() }, move || driver.start(clients))
 }
 
 /// The first failure of `seeds` seeds must contain `expected`.
 #[track_caller]
-fn fails_with(expected: &str, seeds: u64, simulation: Option<Simulation<Workload>>) {
-    let Some(simulation) = simulation else { return };
+fn fails_with(expected: &str, seeds: u64, simulation: Simulation<Workload>) {
     let failure = (1..=seeds).find_map(|seed| simulation.run_seed(seed).findings.first().cloned());
     let evidence = failure.expect("there is a failure").evidence;
     assert!(evidence.contains(expected), "{evidence}");
@@ -36,29 +28,32 @@ fn fails_with(expected: &str, seeds: u64, simulation: Option<Simulation<Workload
 
 /// No seed may fail.
 #[track_caller]
-fn passes(seeds: u64, simulation: Option<Simulation<Workload>>) {
-    let Some(simulation) = simulation else { return };
+fn passes(seeds: u64, simulation: Simulation<Workload>) {
     for seed in 1..=seeds {
         assert_eq!(simulation.run_seed(seed).findings.first(), None, "seed {seed}");
     }
 }
 
+#[needs(sqlite)]
 #[sim_io::test]
 fn sqlite_can_lose_a_commit_with_its_default_journal() {
     fails_with("was acknowledged and is missing after a crash", 60, known("sqlite delete full"));
 }
 
+#[needs(sqlite)]
 #[sim_io::test]
 fn sqlite_keeps_commits_with_safer_settings() {
     passes(40, known("sqlite delete extra"));
     passes(40, known("sqlite wal full"));
 }
 
+#[needs(lmdb)]
 #[sim_io::test]
 fn lmdb_keeps_commits() {
     passes(60, known("lmdb"));
 }
 
+#[needs(lmdb, leveldb)]
 #[sim_io::test]
 fn several_clients_get_their_own_answers() {
     passes(20, known_with(3, "lmdb"));
@@ -66,15 +61,17 @@ fn several_clients_get_their_own_answers() {
 }
 
 /// google/leveldb#193
+#[needs(leveldb)]
 #[sim_io::test]
 fn leveldb_can_lose_a_write_and_keep_a_later_one() {
     fails_with("is missing after a crash, although the later", 200, known("leveldb"));
 }
 
 /// google/leveldb#195
+#[needs(leveldb)]
 #[sim_io::test]
 fn leveldb_relies_on_the_order_of_names() {
-    let leveldb = known("leveldb").map(|leveldb| leveldb.disk(DiskConfig::default()));
+    let leveldb = known("leveldb").disk(DiskConfig::default());
     fails_with("CURRENT points to a non-existent file", 20, leveldb);
 }
 

@@ -1,7 +1,7 @@
 //! The journalled disk and a real ext4: after the same calls and a power loss, the real one has what the simulated one can have.
 //!
 //! The real file system is in a file, which is copied while the file system is mounted. The copy is what a power loss would leave.
-//! That needs root, `mkfs.ext4` and loop devices. Without them the test says so and does nothing.
+//! That needs root, `mkfs.ext4` and loop devices.
 #![expect(clippy::disallowed_methods, reason = "the calls are made on a real file system, too")]
 
 use std::collections::BTreeSet;
@@ -32,6 +32,7 @@ enum Leaves {
     Several,
 }
 use Leaves::{One, Several};
+use test_needs::needs;
 
 fn create(name: &str, bytes: &[u8]) -> io::Result<File> {
     let mut file = File::options().read(true).write(true).create(true).truncate(true).open(name)?;
@@ -221,22 +222,16 @@ fn can_have(possible: &BTreeSet<String>, found: &str) -> bool {
     possible.contains(found) || found.contains("\\x00") && possible.iter().any(has_same_lengths)
 }
 
+#[needs(ext4)]
 #[sim_io::test]
 fn a_real_ext4_does_what_the_simulated_one_can_do() {
     let folder = std::env::temp_dir().join(format!("ext4-{}", std::process::id()));
     fs::create_dir_all(&folder).expect("a temporary folder");
     for (name, leaves, calls) in CALLS {
-        match real(calls, &folder) {
-            Ok(found) => {
-                let possible = simulated(calls, &found);
-                assert!(can_have(&possible, &found), "{name}: {found:?} is not among {possible:#?}");
-                assert!(leaves == Several || possible.len() == 1, "{name}: {possible:#?}");
-            }
-            Err(error) => {
-                eprintln!("skipped: no ext4 can be mounted: {error}");
-                break;
-            }
-        }
+        let found = real(calls, &folder).unwrap_or_else(|error| panic!("{name}: {error}"));
+        let possible = simulated(calls, &found);
+        assert!(can_have(&possible, &found), "{name}: {found:?} is not among {possible:#?}");
+        assert!(leaves == Several || possible.len() == 1, "{name}: {possible:#?}");
     }
     fs::remove_dir_all(&folder).expect("nothing is mounted");
 }

@@ -1,10 +1,9 @@
-//! The Redis of this machine as a node: an executable that knows nothing of the simulator. Where there is none, the tests say so
-//! and do nothing. (Debian and Ubuntu: `apt-get install redis-server`)
+//! The Redis of this machine as a node: an executable that knows nothing of the simulator.
 #![expect(clippy::disallowed_methods, reason = "the client uses std as programs do")]
 
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::TcpStream;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::thread;
 use std::time::Duration;
 
@@ -12,6 +11,7 @@ use sim_io::simulation::Simulation;
 use sim_io::{FaultKind, PlanConfig};
 use sim_process::{Process, exec, process};
 use sim_runner::scenario::Scenario;
+use test_needs::needs;
 
 const PATIENCE: Duration = Duration::from_millis(500);
 
@@ -70,14 +70,6 @@ fn redis() -> Process {
     )
 }
 
-fn is_installed() -> bool {
-    let version = Command::new("redis-server").arg("--version").stdout(Stdio::null()).status();
-    if version.is_err() {
-        eprintln!("skipped: redis-server is not installed");
-    }
-    version.is_ok()
-}
-
 fn cache(faults: PlanConfig) -> Simulation {
     Simulation::new("redis")
         .processes(1, |_| redis())
@@ -85,11 +77,9 @@ fn cache(faults: PlanConfig) -> Simulation {
         .faults(faults)
 }
 
+#[needs(redis)]
 #[sim_io::test]
 fn acknowledged_values_survive_kills() {
-    if !is_installed() {
-        return;
-    }
     let mut faults = PlanConfig::all();
     faults.kinds.remove(&FaultKind::PowerOff);
     let simulation = cache(faults);
@@ -102,10 +92,9 @@ fn acknowledged_values_survive_kills() {
 
 /// Redis 7 makes a folder for its log and does not sync the one that this is in, so that a power loss may leave nothing of the log.
 /// If the folder is there and synced before Redis starts, acknowledged values stay.
+#[needs(redis)]
 #[sim_io::test]
 #[should_panic(expected = "an acknowledged value")]
 fn a_power_loss_can_take_acknowledged_values() -> Simulation {
-    // A test that expects a panic is skipped by one.
-    assert!(is_installed(), "not tested: an acknowledged value");
     cache(PlanConfig::all())
 }

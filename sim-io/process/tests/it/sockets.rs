@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use sim_io::simulation::Simulation;
 use sim_process::process;
+use test_needs::needs;
 
 fn ms(n: u64) -> Duration {
     Duration::from_millis(n)
@@ -58,7 +59,7 @@ fn time_limits() -> io::Result<()> {
 
 /// Addresses of IPv6 reach the own node.
 fn ipv6() -> io::Result<()> {
-    let Ok(one) = UdpSocket::bind("[::1]:0") else { return Ok(()) };
+    let one = UdpSocket::bind("[::1]:0")?;
     let other = UdpSocket::bind("[::1]:0")?;
     one.send_to(b"hello", other.local_addr()?)?;
     let mut bytes = [0; 9];
@@ -122,22 +123,27 @@ fn long_writes() -> io::Result<()> {
     Ok(())
 }
 
-fn all() -> io::Result<()> {
+fn without_ipv6() -> io::Result<()> {
     long_writes()?;
     named_pipes()?;
     unix_sockets()?;
     time_limits()?;
-    ipv6()?;
     timers();
     Ok(())
 }
 
 #[test]
 fn sockets_on_the_real_kernel() {
-    all().unwrap();
+    without_ipv6().unwrap();
+}
+
+#[needs(ipv6)]
+#[test]
+fn ipv6_on_the_real_kernel() {
+    ipv6().unwrap();
 }
 
 #[sim_io::test(seeds = 5, check_determinism)]
 fn sockets_in_a_node() -> Simulation {
-    Simulation::new("sockets").workloads(1, |_| process(all))
+    Simulation::new("sockets").workloads(1, |_| process(|| without_ipv6().and_then(|()| ipv6())))
 }

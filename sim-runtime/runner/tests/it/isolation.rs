@@ -79,14 +79,9 @@ fn a_panic_of_the_harness_reaches_the_caller() {
     assert_eq!(panic.unwrap_err().downcast_ref::<&str>(), Some(&"no such file"));
 }
 
-const HANGS: &str = "SIM_TEST_HANGS";
-
-/// Does nothing unless the next test has started it in a process of its own.
 #[test]
+#[ignore = "it never ends: the test below starts it"]
 fn hangs_where_it_is_asked_to() {
-    if std::env::var_os(HANGS).is_none() {
-        return;
-    }
     isolated(|context| {
         let mut world = context.world(17, Options::default());
         world.run(async {
@@ -101,8 +96,7 @@ fn hangs_where_it_is_asked_to() {
 fn a_lone_run_that_hangs_ends_the_process_and_names_its_seed_and_line() {
     let test = std::env::current_exe().expect("the test's own path");
     let output = std::process::Command::new(test)
-        .args(["--exact", "isolation::hangs_where_it_is_asked_to"])
-        .env(HANGS, "1")
+        .args(["--exact", "isolation::hangs_where_it_is_asked_to", "--ignored"])
         .env("SIM_HUNG_AFTER", "1")
         .output()
         .expect("the test can start itself");

@@ -26,8 +26,8 @@ fn run_on_a_node(end: fn()) {
 /// Which case a process of its own is for.
 const CASE: &str = "SIM_TEST_LAST_WORDS";
 
-/// Does nothing unless another test has started it in a process of its own.
 #[test]
+#[ignore = "it ends the process: the tests below start it"]
 #[expect(clippy::disallowed_methods, reason = "the parent's word")]
 fn ends_the_process_where_it_is_asked_to() {
     match std::env::var(CASE).as_deref() {
@@ -38,7 +38,7 @@ fn ends_the_process_where_it_is_asked_to() {
             panic!("the first panic");
         }),
         Ok("stack overflow") => run_on_a_node(|| recurse(&mut 0)),
-        _ => {}
+        other => panic!("unknown case {other:?}"),
     }
 }
 
@@ -61,13 +61,13 @@ fn recurse(depth: &mut u64) {
 fn last_words_of(case: &str) -> String {
     let test = std::env::current_exe().expect("the test's own path");
     let output = Command::new(test)
-        .args(["--exact", "last_words::ends_the_process_where_it_is_asked_to"])
+        .args(["--exact", "last_words::ends_the_process_where_it_is_asked_to", "--ignored"])
         .env(CASE, case)
         .output()
         .expect("the test can start itself");
     let text = String::from_utf8_lossy(&output.stderr).into_owned();
     assert!(!output.status.success(), "{case} passes: {text}");
-    for part in ["seed 4711", "worker of n1", "thread `ends_the_process_where_it_is_asked_to`"] {
+    for part in ["seed 4711", "worker of n1", "thread `last_words::ends_the_process_where_it_is_asked_to`"] {
         assert!(text.contains(part), "no {part:?} of {case}: {text}");
     }
     assert_eq!(text.matches("reproduce: ").count(), 1, "{text}");

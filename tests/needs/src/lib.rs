@@ -1,0 +1,116 @@
+//! Reports a test as ignored when the machine lacks a tool that it needs.
+//!
+//! Rust's test harness cannot skip a test that has begun, so the machine is probed when the test is compiled. With `CI=true`
+//! nothing is ignored, and the test fails where it uses the missing tool.
+#![allow(clippy::disallowed_methods, reason = "the real machine is probed")]
+
+use std::fs::File;
+use std::net::UdpSocket;
+use std::process::{Command, Stdio};
+
+use proc_macro::TokenStream;
+
+/// Something that not every machine has.
+struct Requirement {
+    name: &'static str,
+    description: &'static str,
+    is_met: fn() -> bool,
+}
+
+const REQUIREMENTS: &[Requirement] = &[
+    Requirement { name: "cc", description: "a C compiler", is_met: || succeeds("cc", &["--version"]) },
+    Requirement {
+        name: "chromium",
+        description: "chromium",
+        is_met: || succeeds("chromium", &["--version"]),
+    },
+    Requirement { name: "ext4", description: "root, mkfs.ext4 and loop devices", is_met: can_mount_ext4 },
+    Requirement {
+        name: "ipv6",
+        description: "IPv6 on loopback",
+        is_met: || UdpSocket::bind("[::1]:0").is_ok(),
+    },
+    Requirement {
+        name: "leveldb",
+        description: "libleveldb-dev",
+        is_met: || has_header("c++", "leveldb/c.h"),
+    },
+    Requirement { name: "lmdb", description: "liblmdb-dev", is_met: || has_header("cc", "lmdb.h") },
+    Requirement { name: "redis", description: "redis-server", is_met: || succeeds("redis-server", &["-v"]) },
+    Requirement {
+        name: "script",
+        description: "script of util-linux",
+        is_met: || succeeds("script", &["-V"]),
+    },
+    Requirement { name: "sqlite", description: "libsqlite3-dev", is_met: || has_header("cc", "sqlite3.h") },
+];
+
+/// `#[needs(lmdb, leveldb)]` above a test attribute ignores the test unless these requirements are met or `CI` is `true`.
+#[proc_macro_attribute]
+pub fn needs(names: TokenStream, test: TokenStream) -> TokenStream {
+    // Read by `option_env!`, so that cargo compiles the tests again when it changes.
+    let is_ci = option_env!("CI") == Some("true");
+    let prefix = match ignore_reason(REQUIREMENTS, &names.to_string(), is_ci) {
+        Ok(None) => return test,
+        Ok(Some(reason)) => format!("#[ignore = {reason:?}]"),
+        Err(error) => format!("::core::compile_error!({error:?});"),
+    };
+    prefix.parse::<TokenStream>().expect("it is Rust").into_iter().chain(test).collect()
+}
+
+fn ignore_reason(known: &[Requirement], names: &str, is_ci: bool) -> Result<Option<String>, String> {
+    let mut missing = Vec::new();
+    for name in names.split(',').map(str::trim) {
+        let requirement = known.iter().find(|requirement| requirement.name == name);
+        let requirement = requirement.ok_or_else(|| format!("unknown requirement `{name}`"))?;
+        if !is_ci && !(requirement.is_met)() {
+            missing.push(requirement.description);
+        }
+    }
+    Ok((!missing.is_empty()).then(|| format!("skipped: needs {}", missing.join(" and "))))
+}
+
+fn succeeds(program: &str, arguments: &[&str]) -> bool {
+    let output = Command::new(program).args(arguments).stdin(Stdio::null()).output();
+    output.is_ok_and(|output| output.status.success())
+}
+
+fn has_header(compiler: &str, header: &str) -> bool {
+    succeeds(compiler, &["-E", "-include", header, "-"])
+}
+
+fn can_mount_ext4() -> bool {
+    succeeds("mkfs.ext4", &["-V"])
+        && File::options().write(true).open("/dev/loop-control").is_ok()
+        // Needs the same capability as a mount.
+        && succeeds("unshare", &["--mount", "true"])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const KNOWN: &[Requirement] = &[
+        Requirement { name: "shell", description: "a shell", is_met: || succeeds("sh", &["-c", ""]) },
+        Requirement { name: "absent", description: "a tool", is_met: || succeeds("/no/such/tool", &[]) },
+    ];
+
+    #[test]
+    fn a_missing_tool_is_named_in_the_reason() {
+        assert_eq!(ignore_reason(KNOWN, "shell", false), Ok(None));
+        assert_eq!(
+            ignore_reason(KNOWN, "shell, absent", false),
+            Ok(Some("skipped: needs a tool".to_owned()))
+        );
+    }
+
+    #[test]
+    fn nothing_is_ignored_in_ci() {
+        assert_eq!(ignore_reason(KNOWN, "absent", true), Ok(None));
+    }
+
+    #[test]
+    fn a_misspelt_requirement_is_an_error_in_ci_too() {
+        assert_eq!(ignore_reason(KNOWN, "shel", true), Err("unknown requirement `shel`".to_owned()));
+    }
+}

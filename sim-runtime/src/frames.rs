@@ -40,9 +40,13 @@ const STD: [&str; 3] = ["/rustc/", "/lib/rustlib/src/rust/", "/library/std/src/"
 const DEPENDENCIES: [&str; 3] = ["/registry/src/", "/git/checkouts/", "/vendor/"];
 /// These pass a call on to the system: the crate that calls them says more.
 const WRAPPERS: [&str; 2] = ["/getrandom-", "/rand_core-"];
-/// Sources only: the tests beside them are programs.
-const SIMULATOR: [&str; 4] =
-    ["/sim-runtime/src/", "/sim-runtime/guard/src/", "/sim-runtime/runner/src/", "/sim-io/src/"];
+/// The simulator's packages, each with its folder in a checkout.
+const SIMULATOR: [(&str, &str); 4] = [
+    ("sim-runtime", "sim-runtime"),
+    ("sim-guard", "sim-runtime/guard"),
+    ("sim-runner", "sim-runtime/runner"),
+    ("sim-io", "sim-io"),
+];
 /// The frames below this module started the run.
 const EXECUTOR: &str = "sim_runtime::executor::";
 
@@ -53,10 +57,10 @@ impl Frame {
         let is_in = |folders: &[&str]| folders.iter().any(|folder| path.contains(folder));
         Some(if is_in(&STD) {
             Owner::Std
+        } else if is_simulator_source(path) {
+            Owner::Simulator
         } else if is_in(&DEPENDENCIES) {
             Owner::Dependency
-        } else if is_in(&SIMULATOR) {
-            Owner::Simulator
         } else {
             Owner::Program
         })
@@ -68,6 +72,13 @@ impl Frame {
             .map(|Place { path, line, .. }| format!("{}:{line}", shorten(path)))
             .unwrap_or_default()
     }
+}
+
+/// Whether `path` is a source of the simulator in a checkout, in a registry or vendored. The tests beside it are programs.
+fn is_simulator_source(path: &str) -> bool {
+    let Some((root, _)) = path.rsplit_once("/src/") else { return false };
+    let root = Path::new(root.strip_suffix(concat!("-", env!("CARGO_PKG_VERSION"))).unwrap_or(root));
+    SIMULATOR.iter().any(|(package, folder)| root.ends_with(package) || root.ends_with(folder))
 }
 
 /// The frames above the executor, innermost first.
@@ -217,6 +228,22 @@ mod tests {
         assert_eq!(frames.of_program().count(), 2);
         assert!(frames.to_string().starts_with("std::time::SystemTime::now\n    at /rustc/"), "{frames}");
         assert_eq!(Frames::parse(&frames.to_string()).program_line(), frames.program_line());
+    }
+
+    #[test]
+    fn the_simulator_is_no_dependency_wherever_cargo_puts_it() {
+        let registry =
+            |package| format!("/.cargo/registry/src/index-19/{package}-{}", env!("CARGO_PKG_VERSION"));
+        let git = |folder| format!("/.cargo/git/checkouts/sim-1f/0502f30/{folder}");
+        for [runtime, guard] in [
+            ["sim-runtime", "sim-guard"].map(registry),
+            ["sim-runtime", "sim-runtime/guard"].map(git),
+            ["sim-runtime", "sim-guard"].map(|package| format!("/shop/vendor/{package}")),
+        ] {
+            let text = HYPER.replace("/sim/sim-runtime/guard", &guard).replace("/sim/sim-runtime", &runtime);
+            let line = Frames::parse(&text).dependency_line();
+            assert_eq!(line.as_deref(), Some("hyper-1.6.0/src/common/date.rs:65"), "{guard}");
+        }
     }
 
     #[test]

@@ -2,28 +2,24 @@ name: ci
 on: [push, pull_request]
 jobs:
   check:
+    strategy:
+      fail-fast: false
+      matrix:
+        # The suite `histories` needs files that are not in the repository.
+        command:
+          - .ci/run
+          - .ci/long packaged instructions
+          - .ci/long tokio peers
+          - .ci/long engines services
+          - .ci/long models
+          - rustup toolchain install 1.88 --profile minimal && .ci/long oldest_rust
     runs-on: ubuntu-latest
+    container:
+      # The compiler of tests/benches/instructions.txt, and the versions of Debian's engines whose failures are known.
+      image: rust:1.95.0-bookworm
+      # One test mounts an ext4 on a loop device.
+      options: --init --privileged --volume /dev:/dev
     steps:
       - uses: actions/checkout@v4
-      - run: sudo .ci/packages
-      - run: bash .ci/run
-  # The same workloads on other simulators.
-  peers:
-    runs-on: ubuntu-latest
-    steps:
-      - uses: actions/checkout@v4
-      - run: tests/peers/compare 1
-  # tokio's own tests do in a node what they do on the real kernel, but for known exceptions.
-  tokio:
-    runs-on: ubuntu-latest
-    steps:
-      - uses: actions/checkout@v4
-      - run: cargo run --manifest-path tests/tokio/Cargo.toml
-  # Storage engines whose drivers take long to compile or to run, and a rare failure of SQLite in a service.
-  engines:
-    runs-on: ubuntu-latest
-    steps:
-      - uses: actions/checkout@v4
-      - run: sudo .ci/packages
-      - run: cargo test -p sim-engines --test known -- --ignored
-      - run: cargo test --manifest-path tests/services/Cargo.toml --test sqlite -- --ignored
+      - run: git config --global --add safe.directory '*' && rustup component add clippy rustfmt
+      - run: ${{ matrix.command }}

@@ -88,7 +88,10 @@ fn failures_are_added_to_a_summary() {
     }
     let summary = std::fs::read_to_string(&file).expect("read");
     std::fs::remove_file(&file).expect("removed");
-    assert!(summary.starts_with("An earlier step.\n**`fails_now_and_then` fails with seed "), "{summary}");
+    assert!(
+        summary.starts_with("An earlier step.\n**`attribute::fails_now_and_then` fails with seed "),
+        "{summary}"
+    );
     assert_eq!(summary.matches("it was drawn").count(), 2, "{summary}");
 }
 

@@ -93,7 +93,7 @@ impl Process {
     /// home folder is the working directory. Real files cannot be written. If their content differs between two machines, runs may
     /// differ, too. They must not change during a run.
     ///
-    /// `path` may be a symbolic link. A link inside the folder works only if its target is readable, too. Real devices, named pipes
+    /// `path` may be a symbolic link. Links inside the folder are followed, also to files outside it. Real devices, named pipes
     /// and sockets cannot be opened, and the folders of other processes in `/proc` stay hidden.
     ///
     /// ```no_run

@@ -131,7 +131,6 @@ const TRIES: u32 = 5;
 
 /// `None` if the new process does not begin.
 fn fork(main: &mut Option<Main>, grants: &Rc<Grants>) -> io::Result<Option<Started>> {
-    let uses_landlock = landlock::is_enabled()?;
     let (id, ours) = isolation::exclusively(move || {
         // Created here, so that no other node process inherits `theirs` and delays its end.
         let (ours, theirs) = UnixStream::pair()?;
@@ -140,7 +139,7 @@ fn fork(main: &mut Option<Main>, grants: &Rc<Grants>) -> io::Result<Option<Start
         // beside.
         match unsafe { libc::fork() } {
             0 => {
-                confine(&theirs, grants, uses_landlock);
+                confine(&theirs);
                 run(main.take().expect("it is taken in the new process only"), theirs)
             }
             id => io::Result::Ok((id, ours)),
@@ -245,17 +244,15 @@ const FOREIGN: [&str; 10] = [
 ];
 
 /// In the new process: gives up its access to the real machine, or reports the error and exits.
-fn confine(simulation: &UnixStream, grants: &Grants, uses_landlock: bool) {
+fn confine(simulation: &UnixStream) {
     // SAFETY: the process has just been forked, and `run` never returns.
     if let Err(error) = unsafe { inherited::release(simulation.as_raw_fd()) } {
         let _ = send_listener(simulation, -error.raw_os_error().unwrap_or(libc::EIO));
         // SAFETY: it has no demands.
         unsafe { libc::_exit(1) };
     }
-    if uses_landlock {
-        // A container may forbid Landlock. The policy holds without it.
-        let _ = landlock::restrict(grants);
-    }
+    // A container may forbid Landlock. The policy holds without it.
+    let _ = landlock::restrict();
 }
 
 /// In the new process.

@@ -18,7 +18,6 @@ struct Requirement {
 }
 
 const REQUIREMENTS: &[Requirement] = &[
-    Requirement { name: "cc", description: "a C compiler", is_met: || succeeds("cc", &["--version"]) },
     Requirement {
         name: "chromium",
         description: "chromium",
@@ -30,6 +29,7 @@ const REQUIREMENTS: &[Requirement] = &[
         description: "IPv6 on loopback",
         is_met: || UdpSocket::bind("[::1]:0").is_ok(),
     },
+    Requirement { name: "landlock", description: "a kernel with Landlock", is_met: has_landlock },
     Requirement {
         name: "leveldb",
         description: "libleveldb-dev",
@@ -77,6 +77,18 @@ fn succeeds(program: &str, arguments: &[&str]) -> bool {
 
 fn has_header(compiler: &str, header: &str) -> bool {
     succeeds(compiler, &["-E", "-include", header, "-"])
+}
+
+#[cfg(target_os = "linux")]
+#[expect(unsafe_code, reason = "std has no Landlock")]
+fn has_landlock() -> bool {
+    // SAFETY: with the flag 1, the call only returns the version.
+    unsafe { libc::syscall(libc::SYS_landlock_create_ruleset, 0_usize, 0_usize, 1) > 0 }
+}
+
+#[cfg(not(target_os = "linux"))]
+fn has_landlock() -> bool {
+    false
 }
 
 fn can_mount_ext4() -> bool {

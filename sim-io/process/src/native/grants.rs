@@ -1,11 +1,12 @@
-//! The real files that a node may read or execute. All others are hidden. Both barriers derive from this list.
+//! The real files that a node may read or execute. All others are hidden.
 //!
 //! | files | read | execute |
 //! |---|---|---|
 //! | libraries, time zones, the running executable, paths given to `Process::reads` | yes | yes |
 //! | the program given to `exec`, its interpreters, programs in its `PATH` and in the system's folders | no | yes |
 //!
-//! Invariant: a grant covers the files below it, but not the targets of links there, and never `/proc` of another process.
+//! Invariant: a grant covers the files below it, but never `/proc` of another process.
+//! Not here: the targets of links in a readable folder (`policy`).
 
 use std::env;
 use std::ffi::OsStr;
@@ -125,11 +126,6 @@ impl Grants {
 
     pub(super) fn may_execute(&self, resolved: &Path) -> bool {
         covers(&self.executable, resolved) || self.may_read(resolved)
-    }
-
-    /// All resolved paths.
-    pub(super) fn paths(&self) -> impl Iterator<Item = &Path> {
-        self.readable.iter().chain(&self.executable).map(PathBuf::as_path)
     }
 }
 

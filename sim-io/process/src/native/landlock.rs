@@ -1,46 +1,24 @@
-//! The second barrier: Linux itself keeps a node within its grants, should the policy have a bug.
+//! The second barrier: Linux itself keeps a node from changing the real machine, should the policy have a bug.
 //!
 //! Landlock covers the contents and names of files. Depending on the kernel it also covers truncation (6.2), TCP (6.7), signals
-//! and abstract Unix sockets (6.12), and named Unix sockets (7.1). Metadata and UDP rest on the policy alone.
+//! and abstract Unix sockets (6.12), and named Unix sockets (7.1). Metadata and UDP rest on the policy alone. So does
+//! reading: rules cannot be widened later, and the targets of links in readable folders are not known in advance.
 //!
 //! Invariant: it allows everything that the policy allows, so a run is the same without it.
 
-use std::path::Path;
-use std::{env, io};
-
-use landlock::{
-    ABI, Access, AccessFs, AccessNet, Ruleset, RulesetAttr, RulesetCreatedAttr, RulesetError, Scope,
-    path_beneath_rules,
-};
-
-use super::grants::Grants;
+use landlock::{ABI, Access, AccessFs, AccessNet, Ruleset, RulesetAttr, RulesetError, Scope};
 
 /// The newest version whose restrictions are used. An older kernel enforces those that it has.
 const VERSION: ABI = ABI::V9;
 
-/// Whether nodes use Landlock. `SIM_LANDLOCK=0` is for file systems on which its rules do not work.
-pub(crate) fn is_enabled() -> io::Result<bool> {
-    match env::var_os("SIM_LANDLOCK") {
-        None => Ok(true),
-        Some(value) if value == "0" || value == "1" => Ok(value == "1"),
-        Some(value) => {
-            Err(io::Error::other(format!("invalid SIM_LANDLOCK `{}`: expected 0 or 1", value.display())))
-        }
-    }
-}
-
 /// Restricts this thread and those that it starts. Does nothing on a kernel without Landlock.
-pub(crate) fn restrict(grants: &Grants) -> Result<(), RulesetError> {
-    // A rule belongs to an inode, and those below `/proc/self` do not last. Landlock protects the memory and descriptors of
-    // other processes without a rule.
-    let paths = grants.paths().chain([Path::new("/proc")]);
+pub(crate) fn restrict() -> Result<(), RulesetError> {
+    // There is no rule, so everything that is handled is denied.
     Ruleset::default()
-        .handle_access(AccessFs::from_all(VERSION))?
+        .handle_access(AccessFs::from_all(VERSION) & !AccessFs::from_read(VERSION))?
         .handle_access(AccessNet::from_all(VERSION))?
         .scope(Scope::from_all(VERSION))?
         .create()?
-        // To execute a file, Linux also needs the right to read it.
-        .add_rules(path_beneath_rules(paths, AccessFs::from_read(VERSION)))?
         .restrict_self()
         .map(drop)
 }
@@ -48,18 +26,18 @@ pub(crate) fn restrict(grants: &Grants) -> Result<(), RulesetError> {
 #[cfg(test)]
 #[expect(clippy::disallowed_methods, reason = "the files and sockets are real")]
 mod tests {
-    use std::fs;
     use std::net::{TcpListener, TcpStream};
     use std::os::unix::fs::OpenOptionsExt;
     use std::os::unix::net::{UnixListener, UnixStream};
-    use std::os::unix::process::CommandExt;
     use std::process::{Command, Stdio};
     use std::rc::Rc;
+    use std::{fs, io};
 
     use rustix::process::{Pid, test_kill_process};
+    use test_needs::needs;
 
-    use super::*;
     use crate::host_call::HostCall;
+    use crate::native::grants::Grants;
     use crate::native::policy::Reply;
     use crate::start::start;
 
@@ -76,18 +54,17 @@ mod tests {
         }
     }
 
+    #[needs(landlock)]
     #[sim_io::test]
     fn landlock_holds_without_the_policy() {
         // SAFETY: with the flag 1, the call only returns the version.
         let version = unsafe { libc::syscall(libc::SYS_landlock_create_ruleset, 0_usize, 0_usize, 1) };
         assert!(version > 0, "this test needs a kernel with Landlock");
         let temporary = tempfile::tempdir().unwrap();
-        let [folder, kept, new, hidden, socket] =
-            ["readable", "readable/kept", "readable/new", "hidden", "socket"]
-                .map(|name| temporary.path().join(name));
+        let [folder, kept, new, socket] =
+            ["readable", "readable/kept", "readable/new", "socket"].map(|name| temporary.path().join(name));
         fs::create_dir(&folder).unwrap();
         fs::write(&kept, "kept").unwrap();
-        fs::copy("/bin/true", &hidden).unwrap();
         let (tcp, _unix) = (TcpListener::bind("127.0.0.1:0").unwrap(), UnixListener::bind(&socket).unwrap());
         let mut child = Command::new("cat").stdin(Stdio::piped()).spawn().unwrap();
         let (address, foreign) = (tcp.local_addr().unwrap(), Pid::from_child(&child));
@@ -97,8 +74,6 @@ mod tests {
             // With the version of Landlock that covers each.
             let attempts = [
                 (1, "read a granted file", open(&kept, 0)),
-                (1, "read a hidden file", open(&hidden, 0)),
-                (1, "execute", Some(Command::new(&hidden).exec())),
                 (1, "create", open(&new, libc::O_CREAT)),
                 (3, "truncate", open(&kept, libc::O_TRUNC)),
                 (1, "write", fs::write(&kept, "changed").err()),
@@ -116,17 +91,5 @@ mod tests {
         });
         assert_eq!(allowed, "read a granted file");
         assert!(child.wait().unwrap().success());
-    }
-
-    #[sim_io::test]
-    fn a_variable_turns_landlock_off() {
-        let hidden = tempfile::NamedTempFile::new().unwrap();
-        let path = hidden.path().to_owned();
-        // SAFETY: the test has a process of its own.
-        let set = |value| unsafe { env::set_var("SIM_LANDLOCK", value) };
-        set("0");
-        assert_eq!(without_policy(Grants::new(&[], None), || format!("{:?}", fs::read(path))), "Ok([])");
-        set("off");
-        assert_eq!(is_enabled().unwrap_err().to_string(), "invalid SIM_LANDLOCK `off`: expected 0 or 1");
     }
 }

@@ -16,7 +16,7 @@ const OWN_FOLDER: &str = "/proc/self";
 pub(super) const OWN_EXECUTABLE: &str = "/proc/self/exe";
 
 /// As `MAXSYMLINKS` of Linux.
-const MAX_LINKS: u32 = 40;
+const MAX_LINKS: usize = 40;
 
 /// Whether a symbolic link at the end of a path is followed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -31,6 +31,8 @@ pub(super) struct Target {
     /// Absolute, and without links as far as it exists.
     pub(super) path: PathBuf,
     pub(super) kind: io::Result<FileType>,
+    /// The symbolic links that were followed, in order.
+    pub(super) links: Vec<PathBuf>,
 }
 
 /// The real file system as the process with this id sees it.
@@ -74,9 +76,10 @@ impl Lookup {
     pub(super) fn resolve(self, path: &Path, last: LastLink) -> Target {
         let mut remaining = reversed_names(&Path::new("/proc/self/cwd").join(path));
         let mut reached = PathBuf::from("/");
-        let kind = self.walk(&mut reached, &mut remaining, last);
+        let mut links = Vec::new();
+        let kind = self.walk(&mut reached, &mut remaining, &mut links, last);
         reached.extend(remaining.iter().rev());
-        Target { path: self.for_node(&normal(&reached)), kind }
+        Target { path: self.for_node(&normal(&reached)), kind, links }
     }
 
     /// Moves names from `remaining` to `reached` until none is left or one cannot be looked up.
@@ -84,10 +87,10 @@ impl Lookup {
         self,
         reached: &mut PathBuf,
         remaining: &mut Vec<OsString>,
+        links: &mut Vec<PathBuf>,
         last: LastLink,
     ) -> io::Result<FileType> {
         let own_executable = self.own_folder().join("exe");
-        let mut links = 0;
         while let Some(name) = remaining.pop() {
             match name.as_bytes() {
                 b"" | b"." => continue,
@@ -105,8 +108,8 @@ impl Lookup {
                 break;
             }
             if kind.is_symlink() {
-                links += 1;
-                if links > MAX_LINKS {
+                links.push(self.for_node(reached));
+                if links.len() > MAX_LINKS {
                     return Err(io::Error::from_raw_os_error(libc::ELOOP));
                 }
                 let target = self.read_link(reached)?;

@@ -12,7 +12,7 @@
 //! | `grants` | the real files that a node may read or execute |
 //! | `lookup` | resolves a real path as Linux would for the node |
 //! | `interpreter` | the interpreters that Linux loads for a program |
-//! | `landlock` | second barrier: Linux enforces the same grants |
+//! | `landlock` | second barrier: Linux refuses changes of files, connections and signals |
 //!
 //! Invariant: no call of a node changes a real file, reads a hidden one, or reaches a real socket or a foreign process.
 //! Not here: defence against hostile code. The policy reads a path before Linux does, and a program could change it in between.

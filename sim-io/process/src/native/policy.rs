@@ -10,10 +10,12 @@
 //! reading, so Linux itself refuses writable shared mappings of it.
 //! Not here: which files are granted (`grants`).
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::ffi::{c_int, c_long};
 use std::io::{self, ErrorKind};
 use std::ops::RangeInclusive;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use syscalls::Sysno;
@@ -186,11 +188,13 @@ pub(crate) struct Policy {
     memory: Memory,
     lookup: Lookup,
     grants: Rc<Grants>,
+    /// Targets of the readable links that the node has followed. To find all links in advance would take a second.
+    linked: RefCell<BTreeSet<PathBuf>>,
 }
 
 impl Policy {
     pub(crate) fn new(process: c_int, grants: Rc<Grants>) -> Self {
-        Self { memory: Memory(process), lookup: Lookup(process), grants }
+        Self { memory: Memory(process), lookup: Lookup(process), grants, linked: RefCell::default() }
     }
 
     /// Approves `answer`, from the arguments of `call` alone: it does not rely on any check of the handler.
@@ -266,8 +270,23 @@ impl Policy {
             path = self.lookup.open_folder(folder)?.join(path);
         }
         let target = self.lookup.resolve(&path, last);
-        let is_granted = self.grants.may_read(&target.path) || self.lookup.is_running(&target.path);
-        if is_granted { Ok(target) } else { Err(Denial::not_granted(target)) }
+        if self.may_read(&target) { Ok(target) } else { Err(Denial::not_granted(target)) }
+    }
+
+    /// A link in a readable folder makes its target readable, as the certificates in `/etc/ssl` require.
+    fn may_read(&self, target: &Target) -> bool {
+        let is_granted = |path: &Path| {
+            let is_linked = || path.ancestors().any(|folder| self.linked.borrow().contains(folder));
+            self.grants.may_read(path) || is_linked() && !is_of_foreign_process(path)
+        };
+        if is_granted(&target.path) {
+            return true;
+        }
+        // The links in `/proc` are the kernel's, and lead to every file.
+        for link in target.links.iter().filter(|link| !link.starts_with("/proc") && is_granted(link)) {
+            self.linked.borrow_mut().insert(self.lookup.resolve(link, LastLink::Follow).path);
+        }
+        is_granted(&target.path) || self.lookup.is_running(&target.path)
     }
 
     fn check_open(&self, folder: c_int, path: u64, flags: c_int) -> Result<(), Denial> {
@@ -296,7 +315,7 @@ impl Policy {
 
     fn check_execute(&self, path: u64) -> Result<(), Denial> {
         for file in loaded_files(self.lookup, &self.memory.path(path)?) {
-            if !self.grants.may_execute(&file.path) && !self.lookup.is_running(&file.path) {
+            if !self.grants.may_execute(&file.path) && !self.may_read(&file) {
                 return Err(Denial::not_granted(file));
             }
             file.kind?;

@@ -73,6 +73,8 @@ impl Kernel {
         if path.as_os_str().is_empty() {
             return Err(Errno(libc::ENOENT));
         }
+        // A link may have led to the folder, so its path need not be among the grants.
+        let is_in_real_folder = path.is_relative() && is_real(folder) && path.iter().all(|name| name != "..");
         let (path, may_be_real) = if path.is_absolute() {
             (path, true)
         } else if is_real(folder) {
@@ -81,7 +83,8 @@ impl Kernel {
             (self.folder(folder)?.join(path), false)
         };
         let normal = normal(&path);
-        if may_be_real && self.files.grants.is_real(&normal) && system_files::device(&normal).is_none() {
+        let is_real_file = is_in_real_folder || may_be_real && self.files.grants.is_real(&normal);
+        if is_real_file && system_files::device(&normal).is_none() {
             return Ok(Location::Real);
         }
         Ok(match system_files::find(&normal) {

@@ -88,36 +88,41 @@ fn a_relative_path_does_not_leave_a_readable_folder() {
 }
 
 #[sim_io::test]
-fn a_link_works_only_if_its_target_is_readable() {
+fn a_link_in_a_readable_folder_makes_only_its_target_readable() {
     let files = RealFiles::new();
     let root = files.root;
+    fs::write(root.join("certificate"), "signed").unwrap();
+    fs::create_dir(root.join("settings")).unwrap();
+    fs::write(root.join("settings/port"), "80").unwrap();
     for (link, target) in [
-        ("readable/out", "../hidden"),
-        ("readable/up", ".."),
+        ("readable/file", "../certificate"),
+        ("readable/folder", "../settings"),
         ("readable/here", "."),
         ("readable/broken", "../new"),
         ("readable/detour", "../alias/kept"),
         ("alias", "readable"),
+        ("hidden link", "hidden"),
     ] {
         symlink(target, root.join(link)).unwrap();
     }
     files.run(|root| {
-        let folder = root.join("readable");
-        for name in ["out", "up", "up/hidden", "here/../hidden"] {
-            assert_hidden(AT_FDCWD, folder.join(name));
+        let readable = root.join("readable");
+        assert_eq!(fs::read(readable.join("file")).unwrap(), b"signed");
+        assert_eq!(fs::read(readable.join("detour")).unwrap(), b"kept");
+        let folder = File::open(readable.join("folder")).unwrap();
+        let port = open_at(folder.as_raw_fd(), "port", O_RDONLY).unwrap();
+        assert_eq!(io::read_to_string(port).unwrap(), "80");
+
+        assert_hidden(folder.as_raw_fd(), "../hidden");
+        for name in ["folder/..", "folder/../hidden", "here/../hidden", "here/../hidden link"] {
+            assert_hidden(AT_FDCWD, readable.join(name));
         }
-        assert_eq!(open(folder.join("up/"), libc::O_NOFOLLOW).err(), Some(ENOENT));
-        assert_eq!(open(folder.join("broken"), O_CREAT).err(), Some(ENOENT));
-        assert_eq!(errno(fs::read_link(folder.join("up/alias"))), Err(ENOENT));
-        assert_eq!(fs::read_link(folder.join("out")).unwrap(), Path::new("../hidden"));
-        assert_eq!(fs::read(folder.join("detour")).unwrap(), b"kept");
+        assert_eq!(errno(fs::read_link(readable.join("folder/../alias"))), Err(ENOENT));
+        assert_eq!(open(readable.join("file"), libc::O_TRUNC).err(), Some(EROFS));
+        assert_eq!(open(readable.join("broken"), O_CREAT).err(), Some(EROFS));
     });
-    let read = |name: &'static str| {
-        failure_of(move || process(move || fs::read(root.join(name)).map(drop)).reads(root.join("alias")))
-    };
-    assert_eq!(read("alias/kept"), None);
-    let failure = read("alias/out").unwrap();
-    assert!(failure.contains(&format!(".reads({:?})", root.join("hidden"))), "{failure}");
+    let read = move || fs::read(root.join("alias/file")).map(drop);
+    assert_eq!(failure_of(move || process(read).reads(root.join("alias"))), None);
 }
 
 #[sim_io::test]

@@ -26,14 +26,10 @@ fn a_hidden_file_is_not_executed() {
     env::set_current_dir(root).unwrap();
     files.add_program("program", fs::read("/bin/true").unwrap());
     files.add_program("readable/script", format!("#!{}/program", root.display()));
-    symlink("../program", root.join("readable/link")).unwrap();
     add_program_with_own_linker(&files, "readable/linked");
-    for (name, hidden) in [
-        ("program", "program"),
-        ("readable/script", "program"),
-        ("readable/link", "program"),
-        ("readable/linked", "linker"),
-    ] {
+    for (name, hidden) in
+        [("program", "program"), ("readable/script", "program"), ("readable/linked", "linker")]
+    {
         for path in [root.join(name), format!("./{name}").into()] {
             let node = move || exec(Command::new("env").arg(&path)).reads(root.join("readable"));
             let failure = failure_of(node).expect(name);
@@ -64,5 +60,7 @@ fn installed_and_readable_programs_run() {
     files.add_program("readable/script", "#!/usr/bin/env sh\nexec /bin/grep -c heap /proc/self/maps");
     files.run(|root| panic!("{}", Command::new(root.join("readable/script")).env_clear().exec()));
     files.add_program("program", fs::read("/bin/true").unwrap());
+    symlink("../program", root.join("readable/link")).unwrap();
+    files.run(|root| panic!("{}", Command::new(root.join("readable/link")).env_clear().exec()));
     assert_eq!(failure_of(move || exec(Command::new("/usr/bin/env").arg("program").env("PATH", root))), None);
 }

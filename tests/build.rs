@@ -5,7 +5,8 @@
 use std::path::PathBuf;
 use std::{env, fs};
 
-const PAGE: &str = "../sim-io/docs/upgrading.md";
+/// A link to the page, so that the package contains it.
+const PAGE: &str = "upgrade/upgrading.md";
 /// Stands for any argument in an edit.
 const PLACEHOLDER: &str = "TIMELINE";
 

@@ -3,7 +3,7 @@
 use crate::members::{Cluster, LIMIT, voters, with_cluster};
 use futures::future::join;
 use raft_async::operator::{NotReached, Operator};
-use raft_async::types::{ServerId, SessionId};
+use raft_async::types::{Index, ServerId, SessionId};
 use raft_async::wire::GoalState;
 use raft_async::{ClientConfig, Config};
 use sim_io::net::{Net, NetConfig};
@@ -85,5 +85,15 @@ fn the_request_of_a_dropped_call_does_not_change_what_the_operator_was_told() {
         net.heal_all();
         assert_eq!(cluster.operator.change_voters(voters(&[1, 2, 3]), LIMIT).await, Ok(()));
         assert_eq!(cluster.late_request(1, other).await, GoalState::Outdated);
+    });
+}
+
+/// A deposed leader can report a configuration at the end of a long log that is never committed.
+#[test]
+fn a_late_request_that_names_a_discarded_configuration_is_outdated() {
+    with_cluster(never_steps_down, |cluster| async move {
+        cluster.lead(1).await;
+        assert_eq!(cluster.operator.change_voters(voters(&[1, 4, 5]), LIMIT).await, Ok(()));
+        assert_eq!(cluster.request_after(Index(100), 1, voters(&[1, 2])).await, GoalState::Outdated);
     });
 }

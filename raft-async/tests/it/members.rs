@@ -52,7 +52,12 @@ impl Cluster {
 
     /// Sends a server the first request of an operator, and returns the answer.
     pub async fn late_request(&self, server: u16, voters: Members) -> GoalState {
-        let (goal, configuration, reached_from) = (Goal::Voters(voters), Index(0), Index(0));
+        self.request_after(Index(0), server, voters).await
+    }
+
+    /// The same for an operator that has seen the configuration at this index.
+    pub async fn request_after(&self, configuration: Index, server: u16, voters: Members) -> GoalState {
+        let (goal, reached_from) = (Goal::Voters(voters), Index(0));
         let late = OperatorRequest { number: 1, goal, configuration, reached_from };
         self.ask(server, Message::OperatorRequest(late), |reply| match reply {
             Message::OperatorReply(OperatorReply { state, .. }) => Some(state),

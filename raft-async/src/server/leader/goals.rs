@@ -124,7 +124,8 @@ impl Leader<'_> {
         if (self.wanted.is_some() || !is_committed || current.is_joint()) && !takes_back {
             return GoalState::Busy;
         }
-        if request.configuration < index {
+        // A higher index can come from the discarded log of a deposed leader.
+        if request.configuration != index {
             return GoalState::Outdated;
         }
         self.wanted = Some(voters);

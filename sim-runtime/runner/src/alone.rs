@@ -63,8 +63,9 @@ fn run_alone(path: &str, Starter(start): &Starter) {
     // Printed here, so that the test harness captures it.
     let errors = child.stderr.take().expect("it was asked for");
     let errors = thread::spawn(move || forward(errors, |line| eprint!("{line}")));
-    let mut begins = true;
+    let (mut begins, mut is_missing) = (true, false);
     forward(child.stdout.take().expect("it was asked for"), |line| {
+        is_missing |= begins && line == "running 0 tests\n";
         begins = begins && ["\n", "running 1 test\n"].contains(&line);
         if !begins {
             print!("{line}");
@@ -72,6 +73,7 @@ fn run_alone(path: &str, Starter(start): &Starter) {
     });
     let _ = errors.join();
     let status = child.wait().expect("it was started");
+    assert!(!is_missing, "cannot run `{path}` in a process of its own: the executable has no such test");
     let message = fs::read_to_string(&file);
     // There is none when the test passes.
     let _ = fs::remove_file(&file);

@@ -155,3 +155,12 @@ fn real_threads_are_not_affected() {
         is_over.store(1, Ordering::Relaxed);
     });
 }
+
+#[test]
+#[should_panic(expected = "the executable has no such test")]
+#[expect(unnameable_test_items, reason = "the harness must not find it")]
+fn a_test_that_its_process_does_not_find_is_no_pass() {
+    #[sim_io::test]
+    fn nested() {}
+    nested();
+}

@@ -162,6 +162,12 @@ fn a_failure_of_another_simulator_is_not_called_fixed() {
         }
     }
     let output = bin(&["campaign", "--seeds", "1", "--corpus", text(&folder), "--json", "-"]);
+    assert_eq!(
+        output.status.code(),
+        Some(0),
+        "failures without operations are not idle: {}",
+        stderr(&output)
+    );
     assert!(stderr(&output).contains("0 fixed, 2 not reproduced"), "{}", stderr(&output));
     let corpus = &parse(&stdout(&output))["corpus"];
     assert_eq!((&corpus["fixed"], corpus["not_reproduced"].as_array().map(Vec::len)), (&json!([]), Some(2)));

@@ -165,7 +165,13 @@ impl<P: Parameters> Corpus<P> {
         let corpus = files.clone();
         let run_one = move |place: u64, context: &RunContext| {
             let (_, simulation, saved) = &corpus.timelines[place as usize];
-            RunReport { seed: place, ..run_in(simulation, &saved.timeline(), context) }
+            let timeline = saved.timeline();
+            let mut report = run_in(simulation, &timeline, context);
+            if saved.is_failure() && timeline.config.operations == 0 {
+                // Shrinking has shown that this failure needs no operation, so the run tests it without any.
+                report.findings.failures.retain(|failure| failure.category != Category::Idle);
+            }
+            RunReport { seed: place, ..report }
         };
         let summary = campaign::run_each(run_one, 0..count, settings, |report, _| {
             let Some(report) = report else { return };

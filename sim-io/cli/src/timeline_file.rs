@@ -236,7 +236,7 @@ pub enum Unreadable {
     #[error("expected a timeline, found {0}")]
     Kind(&'static str),
     /// Its format is not known here.
-    #[error("unsupported format {0}: expected format {FORMAT}")]
+    #[error("unsupported format {0}: expected format {FORMAT} or earlier")]
     Format(u32),
     /// It is of another program.
     #[error("it is a timeline of `{0}`, not of `{1}`")]

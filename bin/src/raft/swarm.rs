@@ -288,6 +288,10 @@ fn limit_delays(config: &mut Config) {
     if slowest_us * network.slow_factor > max_delay_us {
         network.slow_per_million = 0;
     }
+    // If a segment that is lost twice starts an election, that must be rare, or no leader lasts (§5.6).
+    if 3 * network.tcp.rto_min_ms > config.timeout_ms {
+        network.loss_per_million = network.loss_per_million.min(30_000);
+    }
 }
 
 /// From saturated to idle. In a pursuit, clients send less, so that a run of the same cost has more elections.
@@ -351,6 +355,13 @@ mod tests {
         ] {
             assert!(what >= least, "{what} % of the seeds, not {least}");
         }
+    }
+
+    /// This seed draws 8 % loss, and a retransmission timeout of half an election timeout.
+    #[test]
+    fn lost_segments_do_not_depose_every_leader() {
+        let report = Raft::of(Profile::Swarm).simulation().run_seed(261_225_040_213_933);
+        assert_eq!(report.findings.first(), None);
     }
 
     #[test]

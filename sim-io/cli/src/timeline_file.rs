@@ -31,7 +31,7 @@ use crate::milestones::{Milestones, survey};
 const FORMAT: u32 = 2;
 
 /// The version of the simulator. Increase the last number with every change that makes a stored timeline run differently.
-const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+4");
+const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+5");
 
 /// The version of this program, a checksum of its executable: two processes that have it run every timeline alike.
 #[expect(clippy::disallowed_methods, reason = "the executable is a real file")]

@@ -41,6 +41,8 @@ pub(super) struct Op {
     pub(super) len: u64,
     /// Where its bytes are, counted from the first byte that was ever logged.
     at: u64,
+    /// How many changes of names the disk had had.
+    pub(super) names_before: u64,
 }
 
 impl Op {
@@ -89,6 +91,8 @@ pub(super) struct Content {
     /// Bytes that have their room on the disk, written or not. They can be behind the end.
     pub(super) reserved: Ranges,
     pub(super) synced: SyncedPages,
+    /// For the next operation; [`Disk::content_mut`](super::disk::Disk::content_mut) keeps it current.
+    pub(super) names_before: u64,
 }
 
 /// How many bytes before a cut count as the latest.
@@ -108,6 +112,7 @@ impl Default for Content {
             latest: 0..0,
             reserved: Ranges::default(),
             synced: SyncedPages::default(),
+            names_before: 0,
         }
     }
 }
@@ -188,13 +193,25 @@ impl Content {
         self.visible.write(offset, bytes);
         let at = self.log_first + self.log.len() as u64;
         self.log.extend_from_slice(bytes);
-        self.push(Op { change: Change::Write, offset, len: bytes.len() as u64, at });
+        self.push(Op {
+            change: Change::Write,
+            offset,
+            len: bytes.len() as u64,
+            at,
+            names_before: self.names_before,
+        });
     }
 
     /// Cuts the file, or extends it by zeros.
     pub(super) fn set_len(&mut self, len: u64) {
         let at = self.log_first + self.log.len() as u64;
-        self.push(Op { change: Change::SetLen, offset: len, len: self.len(), at });
+        self.push(Op {
+            change: Change::SetLen,
+            offset: len,
+            len: self.len(),
+            at,
+            names_before: self.names_before,
+        });
         self.visible.set_len(len);
     }
 

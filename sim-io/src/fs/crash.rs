@@ -23,9 +23,9 @@ use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::mix;
 
 use super::config::FATE;
-use super::content::{Change, Content};
+use super::content::{Change, Content, Op};
 use super::counters::Counters;
-use super::journal::written_before_length;
+use super::journal::{spare_freed_blocks, written_before_length};
 use super::sparse::SparseBytes;
 
 /// The unit in which a disk writes.
@@ -118,6 +118,8 @@ pub(super) struct PowerLoss<'a> {
     pub(super) flushing: usize,
     /// See [`DiskConfig::journalled`](super::DiskConfig::journalled).
     pub(super) is_journalled: bool,
+    /// The journal ends before the change of names with this ordinal.
+    pub(super) first_lost_name: Option<u64>,
 }
 
 impl PowerLoss<'_> {
@@ -133,7 +135,10 @@ impl PowerLoss<'_> {
         let (steps, length) = self.length(whole_file, content, regime);
         count_length(content, steps, length, counters);
 
-        let limits = limits_by_cuts(content, steps);
+        let mut limits = limits_by_cuts(content, steps);
+        if self.is_journalled {
+            spare_freed_blocks(&content.ops, steps, &mut limits[1..]);
+        }
         let durable_len = content.durable.len();
         let mut platter = std::mem::take(&mut content.durable);
         platter.set_len(durable_len.min(limits[0]).min(length));
@@ -197,7 +202,10 @@ impl PowerLoss<'_> {
                 _ => file.split(7).range(0, total as u64) as usize,
             },
         };
-        let steps = steps.max(content.pending_below(content.synced.length_upto()));
+        let is_in_journal = |op: &Op| self.first_lost_name.is_none_or(|lost| op.names_before <= lost);
+        let steps = steps
+            .min(content.ops.partition_point(is_in_journal))
+            .max(content.pending_below(content.synced.length_upto()));
         let before = content.durable.len();
         (steps, content.ops[..steps].iter().fold(before, |length, op| op.length_after(length)))
     }

@@ -170,8 +170,12 @@ impl Disk {
     /// The bytes of a file that an open handle or an fsync refers to.
     #[inline]
     pub(super) fn content_mut(&mut self, id: FileId) -> &mut Content {
+        let names_before = self.pending.next_ordinal();
         match &mut self.inode_mut(id).body {
-            Body::File(content) => content,
+            Body::File(content) => {
+                content.names_before = names_before;
+                content
+            }
             Body::Folder(_) => unreachable!("handles are of files"),
         }
     }

@@ -5,12 +5,15 @@
 //!   power loss ──► the names of some moment since the latest commit
 //! ```
 //!
-//! These rules were observed on ext4, and a test compares both (`sim-io/process/tests/ext4.rs`):
+//! These rules were observed on ext4, and a test compares both (`sim-io/process/tests/it/ext4.rs`):
 //!
 //! - `fsync` commits. `fdatasync` does so only if it has a new length to store.
 //! - A file that is renamed over another one is written before its new name.
 //! - Bytes that are appended in a new block are written before the length. In the last block that the file had, the new length can
 //!   be there without them: they read zero.
+//!
+//! The journal is replayed in order, so at a power loss no length is newer than a lost name, and no cut is older than a kept one. Blocks that
+//! a cut frees are not used again before its commit.
 //!
 //! A real ext4 can also have new blocks that read zero, with the new length, if the power fails before it has noted that they were written.
 //! This is not simulated.
@@ -42,12 +45,18 @@ pub(super) struct Commit {
 impl Disk {
     /// A commit that begins now.
     pub(super) fn begin_commit(&self) -> Commit {
+        Commit { names_upto: self.pending.next_ordinal(), cuts: self.cuts_before(u64::MAX) }
+    }
+
+    /// The cuts that were made before the change of names with this ordinal.
+    fn cuts_before(&self, name: u64) -> Vec<Covers> {
         let cut = |id: FileId| {
             let content = self.content(id)?;
-            let cuts = content.ops.iter().take_while(|op| op.change == Change::SetLen).count();
+            let is_cut = |op: &&Op| op.change == Change::SetLen && op.names_before <= name;
+            let cuts = content.ops.iter().take_while(is_cut).count();
             (cuts > 0).then(|| Covers { id, upto: content.first_ordinal() + cuts as u64 })
         };
-        Commit { names_upto: self.pending.next_ordinal(), cuts: self.files().filter_map(cut).collect() }
+        self.files().filter_map(cut).collect()
     }
 
     /// A commit that begins now, and stores the data of all files too.
@@ -75,8 +84,9 @@ impl Disk {
         }
     }
 
-    /// Parts the names that a power loss keeps from those that it loses: the oldest ones are kept.
-    pub(super) fn part_in_order(&mut self, world: &Handle, key: u64) -> NameFates {
+    /// Parts the names that a power loss keeps from those that it loses: the oldest ones are kept. Also returns the ordinal of the
+    /// first lost one.
+    pub(super) fn part_in_order(&mut self, world: &Handle, key: u64) -> (NameFates, Option<u64>) {
         let sample = world.sample_fixed(NAME_FATE, mix(key, u64::MAX));
         let all = self.pending.len() as u64;
         let lost = match sample.split(0).range(0, 99) {
@@ -84,9 +94,26 @@ impl Disk {
             25..50 => all,
             _ => sample.split(1).range(0, all),
         };
-        let kept = self.pending.take_oldest((all - lost) as usize);
+        let count = (all - lost) as usize;
+        let last_kept = count.checked_sub(1).and_then(|place| self.pending.ordinal(place));
+        for Covers { id, upto } in last_kept.map(|name| self.cuts_before(name)).unwrap_or_default() {
+            self.content_mut(id).land(upto);
+        }
+        let first_lost = self.pending.ordinal(count);
+        let kept = self.pending.take_oldest(count);
         kept.iter().for_each(|change| self.write_replacement(change));
-        NameFates { kept, lost: self.pending.take_all() }
+        (NameFates { kept, lost: self.pending.take_all() }, first_lost)
+    }
+}
+
+/// Limits the writes that follow a lost cut to the blocks that the cut had left. `limits` has an entry for each operation.
+pub(super) fn spare_freed_blocks(ops: &[Op], happened: usize, limits: &mut [u64]) {
+    let mut left = u64::MAX;
+    for (op, limit) in ops.iter().zip(limits).skip(happened) {
+        if op.change == Change::SetLen && op.offset < op.len {
+            left = left.min(op.offset.next_multiple_of(BLOCK));
+        }
+        *limit = left.min(*limit);
     }
 }
 

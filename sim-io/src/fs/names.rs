@@ -108,6 +108,11 @@ impl PendingNames {
         self.changes.len()
     }
 
+    /// The ordinal of the change at this place.
+    pub(super) fn ordinal(&self, place: usize) -> Option<u64> {
+        self.ordinals.get(place).copied()
+    }
+
     /// How many changes have an ordinal below `upto`.
     pub(super) fn count_below(&self, upto: u64) -> usize {
         self.ordinals.partition_point(|ordinal| *ordinal < upto)

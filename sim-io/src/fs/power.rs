@@ -72,7 +72,7 @@ impl Disk {
         let is_journalled = config.journalled;
         let mut losses = Losses::default();
         let before = self.files().count();
-        self.lose_names(world, key, in_flight, is_journalled, &mut losses);
+        let first_lost_name = self.lose_names(world, key, in_flight, is_journalled, &mut losses);
         counters.names_lost += losses.names_lost;
         counters.names_kept += losses.names_kept;
         counters.files_lost += (before - self.files().count()) as u64;
@@ -83,7 +83,8 @@ impl Disk {
                 let durable_len = content.durable.len();
                 let covered = in_flight.iter().filter(|sync| sync.id == id);
                 let flushing = covered.map(|sync| content.pending_below(sync.upto)).max().unwrap_or(0);
-                let counts = PowerLoss { world, key, flushing, is_journalled }.strike(content, counters);
+                let counts = PowerLoss { world, key, flushing, is_journalled, first_lost_name }
+                    .strike(content, counters);
                 let payload = content.visible().digest();
                 losses.files.push(FileFate { id, counts, durable_len, len: content.len(), payload });
             }
@@ -106,6 +107,7 @@ impl Disk {
         self.free_unreachable();
     }
 
+    /// Returns the ordinal of the first change that a journal has lost.
     fn lose_names(
         &mut self,
         world: &Handle,
@@ -113,11 +115,11 @@ impl Disk {
         in_flight: &[Covers],
         is_journalled: bool,
         losses: &mut Losses,
-    ) {
-        let NameFates { kept, lost } = if is_journalled {
+    ) -> Option<u64> {
+        let (NameFates { kept, lost }, first_lost) = if is_journalled {
             self.part_in_order(world, key)
         } else {
-            self.part_by_name(world, key, in_flight)
+            (self.part_by_name(world, key, in_flight), None)
         };
         (losses.names_kept, losses.names_lost) = (kept.len() as u64, lost.len() as u64);
         losses.undone = lost;
@@ -129,6 +131,7 @@ impl Disk {
             }
         }
         self.free_unreachable();
+        first_lost
     }
 
     /// Each name has a fate of its own, but for the changes that need each other.

@@ -3,6 +3,7 @@
 //!
 //! Scenes that depend on a fate run under many seeds, for both outcomes must occur.
 
+use std::collections::BTreeSet;
 use std::future::Future;
 use std::io::ErrorKind;
 use std::path::Path;
@@ -647,6 +648,60 @@ async fn write_and_sync_ranges(disks: Rc<Disks>) -> (Vec<u8>, Vec<u8>) {
         }
     }
     (promised, whole)
+}
+
+/// What power losses leave of a log after `calls`, and whether the snapshot has its new name then.
+fn logs_and_snapshots<F>(
+    journalled: bool,
+    calls: impl Fn(File) -> F + Copy + 'static,
+) -> BTreeSet<(String, bool)>
+where
+    F: Future<Output = ()> + 'static,
+{
+    let scene = move |n1: Machine| async move {
+        n1.disks.configure(DiskConfig { journalled, ..DiskConfig::default() });
+        let log = n1.has_durable("/log", b"old".to_vec()).await;
+        n1.has_durable("/next", b"snapshot".to_vec()).await;
+        n1.does(calls(log)).await;
+        n1.loses_power();
+        let is_renamed = n1.disks.visible_image(NODE).files.contains_key(Path::new("/snapshot"));
+        (String::from_utf8_lossy(&n1.reads("/log").await).into_owned(), is_renamed)
+    };
+    (0..SEEDS as u64).map(|seed| play(seed, scene)).collect()
+}
+
+/// Like ext4: "no length is newer than a lost name, and no truncation is older than a kept one".
+#[test]
+fn a_journal_keeps_the_order_of_renames_and_truncations() {
+    let rename = || async { fs::rename("/next", "/snapshot").await.expect("renamed") };
+    let rename_first = move |log: File| async move {
+        rename().await;
+        log.set_len(0).await.expect("cut");
+    };
+    let cut_first = move |log: File| async move {
+        log.set_len(0).await.expect("cut");
+        rename().await;
+    };
+    let of = |states: [(&str, bool); 3]| {
+        BTreeSet::from(states.map(|(log, is_renamed)| (log.to_owned(), is_renamed)))
+    };
+    assert_eq!(logs_and_snapshots(true, rename_first), of([("old", false), ("old", true), ("", true)]));
+    assert_eq!(logs_and_snapshots(true, cut_first), of([("old", false), ("", false), ("", true)]));
+    assert_eq!(logs_and_snapshots(false, rename_first).len(), 4);
+}
+
+/// Like ext4: "what is written after a lost truncation does not replace the old data".
+#[test]
+fn a_journal_that_loses_a_truncation_has_the_old_data() {
+    let rewrite = |log: File| async move {
+        log.set_len(0).await.expect("cut");
+        log.write_all_at(b"N", 0).await.expect("written");
+    };
+    let logs = |journalled| {
+        logs_and_snapshots(journalled, rewrite).into_iter().map(|(log, _)| log).collect::<Vec<_>>()
+    };
+    assert_eq!(logs(true), ["", "N", "old"]);
+    assert!(logs(false).contains(&"Nld".to_owned()));
 }
 
 /// `msync` makes durable "the pages of the range, and the length that they need".

@@ -22,6 +22,8 @@ pub(crate) struct DiskDetails {
     pub names: BTreeMap<u64, Name>,
     /// The first known path of each folder in which a name changed.
     pub folders: BTreeMap<(NodeId, FileId), String>,
+    /// The path of each initial file and folder, whose creation has no record.
+    pub initial: BTreeMap<(NodeId, FileId), Name>,
     /// By node and the first record after the power loss.
     pub power_losses: BTreeMap<(NodeId, u64), PowerLossDetails>,
     /// From this record on, that thread of a node process runs.
@@ -170,22 +172,42 @@ impl State {
         &mut self,
         world: &Handle,
         node: NodeId,
-        (folder, name): (FileId, &OsStr),
+        place: (FileId, &OsStr),
         id: Option<FileId>,
     ) {
         let Some(mut details) = self.details.take() else { return };
-        let disk = self.disk(node);
+        let name = details.name(node, self.disk(node), place, id);
+        details.names.insert(world.record_count() - 1, name);
+        self.details = Some(details);
+    }
+
+    /// The initial file or folder `id` is at `place`.
+    pub(super) fn note_initial(&mut self, node: NodeId, place: (FileId, &OsStr), id: FileId) {
+        let Some(mut details) = self.details.take() else { return };
+        let name = details.name(node, self.disk(node), place, Some(id));
+        details.initial.insert((node, id), name);
+        self.details = Some(details);
+    }
+}
+
+impl DiskDetails {
+    fn name(
+        &mut self,
+        node: NodeId,
+        disk: &Disk,
+        (folder, name): (FileId, &OsStr),
+        id: Option<FileId>,
+    ) -> Name {
         let is_folder = id.is_some_and(|id| disk.content(id).is_none());
         if is_folder {
             // It may have been moved, with the folders in it.
-            details.cached_paths.clear();
+            self.cached_paths.clear();
         }
         let find = || text(disk.path_of(folder).unwrap_or_default().as_os_str());
-        let parent = details.cached_paths.entry((node, folder)).or_insert_with(find).clone();
+        let parent = self.cached_paths.entry((node, folder)).or_insert_with(find).clone();
         let path = text(Path::new(&parent).join(name).as_os_str());
-        details.folders.entry((node, folder)).or_insert(parent);
-        details.names.insert(world.record_count() - 1, Name { folder, name: text(name), path, is_folder });
-        self.details = Some(details);
+        self.folders.entry((node, folder)).or_insert(parent);
+        Name { folder, name: text(name), path, is_folder }
     }
 }
 

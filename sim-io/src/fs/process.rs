@@ -78,6 +78,10 @@ impl Process {
         }
     }
 
+    pub(super) fn note_initial(&self, place: &Place, id: FileId) {
+        self.disks.state().note_initial(self.owner.node, (place.dir, &place.name), id);
+    }
+
     /// How many of `count` bytes can be written at `offset`: all, or what still fits on the disk and in the file.
     #[inline]
     pub(super) fn fitting(&self, state: &mut State, id: FileId, offset: u64, count: u64) -> io::Result<u64> {

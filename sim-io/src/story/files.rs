@@ -115,6 +115,10 @@ const ROOT: u64 = 1;
 impl<'a> Files<'a> {
     pub(super) fn new(tape: &'a Tape) -> Self {
         let mut files = Self { tape, disks: BTreeMap::new(), history: FileHistory::default() };
+        for ((node, FileId(file)), name) in &tape.contents.disks.initial {
+            files.disk(*node).paths.insert(*file, name.path.clone());
+            files.disk(*node).folders.extend(name.is_folder.then_some(*file));
+        }
         for ((node, FileId(folder)), path) in &tape.contents.disks.folders {
             files.disk(*node).paths.insert(*folder, path.clone());
             files.disk(*node).folders.insert(*folder);

@@ -13,6 +13,7 @@ use sim_runtime::{NodeId, World};
 use crate::fs::Disks;
 use crate::nemesis::{self, CustomFaults, PlannedFault};
 use crate::net::{Contents, Net};
+use crate::records::{FaultBegan, FaultDetails, FaultEnded};
 
 /// What a run left.
 #[derive(Clone, Debug, Default)]
@@ -38,9 +39,34 @@ impl Tape {
 
     /// A sentence for each fault, by its id.
     pub(super) fn fault_sentences(&self, name: impl Fn(NodeId) -> String) -> BTreeMap<u64, String> {
-        let built_in = self.faults.iter().map(|fault| (fault.id.into(), nemesis::describe(fault, &name)));
-        let custom = self.contents.custom_faults.iter();
-        built_in.chain(custom.map(|fault| (fault.id, nemesis::describe_custom(fault, &name)))).collect()
+        let lasted_us = self.fault_durations_us();
+        // The end of all faults cuts some short.
+        let at_most =
+            |id: u64, planned_us: u64| lasted_us.get(&id).map_or(planned_us, |us| planned_us.min(*us));
+        let built_in = self.faults.iter().map(|fault| {
+            let fault = PlannedFault { lasts_us: at_most(fault.id.into(), fault.lasts_us), ..fault.clone() };
+            (fault.id.into(), nemesis::describe(&fault, &name))
+        });
+        let custom = self.contents.custom_faults.iter().map(|fault| {
+            let fault = FaultDetails { lasts_us: at_most(fault.id, fault.lasts_us), ..fault.clone() };
+            (fault.id, nemesis::describe_custom(&fault, &name))
+        });
+        built_in.chain(custom).collect()
+    }
+
+    /// How long each fault that has ended lasted, by its id.
+    fn fault_durations_us(&self) -> BTreeMap<u64, u64> {
+        let (mut began_ns, mut lasted_us) = (BTreeMap::new(), BTreeMap::new());
+        for record in &self.records {
+            if let Some(FaultBegan { id, .. }) = record.get() {
+                began_ns.insert(id, record.time_ns);
+            } else if let Some(FaultEnded { id, .. }) = record.get()
+                && let Some(began_ns) = began_ns.get(&id)
+            {
+                lasted_us.insert(id, (record.time_ns - began_ns).div_ceil(1_000));
+            }
+        }
+        lasted_us
     }
 }
 

@@ -30,6 +30,7 @@ mod start_date;
 mod story;
 mod story_causes;
 mod story_of_servers;
+mod story_of_values;
 mod story_reasons;
 mod sweep;
 mod third_party;

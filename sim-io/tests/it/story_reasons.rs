@@ -148,6 +148,14 @@ fn a_power_loss_is_needed_for_the_data_that_it_loses() {
 }
 
 #[test]
+fn a_fault_that_the_end_of_the_faults_cuts_short_is_told_with_its_real_duration() {
+    let endless = PlannedFault { lasts_us: 9_000_000, ..fault(1, 50, PowerOff { target: server() }) };
+    let mut timeline = with_faults(vec![endless]);
+    timeline.plan.heal_at_ns = 80_000_000;
+    assert_says(&told(&timeline), &["50.000 ms: n1 loses power for 30 ms"]);
+}
+
+#[test]
 fn a_lost_write_is_named_with_its_acknowledgement() {
     let story = told(&with_faults(vec![fault(1, 50, PowerOff { target: server() })]));
     assert_says(
@@ -207,4 +215,33 @@ fn which_of_many_faults_matter_is_left_to_shrinking() {
         &["n1 powered off", "99 faults struck before the failure. It may need only a few of them"],
     );
     assert!(!story.contains("without it"), "{story}");
+}
+
+#[test]
+fn a_truncation_that_outlives_an_earlier_rename_is_named() {
+    async fn compactor() -> io::Result<()> {
+        if fs::read("/log").await.is_ok_and(|log| log.is_empty()) {
+            assert!(fs::read("/snapshot").await.is_ok(), "the value is lost");
+            return std::future::pending().await;
+        }
+        for name in ["/log", "/next"] {
+            fs::write(name, "7").await?;
+            fs::File::open(name).await?.sync_all().await?;
+        }
+        fs::sync_dir("/").await?;
+        fs::rename("/next", "/snapshot").await?;
+        fs::File::create("/log").await?.sync_all().await?;
+        std::future::pending().await
+    }
+    let simulation =
+        Simulation::new("compactor").processes(1, |_| compactor()).duration(Duration::from_millis(200));
+    let timelines = (1..30).map(|seed| {
+        let mut timeline = simulation.timeline(seed);
+        timeline.plan.faults = vec![fault(1, 100, PowerOff { target: server() })];
+        timeline
+    });
+    let mut failing =
+        timelines.filter(|timeline| simulation.replay(timeline).findings.category().is_failure());
+    let story = simulation.tell(&failing.next().expect("a seed fails")).1.to_string();
+    assert_says(&story, &["undid the rename of /next to /snapshot", "but not the later truncation of /log"]);
 }

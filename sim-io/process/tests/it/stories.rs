@@ -111,3 +111,22 @@ fn a_process_that_cannot_restart_is_told_with_its_error_and_the_damaged_file() {
     );
     assert!(!story.contains("module 50") && !story.contains("at frame"), "{story}");
 }
+
+#[sim_io::test]
+fn an_initial_file_is_told_with_its_path() {
+    let appender = || {
+        assert!(fs::read("/data/log")?.len() >= fs::read("/data/marks").unwrap_or_default().len());
+        fs::File::options().append(true).open("/data/log")?.write_all(b"x")?;
+        let mut marks = fs::File::options().append(true).create(true).open("/data/marks")?;
+        marks.write_all(b"x")?;
+        marks.sync_all()?;
+        fs::File::open("/data")?.sync_all()?;
+        thread::sleep(Duration::from_secs(100));
+        io::Result::Ok(())
+    };
+    let servers = Simulation::new("initial")
+        .processes(1, move |_| process(appender).initial_file("/data/log", ""))
+        .faults(PlanConfig::only(&[FaultKind::PowerOff]))
+        .duration(Duration::from_secs(1));
+    expect_words(&story(servers), &["loses unsynced data of /data/log"]);
+}

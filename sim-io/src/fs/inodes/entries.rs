@@ -154,6 +154,9 @@ impl Inode {
                 content.durable.write(0, bytes);
             }
         });
+        if self.medium == Medium::Disk {
+            self.process.note_initial(&place, created.id);
+        }
         Ok(created)
     }
 

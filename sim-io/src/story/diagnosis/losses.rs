@@ -18,7 +18,7 @@ use crate::records::{CrashedFile, CrashedNames};
 use crate::story::description::{Origin, Weight, without_middle};
 use crate::story::devices::millis;
 use crate::story::entries::Passage;
-use crate::story::files::Loss;
+use crate::story::files::{ChangeKind, FileChange, Loss};
 use crate::story::frames;
 use crate::story::output::{Severity, line_of, severity_of};
 
@@ -89,6 +89,12 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
         }
         _ if case.is_opaque() => {}
         _ => diagnosis.observations.extend(shown.iter().find_map(|one| acted_upon(case, one))),
+    }
+    if let Some((removal, sentence)) =
+        shown.iter().filter(|one| is_of_names(one.at)).find_map(|one| outlived_by(case, one))
+    {
+        diagnosis.choose(removal, TELLING);
+        diagnosis.observe(sentence);
     }
     let paths: BTreeSet<&str> = others.iter().flat_map(|one| &one.loss.paths).map(String::as_str).collect();
     if !paths.is_empty() && !case.subject.has_own_words {
@@ -193,4 +199,27 @@ fn acted_upon(case: &Case<'_>, Rated { at, loss, .. }: &Rated<'_>) -> Option<Str
         case.who(*at),
         told(case, change)
     ))
+}
+
+/// A removal of data that was made after a lost rename, and that the power loss did not undo.
+fn outlived_by(case: &Case<'_>, Rated { at, loss, .. }: &Rated<'_>) -> Option<(u64, String)> {
+    let (files, node) = (&case.entries.files, case.entries[*at].node);
+    let is_rename =
+        |(change, _): &&(u64, Vec<u8>)| matches!(files.changes[change].kind, ChangeKind::Rename { .. });
+    let rename = loss.changes.iter().rfind(is_rename)?;
+    let is_undone = |change: u64| {
+        files.losses.range(change..).flat_map(|(_, loss)| &loss.changes).any(|(undone, _)| *undone == change)
+    };
+    let is_kept_removal = |(later, change): &(&u64, &FileChange)| {
+        matches!(change.kind, ChangeKind::Remove | ChangeKind::Resize { len: 0 })
+            && case.entries[**later].node == node
+            && !is_undone(**later)
+    };
+    let (removal, change) = files.changes.range(rename.0..*at).find(is_kept_removal)?;
+    let sentence = format!(
+        "The power loss undid the {}, but not the later {} (#{removal}).",
+        told(case, rename),
+        change.noun()
+    );
+    Some((*removal, sentence))
 }

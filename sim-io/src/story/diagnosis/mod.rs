@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `requests` | the requests and answers behind the events of the violation, and the work on files between them |
 //! | `losses` | unsynced changes that a power loss destroyed |
+//! | `values` | the messages between servers that contain the value of an acknowledged write |
 //! | `stops` | what a node had done last when it was stopped |
 //! | `connections` | connections that were closed early, reset, refused or left half-open |
 //! | `threads` | threads that overwrote each other's file |
@@ -17,6 +18,7 @@
 
 mod requests;
 mod losses;
+mod values;
 mod stops;
 mod connections;
 mod threads;
@@ -163,6 +165,7 @@ impl<'a> Case<'a> {
         requests::choose(self, &mut diagnosis);
         losses::tell(self, reruns, &mut diagnosis);
         requests::tell(self, &mut diagnosis);
+        values::tell(self, &mut diagnosis);
         stops::tell(self, &mut diagnosis);
         connections::tell(self, &mut diagnosis);
         threads::tell(self, &mut diagnosis);

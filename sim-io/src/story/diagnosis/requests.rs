@@ -59,6 +59,11 @@ fn carries_data(record: &Record) -> bool {
         || record.get::<io::DatagramSent>().is_some()
 }
 
+/// The last word of an operation or event.
+pub(super) fn value_of(text: &str) -> &str {
+    text.rsplit([' ', '=']).next().unwrap_or_default().trim_matches(['[', ']', '"', '{', '}'])
+}
+
 pub(super) fn behind(
     entries: &TimelineEntries,
     proof: &Proof,
@@ -81,12 +86,7 @@ pub(super) fn behind(
             from = answer.and_then(|answer| answer.asked).unwrap_or(from);
         }
         let text = operation.map_or(&entries[root].description.text, |operation| &operation.name);
-        let value = text
-            .rsplit([' ', '='])
-            .next()
-            .unwrap_or_default()
-            .trim_matches(['[', ']', '"', '{', '}'])
-            .to_owned();
+        let value = value_of(text).to_owned();
         let is_success = match operation {
             Some(operation) => completion(entries, operation) == Completion::Ok,
             None => entries[root].description.label == "events",

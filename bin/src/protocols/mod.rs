@@ -31,7 +31,7 @@ pub(crate) enum ProtocolName {
 /// The protocol, and the flags that it has.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct Flags<F: Args> {
-    /// Protocol to test
+    /// Protocol to test; each has its own options, such as --traitors in `--protocol hotstuff --help`
     #[arg(long, value_enum, default_value_t = ProtocolName::Raft)]
     protocol: ProtocolName,
     #[command(flatten)]

@@ -4,11 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use sim_io::NodeId;
 use sim_io::byzantine::Adversary;
 use sim_io::runtime::trace::Record;
 use sim_io::simulation::Recorded;
 use sim_io::story::{Description, Plain, Program, Proof, Seen, Story, TimelineEntries, Weight};
+use sim_io::{Category, NodeId};
 
 use super::oracles::Property;
 use crate::block::{Block, BlockId, Command};
@@ -31,6 +31,9 @@ pub fn read<P>(Recorded { run, tape, report, .. }: &Recorded<P>) -> Story {
         proof.roots.iter().filter_map(|root| block_of(&tape.records[*root as usize])).collect();
     for block in blocks {
         words.add_history(block, &mut proof);
+    }
+    if report.findings.first().is_some_and(|failure| failure.category == Category::Linearizability) {
+        words.add_replies(|node| !adversary.is_honest(node), &mut proof);
     }
     // Two certificates before a fork name the culprits.
     let earlier = report.findings.failures.iter().filter(|failure| failure.record < words.until);
@@ -72,6 +75,8 @@ struct Words {
     certified: BTreeMap<NodeId, u64>,
     /// The time and ordinal of each node's latest event, which announces a lie.
     lies: BTreeMap<NodeId, (u64, u64)>,
+    /// By client and text of a reply: its first receipt from each replica.
+    replies: BTreeMap<(NodeId, String), BTreeMap<NodeId, u64>>,
 }
 
 impl Words {
@@ -93,6 +98,24 @@ impl Words {
         proof.roots.extend(receipts.iter().filter(|(node, _)| *node != sender).map(|(_, receipt)| receipt));
     }
 
+    /// Replaces the roots by the replies that only traitors gave, and that most of them agreed on.
+    fn add_replies(&self, is_traitor: impl Fn(NodeId) -> bool, proof: &mut Proof) {
+        const MOST_TOLD: usize = 3;
+        let mut lies: Vec<_> =
+            self.replies.iter().filter(|(_, receipts)| receipts.keys().copied().all(&is_traitor)).collect();
+        let Some(most) = lies.iter().map(|(_, receipts)| receipts.len()).max() else { return };
+        lies.retain(|(_, receipts)| receipts.len() == most);
+        lies.sort_by_key(|(_, receipts)| receipts.values().max());
+        // The sentences that name the roots are indented.
+        proof.sentences.retain(|sentence| !sentence.starts_with(' '));
+        proof.roots.clear();
+        for ((client, text), receipts) in lies.into_iter().take(MOST_TOLD) {
+            let (signers, client) = (self.list(receipts.keys()), self.name(*client));
+            proof.sentences.push(format!("  {signers} told {client}: {text}; no honest replica did"));
+            proof.roots.extend(receipts.values());
+        }
+    }
+
     fn note(&mut self, seen: &Seen<'_>, message: &Message) {
         let (node, at) = (seen.record.node, seen.ordinal);
         let certified = match message {
@@ -109,6 +132,11 @@ impl Words {
                 vote.block
             }
             Message::Timeout(_, justification) => justification.high.block,
+            Message::Reply(reply) if seen.arrives => {
+                let receipts = self.replies.entry((node, describe_message(message))).or_default();
+                receipts.entry(reply.signer).or_insert(at);
+                return;
+            }
             _ => return,
         };
         if seen.arrives {

@@ -1,10 +1,10 @@
 //! The control: f + 1 traitors fork the correct protocol.
 
 use hotstuff::{HotStuff, Property};
-use sim_io::Scenario;
 use sim_io::byzantine::{Adversary, Behaviour, Traitors};
 use sim_io::nemesis::PlannedCustomFault;
 use sim_io::runner::shrink::{Settings, shrink};
+use sim_io::{Category, Scenario};
 
 #[test]
 fn a_fork_shrinks_and_its_explanation_says_who_told_what_to_whom() {
@@ -48,4 +48,17 @@ fn two_certificates_for_a_view_name_exactly_the_traitors() {
     };
     let (evidence, traitors) = (1..=200).find_map(accusation).expect("two traitors certify two blocks");
     assert!(evidence.ends_with(&format!("signers of both: {}, {}", traitors[0], traitors[1])), "{evidence}");
+}
+
+#[test]
+fn a_false_result_is_told_with_the_replies_of_the_traitors() {
+    let traitors = Traitors::up_to(2).only(&[Behaviour::Equivocation]);
+    let simulation = HotStuff::default().replicas(4).traitors(traitors).simulation();
+    let deceives = |seed: &u64| simulation.run_seed(*seed).findings.category() == Category::Linearizability;
+    let seed = (1..=200).find(deceives).expect("two traitors deceive a client");
+    let story = simulation.tell(&simulation.timeline(seed)).1.to_string();
+    let text = story.split_whitespace().collect::<Vec<_>>().join(" ");
+    for part in [": reply to ", "no honest replica did", "→n"] {
+        assert!(text.contains(part), "{part} in\n{story}");
+    }
 }

@@ -22,10 +22,10 @@ use crate::out::{Out, escaped, print_error};
 use crate::outcome::{Direction, Outcome, Shard, Stopped};
 use crate::program::{Flags, Origin, Program, ProgramFlags};
 use crate::progress::Progress;
-use crate::replay::tell_briefly;
+use crate::replay::{reproduce_file, tell_briefly};
 use crate::seeds::{Seeds, duration};
 use crate::timeline_file::program_version;
-use crate::{pull_request, resume, say, shrink, signals, summary, table};
+use crate::{nearby, pull_request, resume, say, shrink, signals, summary, table};
 
 /// `campaign`
 #[derive(Args, Clone, Debug)]
@@ -167,6 +167,13 @@ impl<F: ProgramFlags> CampaignArgs<F> {
             print_error(&escaped(&format!(
                 "warning: {} no longer fails, but {SIMULATOR_CHANGED}",
                 file.display()
+            )));
+        }
+        if let Some(file) = corpus.as_ref().and_then(|corpus| corpus.fixed.first()) {
+            print_error(&escaped(&format!(
+                "note: any change can move a failure; check each fix as in: {} --nearby {}",
+                reproduce_file(file),
+                nearby::USUAL_COUNT
             )));
         }
         let total = self.seeds.count();

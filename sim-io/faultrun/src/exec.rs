@@ -36,10 +36,10 @@ pub(crate) struct ExecArgs {
     /// Read standard input to its end, and give it to the program.
     #[arg(short = 'i', long)]
     stdin: bool,
-    /// Start in the node's home folder, which is writable, in place of a read-only view of the current folder.
+    /// Start in the node's home folder, which is writable, in place of /cluster, a read-only view of the current folder.
     #[arg(long)]
     home: bool,
-    /// Let the program read this real file or folder, too.
+    /// Let the program read this real file or folder, too, at its absolute path.
     #[arg(long, value_name = "PATH")]
     reads: Vec<PathBuf>,
     /// Look for programs in FOLDER first.
@@ -111,6 +111,8 @@ impl ExecArgs {
             Ok(Err(error)) => {
                 let text = explained(error, "add `--reads PATH`");
                 match error.status() {
+                    // As a shell reports a signal.
+                    Some(129..) => complain(&text),
                     Some(_) => complain(text.split_once('\n').map_or("", |(_, notes)| notes)),
                     None => complain(&format!("error: {text}")),
                 }

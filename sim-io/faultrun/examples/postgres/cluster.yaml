@@ -2,7 +2,10 @@
 # To see what a weaker level allows: faultrun campaign --set 'ISOLATION=read committed'
 services:
   db:
-    command: postgres -D /data -h 0.0.0.0 -k /tmp -c shared_buffers=16MB -c deadlock_timeout=20ms
+    # Without the last setting, a client that gives up during a partition keeps its row locks for two hours.
+    command: >
+      postgres -D /data -h 0.0.0.0 -k /tmp -c shared_buffers=16MB -c deadlock_timeout=20ms
+      -c idle_in_transaction_session_timeout=${IDLE_TIMEOUT:-2s}
     environment:
       PATH: /usr/lib/postgresql/15/bin:/usr/bin:/bin
     volumes: ["data:/data"]

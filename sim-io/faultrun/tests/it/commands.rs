@@ -32,7 +32,7 @@ fn exec_has_the_output_and_the_status_of_its_program() {
     );
     project.run("exec -- sh -c 'echo new >name'").expect(2, &["Read-only file system"]);
     project.run("exec --home -- sh -c 'echo new >name; cat name'").expect(0, &["new"]);
-    project.run("exec -- sh -c 'kill -SEGV $$'").expect(139, &[]);
+    project.run("exec -- sh -c 'kill -SEGV $$'").expect(139, &["SIGSEGV"]);
     project.run("exec --time 1s -- sleep 2").expect(124, &["--time"]);
     project.run("exec -- no-such-program").expect(127, &["cannot find the program"]);
     assert_eq!(project.read("name"), "text without a line break");
@@ -101,6 +101,7 @@ fn a_shrunk_failure_replays_and_notices_a_changed_cluster() {
     assert!(project.path("out/s-1/disk/home/user/lock").is_dir());
     let project = project.with("cluster.yaml", &LOCKING.replace("mkdir", "mkdir -p"));
     project.run(&format!("replay {shrunk}")).expect(3, &["cluster.yaml has changed"]);
+    project.run("campaign --seeds 1 --corpus found").expect(0, &["2 fixed", "--nearby 200"]);
     let project = project.with("cluster.yaml", &LOCKING.replace("{command", "{scale: 2, command"));
     project.run(&format!("replay {shrunk}")).expect(2, &["hosts is 1, and that of the cluster file is 2"]);
 }

@@ -93,6 +93,14 @@ async fn run_program(context: &Context, me: &Node) {
     }
 }
 
+/// What becomes of a result that lacks acknowledged writes.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Lag {
+    IsRecorded,
+    /// Checkers ignore a read that has failed.
+    Fails,
+}
+
 /// Gives a client program its operations.
 struct Driver<'a> {
     context: &'a Context,
@@ -106,7 +114,7 @@ impl Driver<'_> {
         let context = self.context;
         if context.read(|state| state.ready_ns.is_none()) {
             let probe = self.workload.final_reads(0).remove(0);
-            while self.attempt(&probe, None).await.is_none() {
+            while self.attempt(&probe, None, Lag::IsRecorded).await.is_none() {
                 self.session.pause(RETRY).await;
             }
             advance(context, self.me, Stage::Working);
@@ -159,7 +167,7 @@ impl Driver<'_> {
             }
             let operation = context.read(|state| self.workload.draw(slot, &mut stream, &state.ledger));
             context.change_client(me.id, |client| client.operations = number);
-            let is_ok = self.perform(&operation).await.is_some();
+            let is_ok = self.perform(&operation, Lag::IsRecorded).await.is_some();
             if operation.is_write() {
                 context.change(|state| {
                     state.writes_invoked += 1;
@@ -187,31 +195,20 @@ impl Driver<'_> {
             client.operations
         });
         let (slot, mut stream) = self.slot(number);
-        self.perform(&self.workload.write(slot, &mut stream)).await.is_some()
+        self.perform(&self.workload.write(slot, &mut stream), Lag::IsRecorded).await.is_some()
     }
 
     /// A system that may lag has until `settle` to show all acknowledged writes. A client that misses some thus reads last.
     async fn read_finally(&mut self, read: &Operation) {
         let (context, began) = (self.context, Instant::now());
         let settle = pace::settle(&context.cluster.test, context.recovery());
-        while self.workload.may_lag() && began.elapsed() < settle {
-            // A drain changes the queue, so it belongs to the history.
-            let result = if *read == Operation::Drain {
-                self.perform(read).await
-            } else {
-                self.attempt(read, None).await
-            };
-            if result.is_some_and(|result| {
-                context.read(|state| self.workload.has_caught_up(&result, &state.ledger))
-            }) {
-                break;
-            }
-            self.session.pause(RETRY.max(began.elapsed() / 2)).await;
-        }
         let result = loop {
-            match self.perform(read).await {
-                Some(result) => break result,
-                None => self.session.pause(RETRY.max(began.elapsed() / 16)).await,
+            let may_lag = self.workload.may_lag() && began.elapsed() < settle;
+            // A drain changes the queue, so the result of each one belongs to the history.
+            let lag = if may_lag && *read != Operation::Drain { Lag::Fails } else { Lag::IsRecorded };
+            match self.perform(read, lag).await {
+                Some(result) if !may_lag || self.has_caught_up(&result) => break result,
+                _ => self.session.pause(RETRY.max(began.elapsed() / if may_lag { 2 } else { 16 })).await,
             }
         };
         if let lost @ [first, ..] =
@@ -225,13 +222,17 @@ impl Driver<'_> {
         }
     }
 
+    fn has_caught_up(&self, result: &Value) -> bool {
+        self.context.read(|state| self.workload.has_caught_up(result, &state.ledger))
+    }
+
     /// An operation of the history. Returns its result if it is `ok`.
-    async fn perform(&mut self, operation: &Operation) -> Option<Value> {
+    async fn perform(&mut self, operation: &Operation, lag: Lag) -> Option<Value> {
         let world = Handle::current();
         let invocation =
             Invocation::begin(self.me.workload().into(), operation.name(), operation.in_history());
         let invoked_ns = world.now_ns();
-        let result = self.attempt(operation, Some(invocation)).await?;
+        let result = self.attempt(operation, Some(invocation), lag).await?;
         self.context.change(|state| state.ledger.add(operation, &result));
         if operation.is_write() {
             self.context.change(|state| state.last_write_ns = state.last_write_ns.max(Some(invoked_ns)));
@@ -244,8 +245,18 @@ impl Driver<'_> {
         Some(result)
     }
 
-    async fn attempt(&mut self, operation: &Operation, invocation: Option<Invocation>) -> Option<Value> {
-        let outcome = self.session.call(operation).await;
+    async fn attempt(
+        &mut self,
+        operation: &Operation,
+        invocation: Option<Invocation>,
+        lag: Lag,
+    ) -> Option<Value> {
+        let outcome = match self.session.call(operation).await {
+            Outcome::Ok(result) if lag == Lag::Fails && !self.has_caught_up(&result) => {
+                Outcome::Fail("it lacks acknowledged writes, and is repeated".to_owned())
+            }
+            outcome => outcome,
+        };
         let (kind, reason) = match &outcome {
             Outcome::Ok(_) => ("ok", ""),
             Outcome::Fail(reason) => ("fail", reason.as_str()),

@@ -100,3 +100,13 @@ fn a_cluster_that_takes_no_write_after_the_faults_is_stuck() {
         .run("campaign")
         .expect(1, &["stuck: recovery", "no write is acknowledged", "ends as fail: read only"]);
 }
+
+#[test]
+fn a_replica_that_lags_is_no_failure_while_another_has_caught_up() {
+    // Every second read is answered by a replica without data.
+    let answer = r#"case $line in
+        *add*) value=${line##*:}; all=$all${all:+,}${value%?}; echo '{"type":"ok"}' ;;
+        *) reads=$((reads + 1)); [ $((reads % 2)) = 0 ] && seen= || seen=$all; echo "{\"type\":\"ok\",\"value\":[$seen]}" ;;
+    esac"#;
+    scripted(answer).run("campaign --seeds 1").expect(0, &["no failure"]);
+}

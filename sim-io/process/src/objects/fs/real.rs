@@ -6,6 +6,7 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ffi::OsStr;
 use std::ffi::OsString;
 use std::fs::{self, File, Metadata};
 use std::os::unix::ffi::OsStrExt;
@@ -121,7 +122,10 @@ impl RealFiles {
 
     /// Notes that a program has not found `path`, if the real machine has it. This has no effect on the run.
     pub(crate) fn note_missing(&self, path: &Path, mut was_opened: bool) {
-        if !unwatched(|| path.exists()) {
+        // Backtraces look for separate debug information, and do without it.
+        let is_for_debuggers =
+            path.extension().is_some_and(|end| ["dwo", "dwp", "debug"].map(OsStr::new).contains(&end));
+        if is_for_debuggers || !unwatched(|| path.exists()) {
             return;
         }
         let mut hidden = self.hidden.borrow_mut();

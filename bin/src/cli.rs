@@ -155,7 +155,12 @@ impl Command {
 
 /// Runs the command line and returns the exit status.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let args = with_long_command(args.into_iter().collect());
+    run(args.into_iter().collect())
+}
+
+/// Not generic, so that the commands are compiled once, in this crate.
+fn run(args: Vec<OsString>) -> ExitCode {
+    let args = with_long_command(args);
     match protocol(&args) {
         ProtocolName::Raft => execute(args, Command::results, Command::run),
         ProtocolName::Paxos => execute(args, ExampleCommand::<Paxos>::results, ExampleCommand::run),

@@ -132,7 +132,11 @@ fn run_on_cluster(command: &SimulationCommand<ClusterFlags>, out: &mut Out) -> R
 
 /// Runs the command line and returns the exit status.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let mut args: Vec<_> = args.into_iter().collect();
+    run_arguments(args.into_iter().collect())
+}
+
+/// Not generic, so that the commands are compiled once, in this crate.
+fn run_arguments(mut args: Vec<OsString>) -> ExitCode {
     let has = |args: &[OsString], flags: &[&str]| {
         args.iter().filter_map(|arg| arg.to_str()?.split('=').next()).any(|name| flags.contains(&name))
     };

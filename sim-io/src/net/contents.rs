@@ -4,6 +4,7 @@
 //! copy on request. It is read after the run.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use sim_runtime::NodeId;
 
@@ -17,6 +18,8 @@ pub struct Contents {
     datagrams: BTreeMap<u64, Vec<u8>>,
     /// By connection and receiver: everything written, whether or not it has arrived.
     streams: BTreeMap<(u64, NodeId), Vec<u8>>,
+    /// By connection: the address that it asked for, if the server had left that.
+    pub(crate) former_addresses: BTreeMap<u64, IpAddr>,
     /// The custom faults of the run. They are here because no other part of a `Tape` can gain a field.
     pub(crate) custom_faults: Vec<FaultDetails>,
     /// The details of its disks, for the same reason.

@@ -3,6 +3,7 @@
 //! Not here: the messages in them (`entries.rs`), which of them matter to a failure (`diagnosis`).
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use sim_runtime::NodeId;
 use sim_runtime::trace::Record;
@@ -20,6 +21,8 @@ pub(super) struct Connection {
     pub nodes: [NodeId; 2],
     /// The server's name and port.
     pub address: String,
+    /// The address that the client asked for, if the server had left it.
+    pub former_address: Option<IpAddr>,
     pub started: u64,
     pub opened: [Option<u64>; 2],
     /// The sendings of data.
@@ -51,10 +54,10 @@ impl Connections {
             let address = format!("{}:{}", name(server), ports as u16);
             let text = format!("connects to {address}, stream {connection}");
             let (nodes, opened, closed, ended) = ([record.node, server], [None; 2], [None; 2], [None; 2]);
-            let sent = Default::default();
+            let (sent, former_address) = (Default::default(), contents.former_addresses.get(&connection).copied());
             self.0.insert(
                 connection,
-                Connection { nodes, address, started: ordinal, opened, sent, closed, ended },
+                Connection { nodes, address, former_address, started: ordinal, opened, sent, closed, ended },
             );
             detail(text)
         } else if let Some(io::ConnectionOpened { connection, side }) = record.get() {

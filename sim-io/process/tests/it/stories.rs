@@ -24,13 +24,12 @@ fn story(simulation: Simulation) -> String {
 
 /// Each connection has a thread, which adds a letter to a file without a lock, and returns the file.
 fn guest_list() -> io::Result<()> {
-    fs::write("guests", "")?;
     for stream in TcpListener::bind("0.0.0.0:7")?.incoming() {
         let mut stream = stream?;
         thread::spawn(move || {
             let mut guest = [0];
             stream.read_exact(&mut guest)?;
-            let list = [fs::read("guests")?, guest.into()].concat();
+            let list = [fs::read("guests").unwrap_or_default(), guest.into()].concat();
             let next = format!("guests.{}", guest[0]);
             fs::write(&next, &list)?;
             thread::sleep(Duration::from_millis(20));
@@ -56,12 +55,31 @@ fn guest(letter: u8) -> io::Result<()> {
 
 #[sim_io::test]
 fn threads_that_overwrite_each_others_update_are_named() {
-    let guests = Simulation::new("guests")
-        .processes(1, |_| process(guest_list))
-        .workloads(2, |me| process(move || guest(b'a' + me.id.0 as u8)))
-        .invariant(|| checks::acknowledged_stays("stored", "found", "guest"))
-        .duration(Duration::from_millis(100));
-    expect_words(&story(guests), &["No fault is needed", "Two threads of n1 updated /", "renames /"]);
+    for (has_list, began) in [(true, "read it before"), (false, "began its version before")] {
+        let server = move || has_list.then(|| fs::write("guests", "")).transpose().and_then(|_| guest_list());
+        let guests = Simulation::new("guests")
+            .processes(1, move |_| process(server))
+            .workloads(2, |me| process(move || guest(b'a' + me.id.0 as u8)))
+            .invariant(|| checks::acknowledged_stays("stored", "found", "guest"))
+            .duration(Duration::from_millis(100));
+        expect_words(&story(guests), &["No fault is needed", "Two threads of n1 updated /", began, "renames /"]);
+    }
+}
+
+#[sim_io::test]
+fn a_client_that_keeps_a_former_address_is_told_so() {
+    let server = || TcpListener::bind("0.0.0.0:7")?.incoming().try_for_each(|stream| stream.map(drop));
+    let client = || {
+        let address = "10.0.0.1:7".parse().expect("it is an address");
+        thread::sleep(Duration::from_secs(3));
+        while TcpStream::connect_timeout(&address, Duration::from_secs(1)).is_err() {}
+    };
+    let moved = Simulation::new("moved")
+        .processes(1, move |_| process(server).new_address_on_restart())
+        .workloads(1, move |_| process(client))
+        .faults(PlanConfig::only(&[FaultKind::Kill]))
+        .duration(Duration::from_secs(1));
+    expect_words(&story(moved), &["It still asks for 10.0.0.1, but the server got a new address"]);
 }
 
 #[sim_io::test]

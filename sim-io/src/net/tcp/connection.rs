@@ -183,6 +183,16 @@ impl Connection {
         SocketAddr::new(self.ips[side], self.sides[side].end.port)
     }
 
+    /// Keeps for a story that this new connection asks for an address that the server has left.
+    #[cold]
+    pub(super) fn note_former_address(&self, out: &mut Outside<'_>) {
+        if self.has_moved(SERVER, out)
+            && let Some(contents) = &mut out.net.contents
+        {
+            contents.former_addresses.insert(self.id, self.ips[SERVER]);
+        }
+    }
+
     /// Whether the node of `side` no longer has the address of this connection.
     pub(super) fn has_moved(&self, side: usize, out: &Outside<'_>) -> bool {
         !out.net.addresses.has(self.sides[side].end.owner.node, self.ips[side])

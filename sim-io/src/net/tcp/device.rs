@@ -180,6 +180,9 @@ impl Tcp {
         self.with(world, key, |connection, out| {
             let started = ConnectionStarted { connection: connection.id, to: u64::from(to.0), ports };
             world.emit_for(owner, started);
+            if out.net.contents.is_some() {
+                connection.note_former_address(out);
+            }
             prepare(connection, out);
             let fate = connection.pass(MomentKind::Connect, CLIENT, true, out);
             connection.request(fate, out);

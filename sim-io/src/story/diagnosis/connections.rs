@@ -174,8 +174,11 @@ fn never_opened(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<String> {
         .iter()
         .filter(|connection| connection.ended[CLIENT].is_some_and(|(_, how)| how == Ended::Refused))
         .count();
+    let moved = failed.last()?.former_address.map_or_else(String::new, |address| {
+        format!(" It still asks for {address}, but the server got a new address when it was restarted.")
+    });
     Some(format!(
-        "{} has not reached {} since {}: of {} attempts to connect, {refused} were refused and {} got no answer.",
+        "{} has not reached {} since {}: of {} attempts to connect, {refused} were refused and {} got no answer.{moved}",
         case.who(first.started),
         first.address,
         case.when(first.started),

@@ -28,7 +28,7 @@ fn lost_update(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<String> {
         let entry = &case.entries[*lost];
         let is_of_path = |(at, change): &(&u64, &FileChange)| case.entries[**at].node == entry.node && change.path == update.path;
         let loser = details.thread(*lost).filter(|_| replaces(update))?;
-        let (later, _) = changes.range(lost + 1..case.end.max(lost + 1)).filter(is_of_path).find(|(_, change)| replaces(change))?;
+        let (later, replacement) = changes.range(lost + 1..case.end.max(lost + 1)).filter(is_of_path).find(|(_, change)| replaces(change))?;
         let winner = details.thread(*later).filter(|winner| *winner != loser)?;
         if case.entries[*later].incarnation != entry.incarnation {
             return None;
@@ -38,14 +38,21 @@ fn lost_update(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<String> {
         if reads(update.file).any(|read| (lost + 1..=*later).contains(&read)) {
             return None;
         }
-        let (since, older) = changes.range(..*lost).rfind(is_of_path)?;
-        let own_update = changes.range(..*lost).filter(is_of_path).rfind(|(at, _)| details.thread(**at) == Some(winner));
-        let files = changes.range(..=*since).rev().filter(is_of_path).take(4).map(|(_, change)| change.file).chain([older.file]);
-        files.flat_map(reads).find(|read| read <= lost && own_update.is_none_or(|(own, _)| read > own))?;
+        let before = || changes.range(..*lost).rev();
+        let own_update = before().filter(is_of_path).find(|(at, _)| details.thread(**at) == Some(winner));
+        let mut older_reads = before().filter(is_of_path).take(4).flat_map(|(_, change)| reads(change.file));
+        let began = if older_reads.any(|read| read <= *lost && own_update.is_none_or(|(own, _)| read > *own)) {
+            "read it"
+        } else {
+            // A read of a file that does not exist yet leaves no trace.
+            let is_first = !before().any(|change| is_of_path(&change));
+            let is_prepared = before().any(|(at, change)| case.entries[*at].node == entry.node && change.file == replacement.file);
+            (is_first && is_prepared).then_some("began its version")?
+        };
         diagnosis.choose(*lost, TELLING);
         diagnosis.choose(*later, TELLING);
         Some(format!(
-            "Two threads of {} updated {} at once. Thread {winner} read it before thread {loser} replaced it (#{lost}), and replaced it again (#{later}) without reading the update.",
+            "Two threads of {} updated {} at once. Thread {winner} {began} before thread {loser} replaced it (#{lost}), and replaced it again (#{later}) without reading the update.",
             case.who(*lost),
             update.path,
         ))

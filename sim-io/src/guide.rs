@@ -23,6 +23,7 @@ pub mod upgrading {}
 /// [Your own protocol]: your_protocol
 /// [Reading a failure]: reading_a_failure
 /// [Fault model]: fault_model
+/// [Sweep]: sweep
 ///
 #[doc = include_str!("../docs/your_service.md")]
 pub mod your_service {}

@@ -136,7 +136,7 @@ impl Disks {
         let (takes_ns, fails) = {
             let mut state = self.state();
             (
-                state.sync_ns(world, owner.node),
+                state.sync_ns(world, owner.node) + if let Fate::Late { by_ns } = fate { by_ns } else { 0 },
                 state.sync_fails(world, owner.node, target) || fate == Fate::Fails,
             )
         };

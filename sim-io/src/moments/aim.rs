@@ -1,7 +1,7 @@
 //! The name of an automatic moment in a timeline.
 //!
 //! `When` cannot gain a variant. So a fault waits for a window with a name such as `io: write#2 /data/log-#`: the second write
-//! to such a file, from the window's `after_ns` on.
+//! to such a file, from the window's `after_ns` on. `io: new class#7` is the first moment of the seventh class from then on.
 //!
 //! Invariant: a name contains no node, line or counter of the whole run, so it survives shrinking and edits of the program.
 
@@ -14,6 +14,43 @@ use sim_runtime::probe::Moment;
 use super::MomentKind;
 
 const PREFIX: &str = "io: ";
+const NEW_CLASS: &str = "io: new class#";
+
+/// What a fault waits for.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum AutomaticAim {
+    Call(MomentAim<'static>),
+    /// The first moment of the `nth` class that occurs, from 1. Frequent classes occur early, so a high number means a rare one.
+    NewClass {
+        nth: u32,
+    },
+}
+
+impl AutomaticAim {
+    /// `None` for a window of the program.
+    pub fn of(window: Moment) -> Option<Self> {
+        match window.name().strip_prefix(NEW_CLASS) {
+            Some(nth) => Some(Self::NewClass { nth: nth.parse().ok().filter(|nth| *nth > 0)? }),
+            None => MomentAim::of(window).map(Self::Call),
+        }
+    }
+
+    pub fn window(self) -> Moment {
+        match self {
+            Self::Call(aim) => aim.window(),
+            Self::NewClass { nth } => Moment::new(interned(&format!("{NEW_CLASS}{nth}"))),
+        }
+    }
+}
+
+impl fmt::Display for AutomaticAim {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Call(aim) => aim.fmt(f),
+            Self::NewClass { .. } => f.write_str("a rare moment"),
+        }
+    }
+}
 
 /// The `nth` call of a kind on an object.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -98,14 +135,15 @@ mod tests {
 
     #[test]
     fn any_name_is_a_window_of_the_program_or_an_aim_that_keeps_its_meaning() {
-        let parts = ["io: ", "write", "synced", "#", "0", "2", "99999999999", " ", "/a b", "é", "-"];
+        let parts = ["io: ", "write", "synced", "#", "0", "2", "99999999999", " ", "/a b", "é", "new class#"];
         let mut stream = Stream::derive(1, "names");
         let mut aims = 0;
         for _ in 0..5_000 {
             let rest: String = (0..stream.below(6)).map(|_| *stream.pick(&parts)).collect();
-            if let Some(aim) = MomentAim::of(Moment::new(interned(&format!("{PREFIX}{rest}")))) {
-                assert!(aim.nth > 0);
-                assert_eq!(MomentAim::of(aim.window()), Some(aim));
+            if let Some(aim) = AutomaticAim::of(Moment::new(interned(&format!("{PREFIX}{rest}")))) {
+                let (AutomaticAim::Call(MomentAim { nth, .. }) | AutomaticAim::NewClass { nth }) = aim;
+                assert!(nth > 0);
+                assert_eq!(AutomaticAim::of(aim.window()), Some(aim));
                 aims += 1;
             }
         }

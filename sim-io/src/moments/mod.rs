@@ -8,6 +8,8 @@
 //! | module | contents |
 //! |---|---|
 //! | `aim` | the name of a moment in a timeline |
+//! | `class` | moments that are alike |
+//! | `trigger` | the aims that wait for their moments |
 //! | `watch` | the device that matches calls with aims |
 //! | `turn` | the wait of a node between its moment and its fault |
 //!
@@ -16,13 +18,17 @@
 //! Not here: the hooks (`fs/moments.rs`, `net/moments.rs`), the faults (`nemesis/moment_faults.rs`).
 
 mod aim;
+mod class;
+mod trigger;
 mod watch;
 mod turn;
 
 use serde::Serialize;
 use sim_runtime::{NodeId, Owner};
 
-pub(crate) use aim::{MomentAim, path_pattern};
+pub(crate) use aim::{AutomaticAim, MomentAim, path_pattern};
+pub(crate) use class::Classifier;
+pub use class::MomentClass;
 pub(crate) use turn::Turn;
 pub use turn::system_call_turn;
 pub(crate) use watch::{Moments, Passed, Striker, Timing};
@@ -109,6 +115,6 @@ pub(crate) enum Fate {
     Usual,
     /// The message is lost; the write or sync returns `EIO`.
     Fails,
-    /// The message arrives this much later.
+    /// The message arrives this much later; the sync takes this much longer.
     Late { by_ns: u64 },
 }

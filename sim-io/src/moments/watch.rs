@@ -20,10 +20,19 @@ use std::task::{Poll, Waker};
 use sim_runtime::device::{Device, DeviceApi, DeviceId};
 use sim_runtime::{Handle, NodeId, Owner};
 
-use super::{Call, Fate, MomentAim, MomentKind};
+use super::trigger::Triggers;
+use super::{AutomaticAim, Call, Classifier, Fate, MomentAim, MomentKind};
 
 /// Begins the faults that are aimed at moments.
 pub(crate) trait Striker {
+    fn classifier(&self) -> Classifier;
+
+    /// Whether `fault` would find something to do at this moment.
+    fn fits(&self, fault: u32, moment: &Passed<'_>) -> bool;
+
+    /// `fault` was aimed at a class. Counted from now, this is its moment.
+    fn found(&self, fault: u32, moment: MomentAim<'static>, node: NodeId);
+
     /// When `fault` begins, if its moment is on `node`.
     fn timing(&self, fault: u32, node: NodeId) -> Timing;
 
@@ -38,7 +47,7 @@ pub(crate) enum Timing {
     After(Fate),
 }
 
-/// A moment of a pilot run.
+/// A moment as it passes.
 pub(crate) struct Passed<'a> {
     /// The number of moments before it.
     pub ordinal: u64,
@@ -48,14 +57,6 @@ pub(crate) struct Passed<'a> {
 }
 
 type Recorder = Box<dyn FnMut(&Handle, &Passed<'_>)>;
-
-struct Trigger {
-    fault: u32,
-    /// Its `nth` counts down.
-    aim: MomentAim<'static>,
-    node: Option<NodeId>,
-    after_ns: u64,
-}
 
 struct Hold {
     node: NodeId,
@@ -83,7 +84,7 @@ pub(crate) struct Moments {
     passed: Cell<u64>,
     recorder: RefCell<Option<Recorder>>,
     striker: RefCell<Option<Rc<dyn Striker>>>,
-    triggers: RefCell<Vec<Trigger>>,
+    triggers: RefCell<Triggers>,
     holds: RefCell<Vec<Hold>>,
     exposed: Cell<Option<Exposed>>,
     /// Accepted connections on which the server has read and not written since, oldest first.
@@ -105,8 +106,8 @@ impl Moments {
     }
 
     /// Has `fault` begin at this moment, on `node` or anywhere.
-    pub fn aim(&self, fault: u32, aim: MomentAim<'static>, node: Option<NodeId>, after_ns: u64) {
-        self.triggers.borrow_mut().push(Trigger { fault, aim, node, after_ns });
+    pub fn aim(&self, fault: u32, aim: AutomaticAim, node: Option<NodeId>, after_ns: u64) {
+        self.triggers.borrow_mut().add(fault, aim, node, after_ns);
     }
 
     /// Begins to watch. Returns false if there is neither an aim nor a recorder.
@@ -138,13 +139,13 @@ impl Moments {
             };
         }
         let ordinal = self.passed.replace(self.passed.get() + 1);
+        let callers = self.callers.borrow().iter().filter(|(owner, _)| *owner == call.owner).count();
+        let moment = Passed { ordinal, call, callers };
         if let Some(recorder) = &mut *self.recorder.borrow_mut() {
-            recorder(world, &Passed { ordinal, call, callers: self.callers_of(call.owner).len() });
+            recorder(world, &moment);
         }
-        let due = self.take_due(call, now_ns);
-        let Some(striker) = self.striker.borrow().clone().filter(|_| !due.is_empty()) else {
-            return Fate::Usual;
-        };
+        let Some(striker) = self.striker.borrow().clone() else { return Fate::Usual };
+        let due = self.triggers.borrow_mut().take_due(world, &moment, &*striker);
         self.exposed.set(call.may_fail.then_some(Exposed { node, kind: call.kind, fate: Fate::Usual }));
         for fault in due {
             match striker.timing(fault, node) {
@@ -156,20 +157,6 @@ impl Moments {
             }
         }
         self.exposed.take().map_or(Fate::Usual, |exposed| self.capped(exposed.fate, now_ns))
-    }
-
-    fn take_due(&self, call: &Call<'_>, now_ns: u64) -> Vec<u32> {
-        let mut object = None;
-        let mut triggers = self.triggers.borrow_mut();
-        let due = triggers.extract_if(.., |Trigger { aim, node, after_ns, .. }| {
-            let is_match = aim.kind == call.kind
-                && now_ns >= *after_ns
-                && node.is_none_or(|node| node == call.owner.node)
-                && aim.object == object.get_or_insert_with(call.object).as_str();
-            aim.nth -= u32::from(is_match);
-            aim.nth == 0
-        });
-        due.map(|trigger| trigger.fault).collect()
     }
 
     fn capped(&self, fate: Fate, now_ns: u64) -> Fate {

@@ -38,6 +38,13 @@ impl Draws<'_> {
         PlanEntry { id, when, what: kind.draw(&mut draws), lasts_us }
     }
 
+    /// A fault that begins at the moment `when`, and mostly strikes the node of that moment.
+    pub(super) fn fault_at(&mut self, kind: Kind<'_>, id: u32, when: When) -> PlanEntry {
+        self.hit_is_known = true;
+        let lasts_us = kind.lasts_us(self);
+        PlanEntry { id, when, what: kind.draw(self), lasts_us }
+    }
+
     /// One of the kinds that share a sequence, by weight.
     pub(super) fn kind(&mut self) -> FaultKind {
         let weights = || self.config.kinds.iter().filter(|(kind, _)| !kind.has_own_sequence());

@@ -30,7 +30,7 @@ use super::plan::Plan;
 use super::planned::When;
 use super::table::{AnyFault, Kind, Table};
 use crate::fs::Disks;
-use crate::moments::{Fate, Moments, Striker, Timing};
+use crate::moments::{AutomaticAim, Classifier, Fate, MomentAim, Moments, Passed, Striker, Timing};
 use crate::net::Net;
 use crate::records::{FaultBegan, FaultEnded};
 
@@ -50,11 +50,26 @@ const CLIENTS: &str = "clients killed or paused";
 /// # Panics
 /// Outside a run, or if the plan names nodes that do not exist, or two of its faults have the same id.
 pub async fn run(plan: Plan) -> Plan {
-    run_full(plan.into(), Table::default(), Rc::default()).await.built_in()
+    let (plan, begun) = (FullPlan::from(plan), Begun::default());
+    run_full(plan.clone(), Table::default(), Rc::default(), begun.clone()).await;
+    begun.in_place_of(plan).built_in()
+}
+
+/// Faults as they began. It can be read after a run that ended before its faults did.
+#[derive(Clone, Default)]
+pub(crate) struct Begun(Rc<RefCell<Vec<PlanEntry>>>);
+
+impl Begun {
+    /// `plan` with these faults.
+    pub fn in_place_of(&self, plan: FullPlan) -> FullPlan {
+        let mut faults = self.0.take();
+        faults.sort_by_key(|fault| (fault.when.earliest_ns(), fault.id));
+        FullPlan { faults, take_turns: false, ..plan }
+    }
 }
 
 /// [`run`] for faults of any kind in `table`.
-pub(crate) async fn run_full(plan: FullPlan, table: Table, deploy: Rc<Deploy>) -> FullPlan {
+pub(crate) async fn run_full(plan: FullPlan, table: Table, deploy: Rc<Deploy>, begun: Begun) {
     let ids: BTreeSet<u32> = plan.faults.iter().map(|fault| fault.id).collect();
     assert_eq!(ids.len(), plan.faults.len(), "each fault of a plan has an id of its own");
     let world = Handle::current();
@@ -69,7 +84,8 @@ pub(crate) async fn run_full(plan: FullPlan, table: Table, deploy: Rc<Deploy>) -
         active: RefCell::default(),
         unfired: RefCell::default(),
         taken: RefCell::default(),
-        begun: RefCell::default(),
+        found: RefCell::default(),
+        begun,
         ending: RefCell::default(),
     });
     nemesis.declare_counters();
@@ -88,10 +104,6 @@ pub(crate) async fn run_full(plan: FullPlan, table: Table, deploy: Rc<Deploy>) -
     nemesis.net.watch(None);
     nemesis.disks.watch(false);
     nemesis.heal().await;
-    let mut faults = nemesis.begun.take();
-    faults.sort_by_key(|fault| (fault.when.earliest_ns(), fault.id));
-    let FullPlan { servers, clients, ref kinds, .. } = nemesis.plan;
-    FullPlan { servers, clients, kinds: kinds.clone(), faults, heal_at_ns, take_turns: false }
 }
 
 /// A fault that has begun.
@@ -115,13 +127,33 @@ struct Nemesis {
     unfired: RefCell<Vec<u32>>,
     /// By moment: when a fault last began at it.
     taken: RefCell<BTreeMap<Moment, u64>>,
-    /// Faults as they began.
-    begun: RefCell<Vec<PlanEntry>>,
+    /// By id of a fault that was aimed at a class: its moment.
+    found: RefCell<BTreeMap<u32, When>>,
+    begun: Begun,
     /// The tasks that end the faults of automatic moments.
     ending: RefCell<Vec<JoinHandle<()>>>,
 }
 
 impl Striker for Nemesis {
+    fn classifier(&self) -> Classifier {
+        Classifier { processes: self.plan.servers, workloads: self.plan.clients }
+    }
+
+    fn fits(&self, id: u32, moment: &Passed<'_>) -> bool {
+        // Faults with the same aim begin together.
+        let when = &self.fault(id).when;
+        let together = self.plan.faults.iter().filter(|fault| fault.when == *when);
+        !self.is_client(moment.call.owner.node)
+            && together.filter_map(|fault| fault.what.moment_fault()).all(|fault| fault.fits(moment))
+    }
+
+    fn found(&self, id: u32, moment: MomentAim<'static>, node: NodeId) {
+        let (name, after_ns) = (moment.window(), self.world.now_ns());
+        self.found
+            .borrow_mut()
+            .insert(id, When::Window { name, node: Some(node), after_ns, fraction_per_mille: 0 });
+    }
+
     fn timing(&self, id: u32, node: NodeId) -> Timing {
         let fault = self.fault(id);
         if fault.what.moment_fault().is_some_and(MomentFault::changes_call) {
@@ -199,6 +231,11 @@ impl Nemesis {
         self.plan.faults.iter().find(|fault| fault.id == id).expect("only faults of the plan are aimed")
     }
 
+    /// As planned, but with the call in place of a class.
+    fn when(&self, fault: &PlanEntry) -> When {
+        self.found.borrow().get(&fault.id).unwrap_or(&fault.when).clone()
+    }
+
     fn note_fired(&self, id: u32) {
         self.unfired.borrow_mut().retain(|unfired| *unfired != id);
         self.world.count(FIRED, 1);
@@ -272,8 +309,8 @@ impl Nemesis {
             return false;
         };
         // A time alone does not tell the calls of one instant apart.
-        let when = cluster.moment.map_or(When::At { at_ns: self.world.now_ns() }, |_| fault.when.clone());
-        self.begun.borrow_mut().push(PlanEntry {
+        let when = cluster.moment.map_or(When::At { at_ns: self.world.now_ns() }, |_| self.when(fault));
+        self.begun.0.borrow_mut().push(PlanEntry {
             when,
             what: fault.what.concrete(|target| cluster.nodes(target)),
             ..fault.clone()
@@ -300,7 +337,10 @@ impl Nemesis {
             servers: self.plan.servers,
             fault: fault.id.into(),
             hit,
-            moment: fault.when.automatic().map(|(aim, _)| aim),
+            moment: match self.when(fault).automatic() {
+                Some((AutomaticAim::Call(aim), _)) => Some(aim),
+                _ => None,
+            },
             active: active.values().map(|fault| (fault.kind, fault.nodes.clone())).collect(),
         }
     }

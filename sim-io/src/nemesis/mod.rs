@@ -14,6 +14,7 @@
 //! | `table`, `full_plan` | built-in and custom faults as one table of kinds and one plan, for all modules below |
 //! | [`plan`] | a list of faults from a seed, and its simpler variants |
 //! | `draws` | draws one fault of a plan |
+//! | `rare_moments` | the further faults of some seeds, which are aimed at classes of moments |
 //! | [`Incident`] | a deployment, an outage of a zone, .., composed of faults |
 //! | `driver` | [`run`]: begins and ends faults |
 //! | `deploy` | graceful stops in a rolling deploy |
@@ -38,6 +39,7 @@ mod table;
 mod full_plan;
 pub mod plan;
 mod draws;
+mod rare_moments;
 mod incident;
 mod driver;
 mod deploy;
@@ -64,7 +66,7 @@ pub use stored::PlannedCustomFault;
 pub(crate) use active_custom::{Actions, CustomFaults};
 pub(crate) use custom::{CustomKind, is_custom_counter};
 pub(crate) use deploy::Deploy;
-pub(crate) use driver::run_full;
+pub(crate) use driver::{Begun, run_full};
 pub(crate) use edit::FullEdit;
 pub(crate) use full_plan::{FullPlan, PlanEntry};
 pub(crate) use moment_faults::{CALLER, MOST_CALLERS, MomentFault};

@@ -1,7 +1,8 @@
-//! Faults that exist only at an automatic moment: a message is lost or held back, a caller goes away, a write or sync fails.
+//! Faults that exist only at an automatic moment: a message is lost or held back, a caller goes away, a write or sync
+//! fails, a sync is slow.
 //!
-//! They are custom faults that every simulation defines and no seed draws. Anywhere but at a fitting moment they find nothing
-//! to do.
+//! They are custom faults that every simulation defines, for sweeps and for rare moments. Anywhere but at a fitting moment they
+//! find nothing to do.
 
 use std::rc::Rc;
 use std::sync::LazyLock;
@@ -11,7 +12,7 @@ use sim_runtime::{Handle, NodeId, Owner};
 use super::active_custom::{Actions, ActiveFault, CustomFaults};
 use super::cluster::End;
 use super::custom::{CustomKind, FaultName};
-use crate::moments::{Fate, MomentKind, Moments};
+use crate::moments::{Fate, MomentKind, Moments, Passed};
 use crate::net::Tcp;
 
 /// One of these faults. Its value is its number in the table of kinds: after the built-in ones, before the program's.
@@ -21,16 +22,18 @@ pub(crate) enum MomentFault {
     HeldBack,
     CallerGone,
     IoError,
+    SlowSync,
 }
 
 /// The parameter of [`MomentFault::CallerGone`]: which of the callers that wait, from 0 for the oldest.
 pub(crate) const CALLER: &str = "caller";
 pub(crate) const MOST_CALLERS: usize = 8;
 
-static KINDS: LazyLock<[(MomentFault, CustomKind); 4]> = LazyLock::new(|| {
-    [MomentFault::Lost, MomentFault::HeldBack, MomentFault::CallerGone, MomentFault::IoError].map(|fault| {
+static KINDS: LazyLock<[(MomentFault, CustomKind); 5]> = LazyLock::new(|| {
+    use MomentFault::*;
+    [Lost, HeldBack, CallerGone, IoError, SlowSync].map(|fault| {
         let mut kind = CustomKind { weight: 0, has_action: true, ..CustomKind::new(fault.name()) };
-        if fault == MomentFault::CallerGone {
+        if fault == CallerGone {
             kind.parameters.insert(CALLER.to_owned(), 0..=MOST_CALLERS as u64 - 1);
         }
         (fault, kind)
@@ -40,10 +43,11 @@ static KINDS: LazyLock<[(MomentFault, CustomKind); 4]> = LazyLock::new(|| {
 impl MomentFault {
     pub fn name(self) -> FaultName {
         FaultName::new(match self {
-            Self::Lost => "sweep: message lost",
-            Self::HeldBack => "sweep: message held back",
-            Self::CallerGone => "sweep: caller gone",
-            Self::IoError => "sweep: io error",
+            Self::Lost => "moment: message lost",
+            Self::HeldBack => "moment: message held back",
+            Self::CallerGone => "moment: caller gone",
+            Self::IoError => "moment: io error",
+            Self::SlowSync => "moment: slow sync",
         })
     }
 
@@ -56,6 +60,16 @@ impl MomentFault {
     pub(super) fn install(world: &Handle) {
         for (fault, kind) in &*KINDS {
             world.device::<CustomFaults>().define(kind.clone(), Rc::new(*fault));
+        }
+    }
+
+    /// Whether it finds something to do at this moment.
+    pub(super) fn fits(self, moment: &Passed<'_>) -> bool {
+        match self {
+            Self::Lost | Self::HeldBack => moment.call.may_fail && moment.call.kind.sends(),
+            Self::IoError => moment.call.may_fail && !moment.call.kind.sends(),
+            Self::SlowSync => moment.call.kind == MomentKind::Sync,
+            Self::CallerGone => moment.callers > 0,
         }
     }
 
@@ -76,6 +90,7 @@ impl Actions for MomentFault {
         match self {
             Self::Lost | Self::HeldBack => call.is_some_and(MomentKind::sends),
             Self::IoError => call.is_some_and(|kind| !kind.sends()),
+            Self::SlowSync => call == Some(MomentKind::Sync),
             Self::CallerGone => !callers(&world, node).is_empty(),
         }
     }
@@ -86,6 +101,7 @@ impl Actions for MomentFault {
             Self::HeldBack => "has a message held back",
             Self::CallerGone => "loses the connection of a caller that waits for an answer",
             Self::IoError => "gets an I/O error",
+            Self::SlowSync => "has a sync held up",
         };
         phrase.to_owned()
     }
@@ -95,7 +111,7 @@ impl Actions for MomentFault {
         let moments = world.device::<Moments>();
         match self {
             Self::Lost | Self::IoError => moments.set_fate(Fate::Fails),
-            Self::HeldBack => {
+            Self::HeldBack | Self::SlowSync => {
                 moments.set_fate(Fate::Late { by_ns: fault.lasts.as_nanos().try_into().unwrap_or(u64::MAX) });
             }
             Self::CallerGone => {

@@ -14,7 +14,7 @@ use sim_runtime::NodeId;
 use sim_runtime::probe::{Moment, Role};
 
 use super::faults::Fault;
-use crate::moments::MomentAim;
+use crate::moments::AutomaticAim;
 
 /// A fault with its place in a run.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -111,9 +111,9 @@ impl When {
     }
 
     /// The automatic moment that it waits for, and on which node.
-    pub(crate) fn automatic(&self) -> Option<(MomentAim<'static>, Option<NodeId>)> {
+    pub(crate) fn automatic(&self) -> Option<(AutomaticAim, Option<NodeId>)> {
         let Self::Window { name, node, .. } = self else { return None };
-        Some((MomentAim::of(*name)?, *node))
+        Some((AutomaticAim::of(*name)?, *node))
     }
 
     /// The earliest time at which it may begin.

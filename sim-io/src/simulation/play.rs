@@ -5,7 +5,7 @@
 //!                faults      recovery                              settling
 //! ```
 
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -24,7 +24,7 @@ use super::{
 };
 use super::{check, idle};
 use crate::fs::Disks;
-use crate::nemesis::{self, Deploy, FullPlan, Table, holds_fault};
+use crate::nemesis::{self, Begun, Deploy, FullPlan, Table, holds_fault};
 use crate::net::Net;
 use crate::story::{Recording, Tape};
 
@@ -44,8 +44,8 @@ pub struct Recorded<P = ()> {
     pub tape: Tape,
     /// The run with its shared values.
     pub run: Run<P>,
-    /// The faults as they struck, unless the run ended before they were over.
-    pub(super) struck: Option<FullPlan>,
+    /// The faults as they struck.
+    pub(super) struck: FullPlan,
 }
 
 impl<P: Parameters> Simulation<P> {
@@ -100,12 +100,12 @@ impl<P: Parameters> Simulation<P> {
         let operator = Rc::new(Operator::new(run.clone()));
         let unfinished = self.add_nodes(&world.handle(), &run, &operator);
         configure_devices(&world.handle(), &run);
-        let struck = Rc::new(RefCell::new(None));
+        let begun = Begun::default();
         let director = Director {
             run: run.clone(),
             operator,
             unfinished,
-            struck: struck.clone(),
+            begun: begun.clone(),
             phase_hook: self.phase_hook.clone(),
             distance: self.distance.clone(),
             readiness: self.readiness.clone(),
@@ -115,8 +115,8 @@ impl<P: Parameters> Simulation<P> {
         world.run(async move { director.lead(plan, table, deploy).await });
         let mut report = world.finish();
         idle::judge(&mut report, config.processes.saturating_add(config.workloads));
-        let struck: Option<FullPlan> = struck.take();
-        let faults = || struck.clone().map_or_else(|| timeline.plan.clone(), FullPlan::built_in).faults;
+        let struck = begun.in_place_of(FullPlan::of(timeline));
+        let faults = || struck.clone().built_in().faults;
         let tape = recording.map(|recording| recording.into_tape(faults())).unwrap_or_default();
         Recorded { timeline: timeline.clone(), report, tape, run, struck }
     }
@@ -228,7 +228,7 @@ struct Director<P> {
     run: Run<P>,
     operator: Rc<Operator<P>>,
     unfinished: Rc<Unfinished>,
-    struck: Rc<RefCell<Option<FullPlan>>>,
+    begun: Begun,
     phase_hook: Option<PhaseHook<P>>,
     distance: Option<Distance<P>>,
     readiness: Option<Readiness<P>>,
@@ -245,7 +245,7 @@ impl<P: Parameters> Director<P> {
                 plan.faults.clear();
             }
         }
-        self.struck.replace(Some(nemesis::run_full(plan, table, deploy).await));
+        nemesis::run_full(plan, table, deploy, self.begun.clone()).await;
         if !self.run.config().recovers {
             return;
         }

@@ -10,7 +10,7 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
-use super::{Parameters, Simulation, SimulationConfig, SimulationTimeline, reduce};
+use super::{Draws, Parameters, Simulation, SimulationConfig, SimulationTimeline, reduce};
 use crate::nemesis::{FaultKind, FullEdit, FullPlan, Plan, Table, is_custom_counter};
 use crate::story::{Limit, Style};
 
@@ -21,6 +21,14 @@ impl<P: Parameters> Simulation<P> {
         let config = self.choices.configure(seed, self.config.clone(), &mut table);
         self.custom_faults.draw_candidates(seed, config.processes, &mut table);
         (config, table)
+    }
+
+    fn full_plan(&self, seed: u64, config: &SimulationConfig<P>, table: &Table) -> FullPlan {
+        let mut plan = FullPlan::derive(seed, &config.faults, table);
+        if Draws::new(seed).chance("rare moments", self.choices.rare_moments_percent * 10_000) {
+            plan.aim_at_rare_moments(seed, &config.faults);
+        }
+        plan
     }
 }
 
@@ -33,12 +41,12 @@ impl<P: Parameters> Scenario for Simulation<P> {
     }
 
     fn plan(&self, seed: u64, config: &SimulationConfig<P>) -> Plan {
-        Plan::derive(seed, &config.faults)
+        self.full_plan(seed, config, &Table::default()).built_in()
     }
 
     fn timeline(&self, seed: u64) -> SimulationTimeline<P> {
         let (config, table) = self.configure_seed(seed);
-        FullPlan::derive(seed, &config.faults, &table).into_timeline(seed, config)
+        self.full_plan(seed, &config, &table).into_timeline(seed, config)
     }
 
     fn run(&self, timeline: &SimulationTimeline<P>, context: &RunContext) -> RunReport {
@@ -91,8 +99,8 @@ impl<P: Parameters> Scenario for Simulation<P> {
     }
 
     fn concrete(&self, timeline: &SimulationTimeline<P>) -> Vec<SimulationTimeline<P>> {
-        let struck = isolated(|context| self.play(timeline, &context, false, |_| {}).struck);
-        let (Some(mut struck), plan) = (struck, FullPlan::of(timeline)) else { return Vec::new() };
+        let mut struck = isolated(|context| self.play(timeline, &context, false, |_| {}).struck);
+        let plan = FullPlan::of(timeline);
         if self.readiness.is_some() {
             // A fault that was held back keeps its time. Otherwise shrinking would move it forth and back without end.
             for fault in &mut struck.faults {

@@ -47,6 +47,7 @@ pub(super) struct Choices<P> {
     lost_disks_percent: u32,
     pub(super) lasting_faults_percent: u32,
     clock_drift_percent: u8,
+    pub(super) rare_moments_percent: u32,
 }
 
 impl<P> Default for Choices<P> {
@@ -62,6 +63,7 @@ impl<P> Default for Choices<P> {
             lost_disks_percent: 0,
             lasting_faults_percent: 0,
             clock_drift_percent: 0,
+            rare_moments_percent: 25,
         }
     }
 }
@@ -111,6 +113,19 @@ impl<P: Parameters> Simulation<P> {
     #[must_use]
     pub fn pursuit(mut self, name: &'static str, weight: usize, faults: PlanConfig) -> Self {
         self.choices.pursuits.extend(std::iter::repeat_n((name, faults), weight));
+        self
+    }
+
+    /// So many percent of the seeds have further faults, which begin right after rare calls of a process, such as the truncation
+    /// inside `fs::write`. The default is 25. See [the guide](crate::guide::sweep#rare-moments-in-every-campaign).
+    ///
+    /// # Panics
+    /// If it is more than 100.
+    #[must_use]
+    #[track_caller]
+    pub fn rare_moments(mut self, percent_of_seeds: u32) -> Self {
+        assert!(percent_of_seeds <= 100, "invalid share of {percent_of_seeds} %: must be at most 100");
+        self.choices.rare_moments_percent = percent_of_seeds;
         self
     }
 

@@ -54,7 +54,8 @@ impl Connections {
             let address = format!("{}:{}", name(server), ports as u16);
             let text = format!("connects to {address}, stream {connection}");
             let (nodes, opened, closed, ended) = ([record.node, server], [None; 2], [None; 2], [None; 2]);
-            let (sent, former_address) = (Default::default(), contents.former_addresses.get(&connection).copied());
+            let (sent, former_address) =
+                (Default::default(), contents.former_addresses.get(&connection).copied());
             self.0.insert(
                 connection,
                 Connection { nodes, address, former_address, started: ordinal, opened, sent, closed, ended },

@@ -23,6 +23,7 @@ mod net_streams;
 mod page;
 mod phases;
 mod progress;
+mod rare_moments;
 mod real;
 mod shrinking;
 mod spans;

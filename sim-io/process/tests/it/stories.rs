@@ -62,7 +62,10 @@ fn threads_that_overwrite_each_others_update_are_named() {
             .workloads(2, |me| process(move || guest(b'a' + me.id.0 as u8)))
             .invariant(|| checks::acknowledged_stays("stored", "found", "guest"))
             .duration(Duration::from_millis(100));
-        expect_words(&story(guests), &["No fault is needed", "Two threads of n1 updated /", began, "renames /"]);
+        expect_words(
+            &story(guests),
+            &["No fault is needed", "Two threads of n1 updated /", began, "renames /"],
+        );
     }
 }
 

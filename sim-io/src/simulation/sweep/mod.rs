@@ -36,9 +36,8 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, RunReport};
 
 #[doc(inline)]
-pub use crate::moments::MomentKind;
+pub use crate::moments::{MomentClass, MomentKind};
 pub use fault::SweepFault;
-pub use pilot::MomentClass;
 pub use report::{ClassRow, StrikeCounts, SweepFinding, SweepReport};
 
 use super::{LONGEST, Parameters, Simulation, SimulationTimeline};

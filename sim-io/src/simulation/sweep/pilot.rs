@@ -4,39 +4,15 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::fmt;
 use std::rc::Rc;
 
-use serde::Serialize;
 use sim_runner::isolation::isolated;
 use sim_runtime::export::interned;
 use sim_runtime::verdict::RunReport;
 use sim_runtime::{Handle, NodeId};
 
-use crate::fs::Disks;
-use crate::moments::{Call, MomentAim, MomentKind, Moments, Passed};
+use crate::moments::{Classifier, MomentAim, MomentClass, MomentKind, Moments, Passed};
 use crate::simulation::{Parameters, Simulation, SimulationTimeline};
-
-/// Moments that are alike.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
-#[non_exhaustive]
-pub struct MomentClass {
-    /// The role of the node, such as `leader`; without one, `process` or `workload`.
-    pub node: &'static str,
-    /// The call.
-    pub kind: MomentKind,
-    /// The pattern of the path. For a message: protocol, server port, the kind of peer, and the task that makes the call.
-    pub place: String,
-    /// The node's other work: its open windows, unsynced changes and unanswered callers.
-    pub in_flight: Vec<&'static str>,
-}
-
-impl fmt::Display for MomentClass {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {} {}", self.node, self.kind.name(), self.place)?;
-        if self.in_flight.is_empty() { Ok(()) } else { write!(f, " [{}]", self.in_flight.join(", ")) }
-    }
-}
 
 /// One moment of the pilot run.
 #[derive(Copy, Clone, Debug)]
@@ -69,7 +45,8 @@ impl Pilot {
     ) -> Self {
         let (processes, workloads) = (timeline.config.processes, timeline.config.workloads);
         isolated(|context| {
-            let recorder = Recorder { processes, workloads, from_ns, ..Recorder::default() };
+            let recorder =
+                Recorder { nodes: Classifier { processes, workloads }, from_ns, ..Recorder::default() };
             let recorder = Rc::new(RefCell::new(recorder));
             let shared = recorder.clone();
             let played = simulation.play(timeline, &context, false, |world| {
@@ -92,8 +69,7 @@ impl Pilot {
 
 #[derive(Default)]
 struct Recorder {
-    processes: u16,
-    workloads: u16,
+    nodes: Classifier,
     from_ns: u64,
     moments: Vec<PilotMoment>,
     classes: BTreeMap<MomentClass, usize>,
@@ -105,7 +81,7 @@ impl Recorder {
     fn add(&mut self, world: &Handle, &Passed { ordinal, call, callers }: &Passed<'_>) {
         let (node, at_ns) = (call.owner.node, world.now_ns());
         // A plan cannot name a twin.
-        if at_ns < self.from_ns || node.0 > self.processes + self.workloads {
+        if at_ns < self.from_ns || node.0 > self.nodes.processes + self.nodes.workloads {
             return;
         }
         if self.moments.last().is_some_and(|latest| latest.at_ns < at_ns) {
@@ -115,47 +91,8 @@ impl Recorder {
         let nth = self.at_instant.entry((node, call.kind, object)).or_default();
         *nth += 1;
         let aim = MomentAim { kind: call.kind, nth: *nth, object };
-        let (class, next) = (self.class(world, call, object, callers), self.classes.len());
+        let (class, next) = (self.nodes.class(world, call, object, callers), self.classes.len());
         let class = *self.classes.entry(class).or_insert(next);
         self.moments.push(PilotMoment { ordinal, node, at_ns, aim, class, may_fail: call.may_fail, callers });
     }
-
-    fn class(&self, world: &Handle, call: &Call<'_>, object: &str, callers: usize) -> MomentClass {
-        let node = call.owner.node;
-        let activity = world.activity(node);
-        let mut place = object.to_owned();
-        if let Some(peer) = call.peer {
-            let way = if call.kind.sends() { "to" } else { "from" };
-            place += &format!(" {way} {}", if peer == node { "itself" } else { self.kind_of(peer) });
-        }
-        // A node process is one task.
-        if (call.kind.sends() || call.kind == MomentKind::Receive) && !world.runs_external_program(node) {
-            match activity.task {
-                Some(("", line)) => place += &format!(" in task {}:{}", file_name(line.file()), line.line()),
-                Some((name, _)) => place += &format!(" in task {name}"),
-                None => {}
-            }
-        }
-        let (has_data, has_names) = world.device::<Disks>().unsynced(node);
-        let other_callers = callers > usize::from(call.kind == MomentKind::Receive);
-        let states =
-            [(has_data, "unsynced data"), (has_names, "unsynced names"), (other_callers, "caller waiting")];
-        let states = states.into_iter().filter_map(|(holds, state)| holds.then_some(state));
-        MomentClass {
-            node: if activity.role.is_empty() { self.kind_of(node) } else { activity.role },
-            kind: call.kind,
-            place,
-            in_flight: activity.windows.into_iter().chain(states).collect(),
-        }
-    }
-
-    fn kind_of(&self, node: NodeId) -> &'static str {
-        let workloads = self.processes + 1..=self.processes + self.workloads;
-        if workloads.contains(&node.0) { "workload" } else { "process" }
-    }
-}
-
-/// Folders differ between machines.
-fn file_name(path: &str) -> &str {
-    path.rsplit('/').next().unwrap_or(path)
 }

@@ -15,8 +15,8 @@ use sim_runner::scenario::Scenario;
 use sim_runtime::NodeId;
 use sim_runtime::verdict::{Category, Failure};
 
+use super::MomentClass;
 use super::fault::SweepFault;
-use super::pilot::MomentClass;
 use super::strikes::{Strike, Strikes};
 use crate::simulation::{Parameters, Simulation, SimulationTimeline};
 

@@ -3,7 +3,9 @@
 pub use axum::{Router, routing::get};
 use http_body_util::BodyExt;
 use hyper_util::client::legacy::{Client, connect::HttpConnector};
-pub use sim_tokio::{Incident, Node, Phase, PlanConfig, Scenario, Simulation, checks, on_tokio, process};
+pub use sim_tokio::{
+    FaultKind, Incident, Node, Phase, PlanConfig, Scenario, Simulation, checks, on_tokio, process,
+};
 pub use std::{io, sync::Arc, time::Duration};
 pub use tokio::io::{AsyncReadExt, AsyncWriteExt};
 pub use tokio::net::{TcpListener, TcpStream};

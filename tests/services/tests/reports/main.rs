@@ -32,3 +32,4 @@ mod replay;
 mod service;
 mod sigterm;
 mod tls_dates;
+mod truncate_kill;

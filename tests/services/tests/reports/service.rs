@@ -10,6 +10,8 @@ enum Defect {
     None,
     FolderNotSynced,
     NoLock,
+    /// The lock belongs to the handler, which is dropped when the client leaves, while the write goes on.
+    LockEndsAtCancel,
 }
 
 fn add(guest: &str, defect: Defect) -> io::Result<()> {
@@ -31,9 +33,10 @@ async fn run(defect: Defect) -> io::Result<()> {
     tracing_subscriber::fmt().init();
     let config = fs::read_to_string(CONFIG)?;
     let join = move |Path(guest): Path<String>| async move {
-        let lock = if defect == Defect::NoLock { None } else { Some(LOCK.lock().await) };
+        let mut lock = if defect == Defect::NoLock { None } else { Some(LOCK.lock().await) };
+        let moved = lock.take_if(|_| defect != Defect::LockEndsAtCancel);
         info!(guest, "joins");
-        let added = tokio::task::spawn_blocking(move || (add(&guest, defect), lock).0).await.unwrap();
+        let added = tokio::task::spawn_blocking(move || (add(&guest, defect), moved).0).await.unwrap();
         added.map_err(|_| axum::http::StatusCode::INTERNAL_SERVER_ERROR)
     };
     let list = || async { tokio::fs::read_to_string("guests").await.unwrap_or_default() };
@@ -70,6 +73,8 @@ fn with_clients(defect: Defect, impatient: bool) -> Simulation {
 
 finds!(folder_not_synced, 100, "invariant", simulation(Defect::FolderNotSynced));
 finds!(no_lock, 100, "invariant", simulation(Defect::NoLock));
+finds!(lock_ends_at_cancel, 300, "invariant", simulation(Defect::LockEndsAtCancel));
+finds!(lock_ends_with_impatient_client, 300, "invariant", with_clients(Defect::LockEndsAtCancel, true));
 
 #[sim_tokio::test(seeds = 100)]
 fn control() -> Simulation {

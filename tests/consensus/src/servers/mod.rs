@@ -1,0 +1,32 @@
+//! One adapter for each library. Each does what the library's documentation requires, and no more.
+//!
+//! All servers begin as voters. Timeouts of elections are one to two times `timeout_ms`.
+
+pub mod async_raft;
+pub mod little_raft;
+pub mod raft_io;
+pub mod raft_rs;
+
+use std::time::Duration;
+
+use crate::Node;
+
+const ELECTION_TICKS: u32 = 10;
+const HEARTBEAT_TICKS: u32 = 3;
+
+fn tick(me: &Node) -> Duration {
+    Duration::from_millis(me.config().timeout_ms) / ELECTION_TICKS
+}
+
+fn id(me: &Node) -> u64 {
+    me.id.0.into()
+}
+
+fn all_servers(me: &Node) -> impl Iterator<Item = u64> + use<> {
+    1..=u64::from(me.config().processes)
+}
+
+/// Makes the names of new files durable.
+fn sync_folder() -> std::io::Result<()> {
+    std::fs::File::open("/")?.sync_all()
+}

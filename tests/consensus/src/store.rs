@@ -1,0 +1,56 @@
+//! The state machine, which is in memory: after a restart, it is rebuilt from a snapshot and the log.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::events;
+use crate::protocol::{Command, Reply, decode, encode};
+
+/// All that a snapshot contains.
+#[derive(Default, Serialize, Deserialize)]
+struct State {
+    registers: BTreeMap<u8, u64>,
+    /// The latest sequence number of each client, so that a repeated command has no effect.
+    sessions: BTreeMap<u64, u64>,
+    commands: u64,
+}
+
+#[derive(Default)]
+pub struct Store {
+    state: State,
+    /// Commands that clients have sent to this server.
+    awaited: BTreeSet<Command>,
+}
+
+impl Store {
+    /// Has [`Store::apply`] reply to this command.
+    pub fn expect(&mut self, command: Command) {
+        self.awaited.insert(command);
+    }
+
+    pub fn apply(&mut self, command: Command) -> Option<Reply> {
+        let Command { client, sequence, key, write } = command;
+        let latest = self.state.sessions.entry(client).or_default();
+        if sequence > *latest {
+            *latest = sequence;
+            self.state.commands += 1;
+            events::applies(self.state.commands, command);
+            self.state.registers.extend(write.map(|value| (key, value)));
+        }
+        self.awaited.remove(&command).then(|| self.read(command))
+    }
+
+    pub fn read(&self, command: Command) -> Reply {
+        Reply::Done { sequence: command.sequence, value: self.state.registers.get(&command.key).copied() }
+    }
+
+    pub fn snapshot(&self) -> Vec<u8> {
+        encode(&self.state)
+    }
+
+    pub fn restore(&mut self, snapshot: &[u8]) {
+        self.state = decode(snapshot);
+        events::restores(self.state.commands);
+    }
+}

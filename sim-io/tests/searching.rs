@@ -71,7 +71,8 @@ fn a_search_finds_the_same_for_any_number_of_workers_and_its_recipes_are_replaye
 
 #[test]
 fn every_edit_of_a_plan_changes_nothing_up_to_its_moment() {
-    let simulation = echo();
+    // A `Plan` cannot hold an edit of the faults of one message.
+    let simulation = echo().rare_moments(0);
     let mut kinds = BTreeSet::new();
     for seed in 1..=200 {
         let timeline = simulation.timeline(seed);

@@ -3,7 +3,7 @@
 //! Each waits from a random time for the nth class of moments that occurs. So a class counts once, however many moments it has.
 //!
 //! Invariants: no other fault of the seed is changed; a fault is of a kind that the plan enables, or a part of one.
-//! Not here: the share of the seeds (`simulation/swarm.rs`), the classes (`crate::moments`).
+//! Not here: the classes (`crate::moments`).
 
 use sim_runtime::rng::{Stream, mix};
 
@@ -22,8 +22,8 @@ use crate::moments::AutomaticAim;
 /// After the ids of incidents, and before those of sweeps.
 const FIRST_ID: u32 = 1_900_000_000;
 const MOMENTS: u32 = 8;
-/// So many of these seeds lose their other built-in faults, under which a program is often too idle for its requests to overlap.
-const ALONE_PER_MILLION: u32 = 333_333;
+/// One in so many of these seeds loses its other built-in faults, under which a program is often too idle for requests to overlap.
+const ALONE_EVERY: u128 = 3;
 /// Programs have from a few classes to some hundreds. Each doubling up to this is as likely as the next.
 const MOST_CLASSES: u64 = 63;
 /// The same among the classes of one kind of call.
@@ -53,13 +53,19 @@ enum Disturbance {
 }
 
 impl FullPlan {
-    /// Adds them to the plan that `config` gives `seed`.
-    pub fn aim_at_rare_moments(&mut self, seed: u64, config: &PlanConfig) {
+    /// Adds them to the plan that `config` gives `seed`, in so many percent of the seeds.
+    ///
+    /// These seeds are evenly spaced. So a short range has its share, and the first seeds have the plain plan.
+    pub fn aim_at_rare_moments(&mut self, seed: u64, config: &PlanConfig, percent: u32) {
+        let hundredths = u128::from(seed) * u128::from(percent);
+        if hundredths % 100 >= percent.into() {
+            return;
+        }
         let (families, first_ns) = (enabled(config), config.first_ms * 1_000_000);
         if families.is_empty() || first_ns >= self.heal_at_ns {
             return;
         }
-        if Stream::derive(seed, "only rare moments").chance(ALONE_PER_MILLION) {
+        if (hundredths / 100).is_multiple_of(ALONE_EVERY) {
             self.faults.retain(|fault| {
                 matches!(fault.what, AnyFault::Custom(_))
                     || config.incidents.iter().any(|incident| incident.ids().contains(&fault.id))

@@ -10,7 +10,7 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
-use super::{Draws, Parameters, Simulation, SimulationConfig, SimulationTimeline, reduce};
+use super::{Parameters, Simulation, SimulationConfig, SimulationTimeline, reduce};
 use crate::nemesis::{FaultKind, FullEdit, FullPlan, Plan, Table, is_custom_counter};
 use crate::story::{Limit, Style};
 
@@ -25,9 +25,7 @@ impl<P: Parameters> Simulation<P> {
 
     fn full_plan(&self, seed: u64, config: &SimulationConfig<P>, table: &Table) -> FullPlan {
         let mut plan = FullPlan::derive(seed, &config.faults, table);
-        if Draws::new(seed).chance("rare moments", self.choices.rare_moments_percent * 10_000) {
-            plan.aim_at_rare_moments(seed, &config.faults);
-        }
+        plan.aim_at_rare_moments(seed, &config.faults, self.choices.rare_moments_percent);
         plan
     }
 }

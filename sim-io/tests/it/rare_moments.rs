@@ -81,6 +81,6 @@ fn the_faults_are_of_enabled_kinds_and_change_no_other() {
         }
         let pauses = kinds.contains(&FaultKind::Pause);
         assert_eq!(struck_by, BTreeSet::from_iter(pauses.then_some(FaultKind::Pause)));
-        assert!(!pauses || (35..65).contains(&seeds) && (8..28).contains(&alone), "{seeds}, {alone}");
+        assert!(!pauses || (seeds, alone) == (50, 16), "{seeds}, {alone}");
     }
 }

@@ -32,7 +32,7 @@ fn clients_are_targets_only_on_request() {
 
 #[test]
 fn a_swarm_draws_every_combination_and_built_in_faults_stay_the_same() {
-    let usual = || idle().faults(PlanConfig::all()).swarm(&[3, 5]);
+    let usual = || idle().faults(PlanConfig::all()).swarm(&[3, 5]).rare_moments(0);
     let other = CustomFault::new(FaultName::from(format!("command {}", 7))).weight(1_000);
     let simulation = usual().custom_fault(stale().weight(1_000)).custom_fault(other);
     let mut combinations = BTreeSet::new();

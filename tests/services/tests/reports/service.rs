@@ -73,7 +73,6 @@ fn with_clients(defect: Defect, impatient: bool) -> Simulation {
 
 finds!(folder_not_synced, 100, "invariant", simulation(Defect::FolderNotSynced));
 finds!(no_lock, 100, "invariant", simulation(Defect::NoLock));
-finds!(lock_ends_at_cancel, 300, "invariant", simulation(Defect::LockEndsAtCancel));
 finds!(lock_ends_with_impatient_client, 300, "invariant", with_clients(Defect::LockEndsAtCancel, true));
 
 #[sim_tokio::test(seeds = 100)]

@@ -2,7 +2,9 @@
 //!
 //! All servers begin as voters. Timeouts of elections are one to two times `timeout_ms`.
 
+#[expect(clippy::disallowed_methods, reason = "a process uses std")]
 pub mod async_raft;
+#[expect(clippy::disallowed_methods, reason = "a process uses std")]
 pub mod little_raft;
 pub mod raft_io;
 pub mod raft_rs;
@@ -27,6 +29,7 @@ fn all_servers(me: &Node) -> impl Iterator<Item = u64> + use<> {
 }
 
 /// Makes the names of new files durable.
+#[expect(clippy::disallowed_methods, reason = "a process uses std")]
 fn sync_folder() -> std::io::Result<()> {
     std::fs::File::open("/")?.sync_all()
 }

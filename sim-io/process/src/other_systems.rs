@@ -119,6 +119,12 @@ impl Process {
         self
     }
 
+    /// On Linux with glibc: lets threads also switch at atomic instructions.
+    #[must_use]
+    pub fn switches_at_atomics(self) -> Self {
+        self
+    }
+
     /// On Linux with glibc: prints the system calls of the program.
     #[must_use]
     pub fn trace_calls(self) -> Self {

@@ -281,6 +281,14 @@ impl Process {
         self
     }
 
+    /// Lets threads also switch at atomic instructions, as between two locked sections without a system call. On x86-64 only.
+    /// A seed takes seconds longer. `docs/repeats.md` has the method and its limits.
+    #[must_use]
+    pub fn switches_at_atomics(mut self) -> Self {
+        self.settings.timing.switches_at_atomics = true;
+        self
+    }
+
     /// Prints the system calls, signals and exits of the program and its descendants to standard error, as `strace -f` does. The
     /// run does not change. Calls that the simulator does not see, such as `brk`, are missing.
     ///

@@ -11,12 +11,14 @@ use super::run_queue::RunQueue;
 use super::timing::Timing;
 use crate::objects::clock::TimerQueues;
 use crate::output::Output;
+use crate::run::preemption::Atomics;
 
 #[derive(Default)]
 pub(crate) struct Launch {
     /// See [`crate::Process::crashes_between_calls`].
     pub(crate) changes_take_time: bool,
     pub(crate) timing: Timing,
+    pub(crate) atomics: Atomics,
     pub(crate) pace: CallPace,
     pub(crate) timers: Rc<TimerQueues>,
     pub(crate) traces_calls: bool,

@@ -23,6 +23,8 @@ pub(crate) struct Thread {
     pub(crate) cpu: Rc<CpuTime>,
     pub(crate) scheduling: Cell<Scheduling>,
     pub(crate) polling: Polling,
+    /// Since its breakpoints were chosen.
+    pub(crate) breakpoint_hits: Cell<u32>,
     pub(crate) signals: ThreadSignals,
     /// Whether `SA_RESTART` applies to the current call.
     pub(crate) may_restart: Cell<bool>,
@@ -54,6 +56,7 @@ impl Thread {
                 })
                 .into(),
             polling: Polling::default(),
+            breakpoint_hits: Cell::default(),
             may_restart: Cell::default(),
             exit_futex: Cell::default(),
             robust_list: Cell::default(),

@@ -18,6 +18,7 @@ pub(crate) struct TimingOptions {
     pub(crate) processors: Option<u32>,
     pub(crate) timer_slack: Option<Duration>,
     pub(crate) is_fast: bool,
+    pub(crate) switches_at_atomics: bool,
 }
 
 /// The settings of one program in one run.
@@ -30,6 +31,8 @@ pub(crate) struct Timing {
     pub(crate) polling_slack: Duration,
     /// Another thread may run whenever an executable reads a clock.
     pub(crate) switches_at_clocks: bool,
+    /// See [`crate::Process::switches_at_atomics`].
+    pub(crate) switches_at_atomics: bool,
 }
 
 impl Default for Timing {
@@ -39,6 +42,7 @@ impl Default for Timing {
             timer_slack: Duration::from_micros(50),
             polling_slack: Duration::from_millis(1),
             switches_at_clocks: false,
+            switches_at_atomics: false,
         }
     }
 }
@@ -61,6 +65,7 @@ impl TimingOptions {
             processors: self.processors.unwrap_or(drawn.processors),
             timer_slack: self.timer_slack.unwrap_or(drawn.timer_slack),
             polling_slack: if self.timer_slack.is_some() { Duration::ZERO } else { drawn.polling_slack },
+            switches_at_atomics: self.switches_at_atomics,
             ..drawn
         }
     }

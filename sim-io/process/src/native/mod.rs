@@ -20,6 +20,7 @@
 //! | `vdso`, `tsc` | clocks without a system call |
 //! | `tsc_switch` | cheaper switches between the simulator and a node |
 //! | `spin` | threads that wait without a system call |
+//! | `atomics` | finds atomic instructions, and stops a thread at them |
 //! | `fresh` | removes the history of the test process from a fork |
 //! | `inherited` | removes the descriptors and file mappings that a fork inherits |
 //! | `seccomp` | the filter, and system calls of another process |
@@ -45,6 +46,7 @@ pub(crate) mod vdso;
 pub(crate) mod tsc;
 pub(crate) mod tsc_switch;
 pub(crate) mod spin;
+pub(crate) mod atomics;
 mod fresh;
 mod node;
 mod tree;

@@ -89,6 +89,13 @@ pub(super) fn poke(thread: c_int, address: u64, word: [u8; 8]) -> Result<()> {
     unsafe { ptrace(libc::PTRACE_POKETEXT, thread, address as usize, usize::from_ne_bytes(word)) }
 }
 
+#[cfg(target_arch = "x86_64")]
+pub(super) fn set_debug_register(thread: c_int, number: usize, value: u64) -> Result<()> {
+    let offset = std::mem::offset_of!(libc::user, u_debugreg) + number * size_of::<u64>();
+    // SAFETY: only integers.
+    unsafe { ptrace(libc::PTRACE_POKEUSER, thread, offset, value as usize) }
+}
+
 pub(super) fn signal_info(thread: c_int) -> Result<SigInfo> {
     let mut info = SigInfo::default();
     // SAFETY: `SigInfo` has the size of `siginfo_t`.

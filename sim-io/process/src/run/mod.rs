@@ -6,6 +6,7 @@
 //! | `scheduler` | polls the threads that are woken, and releases the processes that have ended |
 //! | `thread` | the life of a thread: calls, answers and signal handlers |
 //! | `watch` | waits while a thread runs |
+//! | `preemption` | switches at atomic instructions |
 //! | `parking` | keeps idle threads from slowing the others |
 //! | `hang` | a thread that makes no call for too long |
 //! | `call_trace` | prints the calls |
@@ -16,6 +17,7 @@ mod shutdown;
 mod scheduler;
 mod thread;
 mod watch;
+pub(crate) mod preemption;
 mod parking;
 mod hang;
 pub(crate) mod call_trace;

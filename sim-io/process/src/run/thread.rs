@@ -15,7 +15,7 @@ use sim_runtime::time::sleep;
 
 use super::parking::Parking;
 use super::watch::next_event;
-use super::{call_trace, hang};
+use super::{call_trace, hang, preemption};
 use crate::abi::{Disposition, Errno, Result, SigInfo, Signal};
 use crate::machine::{Ended, Machine, Thread};
 use crate::native::host_call::HostCall;
@@ -27,17 +27,16 @@ use crate::syscalls::{Context, delay, host, table};
 /// Never returns: the scheduler drops it when the thread has ended.
 pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<Parking>) {
     let process = &thread.process;
-    let mut is_stopped = true;
+    let (mut is_stopped, mut preparation) = (true, None);
     loop {
         if is_stopped {
             while let Some(signal) = next_signal(&thread).await {
                 start_handler(&thread, thread.take_signal(signal.into()).expect("the signal is pending"));
             }
             thread.show_clocks();
-            thread.real.resume();
         }
+        let event = next_event(&machine, &thread, preparation.take()).await;
         is_stopped = true;
-        let event = next_event(&machine, &thread).await;
         hang::note_event(&thread, event.as_ref()).await;
         match event {
             Some(Event::Call(call)) => {
@@ -45,7 +44,8 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
                 let (machine, thread) = (machine.clone(), thread.clone());
                 let ctx = Context { machine, process: process.clone(), thread, memory: process.memory, call };
                 let result = handle(&ctx).await;
-                is_stopped = finish(&ctx, result).await;
+                preparation = preemption::draw(&ctx.thread);
+                is_stopped = finish(&ctx, result, preparation.is_some()).await;
             }
             Some(Event::Fault(info)) => fault(&thread, info),
             Some(Event::Killed(signal)) => process.end(Ended::Killed(signal.0)),
@@ -74,8 +74,9 @@ async fn handle(ctx: &Context) -> Result<Answer> {
     }
 }
 
-/// Answers the call. Returns true if the thread is stopped for a signal handler, and false if it runs.
-async fn finish(ctx: &Context, result: Result<Answer>) -> bool {
+/// Answers the call. Returns true if the thread is stopped, for a signal handler or because it `must_stop`, and false if it
+/// runs.
+async fn finish(ctx: &Context, result: Result<Answer>, must_stop: bool) -> bool {
     let Context { thread, call, .. } = ctx;
     let is_interrupted = result == Err(Errno(libc::EINTR));
     if !is_interrupted || !thread.has_signal_to_handle() {
@@ -90,15 +91,19 @@ async fn finish(ctx: &Context, result: Result<Answer>) -> bool {
         Err(Errno(number)) => Answer::Error(number),
     };
     thread.show_clocks();
-    let send = |answer| match signal {
-        Some(_) => thread.real.answer_and_hold(call, answer),
-        None => thread.real.answer(call, answer).map(|()| thread.real.resume()),
+    let stops = must_stop || signal.is_some();
+    let send = |answer| {
+        if stops {
+            thread.real.answer_and_hold(call, answer)
+        } else {
+            thread.real.answer(call, answer).map(|()| thread.real.resume())
+        }
     };
     if send(answer).or_else(|denial| send(Answer::Error(ctx.report_denial(&denial).0))).is_err() {
         ctx.process.end(Ended::Killed(libc::SIGKILL));
         return true;
     }
-    signal.is_some()
+    stops
 }
 
 /// Waits while the process is stopped, and for ever if it has ended. Returns the signal whose handler runs next.

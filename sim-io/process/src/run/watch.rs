@@ -13,9 +13,11 @@ use sim_runtime::time::sleep;
 use sim_runtime::{Handle, rng};
 
 use super::hang;
+use super::preemption::{self, Preparation};
 use crate::abi::Signal;
 use crate::machine::pace::Probe;
 use crate::machine::{Machine, Thread};
+use crate::native::atomics;
 use crate::native::spin::{Cycle, Detector, Interruption};
 use crate::native::tracee::{Event, LOOK_EVERY};
 use crate::native::tsc::Reading;
@@ -25,9 +27,13 @@ use crate::objects::clock::Clock;
 const SHORTEST_STAY: Duration = Duration::from_micros(10);
 const LONGEST_STAY: Duration = Duration::from_millis(100);
 
-/// Returns the next event of the running thread. `None` if it is stopped, and is to handle its signals and go on.
-pub(super) async fn next_event(machine: &Machine, thread: &Thread) -> Option<Event> {
-    let event = match run(machine, thread).await {
+/// Lets the thread run, and returns its next event. `None` if it is stopped, and is to handle its signals and go on.
+pub(super) async fn next_event(
+    machine: &Machine,
+    thread: &Thread,
+    preparation: Option<Preparation>,
+) -> Option<Event> {
+    let event = match run(machine, thread, preparation).await {
         Ok(event) => event,
         Err(Interruption::Fault(info)) => Some(Event::Fault(*info)),
         Err(Interruption::Killed) => Some(Event::Killed(Signal(libc::SIGKILL))),
@@ -41,10 +47,22 @@ pub(super) async fn next_event(machine: &Machine, thread: &Thread) -> Option<Eve
         pace(thread, Probe::Reading).await;
         return None;
     }
+    if matches!(&event, Some(Event::Fault(info)) if atomics::is_breakpoint(info)) {
+        preemption::hit(thread).await;
+        return None;
+    }
     event
 }
 
-async fn run(machine: &Machine, thread: &Thread) -> Result<Option<Event>, Interruption> {
+async fn run(
+    machine: &Machine,
+    thread: &Thread,
+    preparation: Option<Preparation>,
+) -> Result<Option<Event>, Interruption> {
+    if let Some(preparation) = preparation {
+        preemption::prepare(thread, preparation)?;
+    }
+    thread.real.resume();
     let mut detector = Detector::default();
     let mut patience = if thread.polling.spun.get().is_some() { detector.interval() } else { LOOK_EVERY };
     loop {

@@ -21,6 +21,7 @@ macro_rules! finds {
 
 mod common;
 
+mod bb8_threads;
 mod child_process;
 mod dns_change;
 mod half_open;

@@ -15,25 +15,9 @@ pub(super) struct Footprint {
 impl Footprint {
     /// `None` if a single step would change the instruction's effect, or if that depends on more than registers and known memory.
     pub(super) fn of_next(memory: Memory, registers: &Registers) -> Option<Self> {
-        use iced_x86::{Decoder, DecoderOptions, FlowControl, InstructionInfoFactory, Mnemonic as M};
-        const MAX_BYTES: usize = 15;
-        const PAGE_BYTES: usize = 4_096;
         let start = registers.instruction_pointer();
-        let code = memory
-            .bytes(start, MAX_BYTES)
-            .or_else(|_| memory.bytes(start, PAGE_BYTES - start as usize % PAGE_BYTES))
-            .ok()?;
-        let instruction = Decoder::with_ip(64, &code, start, DecoderOptions::NONE).decode();
-        let enters_kernel = matches!(instruction.mnemonic(), M::Syscall | M::Sysenter)
-            || matches!(instruction.flow_control(), FlowControl::Interrupt | FlowControl::Exception);
-        let notices_steps = matches!(
-            instruction.mnemonic(),
-            M::Pushf | M::Pushfq | M::Popf | M::Popfq | M::Iretq | M::Xbegin
-        );
-        if enters_kernel || notices_steps || matches!(instruction.mnemonic(), M::Rdrand | M::Rdseed) {
-            return None;
-        }
-        let mut factory = InstructionInfoFactory::new();
+        let instruction = steppable(memory, start)?;
+        let mut factory = iced_x86::InstructionInfoFactory::new();
         let data = factory.info(&instruction).used_memory().iter().map(|used| {
             // A step runs one round of a repeated instruction.
             let size = if instruction.is_string_instruction() {
@@ -46,6 +30,27 @@ impl Footprint {
         });
         Some(Self { code: start..instruction.next_ip(), data: data.collect::<Option<_>>()? })
     }
+}
+
+/// The instruction at `start`. `None` if a single step would change its effect, or if that effect is random.
+#[cfg(target_arch = "x86_64")]
+pub(crate) fn steppable(memory: Memory, start: u64) -> Option<iced_x86::Instruction> {
+    use iced_x86::{Decoder, DecoderOptions, FlowControl, Mnemonic as M};
+    const MAX_BYTES: usize = 15;
+    const PAGE_BYTES: usize = 4_096;
+    let code = memory
+        .bytes(start, MAX_BYTES)
+        .or_else(|_| memory.bytes(start, PAGE_BYTES - start as usize % PAGE_BYTES))
+        .ok()?;
+    let instruction = Decoder::with_ip(64, &code, start, DecoderOptions::NONE).decode();
+    let enters_kernel = matches!(instruction.mnemonic(), M::Syscall | M::Sysenter)
+        || matches!(instruction.flow_control(), FlowControl::Interrupt | FlowControl::Exception);
+    let notices_steps =
+        matches!(instruction.mnemonic(), M::Pushf | M::Pushfq | M::Popf | M::Popfq | M::Iretq | M::Xbegin);
+    if enters_kernel || notices_steps || matches!(instruction.mnemonic(), M::Rdrand | M::Rdseed) {
+        return None;
+    }
+    Some(instruction)
 }
 
 /// The value of a register that is part of an address.

@@ -27,6 +27,8 @@ use super::tracee::{LOOK_EVERY, Tracee};
 use crate::abi::{Errno, SigInfo};
 use cycle::State;
 pub(crate) use cycle::{Cycle, Snapshot};
+#[cfg(target_arch = "x86_64")]
+pub(super) use instruction::steppable;
 
 const MIN_INTERVAL: Duration = Duration::from_micros(200);
 /// A thread also uses the processor to stop and to go on. With less than this, it may have done nothing else.

@@ -164,6 +164,11 @@ impl<'a> View<'a> {
         self.handle.now_ns()
     }
 
+    /// The monotonic clock of a node: nanoseconds since its boot, with its drift.
+    pub fn clock_ns(&self, node: NodeId) -> u64 {
+        self.handle.local_ns(node)
+    }
+
     /// The digest of all records so far.
     pub fn behaviour(&self) -> u64 {
         self.trace.digest()
@@ -206,6 +211,9 @@ impl World {
         let upto = self.handle.core.trace.borrow().len();
         self.ask_invariants(|invariant, view, findings| invariant.observe(view, findings));
         let core = &self.handle.core;
+        if std::mem::take(&mut core.findings.borrow_mut().has_new_premise) {
+            self.handle.pass_broken_premise();
+        }
         core.trace.borrow_mut().mark_seen(upto);
         core.events.borrow_mut().forget_distant(core.options.keep_trace);
     }

@@ -30,6 +30,10 @@ use crate::rng::{hash_name, mix};
 use crate::sync::oneshot;
 use crate::trace::WindowHit;
 
+/// The point at which an invariant reports a [premise](crate::verdict::Findings::premise). Its node is the one that left the
+/// latest record. A correct program never reaches it, so reports do not list it as missed.
+pub const PREMISE_BROKEN: Moment = Moment::new("premise broken");
+
 /// A window or point, as one who waited for it gets to know it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Opened {
@@ -122,7 +126,9 @@ impl Windows {
             self.waiters.retain(|waiter| !waiter.tell.is_closed());
             self.sweep_at = SWEEP_FROM.max(2 * self.waiters.len());
         }
-        self.awaited.insert(waiter.name);
+        if waiter.name != PREMISE_BROKEN.name() {
+            self.awaited.insert(waiter.name);
+        }
         self.waiters.push(waiter);
     }
 
@@ -167,8 +173,24 @@ pub struct WindowId {
 }
 
 impl Handle {
-    fn pass_point(&self, name: &'static str) {
-        let opened = Opened { node: self.owner().node, opened_ns: self.now_ns(), expected_ns: None };
+    #[cold]
+    pub(crate) fn pass_broken_premise(&self) {
+        let node = self
+            .core
+            .trace
+            .borrow()
+            .fresh()
+            .1
+            .iter()
+            .map(|record| record.node)
+            .rfind(|node| *node != NodeId::HOST);
+        if let Some(node) = node {
+            self.pass_point(PREMISE_BROKEN.name(), node);
+        }
+    }
+
+    fn pass_point(&self, name: &'static str, node: NodeId) {
+        let opened = Opened { node, opened_ns: self.now_ns(), expected_ns: None };
         let is_awaited = {
             let mut windows = self.core.windows.borrow_mut();
             let count = windows.count(name);
@@ -295,7 +317,7 @@ pub fn window(moment: Moment, expected: Option<Duration>) -> WindowGuard {
 /// within 2 ms. Outside a run nothing happens.
 pub fn point(moment: Moment) {
     if let Some(handle) = context::try_current() {
-        handle.pass_point(moment.name());
+        handle.pass_point(moment.name(), handle.owner().node);
     }
 }
 

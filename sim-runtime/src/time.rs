@@ -204,7 +204,7 @@ impl Handle {
         self.count(DRIFTING, 1);
     }
 
-    fn local_ns(&self, node: NodeId) -> u64 {
+    pub(crate) fn local_ns(&self, node: NodeId) -> u64 {
         self.core.executor.borrow().nodes[node.index()].clock.local_ns(self.now_ns())
     }
 

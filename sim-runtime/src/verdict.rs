@@ -165,6 +165,8 @@ pub struct Findings {
     harms: BTreeMap<u64, u64>,
     /// Of the next violation.
     measured: Option<u64>,
+    /// A premise was broken in the current step.
+    pub(crate) has_new_premise: bool,
     now_ns: u64,
     record: u64,
 }
@@ -265,8 +267,10 @@ impl Findings {
         value.map_err(refused).ok()
     }
 
-    /// A rule was broken; whether harm follows is for others to see.
+    /// A rule was broken; whether harm follows is for others to see. Faults can aim at this moment:
+    /// [`PREMISE_BROKEN`](crate::probe::PREMISE_BROKEN).
     pub fn premise(&mut self, property: &'static str, evidence: impl FnOnce() -> String) {
+        self.has_new_premise = true;
         let count = self.premise.entry(property).or_default();
         *count += 1;
         if *count == 1 {

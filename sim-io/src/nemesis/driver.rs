@@ -78,6 +78,7 @@ pub(crate) async fn run_full(plan: FullPlan, table: Table, deploy: Rc<Deploy>, b
         world: world.clone(),
         net: world.device(),
         disks: world.device(),
+        at_classes: faults_at_classes(&plan),
         plan,
         table,
         deploy,
@@ -106,6 +107,21 @@ pub(crate) async fn run_full(plan: FullPlan, table: Table, deploy: Rc<Deploy>, b
     nemesis.heal().await;
 }
 
+/// Faults with the same aim begin together.
+fn faults_at_classes(plan: &FullPlan) -> BTreeMap<u32, Vec<MomentFault>> {
+    let is_at_class =
+        |fault: &&PlanEntry| matches!(fault.when.automatic(), Some((AutomaticAim::NewClass { .. }, _)));
+    let aimed: Vec<_> = plan.faults.iter().filter(is_at_class).collect();
+    let at = |when: &When| {
+        aimed
+            .iter()
+            .filter(|fault| fault.when == *when)
+            .filter_map(|fault| fault.what.moment_fault())
+            .collect()
+    };
+    aimed.iter().map(|fault| (fault.id, at(&fault.when))).collect()
+}
+
 /// A fault that has begun.
 struct Active {
     /// The name of its kind.
@@ -119,6 +135,8 @@ struct Nemesis {
     net: Rc<Net>,
     disks: Rc<Disks>,
     plan: FullPlan,
+    /// By id of a fault that is aimed at a class: what must fit its moment.
+    at_classes: BTreeMap<u32, Vec<MomentFault>>,
     table: Table,
     deploy: Rc<Deploy>,
     /// By id of the fault.
@@ -140,11 +158,7 @@ impl Striker for Nemesis {
     }
 
     fn fits(&self, id: u32, moment: &Passed<'_>) -> bool {
-        // Faults with the same aim begin together.
-        let when = &self.fault(id).when;
-        let together = self.plan.faults.iter().filter(|fault| fault.when == *when);
-        !self.is_client(moment.call.owner.node)
-            && together.filter_map(|fault| fault.what.moment_fault()).all(|fault| fault.fits(moment))
+        !self.is_client(moment.call.owner.node) && self.at_classes[&id].iter().all(|fault| fault.fits(moment))
     }
 
     fn found(&self, id: u32, moment: MomentAim<'static>, node: NodeId) {
@@ -193,7 +207,8 @@ impl Nemesis {
     fn declare_counters(&self) {
         let kinds = self.plan.kinds.iter().copied().map(Kind::BuiltIn);
         let kinds = kinds.chain(self.table.enabled_custom().map(|(kind, _)| kind));
-        let kinds = kinds.chain(self.plan.faults.iter().map(|fault| self.table.kind_of(&fault.what)));
+        let expected = self.plan.faults.iter().filter(|fault| !fault.when.awaits_premise());
+        let kinds = kinds.chain(expected.map(|fault| self.table.kind_of(&fault.what)));
         let kinds: BTreeMap<_, _> = kinds.map(|kind| (kind.number(), kind)).collect();
         for counter in
             kinds.values().flat_map(|kind| kind.expected_counters(self.plan.servers, self.plan.clients))
@@ -203,8 +218,9 @@ impl Nemesis {
         if self.plan.faults.iter().any(|fault| self.stops_a_client(&fault.what)) {
             self.world.count(CLIENTS, 0);
         }
-        let aimed = self.plan.faults.iter().filter(|fault| fault.when.is_aimed()).map(|fault| fault.id);
-        self.unfired.borrow_mut().extend(aimed);
+        let aimed =
+            self.plan.faults.iter().filter(|fault| fault.when.is_aimed() && !fault.when.awaits_premise());
+        self.unfired.borrow_mut().extend(aimed.map(|fault| fault.id));
         if !self.unfired.borrow().is_empty() {
             self.world.count(FIRED, 0);
         }
@@ -291,6 +307,10 @@ impl Nemesis {
     async fn next(&self, name: Moment, node: Option<NodeId>) -> Opened {
         loop {
             let opened = probe::next(name, node).await;
+            // The invariant may have noticed it in a record of a client, which the plan need not strike.
+            if name == probe::PREMISE_BROKEN && self.is_client(opened.node) {
+                continue;
+            }
             let now_ns = self.world.now_ns();
             if !self.plan.take_turns || self.taken.borrow_mut().insert(name, now_ns) != Some(now_ns) {
                 return opened;

@@ -188,8 +188,12 @@ impl Definition for CutLink {
         cluster.cut_links(Links::Between { one: self.one.clone(), other: self.other.clone() })
     }
     fn describe(&self, words: &Words<'_>) -> String {
-        let (one, other) = (words.who(&self.one), words.who(&self.other));
-        format!("{one} and {other} cannot reach each other {}", words.lasts())
+        let (one, other) = words.ends(&self.one, &self.other);
+        if words.is_one(&self.other) {
+            format!("{one} and {other} cannot reach each other {}", words.lasts())
+        } else {
+            format!("{one} cannot reach or hear {other} {}", words.lasts())
+        }
     }
     fn milder(&self) -> Vec<Fault> {
         let one_way = |from: &Target, to: &Target| CutOneWay { from: from.clone(), to: to.clone() }.into();
@@ -209,7 +213,8 @@ impl Definition for CutOneWay {
         cluster.cut_links(Links::OneWay { from: self.from.clone(), to: self.to.clone() })
     }
     fn describe(&self, words: &Words<'_>) -> String {
-        format!("{} cannot reach {} {}", words.who(&self.from), words.who(&self.to), words.lasts())
+        let (from, to) = words.ends(&self.from, &self.to);
+        format!("{from} cannot reach {to} {}", words.lasts())
     }
 }
 

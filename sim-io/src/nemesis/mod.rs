@@ -14,7 +14,7 @@
 //! | `table`, `full_plan` | built-in and custom faults as one table of kinds and one plan, for all modules below |
 //! | [`plan`] | a list of faults from a seed, and its simpler variants |
 //! | `draws` | draws one fault of a plan |
-//! | `rare_moments` | the further faults of some seeds, which are aimed at classes of moments |
+//! | `rare_moments` | the further faults of some seeds, which are aimed at classes of moments and at broken premises |
 //! | [`Incident`] | a deployment, an outage of a zone, .., composed of faults |
 //! | `driver` | [`run`]: begins and ends faults |
 //! | `deploy` | graceful stops in a rolling deploy |

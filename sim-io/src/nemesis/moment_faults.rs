@@ -1,5 +1,5 @@
-//! Faults that exist only at an automatic moment: a message is lost or held back, a caller goes away, a write or sync
-//! fails, a sync is slow.
+//! Faults that exist only at an automatic moment: a message is lost or held back, a caller goes away now or later, a write
+//! or sync fails, a sync is slow.
 //!
 //! They are custom faults that every simulation defines, for sweeps and for rare moments. Anywhere but at a fitting moment they
 //! find nothing to do.
@@ -23,15 +23,16 @@ pub(crate) enum MomentFault {
     CallerGone,
     IoError,
     SlowSync,
+    CallerGivesUp,
 }
 
 /// The parameter of [`MomentFault::CallerGone`]: which of the callers that wait, from 0 for the oldest.
 pub(crate) const CALLER: &str = "caller";
 pub(crate) const MOST_CALLERS: usize = 8;
 
-static KINDS: LazyLock<[(MomentFault, CustomKind); 5]> = LazyLock::new(|| {
+static KINDS: LazyLock<[(MomentFault, CustomKind); 6]> = LazyLock::new(|| {
     use MomentFault::*;
-    [Lost, HeldBack, CallerGone, IoError, SlowSync].map(|fault| {
+    [Lost, HeldBack, CallerGone, IoError, SlowSync, CallerGivesUp].map(|fault| {
         let mut kind = CustomKind { weight: 0, has_action: true, ..CustomKind::new(fault.name()) };
         if fault == CallerGone {
             kind.parameters.insert(CALLER.to_owned(), 0..=MOST_CALLERS as u64 - 1);
@@ -48,6 +49,7 @@ impl MomentFault {
             Self::CallerGone => "moment: caller gone",
             Self::IoError => "moment: io error",
             Self::SlowSync => "moment: slow sync",
+            Self::CallerGivesUp => "moment: caller gives up",
         })
     }
 
@@ -69,13 +71,13 @@ impl MomentFault {
             Self::Lost | Self::HeldBack => moment.call.may_fail && moment.call.kind.sends(),
             Self::IoError => moment.call.may_fail && !moment.call.kind.sends(),
             Self::SlowSync => moment.call.kind == MomentKind::Sync,
-            Self::CallerGone => moment.callers > 0,
+            Self::CallerGone | Self::CallerGivesUp => moment.callers > 0,
         }
     }
 
     /// Whether it changes the call of its moment, and so begins during that call.
     pub(super) fn changes_call(self) -> bool {
-        self != Self::CallerGone
+        !matches!(self, Self::CallerGone | Self::CallerGivesUp)
     }
 }
 
@@ -91,7 +93,7 @@ impl Actions for MomentFault {
             Self::Lost | Self::HeldBack => call.is_some_and(MomentKind::sends),
             Self::IoError => call.is_some_and(|kind| !kind.sends()),
             Self::SlowSync => call == Some(MomentKind::Sync),
-            Self::CallerGone => !callers(&world, node).is_empty(),
+            Self::CallerGone | Self::CallerGivesUp => !callers(&world, node).is_empty(),
         }
     }
 
@@ -102,6 +104,7 @@ impl Actions for MomentFault {
             Self::CallerGone => "loses the connection of a caller that waits for an answer",
             Self::IoError => "gets an I/O error",
             Self::SlowSync => "has a sync held up",
+            Self::CallerGivesUp => "has a caller that resets its connection after it has waited",
         };
         phrase.to_owned()
     }
@@ -119,6 +122,10 @@ impl Actions for MomentFault {
                 let callers = callers(&world, fault.node);
                 let caller = callers[fault.value(CALLER) as usize % callers.len()];
                 world.device::<Tcp>().reset_connection(&world, caller);
+            }
+            Self::CallerGivesUp => {
+                let oldest = callers(&world, fault.node)[0];
+                return Box::new(move || world.device::<Tcp>().reset_connection(&world, oldest));
             }
         }
         Box::new(|| {})

@@ -11,7 +11,7 @@
 
 use serde::{Deserialize, Serialize};
 use sim_runtime::NodeId;
-use sim_runtime::probe::{Moment, Role};
+use sim_runtime::probe::{Moment, PREMISE_BROKEN, Role};
 
 use super::faults::Fault;
 use crate::moments::AutomaticAim;
@@ -108,6 +108,11 @@ impl When {
     /// Whether it waits for something that may never come.
     pub fn is_aimed(&self) -> bool {
         !matches!(self, Self::At { .. })
+    }
+
+    /// Whether it waits for something that a correct program never does.
+    pub(crate) fn awaits_premise(&self) -> bool {
+        matches!(self, Self::Point { name, .. } if *name == PREMISE_BROKEN)
     }
 
     /// The automatic moment that it waits for, and on which node.

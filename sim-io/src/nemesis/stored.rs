@@ -13,8 +13,9 @@ use sim_runner::scenario::Timeline;
 use sim_runtime::condition::{Override, Set};
 
 use super::custom::FaultName;
+use super::incident::Incident;
 use super::plan::Plan;
-use super::planned::{Target, When};
+use super::planned::{PlannedFault, Target, When};
 
 const PREFIX: &str = "custom fault ";
 
@@ -58,9 +59,7 @@ impl PlannedCustomFault {
     /// Adds it to a timeline. If its id is 0, it gets one that is free.
     pub fn add_to<C>(mut self, timeline: &mut Timeline<C, Plan>) {
         if self.id == 0 {
-            let custom = Self::all_in(timeline).into_iter().map(|fault| fault.id);
-            let ids = timeline.plan.faults.iter().map(|fault| fault.id).chain(custom);
-            self.id = ids.max().unwrap_or(0).saturating_add(1);
+            self.id = free_id(timeline);
         }
         let place = timeline.overrides.iter().take_while(|edit| holds_fault(edit)).count();
         timeline.overrides.insert(place, self.encode());
@@ -88,6 +87,24 @@ impl PlannedCustomFault {
     pub(crate) fn decode(edit: &Override) -> Option<serde_json::Result<Self>> {
         json_of(edit).map(serde_json::from_str)
     }
+}
+
+impl PlannedFault {
+    /// Adds it to a timeline. If its id is 0, it gets one that is free.
+    pub fn add_to<C>(mut self, timeline: &mut Timeline<C, Plan>) {
+        if self.id == 0 {
+            self.id = free_id(timeline);
+        }
+        timeline.plan.faults.push(self);
+    }
+}
+
+fn free_id<C>(timeline: &Timeline<C, Plan>) -> u32 {
+    let custom = PlannedCustomFault::all_in(timeline).into_iter().map(|fault| fault.id);
+    let ids = timeline.plan.faults.iter().map(|fault| fault.id).chain(custom);
+    let (next, deploy) = (ids.max().unwrap_or(0).saturating_add(1), Incident::RollingDeploy.ids());
+    // A kill with such an id is a step of that deploy.
+    if deploy.contains(&next) { deploy.end } else { next }
 }
 
 /// Whether an override holds a custom fault.

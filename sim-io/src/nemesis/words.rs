@@ -115,13 +115,28 @@ impl Words<'_> {
         }
     }
 
+    /// The two ends of some links. A node has no link to itself, so it is not named among the others.
+    pub(super) fn ends(&self, one: &Target, other: &Target) -> (String, String) {
+        let end = |end: &Target, opposite: &Target| match (end, opposite) {
+            (Target::Nodes(nodes), Target::Nodes(single)) if nodes.len() > 1 && single.len() == 1 => {
+                self.list(&nodes.iter().copied().filter(|node| *node != single[0]).collect::<Vec<_>>())
+            }
+            _ => self.who(end),
+        };
+        (end(one, other), end(other, one))
+    }
+
     pub(super) fn links(&self, links: &Links) -> String {
         match links {
             Links::Of(target) => format!("to and from {}", self.who(target)),
             Links::Between { one, other } => {
-                format!("between {} and {}", self.who(one), self.who(other))
+                let (one, other) = self.ends(one, other);
+                format!("between {one} and {other}")
             }
-            Links::OneWay { from, to } => format!("from {} to {}", self.who(from), self.who(to)),
+            Links::OneWay { from, to } => {
+                let (from, to) = self.ends(from, to);
+                format!("from {from} to {to}")
+            }
         }
     }
 }
@@ -129,7 +144,9 @@ impl Words<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::nemesis::faults::{CutOneWay, Drift, Fault, LossBurst, Partition, PowerOff, WallStep};
+    use crate::nemesis::faults::{
+        CutLink, CutOneWay, Drift, Fault, LossBurst, Partition, PowerOff, WallStep,
+    };
 
     fn told(what: Fault) -> String {
         let fault = PlannedFault { id: 1, when: When::At { at_ns: 0 }, what, lasts_us: 120_000 };
@@ -148,6 +165,10 @@ mod tests {
             (
                 CutOneWay { from: nodes(&[1, 3]), to: nodes(&[2]) }.into(),
                 "n1 and n3 cannot reach n2 for 120 ms",
+            ),
+            (
+                CutLink { one: nodes(&[2]), other: nodes(&[1, 2, 3]) }.into(),
+                "n2 cannot reach or hear n1 and n3 for 120 ms",
             ),
             (PowerOff { target: nodes(&[1, 2, 3]) }.into(), "n1, n2 and n3 lose power for 120 ms"),
             (

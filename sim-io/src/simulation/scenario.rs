@@ -10,23 +10,33 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
-use super::{Parameters, Simulation, SimulationConfig, SimulationTimeline, reduce};
+use super::{Draws, Parameters, Simulation, SimulationConfig, SimulationTimeline, reduce};
 use crate::nemesis::{FaultKind, FullEdit, FullPlan, Plan, Table, is_custom_counter};
 use crate::story::{Limit, Style};
 
 impl<P: Parameters> Simulation<P> {
-    /// The configuration of a seed, and the table with the weights that custom faults have in it.
-    fn configure_seed(&self, seed: u64) -> (SimulationConfig<P>, Table) {
-        let mut table = self.custom_faults.table.clone();
-        let config = self.choices.configure(seed, self.config.clone(), &mut table);
+    /// The configuration of a seed, the table with the weights that custom faults have in it, and its draws.
+    fn configure_seed(&self, seed: u64) -> (SimulationConfig<P>, Table, Draws) {
+        let (mut table, mut draws) = (self.custom_faults.table.clone(), Draws::new(seed));
+        let config = self.choices.configure(&mut draws, self.config.clone(), &mut table);
         self.custom_faults.draw_candidates(seed, config.processes, &mut table);
-        (config, table)
+        (config, table, draws)
     }
 
-    fn full_plan(&self, seed: u64, config: &SimulationConfig<P>, table: &Table) -> FullPlan {
+    fn with_faults(
+        &self,
+        seed: u64,
+        config: SimulationConfig<P>,
+        table: &Table,
+        draws: &Draws,
+    ) -> SimulationTimeline<P> {
         let mut plan = FullPlan::derive(seed, &config.faults, table);
         plan.aim_at_rare_moments(seed, &config.faults, self.choices.rare_moments_percent);
-        plan
+        let mut timeline = plan.into_timeline(seed, config);
+        if let Some(draw) = self.choices.draw_faults.as_ref().filter(|_| !timeline.plan.kinds.is_empty()) {
+            draw(draws, &mut timeline);
+        }
+        timeline
     }
 }
 
@@ -39,12 +49,12 @@ impl<P: Parameters> Scenario for Simulation<P> {
     }
 
     fn plan(&self, seed: u64, config: &SimulationConfig<P>) -> Plan {
-        self.full_plan(seed, config, &Table::default()).built_in()
+        self.with_faults(seed, config.clone(), &Table::default(), &self.configure_seed(seed).2).plan
     }
 
     fn timeline(&self, seed: u64) -> SimulationTimeline<P> {
-        let (config, table) = self.configure_seed(seed);
-        self.full_plan(seed, &config, &table).into_timeline(seed, config)
+        let (config, table, draws) = self.configure_seed(seed);
+        self.with_faults(seed, config, &table, &draws)
     }
 
     fn run(&self, timeline: &SimulationTimeline<P>, context: &RunContext) -> RunReport {
@@ -130,7 +140,7 @@ impl<P: Parameters> Scenario for Simulation<P> {
         at_ns: u64,
         stream: &mut Stream,
     ) -> Option<Value> {
-        let (plan, (_, table)) = (FullPlan::of(timeline), self.configure_seed(timeline.seed));
+        let (plan, (_, table, _)) = (FullPlan::of(timeline), self.configure_seed(timeline.seed));
         let edit = FullEdit::draw(&plan, &timeline.config.faults, &table, node, at_ns, stream)?;
         Some(serde_json::to_value(edit).expect("an edit is plain data"))
     }
@@ -159,7 +169,7 @@ impl<P: Parameters> Scenario for Simulation<P> {
             return None;
         }
         let edit: FullEdit = serde_json::from_value(edit.clone()).ok()?;
-        let (plan, (_, table)) = (FullPlan::of(timeline), self.configure_seed(timeline.seed));
+        let (plan, (_, table, _)) = (FullPlan::of(timeline), self.configure_seed(timeline.seed));
         Some(edit.apply(&plan, &timeline.config.faults, &table, node, at_ns)?.put_in(timeline))
     }
 

@@ -16,7 +16,9 @@ use std::time::Duration;
 use sim_runtime::schedule::Schedule;
 
 use super::surroundings::{Surroundings, per_million};
-use super::{Draws, Parameters, Simulation, SimulationConfig, bad_disks, lasting, millis};
+use super::{
+    Draws, Parameters, Simulation, SimulationConfig, SimulationTimeline, bad_disks, lasting, millis,
+};
 use crate::nemesis::{PlanConfig, Table};
 
 /// Which ready task runs next; the horizon is filled in.
@@ -32,6 +34,7 @@ const SCHEDULES: [Schedule; 8] = {
 const SOME_MOMENTS: &str = "some moments";
 
 type Draw<P> = Box<dyn Fn(&Draws, &mut SimulationConfig<P>) + Send + Sync>;
+type DrawFaults<P> = Box<dyn Fn(&Draws, &mut SimulationTimeline<P>) + Send + Sync>;
 
 /// What seeds may choose from, and shrinking may return to.
 pub(super) struct Choices<P> {
@@ -43,6 +46,7 @@ pub(super) struct Choices<P> {
     has_timeout: bool,
     pursuits: Vec<(&'static str, PlanConfig)>,
     draw: Option<Draw<P>>,
+    pub(super) draw_faults: Option<DrawFaults<P>>,
     bad_disks_percent: u32,
     lost_disks_percent: u32,
     pub(super) lasting_faults_percent: u32,
@@ -59,6 +63,7 @@ impl<P> Default for Choices<P> {
             has_timeout: false,
             pursuits: Vec::new(),
             draw: None,
+            draw_faults: None,
             bad_disks_percent: 0,
             lost_disks_percent: 0,
             lasting_faults_percent: 0,
@@ -98,6 +103,29 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
+    /// Faults of the program's own choice: combinations, and faults that fit its parameters. Called for each seed that has
+    /// built-in faults, when these are drawn. It may add and remove faults, and must leave the configuration as it is.
+    ///
+    /// ```
+    /// # use sim_io::nemesis::{Target, When, faults::Kill, PlannedFault};
+    /// # use sim_io::{PlanConfig, Scenario, Simulation, probe::PREMISE_BROKEN};
+    /// let simulation = Simulation::new("store").processes(3, |_| async {}).faults(PlanConfig::all());
+    /// let simulation = simulation.draw_faults(|draws, timeline| {
+    ///     let when = When::Point { name: PREMISE_BROKEN, after_ns: 0, delay_us: 0 };
+    ///     let (what, lasts_us) = (Kill { target: Target::Hit }.into(), draws.doubling("downtime", 100, 9_000));
+    ///     PlannedFault { id: 0, when, what, lasts_us }.add_to(timeline);
+    /// });
+    /// assert!(simulation.timeline(1).plan.faults.last().is_some_and(|fault| fault.when.is_aimed()));
+    /// ```
+    #[must_use]
+    pub fn draw_faults(
+        mut self,
+        draw: impl Fn(&Draws, &mut SimulationTimeline<P>) + Send + Sync + 'static,
+    ) -> Self {
+        self.choices.draw_faults = Some(Box::new(draw));
+        self
+    }
+
     /// How long the program waits before it takes silence for a failure: an election timeout, a lease. Programs read it from
     /// [`SimulationConfig::timeout_ms`]. A [`Simulation::swarm`] draws it from a third to five times as long, and makes
     /// latencies, syncs and faults longer or shorter in proportion.
@@ -117,7 +145,7 @@ impl<P: Parameters> Simulation<P> {
     }
 
     /// So many percent of the seeds have further faults, which begin right after rare calls of a process, such as the truncation
-    /// inside `fs::write`. The default is 25. See [the guide](crate::guide::sweep#rare-moments-in-every-campaign).
+    /// inside `fs::write`, and after broken premises. The default is 25. See [the guide](crate::guide::sweep#rare-moments-in-every-campaign).
     ///
     /// # Panics
     /// If it is more than 100.
@@ -154,23 +182,23 @@ impl<P: Parameters> Simulation<P> {
 }
 
 impl<P: Parameters> Choices<P> {
-    /// The configuration of `seed`, where the simulation says `config`. Sets the weights of custom faults in `table`.
+    /// The configuration that `draws` choose, where the simulation says `config`. Sets their pursuit, and the weights of custom
+    /// faults in `table`.
     pub(super) fn configure(
         &self,
-        seed: u64,
+        draws: &mut Draws,
         mut config: SimulationConfig<P>,
         table: &mut Table,
     ) -> SimulationConfig<P> {
-        let mut draws = Draws::new(seed);
         let duration_ms = config.faults.heal_at_ms;
         if !self.processes.is_empty() {
-            self.draw_surroundings(&mut draws, &mut config, table);
+            self.draw_surroundings(draws, &mut config, table);
         }
-        self.draw_lasting_conditions(&draws, &mut config);
+        self.draw_lasting_conditions(draws, &mut config);
         if !self.processes.is_empty() {
             if let Some(draw) = &self.draw {
                 let was_none = config.faults.is_none();
-                draw(&draws, &mut config);
+                draw(draws, &mut config);
                 if !was_none && config.faults.is_none() {
                     table.disable_custom();
                 }
@@ -183,7 +211,7 @@ impl<P: Parameters> Choices<P> {
             }
         }
         if self.clock_drift_percent > 0 {
-            bad_disks::draw_clocks(&draws, &mut config, self.clock_drift_percent);
+            bad_disks::draw_clocks(draws, &mut config, self.clock_drift_percent);
         }
         config.faults = config.faults.for_nodes(config.processes, config.workloads);
         config

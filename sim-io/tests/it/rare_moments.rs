@@ -1,4 +1,4 @@
-//! Some seeds of every simulation have faults at rare moments.
+//! Some seeds of every simulation have faults at rare moments, and after broken premises.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -8,6 +8,8 @@ use sim_io::nemesis::{PlannedCustomFault, When};
 use sim_io::net::UdpSocket;
 use sim_io::time::sleep;
 use sim_io::{FaultKind, PlanConfig, Scenario, Simulation, fs};
+use sim_runtime::invariant::{Cursor, Invariant, View};
+use sim_runtime::verdict::Findings;
 
 /// Sends all the time, and rarely replaces a file. A kill between the two calls that do so leaves it empty.
 async fn keeper() -> io::Result<()> {
@@ -66,21 +68,66 @@ fn a_timeline_that_names_the_calls_repeats_the_run() {
 fn the_faults_are_of_enabled_kinds_and_change_no_other() {
     for kinds in [&[][..], &[FaultKind::Partition], &[FaultKind::Pause, FaultKind::Drift]] {
         let (with, without) = (keeping(kinds), keeping(kinds).rare_moments(0));
-        let (mut seeds, mut alone, mut struck_by) = (0, 0, BTreeSet::new());
+        let (mut seeds, mut struck_by) = (0, BTreeSet::new());
         for seed in 1..=200 {
             let mut timeline = with.timeline(seed);
             assert_eq!(timeline.plan, with.plan(seed, &timeline.config));
             assert!(PlannedCustomFault::all_in(&timeline).is_empty());
-            let added: Vec<_> =
-                timeline.plan.faults.extract_if(.., |fault| is_at_a_class(&fault.when)).collect();
-            let is_alone = !added.is_empty() && timeline.plan.faults.is_empty();
-            assert!(is_alone || timeline == without.timeline(seed), "seed {seed}");
-            alone += u32::from(is_alone);
+            let added: Vec<_> = timeline.plan.faults.extract_if(.., |fault| fault.when.is_aimed()).collect();
+            assert_eq!(timeline, without.timeline(seed), "seed {seed}");
             seeds += u32::from(!added.is_empty());
             struck_by.extend(added.iter().map(|fault| fault.what.kind()));
         }
         let pauses = kinds.contains(&FaultKind::Pause);
         assert_eq!(struck_by, BTreeSet::from_iter(pauses.then_some(FaultKind::Pause)));
-        assert!(!pauses || (seeds, alone) == (50, 16), "{seeds}, {alone}");
+        assert!(!pauses || seeds == 50, "{seeds}");
     }
+}
+
+/// Reports a premise for each event `careless`.
+#[derive(Default)]
+struct Careful(Cursor);
+
+impl Invariant for Careful {
+    fn name(&self) -> &'static str {
+        "careful"
+    }
+
+    fn observe(&mut self, view: &View<'_>, found: &mut Findings) {
+        view.unexpected("careless", &mut self.0).for_each(|_| found.premise("careful", String::new));
+    }
+}
+
+#[test]
+fn a_fault_follows_a_broken_premise_of_a_process_and_not_of_a_workload() {
+    async fn be_careless(is_careless: bool) {
+        sleep(Duration::from_millis(950)).await;
+        if is_careless {
+            tracing::info!("careless");
+        }
+        sleep(Duration::from_millis(100)).await;
+    }
+    let struck = |careless: u16| {
+        let faults = PlanConfig::only(&[FaultKind::Isolate]);
+        let simulation = Simulation::new("careless")
+            .processes(3, move |me| be_careless(me.id.0 == careless))
+            .workloads(1, move |me| be_careless(me.id.0 == careless))
+            .invariant(Careful::default)
+            .faults(faults)
+            .duration(Duration::from_secs(1))
+            .draw_faults(|_, timeline| {
+                timeline.plan.faults.retain(|fault| matches!(fault.when, When::Point { .. }))
+            });
+        let coverage = simulation.run_seed(4).coverage;
+        assert_eq!(coverage.get("aimed faults never fired"), 0);
+        let began = simulation
+            .concrete(&simulation.timeline(4))
+            .into_iter()
+            .next()
+            .filter(|_| coverage.get("isolations") > 0);
+        let faults = began.into_iter().flat_map(|timeline| timeline.plan.faults);
+        faults.flat_map(|fault| fault.what.nodes()).map(|node| node.0).collect::<BTreeSet<_>>()
+    };
+    assert_eq!(struck(2), BTreeSet::from([2]));
+    assert_eq!([struck(4), struck(0)], [BTreeSet::new(), BTreeSet::new()]);
 }

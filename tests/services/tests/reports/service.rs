@@ -75,6 +75,28 @@ finds!(folder_not_synced, 100, "invariant", simulation(Defect::FolderNotSynced))
 finds!(no_lock, 100, "invariant", simulation(Defect::NoLock));
 finds!(lock_ends_with_impatient_client, 300, "invariant", with_clients(Defect::LockEndsAtCancel, true));
 
+#[sim_tokio::test]
+#[ignore = "takes a minute; `.ci/long services` runs it"]
+fn slow_lock_ends_at_cancel() {
+    must_find(simulation(Defect::LockEndsAtCancel), 300, "invariant");
+}
+
+#[sim_tokio::test]
+#[ignore = "takes a minute; `.ci/long services` runs it"]
+fn slow_lock_ends_when_client_gives_up() {
+    let faults = PlanConfig::all().with(Incident::ClientGivesUp);
+    must_find(simulation(Defect::LockEndsAtCancel).faults(faults), 300, "invariant");
+}
+
+/// The seed that the first of these two finds.
+#[sim_tokio::test]
+fn a_caller_gives_up_during_a_slow_sync() {
+    let [defective, correct] =
+        [Defect::LockEndsAtCancel, Defect::None].map(|defect| simulation(defect).run_seed(196));
+    assert!(defective.coverage.get("custom fault: moment: caller gives up") > 0);
+    assert!(defective.findings.category().is_failure() && !correct.findings.category().is_failure());
+}
+
 #[sim_tokio::test(seeds = 100)]
 fn control() -> Simulation {
     simulation(Defect::None)

@@ -16,9 +16,12 @@ use crate::file::suggestion;
 const REGISTERS: u64 = 3;
 const ACCOUNTS: u64 = 5;
 const FIRST_BALANCE: i64 = 20;
-/// Transactions use so many keys at a time, and move on by one key after so many operations of each client.
+/// Transactions use so many keys at a time, and move on by one key after so many operations of each client, by seed. The first append
+/// to a key creates it, which most databases treat differently from an update.
 const ACTIVE_LISTS: u64 = 3;
-const OPERATIONS_PER_LIST: u64 = 8;
+const OPERATIONS_PER_LIST: [u64; 3] = [8, 2, 1];
+/// A client may take a round trip for each, within the timeout of one operation.
+const LISTS_PER_FINAL_READ: usize = 12;
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Kind {
@@ -84,6 +87,7 @@ pub(crate) enum Operation {
 /// The place of an operation in a run.
 #[derive(Copy, Clone)]
 pub(crate) struct Slot {
+    pub(crate) seed: u64,
     pub(crate) number: u64,
     /// No other operation has it.
     pub(crate) unique: i64,
@@ -97,6 +101,8 @@ pub(crate) struct Ledger {
     delivered: BTreeSet<i64>,
     sum: i64,
     registers: BTreeMap<u64, i64>,
+    /// Acknowledged appends, by key.
+    lists: BTreeMap<u64, BTreeSet<i64>>,
 }
 
 impl Workload {
@@ -167,7 +173,7 @@ impl Workload {
             Self::Queue { .. } if percent < 40 => Operation::Dequeue,
             Self::ListAppend(_) => {
                 let step = |step| {
-                    let key = slot.number / OPERATIONS_PER_LIST + stream.below(ACTIVE_LISTS);
+                    let key = slot.number / operations_per_list(slot.seed) + stream.below(ACTIVE_LISTS);
                     (key, (stream.below(2) == 0).then_some(slot.unique * 10 + step))
                 };
                 Operation::Transaction((0..=(percent % 4) as i64).map(step).collect())
@@ -195,14 +201,18 @@ impl Workload {
     }
 
     /// Reads that together cover the first `operations` of each client.
-    pub(crate) fn final_reads(self, operations: u64) -> Vec<Operation> {
+    pub(crate) fn final_reads(self, seed: u64, operations: u64) -> Vec<Operation> {
         match self {
             Self::Register => (0..REGISTERS).map(|key| Operation::ReadKey { key }).collect(),
             Self::Set { .. } | Self::Counter { .. } | Self::Bank => vec![Operation::Read],
             Self::Queue { .. } => vec![Operation::Drain],
             Self::ListAppend(_) => {
-                let keys = 0..operations / OPERATIONS_PER_LIST + ACTIVE_LISTS;
-                vec![Operation::Transaction(keys.map(|key| (key, None)).collect())]
+                let keys = 0..operations / operations_per_list(seed) + ACTIVE_LISTS;
+                let reads: Vec<_> = keys.map(|key| (key, None)).collect();
+                reads
+                    .chunks(LISTS_PER_FINAL_READ)
+                    .map(|reads| Operation::Transaction(reads.to_vec()))
+                    .collect()
             }
         }
     }
@@ -228,8 +238,13 @@ impl Workload {
         if !self.keeps_appends() {
             return Vec::new();
         }
-        let lists = result.as_array().into_iter().flatten().filter_map(|step| step[2].as_array());
-        ledger.elements.difference(&lists.flatten().filter_map(Value::as_i64).collect()).copied().collect()
+        let mut lost = Vec::new();
+        for step in result.as_array().into_iter().flatten() {
+            if let Some(appended) = step[1].as_u64().and_then(|key| ledger.lists.get(&key)) {
+                lost.extend(appended.difference(&BTreeSet::deserialize(&step[2]).unwrap_or_default()));
+            }
+        }
+        lost
     }
 
     /// Whether the result of a final read has all acknowledged writes.
@@ -281,6 +296,10 @@ impl Workload {
             _ => Ok(operation.in_history()),
         }
     }
+}
+
+fn operations_per_list(seed: u64) -> u64 {
+    *Stream::derive(seed, "operations per list").pick(&OPERATIONS_PER_LIST)
 }
 
 impl Operation {
@@ -361,7 +380,7 @@ impl Ledger {
                 }
             }
             Operation::Transaction(ref steps) => {
-                self.elements.extend(steps.iter().filter_map(|(_, appended)| *appended))
+                steps.iter().for_each(|(key, appended)| self.lists.entry(*key).or_default().extend(appended));
             }
             Operation::Write { key, value } | Operation::Cas { key, new: value, .. } => {
                 self.registers.insert(key, value);

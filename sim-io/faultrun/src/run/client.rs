@@ -113,7 +113,7 @@ impl Driver<'_> {
     async fn run(mut self) {
         let context = self.context;
         if context.read(|state| state.ready_ns.is_none()) {
-            let probe = self.workload.final_reads(0).remove(0);
+            let probe = self.workload.final_reads(Handle::current().seed(), 0).remove(0);
             while self.attempt(&probe, None, Lag::IsRecorded).await.is_none() {
                 self.session.pause(RETRY).await;
             }
@@ -138,7 +138,7 @@ impl Driver<'_> {
         self.session
             .idle(context.until(|state| context.client_before(Stage::Reading, state).is_none()))
             .await;
-        for read in self.workload.final_reads(self.me.config().operations) {
+        for read in self.workload.final_reads(Handle::current().seed(), self.me.config().operations) {
             self.read_finally(&read).await;
         }
     }
@@ -183,8 +183,9 @@ impl Driver<'_> {
         let most =
             u64::from(test.operations) + (test.recovery_timeout.as_millis() / RETRY.as_millis()) as u64 + 2;
         let unique = u64::from(self.me.workload()) * 10_u64.pow(most.max(number).ilog10() + 1) + number;
-        let stream = Stream::derive(mix(Handle::current().seed(), unique), "operation");
-        (Slot { number, unique: unique as i64 }, stream)
+        let seed = Handle::current().seed();
+        let stream = Stream::derive(mix(seed, unique), "operation");
+        (Slot { seed, number, unique: unique as i64 }, stream)
     }
 
     /// One write outside the schedule. Returns whether it was acknowledged.

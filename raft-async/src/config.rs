@@ -63,8 +63,8 @@ pub struct Config {
     /// Size of the parts in which a snapshot is sent. The size of a frame limits it, too.
     #[serde(default = "default_chunk_bytes", skip_serializing_if = "is_default_chunk")]
     pub snapshot_chunk_bytes: usize,
-    /// Time without commands after which a session ends that the cluster has opened, give or take a quarter (thesis, §6.3).
-    /// `None`: never.
+    /// Time without commands after which a session ends that the cluster has opened (thesis, §6.3). It can last about half
+    /// as long again. `None`: never.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub session_timeout_ms: Option<u64>,
     /// PreVote: a server asks whether it would win before it begins an election (thesis, §9.6).

@@ -20,6 +20,9 @@ use crate::types::{ClusterTime, Command, Index, Op, OpReply, Sequence, SessionId
 use sim_runtime::time::Instant;
 use std::collections::BTreeMap;
 
+/// In a snapshot: the time of a session that was used after the latest time in the log.
+const IN_USE: ClusterTime = ClusterTime(u64::MAX);
+
 /// The exactly-once layer around a machine.
 #[derive(Clone, Default, Debug)]
 pub struct Sessions<M> {
@@ -36,8 +39,8 @@ struct Session {
     ack_below: Sequence,
     /// Replies to executed operations from that number on, in order.
     replies: Vec<(Sequence, OpReply)>,
-    /// The time of the last command.
-    used_at: ClusterTime,
+    /// The first time in the log after its last command, if there is one yet. The time before that command may be long past.
+    idle_since: Option<ClusterTime>,
 }
 
 impl Session {
@@ -97,7 +100,7 @@ impl<M> Sessions<M> {
         self.sessions.len()
     }
 
-    /// The time by which sessions are used and end.
+    /// The time by which sessions end.
     fn now(&self) -> ClusterTime {
         if self.planted.has(Mutant::ExpiryLocalClock) {
             return ClusterTime(Instant::now().since_boot().as_millis() as u64);
@@ -107,8 +110,10 @@ impl<M> Sessions<M> {
 
     fn end_idle(&mut self, idle_ms: u64) {
         let now = self.now();
-        let is_idle = |session: &Session| now.0.saturating_sub(session.used_at.0) >= idle_ms;
-        self.sessions.retain(|id, session| id.opened_by().is_none() || !is_idle(session));
+        self.sessions.retain(|id, session| {
+            id.opened_by().is_none()
+                || now.0.saturating_sub(session.idle_since.get_or_insert(now).0) < idle_ms
+        });
     }
 }
 
@@ -117,8 +122,7 @@ impl<M: Store> StateMachine for Sessions<M> {
         let (id, sequence, ack_below, op) = match *command {
             Command::Client { session, sequence, ack_below, op } => (session, sequence, ack_below, op),
             Command::OpenSession => {
-                let session = Session { used_at: self.now(), ..Session::default() };
-                self.sessions.insert(SessionId::opened_at(index), session);
+                self.sessions.insert(SessionId::opened_at(index), Session::default());
                 return None;
             }
             Command::EndSessions { now, idle_ms } => {
@@ -140,9 +144,8 @@ impl<M: Store> StateMachine for Sessions<M> {
         if id.opened_by().is_some() && !self.sessions.contains_key(&id) {
             return Some(OpReply::Forgotten);
         }
-        let now = self.now();
         let session = self.sessions.entry(id).or_default();
-        session.used_at = now;
+        session.idle_since = None;
         session.acknowledge(ack_below);
         if let Some(reply) = session.cached_reply(sequence, planted)
             && !planted.has(Mutant::DedupAtPropose)
@@ -177,8 +180,8 @@ impl<M: Store> StateMachine for Sessions<M> {
         state.put_u64(self.time.0);
         let kept = if self.planted.has(Mutant::SnapshotDropsSessions) { 0 } else { self.sessions.len() };
         state.put_u32(kept as u32);
-        for (id, Session { ack_below, replies, used_at }) in self.sessions.iter().take(kept) {
-            state.put_words([id.0, ack_below.0, used_at.0]);
+        for (id, Session { ack_below, replies, idle_since }) in self.sessions.iter().take(kept) {
+            state.put_words([id.0, ack_below.0, idle_since.unwrap_or(IN_USE).0]);
             state.put_u32(replies.len() as u32);
             for (sequence, reply) in replies {
                 state.put_u64(sequence.0);
@@ -194,8 +197,9 @@ impl<M: Store> StateMachine for Sessions<M> {
         let (mut r, mut sessions) = (Reader(state), BTreeMap::new());
         let time = ClusterTime(r.u64()?);
         for _ in 0..r.u32()? {
-            let (id, ack_below, used_at) = (SessionId(r.u64()?), Sequence(r.u64()?), ClusterTime(r.u64()?));
-            let mut session = Session { ack_below, replies: Vec::new(), used_at };
+            let (id, ack_below, since) = (SessionId(r.u64()?), Sequence(r.u64()?), ClusterTime(r.u64()?));
+            let mut session =
+                Session { ack_below, replies: Vec::new(), idle_since: (since != IN_USE).then_some(since) };
             for _ in 0..r.u32()? {
                 session.replies.push((Sequence(r.u64()?), r.reply()?));
             }
@@ -339,7 +343,8 @@ mod tests {
         tell(&mut replica, later(60));
         replica.append(used, 1, 1, 30);
         let saved = replica.sessions.save();
-        tell(&mut replica, later(120));
+        // Much time may have passed since the last one was told, and before `used` was used.
+        tell(&mut replica, later(900));
         assert_eq!(replica.sessions.open_sessions(), 2);
         assert_eq!(replica.append(idle, 1, 1, 10), OpReply::Forgotten);
         assert_eq!(
@@ -353,11 +358,11 @@ mod tests {
         let mut restored = Replica::new();
         restored.sessions.restore(Index(6), &saved).expect("it was just saved");
         restored.index = Index(6);
-        tell(&mut restored, later(120));
+        tell(&mut restored, later(900));
         assert_eq!(restored.append(idle, 1, 1, 10), OpReply::Forgotten);
         restored.append(7, 1, 1, 20);
         assert_eq!(restored.sessions, replica.sessions);
-        tell(&mut restored, later(160));
+        tell(&mut restored, later(1_000));
         assert_eq!(restored.sessions.session_time(), None, "no session is left that can end");
     }
 

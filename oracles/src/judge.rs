@@ -12,6 +12,7 @@
 //! Invariants: a record costs O(1) amortised; records of a step are checked in their order, disks after the step.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use linearizability::Verdict;
 use raft_async::trace::{AppendReplySent, AppendSent, CommandAcknowledged, CommitAdvanced, EntryAppended};
@@ -20,6 +21,7 @@ use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::trace::{Down, Kind, Record};
 use sim_runtime::verdict::{Category, Findings};
 
+use crate::beliefs::Beliefs;
 use crate::clients::Recorder;
 use crate::cluster::{Appended, Cluster};
 use crate::config::JudgeConfig;
@@ -38,6 +40,7 @@ use crate::observer::RecordObserver;
 use crate::property::{Names, Property, Report};
 use crate::records::{Acknowledged, Applied, Executed, Invoked};
 use crate::replica::HardState;
+use crate::session_ends::SessionEnds;
 use crate::state_machine_safety::StateMachineSafety;
 use crate::{leader_append_only, log_matching, premises};
 
@@ -49,6 +52,7 @@ pub struct Judge<C = ()> {
     dir: PathBuf,
     disk_cache: DiskCache,
     checkers: Checkers,
+    beliefs: Option<Beliefs>,
     observer: C,
 }
 
@@ -68,6 +72,7 @@ struct Checkers {
     monotonicity: Monotonicity,
     durability: Durability,
     exactly_once: ExactlyOnce,
+    session_ends: Option<SessionEnds>,
     liveness: Liveness,
     fidelity: Fidelity,
     acknowledged: u64,
@@ -94,17 +99,33 @@ impl Judge {
             monotonicity: Monotonicity::new(servers),
             durability: Durability::default(),
             exactly_once: ExactlyOnce::default(),
+            session_ends: None,
             liveness,
             fidelity: Fidelity::new(config.sweeps),
             acknowledged: 0,
         };
-        Self { dir: config.dir, disk_cache: DiskCache::default(), checkers, observer: () }
+        Self { dir: config.dir, disk_cache: DiskCache::default(), checkers, beliefs: None, observer: () }
+    }
+
+    /// Also compares the beliefs of servers with the truth: configurations, leases and pre-votes. A wrong belief is a broken
+    /// premise. This needs the clocks of a world, so [`Judge::step`] leaves it out.
+    #[must_use]
+    pub fn comparing_beliefs(mut self, shortest_election_timeout: Duration) -> Self {
+        self.beliefs = Some(Beliefs::new(self.checkers.cluster.servers().len(), shortest_election_timeout));
+        self
+    }
+
+    /// Also checks that no session ends before it has been idle for this long, in true time.
+    #[must_use]
+    pub fn sessions_last(mut self, at_least: Duration) -> Self {
+        self.checkers.session_ends = Some(SessionEnds::new(at_least));
+        self
     }
 
     /// The same judge with an observer.
     pub fn with<C: RecordObserver>(self, observer: C) -> Judge<C> {
-        let Self { dir, disk_cache, checkers, observer: () } = self;
-        Judge { dir, disk_cache, checkers, observer }
+        let Self { dir, disk_cache, checkers, beliefs, observer: () } = self;
+        Judge { dir, disk_cache, checkers, beliefs, observer }
     }
 
     /// Checks the records of one step. `first` is the ordinal of the first one.
@@ -124,12 +145,15 @@ impl<C: RecordObserver> Invariant for Judge<C> {
     }
 
     fn concerns(&self, kind: Kind) -> bool {
-        Event::of(kind).is_some()
+        Event::of(kind).is_some() || self.beliefs.is_some() && Beliefs::concerns(kind)
     }
 
     fn observe(&mut self, view: &View<'_>, found: &mut Findings) {
         let disks = SimulatedDisks::new(view, &self.dir, &self.disk_cache);
         self.checkers.step(view.first_fresh(), view.fresh(), &disks, &mut self.observer, found);
+        if let Some(beliefs) = &mut self.beliefs {
+            beliefs.step(view.fresh(), &self.checkers.cluster, |node| view.clock_ns(node), found);
+        }
     }
 
     fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
@@ -356,6 +380,9 @@ impl Checkers {
         let (node, term) = (server.node(), server.hard.term);
         self.state_machine_safety.applies(node, &applied, report);
         ExactlyOnce::applies(&mut self.executions[at], node, &applied, report);
+        if let Some(sessions) = &mut self.session_ends {
+            sessions.applies(node, record.time_ns, &applied, report);
+        }
         if let Some(log) = self.cluster.entry(at, applied.index, applied.term) {
             self.claim(at, log, term, ClaimKind::Applied, report);
         }
@@ -370,6 +397,9 @@ impl Checkers {
 
     fn invoked(&mut self, record: &Record, invoked: &Invoked, ordinal: u64) {
         self.exactly_once.invoked(invoked);
+        if let Some(sessions) = &mut self.session_ends {
+            sessions.invoked(record.time_ns, invoked, ordinal);
+        }
         self.liveness.invoked(record.node, record.time_ns, invoked, ordinal);
     }
 

@@ -21,6 +21,8 @@
 //! | fidelity: server, model and disk agree | | [`fidelity`] |
 //! | linearizability | §8 | [`clients`], crate `linearizability` |
 //! | premises: rules whose violation has done no harm yet | §5.2, §5.4, Figure 2 | [`premises`] |
+//! | premises: configurations, leases and pre-votes that servers believe in | §6; thesis, §6.4.1, §9.6 | `beliefs` |
+//! | a session lasts for its timeout | thesis, §6.3 | `session_ends` |
 //!
 //! [`judge`] calls all oracles, in one place. The clients' history is judged at the end of a run, by [`Recorder::judge`].
 //!
@@ -70,6 +72,8 @@ pub mod exactly_once;
 pub mod liveness;
 pub mod fidelity;
 pub mod premises;
+mod beliefs;
+mod session_ends;
 pub mod property;
 mod deprecated;
 

@@ -68,6 +68,8 @@ pub struct Liveness {
     quiet_since_ns: u64,
     /// Elections since then.
     elected_ns: Vec<u64>,
+    /// Their records, where known.
+    elections: Vec<u64>,
     halts_allowed: bool,
     leaders_stay: bool,
     cut_off: Option<(NodeId, NodeId)>,
@@ -85,6 +87,7 @@ impl Liveness {
             exited: vec![false; config.servers.len()],
             quiet_since_ns: 0,
             elected_ns: Vec::new(),
+            elections: Vec::new(),
             halts_allowed: config.halts_allowed,
             leaders_stay: config.leaders_stay,
             cut_off: config.cut_off,
@@ -122,6 +125,12 @@ impl Liveness {
     /// A leader was elected.
     pub fn elected(&mut self, now_ns: u64) {
         self.elected_ns.push(now_ns);
+    }
+
+    /// The same, with the ordinal of its record.
+    pub(crate) fn elected_in(&mut self, record: u64, now_ns: u64) {
+        self.elected(now_ns);
+        self.elections.push(record);
     }
 
     /// A commit index moved.
@@ -183,6 +192,7 @@ impl Liveness {
         self.target = self.commit;
         self.quiet_since_ns = now_ns;
         self.elected_ns.clear();
+        self.elections.clear();
     }
 
     /// The time to recover is over.
@@ -204,9 +214,9 @@ impl Liveness {
         let parts: BTreeSet<u64> =
             self.elected_ns.iter().map(|at_ns| (at_ns - self.quiet_since_ns) / part_ns).collect();
         if parts.len() as u64 >= PARTS {
-            report.violation(Property::Liveness, "leaders keep changing", || {
+            report.because(self.elections.iter().copied()).violation(Property::Liveness, "leaders keep changing", || {
                 let (count, time) = (self.elected_ns.len(), (now_ns - self.quiet_since_ns) / 1_000_000);
-                format!("{count} leaders were elected in {time} ms without faults and operations")
+                format!("{count} leaders were elected in {time} ms without operations, and with at most one link cut")
             });
         }
     }

@@ -106,6 +106,18 @@ sim_runtime::records! {
     /// stands for the configuration of a new cluster.
     ConfigurationNamed = 220 { /** Digest of the command. */ digest, /** The group. */ group: Group,
         /** One bit for each server up to 63. */ low, /** One bit for each server from 64 on. */ high }
+    /// The configuration in force has changed to the one with this digest. At a start, it is that of a new cluster.
+    ConfigurationAdopted = 221 { /** Digest of its command. */ digest }
+    /// The configuration in the snapshot of the [`SnapshotStored`] that follows, unless it is that of a new cluster.
+    SnapshotConfigured = 222 { /** Digest of its command. */ digest }
+    /// For the shortest election timeout from now, the server refuses pre-votes, and with `protect_leader` also votes.
+    LeaderHeard = 223 {}
+    /// The server sends a reply that grants a pre-vote.
+    PreVoteGranted = 224 { /** Candidate. */ to }
+    /// A leader accepts a read because of its lease.
+    LeaseUsed = 225 { /** Term. */ term }
+    /// A leader asks another server to campaign at once. Servers vote for that one although they hear the leader.
+    SuccessorAsked = 226 { /** Term. */ term }
 }
 
 /// A group of servers in a configuration.

@@ -23,7 +23,7 @@ use std::time::Duration;
 use oracles::Recorder;
 use raft_async::types::{Key, Op, OpReply, Sequence, SessionId, Value};
 use raft_async::{Client, ClientConfig, Unknown};
-use sim_io::simulation::{ENDLESS_OPERATIONS, Phase};
+use sim_io::simulation::{ENDLESS_OPERATIONS, Phase, Run};
 use sim_runtime::condition::Condition;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::mix;
@@ -31,8 +31,8 @@ use sim_runtime::sync::{Either, race};
 use sim_runtime::time::sleep;
 use sim_runtime::{Handle, task};
 
-use super::operator;
 use super::parameters::{self, Config, Parameters};
+use super::{operator, probes};
 use sim_io::checks::{OPERATIONS_FAILED, OPERATIONS_OK, OPERATIONS_UNKNOWN};
 
 use super::Node;
@@ -83,11 +83,12 @@ pub(super) async fn run(me: Node) {
     if let Some(operator) = operator {
         let _ = operator.await;
     }
+    probes::finished(&first.shared.me).await;
     first.read_everything().await;
 }
 
 /// The configuration of a session.
-pub(super) fn client_config(me: &Node, session: SessionId) -> ClientConfig {
+pub(super) fn client_config(me: &Run<Parameters>, session: SessionId) -> ClientConfig {
     let Parameters { raft, attempt_timeout_ms, retry_pause_ms, .. } = me.parameters();
     ClientConfig {
         attempt_timeout_ms: *attempt_timeout_ms,

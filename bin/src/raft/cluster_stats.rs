@@ -47,6 +47,11 @@ impl ReplicationLag {
         living.map(|node| self.commit.get().saturating_sub(applied_by(node))).sum()
     }
 
+    /// The leader of the latest term that had one.
+    pub(super) fn leader(&self) -> Option<NodeId> {
+        self.leader.get().map(|(_, leader)| leader)
+    }
+
     /// Other servers get no entries.
     pub(super) fn set_members(&self, members: Members) {
         self.members.set(Some(members));

@@ -4,7 +4,10 @@
 //! |---|---|
 //! | [`parameters`] | configuration of servers and clients |
 //! | `swarm`, `plans` | parameters and fault plans of the swarm profile |
+//! | `strikes` | its faults in combinations, and after broken premises |
 //! | `clients` | closed-loop clients of the key-value store |
+//! | `probes` | a write and a read at every server after each election |
+//! | `flapping` | links that fail while the cluster is idle |
 //! | `operator` | an operator that changes leaders and members |
 //! | `cluster_stats` | statistics of the cluster |
 //! | `state_signature` | signature of a cluster state, for searches |
@@ -20,7 +23,10 @@ pub mod format_1;
 pub mod features;
 mod swarm;
 mod plans;
+mod strikes;
 mod clients;
+mod probes;
+mod flapping;
 mod operator;
 mod cluster_stats;
 mod state_signature;
@@ -171,6 +177,8 @@ impl Raft {
             .workloads(self.clients.unwrap_or(3), clients::run)
             .operations(simulation::ENDLESS_OPERATIONS)
             .shrink_to(&[3, 5])
+            .custom_fault(probes::definition())
+            .custom_fault(operator::favour())
             .observe(judge)
             .at_phase(report_phase)
             .settling(|run| run.shared::<ReplicationLag>().total(&run.processes()))
@@ -259,7 +267,15 @@ fn judge(run: &Run<Parameters>, world: &mut World) {
         judging.cut_off = Some((*one, *other));
     }
     judging.leaders_stay = run.config().settle_ms > 0;
-    world.watch(Judge::new(judging).with(ClusterStats::new(run.shared(), lasting.is_some())));
+    let mut judge = Judge::new(judging);
+    let Parameters { raft, operator, .. } = run.parameters();
+    if raft.pre_vote || raft.protect_leader || operator.is_some() {
+        judge = judge.comparing_beliefs(Duration::from_millis(raft.election_timeout_min_ms));
+    }
+    if let Some(least) = parameters::shortest_session(run.config()) {
+        judge = judge.sessions_last(least);
+    }
+    world.watch(judge.with(ClusterStats::new(run.shared(), lasting.is_some())));
 }
 
 /// Whether data that was durable may be damaged or gone.
@@ -280,6 +296,7 @@ fn report_phase(run: &Run<Parameters>, phase: Phase) {
             if run.config().settle_ms > 0 {
                 // From now on, elections are due to the servers and not to lost messages.
                 world.device::<Net>().configure(run.config().network.without_faults());
+                flapping::begin(run);
             }
         }
         Phase::End => {
@@ -309,7 +326,7 @@ pub fn check(timeline: &RaftTimeline) -> Result<(), String> {
     }
     simulation::check(
         timeline,
-        Some(&[ELECTION_TIMEOUT, clients::OPERATION, clients::THINK, operator::ACTION]),
+        Some(&[ELECTION_TIMEOUT, clients::OPERATION, clients::THINK, operator::ACTION, flapping::CUT]),
     )
 }
 

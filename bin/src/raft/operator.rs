@@ -13,46 +13,49 @@ use std::time::Duration;
 use raft_async::membership::Members;
 use raft_async::operator::{NotReached, Operator};
 use raft_async::types::{ServerId, SessionId};
-use sim_io::simulation::Phase;
+use sim_io::simulation::{Phase, Run};
+use sim_io::{CustomFault, FaultName};
 use sim_runtime::Handle;
 use sim_runtime::condition::{Condition, Sample};
 use sim_runtime::device::DeviceApi;
+use sim_runtime::sync::{Notify, race};
 use sim_runtime::time::sleep;
 
 use super::cluster_stats::ReplicationLag;
-use super::parameters::{self, OperatorParameters};
+use super::parameters::{self, OperatorParameters, Parameters};
 use super::{Node, clients};
 
 pub(super) const ACTION: Condition = Condition::new("operator action");
+
+/// While it lasts, the operator does nothing but make its server the leader. A wrong belief of a follower rarely does harm.
+pub(super) const FAVOUR: FaultName = FaultName::new("chosen as leader");
+
+/// Interrupts the operator's action, which could correct that belief.
+#[derive(Default)]
+struct Interruption(Notify);
+
+pub(super) fn favour() -> CustomFault<Parameters> {
+    CustomFault::new(FAVOUR)
+        .weight(0)
+        .on_begin(|run: &Run<Parameters>, _| run.shared::<Interruption>().0.notify_one())
+        .describe(|_| "is the operator's choice of leader".to_owned())
+}
 
 /// Works until the faults end, and then changes the voters once more. That must succeed, and servers that it removes run on.
 pub(super) async fn run(me: Node, parameters: OperatorParameters) {
     let pause = Duration::from_millis(parameters.pause_ms);
     let config = clients::client_config(&me, SessionId(0));
     let operator = Operator::new(&config).await.expect("an operator has free ports");
-    let (world, limit) = (Handle::current(), pause * 4);
+    let (world, interruption) = (Handle::current(), me.shared::<Interruption>());
     for ordinal in 1_u64.. {
-        sleep(pause).await;
+        race(sleep(pause), interruption.0.notified()).await;
         if me.phase() != Phase::Faults {
             break;
         }
         let sample = world.sample_fixed(ACTION, ordinal);
-        if sample.is_disabled() {
-            continue;
+        if !sample.is_disabled() {
+            race(act(&me, parameters, &operator, &sample), interruption.0.notified()).await;
         }
-        let (reached, done, not_done) = if !parameters.changes_members || sample.split(0).range(0, 2) == 0 {
-            let to = ServerId(sample.split(1).range(1, me.processes().len() as u64) as u16);
-            let reached = operator.transfer_leadership(to, limit).await;
-            (reached, "leadership transfers completed", "leadership transfers not completed")
-        } else {
-            let voters = some_servers(&me, &sample);
-            let reached = operator.change_voters(voters, limit).await;
-            if reached.is_ok() && voters.len() == 1 {
-                world.count("changes to one voter completed", 1);
-            }
-            (reached, "changes of voters completed", "changes of voters not completed")
-        };
-        world.count(if reached.is_ok() { done } else { not_done }, 1);
     }
     // With a lasting fault, some servers may never join. The members stay what they are.
     if parameters.changes_members && me.config().lasting.is_none() {
@@ -63,6 +66,26 @@ pub(super) async fn run(me: Node, parameters: OperatorParameters) {
         }
         me.shared::<ReplicationLag>().set_members(voters);
     }
+}
+
+async fn act(me: &Node, parameters: OperatorParameters, operator: &Operator, sample: &Sample) {
+    let (world, limit) = (Handle::current(), Duration::from_millis(parameters.pause_ms) * 4);
+    let favourite = me.processes().into_iter().find(|server| FAVOUR.active_on(*server).is_some());
+    let transfers = favourite.is_some() || !parameters.changes_members || sample.split(0).range(0, 2) == 0;
+    let (reached, done, not_done) = if transfers {
+        let any = sample.split(1).range(1, me.processes().len() as u64) as u16;
+        let reached =
+            operator.transfer_leadership(ServerId(favourite.map_or(any, |server| server.0)), limit).await;
+        (reached, "leadership transfers completed", "leadership transfers not completed")
+    } else {
+        let voters = some_servers(me, sample);
+        let reached = operator.change_voters(voters, limit).await;
+        if reached.is_ok() && voters.len() == 1 {
+            world.count("changes to one voter completed", 1);
+        }
+        (reached, "changes of voters completed", "changes of voters not completed")
+    };
+    world.count(if reached.is_ok() { done } else { not_done }, 1);
 }
 
 /// Any servers. A single one is rare, because most defects need a quorum of several.

@@ -9,7 +9,8 @@ use raft_async::Transport;
 use raft_async::config::Config as ServerConfig;
 use raft_async::types::{Key, ServerId};
 use serde::{Deserialize, Serialize};
-use sim_io::simulation::SimulationConfig;
+use sim_io::nemesis::faults::Drift;
+use sim_io::simulation::{Run, SimulationConfig};
 
 use super::Node;
 
@@ -155,14 +156,21 @@ pub(super) fn server_config(me: &Node) -> ServerConfig {
 }
 
 /// The operator of this run. With bad disks there is none: their servers halt for ever, and some changes could never end.
-pub(super) fn operator(me: &Node) -> Option<OperatorParameters> {
+pub(super) fn operator(me: &Run<Parameters>) -> Option<OperatorParameters> {
     me.parameters().operator.filter(|_| me.config().bad_disks.is_empty())
 }
 
 /// The addresses of all servers.
-pub(super) fn server_addresses(me: &Node) -> BTreeMap<ServerId, std::net::SocketAddr> {
+pub(super) fn server_addresses(me: &Run<Parameters>) -> BTreeMap<ServerId, std::net::SocketAddr> {
     let address = |node: sim_runtime::NodeId| (ServerId(node.0), sim_io::net::addr_of(node, SERVER_PORT));
     me.processes().into_iter().map(address).collect()
+}
+
+/// The session timeout in true time, on the fastest clock that a server can have.
+pub(super) fn shortest_session(config: &Config) -> Option<Duration> {
+    let timeout = Duration::from_millis(config.parameters.raft.session_timeout_ms?);
+    let drifts = config.clocks.values().map(|clock| clock.drift_ppm.unsigned_abs());
+    Some(timeout * 1_000_000 / (1_000_000 + drifts.fold(Drift::MAX_DRAWN_PPM, u32::max)))
 }
 
 /// How many entries a server may have to catch up with, one by one: clients repeat their requests while nobody answers.

@@ -117,6 +117,21 @@ pub(super) fn members() -> PlanConfig {
     PlanConfig { take_turns: true, ..faults }
 }
 
+/// Faults while a snapshot is written, sent or installed. Slow disks make compaction overlap with changes of the log.
+pub(super) fn snapshots() -> PlanConfig {
+    let kinds = [
+        (FaultKind::Isolate, 12),
+        (FaultKind::Partition, 2),
+        (FaultKind::Kill, 2),
+        (FaultKind::PowerOff, 2),
+        (FaultKind::DiskStall, 20),
+        (FaultKind::SlowDisk, 80),
+    ];
+    let windows = [moments::SNAPSHOT_WRITTEN, moments::SNAPSHOT_INSTALLED];
+    let points = [moments::SNAPSHOT_SENT, moments::LEADER_COMMITTED];
+    PlanConfig { take_turns: true, ..pursuit(&kinds, aims(&windows, &points)) }
+}
+
 /// Faults that leave a leader with some of the clients, and clocks that are wrong.
 pub(super) fn leases() -> PlanConfig {
     let kinds = [
@@ -124,6 +139,8 @@ pub(super) fn leases() -> PlanConfig {
         (FaultKind::CutLink, 4),
         (FaultKind::CutOneWay, 4),
         (FaultKind::Pause, 8),
+        (FaultKind::Kill, 6),
+        (FaultKind::PowerOff, 2),
         (FaultKind::SlowLinks, 8),
         (FaultKind::WallStep, 200),
     ];
@@ -137,6 +154,12 @@ pub(super) fn leases() -> PlanConfig {
         take_turns: true,
         ..pursuit(&kinds, aims)
     }
+}
+
+/// Rare restarts. The other faults are those of `strikes.rs`.
+pub(super) fn former_leaders() -> PlanConfig {
+    let faults = pursuit(&[(FaultKind::Kill, 3), (FaultKind::PowerOff, 1)], Vec::new());
+    PlanConfig { every_min_ms: 600, every_max_ms: 2_400, ..faults }
 }
 
 /// A leader is cut off as soon as it has sent something, for longer than an election takes.

@@ -21,7 +21,7 @@ use sim_runtime::NodeId;
 
 use super::features::{Feature, Without};
 use super::parameters::{Config, OperatorParameters, Parameters, recovery_time};
-use super::{Raft, clients, plans};
+use super::{Raft, clients, plans, strikes};
 
 /// The usual election timeout. Everything below is in proportion to it.
 pub(super) const TIMEOUT_MS: u64 = 100;
@@ -35,6 +35,7 @@ const FAULTY_CLOCK_PERCENT: u8 = Drift::MAX_DRAWN_PPM.div_ceil(10_000) as u8;
 impl Raft {
     pub(super) fn swarm(&self, raft: Simulation<Parameters>, without: Without) -> Simulation<Parameters> {
         let servers = self.servers.or(without.has(Feature::ThreeServers).then_some(5));
+        let may_add_servers = servers.is_none();
         let servers = servers.map_or_else(|| vec![3, 3, 5, 5, 7], |servers| vec![servers]);
         let (clients, transport, snapshot_every) = (self.clients, self.transport, self.snapshot_every);
         let (clock_drift_percent, disk_errors) = (self.clock_drift_percent, self.disk_errors);
@@ -50,8 +51,11 @@ impl Raft {
                 .pursuit("leaders", 4, plans::leaders())
                 .pursuit("elections", 7, plans::elections())
                 .pursuit("members", 2, plans::members())
-                .pursuit("leases", 2, plans::leases())
+                .pursuit("leases", 1, plans::leases())
+                .pursuit("former leaders", 1, plans::former_leaders())
                 .pursuit("late replies", 1, plans::late_replies())
+                .pursuit("snapshots", 1, plans::snapshots())
+                .draw_faults(strikes::draw)
         };
         let raft = raft
             .network(network())
@@ -63,8 +67,18 @@ impl Raft {
                     config.lasting = None;
                     config.bad_disks.clear();
                 }
-                let counts: &[u16] =
-                    if draws.pursuit() == Some("leases") { &[3, 4, 5] } else { &[1, 2, 3, 4, 5] };
+                // Of three servers, most quorums of two configurations overlap.
+                if draws.pursuit() == Some("members")
+                    && may_add_servers
+                    && draws.chance("five members", 750_000)
+                {
+                    config.processes = config.processes.max(5);
+                }
+                let counts: &[u16] = match draws.pursuit() {
+                    Some("leases") => &[3, 4, 5],
+                    Some("former leaders") => &[1],
+                    _ => &[1, 2, 3, 4, 5],
+                };
                 config.workloads = clients.unwrap_or_else(|| draws.pick("clients", counts));
                 let transport = transport.unwrap_or_else(|| drawn_transport(draws));
                 draw(draws, config, transport, clock_drift_percent);
@@ -113,6 +127,9 @@ fn draw(draws: &Draws, config: &mut Config, transport: Transport, clock_drift_pe
     if draws.pursuit() == Some("elections") {
         slow_down_votes(draws, config);
     }
+    if draws.pursuit() == Some("former leaders") {
+        speed_up_elections(config);
+    }
     if transport == Transport::Tcp {
         limit_delays(config);
     }
@@ -120,11 +137,11 @@ fn draw(draws: &Draws, config: &mut Config, transport: Transport, clock_drift_pe
     let of_timeout = |name: &str, percents: &[u64]| draws.percent_of(timeout_ms, name, percents);
     let has_operator = match draws.pursuit() {
         Some("members") => true,
-        Some("leases") => draws.chance("operator", 600_000),
+        Some("leases" | "former leaders") => draws.chance("operator", 600_000),
         Some("elections") => draws.chance("operator", 30_000),
         _ => draws.chance("operator", 150_000),
     };
-    let changes_members = draws.pursuit() != Some("leases");
+    let changes_members = !pursues_leases(draws);
     let outstanding = if draws.chance("several outstanding", 500_000) {
         draws.doubling("outstanding", 2, 8) as u16
     } else {
@@ -156,6 +173,13 @@ fn draw(draws: &Draws, config: &mut Config, transport: Transport, clock_drift_pe
     if draws.pursuit() == Some("leases") {
         read_during_elections(draws, config);
     }
+    if draws.pursuit() == Some("snapshots") {
+        compact_often(draws, config);
+    }
+    // A server that misses a change then learns of it from a snapshot.
+    if draws.pursuit() == Some("members") && draws.chance("members compact", 500_000) {
+        config.parameters.raft.snapshot_interval = Some(draws.doubling("short snapshot interval", 2, 15));
+    }
     if draws.pursuit() == Some("late replies") {
         wait_for_replies(draws, config);
     }
@@ -164,7 +188,9 @@ fn draw(draws: &Draws, config: &mut Config, transport: Transport, clock_drift_pe
         None => duration_ms(config, MESSAGES, 60).max(12 * config.parameters.think_max_us / 1_000),
         // During repeated elections there are few heartbeats and client operations.
         Some("elections") => duration_ms(config, 3 * MESSAGES, 360),
-        Some("leases" | "late replies") => duration_ms(config, 2 * MESSAGES, 180),
+        Some("members" | "leases" | "former leaders" | "late replies") => {
+            duration_ms(config, 2 * MESSAGES, 180)
+        }
         Some(_) => duration_ms(config, MESSAGES, 180),
     };
     while time_for_abandoned_operations(config) > recovery_time(config) {
@@ -196,7 +222,7 @@ fn server(draws: &Draws, config: &Config, members_change: bool) -> ServerConfig 
     let (spreads, heartbeats): (&[u64], &[u64]) = match draws.pursuit() {
         Some("elections") => (&[125, 135, 150, 200], &[33, 33, 25, 15]),
         // A lease outlasts an election only if it was just renewed, and the next election begins soon.
-        Some("leases") => (&[110, 125, 150], &[15, 10]),
+        Some("leases" | "former leaders") => (&[110, 125, 150], &[15, 10]),
         Some("late replies") => (&[110, 125, 150], &[33, 25]),
         _ => (&[150, 150, 200, 200, 200, 300], &[33, 33, 25, 15]),
     };
@@ -244,7 +270,7 @@ fn keep_leaders(draws: &Draws, config: &mut Config, clock_drift_percent: u8) {
     let needs_pre_vote = matches!(config.lasting, Some(LastingFault::Cut(..)));
     raft.pre_vote = needs_pre_vote || draws.chance("pre-vote", if may_overlap { 100_000 } else { 300_000 });
     let lease_per_million = if may_overlap { 30_000 } else { 150_000 };
-    if draws.pursuit() == Some("leases") || draws.chance("lease", lease_per_million) {
+    if pursues_leases(draws) || draws.chance("lease", lease_per_million) {
         let drift_percent =
             draws.pick("drift", &[0, 25, 40]).max(FAULTY_CLOCK_PERCENT).max(clock_drift_percent);
         raft.lease_drift_percent = Some(drift_percent);
@@ -273,6 +299,14 @@ fn read_during_elections(draws: &Draws, config: &mut Config) {
     };
 }
 
+/// Snapshots follow each other closely, and each removes many segments. Busy clients leave a former leader a tail.
+fn compact_often(draws: &Draws, config: &mut Config) {
+    let raft = &mut config.parameters.raft;
+    raft.snapshot_interval = Some(draws.doubling("short snapshot interval", 8, 63));
+    raft.segment_bytes = draws.doubling("short segment", 64, 255);
+    config.parameters.think_max_us /= 10;
+}
+
 /// A former leader does not step down, and its clients stay with it.
 fn wait_for_replies(draws: &Draws, config: &mut Config) {
     let of_timeout = |name: &str, percents: &[u64]| draws.percent_of(config.timeout_ms, name, percents);
@@ -285,6 +319,24 @@ fn wait_for_replies(draws: &Draws, config: &mut Config) {
     parameters.outstanding = draws.doubling("outstanding", 2, 8) as u16;
     let tcp = &mut config.network.tcp;
     (tcp.rto_min_ms, tcp.rto_max_ms) = (rto_min_ms, 4 * rto_min_ms);
+}
+
+fn pursues_leases(draws: &Draws) -> bool {
+    matches!(draws.pursuit(), Some("leases" | "former leaders"))
+}
+
+/// An election and a write take a small part of a timeout, so that they fit into the rest of a lease.
+fn speed_up_elections(config: &mut Config) {
+    let most_us = config.timeout_ms * 1_000 / 50;
+    let Config { network, disk, .. } = config;
+    for time_us in [
+        &mut network.latency_min_us,
+        &mut network.latency_max_us,
+        &mut disk.fsync_min_us,
+        &mut disk.fsync_max_us,
+    ] {
+        *time_us = most_us.min(*time_us);
+    }
 }
 
 /// Slow messages, so that elections overlap and some messages arrive after their election.

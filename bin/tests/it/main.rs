@@ -1,5 +1,6 @@
 //! The integration tests of this crate, as one executable.
 
+mod beliefs;
 mod blind;
 mod check_history;
 mod cli;

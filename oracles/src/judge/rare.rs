@@ -51,7 +51,7 @@ impl Checkers {
                 self.cluster.server_mut(at).became(&became);
                 self.liveness.leadership_changed(&self.cluster, record.time_ns);
                 if became.role == RoleKind::Leader {
-                    self.liveness.elected(record.time_ns);
+                    self.liveness.elected_in(report.record(), record.time_ns);
                     let owner = record.owner();
                     self.election_safety.leads(owner, became.term, Evidence::Elected, report);
                     self.fidelity.elected(&self.cluster, at, &became, report);

@@ -22,7 +22,8 @@ use crate::entries::{Base, Entries};
 use crate::halt::Halt;
 use crate::membership::Configuration;
 use crate::mutant::{Mutant, Planted};
-use crate::trace::{HardStateWritten, SnapshotStored};
+use crate::trace::{HardStateWritten, SnapshotConfigured, SnapshotStored};
+use crate::types::Command;
 use futures::future::try_join;
 use sim_io::fs::{self, File, OpenOptions};
 use sim_runtime::Handle;
@@ -67,7 +68,7 @@ async fn read_snapshot(config: &Config, world: &Handle) -> Result<Snapshot, Halt
     let path = config.dir.join(SNAPSHOT_FILE);
     let bytes = fs::read(&path).await.map_err(Halt::DiskFailed)?;
     let snapshot = Snapshot::decode(bytes).map_err(|Malformed| Corrupt::Snapshot)?;
-    report_snapshot(&snapshot, &open(&path).await?, world);
+    report_snapshot(config, &snapshot, &open(&path).await?, world);
     sync_dir(&config.dir, config.planted).await?;
     Ok(snapshot)
 }
@@ -75,15 +76,18 @@ async fn read_snapshot(config: &Config, world: &Handle) -> Result<Snapshot, Halt
 /// Replaces the snapshot by a newer one, durably.
 pub(crate) async fn write_snapshot(config: &Config, world: &Handle, snapshot: &Snapshot) -> Result<(), Halt> {
     let file = replace_file(&config.dir, SNAPSHOT_FILE, snapshot.file(), config.planted).await?;
-    report_snapshot(snapshot, &file, world);
+    report_snapshot(config, snapshot, &file, world);
     if config.planted.has(Mutant::SnapshotRenameUnsynced) {
         return Ok(());
     }
     sync_dir(&config.dir, config.planted).await
 }
 
-fn report_snapshot(snapshot: &Snapshot, file: &File, world: &Handle) {
-    let Base { last, log_digest, .. } = snapshot.base();
+fn report_snapshot(config: &Config, snapshot: &Snapshot, file: &File, world: &Handle) {
+    let Base { last, log_digest, configuration } = snapshot.base();
+    if configuration != Configuration::of(config.founders) {
+        world.emit(SnapshotConfigured { digest: Command::Configure(configuration).digest() });
+    }
     let (file, len) = (file.id().0, snapshot.file().len() as u64);
     world.emit(SnapshotStored { index: last.index.0, term: last.term.0, log_digest, file, len });
 }

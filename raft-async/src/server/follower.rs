@@ -27,7 +27,6 @@ use crate::trace::{AppendReplySent, RoleKind};
 use crate::types::{Index, ServerId, Term};
 use crate::wire::{AppendOutcome, AppendReply, AppendRequest, ConflictHint, Message};
 use sim_runtime::select;
-use sim_runtime::time::Instant;
 use std::rc::Rc;
 
 /// State of a follower that belongs to the leader of the current term.
@@ -139,7 +138,7 @@ async fn answer(node: &Rc<Node>, inbox: &Inbox, pre_votes: &mut PreVotes) -> Res
 fn state_of(node: &Node, term: Term, leader: ServerId) -> LeaderState {
     node.leader.set(Some(leader));
     if node.config.pre_vote || node.config.protect_leader {
-        node.leader_heard_at.set(Some(Instant::now()));
+        node.note_leader_heard();
     }
     let new = LeaderState { term, leader, verified: Index::ZERO, acknowledged: Index::ZERO, round: 0 };
     node.leader_state.get().filter(|known| known.term == term).unwrap_or(new)

@@ -31,7 +31,7 @@ use crate::server::progress::Progress;
 use crate::server::reads::{Read, Reads};
 use crate::server::replicator::{Replicator, Sender};
 use crate::server::voter::answer_vote;
-use crate::trace::RoleKind;
+use crate::trace::{LeaseUsed, RoleKind};
 use crate::types::{Command, Entry, Index, ServerId, Term};
 use crate::wire::{Answer, AppendOutcome, AppendReply, ClientReply, ClientRequest, Message, SnapshotReply};
 use goals::{Handover, Unconfirmed};
@@ -275,6 +275,7 @@ impl<'a> Leader<'a> {
             return;
         }
         if self.may_take_read_index() && self.has_lease() {
+            node.world.emit(LeaseUsed { term: self.term().0 });
             node.world.count("reads by lease", 1);
             node.pending_replies.when_applied(node, self.term(), node.commit(), read);
         } else if self.may_take_read_index() {

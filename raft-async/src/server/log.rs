@@ -14,6 +14,7 @@
 //! writer and the server stop.
 //! Not here: file formats (`wal.rs`), files (`storage.rs`).
 
+use crate::config::Config;
 use crate::disk::segments::Segments;
 use crate::entries::{Base, Entries};
 use crate::halt::Halt;
@@ -21,7 +22,7 @@ use crate::membership::Configuration;
 use crate::mutant::{Mutant, Planted};
 use crate::rules::{self, Reconciliation};
 use crate::server::node::Node;
-use crate::trace::{self, EntryAppended, LogCompacted, LogTruncated};
+use crate::trace::{self, ConfigurationAdopted, EntryAppended, LogCompacted, LogTruncated};
 use crate::types::{Command, Entry, Index, LastEntry, Term};
 use crate::wire;
 use sim_runtime::Handle;
@@ -34,6 +35,8 @@ pub(crate) struct Log {
     world: Handle,
     planted: Planted,
     entries: RefCell<Entries>,
+    /// The configuration in force, as the trace has it.
+    reported: Cell<Configuration>,
     durable: Cell<Index>,
     /// The shortest length of the log since the last batch of the writer.
     shortest: Cell<Index>,
@@ -47,7 +50,8 @@ pub(crate) struct Log {
 
 impl Log {
     /// A log whose entries are all durable.
-    pub(crate) fn new(world: Handle, planted: Planted, mut entries: Entries) -> Self {
+    pub(crate) fn new(world: Handle, config: &Config, mut entries: Entries) -> Self {
+        let planted = config.planted;
         let (_, recovered) = entries.configuration();
         if planted.has(Mutant::JointLostOnRestore) && recovered.is_joint() {
             entries.keep_configuration(Configuration::of(recovered.next));
@@ -55,15 +59,25 @@ impl Log {
         let last = entries.last().index;
         let cache =
             if planted.has(Mutant::EntryCacheStaleSuffix) { entries.clone() } else { Entries::default() };
-        Self {
+        let log = Self {
             world,
             planted,
             cache: RefCell::new(cache),
             entries: RefCell::new(entries),
+            reported: Cell::new(Configuration::of(config.founders)),
             durable: Cell::new(last),
             shortest: Cell::new(last),
             work: Notify::new(),
             synced: Notify::new(),
+        };
+        log.report_configuration();
+        log
+    }
+
+    fn report_configuration(&self) {
+        let (_, in_force) = self.entries().configuration();
+        if self.reported.replace(in_force) != in_force {
+            self.world.emit(ConfigurationAdopted { digest: Command::Configure(in_force).digest() });
         }
     }
 
@@ -100,6 +114,9 @@ impl Log {
             self.cache.borrow_mut().append(entry);
         }
         self.world.emit(EntryAppended { index: index.0, term: entry.term.0, digest });
+        if matches!(entry.command, Command::Configure(_)) {
+            self.report_configuration();
+        }
         self.work.notify_one();
         index
     }
@@ -140,6 +157,7 @@ impl Log {
         self.durable.set(self.durable.get().min(from.prev()));
         self.shortest.set(self.shortest.get().min(from.prev()));
         self.world.emit(LogTruncated { from: from.0, term: term.0 });
+        self.report_configuration();
         self.world.count("log truncated", 1);
         self.work.notify_one();
     }
@@ -184,6 +202,7 @@ impl Log {
     fn continue_after(&self, covered: Index) {
         self.durable.set(self.durable.get().max(covered));
         self.world.emit(LogCompacted { index: covered.0 });
+        self.report_configuration();
         self.work.notify_one();
     }
 

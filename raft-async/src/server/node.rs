@@ -24,7 +24,7 @@ use crate::server::log::Log;
 use crate::server::planted;
 use crate::server::snapshots::Snapshots;
 use crate::status::Status;
-use crate::trace::{Became, CommitAdvanced, LogSummary, RoleKind};
+use crate::trace::{Became, CommitAdvanced, LeaderHeard, LogSummary, RoleKind};
 use crate::types::{Index, ServerId, Term};
 use crate::wire::{
     Answer, Ballot, ClientReply, ClientRequest, GoalState, Malformed, Message, OperatorReply,
@@ -90,9 +90,7 @@ impl Node {
         if config.planted.has(Mutant::RemovedServerDisrupts) {
             (config.pre_vote, config.protect_leader, config.lease_drift_percent) = (false, false, None);
         }
-        // A server that restarts may have heard a leader just before.
-        let leader_heard_at = Cell::new(config.protect_leader.then(Instant::now));
-        Self {
+        let node = Self {
             config,
             world,
             hard_state,
@@ -104,12 +102,17 @@ impl Node {
             leader_state: Cell::new(None),
             leadership: RefCell::default(),
             leader: Cell::new(None),
-            leader_heard_at,
+            leader_heard_at: Cell::new(None),
             machine: RefCell::new(machine),
             pending_replies: PendingReplies::default(),
             snapshots,
             incoming: RefCell::new(None),
+        };
+        // A server that restarts may have heard a leader just before.
+        if node.config.protect_leader {
+            node.note_leader_heard();
         }
+        node
     }
 
     pub(crate) fn me(&self) -> ServerId {
@@ -141,6 +144,12 @@ impl Node {
     /// The next role of a server whose election timer has expired.
     pub(crate) fn next_candidacy(&self) -> Role {
         if self.config.pre_vote { Role::PreCandidate } else { Role::Candidate }
+    }
+
+    /// There is a sign of another server that leads.
+    pub(crate) fn note_leader_heard(&self) {
+        self.leader_heard_at.set(Some(Instant::now()));
+        self.world.emit(LeaderHeard {});
     }
 
     /// Whether there was a sign of a leader within the shortest election timeout. A leader that is the only voter gets no

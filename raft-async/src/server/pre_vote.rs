@@ -15,6 +15,7 @@ use crate::membership::Members;
 use crate::mutant::Mutant;
 use crate::rules;
 use crate::server::node::Node;
+use crate::trace::PreVoteGranted;
 use crate::wire::{Ballot, Message, VoteReply, VoteRequest};
 
 /// Servers that would vote for this one. Their answers bind nobody, so those of several attempts count together.
@@ -58,6 +59,9 @@ pub(crate) async fn answer(node: &Node, request: &VoteRequest) -> Result<(), Hal
     let granted =
         rules::may_grant_pre_vote(&node.voter(), request, leads || node.hears_leader(), node.planted());
     let term = if hides_term { request.term } else { node.term() };
+    if granted {
+        node.world.emit(PreVoteGranted { to: request.candidate.0.into() });
+    }
     let reply = VoteReply { term, voter: node.me(), granted, pre_vote: true };
     node.network.send(request.candidate, &Message::VoteReply(reply));
     Ok(())

@@ -64,7 +64,7 @@ async fn serve(config: Config, machine: Box<dyn StateMachine>, world: &Handle) -
     });
     trace::name_founders(world, &config);
     let inbox = Inbox::new(&network, config.id, world);
-    let log = Log::new(world.clone(), config.planted, entries);
+    let log = Log::new(world.clone(), &config, entries);
     let snapshot = snapshot.map(Rc::new);
     let snapshots = Snapshots::new(snapshot.clone());
     let node = Rc::new(Node::new(config, world.clone(), hard_state, log, network, machine, snapshots));

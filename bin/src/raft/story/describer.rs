@@ -182,6 +182,19 @@ impl Describer {
     }
 
     fn describe(&mut self, at: u64, record: &Record) -> Option<Description> {
+        if let Some(raft::ConfigurationAdopted { digest }) = record.get() {
+            // Only the configuration of a new cluster can be without a name.
+            let voters = self.own_commands.get(&digest).map_or("the first voters".to_owned(), words::command);
+            return Some(
+                Description::new(Weight::Scene, format!("now uses {voters}")).counted("configurations"),
+            );
+        }
+        if let Some(raft::SuccessorAsked { term }) = record.get() {
+            return Some(Description::new(
+                Weight::Scene,
+                format!("asks another server to take over from term {term}"),
+            ));
+        }
         Some(match Event::of(record.kind)? {
             Event::Became => self.became(at, record, &decode(record)),
             Event::VoteRequestSent => {
@@ -283,7 +296,8 @@ impl Describer {
     }
 
     fn read_served(&mut self, at: u64, record: &Record, read: &raft::ReadServed) -> Description {
-        let raft::ReadServed { read_index, applied, .. } = *read;
+        let raft::ReadServed { term, read_index, applied } = *read;
+        let successor = self.leaders.iter().find(|leader| leader.term > term).map(|leader| leader.at);
         let history = self.history(record.node.0.into());
         history.life.read_served = Some(at);
         let (servers, request) = history.confirmed_read();
@@ -291,7 +305,10 @@ impl Describer {
         let text = format!(
             "serves a read at index {read_index}, applied {applied}; replies since the request: {servers}"
         );
-        Description::new(Weight::Cause, text).after(records(request)).after(history.life.leader)
+        Description::new(Weight::Cause, text)
+            .after(records(request))
+            .after(history.life.leader)
+            .after(successor)
     }
 
     fn acknowledged(&mut self, at: u64, record: &Record, command: &raft::CommandAcknowledged) -> Description {

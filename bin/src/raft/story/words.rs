@@ -8,6 +8,8 @@ use raft_async::Halt;
 use raft_async::membership::Configuration;
 use raft_async::trace::RoleKind;
 use raft_async::types::{Command, Entry, Key, LastEntry, Op, OpReply, ServerId, SessionId, Value};
+
+use crate::raft::probes;
 use raft_async::wire::{
     self, Answer, AppendOutcome, Ballot, ClientReply, Entries, Goal, GoalState, Message, SessionAnswer,
 };
@@ -27,6 +29,9 @@ pub(super) fn call((session, sequence): Call) -> String {
     if let Some(opened_by) = SessionId(session).opened_by() {
         return format!("s{opened_by}#{sequence}");
     }
+    if let Some(number) = probes::number_of(session) {
+        return format!("probe#{number}");
+    }
     let (client, life, number) = (session >> 32, session >> 20 & 0xFFF, session & 0xF_FFFF);
     match (life, number) {
         (0, 1) => format!("c{client}#{sequence}"),
@@ -37,6 +42,9 @@ pub(super) fn call((session, sequence): Call) -> String {
 
 /// Values contain the number of the client, its lane and an ordinal.
 pub(super) fn value(value: u64) -> String {
+    if let Some(number) = probes::number_of(value) {
+        return format!("p{number}");
+    }
     let (client, lane, ordinal) = (value >> 32, value >> 24 & 0xFF, value & 0xFF_FFFF);
     match (client, lane) {
         (0, _) => value.to_string(),

@@ -13,6 +13,7 @@ use crate::moments;
 use crate::mutant::Mutant;
 use crate::rules;
 use crate::server::node::Role;
+use crate::trace::SuccessorAsked;
 use crate::types::{Command, Entry, Index, ServerId};
 use crate::wire::{Goal, GoalState, Message, OperatorRequest, TimeoutNow};
 use sim_runtime::probe::{self, WindowGuard};
@@ -155,6 +156,7 @@ impl Leader<'_> {
             handover.is_asked = true;
             self.lease.give_up();
             let request = TimeoutNow { term: self.leadership.term.get(), leader: node.me() };
+            node.world.emit(SuccessorAsked { term: request.term.0 });
             node.network.send(handover.to, &Message::TimeoutNow(request));
             probe::point(moments::SUCCESSOR_ASKED);
         }

@@ -1,0 +1,82 @@
+//! Faults of the swarm profile that a plan cannot draw one by one.
+//!
+//! | seeds | faults |
+//! |---|---|
+//! | with leases | a leader loses the other servers and keeps its clients, who probe every server after each election |
+//! | with an operator | a server that breaks a premise is made the leader, or loses its leader and campaigns |
+//!
+//! Not here: single faults (`plans.rs`); kills, pauses and isolations after premises, which every simulation has.
+
+use std::time::Duration;
+
+use raft_async::moments;
+use sim_io::nemesis::faults::{CutLink, Pause, SlowLinks};
+use sim_io::nemesis::{Fault, Links, PlannedCustomFault, PlannedFault, Target, When};
+use sim_io::simulation::Draws;
+use sim_runtime::NodeId;
+use sim_runtime::probe::PREMISE_BROKEN;
+use sim_runtime::rng::Stream;
+
+use super::{RaftTimeline, operator, probes};
+
+pub(super) fn draw(draws: &Draws, timeline: &mut RaftTimeline) {
+    if timeline.config.parameters.raft.lease_drift_percent.is_some() {
+        let (client, lasts) =
+            (NodeId(timeline.config.processes + 1), Duration::from_nanos(timeline.plan.heal_at_ns));
+        PlannedCustomFault::new(probes::PROBING, When::At { at_ns: 0 }, Target::Nodes(vec![client]), lasts)
+            .add_to(timeline);
+    }
+    if draws.pursuit() == Some("former leaders") {
+        part_leaders_from_peers(&mut draws.stream("leaders without peers"), timeline);
+    }
+    if timeline.config.parameters.operator.is_some() {
+        promote_wrong_believers(&mut draws.stream("after premises"), timeline);
+    }
+}
+
+fn part_leaders_from_peers(stream: &mut Stream, timeline: &mut RaftTimeline) {
+    let config = timeline.config.clone();
+    let timeout_us = config.parameters.raft.election_timeout_max_ms * 1_000;
+    let latency_us = config.network.latency_min_us.midpoint(config.network.latency_max_us).max(1);
+    let round_trip_us = 2 * config.network.latency_max_us + config.disk.fsync_min_us;
+    let mut after_ns = config.faults.first_ms * 1_000_000;
+    while after_ns < timeline.plan.heal_at_ns {
+        let hands_over = config.parameters.operator.is_some() && stream.chance(400_000);
+        let name = if hands_over { moments::SUCCESSOR_ASKED } else { moments::APPEND_SENT };
+        let when = When::Point { name, after_ns, delay_us: stream.below(round_trip_us + 1) };
+        let lasts_us = stream.range(2 * timeout_us, 3 * timeout_us);
+        let mut add = |what: Fault, lasts_us| {
+            PlannedFault { id: 0, when: when.clone(), what, lasts_us }.add_to(timeline)
+        };
+        let (one, other) = (Target::Hit, Target::AllServers);
+        if stream.chance(400_000) {
+            // Replies arrive after an election.
+            let factor = (stream.range(timeout_us, 2 * timeout_us) / latency_us).max(2) as u32;
+            add(SlowLinks { links: Links::Between { one, other }, factor }.into(), lasts_us);
+        } else {
+            add(CutLink { one, other }.into(), lasts_us);
+            if stream.chance(300_000) {
+                add(Pause { target: Target::Hit }.into(), stream.range(timeout_us, lasts_us));
+            }
+        }
+        after_ns += (lasts_us + stream.range(timeout_us, 2 * timeout_us)) * 1_000;
+    }
+}
+
+/// Most broken premises do no harm whatever follows, so a fault waits at nearly all times.
+fn promote_wrong_believers(stream: &mut Stream, timeline: &mut RaftTimeline) {
+    let timeout_us = timeline.config.parameters.raft.election_timeout_max_ms * 1_000;
+    let mut after_ns = 0;
+    while after_ns < timeline.plan.heal_at_ns {
+        let when = When::Point { name: PREMISE_BROKEN, after_ns, delay_us: 0 };
+        let lasts_us = stream.range(4 * timeout_us, 12 * timeout_us);
+        if stream.chance(600_000) {
+            PlannedCustomFault::new(operator::FAVOUR, when, Target::Hit, Duration::from_micros(lasts_us))
+                .add_to(timeline);
+        } else {
+            let what = CutLink { one: Target::Hit, other: Target::Role(moments::LEADER) }.into();
+            PlannedFault { id: 0, when, what, lasts_us }.add_to(timeline);
+        }
+        after_ns += lasts_us * 1_000 * 3 / 5;
+    }
+}

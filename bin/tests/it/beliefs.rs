@@ -1,0 +1,58 @@
+//! A wrong belief breaks a premise, and the faults of the swarm turn it into harm.
+
+use raft_async::Planted;
+use raft_sim::raft::{self, Profile, Raft, RaftTimeline};
+use sim_io::nemesis::{Fault, Target};
+use sim_runner::scenario::Scenario;
+use sim_runtime::verdict::Category;
+
+/// Runs the seeds that `fit`, up to the first failure. Without the defect, that run must pass.
+fn does_harm(defect: &str, fits: fn(&RaftTimeline) -> bool, premises: &[&str]) {
+    let planted = Planted::one(raft::mutant(defect).expect("it is in the catalogue"));
+    let simulation = Raft { planted, ..Raft::of(Profile::Swarm) }.simulation();
+    let timelines = (1..).map(|seed| simulation.timeline(seed)).filter(fits).take(150);
+    let mut runs = timelines.map(|timeline| (simulation.replay(&timeline).findings, timeline));
+    let (found, mut timeline) = runs
+        .find(|(found, _)| found.category().is_failure())
+        .unwrap_or_else(|| panic!("{defect} is not caught"));
+    for premise in premises {
+        assert!(found.premise.contains_key(premise), "{defect}, seed {}: {:?}", timeline.seed, found.premise);
+    }
+    timeline.config.parameters.raft.planted = Planted::NONE;
+    let control = simulation.replay(&timeline).findings;
+    assert_eq!((control.category(), control.premise.len()), (Category::Pass, 0), "seed {}", timeline.seed);
+}
+
+#[test]
+fn a_lease_without_promises_gives_a_stale_read() {
+    let parts_leaders = |timeline: &RaftTimeline| {
+        let mut faults = timeline.plan.faults.iter();
+        faults.any(|fault| matches!(&fault.what, Fault::CutLink(cut) if cut.other == Target::AllServers))
+    };
+    for defect in
+        ["lease_no_drift_margin", "lease_from_reply_time", "lease_timer_only", "lease_survives_transfer"]
+    {
+        does_harm(defect, parts_leaders, &["lease used without promises"]);
+    }
+}
+
+#[test]
+fn a_wrong_configuration_breaks_safety() {
+    let changes_members = |timeline: &RaftTimeline| {
+        let config = &timeline.config;
+        timeline.plan.take_turns
+            && config.processes >= 5
+            && config.parameters.operator.is_some_and(|operator| operator.changes_members)
+            && config.parameters.raft.snapshot_interval.is_some_and(|entries| entries < 16)
+    };
+    let premises =
+        ["configuration in force not that of the log", "configuration in a snapshot not that of its log"];
+    does_harm("config_not_rolled_back", changes_members, &premises[..1]);
+    does_harm("snapshot_keeps_stale_config", changes_members, &premises);
+}
+
+#[test]
+fn early_pre_votes_depose_the_leader_of_an_idle_cluster() {
+    let has_pre_vote = |timeline: &RaftTimeline| timeline.config.parameters.raft.pre_vote;
+    does_harm("prevote_ignores_leader", has_pre_vote, &["pre-vote granted while a leader is heard"]);
+}

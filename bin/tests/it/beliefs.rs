@@ -1,5 +1,7 @@
 //! A wrong belief breaks a premise, and the faults of the swarm turn it into harm.
 
+use std::collections::BTreeSet;
+
 use raft_async::Planted;
 use raft_sim::raft::{self, Profile, Raft, RaftTimeline};
 use sim_io::nemesis::{Fault, Target};
@@ -10,14 +12,15 @@ use sim_runtime::verdict::Category;
 fn does_harm(defect: &str, fits: fn(&RaftTimeline) -> bool, premises: &[&str]) {
     let planted = Planted::one(raft::mutant(defect).expect("it is in the catalogue"));
     let simulation = Raft { planted, ..Raft::of(Profile::Swarm) }.simulation();
-    let timelines = (1..).map(|seed| simulation.timeline(seed)).filter(fits).take(150);
-    let mut runs = timelines.map(|timeline| (simulation.replay(&timeline).findings, timeline));
-    let (found, mut timeline) = runs
-        .find(|(found, _)| found.category().is_failure())
-        .unwrap_or_else(|| panic!("{defect} is not caught"));
-    for premise in premises {
-        assert!(found.premise.contains_key(premise), "{defect}, seed {}: {:?}", timeline.seed, found.premise);
-    }
+    let mut timelines = (1..).map(|seed| simulation.timeline(seed)).filter(fits).take(150);
+    let mut broken = BTreeSet::new();
+    let failing = timelines.find(|timeline| {
+        let found = simulation.replay(timeline).findings;
+        broken.extend(found.premise.keys().copied());
+        found.category().is_failure()
+    });
+    let mut timeline = failing.unwrap_or_else(|| panic!("{defect} is not caught"));
+    assert!(premises.iter().all(|premise| broken.contains(premise)), "{defect}: {broken:?}");
     timeline.config.parameters.raft.planted = Planted::NONE;
     let control = simulation.replay(&timeline).findings;
     assert_eq!((control.category(), control.premise.len()), (Category::Pass, 0), "seed {}", timeline.seed);

@@ -11,7 +11,6 @@ use super::run_queue::RunQueue;
 use super::timing::Timing;
 use crate::objects::clock::TimerQueues;
 use crate::output::Output;
-use crate::run::preemption::Atomics;
 
 #[derive(Default)]
 pub(crate) struct Launch {
@@ -29,6 +28,14 @@ pub(crate) struct Launch {
     pub(crate) is_hung: Cell<bool>,
     pub(crate) output: Rc<RefCell<Output>>,
     pub(crate) queue: RunQueue,
+}
+
+/// The atomic instructions that the threads of a program were seen to run.
+#[derive(Default)]
+pub(crate) struct Atomics {
+    /// In the order in which they were found.
+    pub(crate) addresses: RefCell<Vec<u64>>,
+    pub(crate) searches: Cell<u32>,
 }
 
 impl Launch {

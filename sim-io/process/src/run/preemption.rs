@@ -7,7 +7,6 @@
 //! Invariant: every choice comes from the seed, the calls and the instructions; none from real time.
 //! Not here: instructions and breakpoints (`native::atomics`).
 
-use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
 use rand_core::Rng;
@@ -28,14 +27,6 @@ const MOST_HITS: u32 = 32;
 const HITS_PER_SWITCH: u32 = 4;
 /// All other threads run until they wait.
 const SWITCH_TAKES: Duration = Duration::from_nanos(100);
-
-/// The atomic instructions that the threads of a program were seen to run.
-#[derive(Default)]
-pub(crate) struct Atomics {
-    /// In the order in which they were found.
-    addresses: RefCell<Vec<u64>>,
-    searches: Cell<u32>,
-}
 
 /// What happens before a thread goes on after a call.
 #[derive(Copy, Clone)]

@@ -216,7 +216,7 @@ impl Liveness {
         if parts.len() as u64 >= PARTS {
             report.because(self.elections.iter().copied()).violation(Property::Liveness, "leaders keep changing", || {
                 let (count, time) = (self.elected_ns.len(), (now_ns - self.quiet_since_ns) / 1_000_000);
-                format!("{count} leaders were elected in {time} ms without operations, and with at most one link cut")
+                format!("{count} leaders were elected in {time} ms without operations, and with at most one link cut at a time")
             });
         }
     }

@@ -22,6 +22,7 @@ use sim_io::story::{Description, Frame, Program, Seen, Span, Tape, UNKNOWN_MARK,
 use sim_runtime::NodeId;
 use sim_runtime::trace::Record;
 
+use super::beliefs::Beliefs;
 use super::history::{History, Receipt, records};
 use super::words::{self, Call};
 
@@ -41,6 +42,7 @@ pub(super) struct Describer {
     pub commands: BTreeMap<u64, (String, Call)>,
     /// The commands that servers propose themselves, by digest.
     own_commands: BTreeMap<u64, Command>,
+    beliefs: Beliefs,
     pub leaders: Vec<Leader>,
     pub lost: Vec<Lost>,
 }
@@ -90,6 +92,7 @@ impl Describer {
             own_commands: [Command::Noop, Command::OpenSession]
                 .map(|command| (command.digest(), command))
                 .into(),
+            beliefs: Beliefs::default(),
             leaders: Vec::new(),
             lost: Vec::new(),
         }
@@ -182,18 +185,10 @@ impl Describer {
     }
 
     fn describe(&mut self, at: u64, record: &Record) -> Option<Description> {
-        if let Some(raft::ConfigurationAdopted { digest }) = record.get() {
-            // Only the configuration of a new cluster can be without a name.
-            let voters = self.own_commands.get(&digest).map_or("the first voters".to_owned(), words::command);
-            return Some(
-                Description::new(Weight::Scene, format!("now uses {voters}")).counted("configurations"),
-            );
-        }
-        if let Some(raft::SuccessorAsked { term }) = record.get() {
-            return Some(Description::new(
-                Weight::Scene,
-                format!("asks another server to take over from term {term}"),
-            ));
+        // Only the configuration of a new cluster can be without a name.
+        let name = |digest| self.own_commands.get(&digest).map_or("the first one".to_owned(), words::command);
+        if let Some(told) = self.beliefs.describe(at, record, name) {
+            return Some(told);
         }
         Some(match Event::of(record.kind)? {
             Event::Became => self.became(at, record, &decode(record)),
@@ -248,6 +243,11 @@ impl Describer {
         let node = u64::from(record.node.0);
         let ends = words::entry(last_index, last_term);
         let has_led = self.before.0 == RoleKind::Leader;
+        let reasons = if role == RoleKind::Candidate {
+            self.beliefs.causes_of_candidacy(node, term)
+        } else {
+            Vec::new()
+        };
         let history = self.history(node);
         let (line, told) = match role {
             RoleKind::Follower if has_led => {
@@ -261,7 +261,13 @@ impl Describer {
                 history.life.candidate = Some(at);
                 let text = format!("becomes candidate of term {term}, log ends {ends}");
                 let recovered = history.recovered.filter(|_| record.incarnation > 1);
-                ('╎', Description::new(Weight::Cause, text).after(recovered).counted("candidacies"))
+                (
+                    '╎',
+                    Description::new(Weight::Cause, text)
+                        .after(recovered)
+                        .after(reasons)
+                        .counted("candidacies"),
+                )
             }
             RoleKind::Leader => {
                 history.life.leader = Some(at);
@@ -298,6 +304,7 @@ impl Describer {
     fn read_served(&mut self, at: u64, record: &Record, read: &raft::ReadServed) -> Description {
         let raft::ReadServed { term, read_index, applied } = *read;
         let successor = self.leaders.iter().find(|leader| leader.term > term).map(|leader| leader.at);
+        let lease = self.beliefs.take_lease(record.node.0.into());
         let history = self.history(record.node.0.into());
         history.life.read_served = Some(at);
         let (servers, request) = history.confirmed_read();
@@ -309,6 +316,7 @@ impl Describer {
             .after(records(request))
             .after(history.life.leader)
             .after(successor)
+            .after(lease)
     }
 
     fn acknowledged(&mut self, at: u64, record: &Record, command: &raft::CommandAcknowledged) -> Description {

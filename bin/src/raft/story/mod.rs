@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `words` | names of operations, values and messages |
 //! | `history` | the records that changed the state of a node |
+//! | `beliefs` | configurations, leases and pre-votes as causes |
 //! | `describer`, `logs`, `snapshots`, `messages`, `restarts` | text and causes of records and messages |
 //! | `evidence` | votes, losses and operations that explain a failure |
 //!
@@ -13,6 +14,7 @@
 //! Not here: selection and layout (`sim_io::story`).
 
 mod words;
+mod beliefs;
 mod history;
 mod describer;
 mod logs;

@@ -62,3 +62,17 @@ fn nobody_pays_a_shop_that_remembers_twice() -> Simulation {
         .invariant(|| checks::at_most_once("charged", "order"))
         .faults(PlanConfig::all())
 }
+
+#[sim_tokio::test]
+#[ignore = "a measurement: see results/README.md"]
+fn a_sweep_tries_every_fault_in_every_class() {
+    let shop = Simulation::new("shop")
+        .processes(1, |_| on_tokio(shop()))
+        .workloads(2, |me| on_tokio(customer(me.id.0)))
+        .invariant(|| checks::at_most_once("charged", "order"))
+        .faults(PlanConfig::all());
+    let report = shop.sweep(1).max_runs(200).run();
+    let lines = [report.table(100), report.summary()].concat().join("\n");
+    println!("{lines}");
+    assert!(report.has_failure() && !lines.contains("never tried"));
+}

@@ -47,7 +47,7 @@ def kubernetes(one):
     campaign += [PROGRAM, "--seeds", one.result["seeds"], *FLAGS]
     for index in "02":
         run(campaign, [0, 1], JOB_COMPLETION_INDEX=index, **variables)
-    assert "have seeds left: 1\n" in run([*merge, PROGRAM], [2], **variables)
+    assert "have runs left: 1\n" in run([*merge, PROGRAM], [2], **variables)
     for index in "012":
         run(campaign, [0, 1], JOB_COMPLETION_INDEX=index, **variables)
     run([*merge, PROGRAM], [1], **variables)

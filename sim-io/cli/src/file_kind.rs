@@ -4,6 +4,7 @@ use serde_json::Value;
 
 pub(crate) const TIMELINE: &str = "a timeline";
 pub(crate) const CAMPAIGN: &str = "the result of `campaign`";
+pub(crate) const SWEEP: &str = "the result of `sweep`";
 
 /// Fields that only files of this kind have.
 const KINDS: [(&str, &[&str]); 9] = [
@@ -12,7 +13,7 @@ const KINDS: [(&str, &[&str]); 9] = [
     ("the result of `replay`", &["behaviour_digest"]),
     ("the result of `check-determinism`", &["perturbations", "divergences"]),
     ("the result of `explore`", &["findings", "frontier"]),
-    ("the result of `sweep`", &["pilot_digest"]),
+    (SWEEP, &["pilot_digest"]),
     ("the result of `bench`", &["rounds", "scaling"]),
     ("a trace for ui.perfetto.dev", &["traceEvents"]),
     ("the result of `mutants`", &["mutants", "matrix"]),
@@ -20,9 +21,14 @@ const KINDS: [(&str, &[&str]); 9] = [
 
 /// What the file with this text is instead of `expected`; `None` if no command writes such files.
 pub(crate) fn other_kind(text: &str, expected: &str) -> Option<&'static str> {
+    kind_of(text).filter(|kind| *kind != expected)
+}
+
+/// What the file with this text is; `None` if no command writes such files.
+pub(crate) fn kind_of(text: &str) -> Option<&'static str> {
     let value: Value = serde_json::from_str(text).ok()?;
     let has_fields = |(_, fields): &&(&str, &[&str])| fields.iter().all(|field| value.get(field).is_some());
-    KINDS.iter().find(has_fields).map(|(kind, _)| *kind).filter(|kind| *kind != expected)
+    KINDS.iter().find(has_fields).map(|(kind, _)| *kind)
 }
 
 #[cfg(test)]

@@ -48,7 +48,7 @@
 //! | `replay` | one run again; `comparison`: with what its file expects; `export`: its logs, disks and history; `nearby`: similar runs |
 //! | `shrink`, `sweep`, `explore`, `check_determinism`, `bench` | the commands of these names |
 //! | [`check_history`] | `check-history`, which a program may add to its commands |
-//! | `shard`, `resume` | the part of a campaign for one machine; continuing it after a stop |
+//! | `shard`, `resume`, `parts`, `sweep_result` | the part of a search for one machine; continuing it after a stop; the results of all parts; those of a sweep |
 //! | `corpus`, `corpus_join` | a folder of timelines of known failures; joining those of shards |
 //! | [`timeline_file`], [`milestones`] | timelines with their expected results; `file_kind`: files given by mistake |
 //! | `invocation` | the command that reproduces a run |
@@ -64,6 +64,7 @@ mod campaign;
 mod shard;
 mod resume;
 mod merge;
+mod parts;
 mod outcome;
 mod summary;
 mod pull_request;
@@ -76,6 +77,7 @@ mod export;
 mod nearby;
 mod shrink;
 mod sweep;
+mod sweep_result;
 mod explore;
 mod check_determinism;
 mod bench;

@@ -1,32 +1,37 @@
-//! `merge`: combines the JSON results of all shards of a campaign, as if one process had run it.
+//! `merge`: combines the JSON results of all shards of a campaign or a sweep, as if one process had run it.
 //!
-//! A shard that was stopped counts with the seeds that it ran. A later result of the same shard takes its place.
+//! Not here: which results belong together (`parts.rs`).
 
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use serde_json::Value;
 
 use crate::commands::{Error, Status};
 use crate::corpus_join;
-use crate::file_kind::{CAMPAIGN, other_kind};
-use crate::files::{check_folder, create, write_json};
+use crate::file_kind::{CAMPAIGN, SWEEP, kind_of, other_kind};
+use crate::files::{Destination, check_folder, create, write_json};
 use crate::input::read_text;
 use crate::numbers::{counted, grouped};
-use crate::out::{Out, escaped, print_error, print_help};
+use crate::out::{Out, escaped, print_error};
 use crate::outcome::{Outcome, digest};
-use crate::shard::{Scheduler, Shard, ShardSet};
+use crate::parts::{Builds, Part, Parts};
+use crate::shard::{Scheduler, Shard};
+use crate::sweep_result::SweepResult;
+
+const IDLE_ALLOWED: u32 = 10_000;
 
 /// `merge`
 #[derive(Args, Clone, Debug)]
 pub struct MergeArgs {
-    /// Results of `campaign --shard I/N --json FILE`, one for each I; with `--corpus`, also the corpus folders of the shards.
+    /// Results of `campaign` or `sweep` with `--shard I/N --json FILE`, one for each I; with `--corpus`, also the corpus folders of the shards.
     #[arg(required = true)]
     pub files: Vec<PathBuf>,
     /// Write the result to this file instead of standard output.
     #[arg(long)]
     pub json: Option<PathBuf>,
     /// Accepted number of runs per million in which no message reaches a server; with more, the exit status is 3.
-    #[arg(long, value_name = "PER_MILLION", default_value_t = 10_000)]
+    #[arg(long, value_name = "PER_MILLION", default_value_t = IDLE_ALLOWED)]
     pub idle_allowed: u32,
     /// Add the timelines in the given folders to this one, without duplicates; it is created if it does not exist.
     #[arg(long, value_name = "FOLDER")]
@@ -44,33 +49,24 @@ impl MergeArgs {
     /// Merges the files.
     ///
     /// # Errors
-    /// When a file cannot be read, is not the result of a campaign, or contradicts itself or another file, and when the
+    /// When a file cannot be read, is not the result of a campaign or a sweep, or contradicts itself or another file, and when the
     /// result of a shard is missing or given twice.
     pub fn run(&self, out: &mut Out) -> Result<Status, Error> {
         let (folders, files) = self.folders_and_files()?;
-        let builds = if self.allow_different_builds { Builds::Any } else { Builds::Same };
-        let parts = Parts::read(&files, builds)?;
+        if read_text(files[0]).is_ok_and(|text| kind_of(&text) == Some(SWEEP)) {
+            return self.merge_sweeps(&files, out);
+        }
+        let parts = Parts::<Outcome>::read(&files, self.builds())?;
         if self.missing {
-            let remaining = parts.remaining();
-            if remaining.is_empty() {
-                return Ok(Status::Clean);
-            }
-            out.verbatim(format_args!("{}", remaining.notation(parts.scheduler())));
-            return Ok(Status::NotAPass);
+            return Ok(print_remaining(&parts, out));
         }
         parts.check_none_is_missing()?;
         let output = create(self.json.as_deref())?;
         self.corpus.as_deref().map(check_folder).transpose()?;
 
-        // Standard output has the JSON only.
         parts.print_unfinished();
-        let whole = parts.merge();
-        let value = whole.to_json();
-        if output.is_some() {
-            write_json(output, &value)?;
-        } else {
-            out.verbatim(format_args!("{value:#}"));
-        }
+        let whole = Outcome { shard: None, scheduler: None, ..parts.sum() };
+        write(output, &whole.to_json(), out)?;
         if let Some(target) = &self.corpus {
             for file in corpus_join::join(&folders, target, &whole)? {
                 print_error(&escaped(&format!("saved: {}", file.display())));
@@ -79,11 +75,28 @@ impl MergeArgs {
         if let Some(warning) = whole.coverage.refused_calls_warning() {
             print_error(&escaped(&warning));
         }
-        let (status, verdict) = whole.status(self.idle_allowed);
-        if status != Status::Clean {
-            print_error(&verdict);
+        Ok(announced(whole.status(self.idle_allowed)))
+    }
+
+    fn merge_sweeps(&self, files: &[&Path], out: &mut Out) -> Result<Status, Error> {
+        if self.corpus.is_some() || self.idle_allowed != IDLE_ALLOWED {
+            let why = "it is the result of `sweep`, and `--corpus` and `--idle-allowed` are for campaigns";
+            return Err(Error::Parts(files[0].to_owned(), why.to_owned()));
         }
-        Ok(status)
+        let parts = Parts::<SweepResult>::read(files, self.builds())?;
+        if self.missing {
+            return Ok(print_remaining(&parts, out));
+        }
+        parts.check_none_is_missing()?;
+        let output = create(self.json.as_deref())?;
+        parts.print_unfinished();
+        let whole = parts.sum().whole();
+        write(output, &serde_json::to_value(&whole).expect("it was read from JSON"), out)?;
+        Ok(announced(whole.status()))
+    }
+
+    fn builds(&self) -> Builds {
+        if self.allow_different_builds { Builds::Any } else { Builds::Same }
     }
 
     fn folders_and_files(&self) -> Result<(Vec<&Path>, Vec<&Path>), Error> {
@@ -104,6 +117,27 @@ impl MergeArgs {
     }
 }
 
+fn print_remaining(parts: &Parts<impl Part>, out: &mut Out) -> Status {
+    let Some(list) = parts.remaining_list() else { return Status::Clean };
+    out.verbatim(list);
+    Status::NotAPass
+}
+
+/// Standard output has the JSON only.
+fn write(file: Option<Destination>, value: &Value, out: &mut Out) -> Result<(), Error> {
+    if file.is_none() {
+        out.verbatim(format_args!("{value:#}"));
+    }
+    write_json(file, value)
+}
+
+fn announced((status, verdict): (Status, String)) -> Status {
+    if status != Status::Clean {
+        print_error(&verdict);
+    }
+    status
+}
+
 /// Reads the result of a campaign.
 pub(crate) fn read(file: &Path) -> Result<Outcome, Error> {
     let text = read_text(file).map_err(|error| Error::Read(file.to_owned(), error))?;
@@ -119,13 +153,6 @@ pub(crate) fn read(file: &Path) -> Result<Outcome, Error> {
         return Err(invalid(format!("it has {runs} for {seeds}")));
     }
     Ok(outcome)
-}
-
-/// The executables that may have run the parts of a campaign.
-#[derive(Copy, Clone, PartialEq, Eq)]
-pub(crate) enum Builds {
-    Same,
-    Any,
 }
 
 /// Why `part` is not of the same campaign as `other`, which the text calls `name`.
@@ -154,105 +181,41 @@ pub(crate) fn conflict(part: &Outcome, other: &Outcome, name: &str, builds: Buil
     })
 }
 
-/// Results of one campaign: at least one, at most one for each shard, in the order of the shards.
-struct Parts {
-    outcomes: Vec<Outcome>,
-    of: u64,
-}
+impl Part for Outcome {
+    const HOW_TO_FINISH: &str = "`campaign --resume-from FILE` runs the remaining seeds of a shard";
 
-fn shard(outcome: &Outcome) -> Shard {
-    outcome.shard.unwrap_or(Shard::WHOLE)
-}
+    fn read(file: &Path) -> Result<Self, Error> {
+        read(file)
+    }
 
-impl Parts {
-    fn read(files: &[&Path], builds: Builds) -> Result<Self, Error> {
-        let mut parts =
-            files.iter().map(|&file| Ok((file, read(file)?))).collect::<Result<Vec<_>, Error>>()?;
-        parts.sort_by_key(|(_, outcome)| (shard(outcome), std::cmp::Reverse(outcome.runs)));
-        let (name, first) = (parts[0].0.display().to_string(), &parts[0].1);
-        let of = shard(first).of;
-        for (file, part) in &parts {
-            let refuse = |why: String| Err(Error::Parts(file.to_path_buf(), why));
-            if shard(part).of != of {
-                return refuse(format!("it is one of {} shards, but {name} is one of {of}", shard(part).of));
-            }
-            if let Some(why) = conflict(part, first, &name, Builds::Any) {
-                return refuse(why);
-            }
-            if let Some(why) = conflict(part, first, &name, builds) {
-                return refuse(
-                    why + "; if both were built from the same source, add `--allow-different-builds`",
-                );
-            }
-        }
-        for results in parts.chunk_by(|a, b| shard(&a.1) == shard(&b.1)) {
-            let (later_file, later) = &results[0];
-            for (file, earlier) in &results[1..] {
-                let refuse = |why: String| Err(Error::Parts(file.to_path_buf(), why));
-                if earlier.runs == later.runs {
-                    return refuse(format!("the result of shard {} is given twice", shard(later)));
-                }
-                let has = |seed| later.failures.binary_search_by_key(&seed, |run| run.seed).is_ok();
-                if let Some(lost) = earlier.failures.iter().find(|run| !has(run.seed)) {
-                    let (seed, later) = (lost.seed, later_file.display());
-                    return refuse(format!(
-                        "seed {seed} did not pass, but {later} of the same shard does not list it"
-                    ));
-                }
-            }
-        }
-        parts.dedup_by_key(|(_, outcome)| shard(outcome));
-        Ok(Self { outcomes: parts.into_iter().map(|(_, outcome)| outcome).collect(), of })
+    fn shard(&self) -> Shard {
+        self.shard.unwrap_or(Shard::WHOLE)
     }
 
     fn scheduler(&self) -> Option<Scheduler> {
-        self.outcomes.iter().find_map(|outcome| outcome.scheduler)
+        self.scheduler
     }
 
-    /// The shards that are missing or unfinished.
-    fn remaining(&self) -> ShardSet {
-        let finished = self.outcomes.iter().filter(|outcome| outcome.is_finished());
-        ShardSet::all_but(finished.map(|outcome| shard(outcome).number), self.of)
+    fn runs(&self) -> u64 {
+        self.runs
     }
 
-    fn advice(&self) -> Option<String> {
-        self.scheduler().map(|scheduler| format!("help: {}", scheduler.advice(&self.remaining(), self.of)))
+    fn stopped_after(&self) -> Option<String> {
+        (!self.is_finished()).then(|| format!("{} of {}", grouped(self.runs), counted(self.share(), "seed")))
     }
 
-    fn check_none_is_missing(&self) -> Result<(), Error> {
-        let of = self.of;
-        let missing = ShardSet::all_but(self.outcomes.iter().map(|outcome| shard(outcome).number), of);
-        let error = match missing.only() {
-            Some(number) => Error::Missing(Shard { number, of }),
-            None if missing.is_empty() => return Ok(()),
-            None => Error::Other(format!("missing results of shards {} of {of}", missing.notation(None))),
-        };
-        Err(match self.advice() {
-            Some(advice) => Error::Other(format!("{error}\n{advice}")),
-            None => error,
-        })
+    fn conflict(&self, other: &Self, name: &str, builds: Builds) -> Option<String> {
+        conflict(self, other, name, builds)
     }
 
-    fn print_unfinished(&self) {
-        if self.of == 1 || self.remaining().is_empty() {
-            return;
-        }
-        for outcome in self.outcomes.iter().filter(|outcome| !outcome.is_finished()) {
-            let (runs, seeds) = (grouped(outcome.runs), counted(outcome.share(), "seed"));
-            print_error(&format!("shard {} was stopped after {runs} of {seeds}", shard(outcome)));
-        }
-        let resume = "help: `campaign --resume-from FILE` runs the remaining seeds of a shard";
-        print_help(&self.advice().unwrap_or_else(|| resume.to_owned()));
+    fn failure_missing_in(&self, later: &Self) -> Option<String> {
+        let has = |seed| later.failures.binary_search_by_key(&seed, |run| run.seed).is_ok();
+        self.failures.iter().find(|run| !has(run.seed)).map(|lost| format!("seed {} did not pass", lost.seed))
     }
 
-    fn merge(self) -> Outcome {
-        let mut outcomes = self.outcomes.into_iter();
-        let mut whole = outcomes.next().expect("there is a file");
-        for part in outcomes {
-            whole.merge(part).expect("`read` has checked the digests");
-            // The seeds that remain are no longer all at one end.
-            whole.unfinished = None;
-        }
-        Outcome { shard: None, scheduler: None, ..whole }
+    fn add(&mut self, other: Self) {
+        self.merge(other).expect("`read` has checked the digests");
+        // The seeds that remain are no longer all at one end.
+        self.unfinished = None;
     }
 }

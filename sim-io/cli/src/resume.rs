@@ -8,8 +8,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::commands::Error;
-use crate::merge::{Builds, conflict, read};
+use crate::merge::{conflict, read};
 use crate::outcome::{Direction, Outcome};
+use crate::parts::Builds;
 use crate::shard::Shard;
 use crate::table;
 

@@ -145,7 +145,7 @@ impl Scheduler {
         match self {
             Self::Slurm => format!("submit the job again with {COUNT}={of} and `--array={list}`"),
             Self::Kubernetes => {
-                format!("create the Job again; these completion indexes have seeds left: {list}")
+                format!("create the Job again; these completion indexes have runs left: {list}")
             }
         }
     }

@@ -26,7 +26,9 @@ use crate::program::{Flags, Origin, Program, ProgramFlags};
 use crate::progress::Progress;
 use crate::replay::{SeedOrFile, reproduce, reproduce_file, tell_briefly, timeline_of};
 use crate::seeds::duration;
-use crate::timeline_file::free_path;
+use crate::shard::Scheduler;
+use crate::sweep_result::Setup;
+use crate::timeline_file::{free_path, program_version};
 use crate::{say, shrink, signals};
 
 /// The rows of the table without `--coverage`.
@@ -60,7 +62,7 @@ pub struct SweepArgs<F: ProgramFlags> {
     /// Start no new run after this time, for example 10m; the exit status is then 3.
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     time: Option<Duration>,
-    /// Make part I of N equal parts of the runs, for example 2/3.
+    /// Make part I of N equal parts of the runs, for example 2/3; `auto` takes both numbers from Slurm or Kubernetes.
     #[arg(long, value_name = "I/N")]
     shard: Option<Shard>,
     #[command(flatten)]
@@ -136,6 +138,10 @@ impl<F: ProgramFlags> SweepArgs<F> {
         write_text(page, &report.page(&format!("{}, sweep of {}{part}", simulation.name(), self.what)))?;
         let mut value = report.to_json();
         (value["shard"], value["timelines"]) = (json!(shard.to_string()), json!(paths));
+        if file.is_some() {
+            value["scheduler"] = json!(self.shard.and_then(|_| Scheduler::current()));
+            value["setup"] = json!(self.setup(&origin));
+        }
         write_json(file, &value)?;
         if self.shrink {
             self.shrink_findings(&report, &paths, (&simulation, &origin), stop, out)?;
@@ -151,6 +157,17 @@ impl<F: ProgramFlags> SweepArgs<F> {
         } else {
             Status::NotAPass
         })
+    }
+
+    fn setup(&self, origin: &Origin) -> Setup {
+        Setup {
+            program: program_version().to_owned(),
+            flags: origin.arguments.clone(),
+            inputs: origin.inputs.clone(),
+            strike_for: self.strike_for,
+            strike_from: self.strike_from,
+            runs: self.runs,
+        }
     }
 
     fn sweep<P: Parameters>(

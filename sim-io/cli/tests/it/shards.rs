@@ -150,7 +150,7 @@ fn missing_shards_are_named_as_their_scheduler_numbers_them() {
 
     folder.run(&format!("SIM_SHARDS=6 JOB_COMPLETION_INDEX=2 {campaign} pod.json"), 0);
     assert_eq!(folder.read("pod.json")["shard"], "3/6");
-    folder.says("merge pod.json", 2, "these completion indexes have seeds left: 0-1,3-5");
+    folder.says("merge pod.json", 2, "these completion indexes have runs left: 0-1,3-5");
     folder.says("merge --missing pod.json", 3, "\n0-1,3-5\n");
 }
 

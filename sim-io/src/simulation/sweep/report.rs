@@ -7,7 +7,7 @@ use std::fmt;
 use std::ops::AddAssign;
 use std::sync::Arc;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sim_runner::campaign::FailedRun;
 use sim_runner::isolation::as_repeat;
@@ -17,11 +17,11 @@ use sim_runtime::verdict::{Category, Failure};
 
 use super::MomentClass;
 use super::fault::SweepFault;
-use super::strikes::{Strike, Strikes};
+use super::strikes::Strikes;
 use crate::simulation::{Parameters, Simulation, SimulationTimeline};
 
 /// Counts of strikes: of one class with one fault, or of a whole sweep.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Default, Serialize)]
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct StrikeCounts {
     /// All that there are, in this shard.
@@ -76,6 +76,8 @@ pub struct SweepFinding<P = ()> {
     pub at_ns: u64,
     /// The number of runs with the same fingerprint.
     pub times: u64,
+    /// The index of the strike in the order of the whole sweep.
+    strike: u64,
     /// A command that reproduces it, for reports. Whoever saves the timeline sets it.
     pub reproduce: Option<String>,
 }
@@ -159,7 +161,7 @@ impl<P: Parameters> SweepReport<P> {
                 match at.map(|at| &runs.not_passed[at].first) {
                     Some(failure) if failure.category.is_failure() => {
                         counts.failed = 1;
-                        report.add_failure(strikes, strike, failure);
+                        report.add_failure(strikes, *index, failure);
                     }
                     Some(_) => counts.undecided = 1,
                     None => {}
@@ -173,13 +175,14 @@ impl<P: Parameters> SweepReport<P> {
         report
     }
 
-    fn add_failure(&mut self, strikes: &Strikes<P>, strike: Strike, failure: &Failure) {
+    fn add_failure(&mut self, strikes: &Strikes<P>, index: u64, failure: &Failure) {
         let fingerprint = failure.fingerprint();
         if let Some(known) = self.findings.iter_mut().find(|known| known.failure.fingerprint() == fingerprint)
         {
             known.times += 1;
             return;
         }
+        let strike = strikes.order[index as usize];
         let moment = strikes.moment(strike);
         self.findings.push(SweepFinding {
             timeline: strikes.timeline(strike).0,
@@ -189,6 +192,7 @@ impl<P: Parameters> SweepReport<P> {
             node: moment.node,
             at_ns: moment.at_ns,
             times: 1,
+            strike: index,
             reproduce: None,
         });
     }
@@ -239,6 +243,7 @@ impl<P: Parameters> SweepReport<P> {
                 "node": finding.node,
                 "at_ns": finding.at_ns,
                 "times": finding.times,
+                "strike": finding.strike,
                 "reproduce": finding.reproduce,
             })
         };

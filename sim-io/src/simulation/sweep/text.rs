@@ -55,7 +55,6 @@ impl<P: Parameters> SweepReport<P> {
             let failure = one_line(&format!("{}: {}: {}", pilot.category, pilot.property, pilot.evidence));
             return vec![format!("nothing was tried: the run does not pass without a strike: {failure}")];
         }
-        let StrikeCounts { possible, tried, missed, failed, undecided } = self.total;
         let moments: u64 = self.classes.iter().map(|row| row.moments).sum();
         let classes = if self.classes.len() == 1 { "class" } else { "classes" };
         let plural = if moments == 1 { "" } else { "s" };
@@ -75,13 +74,7 @@ impl<P: Parameters> SweepReport<P> {
         if never > 0 {
             lines.push(format!("never tried: {never} of {} pairs of class and fault", cells().count()));
         }
-        let others = [(missed, "missed their moment"), (undecided, "undecided")];
-        let others =
-            others.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!(", {} {what}", grouped(*n)));
-        let (verb, others) = (if failed == 1 { "fails" } else { "fail" }, others.collect::<String>());
-        let end = if self.is_interrupted { " (interrupted)" } else { "" };
-        let [tried, possible, failed] = [tried, possible, failed].map(grouped);
-        lines.push(format!("{tried} of {possible} tried, {failed} {verb}{others}{end}"));
+        lines.push(format!("{}{}", self.total, if self.is_interrupted { " (interrupted)" } else { "" }));
         lines
     }
 
@@ -99,6 +92,17 @@ impl<P: Parameters> SweepReport<P> {
             (all(|counts| counts.failed == 0), all(|counts| counts.tried > 0))
         });
         rows
+    }
+}
+
+/// `3,180 of 3,180 tried, 2 fail`
+impl fmt::Display for StrikeCounts {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { possible, tried, missed, failed, undecided } = *self;
+        let verb = if failed == 1 { "fails" } else { "fail" };
+        write!(f, "{} of {} tried, {} {verb}", grouped(tried), grouped(possible), grouped(failed))?;
+        let others = [(missed, "missed their moment"), (undecided, "undecided")];
+        others.iter().filter(|(n, _)| *n > 0).try_for_each(|(n, what)| write!(f, ", {} {what}", grouped(*n)))
     }
 }
 

@@ -281,8 +281,8 @@ impl Process {
         self
     }
 
-    /// Lets threads also switch at atomic instructions, as between two locked sections without a system call. On x86-64 only.
-    /// A seed takes seconds longer. `docs/repeats.md` has the method and its limits.
+    /// Lets threads also switch at atomic instructions, as between two locked sections without a system call. A seed can take
+    /// seconds. On other processors than x86-64, runs are undecided. `docs/repeats.md` has the method and its limits.
     #[must_use]
     pub fn switches_at_atomics(mut self) -> Self {
         self.settings.timing.switches_at_atomics = true;

@@ -1,6 +1,6 @@
 //! Finds the atomic instructions of a thread by single steps, and stops it at some of them with the processor's breakpoints.
 //!
-//! The program's memory is not changed. Only x86-64 is supported; elsewhere no instruction is found.
+//! The program's memory is not changed. Only x86-64 is supported; elsewhere no breakpoint can be set.
 
 use super::spin::Interruption;
 use super::tracee::Tracee;
@@ -69,7 +69,7 @@ fn classify(thread: &Tracee, address: u64) -> Instruction {
 
 #[cfg(not(target_arch = "x86_64"))]
 pub(crate) fn set_breakpoints(_thread: &Tracee, _addresses: &[u64]) -> Result<()> {
-    Ok(())
+    Err(crate::abi::Errno(libc::ENOTSUP))
 }
 
 #[cfg(not(target_arch = "x86_64"))]

@@ -165,7 +165,7 @@ impl<P> Told<P> {
             let failing = (!case.is_opaque()).then_some((&story.entries, &story.proof));
             let mut reruns = Reruns::default();
             let needs = explain_with(failing, &report, removable, &mut reruns, run);
-            story.diagnosis = case.diagnose(&reruns, !needs.is_empty());
+            story.diagnosis = case.diagnose(&report.findings, &reruns, !needs.is_empty());
             story.proof.needs = needs;
         }
         (timeline, report, story)

@@ -131,3 +131,14 @@ fn a_fault_follows_a_broken_premise_of_a_process_and_not_of_a_workload() {
     assert_eq!(struck(2), BTreeSet::from([2]));
     assert_eq!([struck(4), struck(0)], [BTreeSet::new(), BTreeSet::new()]);
 }
+
+#[test]
+fn the_explanation_of_a_failure_names_the_broken_premise() {
+    let simulation = Simulation::new("careless").invariant(Careful::default).workloads(1, |_| async {
+        tracing::info!("careless");
+        sleep(Duration::from_millis(1)).await;
+        sim_io::assert_always!(false, "no harm is done");
+    });
+    let (_, story) = simulation.tell(&simulation.timeline(1));
+    assert_eq!(story.observations()[0], "The protocol rule \"careful\" was broken 1 time.");
+}

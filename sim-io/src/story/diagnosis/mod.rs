@@ -6,6 +6,7 @@
 //!
 //! | module | chooses and tells |
 //! |---|---|
+//! | `premises` | the rules of the protocol that the run broke |
 //! | `requests` | the requests and answers behind the events of the violation, and the work on files between them |
 //! | `losses` | unsynced changes that a power loss destroyed |
 //! | `values` | the messages between servers that contain the value of an acknowledged write |
@@ -16,6 +17,7 @@
 //!
 //! Invariants: an observation states what the records show, and no guess; nothing is known of any one program.
 
+mod premises;
 mod requests;
 mod losses;
 mod values;
@@ -29,7 +31,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use sim_runtime::NodeId;
 use sim_runtime::event::Event;
 use sim_runtime::trace::{NodeDown, Record};
-use sim_runtime::verdict::{Category, Failure};
+use sim_runtime::verdict::{Category, Failure, Findings};
 use sim_runtime::words::without_numbers;
 
 use super::causal_slice::{FEW_FAULTS, steps_back};
@@ -154,8 +156,9 @@ impl<'a> Case<'a> {
     }
 
     /// `needs_conditions`: the failure needs something that is bad throughout the run.
-    pub(crate) fn diagnose(&self, reruns: &Reruns, needs_conditions: bool) -> Diagnosis {
+    pub(crate) fn diagnose(&self, found: &Findings, reruns: &Reruns, needs_conditions: bool) -> Diagnosis {
         let mut diagnosis = Diagnosis { is_opaque: self.is_opaque(), ..Diagnosis::default() };
+        premises::tell(found, &mut diagnosis);
         if self.subject.has_own_words {
             losses::tell(self, reruns, &mut diagnosis);
             return diagnosis;

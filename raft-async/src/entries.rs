@@ -49,7 +49,8 @@ pub(crate) const SPARE_ENTRIES: usize = 256;
 impl Entries {
     /// The log that continues after `base` with `entries`.
     pub fn after(base: Base, entries: impl IntoIterator<Item = Entry>) -> Self {
-        let mut log = Self { base, ..Self::default() };
+        let (mut log, entries) = (Self { base, ..Self::default() }, entries.into_iter());
+        log.reserve(entries.size_hint().0 + SPARE_ENTRIES);
         for entry in entries {
             log.append(entry);
         }
@@ -143,7 +144,7 @@ impl Entries {
     }
 
     /// Reserves capacity for `count` more entries.
-    pub(crate) fn reserve(&mut self, count: usize) {
+    fn reserve(&mut self, count: usize) {
         self.entries.reserve(count);
         self.digests.reserve(count);
     }

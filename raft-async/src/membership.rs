@@ -154,6 +154,7 @@ impl Configuration {
 
     /// Whether these servers can decide without the others: they are a majority of the voters, and also of the next voters
     /// during a change.
+    #[inline]
     pub fn has_quorum(&self, servers: Members, planted: Planted) -> bool {
         if planted.has(Mutant::JointUnionMajority) {
             return is_majority(servers, self.all_voters(), planted);
@@ -181,6 +182,7 @@ impl Configuration {
     }
 }
 
+#[inline]
 fn is_majority(servers: Members, of: Members, planted: Planted) -> bool {
     servers.and(of).len() >= majority(of.len(), planted)
 }

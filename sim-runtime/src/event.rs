@@ -243,11 +243,13 @@ impl Events {
         self.base
     }
 
+    #[inline]
     pub(crate) fn len(&self) -> u64 {
         self.base + self.events.len() as u64
     }
 
     /// Called after the invariants have seen all.
+    #[inline]
     pub(crate) fn forget_distant(&mut self, keep: bool) {
         if !keep && self.events.len() >= 2 * RECENT {
             let gone = self.events.len() - RECENT;

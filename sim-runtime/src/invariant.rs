@@ -89,9 +89,13 @@ impl<'a> View<'a> {
         self.viewer.set(invariant);
     }
 
-    /// The names of events that were asked for since the last call.
-    pub(crate) fn take_asked(&self) -> Vec<String> {
-        self.asked.take()
+    /// Attributes the failures from `first` on to the events that were asked for since the last call.
+    #[cold]
+    fn note_asked(&self, first: usize, findings: &mut Findings) {
+        let names = self.asked.take();
+        if !names.is_empty() {
+            findings.found_by(first, &names);
+        }
     }
 
     /// The records that are new since the last look: those of the last step, and of earlier ones that concerned
@@ -148,7 +152,12 @@ impl<'a> View<'a> {
     ///
     /// # Panics
     /// As [`View::since`].
+    #[inline]
     pub fn events(&self, cursor: &mut Cursor) -> &'a [Event] {
+        if cursor.0 == self.events.len() { &[] } else { self.new_events(cursor) }
+    }
+
+    fn new_events(&self, cursor: &mut Cursor) -> &'a [Event] {
         let from = std::mem::replace(&mut cursor.0, self.events.len());
         let first_held = self.events.first_held();
         assert!(
@@ -239,9 +248,8 @@ impl World {
                     view.show_to(asked);
                     let known = findings.failures.len();
                     ask(&mut **invariant, &view, &mut findings);
-                    let names = view.take_asked();
-                    if !names.is_empty() {
-                        findings.found_by(known, &names);
+                    if core.options.keep_trace {
+                        view.note_asked(known, &mut findings);
                     }
                 }
             }));

@@ -156,21 +156,25 @@ impl Trace {
     }
 
     /// Marks all records up to ordinal `upto` as seen and forgets the distant past.
+    #[inline]
     pub(crate) fn mark_seen(&mut self, upto: u64) {
         self.seen = upto;
         self.wants_look = false;
         let done = (self.seen - self.base) as usize;
         let drains = !self.keep && done >= 4 * RECENT;
         if drains || self.records.len() - self.digested >= 4 * RECENT {
-            (self.digests, self.occurred) = (self.digests(), self.kinds());
-            self.digested = self.records.len();
-        }
-        if drains {
-            self.records.drain(..done - RECENT);
-            self.base += (done - RECENT) as u64;
-            self.digested -= done - RECENT;
+            self.digest_and_forget(if drains { done - RECENT } else { 0 });
         }
         self.look_due = MOST_HELD.max(self.records.len() + 4 * RECENT);
+    }
+
+    /// Digests all records, and forgets the first `count` of those that are held.
+    #[inline(never)]
+    fn digest_and_forget(&mut self, count: usize) {
+        (self.digests, self.occurred) = (self.digests(), self.kinds());
+        self.records.drain(..count);
+        self.base += count as u64;
+        self.digested = self.records.len();
     }
 
     /// The records that are still held, with the ordinal of the first.

@@ -142,7 +142,7 @@ struct Nemesis {
     /// By id of the fault.
     active: RefCell<BTreeMap<u32, Active>>,
     /// Aimed faults that have not fired yet.
-    unfired: RefCell<Vec<u32>>,
+    unfired: RefCell<BTreeSet<u32>>,
     /// By moment: when a fault last began at it.
     taken: RefCell<BTreeMap<Moment, u64>>,
     /// By id of a fault that was aimed at a class: its moment.
@@ -253,7 +253,7 @@ impl Nemesis {
     }
 
     fn note_fired(&self, id: u32) {
-        self.unfired.borrow_mut().retain(|unfired| *unfired != id);
+        self.unfired.borrow_mut().remove(&id);
         self.world.count(FIRED, 1);
     }
 

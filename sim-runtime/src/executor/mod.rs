@@ -39,7 +39,7 @@ use crate::device::DeviceApi;
 use crate::node::Owner;
 use crate::observer::{FiredTimer, StepView};
 use crate::panics::capture_panics;
-use crate::task::{JoinHandle, Metadata, OutsideWake, Runnable, take_woken_outside};
+use crate::task::{JoinHandle, Metadata, OutsideWake, Runnable, is_any_woken_outside, take_woken_outside};
 use crate::timer::TimerAction;
 use crate::trace::ForeignWake;
 use crate::verdict::Category;
@@ -190,6 +190,11 @@ impl World {
     /// Schedules tasks that were woken from outside of the run. Returns whether there were any.
     #[inline]
     fn schedule_woken_outside(&self) -> bool {
+        is_any_woken_outside() && self.schedule_outside_wakes()
+    }
+
+    #[cold]
+    fn schedule_outside_wakes(&self) -> bool {
         let woken = take_woken_outside(self.handle.core.number);
         let is_any = !woken.is_empty();
         woken.into_iter().for_each(|wake| self.schedule_outside_wake(wake));

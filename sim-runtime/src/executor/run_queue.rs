@@ -1,7 +1,8 @@
 //! The tasks that can run now. The choice of the next one is made here.
 //!
 //! ```text
-//!   wake ──► fresh ──rank──► ranked ──highest──► executor
+//!   wake ──► fresh ──rank──► ranked, a heap ──────────┬──highest──► executor
+//!                  └─many at once──► batch, sorted ───┘
 //! ```
 //!
 //! Invariants: time does not move while any task is ready, so all ranks that compete belong to one bucket; equal ranks
@@ -40,12 +41,17 @@ impl Ord for Entry {
     }
 }
 
+/// So many fresh tasks become a batch.
+const BATCH_FROM: usize = 16;
+
 /// The tasks that can run now.
 #[derive(Default)]
 pub(crate) struct RunQueue {
     /// Woken since the last task was taken, in order.
     fresh: Vec<Runnable>,
     ranked: BinaryHeap<Entry>,
+    /// The highest last. One sort is faster than taking each task from a heap.
+    batch: Vec<Entry>,
     /// How many were ever ranked.
     count: u64,
 }
@@ -58,18 +64,44 @@ impl RunQueue {
 
     #[inline]
     pub(crate) fn is_empty(&self) -> bool {
-        self.fresh.is_empty() && self.ranked.is_empty()
+        self.fresh.is_empty() && self.none_is_ranked()
+    }
+
+    #[inline]
+    fn none_is_ranked(&self) -> bool {
+        self.ranked.len() | self.batch.len() == 0
     }
 
     /// Takes the task of the highest rank.
     #[inline]
     pub(crate) fn pop(&mut self, ranking: &mut Ranking, now_ns: u64) -> Option<Runnable> {
         // Nearly always there is only one. It needs no rank.
-        if self.fresh.len() == 1 && self.ranked.is_empty() && ranking.is_pure() {
+        if self.fresh.len() == 1 && self.none_is_ranked() && ranking.is_pure() {
             return self.fresh.pop();
         }
+        self.pop_highest(ranking, now_ns)
+    }
+
+    fn pop_highest(&mut self, ranking: &mut Ranking, now_ns: u64) -> Option<Runnable> {
+        if self.fresh.len() >= BATCH_FROM && self.batch.is_empty() && ranking.is_pure() {
+            self.sort_fresh(ranking, now_ns);
+        }
         self.rank_fresh(ranking, now_ns);
-        self.ranked.pop().map(|entry| entry.task)
+        let highest =
+            if self.batch.last() > self.ranked.peek() { self.batch.pop() } else { self.ranked.pop() };
+        highest.map(|entry| entry.task)
+    }
+
+    #[inline(never)]
+    fn sort_fresh(&mut self, ranking: &mut Ranking, now_ns: u64) {
+        let entry = |(order, task): (u64, Runnable)| Entry {
+            rank: ranking.rank(task.metadata().info, now_ns),
+            order,
+            task,
+        };
+        self.batch.extend((self.count..).zip(self.fresh.drain(..)).map(entry));
+        self.count += self.batch.len() as u64;
+        self.batch.sort_unstable();
     }
 
     fn rank_fresh(&mut self, ranking: &mut Ranking, now_ns: u64) {
@@ -85,7 +117,8 @@ impl RunQueue {
 
     /// Takes out those for which `taken` holds, in order of waking.
     pub(crate) fn extract(&mut self, taken: impl Fn(&Runnable) -> bool) -> Vec<Runnable> {
-        let ranked = std::mem::take(&mut self.ranked).into_vec();
+        let mut ranked = std::mem::take(&mut self.ranked).into_vec();
+        ranked.append(&mut self.batch);
         let (mut gone, kept): (Vec<_>, Vec<_>) = ranked.into_iter().partition(|entry| taken(&entry.task));
         self.ranked = kept.into();
         gone.sort_unstable_by_key(|entry| entry.order);

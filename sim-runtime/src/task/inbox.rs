@@ -66,10 +66,16 @@ fn put(task: Runnable) {
     crate::real::wake_driver(world);
 }
 
+/// Whether the inbox has a task of any world.
+#[inline]
+pub(crate) fn is_any_woken_outside() -> bool {
+    IS_FILLED.load(Ordering::Acquire)
+}
+
 /// Takes the tasks of a world out of the inbox.
 #[inline]
 pub(crate) fn take_woken_outside(world: WorldNumber) -> Vec<OutsideWake> {
-    if IS_FILLED.load(Ordering::Acquire) { take(world) } else { Vec::new() }
+    if is_any_woken_outside() { take(world) } else { Vec::new() }
 }
 
 #[cold]

@@ -23,7 +23,7 @@ use std::task::{Context, Poll, ready};
 use async_task::FallibleTask;
 
 use self::future::TaskFuture;
-pub(crate) use self::inbox::{OutsideWake, WorldNumber, take_woken_outside};
+pub(crate) use self::inbox::{OutsideWake, WorldNumber, is_any_woken_outside, take_woken_outside};
 pub(crate) use self::table::{Metadata, Runnable, TaskEntry, TaskTable};
 use crate::context;
 use crate::handle::Handle;

@@ -704,3 +704,55 @@ fn a_sleep_does_not_end_early_on_a_clock_that_slows_down() {
     });
     assert_eq!(slept.get(), Duration::from_millis(100));
 }
+
+/// The order of 120 tasks that wake at once, start others, and pause a node.
+fn order_of_a_crowd(mut world: World) -> Vec<u64> {
+    let (handle, order) = (world.handle(), Rc::new(RefCell::new(Vec::new())));
+    for n in 1..=2 {
+        let order = order.clone();
+        let id = handle.add_node("crowd", move || {
+            for worker in 0..60 {
+                let order = order.clone();
+                task("worker").key(worker % 25).spawn(async move {
+                    sleep(ms(3)).await;
+                    order.borrow_mut().push(n * 1_000 + worker);
+                    if order.borrow().len() == 40 {
+                        Handle::current().pause(NodeId(3 - n as u16));
+                    }
+                    task("child").key(worker).spawn(async move { order.borrow_mut().push(worker) });
+                });
+            }
+            std::future::pending()
+        });
+        handle.boot(id);
+    }
+    world.run(async move {
+        sleep(ms(5)).await;
+        (1..=2).for_each(|n| handle.resume(NodeId(n)));
+        sleep(ms(5)).await;
+    });
+    order.take()
+}
+
+#[test]
+fn a_crowd_of_ready_tasks_runs_in_the_order_of_their_ranks() {
+    use sim_runtime::rng::{hash_name, mix};
+    use sim_runtime::schedule::{Scheduler, TaskInfo};
+
+    /// The default ranks. The tasks of a program's own scheduler are ranked one by one.
+    struct Shuffled(u64);
+    impl Scheduler for Shuffled {
+        fn rank(&mut self, task: TaskInfo, now_ns: u64) -> u64 {
+            mix(
+                mix(mix(self.0, hash_name("schedule")), task.identity),
+                now_ns / sim_runtime::condition::BUCKET_NS,
+            )
+        }
+    }
+    for seed in 1..=20 {
+        let mut one_by_one = World::new(seed, exact());
+        one_by_one.schedule_with(Shuffled(seed));
+        let order = order_of_a_crowd(World::new(seed, exact()));
+        assert_eq!((order.len(), &order), (240, &order_of_a_crowd(one_by_one)), "seed {seed}");
+    }
+}

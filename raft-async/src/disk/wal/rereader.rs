@@ -39,7 +39,6 @@ impl Rereader {
         let unchanged = self.log.before.plus(kept as u64);
         if entries.base() != base || unchanged < base.last.index || unchanged > entries.last().index {
             *entries = Entries::after(base, []);
-            entries.reserve(SPARE_ENTRIES);
         }
         let after = self.log.after(base).unwrap_or_default();
         let known = unchanged.min(entries.last().index).0.saturating_sub(base.last.index.0) as usize;

@@ -10,6 +10,7 @@ use std::time::Duration;
 use raft_async::Transport;
 use sim_io::net::Net;
 use sim_io::simulation::Run;
+use sim_io::story::Tape;
 use sim_runtime::condition::Condition;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::time::sleep;
@@ -22,6 +23,9 @@ use super::cluster_stats::ReplicationLag;
 pub(super) const CUT: Condition = Condition::new("link cut while idle");
 
 const ROUNDS: u32 = 4;
+
+/// The name of the event of a cut.
+const CUT_EVENT: &str = "link cut while the cluster is idle";
 
 /// Does nothing unless the leader can do without any one follower.
 pub(super) fn begin(run: &Run<Parameters>) {
@@ -44,11 +48,22 @@ async fn flap(run: Run<Parameters>) {
         };
         let follower = NodeId(1 + (leader.0 - 1 + sample.range(1, u64::from(servers) - 1) as u16) % servers);
         let links = [(leader, follower), (follower, leader)];
-        tracing::info!(%leader, %follower, "link cut while the cluster is idle");
+        tracing::info!(%leader, %follower, "{CUT_EVENT}");
         world.count("links cut while the cluster is idle", 1);
         links.into_iter().for_each(|(from, to)| net.cut(from, to));
         sleep(half).await;
         links.into_iter().for_each(|(from, to)| net.heal(from, to));
         sleep(half).await;
     }
+}
+
+/// The cuts before a record, for an explanation. They are no faults of the plan, so it would not show them.
+pub(super) fn sentence(tape: &Tape, until: u64) -> Option<String> {
+    let cuts = tape.events.iter().filter(|event| event.name == CUT_EVENT && event.record < until);
+    let cuts = cuts.filter_map(|cut| {
+        let (leader, follower) = (cut.text("leader").ok()?, cut.text("follower").ok()?);
+        Some(format!("{leader} from {follower} at {} ms", cut.time_ns / 1_000_000))
+    });
+    let cuts = cuts.collect::<Vec<_>>().join(", ");
+    (!cuts.is_empty()).then(|| format!("The idle leader was cut off from one follower at a time: {cuts}."))
 }

@@ -8,8 +8,8 @@ use sim_io::nemesis::{Fault, Target};
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::Category;
 
-/// Runs the seeds that `fit`, up to the first failure. Without the defect, that run must pass.
-fn does_harm(defect: &str, fits: fn(&RaftTimeline) -> bool, premises: &[&str]) {
+/// Runs the seeds that `fit`, up to the first failure. Without the defect, that run must pass. Returns its timeline.
+fn does_harm(defect: &str, fits: fn(&RaftTimeline) -> bool, premises: &[&str]) -> RaftTimeline {
     let planted = Planted::one(raft::mutant(defect).expect("it is in the catalogue"));
     let simulation = Raft { planted, ..Raft::of(Profile::Swarm) }.simulation();
     let mut timelines = (1..).map(|seed| simulation.timeline(seed)).filter(fits).take(150);
@@ -19,11 +19,13 @@ fn does_harm(defect: &str, fits: fn(&RaftTimeline) -> bool, premises: &[&str]) {
         broken.extend(found.premise.keys().copied());
         found.category().is_failure()
     });
-    let mut timeline = failing.unwrap_or_else(|| panic!("{defect} is not caught"));
+    let failing = failing.unwrap_or_else(|| panic!("{defect} is not caught"));
+    let mut timeline = failing.clone();
     assert!(premises.iter().all(|premise| broken.contains(premise)), "{defect}: {broken:?}");
     timeline.config.parameters.raft.planted = Planted::NONE;
     let control = simulation.replay(&timeline).findings;
     assert_eq!((control.category(), control.premise.len()), (Category::Pass, 0), "seed {}", timeline.seed);
+    failing
 }
 
 #[test]
@@ -57,5 +59,10 @@ fn a_wrong_configuration_breaks_safety() {
 #[test]
 fn early_pre_votes_depose_the_leader_of_an_idle_cluster() {
     let has_pre_vote = |timeline: &RaftTimeline| timeline.config.parameters.raft.pre_vote;
-    does_harm("prevote_ignores_leader", has_pre_vote, &["pre-vote granted while a leader is heard"]);
+    let premise = "pre-vote granted while a leader is heard";
+    let failing = does_harm("prevote_ignores_leader", has_pre_vote, &[premise]);
+    let (_, story) = Raft::of(Profile::Swarm).simulation().tell(&failing);
+    assert!(story.observations().iter().any(|observation| observation.contains(premise)), "{story}");
+    let names_cuts = |sentence: &String| sentence.starts_with("The idle leader was cut off");
+    assert!(story.proof.sentences.iter().any(names_cuts), "{story}");
 }

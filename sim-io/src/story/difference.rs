@@ -188,9 +188,10 @@ impl<'a> Comparison<'a> {
     }
 
     fn but_not(&self, instead: u64, missing: u64) -> String {
-        let missing_text =
-            what_differs(&self.entries[missing].description.text, &self.other[instead].description.text);
-        format!("{}, not {missing_text} (#{missing})", self.other.sentence(instead))
+        let sentence = self.other.sentence(instead);
+        let (text, other) = (&self.entries[missing].description.text, &self.other[instead].description.text);
+        let begin = sentence.strip_suffix(other.as_str()).unwrap_or_default();
+        format!("{begin}{} (#{missing})", contrasted(other, text))
     }
 
     fn never(&self, missing: u64) -> String {
@@ -227,13 +228,20 @@ fn is_of_kind(one: &Description, other: &Description) -> bool {
     is_counted_alike || verb(one).eq(verb(other))
 }
 
-/// The words of a text without those that it has in common with another at the beginning and at the end.
-fn what_differs(text: &str, other: &str) -> String {
+/// A text, and what `other` has instead: one word in its place, or else all of it.
+fn contrasted(text: &str, other: &str) -> String {
     let (words, others): (Vec<&str>, Vec<&str>) = (text.split(' ').collect(), other.split(' ').collect());
-    let same = |(one, other): &(&&str, &&str)| one == other;
-    let begin = words.iter().zip(&others).take_while(same).count();
-    let end = words[begin..].iter().rev().zip(others[begin..].iter().rev()).take_while(same).count();
-    words[begin..words.len() - end].join(" ")
+    let differing: Vec<usize> = (0..words.len()).filter(|at| others.get(*at) != Some(&words[*at])).collect();
+    let (&[at], true) = (&differing[..], words.len() == others.len()) else {
+        return format!("{text}, not \"{other}\"");
+    };
+    const MARKS: [char; 5] = ['(', ')', ',', ';', ':'];
+    let instead = others[at].trim_matches(MARKS);
+    let end = words[..=at].join(" ").trim_end_matches(MARKS).len();
+    match text.split_at(end) {
+        (_, "") => format!("{text}, not {instead}"),
+        (before, after) => format!("{before} (not {instead}){after}"),
+    }
 }
 
 #[cfg(test)]
@@ -241,13 +249,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_words_that_differ_are_told() {
-        let differs = |text, other| what_differs(text, other);
-        assert_eq!(
-            differs("vote granted, t3 (ends 1/1)", "vote refused, t3 (ends 2/2)"),
-            "granted, t3 (ends 1/1)"
-        );
-        assert_eq!(differs("is primary epoch=4 token=0", "is primary epoch=6 token=0"), "epoch=4");
-        assert_eq!(differs("a a", "a"), "a");
+    fn one_word_that_differs_is_told_in_its_place() {
+        for (text, other, expected) in [
+            ("value 7", "value 0", "value 7, not 0"),
+            (
+                "votes of n1 n3, log ends 4/1",
+                "votes of n1 n2, log ends 4/1",
+                "votes of n1 n3 (not n2), log ends 4/1",
+            ),
+            ("refused (ends 2/2)", "granted (ends 1/1)", "refused (ends 2/2), not \"granted (ends 1/1)\""),
+            ("a", "a a", "a, not \"a a\""),
+            ("a a", "a", "a a, not \"a\""),
+        ] {
+            assert_eq!(contrasted(text, other), expected);
+        }
     }
 }

@@ -24,12 +24,12 @@ mod restarts;
 mod evidence;
 
 use linearizability::{Options, Verdict};
-use oracles::Recorder;
+use oracles::{Property, Recorder};
 use sim_io::simulation::Recorded;
 use sim_io::story::{Proof, Story, TimelineEntries};
 use sim_runtime::verdict::Category;
 
-use super::Parameters;
+use super::{Parameters, flapping};
 use describer::Describer;
 
 /// The story of a recorded run.
@@ -47,6 +47,9 @@ pub(super) fn read(recorded: &Recorded<Parameters>) -> Story {
             proof = Proof { noticed, ..describer.operations_without_order(&violation, &entries) };
         }
         describer.add_evidence(failure, &mut proof);
+        if failure.property == Property::Liveness.name() {
+            proof.sentences.extend(flapping::sentence(tape, failure.record));
+        }
     }
     Story::new(entries, proof, describer)
 }

@@ -16,7 +16,9 @@ use crate::numbers::{counted, grouped};
 use crate::out::{Out, escaped, print_error};
 use crate::outcome::{Outcome, digest};
 use crate::parts::{Builds, Part, Parts};
+use crate::say;
 use crate::shard::{Scheduler, Shard};
+use crate::summary::print_failures;
 use crate::sweep_result::SweepResult;
 
 const IDLE_ALLOWED: u32 = 10_000;
@@ -27,7 +29,7 @@ pub struct MergeArgs {
     /// Results of `campaign` or `sweep` with `--shard I/N --json FILE`, one for each I; with `--corpus`, also the corpus folders of the shards.
     #[arg(required = true)]
     pub files: Vec<PathBuf>,
-    /// Write the result to this file instead of standard output.
+    /// Write the result to this file instead of standard output, and print the failures and the verdict.
     #[arg(long)]
     pub json: Option<PathBuf>,
     /// Accepted number of runs per million in which no message reaches a server; with more, the exit status is 3.
@@ -75,7 +77,10 @@ impl MergeArgs {
         if let Some(warning) = whole.coverage.refused_calls_warning() {
             print_error(&escaped(&warning));
         }
-        Ok(announced(whole.status(self.idle_allowed)))
+        if self.json.is_some() {
+            print_failures(&whole, out);
+        }
+        Ok(self.announced(whole.status(self.idle_allowed), out))
     }
 
     fn merge_sweeps(&self, files: &[&Path], out: &mut Out) -> Result<Status, Error> {
@@ -92,7 +97,19 @@ impl MergeArgs {
         parts.print_unfinished();
         let whole = parts.sum().whole();
         write(output, &serde_json::to_value(&whole).expect("it was read from JSON"), out)?;
-        Ok(announced(whole.status()))
+        if self.json.is_some() {
+            whole.print_findings(out);
+        }
+        Ok(self.announced(whole.status(), out))
+    }
+
+    fn announced(&self, (status, verdict): (Status, String), out: &mut Out) -> Status {
+        if status != Status::Clean {
+            print_error(&verdict);
+        } else if self.json.is_some() {
+            say!(out, "{verdict}");
+        }
+        status
     }
 
     fn builds(&self) -> Builds {
@@ -123,19 +140,12 @@ fn print_remaining(parts: &Parts<impl Part>, out: &mut Out) -> Status {
     Status::NotAPass
 }
 
-/// Standard output has the JSON only.
+/// Without a file, standard output has the JSON only.
 fn write(file: Option<Destination>, value: &Value, out: &mut Out) -> Result<(), Error> {
     if file.is_none() {
         out.verbatim(format_args!("{value:#}"));
     }
     write_json(file, value)
-}
-
-fn announced((status, verdict): (Status, String)) -> Status {
-    if status != Status::Clean {
-        print_error(&verdict);
-    }
-    status
 }
 
 /// Reads the result of a campaign.

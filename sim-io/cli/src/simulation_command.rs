@@ -36,7 +36,7 @@ pub enum SimulationCommand<F: ProgramFlags> {
     Explore(ExploreArgs<F>),
     /// Check that runs depend on nothing but their seed.
     CheckDeterminism(CheckDeterminismArgs<F>),
-    /// Combine the JSON results of all shards of a campaign.
+    /// Combine the JSON results of all shards of a campaign or a sweep.
     Merge(MergeArgs),
     /// Measure seeds per second, on one thread and on all threads.
     Bench(BenchArgs<F>),

@@ -17,7 +17,9 @@ use crate::file_kind::{SWEEP, kind_of};
 use crate::input::read_text;
 use crate::inputs::Inputs;
 use crate::numbers::{counted, grouped};
+use crate::out::{Out, escaped, escaped_lines};
 use crate::parts::{Builds, Part};
+use crate::say;
 use crate::shard::{Scheduler, Shard};
 
 /// More strikes than any sweep has, and few enough that their sums cannot overflow.
@@ -67,6 +69,7 @@ struct Finding {
     failure: Failure,
     strike: u64,
     times: u64,
+    reproduce: String,
     #[serde(flatten)]
     other: Map<String, Value>,
 }
@@ -74,9 +77,9 @@ struct Finding {
 #[derive(Debug, Serialize, Deserialize)]
 struct Failure {
     verdict: Category,
+    property: String,
+    evidence: String,
     fingerprint: String,
-    #[serde(flatten)]
-    other: Map<String, Value>,
 }
 
 impl SweepResult {
@@ -102,6 +105,14 @@ impl SweepResult {
     /// The result as a single process writes it.
     pub(crate) fn whole(self) -> Self {
         Self { shard: Shard::WHOLE, scheduler: None, ..self }
+    }
+
+    pub(crate) fn print_findings(&self, out: &mut Out) {
+        for Finding { failure, times, reproduce, .. } in &self.findings {
+            let Failure { verdict, property, evidence, .. } = failure;
+            say!(out, "{verdict}: {}: {}", escaped(property), escaped_lines(evidence));
+            say!(out, "  in {}; reproduce: {}", counted(*times, "run"), escaped(reproduce));
+        }
     }
 
     /// The exit status, and the verdict in one line.
@@ -172,7 +183,9 @@ impl Part for SweepResult {
         } else if self.faults != other.faults || options(theirs) != options(ours) {
             format!("it and {name} differ in `--strike`, `--strike-for`, `--strike-from` or `--runs`")
         } else if self.pilot_digest != other.pilot_digest || !self.moments().eq(other.moments()) {
-            format!("it sweeps another run than {name}: their timelines or programs differ")
+            format!(
+                "it sweeps another run than {name}: they differ in their timelines, programs or `--no-planned-faults`"
+            )
         } else if builds == Builds::Same && theirs.program != ours.program {
             format!(
                 "it is of another executable than {name} (checksum {}, not {})",

@@ -100,9 +100,12 @@ fn stopped_shards_and_their_remaining_seeds_give_the_result_of_one_process() {
     folder.run(&format!("{campaign} --shard 3/3 --json 3.json --reverse --fail-fast"), 1);
 
     let text = folder.run("merge 1.json 2.json 3.json --json all.json", 1);
-    for line in
-        ["shard 2/3 was stopped after 3 of 8 seeds", "3/3 was stopped after 2 of", "13 of 24 seeds run"]
-    {
+    for line in [
+        "shard 2/3 was stopped after 3 of 8 seeds",
+        "3/3 was stopped after 2 of",
+        "13 of 24 seeds run",
+        "replay 5 --broken",
+    ] {
         assert!(text.contains(line), "{text}");
     }
     folder.says("merge --missing 1.json 2.json 3.json", 3, "\n2-3\n");
@@ -135,7 +138,7 @@ fn a_stopped_shard_without_failures_is_not_a_pass() {
         0,
         "no failure in 3 runs",
     );
-    folder.run("merge 1.json 2.json", 0);
+    folder.says("merge 1.json 2.json --json all.json", 0, "no failure in ");
 }
 
 #[test]

@@ -91,7 +91,12 @@ fn options_choose_the_strikes() {
 fn merged_shards_are_the_sweep_of_one_process() {
     let folder = tempdir().unwrap();
     let run = |line: &str, status| output("sweep", folder.path(), line, status);
-    for (options, status) in [("--in-place", 1), ("--runs 5", 0), ("--strike lose", 3), ("--broken", 1)] {
+    for (options, status, told) in [
+        ("--in-place", 1, "in 2 runs; reproduce: "),
+        ("--runs 5", 0, "5 of 6 tried, 0 fail"),
+        ("--strike lose", 3, "0 of 0 tried"),
+        ("--broken", 1, "does not pass without a strike"),
+    ] {
         run(&format!("sweep 1 {options} --json result.json"), status);
         let mut whole = result(folder.path());
         // Some of these shards have no strike.
@@ -99,7 +104,8 @@ fn merged_shards_are_the_sweep_of_one_process() {
             let line = format!("sweep 1 {options} --shard {shard}/7 --json {shard}.json");
             start("sweep", folder.path(), &line).output().unwrap();
         }
-        run("merge 7.json 6.json 5.json 4.json 3.json 2.json 1.json --json result.json", status);
+        let text = run("merge 7.json 6.json 5.json 4.json 3.json 2.json 1.json --json result.json", status);
+        assert!(text.contains(told), "{options}: {text}");
         let mut merged = result(folder.path());
         assert_eq!(saved_timelines(folder.path(), &mut merged), saved_timelines(folder.path(), &mut whole));
         assert_eq!(merged, whole, "{options}");

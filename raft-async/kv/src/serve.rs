@@ -31,6 +31,7 @@ pub(crate) async fn serve(cluster: &Cluster, server: &Server) -> Result<(), Erro
             info!("stopped on request");
             Ok(())
         }
+        Halt::NoAddress(error) => Err(Error::Failed(format!("cannot listen on {address}: {error}"))),
         halt => Err(Error::Failed(halt.to_string())),
     }
 }

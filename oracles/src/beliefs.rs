@@ -118,7 +118,8 @@ impl Beliefs {
         if !server.log_unknown && !is_of(cluster, server.log(), self.servers[at].in_force) {
             found.premise(WRONG_CONFIGURATION, || {
                 let (node, entries) = (server.node(), server.last_index());
-                format!("{node} uses another configuration than the latest one of its {entries} entries")
+                let voters = cluster.tree.configuration(server.log()).all_voters();
+                format!("{node} does not use the configuration of its {entries} entries, which has the voters {voters}")
             });
         }
     }

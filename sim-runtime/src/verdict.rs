@@ -157,6 +157,8 @@ pub struct Findings {
     pub premise: BTreeMap<&'static str, u64>,
     /// The first evidence for each broken premise.
     pub premise_evidence: BTreeMap<&'static str, String>,
+    /// The virtual time at which each broken premise was first noticed.
+    premise_ns: BTreeMap<&'static str, u64>,
     /// By fingerprint of the failure.
     compared: BTreeMap<u64, Compared>,
     /// Records that the next violation is about.
@@ -275,7 +277,14 @@ impl Findings {
         *count += 1;
         if *count == 1 {
             self.premise_evidence.insert(property, evidence());
+            self.premise_ns.insert(property, self.now_ns);
         }
+    }
+
+    /// The broken premises, each with the virtual time at which it was first noticed.
+    #[doc(hidden)]
+    pub fn premise_times(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        self.premise_ns.iter().map(|(property, at_ns)| (*property, *at_ns))
     }
 
     /// The failure that is the run's verdict: the first of the lowest [`Category::rank`].

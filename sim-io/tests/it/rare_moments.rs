@@ -8,8 +8,9 @@ use sim_io::nemesis::{PlannedCustomFault, When};
 use sim_io::net::UdpSocket;
 use sim_io::time::sleep;
 use sim_io::{FaultKind, PlanConfig, Scenario, Simulation, fs};
+use sim_runtime::Handle;
 use sim_runtime::invariant::{Cursor, Invariant, View};
-use sim_runtime::verdict::Findings;
+use sim_runtime::verdict::{Category, Findings};
 
 /// Sends all the time, and rarely replaces a file. A kill between the two calls that do so leaves it empty.
 async fn keeper() -> io::Result<()> {
@@ -133,12 +134,26 @@ fn a_fault_follows_a_broken_premise_of_a_process_and_not_of_a_workload() {
 }
 
 #[test]
-fn the_explanation_of_a_failure_names_the_broken_premise() {
-    let simulation = Simulation::new("careless").invariant(Careful::default).workloads(1, |_| async {
-        tracing::info!("careless");
-        sleep(Duration::from_millis(1)).await;
-        sim_io::assert_always!(false, "no harm is done");
-    });
-    let (_, story) = simulation.tell(&simulation.timeline(1));
-    assert_eq!(story.observations()[0], "The protocol rule \"careful\" was broken 1 time.");
+fn an_explanation_names_the_premises_that_were_broken_before_the_failure() {
+    let observed = |harm_ms: u64| {
+        let simulation =
+            Simulation::new("careless").invariant(Careful::default).workloads(2, move |me| async move {
+                if me.id.0 == 1 {
+                    sleep(Duration::from_millis(100)).await;
+                    tracing::info!("careless");
+                } else {
+                    sleep(Duration::from_millis(harm_ms)).await;
+                    Handle::current().fail(Category::Invariant, "no harm", "", "harm is done".to_owned());
+                }
+            });
+        let (report, story) = simulation.tell(&simulation.timeline(1));
+        assert_eq!(report.findings.premise["careful"], 1);
+        story.observations().join("\n")
+    };
+    assert!(
+        observed(200).starts_with("The protocol rule \"careful\" was first broken at 1"),
+        "{}",
+        observed(200)
+    );
+    assert!(!observed(20).contains("careful"));
 }

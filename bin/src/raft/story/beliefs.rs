@@ -71,6 +71,11 @@ impl Beliefs {
         server.pre_votes.drain(..).chain(asked).chain(server.configuration.iter().copied()).collect()
     }
 
+    /// The latest change of a server's configuration, which says what a quorum is.
+    pub fn configuration(&self, node: u64) -> Option<u64> {
+        self.servers.get(&node)?.configuration.first().copied()
+    }
+
     /// The use of a lease since the last read of this server.
     pub fn take_lease(&mut self, node: u64) -> Option<u64> {
         self.servers.get_mut(&node)?.lease.take()

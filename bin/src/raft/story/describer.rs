@@ -42,7 +42,7 @@ pub(super) struct Describer {
     pub commands: BTreeMap<u64, (String, Call)>,
     /// The commands that servers propose themselves, by digest.
     own_commands: BTreeMap<u64, Command>,
-    beliefs: Beliefs,
+    pub beliefs: Beliefs,
     pub leaders: Vec<Leader>,
     pub lost: Vec<Lost>,
 }

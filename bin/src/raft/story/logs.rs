@@ -69,6 +69,7 @@ impl Describer {
         let others = self.nodes.iter().filter(|(other, _)| **other != node);
         let leaders_commit = others.filter_map(|(_, history)| history.commit_of(index)).min();
         let is_leader = self.replica(node).role == RoleKind::Leader;
+        let configuration = self.beliefs.configuration(node);
         let history = self.history(node);
         history.life.commits.push((index, at));
         let entry = match entry_term {
@@ -81,7 +82,7 @@ impl Describer {
             let servers = [node].into_iter().chain(replies.iter().map(|(follower, _)| *follower));
             let text = format!("{text} (stored on {})", words::nodes(servers, ", "));
             Description::new(Weight::Cause, text)
-                .after(records(replies.into_iter().map(|(_, receipt)| receipt)))
+                .after(records(replies.into_iter().map(|(_, receipt)| receipt)).chain(configuration))
         } else {
             Description::new(Weight::Cause, text).after(records(history.life.append).chain(leaders_commit))
         };

@@ -125,11 +125,11 @@ pub(super) fn command(command: &Command) -> String {
     }
 }
 
-/// `voters 1, 2 and 3, then 1, 2 and 4`
+/// `voters 1, 2 and 3, jointly with 1, 2 and 4`
 pub(super) fn configuration(Configuration { voters, next, learners }: &Configuration) -> String {
     let mut text = format!("voters {voters}");
     if !next.is_empty() {
-        text += &format!(", then {next}");
+        text += &format!(", jointly with {next}");
     }
     if !learners.is_empty() {
         text += &format!("; learners {learners}");

@@ -158,7 +158,7 @@ impl<'a> Case<'a> {
     /// `needs_conditions`: the failure needs something that is bad throughout the run.
     pub(crate) fn diagnose(&self, found: &Findings, reruns: &Reruns, needs_conditions: bool) -> Diagnosis {
         let mut diagnosis = Diagnosis { is_opaque: self.is_opaque(), ..Diagnosis::default() };
-        premises::tell(found, &mut diagnosis);
+        premises::tell(self, found, &mut diagnosis);
         if self.subject.has_own_words {
             losses::tell(self, reruns, &mut diagnosis);
             return diagnosis;

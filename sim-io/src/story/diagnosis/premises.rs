@@ -1,19 +1,22 @@
-//! Premises that the run broke. They do no harm by themselves, and often name the cause of the failure.
+//! Premises that the run broke before its failure. They do no harm by themselves, and often name the cause.
 
 use sim_runtime::verdict::Findings;
-use sim_runtime::words::counted;
 
-use super::Diagnosis;
+use super::{Case, Diagnosis};
 use crate::story::description::without_middle;
+use crate::story::devices::millis;
 
 const LONGEST_EVIDENCE: usize = 250;
 
-pub(super) fn tell(found: &Findings, diagnosis: &mut Diagnosis) {
-    for (property, count) in &found.premise {
+pub(super) fn tell(case: &Case<'_>, found: &Findings, diagnosis: &mut Diagnosis) {
+    let mut broken: Vec<_> =
+        found.premise_times().filter(|(_, at_ns)| *at_ns <= case.failure.time_ns).collect();
+    broken.sort_by_key(|(_, at_ns)| *at_ns);
+    for (property, at_ns) in broken {
         let evidence = found.premise_evidence.get(property).map_or("", String::as_str);
         let evidence = without_middle(&evidence.replace(char::is_control, " "), LONGEST_EVIDENCE);
-        let times = counted(*count, "time");
-        let first = if evidence.is_empty() { evidence } else { format!(" First: {evidence}") };
-        diagnosis.observe(format!("The protocol rule \"{property}\" was broken {times}.{first}"));
+        let how = if evidence.is_empty() { evidence } else { format!(": {evidence}") };
+        diagnosis
+            .observe(format!("The protocol rule \"{property}\" was first broken at {}{how}.", millis(at_ns)));
     }
 }

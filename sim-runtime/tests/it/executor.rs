@@ -711,18 +711,21 @@ fn order_of_a_crowd(mut world: World) -> Vec<u64> {
     for n in 1..=2 {
         let order = order.clone();
         let id = handle.add_node("crowd", move || {
-            for worker in 0..60 {
-                let order = order.clone();
-                task("worker").key(worker % 25).spawn(async move {
-                    sleep(ms(3)).await;
-                    order.borrow_mut().push(n * 1_000 + worker);
-                    if order.borrow().len() == 40 {
-                        Handle::current().pause(NodeId(3 - n as u16));
-                    }
-                    task("child").key(worker).spawn(async move { order.borrow_mut().push(worker) });
-                });
+            let order = order.clone();
+            async move {
+                for worker in 0..60 {
+                    let order = order.clone();
+                    task("worker").key(worker % 25).spawn(async move {
+                        sleep(ms(3)).await;
+                        order.borrow_mut().push(n * 1_000 + worker);
+                        if order.borrow().len() == 40 {
+                            Handle::current().pause(NodeId(3 - n as u16));
+                        }
+                        task("child").key(worker).spawn(async move { order.borrow_mut().push(worker) });
+                    });
+                }
+                std::future::pending().await
             }
-            std::future::pending()
         });
         handle.boot(id);
     }

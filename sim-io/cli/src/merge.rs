@@ -55,7 +55,8 @@ impl MergeArgs {
     /// result of a shard is missing or given twice.
     pub fn run(&self, out: &mut Out) -> Result<Status, Error> {
         let (folders, files) = self.folders_and_files()?;
-        if read_text(files[0]).is_ok_and(|text| kind_of(&text) == Some(SWEEP)) {
+        // A pipe can be read only once.
+        if files[0].is_file() && read_text(files[0]).is_ok_and(|text| kind_of(&text) == Some(SWEEP)) {
             return self.merge_sweeps(&files, out);
         }
         let parts = Parts::<Outcome>::read(&files, self.builds())?;

@@ -248,3 +248,17 @@ fn a_shard_runs_the_same_corpus_files_after_another_has_added_some() {
     all.sort_unstable();
     assert_eq!(all, old.keys().map(|name| format!("shared/{name}")).collect::<Vec<_>>());
 }
+
+#[test]
+#[cfg(unix)]
+fn a_result_can_come_through_a_pipe() {
+    use std::io::Write;
+    use std::process::Stdio;
+
+    let folder = Folder::new();
+    folder.run("campaign --seeds 2 --json 1.json", 0);
+    let mut merge = start("shards", folder.0.path(), "merge /dev/stdin");
+    let mut merge = merge.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().unwrap();
+    merge.stdin.take().unwrap().write_all(&fs::read(folder.path("1.json")).unwrap()).unwrap();
+    assert!(merge.wait().unwrap().success());
+}

@@ -24,7 +24,8 @@ use crate::moments::AutomaticAim;
 /// After the ids of incidents, and before those of sweeps.
 const FIRST_ID: u32 = 1_900_000_000;
 const MOMENTS: u32 = 8;
-const PREMISES: u32 = 4;
+/// Most broken premises do no harm whatever follows. A fault that waits in vain costs next to nothing.
+const PREMISES: u32 = 24;
 /// Programs have from a few classes to some hundreds. Each doubling up to this is as likely as the next.
 const MOST_CLASSES: u64 = 63;
 /// The same among the classes of one kind of call.
@@ -55,13 +56,16 @@ enum Disturbance {
     CallerGone,
 }
 
+/// Whether `seed` is among so many percent of the seeds. These are evenly spaced, so a short range has its share, and the first seeds
+/// have the plain plan.
+pub(crate) fn is_in_share(seed: u64, percent: u32) -> bool {
+    u128::from(seed) * u128::from(percent) % 100 < percent.into()
+}
+
 impl FullPlan {
     /// Adds them to the plan that `config` gives `seed`, in so many percent of the seeds.
-    ///
-    /// These seeds are evenly spaced. So a short range has its share, and the first seeds have the plain plan.
     pub fn aim_at_rare_moments(&mut self, seed: u64, config: &PlanConfig, percent: u32) {
-        let hundredths = u128::from(seed) * u128::from(percent);
-        if hundredths % 100 >= percent.into() {
+        if !is_in_share(seed, percent) {
             return;
         }
         let (families, first_ns) = (enabled(config), config.first_ms * 1_000_000);
@@ -76,12 +80,16 @@ impl FullPlan {
         for id in ids.by_ref().take(MOMENTS as usize) {
             self.aim_at_class(draws(id), id, &families);
         }
-        let of_nodes: Vec<_> = OF_NODES.into_iter().filter(|kind| is_enabled(config, *kind)).collect();
+        let mut of_nodes: Vec<_> = OF_NODES.into_iter().filter(|kind| is_enabled(config, *kind)).collect();
+        if of_nodes.contains(&FaultKind::PowerOff) {
+            // It does what a kill does, and also takes what was not synced.
+            of_nodes.extend([FaultKind::PowerOff; 4]);
+        }
         for id in ids.take(PREMISES as usize).filter(|_| !of_nodes.is_empty()) {
             let mut draws = draws(id);
             let (kind, after_ns) = (*draws.stream.pick(&of_nodes), self.any_time_ns(&mut draws));
-            let delay_us = draws.stream.below(config.behind_point_us);
-            let when = When::Point { name: PREMISE_BROKEN, after_ns, delay_us };
+            // The messages of that step are under way.
+            let when = When::Point { name: PREMISE_BROKEN, after_ns, delay_us: 0 };
             self.faults.push(draws.fault_at(Kind::BuiltIn(kind), id, when));
         }
     }

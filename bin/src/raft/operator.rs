@@ -79,7 +79,8 @@ async fn act(me: &Node, parameters: OperatorParameters, operator: &Operator, sam
         (reached, "leadership transfers completed", "leadership transfers not completed")
     } else {
         let voters = some_servers(me, sample);
-        let reached = operator.change_voters(voters, limit).await;
+        // It commits up to three configurations in turn.
+        let reached = operator.change_voters(voters, 3 * limit).await;
         if reached.is_ok() && voters.len() == 1 {
             world.count("changes to one voter completed", 1);
         }

@@ -180,6 +180,9 @@ fn draw(draws: &Draws, config: &mut Config, transport: Transport, clock_drift_pe
     if draws.pursuit() == Some("members") && draws.chance("members compact", 500_000) {
         config.parameters.raft.snapshot_interval = Some(draws.doubling("short snapshot interval", 2, 15));
     }
+    if has_operator && changes_members {
+        let_changes_complete(draws, config);
+    }
     if draws.pursuit() == Some("late replies") {
         wait_for_replies(draws, config);
     }
@@ -305,6 +308,13 @@ fn compact_often(draws: &Draws, config: &mut Config) {
     raft.snapshot_interval = Some(draws.doubling("short snapshot interval", 8, 63));
     raft.segment_bytes = draws.doubling("short segment", 64, 255);
     config.parameters.think_max_us /= 10;
+}
+
+/// At the usual rate, faults interrupt nearly every change of the voters. With fewer, servers leave and return many times in one run.
+fn let_changes_complete(draws: &Draws, config: &mut Config) {
+    let factor = draws.pick("time between faults of members", &[1, 4, 8]);
+    config.faults.every_min_ms *= factor;
+    config.faults.every_max_ms *= factor;
 }
 
 /// A former leader does not step down, and its clients stay with it.

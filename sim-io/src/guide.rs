@@ -31,6 +31,7 @@ pub mod your_service {}
 /// [Your service]: your_service
 /// [Reading a failure]: reading_a_failure
 /// [Fault model]: fault_model
+/// [Sweep]: sweep
 ///
 #[doc = include_str!("../docs/your_protocol.md")]
 pub mod your_protocol {}

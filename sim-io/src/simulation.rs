@@ -25,6 +25,7 @@
 //! | `config` | [`SimulationConfig`]: everything but the faults, as data |
 //! | `run` | [`Run`] and [`Node`]: what the program may ask |
 //! | `custom_fault` | [`CustomFault`]: a fault that the program defines |
+//! | `probes`, `prober` | [`Probes`]: writes and reads at every server after outages |
 //! | `twin` | a second node with the identity of a process |
 //! | `start_date` | the date at which runs begin |
 //! | `play` | one run: builds the world and leads it through its phases |
@@ -48,6 +49,8 @@ mod config;
 mod phase;
 mod run;
 mod custom_fault;
+mod probes;
+mod prober;
 mod twin;
 mod start_date;
 mod play;
@@ -97,6 +100,7 @@ pub use phase::Phase;
 #[doc(hidden)]
 pub use phase::{CurrentPhase, read_phase_with};
 pub use play::Recorded;
+pub use probes::{PROBING, Probe, Probes};
 pub use run::{Node, Run};
 #[cfg(unix)]
 pub use snapshot::Snapshot;
@@ -173,6 +177,7 @@ pub struct Simulation<P = ()> {
     config: SimulationConfig<P>,
     choices: Choices<P>,
     custom_faults: Definitions<P>,
+    probes: Option<Arc<Probes<P>>>,
     signature: fn() -> Box<dyn Signature>,
     named_parameters: deprecated::NamedParameters,
     reads: Option<Reads>,
@@ -254,6 +259,7 @@ impl<P: Parameters> Simulation<P> {
             config: SimulationConfig::new(parameters),
             choices: Choices::default(),
             custom_faults: Definitions::new(),
+            probes: None,
             signature: || Box::new(General::default()),
             named_parameters: deprecated::NamedParameters::new(),
             reads: None,

@@ -31,8 +31,8 @@ use sim_runtime::sync::{Either, race};
 use sim_runtime::time::sleep;
 use sim_runtime::{Handle, task};
 
+use super::operator;
 use super::parameters::{self, Config, Parameters};
-use super::{operator, probes};
 use sim_io::checks::{OPERATIONS_FAILED, OPERATIONS_OK, OPERATIONS_UNKNOWN};
 
 use super::Node;
@@ -83,7 +83,6 @@ pub(super) async fn run(me: Node) {
     if let Some(operator) = operator {
         let _ = operator.await;
     }
-    probes::finished(&first.shared.me).await;
     first.read_everything().await;
 }
 

@@ -177,7 +177,7 @@ impl Raft {
             .workloads(self.clients.unwrap_or(3), clients::run)
             .operations(simulation::ENDLESS_OPERATIONS)
             .shrink_to(&[3, 5])
-            .custom_fault(probes::definition())
+            .probes(probes::definition())
             .custom_fault(operator::favour())
             .observe(judge)
             .at_phase(report_phase)

@@ -2,7 +2,7 @@
 //!
 //! | seeds | faults |
 //! |---|---|
-//! | with leases | a leader loses the other servers and keeps its clients, who probe every server after each election |
+//! | with leases | a leader loses the other servers and keeps its clients |
 //! | with an operator | a server that breaks a premise is made the leader, or loses its leader and campaigns |
 //!
 //! Not here: single faults (`plans.rs`); kills, pauses and isolations after premises, which every simulation has.
@@ -13,19 +13,12 @@ use raft_async::moments;
 use sim_io::nemesis::faults::{CutLink, Pause, SlowLinks};
 use sim_io::nemesis::{Fault, Links, PlannedCustomFault, PlannedFault, Target, When};
 use sim_io::simulation::Draws;
-use sim_runtime::NodeId;
 use sim_runtime::probe::PREMISE_BROKEN;
 use sim_runtime::rng::Stream;
 
-use super::{RaftTimeline, operator, probes};
+use super::{RaftTimeline, operator};
 
 pub(super) fn draw(draws: &Draws, timeline: &mut RaftTimeline) {
-    if timeline.config.parameters.raft.lease_drift_percent.is_some() {
-        let (client, lasts) =
-            (NodeId(timeline.config.processes + 1), Duration::from_nanos(timeline.plan.heal_at_ns));
-        PlannedCustomFault::new(probes::PROBING, When::At { at_ns: 0 }, Target::Nodes(vec![client]), lasts)
-            .add_to(timeline);
-    }
     if draws.pursuit() == Some("former leaders") {
         part_leaders_from_peers(&mut draws.stream("leaders without peers"), timeline);
     }

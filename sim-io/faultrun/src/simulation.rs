@@ -13,7 +13,7 @@ use sim_process::METADATA_CHANGED;
 use crate::cluster::Cluster;
 use crate::pace::Pace;
 use crate::prepare;
-use crate::run::{Context, LastLines, Mode, antithesis, client, deadlines, host, operator};
+use crate::run::{Context, LastLines, Mode, antithesis, client, deadlines, host, operator, probes};
 
 /// A cluster with its pace, which is measured when a seed first needs it. A timeline file does not.
 pub(crate) struct Subject {
@@ -36,7 +36,7 @@ impl Subject {
     pub(crate) fn simulation(self: &Arc<Self>) -> Simulation {
         let (cluster, test, subject) = (&self.cluster, &self.cluster.test, self.clone());
         let context = contexts(cluster, Mode::Test);
-        let (at_start, at_phase) = (context.clone(), context);
+        let (at_start, at_phase) = (context.clone(), context.clone());
         let mut simulation = nodes(cluster, Mode::Test)
             .faults(faults(cluster))
             .faults_after(move |run| deadlines::before_faults(at_start(&run)))
@@ -57,6 +57,9 @@ impl Subject {
                 .invariant(move || checks::history(model, options.clone()));
         }
         simulation = operator::faults(cluster).into_iter().fold(simulation, Simulation::custom_fault);
+        if test.workload.is_some() {
+            simulation = simulation.probes(probes::definition(context));
+        }
         let (hosts, clients) = (cluster.hosts.len() as u16, test.clients);
         simulation.also_checking(move |timeline: &SimulationTimeline| {
             match (timeline.config.processes, timeline.config.workloads) {

@@ -103,6 +103,8 @@ pub(crate) struct Ledger {
     registers: BTreeMap<u64, i64>,
     /// Acknowledged appends, by key.
     lists: BTreeMap<u64, BTreeSet<i64>>,
+    /// The key of the write or append that was acknowledged last.
+    last_key: u64,
 }
 
 impl Workload {
@@ -197,6 +199,15 @@ impl Workload {
                 }
             }
             Self::ListAppend(_) => Operation::Transaction(vec![(0, Some(slot.unique * 10))]),
+        }
+    }
+
+    /// `None` where only the final reads are judged.
+    pub(crate) fn read_of_last_write(self, ledger: &Ledger) -> Option<Operation> {
+        match self {
+            Self::Register => Some(Operation::ReadKey { key: ledger.last_key }),
+            Self::ListAppend(_) => Some(Operation::Transaction(vec![(ledger.last_key, None)])),
+            _ => (!self.may_lag()).then_some(Operation::Read),
         }
     }
 
@@ -381,9 +392,12 @@ impl Ledger {
             }
             Operation::Transaction(ref steps) => {
                 steps.iter().for_each(|(key, appended)| self.lists.entry(*key).or_default().extend(appended));
+                let append = steps.iter().rfind(|(_, appended)| appended.is_some());
+                self.last_key = append.map_or(self.last_key, |(key, _)| *key);
             }
             Operation::Write { key, value } | Operation::Cas { key, new: value, .. } => {
                 self.registers.insert(key, value);
+                self.last_key = key;
             }
             _ => {}
         }

@@ -64,7 +64,8 @@ impl<S: Spec<Input: Serialize, Output: Serialize>> ReportedOperation<S> {
         // A static of the simulation's own process would survive the run.
         static NUMBERS: AtomicU64 = AtomicU64::new(1);
         assert!(Handle::try_current().is_none(), "this client shares memory with the run: use `Operations`");
-        let number = NUMBERS.fetch_add(1, Ordering::Relaxed);
+        // A node can have several processes, such as a workload and its probes.
+        let number = u64::from(std::process::id()) << 32 | NUMBERS.fetch_add(1, Ordering::Relaxed);
         tracing::info!(operation = number, key, input = json(input), "operation begins");
         Self { number, has_ended: false, spec: PhantomData }
     }

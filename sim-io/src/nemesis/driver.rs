@@ -51,7 +51,7 @@ const CLIENTS: &str = "clients killed or paused";
 /// Outside a run, or if the plan names nodes that do not exist, or two of its faults have the same id.
 pub async fn run(plan: Plan) -> Plan {
     let (plan, begun) = (FullPlan::from(plan), Begun::default());
-    run_full(plan.clone(), Table::default(), Rc::default(), begun.clone()).await;
+    run_full(plan.clone(), Table::default(), Rc::default(), begun.clone(), None).await;
     begun.in_place_of(plan).built_in()
 }
 
@@ -68,8 +68,21 @@ impl Begun {
     }
 }
 
+/// Is told of each fault that takes nodes away, right after it has begun and ended.
+pub(crate) trait OutageWatch {
+    fn began(self: Rc<Self>, nodes: &[NodeId]);
+
+    fn ended(self: Rc<Self>, nodes: &[NodeId]);
+}
+
 /// [`run`] for faults of any kind in `table`.
-pub(crate) async fn run_full(plan: FullPlan, table: Table, deploy: Rc<Deploy>, begun: Begun) {
+pub(crate) async fn run_full(
+    plan: FullPlan,
+    table: Table,
+    deploy: Rc<Deploy>,
+    begun: Begun,
+    outages: Option<Rc<dyn OutageWatch>>,
+) {
     let ids: BTreeSet<u32> = plan.faults.iter().map(|fault| fault.id).collect();
     assert_eq!(ids.len(), plan.faults.len(), "each fault of a plan has an id of its own");
     let world = Handle::current();
@@ -87,6 +100,7 @@ pub(crate) async fn run_full(plan: FullPlan, table: Table, deploy: Rc<Deploy>, b
         taken: RefCell::default(),
         found: RefCell::default(),
         begun,
+        outages,
         ending: RefCell::default(),
     });
     nemesis.declare_counters();
@@ -148,6 +162,7 @@ struct Nemesis {
     /// By id of a fault that was aimed at a class: its moment.
     found: RefCell<BTreeMap<u32, When>>,
     begun: Begun,
+    outages: Option<Rc<dyn OutageWatch>>,
     /// The tasks that end the faults of automatic moments.
     ending: RefCell<Vec<JoinHandle<()>>>,
 }
@@ -343,7 +358,15 @@ impl Nemesis {
             self.world.emit_for(Owner::HOST, began)
         }
         self.count(kind, &nodes);
-        let end = begin();
+        let mut end = begin();
+        if let Some(watch) = self.outages.clone().filter(|_| kind.takes_away()) {
+            watch.clone().began(&nodes);
+            let nodes = nodes.clone();
+            end = Box::new(move || {
+                end();
+                watch.ended(&nodes);
+            });
+        }
         self.active.borrow_mut().insert(fault.id, Active { kind: kind.name(), nodes, end });
         true
     }

@@ -158,6 +158,10 @@ impl<'a> Kind<'a> {
         matches!(self, Self::BuiltIn(kind) if kind.stops_nodes())
     }
 
+    pub(super) fn takes_away(self) -> bool {
+        matches!(self, Self::BuiltIn(kind) if kind.takes_away())
+    }
+
     /// The configuration from which faults of this kind are drawn.
     pub(super) fn config(self, usual: &PlanConfig) -> Cow<'_, PlanConfig> {
         match self {

@@ -17,6 +17,8 @@ use sim_runtime::verdict::{Category, RunReport};
 use sim_runtime::{Handle, NodeId, Options, World};
 
 use super::operator::Operator;
+use super::prober::Prober;
+use super::probes::is_probed;
 use super::workload_watch::WorkloadWatch;
 use super::{
     Distance, MS, Node, Parameters, Phase, PhaseHook, Quorum, Readiness, Run, Simulation, SimulationTimeline,
@@ -24,7 +26,7 @@ use super::{
 };
 use super::{check, idle};
 use crate::fs::Disks;
-use crate::nemesis::{self, Begun, Deploy, FullPlan, Table, holds_fault};
+use crate::nemesis::{self, Begun, Deploy, FullPlan, OutageWatch, Table, holds_fault};
 use crate::net::Net;
 use crate::story::{Recording, Tape};
 
@@ -98,12 +100,15 @@ impl<P: Parameters> Simulation<P> {
         observe(&mut world);
 
         let operator = Rc::new(Operator::new(run.clone()));
-        let unfinished = self.add_nodes(&world.handle(), &run, &operator);
+        let probes = self.probes.clone().filter(|_| is_probed(timeline));
+        let prober = probes.map(|probes| Prober::new(probes, run.clone()));
+        let unfinished = self.add_nodes(&world.handle(), &run, &operator, prober.is_some());
         configure_devices(&world.handle(), &run);
         let begun = Begun::default();
         let director = Director {
             run: run.clone(),
             operator,
+            prober,
             unfinished,
             begun: begun.clone(),
             phase_hook: self.phase_hook.clone(),
@@ -121,7 +126,13 @@ impl<P: Parameters> Simulation<P> {
         Recorded { timeline: timeline.clone(), report, tape, run, struck }
     }
 
-    fn add_nodes(&self, world: &Handle, run: &Run<P>, operator: &Rc<Operator<P>>) -> Rc<Unfinished> {
+    fn add_nodes(
+        &self,
+        world: &Handle,
+        run: &Run<P>,
+        operator: &Rc<Operator<P>>,
+        has_probes: bool,
+    ) -> Rc<Unfinished> {
         let config = run.config();
         let node = |world: &Handle, id: NodeId, run: &Run<P>| Node {
             id,
@@ -176,6 +187,10 @@ impl<P: Parameters> Simulation<P> {
                             format!("{id} returned {error}"),
                         );
                     }
+                    if has_probes {
+                        // They need its node.
+                        run.until(Phase::Recovery).await;
+                    }
                     world.count(FINISHED, 1);
                     unfinished.remove_one();
                 }
@@ -227,6 +242,7 @@ impl Unfinished {
 struct Director<P> {
     run: Run<P>,
     operator: Rc<Operator<P>>,
+    prober: Option<Rc<Prober<P>>>,
     unfinished: Rc<Unfinished>,
     begun: Begun,
     phase_hook: Option<PhaseHook<P>>,
@@ -245,7 +261,9 @@ impl<P: Parameters> Director<P> {
                 plan.faults.clear();
             }
         }
-        nemesis::run_full(plan, table, deploy, self.begun.clone()).await;
+        self.prober.iter().for_each(Prober::start);
+        let outages = self.prober.clone().map(|prober| prober as Rc<dyn OutageWatch>);
+        nemesis::run_full(plan, table, deploy, self.begun.clone(), outages).await;
         if !self.run.config().recovers {
             return;
         }

@@ -33,6 +33,7 @@ impl<P: Parameters> Simulation<P> {
         let mut plan = FullPlan::derive(seed, &config.faults, table);
         plan.aim_at_rare_moments(seed, &config.faults, self.choices.rare_moments_percent);
         let mut timeline = plan.into_timeline(seed, config);
+        self.plan_probes(&mut timeline);
         if let Some(draw) = self.choices.draw_faults.as_ref().filter(|_| !timeline.plan.kinds.is_empty()) {
             draw(draws, &mut timeline);
         }
@@ -182,7 +183,7 @@ impl<P: Parameters> Scenario for Simulation<P> {
 const SECTIONS: [(&str, &[&str]); 6] = [
     ("system calls", &["refused call: ", "system calls "]),
     ("moments", &["window "]),
-    ("fault plan", &["aimed faults", "faults "]),
+    ("fault plan", &["aimed faults", "faults ", "probing: "]),
     (
         "network",
         &[

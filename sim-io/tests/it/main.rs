@@ -22,6 +22,7 @@ mod net_datagrams;
 mod net_streams;
 mod page;
 mod phases;
+mod probes;
 mod progress;
 mod rare_moments;
 mod real;

@@ -2,6 +2,8 @@
 //!
 //! Invariant: operation n is due at a fixed time after the cluster is ready, so leaving one out moves no other.
 
+use std::future::pending;
+use std::pin::pin;
 use std::time::Duration;
 
 use serde_json::Value;
@@ -14,6 +16,7 @@ use sim_runtime::{Handle, Owner};
 
 use super::deadlines::give_up;
 use super::launch::{error_text, on_client};
+use super::probes::{Access, Request, Requests};
 use super::session::{Outcome, Session};
 use super::state::{Context, Mode, Stage};
 use crate::pace;
@@ -28,6 +31,9 @@ const SETUP_RETRY: Duration = Duration::from_millis(500);
 
 /// Clients whose operations are due within this time overlap at the servers.
 const OVERLAP: Duration = Duration::from_millis(2);
+
+/// Probes write values as if they were this client.
+const CLIENT_OF_PROBES: u16 = 99;
 
 /// The main task of a client node. An aimed fault can restart it, so its progress is in the [`Context`].
 pub(crate) async fn run(context: Context, me: Node) {
@@ -127,7 +133,7 @@ impl Driver<'_> {
             }
         }
         self.work().await;
-        self.session.idle(self.me.until(Phase::Recovery)).await;
+        self.probe_until(pending()).await;
         advance(context, self.me, Stage::Writing);
         // Replicas may refuse all writes, so that of any client is enough.
         let healed_ns = Handle::current().now_ns();
@@ -154,14 +160,9 @@ impl Driver<'_> {
         let (ready_ns, done) =
             (context.read(|state| state.ready_ns), context.change_client(me.id, |client| client.operations));
         for number in me.operations().filter(|number| *number > done) {
-            let (slot, mut stream) = self.slot(number);
+            let (slot, mut stream) = self.slot(me.workload(), number);
             let due_ns = ready_ns.expect("it has waited") + (number - 1) * gap_ns + stream.below(spread_ns);
-            let due = sleep(Duration::from_nanos(due_ns.saturating_sub(world.now_ns())));
-            self.session
-                .idle(async {
-                    select! { () = me.until(Phase::Recovery) => {}, () = due => {} }
-                })
-                .await;
+            self.probe_until(sleep(Duration::from_nanos(due_ns.saturating_sub(world.now_ns())))).await;
             if me.phase() != Phase::Faults {
                 return;
             }
@@ -177,12 +178,41 @@ impl Driver<'_> {
         }
     }
 
+    /// Makes the probes that the simulation asks for, until `event` or the end of the faults.
+    async fn probe_until(&mut self, event: impl Future<Output = ()>) {
+        let (me, requests, mut event) = (self.me, self.me.shared::<Requests>(), pin!(event));
+        loop {
+            let mut next = None;
+            let wait = async {
+                select! {
+                    () = me.until(Phase::Recovery) => {},
+                    request = requests.next(me.id) => next = Some(request),
+                    () = &mut event => {},
+                }
+            };
+            self.session.idle(wait).await;
+            let Some(Request { access, number, success }) = next else { return };
+            let (slot, mut stream) = self.slot(CLIENT_OF_PROBES, number);
+            let operation = match access {
+                Access::Write => Some(self.workload.write(slot, &mut stream)),
+                Access::Read => self.context.read(|state| self.workload.read_of_last_write(&state.ledger)),
+            };
+            let is_ok = match operation {
+                Some(operation) => self.perform(&operation, Lag::IsRecorded).await.is_some(),
+                None => true,
+            };
+            if is_ok {
+                let _ = success.send(());
+            }
+        }
+    }
+
     /// The value 2017 is that of operation 17 of client 2. Writes after the faults are numbered on, a retry every [`RETRY`].
-    fn slot(&self, number: u64) -> (Slot, Stream) {
+    fn slot(&self, client: u16, number: u64) -> (Slot, Stream) {
         let test = &self.context.cluster.test;
         let most =
             u64::from(test.operations) + (test.recovery_timeout.as_millis() / RETRY.as_millis()) as u64 + 2;
-        let unique = u64::from(self.me.workload()) * 10_u64.pow(most.max(number).ilog10() + 1) + number;
+        let unique = u64::from(client) * 10_u64.pow(most.max(number).ilog10() + 1) + number;
         let seed = Handle::current().seed();
         let stream = Stream::derive(mix(seed, unique), "operation");
         (Slot { seed, number, unique: unique as i64 }, stream)
@@ -195,7 +225,7 @@ impl Driver<'_> {
             client.operations = client.operations.max(scheduled) + 1;
             client.operations
         });
-        let (slot, mut stream) = self.slot(number);
+        let (slot, mut stream) = self.slot(self.me.workload(), number);
         self.perform(&self.workload.write(slot, &mut stream), Lag::IsRecorded).await.is_some()
     }
 

@@ -12,6 +12,7 @@
 //! | `host` | the life of a server: dependencies, health, its own exits |
 //! | `session` | the lines to and from a client program |
 //! | `client` | the life of a client node |
+//! | `probes` | further operations of clients after outages |
 //! | `operator` | commands and upgrades as faults |
 //! | `deadlines` | ends runs that do not start or recover, and marks those that tested nothing |
 //! | `antithesis` | assertions of the Antithesis SDKs |
@@ -21,6 +22,7 @@ mod launch;
 pub(crate) mod host;
 mod session;
 pub(crate) mod client;
+pub(crate) mod probes;
 pub(crate) mod operator;
 pub(crate) mod deadlines;
 pub(crate) mod antithesis;

@@ -20,12 +20,17 @@ x-faultrun:
     Project::new(cluster).with("store.py", include_str!("store.py"))
 }
 
+/// Every fourth seed has probes.
 #[needs(python3, socat)]
 #[test]
 fn a_correct_server_passes_each_workload_under_faults() {
-    for (seed, workload) in (1..).zip(["register", "set", "counter", "queue", "bank", "list-append"]) {
+    for (seed, workload) in
+        (4..).step_by(4).zip(["register", "set", "counter", "queue", "bank", "list-append"])
+    {
         let line = format!("campaign --seeds {seed}..{} --set WORKLOAD={workload}", seed + 1);
-        store().run(&line).expect(0, &["faults: ", "operations completed", "no failure in 1 run"]);
+        store()
+            .run(&line)
+            .expect(0, &["faults: ", "probing 1", "operations completed", "no failure in 1 run"]);
     }
 }
 
@@ -44,6 +49,20 @@ fn each_workload_notices_forgotten_writes() {
             .run(&format!("campaign --seeds 1 --faults none --set MODE=lossy --set WORKLOAD={workload}"))
             .expect(1, &[failure]);
     }
+}
+
+#[needs(python3, socat)]
+#[test]
+fn probes_are_operations_of_the_history() {
+    let project = store();
+    project
+        .run("campaign --seeds 8..9 --faults pause --set WORKLOAD=register --json result.json")
+        .expect(0, &[]);
+    let result: serde_json::Value = serde_json::from_str(&project.read("result.json")).unwrap();
+    let count = |counter: &str| result["coverage"][counter].as_u64().expect(counter);
+    assert!(count("probing: writes acknowledged") > 0 && count("probing: reads answered") > 0, "{result}");
+    project.run("replay 8 --faults pause --set WORKLOAD=register --export out").expect(0, &[]);
+    assert!(project.read("out/history.edn").contains(" 99"));
 }
 
 /// A set whose client runs `answer` for each request, which is in `$line`.

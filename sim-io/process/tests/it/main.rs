@@ -21,6 +21,7 @@ mod node_files;
 mod network;
 mod phases;
 mod power_loss;
+mod probes;
 mod redis;
 mod servers;
 mod shutdown;

@@ -207,7 +207,8 @@ impl<P: Parameters> Sweep<P> {
             (pilot.moments, pilot.classes) = Default::default();
         }
         let faults = fault::Choice::new(&self.simulation.config.faults, &self.timeline, self.faults);
-        let strikes = Arc::new(Strikes::new(self.timeline, pilot, faults, self.lasts));
+        let has_probes = self.simulation.probes.is_some();
+        let strikes = Arc::new(Strikes::new(self.timeline, pilot, faults, self.lasts, has_probes));
 
         let (number, of) = self.shard;
         let own: Vec<u64> =

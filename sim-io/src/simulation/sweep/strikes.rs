@@ -12,6 +12,7 @@ use super::fault::{Choice, SweepFault};
 use super::pilot::{Pilot, PilotMoment};
 use crate::nemesis::faults::{Isolate, Kill, Pause, PowerOff};
 use crate::nemesis::{CALLER, Fault, FullPlan, MomentFault, PlannedCustomFault, PlannedFault, Target, When};
+use crate::simulation::probes::{is_probed, probe_from};
 use crate::simulation::{Parameters, SimulationTimeline};
 
 /// The ids of strikes begin after those of drawn faults and incidents.
@@ -38,10 +39,18 @@ pub(super) struct Strikes<P> {
     pub sizes: Vec<u64>,
     pub order: Vec<Strike>,
     lasts: Option<Duration>,
+    /// Whether probes begin with each strike, because the base has none.
+    adds_probes: bool,
 }
 
 impl<P: Parameters> Strikes<P> {
-    pub fn new(base: SimulationTimeline<P>, pilot: Pilot, choice: Choice, lasts: Option<Duration>) -> Self {
+    pub fn new(
+        base: SimulationTimeline<P>,
+        pilot: Pilot,
+        choice: Choice,
+        lasts: Option<Duration>,
+        has_probes: bool,
+    ) -> Self {
         let mut sizes = vec![0; pilot.classes.len()];
         pilot.moments.iter().for_each(|moment| sizes[moment.class] += 1);
         let mut shuffled: Vec<_> = pilot.moments.iter().enumerate().collect();
@@ -63,6 +72,7 @@ impl<P: Parameters> Strikes<P> {
         }
         ranked.sort_unstable_by_key(|(rank, _)| *rank);
         Self {
+            adds_probes: has_probes && !is_probed(&base),
             base,
             pilot,
             choice,
@@ -104,6 +114,9 @@ impl<P: Parameters> Strikes<P> {
                 fault.values.extend((strike.way > 0).then(|| (CALLER.to_owned(), strike.way as u64)));
                 fault.add_to(&mut timeline);
             }
+        }
+        if self.adds_probes {
+            probe_from(&mut timeline, at_ns.saturating_sub(1));
         }
         let config = &mut timeline.config;
         if strike.fault == SweepFault::IoError && !config.has_failing_disk(node) {

@@ -33,11 +33,13 @@ pub(super) struct Log<S: Spec> {
     pub(super) history: History<String, S::Input, S::Output>,
     /// Of each client: operations without a known outcome. They may still take effect, beside its next ones.
     unknown: BTreeMap<NodeId, u32>,
+    /// By operation that has no event: the latest record when it was answered, which is usually the arrival of that answer.
+    answered: BTreeMap<u32, u64>,
 }
 
 impl<S: Spec> Default for Log<S> {
     fn default() -> Self {
-        Self { history: History::new(), unknown: BTreeMap::new() }
+        Self { history: History::new(), unknown: BTreeMap::new(), answered: BTreeMap::new() }
     }
 }
 
@@ -152,6 +154,8 @@ impl<S: Spec> Operation<S> {
         let (mut log, world) = (self.log.borrow_mut(), Handle::try_current());
         if let Some(world) = &world {
             log.history.tick(world.now_ns());
+            let latest = world.record_count().checked_sub(1).filter(|_| matches!(outcome, Outcome::Ok(_)));
+            log.answered.extend(latest.map(|record| (id.0, record)));
         }
         let counter = log.end(self.client, id, outcome);
         if let Some(world) = world {
@@ -221,6 +225,7 @@ impl<S: Spec> Invariant for Linearizable<S> {
     fn observe(&mut self, _view: &View<'_>, _found: &mut Findings) {}
 
     fn finish(&mut self, _view: &View<'_>, found: &mut Findings) {
-        self.operations.0.borrow().judge(&self.spec, found, |_| None);
+        let log = self.operations.0.borrow();
+        log.judge(&self.spec, found, |OpId(id)| log.answered.get(id).copied());
     }
 }

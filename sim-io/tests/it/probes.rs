@@ -15,6 +15,7 @@ use sim_io::simulation::{PROBING, Probe, Probes, SimulationTimeline};
 use sim_io::sweep::SweepFault;
 use sim_io::time::{sleep, timeout};
 use sim_io::{Category, FaultKind, Node, NodeId, PlanConfig, Scenario, Simulation, fs, select};
+use sim_runner::shrink::{Settings, shrink};
 use sim_runtime::Handle;
 
 const ELECTED: Moment = Moment::new("elected");
@@ -192,8 +193,12 @@ fn a_stale_read_right_after_a_restart_is_found_and_explained() {
     let simulation = unprobed(true).probes(probes());
     let seeds = failing(&simulation);
     assert!(seeds.len() >= 8, "{seeds:?}");
-    let story = simulation.tell(&simulation.timeline(seeds[0])).1.to_string();
-    assert!(story.contains("linearizab") && story.contains("is probed with writes and reads"), "{story}");
+    let shrunk =
+        shrink(&simulation, simulation.timeline(seeds[0]), &Settings::default(), |_| {}).expect("it fails");
+    let story = simulation.tell_shrunk(&shrunk.timeline).2.to_string();
+    for part in ["LINEARIZABILITY", "is probed with writes and reads", "00 00 00 00 00 00 00 00, received"] {
+        assert!(story.contains(part), "no `{part}` in:\n{story}");
+    }
 }
 
 #[test]

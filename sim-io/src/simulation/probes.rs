@@ -34,7 +34,8 @@ pub struct Probe {
 /// A write and a read of the program, which the simulation makes at every server when an outage begins and when it ends.
 ///
 /// A server can be wrong for a short time only: a former leader until it hears of its successor, a restarted one until it has caught up.
-/// Ordinary clients rarely ask it then. See [the guide](crate::guide::sweep#writes-and-reads-after-outages).
+/// Ordinary clients rarely ask it then. This example is for `sim-io`; [the guide](crate::guide::sweep#writes-and-reads-after-outages)
+/// has one for tokio.
 ///
 /// ```
 /// use sim_io::checks::Operations;
@@ -123,9 +124,10 @@ impl<P: Parameters> Simulation<P> {
     #[track_caller]
     pub fn probes(mut self, probes: Probes<P>) -> Self {
         let phrase = match probes.takeover {
-            Some(_) => "is probed with writes and reads after each takeover",
-            None => "is probed with writes and reads around each outage",
+            Some(_) => "is probed (a write and reads after each takeover)",
+            None => "is probed (writes and reads around each outage)",
         };
+        assert!(self.probes.is_none(), "`probes` is called twice: a simulation has one write and one read");
         self.probes = Some(Arc::new(probes));
         self.custom_fault(
             CustomFault::new(PROBING).weight(0).on_begin(|_, _| {}).describe(|_| phrase.to_owned()),

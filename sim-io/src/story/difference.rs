@@ -232,7 +232,10 @@ fn is_of_kind(one: &Description, other: &Description) -> bool {
 fn contrasted(text: &str, other: &str) -> String {
     let (words, others): (Vec<&str>, Vec<&str>) = (text.split(' ').collect(), other.split(' ').collect());
     let differing: Vec<usize> = (0..words.len()).filter(|at| others.get(*at) != Some(&words[*at])).collect();
-    let (&[at], true) = (&differing[..], words.len() == others.len()) else {
+    let is_in_list = differing
+        .iter()
+        .any(|at| words[..=*at].iter().any(|word| word.starts_with('[')) && words[*at].ends_with(']'));
+    let (&[at], true) = (&differing[..], words.len() == others.len() && !is_in_list) else {
         return format!("{text}, not \"{other}\"");
     };
     const MARKS: [char; 5] = ['(', ')', ',', ';', ':'];
@@ -258,6 +261,7 @@ mod tests {
                 "votes of n1 n3 (not n2), log ends 4/1",
             ),
             ("refused (ends 2/2)", "granted (ends 1/1)", "refused (ends 2/2), not \"granted (ends 1/1)\""),
+            ("ok [1 7]", "ok [1 9]", "ok [1 7], not \"ok [1 9]\""),
             ("a", "a a", "a, not \"a a\""),
             ("a a", "a", "a a, not \"a\""),
         ] {

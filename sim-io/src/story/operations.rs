@@ -190,7 +190,14 @@ impl OperationEvents {
         error: &str,
     ) -> Option<Description> {
         let Invocation { record, function, input } = self.pending.remove(&(event.node, track.clone()))?;
-        let output = if output == input { "" } else { output };
+        let found_nothing = completion == Completion::Ok && function == "read" && output.is_empty();
+        let output = if found_nothing {
+            "null"
+        } else if output == input {
+            ""
+        } else {
+            output
+        };
         // A transaction returns its input, with what it has read in the place of each null.
         let input = if input.contains("null") && !output.is_empty() { "" } else { &input };
         let error = if error.is_empty() {

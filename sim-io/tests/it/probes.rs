@@ -5,8 +5,9 @@ use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use sim_io::checks::histories::{Model, Options};
 use sim_io::checks::linearizability::models::kv::{Input, Kv, Output, Value};
-use sim_io::checks::{Linearizable, Operations};
+use sim_io::checks::{Invocation, Linearizable, Operations, history};
 use sim_io::nemesis::faults::{Kill, Partition};
 use sim_io::nemesis::{Fault, PlannedCustomFault, PlannedFault, Target, When};
 use sim_io::net::{UdpSocket, addr_of};
@@ -196,7 +197,7 @@ fn a_stale_read_right_after_a_restart_is_found_and_explained() {
     let shrunk =
         shrink(&simulation, simulation.timeline(seeds[0]), &Settings::default(), |_| {}).expect("it fails");
     let story = simulation.tell_shrunk(&shrunk.timeline).2.to_string();
-    for part in ["LINEARIZABILITY", "is probed with writes and reads", "00 00 00 00 00 00 00 00, received"] {
+    for part in ["LINEARIZABILITY", "n1 is probed", "00 00 00 00 00 00 00 00, received"] {
         assert!(story.contains(part), "no `{part}` in:\n{story}");
     }
 }
@@ -228,4 +229,18 @@ fn each_strike_of_a_sweep_is_probed_and_keeps_its_moment() {
     let (counts, hasty) = (correct.total, sweep(unprobed(true).probes(probes())).total);
     assert!(counts.tried > 0 && counts.tried == counts.possible, "{counts:?}");
     assert!(hasty.failed > 0, "{hasty:?}");
+}
+
+#[test]
+fn an_explanation_shows_a_read_of_nothing() {
+    let client = async |_| {
+        Invocation::begin(0, "write", 1).ok(());
+        sleep(ms(1)).await;
+        Invocation::begin(0, "read", ()).ok(());
+    };
+    let simulation = Simulation::new("register")
+        .workloads(1, client)
+        .invariant(|| history(Model::Register, Options::default()));
+    let story = simulation.tell(&simulation.timeline(1)).1.to_string();
+    assert!(story.contains("read -> ok null"), "{story}");
 }

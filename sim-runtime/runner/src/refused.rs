@@ -1,4 +1,5 @@
-//! The warning of a test about refused system calls. It bypasses the capture of the test harness, so a passing test shows it.
+//! The warnings of a test about refused system calls and unanswered probes. They bypass the capture of the test harness, so a passing test
+//! shows them.
 
 use std::io::{self, Write};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -38,9 +39,16 @@ pub(crate) fn collect(coverage: &Coverage) {
 }
 
 pub(crate) fn warn(test: &str, coverage: &Coverage) {
-    if let Some(warning) = coverage.refused_calls_warning() {
+    for warning in [coverage.refused_calls_warning(), probes_warning(coverage)].into_iter().flatten() {
         print_uncaptured(&format!("{test}: {warning}\n"));
     }
+}
+
+/// The error of a probe is no failure, so one with a wrong port would go unnoticed. `sim-io` declares these counters in runs with probes.
+fn probes_warning(coverage: &Coverage) -> Option<String> {
+    let at_zero = coverage.iter().filter(|(_, count)| *count == 0);
+    let missing: Vec<_> = at_zero.filter_map(|(name, _)| name.strip_prefix("probing: ")).collect();
+    (!missing.is_empty()).then(|| format!("warning: probes had no {}", missing.join(" and no ")))
 }
 
 /// Prints a line from the standard error of the process of `test`.
@@ -51,4 +59,20 @@ pub(crate) fn forward(test: &str, line: &str) {
 fn print_uncaptured(line: &str) {
     // A closed standard error does not fail a test.
     let _ = io::stderr().write_all(line.as_bytes());
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn probes_that_never_succeed_get_a_warning() {
+        let mut coverage = Coverage::default();
+        assert_eq!(probes_warning(&coverage), None);
+        coverage.add("probing: writes acknowledged", 3);
+        coverage.add("probing: reads answered", 0);
+        assert_eq!(probes_warning(&coverage).as_deref(), Some("warning: probes had no reads answered"));
+        coverage.add("probing: reads answered", 1);
+        assert_eq!(probes_warning(&coverage), None);
+    }
 }

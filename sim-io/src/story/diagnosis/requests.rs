@@ -176,6 +176,7 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
     const JUST_AFTER_NS: u64 = 100_000_000;
     let mut faults = spans(case.entries);
     faults.retain(|span| span.track.starts_with("fault") && case.has_few_faults());
+    faults.retain(|span| span.name != crate::simulation::PROBING.as_str());
     let observation = case.requests.iter().filter(|_| case.is_violation()).find_map(|request| {
         let Answer { server, asked, sent } = request.acknowledgement()?;
         let of_server = |at: &u64| case.entries[*at].node == server;

@@ -1,8 +1,7 @@
 //! The command line for the protocols of this repository, Raft above all.
 //!
-//! [commands for any program]: ../sim_cli/index.html
+//! The manual describes it in `sim-io/docs/guides/raft.md`.
 //!
-#![doc = include_str!("../docs/raft.md")]
 //! # Modules
 //!
 //! | module | contents |

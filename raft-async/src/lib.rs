@@ -94,7 +94,7 @@ mod deprecated;
 
 /// For operators: members, leaders, lost disks, and servers that stop.
 ///
-#[doc = include_str!("../docs/operating.md")]
+/// The manual has this chapter: `sim-io/docs/guides/operating_raft.md`.
 pub mod operating {}
 
 pub use client::{Client, ClientConfig, Unknown};

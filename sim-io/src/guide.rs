@@ -1,72 +1,49 @@
-//! Guide for users.
+//! Where the manual is.
 //!
-//! | chapter | for |
-//! |---|---|
-//! | [Your service](your_service) | tests of a tokio service, or of any Linux program |
-//! | [Your own protocol](your_protocol) | tests of a program that is written for `sim-io` |
-//! | [Your own faults](your_faults) | faults that only your program knows |
-//! | [Byzantine faults](byzantine_faults) | tests of a protocol whose nodes may lie |
-//! | [Sweep](sweep) | every single fault at every moment of one run |
-//! | [Reading a failure](reading_a_failure) | the way from a failed test to the cause |
-//! | [In CI](in_ci) | tests on each commit, and longer searches |
-//! | [How it works](how_it_works) | what happens in a run, and what a result means |
-//! | [Fault model](fault_model) | the effects of faults on messages and files |
-//! | [In production](production) | a program that is written for `sim-io`, on the real operating system |
-//! | [Upgrading](upgrading) | programs and files of earlier releases |
-//!
-//! The text is in `sim-io/docs`. Its links lead to files. The links before each text replace them here: of two definitions of a
-//! link, the first counts.
+//! The manual is a book in the folder `docs` of this crate, `sim-io/docs` in the repository. Begin with its `README.md`, or build it
+//! with `mdbook build sim-io/docs`. Each module here names the pages for one topic.
 
-#[doc = include_str!("../docs/upgrading.md")]
-pub mod upgrading {}
-
-/// [Your own protocol]: your_protocol
-/// [Reading a failure]: reading_a_failure
-/// [Fault model]: fault_model
-/// [Sweep]: sweep
-///
-#[doc = include_str!("../docs/your_service.md")]
+/// Tests of a tokio service, or of any Linux program: `docs/start/tokio.md`, then `docs/guides/services.md`.
 pub mod your_service {}
 
-/// [Your service]: your_service
-/// [Reading a failure]: reading_a_failure
-/// [Fault model]: fault_model
-/// [Sweep]: sweep
-///
-#[doc = include_str!("../docs/your_protocol.md")]
+/// Tests of a program that is written for `sim-io`: `docs/start/protocol.md`, then `docs/guides/protocols.md`.
 pub mod your_protocol {}
 
-#[doc = include_str!("../docs/your_faults.md")]
+/// Faults that only your program knows: `docs/guides/custom_faults.md`.
 pub mod your_faults {}
 
-/// [custom fault]: your_faults
-///
-#[doc = include_str!("../docs/byzantine_faults.md")]
+/// Tests of a protocol whose nodes may lie: `docs/guides/byzantine_faults.md`.
 pub mod byzantine_faults {}
 
-/// [commands]: ../../../sim_cli/index.html
-/// [In CI]: in_ci
+/// Every single fault at every moment of one run: `docs/guides/sweep.md`.
 ///
-#[doc = include_str!("../docs/reading_a_failure.md")]
+/// Rare moments and probes are part of every campaign: `docs/design/seed.md`.
+pub mod sweep {}
+
+/// From a failed test to its cause: `docs/guides/reading_a_failure.md`.
 pub mod reading_a_failure {}
 
-/// [commands]: ../../../sim_cli/index.html
-/// [How it works]: how_it_works
-///
-#[doc = include_str!("../docs/in_ci.md")]
+/// Tests on each commit, and longer searches: `docs/guides/ci.md`.
 pub mod in_ci {}
 
-/// [Your service]: your_service
-/// [Fault model]: fault_model
-///
-#[doc = include_str!("../docs/how_it_works.md")]
+/// What happens in a run: `docs/design/run.md`. What its result means: `docs/reference/verdicts.md`.
 pub mod how_it_works {}
 
-#[doc = include_str!("../docs/production.md")]
-pub mod production {}
-
-#[doc = include_str!("../docs/fault_model.md")]
+/// The faults, and their effects on messages and files: `docs/reference/faults.md` and `docs/reference/fault_model.md`.
 pub mod fault_model {}
 
-#[doc = include_str!("../docs/sweep.md")]
-pub mod sweep {}
+/// A program that is written for `sim-io`, on the real operating system: `docs/guides/production.md`.
+pub mod production {}
+
+/// Programs and files of earlier releases: `docs/upgrading.md`.
+pub mod upgrading {}
+
+/// Pages whose examples are documentation tests. Other pages quote their code from test files.
+#[cfg(doctest)]
+mod examples {
+    #[doc = include_str!("../docs/guides/production.md")]
+    struct Production;
+
+    #[doc = include_str!("../docs/reference/histories.md")]
+    struct Histories;
+}

@@ -1,9 +1,10 @@
 //! Deterministic simulation: one thread runs a whole cluster, and a run depends only on its timeline.
 //!
-//! To test a program, start with the guide in the crate `sim-io`. This crate has what one run needs. For many runs, see the
+//! To test a program, start with the manual in `sim-io/docs`. This crate has what one run needs. For many runs, see the
 //! crate `sim-runner`; for sockets and files, `sim-io`.
 //!
-#![doc = include_str!("../docs/runs.md")]
+//! The manual explains the executor in `sim-io/docs/design/run.md`, and timelines and conditions in `seed.md` beside it.
+//!
 //! # Where it happens
 //!
 //! | event | code |

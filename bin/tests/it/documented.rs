@@ -4,11 +4,14 @@ use crate::common::{bin, stderr};
 
 const DOCUMENTS: [(&str, &str); 8] = [
     ("README.md", include_str!("../../../README.md")),
-    ("sim-io/docs/reading_a_failure.md", include_str!("../../../sim-io/docs/reading_a_failure.md")),
-    ("sim-io/docs/how_it_works.md", include_str!("../../../sim-io/docs/how_it_works.md")),
-    ("bin/docs/raft.md", include_str!("../../docs/raft.md")),
-    ("sim-io/paxos/README.md", include_str!("../../../sim-io/paxos/README.md")),
-    ("sim-io/hotstuff/README.md", include_str!("../../../sim-io/hotstuff/README.md")),
+    (
+        "sim-io/docs/guides/reading_a_failure.md",
+        include_str!("../../../sim-io/docs/guides/reading_a_failure.md"),
+    ),
+    ("sim-io/docs/design/run.md", include_str!("../../../sim-io/docs/design/run.md")),
+    ("sim-io/docs/guides/raft.md", include_str!("../../../sim-io/docs/guides/raft.md")),
+    ("sim-io/docs/guides/paxos.md", include_str!("../../../sim-io/docs/guides/paxos.md")),
+    ("sim-io/docs/guides/hotstuff.md", include_str!("../../../sim-io/docs/guides/hotstuff.md")),
     ("results/README.md", include_str!("../../../results/README.md")),
     ("results/performance.md", include_str!("../../../results/performance.md")),
 ];

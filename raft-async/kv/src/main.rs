@@ -1,5 +1,5 @@
 //! `raft-kv`: a replicated store whose keys and values are integers. It runs the Raft of `raft-async`, unchanged, on the real
-//! backend of `sim-io`. Its manual is `README.md`.
+//! backend of `sim-io`. Its manual is `sim-io/docs/guides/raft_kv.md`.
 //!
 //! | module | contents |
 //! |---|---|

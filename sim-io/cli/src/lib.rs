@@ -12,8 +12,8 @@
 //! }
 //! ```
 //!
-#![doc = include_str!("../docs/commands.md")]
-#![doc = include_str!("../docs/many_machines.md")]
+//! The manual describes the commands, beginning with `sim-io/docs/guides/campaigns.md`.
+//!
 //! # Flags of a program
 //!
 //! A program can have flags of its own. Every command accepts them, timeline files contain them, and they are part of the

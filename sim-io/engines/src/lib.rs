@@ -1,6 +1,7 @@
 //! Tests storage engines with power losses.
 //!
-#![doc = include_str!("../docs/engines.md")]
+//! The manual describes the test and its drivers in `sim-io/docs/guides/engines.md`.
+//!
 //! # Modules
 //!
 //! | module | contents |

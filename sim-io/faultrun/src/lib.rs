@@ -1,4 +1,7 @@
-#![doc = include_str!("../docs/faultrun.md")]
+//! Tests a cluster of real servers under kills, power losses, pauses and partitions, from one file.
+//!
+//! The manual begins with a tutorial: `sim-io/docs/start/cluster.md`.
+//!
 //! # Modules
 //!
 //! | module | contents |

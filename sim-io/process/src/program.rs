@@ -282,7 +282,8 @@ impl Process {
     }
 
     /// Lets threads also switch at atomic instructions, as between two locked sections without a system call. A seed can take
-    /// seconds. On other processors than x86-64, runs are undecided. `docs/repeats.md` has the method and its limits.
+    /// seconds. On other processors than x86-64, runs are undecided. The manual has the method and its limits:
+    /// `sim-io/docs/design/node_processes.md`.
     #[must_use]
     pub fn switches_at_atomics(mut self) -> Self {
         self.settings.timing.switches_at_atomics = true;

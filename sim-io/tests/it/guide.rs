@@ -6,8 +6,8 @@ const UNIQUE_IDS: &str = include_str!("../unique_ids.rs");
 const OWN_PROTOCOL: &str = include_str!("../own_protocol.rs");
 
 const DOCUMENTS: [(&str, &str); 2] = [
-    ("sim-io/docs/your_protocol.md", include_str!("../../docs/your_protocol.md")),
-    ("sim-io/docs/reading_a_failure.md", include_str!("../../docs/reading_a_failure.md")),
+    ("sim-io/docs/guides/protocols.md", include_str!("../../docs/guides/protocols.md")),
+    ("sim-io/docs/guides/reading_a_failure.md", include_str!("../../docs/guides/reading_a_failure.md")),
 ];
 
 #[test]

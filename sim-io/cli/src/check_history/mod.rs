@@ -8,7 +8,7 @@
 //! files is the exit status: a violation (1), else undecided (3), else 0.
 //! Not here: formats and models (crates `histories` and `linearizability`).
 //!
-#![doc = include_str!("../../docs/histories.md")]
+//! The manual lists the models and formats in `sim-io/docs/reference/histories.md`.
 
 mod args;
 mod input;

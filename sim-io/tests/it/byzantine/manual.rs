@@ -64,7 +64,7 @@ fn a_quorum_of_two_fails_and_a_quorum_of_three_passes() {
 
 #[test]
 fn the_manual_shows_this_code_and_every_behaviour() {
-    let page = include_str!("../../../docs/byzantine_faults.md");
+    let page = include_str!("../../../docs/guides/byzantine_faults.md");
     let code = page.split("```").find_map(|block| block.strip_prefix("rust,ignore\n")).expect("an example");
     assert!(include_str!("manual.rs").contains(code));
     for behaviour in sim_io::byzantine::Behaviour::ALL {

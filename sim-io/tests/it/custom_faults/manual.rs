@@ -1,4 +1,4 @@
-//! The example of `docs/your_faults.md`.
+//! The example of `docs/guides/custom_faults.md`.
 
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
 use sim_io::{Category, NodeId, PlanConfig, Scenario};
@@ -46,7 +46,7 @@ fn a_late_answer_charges_twice() {
 
 #[test]
 fn the_page_shows_this_code_and_its_explanation() {
-    let page = include_str!("../../../docs/your_faults.md");
+    let page = include_str!("../../../docs/guides/custom_faults.md");
     let blocks =
         |fence: &'static str| page.split(fence).skip(1).filter_map(|rest| rest.split("\n```").next());
     let is_here = |code| include_str!("manual.rs").contains(code);

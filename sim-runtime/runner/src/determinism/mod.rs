@@ -1,6 +1,6 @@
 //! `check_determinism`: whether a run is a function of its seed, and what the cause is if not.
 //!
-#![doc = include_str!("hazards.md")]
+//! The manual lists the common causes, each with a program, its report and the fix: `sim-io/docs/guides/nondeterminism.md`.
 //!
 //! # How it works
 //!

@@ -2,7 +2,7 @@
 
 use sim_runner::determinism::{Cause, CauseKind, Perturbation};
 
-const PAGE: &str = include_str!("../../src/determinism/hazards.md");
+const PAGE: &str = include_str!("../../../../sim-io/docs/guides/nondeterminism.md");
 const PROGRAMS: &str = include_str!("programs.rs");
 
 /// The text of a program, from its signature to the brace that ends it.

@@ -7,8 +7,8 @@ use std::{env, fs};
 use super::row::Support;
 use super::{Row, SECTIONS};
 
-const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/system_calls.md");
-const MARKER: &str = "<!-- The rest is generated from src/syscalls/table. -->\n";
+const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/system_calls.md");
+const MARKER: &str = "<!-- The rest is generated from sim-io/process/src/syscalls/table. -->\n";
 
 fn section(title: &str, rows: &[Row]) -> String {
     let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();

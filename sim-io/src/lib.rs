@@ -83,8 +83,6 @@ pub mod story;
 pub mod simulation;
 pub mod byzantine;
 pub mod checks;
-#[doc(hidden)]
-pub mod compiled;
 mod deprecated;
 
 pub use sim_runner as runner;

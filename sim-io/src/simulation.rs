@@ -23,6 +23,8 @@
 //! | module | contents |
 //! |---|---|
 //! | `config` | [`SimulationConfig`]: everything but the faults, as data |
+//! | `parameters`, `core` | the same and the whole simulation without the type of the parameters: all other code works on these |
+//! | `typed` | the way back to that type, for code that is generic over scenarios |
 //! | `run` | [`Run`] and [`Node`]: what the program may ask |
 //! | `custom_fault` | [`CustomFault`]: a fault that the program defines |
 //! | `probes`, `prober` | [`Probes`]: writes and reads at every server after outages |
@@ -46,6 +48,9 @@
 //! Not here: many seeds (`sim_runner::campaign`), protocols.
 
 mod config;
+mod parameters;
+mod core;
+mod typed;
 mod phase;
 mod run;
 mod custom_fault;
@@ -74,21 +79,23 @@ mod check;
 mod deprecated;
 
 use std::any::{type_name, type_name_of_val};
-use std::collections::BTreeSet;
 use std::future::Future;
+use std::marker::PhantomData;
 use std::panic::Location;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
-use futures::future::LocalBoxFuture;
-use sim_runner::explore::{General, Signature};
+use sim_runner::explore::Signature;
 use sim_runner::scenario::Timeline;
 pub use sim_runner::testing::Outcome;
+use sim_runtime::World;
 use sim_runtime::assert::crate_of;
 use sim_runtime::invariant::Invariant;
-use sim_runtime::{NodeId, World};
 
+#[doc(hidden)]
+pub use self::core::{Core, CoreConfig, CoreRecorded, CoreTimeline};
+pub(crate) use self::core::{CoreNode, CoreRun};
 pub use check::check;
 pub use config::{Clock, Parameters, SimulationConfig};
 pub use custom_fault::CustomFault;
@@ -96,6 +103,8 @@ pub use custom_fault::CustomFault;
 pub use deprecated::{parameter, processes, processes_in, read_timeline};
 pub use draws::Draws;
 pub use lasting::LastingFault;
+#[doc(hidden)]
+pub use parameters::{AnyParameters, erase_timeline, typed_timeline};
 pub use phase::Phase;
 #[doc(hidden)]
 pub use phase::{CurrentPhase, read_phase_with};
@@ -105,24 +114,10 @@ pub use run::{Node, Run};
 #[cfg(unix)]
 pub use snapshot::Snapshot;
 
+use self::core::{Distance, PhaseHook, Program, Quorum, Readiness};
 use crate::fs::DiskConfig;
 use crate::nemesis::{Plan, PlanConfig};
 use crate::net::NetConfig;
-use crate::story::{Framing, Reads, Story};
-use custom_fault::Definitions;
-use swarm::Choices;
-
-/// The main future of a node, for each boot; its output is the error that it ended with.
-type Program<P> = Arc<dyn Fn(Node<P>) -> LocalBoxFuture<'static, Option<String>> + Send + Sync>;
-type Observer<P> = Box<dyn Fn(&Run<P>, &mut World) + Send + Sync>;
-type PhaseHook<P> = Arc<dyn Fn(&Run<P>, Phase) + Send + Sync>;
-type Distance<P> = Arc<dyn Fn(&Run<P>) -> u64 + Send + Sync>;
-type Readiness<P> = Arc<dyn Fn(Run<P>) -> LocalBoxFuture<'static, ()> + Send + Sync>;
-type Quorum<P> = Arc<dyn Fn(&Run<P>, &[NodeId]) -> bool + Send + Sync>;
-type FurtherCheck<P> = Box<dyn Fn(&SimulationTimeline<P>) -> Result<(), String> + Send + Sync>;
-type Check<P> = fn(&SimulationTimeline<P>) -> Result<(), String>;
-type NodeName<P> = Box<dyn Fn(&SimulationConfig<P>, NodeId) -> String + Send + Sync>;
-type ReadStory<P> = Box<dyn Fn(&Recorded<P>) -> Story + Send + Sync>;
 
 /// A program under test. Build it, then run seeds ([`Scenario::run_seed`](sim_runner::scenario::Scenario::run_seed)), hand
 /// it to a campaign, or search it ([`Simulation::explore`], [`Simulation::until_coverage_stable`]).
@@ -162,40 +157,8 @@ type ReadStory<P> = Box<dyn Fn(&Recorded<P>) -> Story + Send + Sync>;
 /// Simulation::new("anew").workloads(1, move |_| { let orders = orders.clone(); async move { drop(orders) } });
 /// ```
 pub struct Simulation<P = ()> {
-    name: &'static str,
-    process: Program<P>,
-    workload: Program<P>,
-    /// Where processes and workloads were given, for reports.
-    places: Places,
-    observers: Vec<Observer<P>>,
-    phase_hook: Option<PhaseHook<P>>,
-    distance: Option<Distance<P>>,
-    readiness: Option<Readiness<P>>,
-    quorum: Quorum<P>,
-    /// Crates whose assertions are the program's.
-    asserting: BTreeSet<&'static str>,
-    config: SimulationConfig<P>,
-    choices: Choices<P>,
-    custom_faults: Definitions<P>,
-    probes: Option<Arc<Probes<P>>>,
-    signature: fn() -> Box<dyn Signature>,
-    named_parameters: deprecated::NamedParameters,
-    reads: Option<Reads>,
-    framing: Option<Framing>,
-    story: Option<ReadStory<P>>,
-    node_name: Option<NodeName<P>>,
-    check: Check<P>,
-    further_checks: Vec<FurtherCheck<P>>,
-    panic_ends_run: bool,
-    /// Since the Unix epoch.
-    start_time: Option<Duration>,
-    shutdown_grace: Option<Duration>,
-}
-
-#[derive(Copy, Clone)]
-struct Places {
-    processes: &'static Location<'static>,
-    workloads: &'static Location<'static>,
+    pub(crate) core: Core,
+    parameters: PhantomData<P>,
 }
 
 /// As many operations as there is time for; see [`Simulation::operations`].
@@ -244,39 +207,22 @@ impl<P: Parameters> Simulation<P> {
     /// ```
     #[track_caller]
     pub fn with_parameters(name: &'static str, parameters: P) -> Self {
-        let nothing = || -> Program<P> { Arc::new(|_| async { None }.boxed_local()) };
-        Self {
-            name,
-            process: nothing(),
-            workload: nothing(),
-            places: Places { processes: Location::caller(), workloads: Location::caller() },
-            observers: Vec::new(),
-            phase_hook: None,
-            distance: None,
-            readiness: None,
-            quorum: Arc::new(lasting::majority),
-            asserting: BTreeSet::new(),
-            config: SimulationConfig::new(parameters),
-            choices: Choices::default(),
-            custom_faults: Definitions::new(),
-            probes: None,
-            signature: || Box::new(General::default()),
-            named_parameters: deprecated::NamedParameters::new(),
-            reads: None,
-            framing: None,
-            story: None,
-            node_name: None,
-            check: |timeline| check::check(timeline, None),
-            further_checks: Vec::new(),
-            panic_ends_run: true,
-            start_time: None,
-            shutdown_grace: None,
-        }
+        Self { core: Core::new(name, AnyParameters::new(parameters)), parameters: PhantomData }
+    }
+
+    #[doc(hidden)]
+    pub fn core(&self) -> &Core {
+        &self.core
+    }
+
+    #[doc(hidden)]
+    pub fn into_core(self) -> Core {
+        self.core
     }
 
     /// Its name in reports.
     pub fn name(&self) -> &'static str {
-        self.name
+        self.core.name
     }
 
     /// `how_many` processes under test. The factory is asked at every boot.
@@ -293,10 +239,10 @@ impl<P: Parameters> Simulation<P> {
     where
         F: Future<Output: Outcome> + 'static,
     {
-        self.config.processes = how_many;
-        self.places.processes = Location::caller();
-        self.asserting.extend([type_name::<F>(), type_name_of_val(&factory)].map(crate_of));
-        self.process = program(factory);
+        self.core.config.processes = how_many;
+        self.core.places.processes = Location::caller();
+        self.core.asserting.extend([type_name::<F>(), type_name_of_val(&factory)].map(crate_of));
+        self.core.process = program(factory);
         self
     }
 
@@ -315,10 +261,10 @@ impl<P: Parameters> Simulation<P> {
     where
         F: Future<Output: Outcome> + 'static,
     {
-        self.config.workloads = how_many;
-        self.places.workloads = Location::caller();
-        self.asserting.extend([type_name::<F>(), type_name_of_val(&factory)].map(crate_of));
-        self.workload = program(factory);
+        self.core.config.workloads = how_many;
+        self.core.places.workloads = Location::caller();
+        self.core.asserting.extend([type_name::<F>(), type_name_of_val(&factory)].map(crate_of));
+        self.core.workload = program(factory);
         self
     }
 
@@ -333,11 +279,9 @@ impl<P: Parameters> Simulation<P> {
     /// ```
     #[must_use]
     pub fn configure(mut self, change: impl FnOnce(&mut SimulationConfig<P>)) -> Self {
-        let was_none = self.config.faults.is_none();
-        change(&mut self.config);
-        if self.config.faults.is_none() != was_none {
-            self.custom_faults.set_enabled(was_none);
-        }
+        let mut config = self.core.config.typed();
+        change(&mut config);
+        self.core.set_config(config.erased());
         self
     }
 
@@ -345,7 +289,7 @@ impl<P: Parameters> Simulation<P> {
     /// program is refused ([`check`]).
     #[must_use]
     pub fn checking(mut self, check: fn(&SimulationTimeline<P>) -> Result<(), String>) -> Self {
-        self.check = check;
+        self.core.check = Arc::new(move |timeline| check(&typed_timeline(timeline)));
         self
     }
 
@@ -355,7 +299,7 @@ impl<P: Parameters> Simulation<P> {
         mut self,
         check: impl Fn(&SimulationTimeline<P>) -> Result<(), String> + Send + Sync + 'static,
     ) -> Self {
-        self.further_checks.push(Box::new(check));
+        self.core.further_checks.push(Arc::new(move |timeline| check(&typed_timeline(timeline))));
         self
     }
 
@@ -364,16 +308,14 @@ impl<P: Parameters> Simulation<P> {
     /// # Errors
     /// The first invalid value, in a sentence.
     pub fn check(&self, timeline: &SimulationTimeline<P>) -> Result<(), String> {
-        (self.check)(timeline)?;
-        self.further_checks.iter().try_for_each(|check| check(timeline))?;
-        check::custom_faults(timeline, &self.custom_faults.table)
+        self.core.check(&erase_timeline(timeline))
     }
 
     /// How many operations each workload carries out. Workloads ask which ones ([`Node::operations`]), so that shrinking can
     /// leave some out.
     #[must_use]
     pub fn operations(mut self, each: u64) -> Self {
-        self.config.operations = each;
+        self.core.config.operations = each;
         self
     }
 
@@ -401,7 +343,7 @@ impl<P: Parameters> Simulation<P> {
     /// ```
     #[must_use]
     pub fn observe(mut self, prepare: impl Fn(&Run<P>, &mut World) + Send + Sync + 'static) -> Self {
-        self.observers.push(Box::new(prepare));
+        self.core.observers.push(Arc::new(move |run, world| prepare(&run.typed(), world)));
         self
     }
 
@@ -409,7 +351,7 @@ impl<P: Parameters> Simulation<P> {
     /// the result and report it with [`Handle::fail`](sim_runtime::Handle::fail).
     #[must_use]
     pub fn at_phase(mut self, hook: impl Fn(&Run<P>, Phase) + Send + Sync + 'static) -> Self {
-        self.phase_hook = Some(Arc::new(hook));
+        self.core.phase_hook = Some(Arc::new(move |run, phase| hook(&run.typed(), phase)));
         self
     }
 
@@ -417,7 +359,7 @@ impl<P: Parameters> Simulation<P> {
     /// uses, such as a leader that stays.
     #[must_use]
     pub fn settle_for(mut self, time: Duration) -> Self {
-        self.config.settle_ms = millis(time);
+        self.core.config.settle_ms = millis(time);
         self
     }
 
@@ -425,7 +367,7 @@ impl<P: Parameters> Simulation<P> {
     /// until then. It is `stuck` when nothing has come closer for the time of [`Simulation::grace`].
     #[must_use]
     pub fn settling(mut self, distance: impl Fn(&Run<P>) -> u64 + Send + Sync + 'static) -> Self {
-        self.distance = Some(Arc::new(distance));
+        self.core.distance = Some(Arc::new(move |run| distance(&run.typed())));
         self
     }
 
@@ -433,14 +375,14 @@ impl<P: Parameters> Simulation<P> {
     /// factories of processes and workloads return are known already.
     #[must_use]
     pub fn asserting_in(mut self, name: &'static str) -> Self {
-        self.asserting.insert(name);
+        self.core.asserting.insert(name);
         self
     }
 
     /// What a state of the program is to a search; by default that of any program.
     #[must_use]
     pub fn signature(mut self, make: fn() -> Box<dyn Signature>) -> Self {
-        self.signature = make;
+        self.core.signature = make;
         self
     }
 
@@ -449,9 +391,9 @@ impl<P: Parameters> Simulation<P> {
     /// [`PlanConfig::none`] also switches off the [custom faults](Simulation::custom_fault) that are defined so far.
     #[must_use]
     pub fn faults(mut self, faults: PlanConfig) -> Self {
-        let heal_at_ms = self.config.faults.heal_at_ms;
-        self.config.faults = PlanConfig { heal_at_ms, ..faults };
-        self.custom_faults.set_enabled(!self.config.faults.is_none());
+        let heal_at_ms = self.core.config.faults.heal_at_ms;
+        self.core.config.faults = PlanConfig { heal_at_ms, ..faults };
+        self.core.custom_faults.set_enabled(!self.core.config.faults.is_none());
         self
     }
 
@@ -462,7 +404,7 @@ impl<P: Parameters> Simulation<P> {
     where
         F: Future<Output = ()> + 'static,
     {
-        self.readiness = Some(Arc::new(move |run| ready(run).boxed_local()));
+        self.core.readiness = Some(Arc::new(move |run| ready(run.typed()).boxed_local()));
         self
     }
 
@@ -473,7 +415,7 @@ impl<P: Parameters> Simulation<P> {
     #[must_use]
     #[track_caller]
     pub fn custom_fault(mut self, fault: CustomFault<P>) -> Self {
-        self.custom_faults.add(fault);
+        self.core.custom_faults.add(fault.erased());
         self
     }
 
@@ -490,21 +432,21 @@ impl<P: Parameters> Simulation<P> {
     #[track_caller]
     pub fn shutdown_grace(mut self, grace: Duration) -> Self {
         assert!(grace <= LONGEST, "invalid grace period {grace:?}: must be at most 24 hours");
-        self.shutdown_grace = Some(grace);
+        self.core.shutdown_grace = Some(grace);
         self
     }
 
     /// How harsh the links are.
     #[must_use]
     pub fn network(mut self, network: NetConfig) -> Self {
-        self.config.network = network;
+        self.core.config.network = network;
         self
     }
 
     /// What the disks are like.
     #[must_use]
     pub fn disk(mut self, disk: DiskConfig) -> Self {
-        self.config.disk = disk;
+        self.core.config.disk = disk;
         self
     }
 
@@ -512,7 +454,7 @@ impl<P: Parameters> Simulation<P> {
     /// as [`JoinError::Panicked`](sim_runtime::JoinError::Panicked) is no failure.
     #[must_use]
     pub fn survive_panics(mut self) -> Self {
-        self.panic_ends_run = false;
+        self.core.panic_ends_run = false;
         self
     }
 
@@ -523,8 +465,8 @@ impl<P: Parameters> Simulation<P> {
     #[must_use]
     pub fn duration(mut self, duration: Duration) -> Self {
         assert!(duration <= LONGEST, "invalid duration {duration:?}: must be at most 24 hours");
-        self.config.faults.heal_at_ms = millis(duration);
-        self.choices.has_duration = true;
+        self.core.config.faults.heal_at_ms = millis(duration);
+        self.core.choices.has_duration = true;
         self
     }
 
@@ -533,7 +475,7 @@ impl<P: Parameters> Simulation<P> {
     /// After ten times as long the run ends in any case: `undecided` while workloads still report new events.
     #[must_use]
     pub fn grace(mut self, grace: Duration) -> Self {
-        self.config.grace_ms = millis(grace);
+        self.core.config.grace_ms = millis(grace);
         self
     }
 }
@@ -542,9 +484,9 @@ fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
-fn program<P, F>(factory: impl Fn(Node<P>) -> F + Send + Sync + 'static) -> Program<P>
+fn program<P: Parameters, F>(factory: impl Fn(Node<P>) -> F + Send + Sync + 'static) -> Program
 where
     F: Future<Output: Outcome> + 'static,
 {
-    Arc::new(move |node| factory(node).map(Outcome::error).boxed_local())
+    Arc::new(move |node| factory(node.typed()).map(Outcome::error).boxed_local())
 }

@@ -12,7 +12,7 @@ use super::behaviour::{Action, Behaviour, Group, nodes};
 use crate::fs::{Backup, Disks};
 use crate::nemesis::ActiveFault;
 use crate::net::Net;
-use crate::simulation::{Parameters, Run};
+use crate::simulation::CoreRun;
 
 /// What the active behaviours need at their end, by traitor.
 #[derive(Default)]
@@ -22,7 +22,7 @@ pub(super) struct Machines {
 }
 
 impl Machines {
-    pub fn begin<P: Parameters>(&self, run: &Run<P>, fault: &ActiveFault, action: Action) {
+    pub fn begin(&self, run: &CoreRun, fault: &ActiveFault, action: Action) {
         let (world, traitor) = (Handle::current(), fault.node);
         let disks = world.device::<Disks>();
         match action {
@@ -45,7 +45,7 @@ impl Machines {
         }
     }
 
-    pub fn end<P>(&self, run: &Run<P>, fault: &ActiveFault, behaviour: Behaviour) {
+    pub fn end(&self, run: &CoreRun, fault: &ActiveFault, behaviour: Behaviour) {
         let (world, traitor) = (Handle::current(), fault.node);
         match behaviour {
             Behaviour::OldDisk => {
@@ -72,7 +72,7 @@ impl Machines {
 }
 
 /// The links between honest nodes in the group and those outside it.
-fn links_across<P>(run: &Run<P>, group: Group) -> Vec<(NodeId, NodeId)> {
+fn links_across(run: &CoreRun, group: Group) -> Vec<(NodeId, NodeId)> {
     let adversary = Adversary::of(run);
     let honest = || nodes(run.config()).filter(|node| adversary.is_honest(*node));
     let links = honest().flat_map(|from| honest().map(move |to| (from, to)));

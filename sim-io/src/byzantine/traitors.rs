@@ -9,7 +9,7 @@ use super::adversary::Adversary;
 use super::behaviour::{Action, Behaviour};
 use super::machines::Machines;
 use super::socket::Sockets;
-use crate::simulation::{CustomFault, Draws, Parameters, Simulation};
+use crate::simulation::{AnyParameters, CustomFault, Draws, Parameters, Simulation};
 
 /// The largest f with 3f < `processes`: the number of traitors that most protocols tolerate.
 pub const fn tolerated(processes: u16) -> u16 {
@@ -54,7 +54,7 @@ impl Traitors {
         Self { lasts: Some(range), ..self }
     }
 
-    fn fault<P: Parameters>(&self, behaviour: Behaviour) -> CustomFault<P> {
+    fn fault(&self, behaviour: Behaviour) -> CustomFault<AnyParameters> {
         let count = self.count;
         let limit = move |processes| count.unwrap_or(tolerated(processes));
         let mut fault = CustomFault::new(behaviour.name())
@@ -113,7 +113,7 @@ impl<P: Parameters> Simulation<P> {
     #[track_caller]
     pub fn traitors(mut self, traitors: Traitors) -> Self {
         for behaviour in Behaviour::ALL {
-            self = self.custom_fault(traitors.fault(*behaviour));
+            self.core.custom_faults.add(traitors.fault(*behaviour));
         }
         self
     }

@@ -5,11 +5,11 @@
 
 use sim_runtime::NodeId;
 
-use super::{Draws, SimulationConfig};
+use super::{CoreConfig, Draws};
 use crate::fs::DiskConfig;
 
 /// Gives a minority of the processes bad disks.
-pub(super) fn draw<P>(draws: &Draws, config: &mut SimulationConfig<P>) {
+pub(super) fn draw(draws: &Draws, config: &mut CoreConfig) {
     let processes = minority(draws, config.processes);
     if processes.is_empty() {
         return;
@@ -21,7 +21,7 @@ pub(super) fn draw<P>(draws: &Draws, config: &mut SimulationConfig<P>) {
 }
 
 /// Lets a minority of the processes lose their disks with the power.
-pub(super) fn draw_lost<P>(draws: &Draws, config: &mut SimulationConfig<P>) {
+pub(super) fn draw_lost(draws: &Draws, config: &mut CoreConfig) {
     let lost = DiskConfig { lost_with_power: true, ..config.disk.clone() };
     config.bad_disks =
         minority(draws, config.processes).into_iter().map(|node| (node, lost.clone())).collect();
@@ -64,7 +64,7 @@ fn bad_disk(draws: &Draws, node: NodeId, usual: &DiskConfig) -> DiskConfig {
 }
 
 /// Lets the clocks of the processes run up to `percent` fast or slow, at that limit in a third of the cases.
-pub(super) fn draw_clocks<P>(draws: &Draws, config: &mut SimulationConfig<P>, percent: u8) {
+pub(super) fn draw_clocks(draws: &Draws, config: &mut CoreConfig, percent: u8) {
     let most = i64::from(percent) * 10_000;
     for node in (1..=config.processes).map(NodeId) {
         let mut stream = draws.stream(&format!("clock drift of {node}"));

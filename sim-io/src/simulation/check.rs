@@ -6,7 +6,8 @@ use sim_runtime::condition::{ALL_CONDITIONS, Condition, Override};
 use sim_runtime::schedule::Schedule;
 use sim_runtime::{NodeId, WAKE_HOLD};
 
-use super::{LastingFault, MS, SimulationConfig, SimulationTimeline};
+use super::parameters::with_config;
+use super::{AnyParameters, CoreTimeline, LastingFault, MS, SimulationConfig, SimulationTimeline};
 use crate::fs::{self, DiskConfig};
 use crate::nemesis::{FullPlan, PlanEntry, PlannedCustomFault, Table, holds_fault};
 use crate::net;
@@ -21,6 +22,11 @@ const LONGEST_US: u64 = LONGEST_MS * 1_000;
 /// # Errors
 /// The first invalid value, in a sentence.
 pub fn check<P>(timeline: &SimulationTimeline<P>, conditions: Option<&[Condition]>) -> Result<(), String> {
+    values(&with_config(timeline, timeline.config.with_parameters(AnyParameters::new(()))), conditions)
+}
+
+/// [`check`], which does not look at the parameters.
+pub(super) fn values(timeline: &CoreTimeline, conditions: Option<&[Condition]>) -> Result<(), String> {
     let SimulationConfig { processes, workloads, network, disk, clocks, .. } = &timeline.config;
     let config = &timeline.config;
     let at_most = [
@@ -75,7 +81,7 @@ pub fn check<P>(timeline: &SimulationTimeline<P>, conditions: Option<&[Condition
 }
 
 /// Checks the custom faults of a timeline against their definitions.
-pub(super) fn custom_faults<P>(timeline: &SimulationTimeline<P>, table: &Table) -> Result<(), String> {
+pub(super) fn custom_faults(timeline: &CoreTimeline, table: &Table) -> Result<(), String> {
     let nodes = 1..=timeline.config.processes.saturating_add(timeline.config.workloads);
     for fault in timeline.overrides.iter().filter_map(PlannedCustomFault::decode) {
         let fault = PlanEntry::from(fault.map_err(|why| format!("invalid custom fault: {why}"))?);

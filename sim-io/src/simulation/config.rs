@@ -115,6 +115,32 @@ impl<P> SimulationConfig<P> {
         }
     }
 
+    /// A copy with other parameters.
+    pub(super) fn with_parameters<Q>(&self, parameters: Q) -> SimulationConfig<Q> {
+        SimulationConfig {
+            processes: self.processes,
+            workloads: self.workloads,
+            parameters,
+            operations: self.operations,
+            omitted: self.omitted.clone(),
+            timeout_ms: self.timeout_ms,
+            faults: self.faults.clone(),
+            lasting: self.lasting.clone(),
+            recovers: self.recovers,
+            grace_ms: self.grace_ms,
+            settle_ms: self.settle_ms,
+            work_from_ms: self.work_from_ms,
+            network: self.network,
+            disk: self.disk.clone(),
+            bad_disks: self.bad_disks.clone(),
+            restart_after_ms: self.restart_after_ms,
+            clocks: self.clocks.clone(),
+            schedule: self.schedule,
+            hold_per_million: self.hold_per_million,
+            long_hold_per_million: self.long_hold_per_million,
+        }
+    }
+
     /// Whether the disk of `process` may fail what is asked of it, by configuration or by a fault.
     pub fn has_failing_disk(&self, process: NodeId) -> bool {
         self.bad_disks.contains_key(&process)

@@ -12,7 +12,7 @@ use futures::FutureExt;
 use futures::future::LocalBoxFuture;
 use sim_runtime::{Handle, JoinHandle, NodeId, Owner};
 
-use super::{Draws, LONGEST, Run};
+use super::{AnyParameters, CoreRun, Draws, LONGEST, Parameters, Run};
 use crate::nemesis::{Actions, ActiveFault, Aim, CustomFaults, CustomKind, FaultName, Table};
 
 type Filter<P> = Box<dyn Fn(&Run<P>, NodeId) -> bool + Send + Sync>;
@@ -183,6 +183,31 @@ impl<P> CustomFault<P> {
     }
 }
 
+impl<P: Parameters> CustomFault<P> {
+    pub(super) fn erased(self) -> CustomFault<AnyParameters> {
+        let Self { kind, filters, on_begin, on_end, tasks, describe, candidates } = self;
+        let action = |act: Action<P>| -> Action<AnyParameters> {
+            Box::new(move |run, fault| act(&run.typed(), fault))
+        };
+        let filter =
+            |may: Filter<P>| -> Filter<AnyParameters> { Box::new(move |run, node| may(&run.typed(), node)) };
+        let task =
+            |task: Task<P>| -> Task<AnyParameters> { Arc::new(move |run, fault| task(run.typed(), fault)) };
+        let phrase = |say: Describe<P>| -> Describe<AnyParameters> {
+            Box::new(move |run, fault| say(&run.typed(), fault))
+        };
+        CustomFault {
+            kind,
+            filters: filters.into_iter().map(filter).collect(),
+            on_begin: on_begin.into_iter().map(action).collect(),
+            on_end: on_end.into_iter().map(action).collect(),
+            tasks: tasks.into_iter().map(task).collect(),
+            describe: describe.map(phrase),
+            candidates,
+        }
+    }
+}
+
 #[track_caller]
 fn check_name(name: &str) {
     let most = CustomKind::NAME_BYTES;
@@ -193,19 +218,16 @@ fn check_name(name: &str) {
 }
 
 /// The custom faults of a simulation.
-pub(super) struct Definitions<P> {
+#[derive(Clone, Default)]
+pub(crate) struct Definitions {
     /// Has a custom kind for each of `faults`, in the same order.
     pub table: Table,
-    faults: Vec<Arc<CustomFault<P>>>,
+    faults: Vec<Arc<CustomFault<AnyParameters>>>,
 }
 
-impl<P: 'static> Definitions<P> {
-    pub fn new() -> Self {
-        Self { table: Table::default(), faults: Vec::new() }
-    }
-
+impl Definitions {
     #[track_caller]
-    pub fn add(&mut self, fault: CustomFault<P>) {
+    pub fn add(&mut self, fault: CustomFault<AnyParameters>) {
         self.table.add(fault.kind.clone());
         self.faults.push(Arc::new(fault));
     }
@@ -230,7 +252,7 @@ impl<P: 'static> Definitions<P> {
     }
 
     /// Makes the faults known to the world of a run.
-    pub fn install(&self, world: &Handle, run: &Run<P>) {
+    pub fn install(&self, world: &Handle, run: &CoreRun) {
         for fault in &self.faults {
             let actions = RunActions { definition: fault.clone(), run: run.clone() };
             world.device::<CustomFaults>().define(fault.kind.clone(), Rc::new(actions));
@@ -238,12 +260,12 @@ impl<P: 'static> Definitions<P> {
     }
 }
 
-struct RunActions<P> {
-    definition: Arc<CustomFault<P>>,
-    run: Run<P>,
+struct RunActions {
+    definition: Arc<CustomFault<AnyParameters>>,
+    run: CoreRun,
 }
 
-impl<P: 'static> Actions for RunActions<P> {
+impl Actions for RunActions {
     fn may_strike(&self, node: NodeId) -> bool {
         self.definition.filters.iter().all(|may_strike| may_strike(&self.run, node))
     }
@@ -262,7 +284,7 @@ impl<P: 'static> Actions for RunActions<P> {
         definition.on_begin.iter().for_each(|action| action(&run, &fault));
         let world = Handle::current();
         let owner = Owner { node: fault.node, incarnation: world.incarnation(fault.node) };
-        let spawn = |task: &Task<P>| {
+        let spawn = |task: &Task<AnyParameters>| {
             let (task, run, fault) = (task.clone(), run.clone(), fault.clone());
             world.spawn_on(owner, "custom fault", fault.id, async move { task(run, fault).await })
         };

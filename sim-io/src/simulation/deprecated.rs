@@ -10,7 +10,9 @@ use sim_runtime::invariant::View;
 use sim_runtime::verdict::RunReport;
 use sim_runtime::{Handle, NodeId};
 
-use super::{CurrentPhase, Draws, Parameters, Simulation, SimulationConfig, SimulationTimeline};
+use super::{
+    Core, CoreTimeline, CurrentPhase, Draws, Parameters, Simulation, SimulationConfig, SimulationTimeline,
+};
 use crate::story::{Limit, Style};
 
 /// The possible values of each named parameter.
@@ -67,7 +69,7 @@ impl<P: Parameters> Simulation<P> {
     #[must_use]
     pub fn parameter(mut self, name: &'static str, values: &[u64]) -> Self {
         assert!(!values.is_empty(), "parameter {name:?} has no value");
-        self.named_parameters.insert(name, values.to_vec());
+        self.core.named_parameters.insert(name, values.to_vec());
         self
     }
 
@@ -89,8 +91,10 @@ impl<P: Parameters> Simulation<P> {
         let (report, story) = self.tell(timeline);
         (report, story.lines(limit, style))
     }
+}
 
-    pub(super) fn publish_settings(&self, world: &Handle, timeline: &SimulationTimeline<P>) {
+impl Core {
+    pub(super) fn publish_settings(&self, world: &Handle, timeline: &CoreTimeline) {
         let (draws, is_swarm) = (Draws::new(timeline.seed), !self.choices.processes.is_empty());
         let parameters = self.named_parameters.iter().map(|(name, values)| {
             (*name, if is_swarm { draws.pick(&format!("parameter {name}"), values) } else { values[0] })

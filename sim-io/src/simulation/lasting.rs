@@ -16,7 +16,7 @@ use sim_runtime::rng::{hash_name, mix};
 use sim_runtime::time::sleep;
 use sim_runtime::{Handle, NodeId, task};
 
-use super::{Draws, Parameters, Quorum, Run, Simulation, SimulationConfig, bad_disks};
+use super::{CoreConfig, CoreRun, Draws, Parameters, Quorum, Run, Simulation, bad_disks};
 use crate::net::Net;
 
 /// How often the others are looked at.
@@ -73,7 +73,7 @@ impl<P: Parameters> Simulation<P> {
     /// the link between two processes stays cut. Workloads must finish all the same.
     #[must_use]
     pub fn lasting_faults(mut self, percent_of_seeds: u32) -> Self {
-        self.choices.lasting_faults_percent = percent_of_seeds;
+        self.core.choices.lasting_faults_percent = percent_of_seeds;
         self
     }
 
@@ -81,18 +81,18 @@ impl<P: Parameters> Simulation<P> {
     /// those that are needed.
     #[must_use]
     pub fn quorum(mut self, can_go_on: impl Fn(&Run<P>, &[NodeId]) -> bool + Send + Sync + 'static) -> Self {
-        self.quorum = Arc::new(can_go_on);
+        self.core.quorum = Arc::new(move |run, living| can_go_on(&run.typed(), living));
         self
     }
 }
 
 /// More than half of the processes.
-pub(super) fn majority<P>(run: &Run<P>, living: &[NodeId]) -> bool {
+pub(super) fn majority(run: &CoreRun, living: &[NodeId]) -> bool {
     living.len() > usize::from(run.config().processes) / 2
 }
 
 /// Draws the lasting fault of a seed.
-pub(super) fn draw<P>(draws: &Draws, config: &mut SimulationConfig<P>) {
+pub(super) fn draw(draws: &Draws, config: &mut CoreConfig) {
     let mut nodes: Vec<NodeId> = (1..=config.processes).map(NodeId).collect();
     draws.stream("processes with lasting faults").shuffle(&mut nodes);
     config.lasting = match nodes[..] {
@@ -105,7 +105,7 @@ pub(super) fn draw<P>(draws: &Draws, config: &mut SimulationConfig<P>) {
 }
 
 /// Begins the lasting fault of a run.
-pub(super) fn begin<P: Parameters>(run: &Run<P>, quorum: &Quorum<P>) {
+pub(super) fn begin(run: &CoreRun, quorum: &Quorum) {
     let Some(fault) = run.config().lasting.clone() else { return };
     let world = Handle::current();
     let active = Active { run: run.clone(), quorum: quorum.clone(), world: world.clone() };
@@ -147,13 +147,13 @@ pub(super) fn begin<P: Parameters>(run: &Run<P>, quorum: &Quorum<P>) {
     });
 }
 
-struct Active<P> {
-    run: Run<P>,
-    quorum: Quorum<P>,
+struct Active {
+    run: CoreRun,
+    quorum: Quorum,
     world: Handle,
 }
 
-impl<P> Active<P> {
+impl Active {
     fn can_go_on_without(&self, missing: &[NodeId]) -> bool {
         let is_left = |node: &NodeId| self.world.is_up(*node) && !missing.contains(node);
         let left: Vec<NodeId> = self.run.processes().into_iter().filter(is_left).collect();

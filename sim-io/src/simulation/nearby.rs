@@ -7,7 +7,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sim_runtime::rng::{Stream, mix};
 
-use super::{MS, Parameters, Simulation, SimulationTimeline};
+use super::{
+    Core, CoreTimeline, MS, Parameters, Simulation, SimulationTimeline, erase_timeline, typed_timeline,
+};
 use crate::nemesis::FullPlan;
 
 /// The greatest shift of a fault, by turns. A failure may need a fault within microseconds of its place, and another build of the
@@ -18,6 +20,13 @@ impl<P: Parameters> Simulation<P> {
     /// The nearby timeline with this number: it has another seed for delays, losses and scheduling, and its faults begin up to
     /// 50 ms earlier or later.
     pub fn nearby(&self, timeline: &SimulationTimeline<P>, number: u64) -> SimulationTimeline<P> {
+        typed_timeline(&self.core.nearby(&erase_timeline(timeline), number))
+    }
+}
+
+impl Core {
+    /// See [`Simulation::nearby`].
+    pub fn nearby(&self, timeline: &CoreTimeline, number: u64) -> CoreTimeline {
         let mut stream = Stream::derive(mix(timeline.seed, number), "nearby");
         let seed = stream.below(1 << 63);
         let most_ns = SHIFTS_NS[(number % SHIFTS_NS.len() as u64) as usize];

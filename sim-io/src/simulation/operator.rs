@@ -15,14 +15,14 @@ use sim_runtime::time::sleep;
 use sim_runtime::verdict::Category;
 use sim_runtime::{Handle, NodeId, Owner};
 
-use super::Run;
+use super::CoreRun;
 use crate::fs::Disks;
 
 const STOPPED: &str = "processes stopped by a failing disk";
 const STARTED_AGAIN: &str = "processes started again by an operator";
 
-pub(super) struct Operator<P> {
-    run: Run<P>,
+pub(super) struct Operator {
+    run: CoreRun,
     /// Processes that a disk has stopped, as they lived then.
     stopped: RefCell<Vec<Owner>>,
     /// How often each was stopped.
@@ -30,8 +30,8 @@ pub(super) struct Operator<P> {
     is_repaired: Cell<bool>,
 }
 
-impl<P> Operator<P> {
-    pub(super) fn new(run: Run<P>) -> Self {
+impl Operator {
+    pub(super) fn new(run: CoreRun) -> Self {
         Self { run, stopped: RefCell::default(), times: RefCell::default(), is_repaired: Cell::default() }
     }
 

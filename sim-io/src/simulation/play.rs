@@ -21,8 +21,8 @@ use super::prober::Prober;
 use super::probes::is_probed;
 use super::workload_watch::WorkloadWatch;
 use super::{
-    Distance, MS, Node, Parameters, Phase, PhaseHook, Quorum, Readiness, Run, Simulation, SimulationTimeline,
-    lasting,
+    Core, CoreRecorded, CoreRun, CoreTimeline, Distance, MS, Node, Parameters, Phase, PhaseHook, Quorum,
+    Readiness, Run, Simulation, SimulationTimeline, erase_timeline, lasting, typed_timeline,
 };
 use super::{check, idle};
 use crate::fs::Disks;
@@ -50,6 +50,20 @@ pub struct Recorded<P = ()> {
     pub(super) struck: FullPlan,
 }
 
+impl<P> Recorded<P> {
+    /// The same with another type of parameters.
+    pub(super) fn with<Q>(self, timeline: SimulationTimeline<Q>, run: Run<Q>) -> Recorded<Q> {
+        Recorded { timeline, report: self.report, tape: self.tape, run, struck: self.struck }
+    }
+}
+
+impl CoreRecorded {
+    pub(super) fn typed<P: Parameters>(self) -> Recorded<P> {
+        let (timeline, run) = (typed_timeline(&self.timeline), self.run.typed());
+        self.with(timeline, run)
+    }
+}
+
 impl<P: Parameters> Simulation<P> {
     /// Runs a timeline under the eyes of another observer, which must change nothing.
     pub fn run_observed(
@@ -57,23 +71,37 @@ impl<P: Parameters> Simulation<P> {
         timeline: &SimulationTimeline<P>,
         observe: impl FnOnce(&mut World) + Send,
     ) -> RunReport {
+        self.core.run_observed(&erase_timeline(timeline), Box::new(observe))
+    }
+}
+
+impl Core {
+    /// See [`Simulation::run_observed`].
+    pub fn run_observed(
+        &self,
+        timeline: &CoreTimeline,
+        observe: Box<dyn FnOnce(&mut World) + Send + '_>,
+    ) -> RunReport {
         isolated(|context| self.play(timeline, &context, false, observe).report)
     }
 
     /// Runs a timeline; `is_recorded` says whether everything is kept for a story.
     pub(super) fn play(
         &self,
-        timeline: &SimulationTimeline<P>,
+        timeline: &CoreTimeline,
         context: &RunContext,
         is_recorded: bool,
-        observe: impl FnOnce(&mut World),
-    ) -> Recorded<P> {
+        observe: Box<dyn FnOnce(&mut World) + '_>,
+    ) -> CoreRecorded {
         let table = self.custom_faults.table.clone();
         if let Err(why) = check::custom_faults(timeline, &table) {
             panic!("invalid timeline: {why}");
         }
         let config = &timeline.config;
-        let run = Run::new(config.clone(), self.names_of(config));
+        let run = CoreRun::new(
+            config.clone(),
+            self.node_names.as_ref().map(|names| names(config)).unwrap_or_default(),
+        );
         let from_ns = timeline.plan.heal_at_ns.max(config.work_from_ms.saturating_mul(MS));
         let deploy = Rc::new(Deploy::new(self.shutdown_grace));
         let watch = WorkloadWatch::new(run.clone(), from_ns, deploy.clone());
@@ -129,12 +157,12 @@ impl<P: Parameters> Simulation<P> {
     fn add_nodes(
         &self,
         world: &Handle,
-        run: &Run<P>,
-        operator: &Rc<Operator<P>>,
+        run: &CoreRun,
+        operator: &Rc<Operator>,
         has_probes: bool,
     ) -> Rc<Unfinished> {
         let config = run.config();
-        let node = |world: &Handle, id: NodeId, run: &Run<P>| Node {
+        let node = |world: &Handle, id: NodeId, run: &CoreRun| Node {
             id,
             incarnation: world.incarnation(id),
             run: run.clone(),
@@ -205,7 +233,7 @@ fn note_returned(id: NodeId, error: Option<&String>) {
     Handle::current().note_output("returned", || format!("{id}: {error:?}"));
 }
 
-fn configure_devices<P>(world: &Handle, run: &Run<P>) {
+fn configure_devices(world: &Handle, run: &CoreRun) {
     let config = run.config();
     world.device::<Net>().configure(config.network);
     let disks = world.device::<Disks>();
@@ -239,19 +267,19 @@ impl Unfinished {
 }
 
 /// Leads a run through its phases.
-struct Director<P> {
-    run: Run<P>,
-    operator: Rc<Operator<P>>,
-    prober: Option<Rc<Prober<P>>>,
+struct Director {
+    run: CoreRun,
+    operator: Rc<Operator>,
+    prober: Option<Rc<Prober>>,
     unfinished: Rc<Unfinished>,
     begun: Begun,
-    phase_hook: Option<PhaseHook<P>>,
-    distance: Option<Distance<P>>,
-    readiness: Option<Readiness<P>>,
-    quorum: Quorum<P>,
+    phase_hook: Option<PhaseHook>,
+    distance: Option<Distance>,
+    readiness: Option<Readiness>,
+    quorum: Quorum,
 }
 
-impl<P: Parameters> Director<P> {
+impl Director {
     async fn lead(self, mut plan: FullPlan, table: Table, deploy: Rc<Deploy>) {
         let world = Handle::current();
         (1..world.node_count()).for_each(|id| world.boot(NodeId(id)));
@@ -288,7 +316,7 @@ impl<P: Parameters> Director<P> {
         }
     }
 
-    async fn settle(&self, distance: &Distance<P>) {
+    async fn settle(&self, distance: &Distance) {
         const LOOK_EVERY: Duration = Duration::from_millis(20);
         let grace = Duration::from_millis(self.run.config().grace_ms);
         let (mut least, mut since) = (distance(&self.run), Instant::now());

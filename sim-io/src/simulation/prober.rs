@@ -22,7 +22,7 @@ use sim_runtime::time::{Instant, sleep, timeout};
 use sim_runtime::{Handle, JoinHandle, NodeId, Owner, probe, select};
 
 use super::probes::{Call, PROBING, Probe, Probes};
-use super::{Node, Phase, Run};
+use super::{AnyParameters, CoreRun, Node, Phase};
 use crate::nemesis::OutageWatch;
 use crate::net::Net;
 
@@ -34,9 +34,9 @@ const PATIENCE: u32 = 10;
 /// The pause before a retry is this fraction of a timeout, or of the time since the first attempt.
 const PAUSE_DIVISOR: u32 = 8;
 
-pub(super) struct Prober<P> {
-    probes: Arc<Probes<P>>,
-    run: Run<P>,
+pub(super) struct Prober {
+    probes: Arc<Probes<AnyParameters>>,
+    run: CoreRun,
     tasks: Cell<u64>,
     calls: Cell<u64>,
     /// Changes when an outage begins or ends, and with an acknowledged write. Retries of a write end then.
@@ -45,8 +45,8 @@ pub(super) struct Prober<P> {
     outages: RefCell<BTreeMap<NodeId, u64>>,
 }
 
-impl<P: 'static> Prober<P> {
-    pub(super) fn new(probes: Arc<Probes<P>>, run: Run<P>) -> Rc<Self> {
+impl Prober {
+    pub(super) fn new(probes: Arc<Probes<AnyParameters>>, run: CoreRun) -> Rc<Self> {
         Rc::new(Self {
             probes,
             run,
@@ -150,7 +150,7 @@ impl<P: 'static> Prober<P> {
         self.call(&self.probes.read, server, READS).await
     }
 
-    async fn call(&self, call: &Call<P>, server: NodeId, counter: &'static str) -> bool {
+    async fn call(&self, call: &Call<AnyParameters>, server: NodeId, counter: &'static str) -> bool {
         let world = Handle::current();
         let Some(id) = self.caller(server).filter(|_| self.run.phase() == Phase::Faults) else {
             return false;
@@ -182,7 +182,7 @@ impl<P: 'static> Prober<P> {
     }
 }
 
-impl<P: 'static> OutageWatch for Prober<P> {
+impl OutageWatch for Prober {
     fn began(self: Rc<Self>, nodes: &[NodeId]) {
         let (struck, spared): (Vec<_>, Vec<_>) =
             self.run.processes().into_iter().partition(|server| nodes.contains(server));

@@ -11,7 +11,9 @@ use futures::future::LocalBoxFuture;
 use sim_runtime::NodeId;
 use sim_runtime::probe::Moment;
 
-use super::{CustomFault, Node, Outcome, Parameters, Simulation, SimulationConfig, SimulationTimeline};
+use super::{
+    AnyParameters, Core, CoreTimeline, CustomFault, Node, Outcome, Parameters, Simulation, SimulationConfig,
+};
 use crate::nemesis::{FaultName, PlannedCustomFault, Target, When, is_in_share};
 
 /// While it lasts, its processes get [`Probes`]. It is part of the timeline like a fault, so that shrinking can limit or remove it.
@@ -107,6 +109,17 @@ impl<P> Probes<P> {
     }
 }
 
+impl<P: Parameters> Probes<P> {
+    fn erased(self) -> Probes<AnyParameters> {
+        let call =
+            |call: Call<P>| -> Call<AnyParameters> { Arc::new(move |node, probe| call(node.typed(), probe)) };
+        let choice =
+            |wanted: Choice<P>| -> Choice<AnyParameters> { Box::new(move |config| wanted(&config.typed())) };
+        let Self { write, read, takeover, seeds } = self;
+        Probes { write: call(write), read: call(read), takeover, seeds: seeds.map(choice) }
+    }
+}
+
 fn call<P, F>(make: impl Fn(Node<P>, Probe) -> F + Send + Sync + 'static) -> Call<P>
 where
     F: Future<Output: Outcome> + 'static,
@@ -123,19 +136,26 @@ impl<P: Parameters> Simulation<P> {
     #[must_use]
     #[track_caller]
     pub fn probes(mut self, probes: Probes<P>) -> Self {
+        self.core.set_probes(probes.erased());
+        self
+    }
+}
+
+impl Core {
+    #[track_caller]
+    fn set_probes(&mut self, probes: Probes<AnyParameters>) {
         let phrase = match probes.takeover {
             Some(_) => "is probed (a write and reads after each takeover)",
             None => "is probed (writes and reads around each outage)",
         };
         assert!(self.probes.is_none(), "`probes` is called twice: a simulation has one write and one read");
         self.probes = Some(Arc::new(probes));
-        self.custom_fault(
-            CustomFault::new(PROBING).weight(0).on_begin(|_, _| {}).describe(|_| phrase.to_owned()),
-        )
+        self.custom_faults
+            .add(CustomFault::new(PROBING).weight(0).on_begin(|_, _| {}).describe(|_| phrase.to_owned()));
     }
 
     /// Adds [`PROBING`] to the timeline of a seed that has probes.
-    pub(super) fn plan_probes(&self, timeline: &mut SimulationTimeline<P>) {
+    pub(super) fn plan_probes(&self, timeline: &mut CoreTimeline) {
         let Some(probes) = &self.probes else { return };
         let has_outages = timeline.plan.faults.iter().any(|fault| fault.what.kind().takes_away());
         let is_chosen = match &probes.seeds {
@@ -148,12 +168,12 @@ impl<P: Parameters> Simulation<P> {
     }
 }
 
-pub(super) fn is_probed<P>(timeline: &SimulationTimeline<P>) -> bool {
+pub(super) fn is_probed(timeline: &CoreTimeline) -> bool {
     PlannedCustomFault::all_in(timeline).iter().any(|fault| fault.name == PROBING)
 }
 
 /// Probes all processes from `at_ns` to the end of the faults.
-pub(super) fn probe_from<P>(timeline: &mut SimulationTimeline<P>, at_ns: u64) {
+pub(super) fn probe_from(timeline: &mut CoreTimeline, at_ns: u64) {
     if timeline.config.workloads > 0 {
         let lasts = Duration::from_nanos(timeline.plan.heal_at_ns.saturating_sub(at_ns));
         PlannedCustomFault::new(PROBING, When::At { at_ns }, Target::AllServers, lasts).add_to(timeline);

@@ -19,7 +19,7 @@ use sim_runtime::condition::Set;
 use sim_runtime::schedule::Schedule;
 use sim_runtime::verdict::Failure;
 
-use super::{MS, Parameters, Simulation, SimulationConfig, SimulationTimeline};
+use super::{AnyParameters, Core, CoreConfig, CoreTimeline, MS, SimulationConfig};
 use crate::fs::DiskConfig;
 use crate::nemesis::active_conditions::{active_conditions, disabled_in_part};
 use crate::nemesis::{FullPlan, PlanConfig, Table, holds_fault};
@@ -38,15 +38,15 @@ const FEW_OPERATIONS: u64 = 128;
 const FEW_PROCESSES: u16 = 7;
 
 /// What timelines are reduced to.
-pub(super) struct Reductions<'a, P> {
+pub(super) struct Reductions<'a> {
     /// Numbers of processes with which the program can run.
     processes: BTreeSet<u16>,
-    parameters: &'a P,
+    parameters: &'a AnyParameters,
     table: &'a Table,
 }
 
-impl<P: Parameters> Simulation<P> {
-    pub(super) fn reducer(&self) -> Reductions<'_, P> {
+impl Core {
+    pub(super) fn reducer(&self) -> Reductions<'_> {
         let processes = self.choices.processes.iter().chain(&self.choices.fewer_processes).copied();
         Reductions {
             processes: processes.collect(),
@@ -58,7 +58,7 @@ impl<P: Parameters> Simulation<P> {
 
 /// Neither planned faults nor links, disks, clocks and processors that fail by themselves. Conditions that were disabled stay
 /// so.
-pub(super) fn without_faults<P: Parameters>(timeline: &SimulationTimeline<P>) -> SimulationTimeline<P> {
+pub(super) fn without_faults(timeline: &CoreTimeline) -> CoreTimeline {
     let mut healthy = timeline.clone();
     healthy.plan.faults.clear();
     healthy.config.network = timeline.config.network.without_faults();
@@ -71,13 +71,9 @@ pub(super) fn without_faults<P: Parameters>(timeline: &SimulationTimeline<P>) ->
     healthy
 }
 
-impl<P: Parameters> Reductions<'_, P> {
+impl Reductions<'_> {
     /// Timelines that are one step simpler.
-    pub(super) fn all(
-        &self,
-        timeline: &SimulationTimeline<P>,
-        failure: &Failure,
-    ) -> Vec<SimulationTimeline<P>> {
+    pub(super) fn all(&self, timeline: &CoreTimeline, failure: &Failure) -> Vec<CoreTimeline> {
         let (plan, config) = (FullPlan::of(timeline), &timeline.config);
         let mut reduced = shorter(timeline, failure);
         reduced.extend(with_configs(timeline, later(timeline, failure)));
@@ -107,11 +103,7 @@ impl<P: Parameters> Reductions<'_, P> {
     }
 
     /// Of those, the ones that count, and some at once.
-    pub(super) fn coarse(
-        &self,
-        timeline: &SimulationTimeline<P>,
-        failure: &Failure,
-    ) -> Vec<SimulationTimeline<P>> {
+    pub(super) fn coarse(&self, timeline: &CoreTimeline, failure: &Failure) -> Vec<CoreTimeline> {
         let plan = FullPlan::of(timeline);
         let fewer =
             plan.simpler(self.table).into_iter().filter(|simpler| simpler.faults.len() < plan.faults.len());
@@ -128,11 +120,7 @@ impl<P: Parameters> Reductions<'_, P> {
 
     /// One workload with a few operations, and no recovery where none is needed, all at once: workloads, processes and operations are often in
     /// each other's way, since the ones that are left have to be at work at the right moment.
-    fn with_one_workload(
-        &self,
-        timeline: &SimulationTimeline<P>,
-        failure: &Failure,
-    ) -> Vec<SimulationTimeline<P>> {
+    fn with_one_workload(&self, timeline: &CoreTimeline, failure: &Failure) -> Vec<CoreTimeline> {
         let config = &timeline.config;
         if config.workloads == 0 {
             return Vec::new();
@@ -165,7 +153,7 @@ impl<P: Parameters> Reductions<'_, P> {
     }
 
     /// Fewer processes, where the program can run with them, and fewer workloads.
-    fn with_fewer_nodes(&self, timeline: &SimulationTimeline<P>) -> Vec<SimulationTimeline<P>> {
+    fn with_fewer_nodes(&self, timeline: &CoreTimeline) -> Vec<CoreTimeline> {
         let SimulationConfig { processes, workloads, .. } = timeline.config;
         let all_workloads = processes + 1..=processes + workloads;
         let mut kept: Vec<Vec<u16>> = Vec::new();
@@ -190,8 +178,8 @@ impl<P: Parameters> Reductions<'_, P> {
     }
 
     /// Everything as usual, or off; then one value at a time.
-    fn plainer(&self, config: &SimulationConfig<P>) -> Vec<SimulationConfig<P>> {
-        let edits: [fn(&mut SimulationConfig<P>); 16] = [
+    fn plainer(&self, config: &CoreConfig) -> Vec<CoreConfig> {
+        let edits: [fn(&mut CoreConfig); 16] = [
             |c| {
                 let heal_at_ms = c.faults.heal_at_ms;
                 c.faults =
@@ -232,10 +220,11 @@ impl<P: Parameters> Reductions<'_, P> {
 }
 
 /// `now` with one field as in `usual`, for each that differs. Fields are those that are written to a file.
-fn closer_parameters<P: Parameters>(now: &P, usual: &P) -> Vec<P> {
-    let data = |parameters: &P| serde_json::to_value(parameters).expect("parameters are plain data");
+fn closer_parameters(now: &AnyParameters, usual: &AnyParameters) -> Vec<AnyParameters> {
+    let data =
+        |parameters: &AnyParameters| serde_json::to_value(parameters).expect("parameters are plain data");
     // A combination that the type refuses is none.
-    closer(&data(now), &data(usual)).into_iter().filter_map(|one| serde_json::from_value(one).ok()).collect()
+    closer(&data(now), &data(usual)).iter().filter_map(|one| usual.read(one).ok()).collect()
 }
 
 fn closer(now: &Value, usual: &Value) -> Vec<Value> {
@@ -260,20 +249,20 @@ fn closer(now: &Value, usual: &Value) -> Vec<Value> {
 
 /// Gives the workloads of `smaller` as much time as those of `timeline` have, by a longer grace. A correct program could
 /// be stuck otherwise.
-fn keep_working_time<P: Parameters>(smaller: &mut SimulationTimeline<P>, timeline: &SimulationTimeline<P>) {
+fn keep_working_time(smaller: &mut CoreTimeline, timeline: &CoreTimeline) {
     let missing_ns = working_ns(timeline).saturating_sub(working_ns(smaller));
     smaller.config.grace_ms = smaller.config.grace_ms.saturating_add(missing_ns.div_ceil(MS));
 }
 
 /// From the start of the workloads to the end of a run that is given up.
-fn working_ns<P: Parameters>(timeline: &SimulationTimeline<P>) -> u64 {
+fn working_ns(timeline: &CoreTimeline) -> u64 {
     let SimulationConfig { grace_ms, work_from_ms, .. } = timeline.config;
     let end_ns = timeline.plan.heal_at_ns.saturating_add(grace_ms.saturating_mul(MS));
     end_ns.saturating_sub(work_from_ms.saturating_mul(MS))
 }
 
 /// Nodes, and operations up to a thousand.
-fn size<P>(config: &SimulationConfig<P>) -> u64 {
+fn size(config: &CoreConfig) -> u64 {
     const MANY: u64 = 1_000;
     let operations = config.operations.saturating_mul(config.workloads.into());
     u64::from(config.processes + config.workloads)
@@ -281,29 +270,26 @@ fn size<P>(config: &SimulationConfig<P>) -> u64 {
         + u64::from(config.recovers)
 }
 
-fn with_plans<P: Parameters>(
-    timeline: &SimulationTimeline<P>,
+fn with_plans(
+    timeline: &CoreTimeline,
     plans: impl IntoIterator<Item = FullPlan>,
-) -> impl Iterator<Item = SimulationTimeline<P>> {
+) -> impl Iterator<Item = CoreTimeline> {
     plans.into_iter().map(|plan| plan.put_in(timeline))
 }
 
-fn with_configs<P: Parameters>(
-    timeline: &SimulationTimeline<P>,
-    configs: Vec<SimulationConfig<P>>,
-) -> impl Iterator<Item = SimulationTimeline<P>> {
+fn with_configs(timeline: &CoreTimeline, configs: Vec<CoreConfig>) -> impl Iterator<Item = CoreTimeline> {
     configs.into_iter().map(|config| Timeline { config, ..timeline.clone() })
 }
 
 /// The timeline with faults until then.
-fn ends_at<P: Parameters>(timeline: &SimulationTimeline<P>, heal_at_ms: u64) -> SimulationTimeline<P> {
+fn ends_at(timeline: &CoreTimeline, heal_at_ms: u64) -> CoreTimeline {
     let mut ended = FullPlan::of(timeline).healed_at(heal_at_ms * MS).put_in(timeline);
     ended.config.faults.heal_at_ms = heal_at_ms;
     ended
 }
 
 /// Faults end as soon as the failure was seen, or much earlier.
-fn shorter<P: Parameters>(timeline: &SimulationTimeline<P>, failure: &Failure) -> Vec<SimulationTimeline<P>> {
+fn shorter(timeline: &CoreTimeline, failure: &Failure) -> Vec<CoreTimeline> {
     let now_ms = timeline.plan.heal_at_ns.div_ceil(MS);
     let seen_ms = failure.time_ns / MS + 1;
     let ends = [seen_ms, now_ms / 2, now_ms * 3 / 4, now_ms * 15 / 16];
@@ -312,7 +298,7 @@ fn shorter<P: Parameters>(timeline: &SimulationTimeline<P>, failure: &Failure) -
 }
 
 /// Workloads begin later, but not after the faults: shortly before the failure, and ever earlier.
-fn later<P: Parameters>(timeline: &SimulationTimeline<P>, failure: &Failure) -> Vec<SimulationConfig<P>> {
+fn later(timeline: &CoreTimeline, failure: &Failure) -> Vec<CoreConfig> {
     let config = &timeline.config;
     if config.workloads == 0 {
         return Vec::new();
@@ -342,7 +328,7 @@ fn choices(all: u16, fewer: u16) -> Vec<Vec<u16>> {
 }
 
 /// The timeline with only these nodes, which are numbered anew.
-fn with_nodes<P: Parameters>(timeline: &SimulationTimeline<P>, kept: &[u16]) -> SimulationTimeline<P> {
+fn with_nodes(timeline: &CoreTimeline, kept: &[u16]) -> CoreTimeline {
     let mut fewer = FullPlan::of(timeline).for_those(kept).put_in(timeline);
     let (old, config) = (&timeline.config, &mut fewer.config);
     let number = |node: &NodeId| kept.iter().position(|kept| *kept == node.0).map(|at| NodeId(at as u16 + 1));
@@ -365,15 +351,12 @@ fn with_nodes<P: Parameters>(timeline: &SimulationTimeline<P>, kept: &[u16]) -> 
 
 /// Whether the failure was found after the faults. Without a recovery, a correct program would not have had the time to do
 /// what was missed.
-fn needs_recovery<P>(timeline: &SimulationTimeline<P>, failure: &Failure) -> bool {
+fn needs_recovery(timeline: &CoreTimeline, failure: &Failure) -> bool {
     failure.time_ns >= timeline.plan.heal_at_ns
 }
 
 /// Fewer operations, and no recovery where none is needed.
-fn with_fewer_operations<P: Parameters>(
-    config: &SimulationConfig<P>,
-    needs_recovery: bool,
-) -> Vec<SimulationConfig<P>> {
+fn with_fewer_operations(config: &CoreConfig, needs_recovery: bool) -> Vec<CoreConfig> {
     let mut configs = Vec::new();
     if config.recovers && !needs_recovery {
         configs.push(SimulationConfig { recovers: false, ..config.clone() });
@@ -391,7 +374,7 @@ fn with_fewer_operations<P: Parameters>(
 }
 
 /// Without a half of the operations that are left, a quarter, and so on to each.
-fn without_some_operations<P: Parameters>(config: &SimulationConfig<P>) -> Vec<SimulationConfig<P>> {
+fn without_some_operations(config: &CoreConfig) -> Vec<CoreConfig> {
     if config.operations.saturating_mul(config.workloads.into()) > FEW_OPERATIONS {
         return Vec::new();
     }

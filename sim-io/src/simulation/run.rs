@@ -8,7 +8,7 @@
 //! Invariant: the configuration does not change during a run.
 
 use std::any::Any;
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::SocketAddr;
@@ -19,15 +19,19 @@ use sim_runtime::export::is_exporting;
 use sim_runtime::sync::watch;
 use sim_runtime::{Handle, NodeId};
 
-use super::SimulationConfig;
 use super::phase::{CurrentPhase, Phase, phase_of_process, process_reaches};
+use super::{CoreConfig, CoreNode, CoreRun, Parameters, SimulationConfig};
 use crate::net::addr_of;
 
 /// A run, as its invariants and checks see it. Clones are handles to the same run.
-pub struct Run<P = ()>(Rc<Shared<P>>);
+pub struct Run<P = ()> {
+    config: Rc<SimulationConfig<P>>,
+    state: Rc<State>,
+}
 
-struct Shared<P> {
-    config: SimulationConfig<P>,
+struct State {
+    /// The configuration with the program's type of parameters, made at first use.
+    typed_config: OnceCell<Rc<dyn Any>>,
     /// Empty where the program does not name its nodes.
     names: BTreeMap<NodeId, String>,
     phase: watch::Sender<Phase>,
@@ -36,7 +40,7 @@ struct Shared<P> {
 
 impl<P> Clone for Run<P> {
     fn clone(&self) -> Self {
-        Self(self.0.clone())
+        Self { config: self.config.clone(), state: self.state.clone() }
     }
 }
 
@@ -46,20 +50,32 @@ impl<P> fmt::Debug for Run<P> {
     }
 }
 
-impl<P> Run<P> {
-    pub(super) fn new(config: SimulationConfig<P>, names: BTreeMap<NodeId, String>) -> Self {
+impl CoreRun {
+    pub(super) fn new(config: CoreConfig, names: BTreeMap<NodeId, String>) -> Self {
         let (phase, _) = watch::channel(Phase::Faults);
-        Self(Rc::new(Shared { config, names, phase, values: RefCell::default() }))
+        let state = State { typed_config: OnceCell::new(), names, phase, values: RefCell::default() };
+        Self { config: Rc::new(config), state: Rc::new(state) }
     }
 
+    /// The same run, as the program sees it.
+    pub(super) fn typed<P: Parameters>(&self) -> Run<P> {
+        let config = self.state.typed_config.get_or_init(|| Rc::new(self.config.typed::<P>())).clone();
+        Run {
+            config: config.downcast().expect("a run has one type of parameters"),
+            state: self.state.clone(),
+        }
+    }
+}
+
+impl<P> Run<P> {
     /// The configuration.
     pub fn config(&self) -> &SimulationConfig<P> {
-        &self.0.config
+        &self.config
     }
 
     /// The program's parameters.
     pub fn parameters(&self) -> &P {
-        &self.0.config.parameters
+        &self.config.parameters
     }
 
     /// All processes.
@@ -69,17 +85,17 @@ impl<P> Run<P> {
 
     /// The name of a node: the one from [`Simulation::node_names`](super::Simulation::node_names), or else `n1`, `n2`, and so on.
     pub fn node_name(&self, node: NodeId) -> String {
-        self.0.names.get(&node).cloned().unwrap_or_else(|| node.to_string())
+        self.state.names.get(&node).cloned().unwrap_or_else(|| node.to_string())
     }
 
     /// The names from [`Simulation::node_names`](super::Simulation::node_names); empty without it.
     pub fn node_names(&self) -> &BTreeMap<NodeId, String> {
-        &self.0.names
+        &self.state.names
     }
 
     /// The current phase.
     pub fn phase(&self) -> Phase {
-        if is_exporting() { phase_of_process() } else { self.0.phase.get() }
+        if is_exporting() { phase_of_process() } else { self.state.phase.get() }
     }
 
     /// Waits until `phase` has begun.
@@ -87,7 +103,7 @@ impl<P> Run<P> {
         if is_exporting() {
             return process_reaches(phase).await;
         }
-        let mut phases = self.0.phase.subscribe();
+        let mut phases = self.state.phase.subscribe();
         while phases.get() < phase {
             // The sender lives as long as this run.
             let _ = phases.changed().await;
@@ -96,7 +112,7 @@ impl<P> Run<P> {
 
     pub(super) fn begin(&self, phase: Phase) {
         Handle::current().device::<CurrentPhase>().set(phase);
-        self.0.phase.send(phase);
+        self.state.phase.send(phase);
     }
 
     /// The value of type `T` that everything in this run shares, such as a record of operations that workloads write and an
@@ -109,7 +125,7 @@ impl<P> Run<P> {
             !is_exporting(),
             "`shared` is not available in a node that runs as a process of its own: use `tracing` events"
         );
-        let mut values = self.0.values.borrow_mut();
+        let mut values = self.state.values.borrow_mut();
         if let Some(known) = values.iter().find_map(|value| value.clone().downcast().ok()) {
             return known;
         }
@@ -145,6 +161,13 @@ impl<P> Deref for Node<P> {
 
     fn deref(&self) -> &Run<P> {
         &self.run
+    }
+}
+
+impl CoreNode {
+    /// The same node, as the program sees it.
+    pub(super) fn typed<P: Parameters>(&self) -> Node<P> {
+        Node { id: self.id, incarnation: self.incarnation, run: self.run.typed() }
     }
 }
 

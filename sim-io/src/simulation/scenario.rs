@@ -1,35 +1,30 @@
-//! Implements [`Scenario`] for [`Simulation`], for campaigns, shrinking and searches.
+//! Implements [`Scenario`] for [`Core`], for campaigns, shrinking and searches.
 
 use serde_json::Value;
 use sim_runner::explore::Signature;
 use sim_runner::isolation::isolated;
-use sim_runner::scenario::Scenario;
+use sim_runner::scenario::{Scenario, run_in};
 use sim_runner::shrink::LargeReduction;
+use sim_runner::testing::{self, Test};
 use sim_runtime::NodeId;
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
-use super::{Draws, Parameters, Simulation, SimulationConfig, SimulationTimeline, reduce};
+use super::{Core, CoreConfig, CoreTimeline, Draws, reduce};
 use crate::nemesis::{FaultKind, FullEdit, FullPlan, Plan, Table, is_custom_counter};
 use crate::story::{Limit, Style};
 
-impl<P: Parameters> Simulation<P> {
+impl Core {
     /// The configuration of a seed, the table with the weights that custom faults have in it, and its draws.
-    fn configure_seed(&self, seed: u64) -> (SimulationConfig<P>, Table, Draws) {
+    fn configure_seed(&self, seed: u64) -> (CoreConfig, Table, Draws) {
         let (mut table, mut draws) = (self.custom_faults.table.clone(), Draws::new(seed));
         let config = self.choices.configure(&mut draws, self.config.clone(), &mut table);
         self.custom_faults.draw_candidates(seed, config.processes, &mut table);
         (config, table, draws)
     }
 
-    fn with_faults(
-        &self,
-        seed: u64,
-        config: SimulationConfig<P>,
-        table: &Table,
-        draws: &Draws,
-    ) -> SimulationTimeline<P> {
+    fn with_faults(&self, seed: u64, config: CoreConfig, table: &Table, draws: &Draws) -> CoreTimeline {
         let mut plan = FullPlan::derive(seed, &config.faults, table);
         plan.aim_at_rare_moments(seed, &config.faults, self.choices.rare_moments_percent);
         let mut timeline = plan.into_timeline(seed, config);
@@ -41,28 +36,41 @@ impl<P: Parameters> Simulation<P> {
     }
 }
 
-impl<P: Parameters> Scenario for Simulation<P> {
-    type Config = SimulationConfig<P>;
+impl Scenario for Core {
+    type Config = CoreConfig;
     type Plan = Plan;
 
-    fn config(&self, seed: u64) -> SimulationConfig<P> {
+    fn config(&self, seed: u64) -> CoreConfig {
         self.configure_seed(seed).0
     }
 
-    fn plan(&self, seed: u64, config: &SimulationConfig<P>) -> Plan {
+    fn plan(&self, seed: u64, config: &CoreConfig) -> Plan {
         self.with_faults(seed, config.clone(), &Table::default(), &self.configure_seed(seed).2).plan
     }
 
-    fn timeline(&self, seed: u64) -> SimulationTimeline<P> {
+    fn timeline(&self, seed: u64) -> CoreTimeline {
         let (config, table, draws) = self.configure_seed(seed);
         self.with_faults(seed, config, &table, &draws)
     }
 
-    fn run(&self, timeline: &SimulationTimeline<P>, context: &RunContext) -> RunReport {
-        self.play(timeline, context, false, |_| {}).report
+    fn run(&self, timeline: &CoreTimeline, context: &RunContext) -> RunReport {
+        self.play(timeline, context, false, Box::new(|_| {})).report
     }
 
-    fn explain(&self, timeline: &SimulationTimeline<P>) -> (RunReport, Vec<String>) {
+    // The trait has the same three bodies, but those are compiled again in each crate that calls them.
+    fn replay(&self, timeline: &CoreTimeline) -> RunReport {
+        isolated(|context| run_in(self, timeline, &context))
+    }
+
+    fn run_seed(&self, seed: u64) -> RunReport {
+        isolated(|context| run_in(self, &self.timeline(seed), &context))
+    }
+
+    fn run_as_test(self, test: &Test) {
+        testing::run_seeds(test, self);
+    }
+
+    fn explain(&self, timeline: &CoreTimeline) -> (RunReport, Vec<String>) {
         let (report, story) = self.tell(timeline);
         let passes = report.findings.category() == Category::Pass;
         let lines =
@@ -70,16 +78,16 @@ impl<P: Parameters> Scenario for Simulation<P> {
         (report, lines)
     }
 
-    fn explain_shrunk(&self, timeline: SimulationTimeline<P>) -> (SimulationTimeline<P>, Vec<String>) {
+    fn explain_shrunk(&self, timeline: CoreTimeline) -> (CoreTimeline, Vec<String>) {
         let (timeline, _, story) = self.tell_shrunk(&timeline);
         (timeline, story.lines(Limit::default(), Style::default()))
     }
 
-    fn page(&self, timeline: &SimulationTimeline<P>) -> Option<String> {
+    fn page(&self, timeline: &CoreTimeline) -> Option<String> {
         Some(self.tell(timeline).1.page(&format!("{}, seed {}", self.name(), timeline.seed)))
     }
 
-    fn without_faults(&self, timeline: &SimulationTimeline<P>) -> Option<SimulationTimeline<P>> {
+    fn without_faults(&self, timeline: &CoreTimeline) -> Option<CoreTimeline> {
         Some(reduce::without_faults(timeline))
     }
 
@@ -87,28 +95,24 @@ impl<P: Parameters> Scenario for Simulation<P> {
         plan.simpler()
     }
 
-    fn reductions(&self, timeline: &SimulationTimeline<P>, failure: &Failure) -> Vec<SimulationTimeline<P>> {
+    fn reductions(&self, timeline: &CoreTimeline, failure: &Failure) -> Vec<CoreTimeline> {
         self.reducer().all(timeline, failure)
     }
 
-    fn coarse_reductions(
-        &self,
-        timeline: &SimulationTimeline<P>,
-        failure: &Failure,
-    ) -> Vec<SimulationTimeline<P>> {
+    fn coarse_reductions(&self, timeline: &CoreTimeline, failure: &Failure) -> Vec<CoreTimeline> {
         self.reducer().coarse(timeline, failure)
     }
 
     fn large_reductions(
         &self,
-        timeline: &SimulationTimeline<P>,
+        timeline: &CoreTimeline,
         failure: &Failure,
-    ) -> Vec<LargeReduction<SimulationConfig<P>, Plan>> {
+    ) -> Vec<LargeReduction<CoreConfig, Plan>> {
         self.reducer().large(timeline, failure)
     }
 
-    fn concrete(&self, timeline: &SimulationTimeline<P>) -> Vec<SimulationTimeline<P>> {
-        let mut struck = isolated(|context| self.play(timeline, &context, false, |_| {}).struck);
+    fn concrete(&self, timeline: &CoreTimeline) -> Vec<CoreTimeline> {
+        let mut struck = isolated(|context| self.play(timeline, &context, false, Box::new(|_| {})).struck);
         let plan = FullPlan::of(timeline);
         if self.readiness.is_some() {
             // A fault that was held back keeps its time. Otherwise shrinking would move it forth and back without end.
@@ -136,7 +140,7 @@ impl<P: Parameters> Scenario for Simulation<P> {
 
     fn plan_edit(
         &self,
-        timeline: &SimulationTimeline<P>,
+        timeline: &CoreTimeline,
         node: NodeId,
         at_ns: u64,
         stream: &mut Stream,
@@ -146,13 +150,7 @@ impl<P: Parameters> Scenario for Simulation<P> {
         Some(serde_json::to_value(edit).expect("an edit is plain data"))
     }
 
-    fn edit_plan(
-        &self,
-        timeline: &SimulationTimeline<P>,
-        node: NodeId,
-        at_ns: u64,
-        edit: &Value,
-    ) -> Option<Plan> {
+    fn edit_plan(&self, timeline: &CoreTimeline, node: NodeId, at_ns: u64, edit: &Value) -> Option<Plan> {
         let edited = self.edit_timeline(timeline, node, at_ns, edit)?;
         // A plan cannot hold a change of custom faults.
         (edited.overrides == timeline.overrides).then_some(edited.plan)
@@ -160,11 +158,11 @@ impl<P: Parameters> Scenario for Simulation<P> {
 
     fn edit_timeline(
         &self,
-        timeline: &SimulationTimeline<P>,
+        timeline: &CoreTimeline,
         node: NodeId,
         at_ns: u64,
         edit: &Value,
-    ) -> Option<SimulationTimeline<P>> {
+    ) -> Option<CoreTimeline> {
         // A plan cannot name the node of a twin.
         if node.0 > timeline.config.processes + timeline.config.workloads {
             return None;
@@ -174,7 +172,7 @@ impl<P: Parameters> Scenario for Simulation<P> {
         Some(edit.apply(&plan, &timeline.config.faults, &table, node, at_ns)?.put_in(timeline))
     }
 
-    fn explored_until_ns(&self, timeline: &SimulationTimeline<P>) -> u64 {
+    fn explored_until_ns(&self, timeline: &CoreTimeline) -> u64 {
         timeline.plan.heal_at_ns
     }
 }

@@ -9,7 +9,7 @@ use sim_runner::explore::{self, EditScript, Exploration, Explored, Lost, Setting
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::RunReport;
 
-use super::{Parameters, Simulation, SimulationConfig};
+use super::{Core, Parameters, Simulation, SimulationConfig};
 use crate::nemesis::Plan;
 
 /// Searches. Each takes the simulation: its runs go on several threads.
@@ -19,7 +19,7 @@ impl<P: Parameters> Simulation<P> {
     pub fn until_coverage_stable(self, plateau_seeds: u64, max_seeds: u64) -> Stable {
         let Exploration { workers, .. } = Exploration::default();
         let hung_after = Settings::default().hung_after;
-        explore::until_coverage_stable(&Arc::new(self), workers, (plateau_seeds, max_seeds), hung_after)
+        explore::until_coverage_stable(&Arc::new(self.core), workers, (plateau_seeds, max_seeds), hung_after)
     }
 
     /// Searches from states that are worth having. More can be said with [`Simulation::explore_as`].
@@ -44,7 +44,7 @@ impl<P: Parameters> Simulation<P> {
     /// Checks that each of these seeds runs alike every time; see [`sim_runner::determinism`].
     #[must_use = "a divergence is returned; `expect_deterministic` panics"]
     pub fn check_determinism(&self, seeds: impl IntoIterator<Item = u64>) -> determinism::Checked {
-        sim_runner::check_determinism(self, seeds)
+        self.check_determinism_as(seeds, &determinism::Settings::default())
     }
 
     /// The same as these settings say, which can accept known causes:
@@ -66,6 +66,12 @@ impl<P: Parameters> Simulation<P> {
         seeds: impl IntoIterator<Item = u64>,
         settings: &determinism::Settings,
     ) -> determinism::Checked {
+        self.core.check_determinism(seeds.into_iter().collect(), settings)
+    }
+}
+
+impl Core {
+    fn check_determinism(&self, seeds: Vec<u64>, settings: &determinism::Settings) -> determinism::Checked {
         determinism::check(self, seeds, settings, |_| {})
     }
 }

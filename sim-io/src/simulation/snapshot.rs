@@ -18,7 +18,7 @@ use sim_runtime::observer::{RunObserver, StepView};
 use sim_runtime::trace::Kind;
 use sim_runtime::verdict::Findings;
 
-use super::{Parameters, Simulation, SimulationTimeline};
+use super::{Core, CoreTimeline, Parameters, Simulation, SimulationTimeline, erase_timeline};
 use crate::fs::{DiskSnapshot, Side};
 
 /// The disks at one moment.
@@ -35,6 +35,13 @@ impl<P: Parameters> Simulation<P> {
     /// Runs a timeline up to and including the virtual time `at_ns`, or to its end if that is earlier or `at_ns` is `None`, and copies
     /// one side of every disk.
     pub fn snapshot(&self, timeline: &SimulationTimeline<P>, at_ns: Option<u64>, side: Side) -> Snapshot {
+        self.core.snapshot(&erase_timeline(timeline), at_ns, side)
+    }
+}
+
+impl Core {
+    /// See [`Simulation::snapshot`].
+    pub fn snapshot(&self, timeline: &CoreTimeline, at_ns: Option<u64>, side: Side) -> Snapshot {
         let run = |until_ns, last_step| {
             as_repeat(|| {
                 isolated(|context| {
@@ -42,7 +49,8 @@ impl<P: Parameters> Simulation<P> {
                     let snapshot = Rc::<RefCell<Snapshot>>::default();
                     let copier = Copier { side, snapshot: snapshot.clone() };
                     let context = context.with_observer(limit.clone());
-                    let report = self.play(timeline, &context, false, |world| world.attach(copier)).report;
+                    let report =
+                        self.play(timeline, &context, false, Box::new(|world| world.attach(copier))).report;
                     (limit.steps.get(), report.steps, snapshot.take())
                 })
             })

@@ -38,8 +38,11 @@ impl<P: Parameters> Simulation<P> {
     #[track_caller]
     pub fn start_time(mut self, time: SystemTime) -> Self {
         let end = since_epoch(YEARS.end() + 1, 1, 1);
-        self.start_time = time.duration_since(SystemTime::UNIX_EPOCH).ok().filter(|time| *time < end);
-        assert!(self.start_time.is_some(), "invalid start time {time:?}: must be in the years 1970 to 2261");
+        self.core.start_time = time.duration_since(SystemTime::UNIX_EPOCH).ok().filter(|time| *time < end);
+        assert!(
+            self.core.start_time.is_some(),
+            "invalid start time {time:?}: must be in the years 1970 to 2261"
+        );
         self
     }
 }

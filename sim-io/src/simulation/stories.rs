@@ -6,13 +6,16 @@
 //!
 //! Not here: what is told, and in which words (`crate::story`).
 
-use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use sim_runner::isolation::{as_repeat, isolated};
 use sim_runtime::NodeId;
 use sim_runtime::verdict::{Failure, RunReport};
 
-use super::{Parameters, Recorded, Simulation, SimulationConfig, SimulationTimeline};
+use super::{
+    Core, CoreConfig, CoreRecorded, CoreTimeline, Parameters, Recorded, Simulation, SimulationConfig,
+    SimulationTimeline, erase_timeline, typed_timeline,
+};
 use crate::checks::KeptOperations;
 use crate::nemesis::{self, FaultKind};
 use crate::story::diagnosis::{Case, Reruns, Subject, note_answers};
@@ -24,7 +27,7 @@ impl<P: Parameters> Simulation<P> {
     /// begin with their length are recognised in a stream without help; a message is given without that length.
     #[must_use]
     pub fn reading(mut self, message: Reads) -> Self {
-        self.reads = Some(message);
+        self.core.reads = Some(message);
         self
     }
 
@@ -32,7 +35,7 @@ impl<P: Parameters> Simulation<P> {
     /// streams are not recognised.
     #[must_use]
     pub fn framing(mut self, first_message: Framing) -> Self {
-        self.framing = Some(first_message);
+        self.core.framing = Some(first_message);
         self
     }
 
@@ -51,35 +54,59 @@ impl<P: Parameters> Simulation<P> {
         mut self,
         name: impl Fn(&SimulationConfig<P>, NodeId) -> String + Send + Sync + 'static,
     ) -> Self {
-        self.node_name = Some(Box::new(name));
+        self.core.node_names = Some(Arc::new(move |config| {
+            let (nodes, config) = (1..=config.processes.saturating_add(config.workloads), config.typed());
+            nodes.map(NodeId).map(|node| (node, name(&config, node))).collect()
+        }));
         self
-    }
-
-    pub(super) fn names_of(&self, config: &SimulationConfig<P>) -> BTreeMap<NodeId, String> {
-        let Some(name) = &self.node_name else { return BTreeMap::new() };
-        let nodes = (1..=config.processes.saturating_add(config.workloads)).map(NodeId);
-        nodes.map(|node| (node, name(config, node))).collect()
     }
 
     /// The story of a run in the program's own words, in place of the usual ones. Programs write it with a
     /// [`crate::story::Program`], which knows their records.
     #[must_use]
     pub fn story(mut self, read: impl Fn(&Recorded<P>) -> Story + Send + Sync + 'static) -> Self {
-        self.story = Some(Box::new(read));
+        self.core.story = Some(Arc::new(move |recorded| {
+            let (timeline, run) = (recorded.timeline.clone(), recorded.run.clone());
+            let typed = recorded.typed();
+            let story = read(&typed);
+            (typed.with(timeline, run), story)
+        }));
         self
     }
 
     /// Runs a timeline and returns its report and its story: events, messages, crashes and faults, and why a failure needs
     /// each fault, where these are few. Needs nothing of the program but its `tracing` events.
     pub fn tell(&self, timeline: &SimulationTimeline<P>) -> (RunReport, Story) {
-        let (_, report, story) =
-            self.read_run(timeline).explained(|other| as_repeat(|| self.read_run(other)).into());
-        (report, story)
+        self.core.tell(&erase_timeline(timeline))
     }
 
     /// [`Simulation::tell`] for a timeline that was shrunk. If shrinking was cut short, some faults may be left that the
     /// failure does not need. The story is of the timeline without them, which is returned, too.
     pub fn tell_shrunk(&self, timeline: &SimulationTimeline<P>) -> (SimulationTimeline<P>, RunReport, Story) {
+        let (timeline, report, story) = self.core.tell_shrunk(&erase_timeline(timeline));
+        (typed_timeline(&timeline), report, story)
+    }
+
+    /// Runs a timeline, keeps everything, and returns what `read` makes of it.
+    pub fn record<T: Send>(
+        &self,
+        timeline: &SimulationTimeline<P>,
+        read: impl FnOnce(Recorded<P>) -> T + Send,
+    ) -> T {
+        self.core.record(&erase_timeline(timeline), |recorded| read(recorded.typed()))
+    }
+}
+
+impl Core {
+    /// See [`Simulation::tell`].
+    pub fn tell(&self, timeline: &CoreTimeline) -> (RunReport, Story) {
+        let (_, report, story) =
+            self.read_run(timeline).explained(|other| as_repeat(|| self.read_run(other)).into());
+        (report, story)
+    }
+
+    /// See [`Simulation::tell_shrunk`].
+    pub fn tell_shrunk(&self, timeline: &CoreTimeline) -> (CoreTimeline, RunReport, Story) {
         let mut told = self.read_run(timeline);
         let mut next = 0;
         let mut reruns = 'smaller: loop {
@@ -103,31 +130,27 @@ impl<P: Parameters> Simulation<P> {
         })
     }
 
-    fn read_run(&self, timeline: &SimulationTimeline<P>) -> Told<P> {
+    fn read_run(&self, timeline: &CoreTimeline) -> Told {
         self.record(timeline, |recorded| {
             let subject = Subject {
                 last_server: NodeId(timeline.config.processes),
                 reads_messages: self.reads.is_some(),
                 has_own_words: self.story.is_some(),
             };
-            let mut story = self.read(&recorded, subject);
+            let (recorded, mut story) = self.read(recorded, subject);
             story.operations = recorded.run.shared::<KeptOperations>().timed();
-            let removable = recorded.removable(|node| story.entries.name(node));
             let Recorded { timeline, report, tape, .. } = recorded;
+            let removable = removable_from(&timeline, &report, &tape, &|node| story.entries.name(node));
             Told { timeline, report, tape, subject, story, removable }
         })
     }
 
-    /// Runs a timeline, keeps everything, and returns what `read` makes of it.
-    pub fn record<T: Send>(
-        &self,
-        timeline: &SimulationTimeline<P>,
-        read: impl FnOnce(Recorded<P>) -> T + Send,
-    ) -> T {
-        isolated(|context| read(self.play(timeline, &context, true, |_| {})))
+    /// See [`Simulation::record`].
+    pub fn record<T: Send>(&self, timeline: &CoreTimeline, read: impl FnOnce(CoreRecorded) -> T + Send) -> T {
+        isolated(|context| read(self.play(timeline, &context, true, Box::new(|_| {}))))
     }
 
-    fn read(&self, recorded: &Recorded<P>, subject: Subject) -> Story {
+    fn read(&self, recorded: CoreRecorded, subject: Subject) -> (CoreRecorded, Story) {
         if let Some(read) = &self.story {
             return read(recorded);
         }
@@ -135,7 +158,7 @@ impl<P: Parameters> Simulation<P> {
         let mut entries = TimelineEntries::read(&recorded.tape, &mut program);
         note_answers(&mut entries, &recorded.tape, subject);
         let proof = Proof::of_first(&recorded.report.findings, &entries, &recorded.tape);
-        Story::new(entries, proof, program)
+        (recorded, Story::new(entries, proof, program))
     }
 
     fn in_words(&self) -> Plain {
@@ -144,21 +167,18 @@ impl<P: Parameters> Simulation<P> {
 }
 
 /// A run with its story, before it is compared with others.
-struct Told<P> {
-    timeline: SimulationTimeline<P>,
+struct Told {
+    timeline: CoreTimeline,
     report: RunReport,
     tape: Tape,
     subject: Subject,
     story: Story,
-    removable: Vec<Removable<SimulationTimeline<P>>>,
+    removable: Vec<Removable<CoreTimeline>>,
 }
 
-impl<P> Told<P> {
+impl Told {
     /// Completes the story with what the runs without each fault show.
-    fn explained(
-        self,
-        run: impl FnMut(&SimulationTimeline<P>) -> Rerun,
-    ) -> (SimulationTimeline<P>, RunReport, Story) {
+    fn explained(self, run: impl FnMut(&CoreTimeline) -> Rerun) -> (CoreTimeline, RunReport, Story) {
         let Self { timeline, report, tape, subject, mut story, removable } = self;
         if let Some(failure) = report.findings.first() {
             let case = Case::new(&story.entries, &story.proof, &tape, failure, subject);
@@ -177,8 +197,8 @@ impl<P> Told<P> {
     }
 }
 
-impl<P> From<Told<P>> for Rerun {
-    fn from(told: Told<P>) -> Self {
+impl From<Told> for Rerun {
+    fn from(told: Told) -> Self {
         Self { report: told.report, entries: told.story.entries }
     }
 }
@@ -186,17 +206,27 @@ impl<P> From<Told<P>> for Rerun {
 impl<P: Parameters> Recorded<P> {
     /// The faults and conditions that a failure may have needed, each with the timeline that lacks it.
     pub fn removable(&self, name: impl Fn(NodeId) -> String) -> Vec<Removable<SimulationTimeline<P>>> {
-        let Self { timeline, report, tape, .. } = self;
-        removable::all(timeline, &timeline.config.network, conditions(timeline, &name), report, tape, &name)
+        let all = removable_from(&erase_timeline(&self.timeline), &self.report, &self.tape, &name);
+        let typed = |Removable { fault, is_condition, without }: Removable<CoreTimeline>| {
+            let without = without.iter().map(|(how, timeline)| (*how, typed_timeline(timeline))).collect();
+            Removable { fault, is_condition, without }
+        };
+        all.into_iter().map(typed).collect()
     }
 }
 
+fn removable_from(
+    timeline: &CoreTimeline,
+    report: &RunReport,
+    tape: &Tape,
+    name: &dyn Fn(NodeId) -> String,
+) -> Vec<Removable<CoreTimeline>> {
+    removable::all(timeline, &timeline.config.network, conditions(timeline, name), report, tape, name)
+}
+
 /// Clocks and disks that are bad throughout a run, and faults that are not repaired.
-fn conditions<P: Parameters>(
-    timeline: &SimulationTimeline<P>,
-    name: impl Fn(NodeId) -> String,
-) -> Vec<Removable<SimulationTimeline<P>>> {
-    let condition = |node: &NodeId, what: &str, remove: &dyn Fn(&mut SimulationConfig<P>)| {
+fn conditions(timeline: &CoreTimeline, name: impl Fn(NodeId) -> String) -> Vec<Removable<CoreTimeline>> {
+    let condition = |node: &NodeId, what: &str, remove: &dyn Fn(&mut CoreConfig)| {
         let mut without = timeline.clone();
         remove(&mut without.config);
         removable::condition(&format!("{}'s {what}", name(*node)), without)

@@ -11,13 +11,15 @@
 //! Not here: the fault plan (`nemesis`).
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use sim_runtime::schedule::Schedule;
 
 use super::surroundings::{Surroundings, per_million};
 use super::{
-    Draws, Parameters, Simulation, SimulationConfig, SimulationTimeline, bad_disks, lasting, millis,
+    CoreConfig, CoreTimeline, Draws, Parameters, Simulation, SimulationConfig, SimulationTimeline, bad_disks,
+    erase_timeline, lasting, millis, typed_timeline,
 };
 use crate::nemesis::{PlanConfig, Table};
 
@@ -33,11 +35,12 @@ const SCHEDULES: [Schedule; 8] = {
 /// The name of a pursuit that the simulation did not name itself.
 const SOME_MOMENTS: &str = "some moments";
 
-type Draw<P> = Box<dyn Fn(&Draws, &mut SimulationConfig<P>) + Send + Sync>;
-type DrawFaults<P> = Box<dyn Fn(&Draws, &mut SimulationTimeline<P>) + Send + Sync>;
+type Draw = Arc<dyn Fn(&Draws, &mut CoreConfig) + Send + Sync>;
+type DrawFaults = Arc<dyn Fn(&Draws, &mut CoreTimeline) + Send + Sync>;
 
 /// What seeds may choose from, and shrinking may return to.
-pub(super) struct Choices<P> {
+#[derive(Clone)]
+pub(super) struct Choices {
     /// Numbers of processes. Without any, all seeds have the same configuration.
     pub(super) processes: Vec<u16>,
     /// Numbers of processes that only shrinking may choose.
@@ -45,8 +48,8 @@ pub(super) struct Choices<P> {
     pub(super) has_duration: bool,
     has_timeout: bool,
     pursuits: Vec<(&'static str, PlanConfig)>,
-    draw: Option<Draw<P>>,
-    pub(super) draw_faults: Option<DrawFaults<P>>,
+    draw: Option<Draw>,
+    pub(super) draw_faults: Option<DrawFaults>,
     bad_disks_percent: u32,
     lost_disks_percent: u32,
     pub(super) lasting_faults_percent: u32,
@@ -54,7 +57,7 @@ pub(super) struct Choices<P> {
     pub(super) rare_moments_percent: u32,
 }
 
-impl<P> Default for Choices<P> {
+impl Default for Choices {
     fn default() -> Self {
         Self {
             processes: Vec::new(),
@@ -84,14 +87,14 @@ impl<P: Parameters> Simulation<P> {
     #[must_use]
     pub fn swarm(mut self, processes: &[u16]) -> Self {
         assert!(!processes.is_empty(), "a swarm has some number of processes");
-        self.choices.processes = processes.to_vec();
+        self.core.choices.processes = processes.to_vec();
         self
     }
 
     /// Shrinking may try these numbers of processes, too. Those of a [`Simulation::swarm`] it tries in any case.
     #[must_use]
     pub fn shrink_to(mut self, processes: &[u16]) -> Self {
-        self.choices.fewer_processes = processes.to_vec();
+        self.core.choices.fewer_processes = processes.to_vec();
         self
     }
 
@@ -99,7 +102,11 @@ impl<P: Parameters> Simulation<P> {
     /// seed, when everything else is drawn.
     #[must_use]
     pub fn draw(mut self, draw: impl Fn(&Draws, &mut SimulationConfig<P>) + Send + Sync + 'static) -> Self {
-        self.choices.draw = Some(Box::new(draw));
+        self.core.choices.draw = Some(Arc::new(move |draws, config| {
+            let mut typed = config.typed();
+            draw(draws, &mut typed);
+            *config = typed.erased();
+        }));
         self
     }
 
@@ -122,7 +129,11 @@ impl<P: Parameters> Simulation<P> {
         mut self,
         draw: impl Fn(&Draws, &mut SimulationTimeline<P>) + Send + Sync + 'static,
     ) -> Self {
-        self.choices.draw_faults = Some(Box::new(draw));
+        self.core.choices.draw_faults = Some(Arc::new(move |draws, timeline| {
+            let mut typed = typed_timeline(timeline);
+            draw(draws, &mut typed);
+            *timeline = erase_timeline(&typed);
+        }));
         self
     }
 
@@ -131,8 +142,8 @@ impl<P: Parameters> Simulation<P> {
     /// latencies, syncs and faults longer or shorter in proportion.
     #[must_use]
     pub fn timeout(mut self, timeout: Duration) -> Self {
-        self.config.timeout_ms = millis(timeout).max(1);
-        self.choices.has_timeout = true;
+        self.core.config.timeout_ms = millis(timeout).max(1);
+        self.core.choices.has_timeout = true;
         self
     }
 
@@ -140,7 +151,7 @@ impl<P: Parameters> Simulation<P> {
     /// the pursuits, each as often as its weight says in proportion to the others; [`Draws::pursuit`] says which.
     #[must_use]
     pub fn pursuit(mut self, name: &'static str, weight: usize, faults: PlanConfig) -> Self {
-        self.choices.pursuits.extend(std::iter::repeat_n((name, faults), weight));
+        self.core.choices.pursuits.extend(std::iter::repeat_n((name, faults), weight));
         self
     }
 
@@ -153,7 +164,7 @@ impl<P: Parameters> Simulation<P> {
     #[track_caller]
     pub fn rare_moments(mut self, percent_of_seeds: u32) -> Self {
         assert!(percent_of_seeds <= 100, "invalid share of {percent_of_seeds} %: must be at most 100");
-        self.choices.rare_moments_percent = percent_of_seeds;
+        self.core.choices.rare_moments_percent = percent_of_seeds;
         self
     }
 
@@ -161,7 +172,7 @@ impl<P: Parameters> Simulation<P> {
     /// faults are over, and processes that they have stopped are started again.
     #[must_use]
     pub fn bad_disks(mut self, percent_of_seeds: u32) -> Self {
-        self.choices.bad_disks_percent = percent_of_seeds;
+        self.core.choices.bad_disks_percent = percent_of_seeds;
         self
     }
 
@@ -169,27 +180,27 @@ impl<P: Parameters> Simulation<P> {
     /// an empty one. For them, that looks like a first start. [`Node::incarnation`](super::Node::incarnation) tells the difference.
     #[must_use]
     pub fn lost_disks(mut self, percent_of_seeds: u32) -> Self {
-        self.choices.lost_disks_percent = percent_of_seeds;
+        self.core.choices.lost_disks_percent = percent_of_seeds;
         self
     }
 
     /// The clocks of the processes run fast or slow, by up to so many percent.
     #[must_use]
     pub fn clock_drift(mut self, percent: u8) -> Self {
-        self.choices.clock_drift_percent = percent;
+        self.core.choices.clock_drift_percent = percent;
         self
     }
 }
 
-impl<P: Parameters> Choices<P> {
+impl Choices {
     /// The configuration that `draws` choose, where the simulation says `config`. Sets their pursuit, and the weights of custom
     /// faults in `table`.
     pub(super) fn configure(
         &self,
         draws: &mut Draws,
-        mut config: SimulationConfig<P>,
+        mut config: CoreConfig,
         table: &mut Table,
-    ) -> SimulationConfig<P> {
+    ) -> CoreConfig {
         let duration_ms = config.faults.heal_at_ms;
         if !self.processes.is_empty() {
             self.draw_surroundings(draws, &mut config, table);
@@ -218,7 +229,7 @@ impl<P: Parameters> Choices<P> {
     }
 
     /// At most one of these takes processes away, so that the others are a majority.
-    fn draw_lasting_conditions(&self, draws: &Draws, config: &mut SimulationConfig<P>) {
+    fn draw_lasting_conditions(&self, draws: &Draws, config: &mut CoreConfig) {
         if draws.chance("bad disks", self.bad_disks_percent * 10_000) {
             bad_disks::draw(draws, config);
         } else if draws.chance("lost disks", self.lost_disks_percent * 10_000) {
@@ -228,7 +239,7 @@ impl<P: Parameters> Choices<P> {
         }
     }
 
-    fn draw_surroundings(&self, draws: &mut Draws, config: &mut SimulationConfig<P>, table: &mut Table) {
+    fn draw_surroundings(&self, draws: &mut Draws, config: &mut CoreConfig, table: &mut Table) {
         let usual_timeout_ms = config.timeout_ms;
         if self.has_timeout {
             // Short ones are the better half: more happens in the same time.

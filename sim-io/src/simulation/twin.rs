@@ -7,22 +7,22 @@ use std::cell::OnceCell;
 use sim_runtime::verdict::Category;
 use sim_runtime::{Handle, NodeId};
 
-use super::{Node, Parameters, Program, Run, Simulation};
+use super::{Core, CoreRun, Node, Program};
 use crate::nemesis::CustomFaults;
 
-impl<P: Parameters> Simulation<P> {
+impl Core {
     /// Lets the custom faults of a run add twins.
-    pub(super) fn allow_twins(&self, run: &Run<P>) {
+    pub(super) fn allow_twins(&self, run: &CoreRun) {
         if !self.custom_faults.table.custom.is_empty() {
-            run.shared::<OnceCell<Program<P>>>().get_or_init(|| self.process.clone());
+            run.shared::<OnceCell<Program>>().get_or_init(|| self.process.clone());
         }
     }
 }
 
-impl<P: Parameters> Run<P> {
+impl CoreRun {
     /// Adds a twin of the process `id`, which is not booted yet.
     pub(crate) fn add_twin(&self, id: NodeId) -> NodeId {
-        let (run, program) = (self.clone(), self.shared::<OnceCell<Program<P>>>());
+        let (run, program) = (self.clone(), self.shared::<OnceCell<Program>>());
         let twin = Handle::current().add_node(&format!("twin of process {}", id.0), move || {
             tracing::info!(of = %id, "starts as a twin");
             // It finds the files of the original, as after a restart.

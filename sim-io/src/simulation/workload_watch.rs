@@ -23,7 +23,7 @@ use sim_runtime::rng::{hash_name, mix};
 use sim_runtime::trace::{Down, EventCaptured, Kind, NodeDown, Payload, Record};
 use sim_runtime::verdict::Findings;
 
-use super::{MS, Phase, Run};
+use super::{CoreRun, MS, Phase};
 use crate::nemesis::Deploy;
 use crate::records::{DatagramDelivered, FlightDelivered};
 
@@ -35,8 +35,8 @@ const EXTENDED: &str = "time limits extended";
 
 /// Watches the workloads after the faults.
 #[derive(Debug)]
-pub(super) struct WorkloadWatch<P> {
-    run: Run<P>,
+pub(super) struct WorkloadWatch {
+    run: CoreRun,
     /// Workloads are the nodes from here on.
     first_workload: NodeId,
     /// When the faults are over and the workloads have begun.
@@ -55,9 +55,9 @@ pub(super) struct WorkloadWatch<P> {
     reported_ns: u64,
 }
 
-impl<P> WorkloadWatch<P> {
+impl WorkloadWatch {
     /// `from_ns`: when the faults are over and the workloads have begun.
-    pub(super) fn new(run: Run<P>, from_ns: u64, deploy: Rc<Deploy>) -> Self {
+    pub(super) fn new(run: CoreRun, from_ns: u64, deploy: Rc<Deploy>) -> Self {
         Self {
             first_workload: NodeId(run.config().processes + 1),
             from_ns,
@@ -99,7 +99,7 @@ impl<P> WorkloadWatch<P> {
     }
 }
 
-impl<P> Invariant for WorkloadWatch<P> {
+impl Invariant for WorkloadWatch {
     fn name(&self) -> &'static str {
         "progress"
     }

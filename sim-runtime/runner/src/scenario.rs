@@ -22,6 +22,7 @@ use crate::explore::{General, Signature};
 use crate::isolation::isolated;
 use crate::refused;
 use crate::shrink::LargeReduction;
+use crate::testing::{self, Test};
 
 /// Everything that a run is a function of.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -221,6 +222,18 @@ pub trait Scenario: Sync {
     /// As [`Scenario::replay`].
     fn run_seed(&self, seed: u64) -> RunReport {
         isolated(|context| run_in(self, &self.timeline(seed), &context))
+    }
+
+    /// The body of the attribute `test`. A scenario that wraps another one passes it on, so that tests do not compile the
+    /// campaign, shrinking and the check of determinism again.
+    #[doc(hidden)]
+    fn run_as_test(self, test: &Test)
+    where
+        Self: Sized + Send + 'static,
+        Self::Config: PartialEq,
+        Self::Plan: PartialEq,
+    {
+        testing::run_seeds(test, self);
     }
 }
 

@@ -126,7 +126,7 @@ where
     let place = Location::caller();
     alone::run(&test.path(), || {
         let make = Box::new(move || main().map(Outcome::error).boxed_local());
-        run(test, Main { make, place });
+        run_seeds(test, Main { make, place });
     });
 }
 
@@ -140,7 +140,7 @@ where
     S::Config: PartialEq + Send + Sync,
     S::Plan: PartialEq + Send + Sync,
 {
-    alone::run(&test.path(), || run(test, scenario()));
+    alone::run(&test.path(), || scenario().run_as_test(test));
 }
 
 /// Runs a test that runs its simulations itself, once.
@@ -179,8 +179,10 @@ fn wanted(test: &Test) -> Wanted {
     }
 }
 
+/// Runs the seeds of a test, and ends it if one fails.
+#[doc(hidden)]
 #[expect(clippy::disallowed_methods, reason = "progress is about real time")]
-fn run<S>(test: &Test, scenario: S)
+pub fn run_seeds<S>(test: &Test, scenario: S)
 where
     S: Scenario + Send + Sync + 'static,
     S::Config: PartialEq + Send + Sync,

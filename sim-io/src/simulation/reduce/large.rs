@@ -14,7 +14,7 @@ use sim_runtime::verdict::Failure;
 
 use super::{FEW_FAULTS, Reductions, ends_at, keep_working_time, with_configs, with_plans};
 use crate::nemesis::{FullPlan, Plan};
-use crate::simulation::{MS, Parameters, SimulationConfig, SimulationTimeline};
+use crate::simulation::{CoreConfig, CoreTimeline, MS, SimulationConfig};
 
 /// Most failures need about so many faults.
 const NEEDED_FAULTS: f64 = 2.0;
@@ -28,15 +28,15 @@ const MANY_OPERATIONS: u64 = 512;
 /// With more faults than this, the time between them stays.
 const SPARSE_FAULTS: usize = 8;
 
-impl<P: Parameters> Reductions<'_, P> {
+impl Reductions<'_> {
     /// The large reductions of a timeline. Of equally promising ones, those of later faults come first.
     pub(in crate::simulation) fn large(
         &self,
-        timeline: &SimulationTimeline<P>,
+        timeline: &CoreTimeline,
         failure: &Failure,
-    ) -> Vec<LargeReduction<SimulationConfig<P>, Plan>> {
+    ) -> Vec<LargeReduction<CoreConfig, Plan>> {
         let (plan, config) = (FullPlan::of(timeline), &timeline.config);
-        let reduction = |mut smaller: SimulationTimeline<P>, removed: Removed| {
+        let reduction = |mut smaller: CoreTimeline, removed: Removed| {
             keep_working_time(&mut smaller, timeline);
             LargeReduction::new(smaller, removed.parts, removed.gain)
         };
@@ -92,11 +92,7 @@ struct Removed {
 
 impl Removed {
     /// The faults, nodes and operations that `smaller` lacks.
-    fn between<P>(
-        timeline: &SimulationTimeline<P>,
-        smaller: &SimulationTimeline<P>,
-        failure: &Failure,
-    ) -> Self {
+    fn between(timeline: &CoreTimeline, smaller: &CoreTimeline, failure: &Failure) -> Self {
         let (faults, mut removed) = (FullPlan::of(timeline).faults, Self::default());
         let left: BTreeSet<u32> = FullPlan::of(smaller).faults.iter().map(|fault| fault.id).collect();
         let needed = NEEDED_FAULTS / (NEEDED_FAULTS + faults.len() as f64);
@@ -164,7 +160,7 @@ fn without_runs_of_faults(plan: &FullPlan) -> Vec<FullPlan> {
 }
 
 /// With half of the operations or fewer.
-fn with_far_fewer_operations<P: Parameters>(config: &SimulationConfig<P>) -> Vec<SimulationConfig<P>> {
+fn with_far_fewer_operations(config: &CoreConfig) -> Vec<CoreConfig> {
     let now = config.operations.min(MANY_OPERATIONS);
     let limits = BTreeSet::from([0, now / 16, now / 4, now / 2]).into_iter().filter(|fewer| *fewer < now);
     let with = |operations| {

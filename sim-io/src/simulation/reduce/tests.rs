@@ -5,6 +5,7 @@ use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::Category;
 
 use super::*;
+use crate::simulation::Simulation;
 
 #[test]
 fn whoever_begins_later_begins_much_later_first_and_never_after_the_failure() {
@@ -20,7 +21,7 @@ struct Timing {
 
 const USUAL: Timing = Timing { heartbeat_ms: 50, retries: None };
 
-fn simulation() -> Simulation<Timing> {
+fn simulation() -> Core {
     Simulation::with_parameters("idle", USUAL)
         .processes(3, |_| async {})
         .workloads(3, |_| async {})
@@ -33,14 +34,16 @@ fn simulation() -> Simulation<Timing> {
             config.parameters.heartbeat_ms = draws.pick("heartbeat", &[10, 200]);
             config.parameters.retries = Some(3);
         })
+        .into_core()
 }
 
 #[test]
 fn parameters_return_to_the_usual_ones_field_by_field() {
     let now = Timing { heartbeat_ms: 10, retries: Some(3) };
-    let closer = closer_parameters(&now, &USUAL);
-    assert_eq!(closer, [Timing { heartbeat_ms: 50, ..now.clone() }, Timing { retries: None, ..now }]);
-    assert_eq!(closer_parameters(&USUAL, &USUAL), []);
+    let [usual, drawn] = [USUAL, now.clone()].map(AnyParameters::new);
+    let closer = [Timing { heartbeat_ms: 50, ..now.clone() }, Timing { retries: None, ..now }];
+    assert_eq!(closer_parameters(&drawn, &usual), closer.map(AnyParameters::new));
+    assert_eq!(closer_parameters(&usual, &usual), []);
 }
 
 #[test]
@@ -71,9 +74,8 @@ fn failure_at(time_ns: u64) -> Failure {
 #[test]
 fn reductions_come_to_an_end_and_take_no_time_from_the_workloads() {
     let simulation = simulation();
-    let stuck = |timeline: &SimulationTimeline<Timing>| {
-        failure_at(timeline.plan.heal_at_ns + timeline.config.grace_ms * MS)
-    };
+    let stuck =
+        |timeline: &CoreTimeline| failure_at(timeline.plan.heal_at_ns + timeline.config.grace_ms * MS);
     for which in [0, 1, 2, usize::MAX] {
         let mut timeline = simulation.timeline(2);
         timeline.plan.faults.truncate(4);
@@ -88,7 +90,7 @@ fn reductions_come_to_an_end_and_take_no_time_from_the_workloads() {
             timeline = next;
         }
         let SimulationConfig { processes, workloads, parameters, operations, .. } = timeline.config;
-        assert_eq!((processes, workloads, parameters, operations), (1, 1, USUAL, 0));
+        assert_eq!((processes, workloads, parameters, operations), (1, 1, AnyParameters::new(USUAL), 0));
         assert_eq!(timeline.plan.faults, []);
     }
 }

@@ -13,7 +13,7 @@ use sim_runtime::NodeId;
 use super::pilot::PilotMoment;
 use crate::moments::MomentKind;
 use crate::nemesis::{FaultKind, Incident, MOST_CALLERS, PlanConfig};
-use crate::simulation::{SimulationConfig, SimulationTimeline};
+use crate::simulation::{CoreConfig, CoreTimeline};
 
 /// A fault that a sweep tries.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
@@ -119,11 +119,7 @@ pub(super) struct Choice {
 
 impl Choice {
     /// `usual` are the faults of the simulation, of which a swarm gives a timeline only some.
-    pub fn new<P>(
-        usual: &PlanConfig,
-        timeline: &SimulationTimeline<P>,
-        named: Option<BTreeSet<SweepFault>>,
-    ) -> Self {
+    pub fn new(usual: &PlanConfig, timeline: &CoreTimeline, named: Option<BTreeSet<SweepFault>>) -> Self {
         let config = &timeline.config;
         let plans = [usual, &config.faults];
         let mut kinds: BTreeSet<_> = plans.into_iter().flat_map(enabled).collect();
@@ -186,7 +182,7 @@ fn enabled(plan: &PlanConfig) -> impl Iterator<Item = FaultKind> {
 }
 
 /// The nodes whose disks return errors by their configuration.
-fn failing_disks<P>(config: &SimulationConfig<P>) -> BTreeSet<NodeId> {
+fn failing_disks(config: &CoreConfig) -> BTreeSet<NodeId> {
     let failing = config.bad_disks.iter().filter(|(_, disk)| {
         disk.io_error_per_million > 0 || disk.fsync_error_per_million > 0 || disk.capacity_bytes.is_some()
     });

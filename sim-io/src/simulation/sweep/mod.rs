@@ -25,6 +25,7 @@ mod page;
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::marker::PhantomData;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -40,7 +41,9 @@ pub use crate::moments::{MomentClass, MomentKind};
 pub use fault::SweepFault;
 pub use report::{ClassRow, StrikeCounts, SweepFinding, SweepReport};
 
-use super::{LONGEST, Parameters, Simulation, SimulationTimeline};
+use super::{
+    AnyParameters, Core, CoreTimeline, LONGEST, Parameters, Simulation, SimulationTimeline, erase_timeline,
+};
 use crate::moments::Moments;
 use crate::nemesis::{PlanConfig, holds_fault};
 use pilot::Pilot;
@@ -64,11 +67,38 @@ impl<P: Parameters> Simulation<P> {
     }
 }
 
+impl Core {
+    /// See [`Sweep::new`].
+    pub fn sweep(self: Arc<Self>, timeline: CoreTimeline) -> Sweep<AnyParameters> {
+        // A plan that begins later than usual protects the start of the program.
+        let first_ms = Some(self.config.faults.first_ms).filter(|ms| *ms > PlanConfig::none().first_ms);
+        let core = CoreSweep {
+            simulation: self,
+            timeline,
+            faults: None,
+            lasts: None,
+            from: Duration::from_millis(first_ms.unwrap_or(0)),
+            max_runs: usize::MAX,
+            max_time: None,
+            shard: (1, 1),
+            is_fail_fast: false,
+            settings: Settings::default(),
+        };
+        Sweep { core, parts: PhantomData }
+    }
+}
+
 /// The settings of a sweep. By default it is complete, on all cores, with the faults that the simulation enables.
 #[must_use = "a sweep does nothing until `run` is called"]
 pub struct Sweep<P = ()> {
-    simulation: Arc<Simulation<P>>,
-    timeline: SimulationTimeline<P>,
+    core: CoreSweep,
+    /// It has the auto traits of these.
+    parts: PhantomData<(Arc<Simulation<P>>, P)>,
+}
+
+struct CoreSweep {
+    simulation: Arc<Core>,
+    timeline: CoreTimeline,
     faults: Option<BTreeSet<SweepFault>>,
     lasts: Option<Duration>,
     from: Duration,
@@ -82,7 +112,7 @@ pub struct Sweep<P = ()> {
 
 impl<P> fmt::Debug for Sweep<P> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Sweep").field("seed", &self.timeline.seed).finish_non_exhaustive()
+        f.debug_struct("Sweep").field("seed", &self.core.timeline.seed).finish_non_exhaustive()
     }
 }
 
@@ -101,32 +131,20 @@ pub struct SweepProgress {
 impl<P: Parameters> Sweep<P> {
     /// A sweep of any timeline of `simulation`. The faults that the timeline has stay.
     pub fn new(simulation: impl Into<Arc<Simulation<P>>>, timeline: SimulationTimeline<P>) -> Self {
-        let simulation = simulation.into();
-        // A plan that begins later than usual protects the start of the program.
-        let first_ms = Some(simulation.config.faults.first_ms).filter(|ms| *ms > PlanConfig::none().first_ms);
-        Self {
-            simulation,
-            timeline,
-            faults: None,
-            lasts: None,
-            from: Duration::from_millis(first_ms.unwrap_or(0)),
-            max_runs: usize::MAX,
-            max_time: None,
-            shard: (1, 1),
-            is_fail_fast: false,
-            settings: Settings::default(),
-        }
+        let core = Arc::new(simulation.into().core.clone()).sweep(erase_timeline(&timeline)).core;
+        Self { core, parts: PhantomData }
     }
 
     /// Tries these faults, whether or not the simulation enables them.
-    pub fn faults(self, faults: impl IntoIterator<Item = SweepFault>) -> Self {
-        Self { faults: Some(faults.into_iter().collect()), ..self }
+    pub fn faults(mut self, faults: impl IntoIterator<Item = SweepFault>) -> Self {
+        self.core.faults = Some(faults.into_iter().collect());
+        self
     }
 
     /// Removes the planned faults of the timeline, so that each run has only the fault of the sweep.
     pub fn without_planned_faults(mut self) -> Self {
-        self.timeline.plan.faults.clear();
-        self.timeline.overrides.retain(|edit| !holds_fault(edit));
+        self.core.timeline.plan.faults.clear();
+        self.core.timeline.overrides.retain(|edit| !holds_fault(edit));
         self
     }
 
@@ -136,27 +154,31 @@ impl<P: Parameters> Sweep<P> {
     /// # Panics
     /// Unless it is between 1 µs and 12 hours.
     #[track_caller]
-    pub fn lasts(self, lasts: Duration) -> Self {
+    pub fn lasts(mut self, lasts: Duration) -> Self {
         assert!(
             (Duration::from_micros(1)..=LONGEST / 2).contains(&lasts),
             "invalid duration {lasts:?}: expected 1 µs to 12 hours"
         );
-        Self { lasts: Some(lasts), ..self }
+        self.core.lasts = Some(lasts);
+        self
     }
 
     /// Skips the moments before this virtual time.
-    pub fn start_at(self, from: Duration) -> Self {
-        Self { from, ..self }
+    pub fn start_at(mut self, from: Duration) -> Self {
+        self.core.from = from;
+        self
     }
 
     /// Makes only the first `runs` runs, of all shards together.
-    pub fn max_runs(self, runs: u64) -> Self {
-        Self { max_runs: runs.try_into().unwrap_or(usize::MAX), ..self }
+    pub fn max_runs(mut self, runs: u64) -> Self {
+        self.core.max_runs = runs.try_into().unwrap_or(usize::MAX);
+        self
     }
 
     /// Begins no run after this much real time. The result then depends on the machine.
-    pub fn max_time(self, time: Duration) -> Self {
-        Self { max_time: Some(time), ..self }
+    pub fn max_time(mut self, time: Duration) -> Self {
+        self.core.max_time = Some(time);
+        self
     }
 
     /// Sets the number of worker threads.
@@ -166,7 +188,7 @@ impl<P: Parameters> Sweep<P> {
     #[track_caller]
     pub fn jobs(mut self, jobs: usize) -> Self {
         assert!((1..=MOST_JOBS).contains(&jobs), "invalid number of jobs {jobs}: expected 1 to {MOST_JOBS}");
-        self.settings.jobs = jobs;
+        self.core.settings.jobs = jobs;
         self
     }
 
@@ -175,19 +197,21 @@ impl<P: Parameters> Sweep<P> {
     /// # Panics
     /// Unless `number` is 1 to `of`.
     #[track_caller]
-    pub fn shard(self, number: u64, of: u64) -> Self {
+    pub fn shard(mut self, number: u64, of: u64) -> Self {
         assert!((1..=of).contains(&number), "invalid shard {number}/{of}: expected I/N with 1 <= I <= N");
-        Self { shard: (number, of), ..self }
+        self.core.shard = (number, of);
+        self
     }
 
     /// Ends with the first strike that fails.
-    pub fn fail_fast(self) -> Self {
-        Self { is_fail_fast: true, ..self }
+    pub fn fail_fast(mut self) -> Self {
+        self.core.is_fail_fast = true;
+        self
     }
 
     /// Begins no run once `stop` is set.
     pub fn stop_on(mut self, stop: Arc<AtomicBool>) -> Self {
-        self.settings.stop = stop;
+        self.core.settings.stop = stop;
         self
     }
 
@@ -197,8 +221,14 @@ impl<P: Parameters> Sweep<P> {
     }
 
     /// [`Sweep::run`], with a call after each run.
-    #[expect(clippy::disallowed_methods, reason = "the budget is one of real time")]
     pub fn run_with_progress(self, mut on_run: impl FnMut(SweepProgress)) -> SweepReport<P> {
+        self.core.run(&mut on_run).typed()
+    }
+}
+
+impl CoreSweep {
+    #[expect(clippy::disallowed_methods, reason = "the budget is one of real time")]
+    fn run(self, on_run: &mut dyn FnMut(SweepProgress)) -> SweepReport<AnyParameters> {
         let deadline = self.max_time.and_then(|time| Instant::now().checked_add(time));
         let from_ns = self.from.as_nanos().try_into().unwrap_or(u64::MAX);
         let mut pilot = Pilot::run(&self.simulation, &self.timeline, from_ns);
@@ -234,9 +264,9 @@ impl<P: Parameters> Sweep<P> {
 }
 
 /// Runs the strike with an index, and notes it in `missed` unless its fault began at its moment.
-fn runner<P: Parameters>(
-    simulation: Arc<Simulation<P>>,
-    strikes: Arc<Strikes<P>>,
+fn runner(
+    simulation: Arc<Core>,
+    strikes: Arc<Strikes>,
     missed: Arc<Mutex<BTreeSet<u64>>>,
 ) -> impl Fn(u64, &RunContext) -> RunReport + Send + Sync + 'static {
     move |index, context| {
@@ -244,7 +274,7 @@ fn runner<P: Parameters>(
         let (timeline, id) = strikes.timeline(strike);
         let mut moments = None;
         let watch = |world: &mut World| moments = Some(world.handle().device::<Moments>());
-        let mut report = simulation.play(&timeline, context, false, watch).report;
+        let mut report = simulation.play(&timeline, context, false, Box::new(watch)).report;
         if moments.and_then(|moments| moments.struck_at(id)) != Some(strikes.moment(strike).ordinal) {
             missed.lock().unwrap_or_else(PoisonError::into_inner).insert(index);
         }

@@ -12,7 +12,7 @@ use sim_runtime::verdict::RunReport;
 use sim_runtime::{Handle, NodeId};
 
 use crate::moments::{Classifier, MomentAim, MomentClass, MomentKind, Moments, Passed};
-use crate::simulation::{Parameters, Simulation, SimulationTimeline};
+use crate::simulation::{Core, CoreTimeline};
 
 /// One moment of the pilot run.
 #[derive(Copy, Clone, Debug)]
@@ -38,23 +38,24 @@ pub(super) struct Pilot {
 
 impl Pilot {
     /// Runs `timeline`, and keeps the moments from `from_ns` to the end of the faults.
-    pub fn run<P: Parameters>(
-        simulation: &Simulation<P>,
-        timeline: &SimulationTimeline<P>,
-        from_ns: u64,
-    ) -> Self {
+    pub fn run(simulation: &Core, timeline: &CoreTimeline, from_ns: u64) -> Self {
         let (processes, workloads) = (timeline.config.processes, timeline.config.workloads);
         isolated(|context| {
             let recorder =
                 Recorder { nodes: Classifier { processes, workloads }, from_ns, ..Recorder::default() };
             let recorder = Rc::new(RefCell::new(recorder));
             let shared = recorder.clone();
-            let played = simulation.play(timeline, &context, false, |world| {
-                world
-                    .handle()
-                    .device::<Moments>()
-                    .record(move |world, passed| shared.borrow_mut().add(world, passed));
-            });
+            let played = simulation.play(
+                timeline,
+                &context,
+                false,
+                Box::new(|world| {
+                    world
+                        .handle()
+                        .device::<Moments>()
+                        .record(move |world, passed| shared.borrow_mut().add(world, passed));
+                }),
+            );
             let Recorder { moments, classes, .. } = recorder.take();
             let mut classes: Vec<_> = classes.into_iter().collect();
             classes.sort_by_key(|(_, index)| *index);

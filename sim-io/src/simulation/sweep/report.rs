@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::marker::PhantomData;
 use std::ops::AddAssign;
 use std::sync::Arc;
 
@@ -18,7 +19,9 @@ use sim_runtime::verdict::{Category, Failure};
 use super::MomentClass;
 use super::fault::SweepFault;
 use super::strikes::Strikes;
-use crate::simulation::{Parameters, Simulation, SimulationTimeline};
+use crate::simulation::{
+    AnyParameters, Core, Parameters, Simulation, SimulationTimeline, erase_timeline, typed_timeline,
+};
 
 /// Counts of strikes: of one class with one fault, or of a whole sweep.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -106,7 +109,9 @@ pub struct SweepReport<P = ()> {
     pub is_interrupted: bool,
     /// In any shard.
     pub(super) has_strikes: bool,
-    pub(super) simulation: Arc<Simulation<P>>,
+    pub(super) simulation: Arc<Core>,
+    /// It has the auto traits of this.
+    parts: PhantomData<Arc<Simulation<P>>>,
 }
 
 impl<P> fmt::Debug for SweepReport<P> {
@@ -130,8 +135,8 @@ pub(super) struct Runs<'a> {
     pub is_interrupted: bool,
 }
 
-impl<P: Parameters> SweepReport<P> {
-    pub(super) fn new(simulation: Arc<Simulation<P>>, strikes: &Strikes<P>, runs: &Runs<'_>) -> Self {
+impl SweepReport<AnyParameters> {
+    pub(super) fn new(simulation: Arc<Core>, strikes: &Strikes, runs: &Runs<'_>) -> Self {
         let (pilot, choice) = (&strikes.pilot, &strikes.choice);
         let row = |(class, moments): (&MomentClass, &u64)| ClassRow {
             class: class.clone(),
@@ -151,6 +156,7 @@ impl<P: Parameters> SweepReport<P> {
             is_interrupted: runs.is_interrupted,
             has_strikes: !strikes.order.is_empty(),
             simulation,
+            parts: PhantomData,
         };
         for (place, index) in runs.own.iter().enumerate() {
             let strike = strikes.order[*index as usize];
@@ -175,7 +181,7 @@ impl<P: Parameters> SweepReport<P> {
         report
     }
 
-    fn add_failure(&mut self, strikes: &Strikes<P>, index: u64, failure: &Failure) {
+    fn add_failure(&mut self, strikes: &Strikes, index: u64, failure: &Failure) {
         let fingerprint = failure.fingerprint();
         if let Some(known) = self.findings.iter_mut().find(|known| known.failure.fingerprint() == fingerprint)
         {
@@ -197,6 +203,31 @@ impl<P: Parameters> SweepReport<P> {
         });
     }
 
+    pub(super) fn typed<P: Parameters>(self) -> SweepReport<P> {
+        let finding = |finding: SweepFinding<AnyParameters>| {
+            let SweepFinding { timeline, failure, fault, class, node, at_ns, times, strike, reproduce } =
+                finding;
+            let timeline = typed_timeline(&timeline);
+            SweepFinding { timeline, failure, fault, class, node, at_ns, times, strike, reproduce }
+        };
+        SweepReport {
+            seed: self.seed,
+            pilot_digest: self.pilot_digest,
+            pilot_failure: self.pilot_failure,
+            faults: self.faults,
+            disabled: self.disabled,
+            classes: self.classes,
+            total: self.total,
+            findings: self.findings.into_iter().map(finding).collect(),
+            is_interrupted: self.is_interrupted,
+            has_strikes: self.has_strikes,
+            simulation: self.simulation,
+            parts: PhantomData,
+        }
+    }
+}
+
+impl<P: Parameters> SweepReport<P> {
     /// Whether the pilot run or a strike has failed.
     pub fn has_failure(&self) -> bool {
         self.total.failed > 0 || self.pilot_failure.as_ref().is_some_and(|pilot| pilot.category.is_failure())
@@ -221,7 +252,8 @@ impl<P: Parameters> SweepReport<P> {
         }
         // A run that hangs would hang again.
         let first = self.findings.iter().find(|finding| finding.failure.category != Category::Hung);
-        let story = first.map(|finding| as_repeat(|| self.simulation.explain(&finding.timeline).1));
+        let story =
+            first.map(|finding| as_repeat(|| self.simulation.explain(&erase_timeline(&finding.timeline)).1));
         panic!("the sweep is not clean\n{}\n\n{self}", story.unwrap_or_default().join("\n"));
     }
 

@@ -12,8 +12,8 @@ use super::fault::{Choice, SweepFault};
 use super::pilot::{Pilot, PilotMoment};
 use crate::nemesis::faults::{Isolate, Kill, Pause, PowerOff};
 use crate::nemesis::{CALLER, Fault, FullPlan, MomentFault, PlannedCustomFault, PlannedFault, Target, When};
+use crate::simulation::CoreTimeline;
 use crate::simulation::probes::{is_probed, probe_from};
-use crate::simulation::{Parameters, SimulationTimeline};
 
 /// The ids of strikes begin after those of drawn faults and incidents.
 const FIRST_ID: u32 = 2_000_000_000;
@@ -31,8 +31,8 @@ pub(super) struct Strike {
 }
 
 /// All strikes of a sweep.
-pub(super) struct Strikes<P> {
-    pub base: SimulationTimeline<P>,
+pub(super) struct Strikes {
+    pub base: CoreTimeline,
     pub pilot: Pilot,
     pub choice: Choice,
     /// By class: the number of its moments.
@@ -43,9 +43,9 @@ pub(super) struct Strikes<P> {
     adds_probes: bool,
 }
 
-impl<P: Parameters> Strikes<P> {
+impl Strikes {
     pub fn new(
-        base: SimulationTimeline<P>,
+        base: CoreTimeline,
         pilot: Pilot,
         choice: Choice,
         lasts: Option<Duration>,
@@ -87,7 +87,7 @@ impl<P: Parameters> Strikes<P> {
     }
 
     /// The timeline with one more fault, and the id of that fault.
-    pub fn timeline(&self, strike: Strike) -> (SimulationTimeline<P>, u32) {
+    pub fn timeline(&self, strike: Strike) -> (CoreTimeline, u32) {
         let PilotMoment { node, at_ns, aim, .. } = *self.moment(strike);
         let mut timeline = self.base.clone();
         let id = self.free_id(strike);

@@ -59,6 +59,13 @@ impl<C, P> LargeReduction<C, P> {
     pub fn timeline(&self) -> &Timeline<C, P> {
         &self.timeline
     }
+
+    /// The same with another type of configuration.
+    #[doc(hidden)]
+    pub fn map<D>(self, convert: impl FnOnce(&Timeline<C, P>) -> Timeline<D, P>) -> LargeReduction<D, P> {
+        let Self { timeline, parts, gain, keeps_beginning } = self;
+        LargeReduction { timeline: convert(&timeline), parts, gain, keeps_beginning }
+    }
 }
 
 /// The chance that a failure repeats in a run that is the same up to its last needed part.

@@ -1,0 +1,153 @@
+//! [`Core`]: a program under test without the type of its parameters.
+//!
+//! ```text
+//!   Simulation<P> ──wraps each closure when it is given──► Core ──► play, reduce, sweep, stories, commands
+//! ```
+//!
+//! All code that draws, runs, shrinks or explains works on a `Core`, so it is compiled once, in its own crate, and not again for
+//! each program. The closures convert configurations and handles back to the program's type.
+//!
+//! Not here: the methods of `Core`, which are in the files of their topics.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::panic::Location;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt;
+use futures::future::LocalBoxFuture;
+use sim_runner::explore::{General, Signature};
+use sim_runtime::{NodeId, World};
+
+use super::custom_fault::Definitions;
+use super::swarm::Choices;
+use super::{
+    AnyParameters, Node, Phase, Probes, Recorded, Run, SimulationConfig, SimulationTimeline, check,
+    deprecated, lasting,
+};
+use crate::story::{Framing, Reads, Story};
+
+/// The configuration of a [`Core`].
+pub type CoreConfig = SimulationConfig<AnyParameters>;
+/// A timeline of a [`Core`].
+pub type CoreTimeline = SimulationTimeline<AnyParameters>;
+/// A finished run of a [`Core`].
+pub type CoreRecorded = Recorded<AnyParameters>;
+pub(crate) type CoreRun = Run<AnyParameters>;
+pub(crate) type CoreNode = Node<AnyParameters>;
+
+/// The main future of a node, for each boot; its output is the error that it ended with.
+pub(super) type Program = Arc<dyn Fn(CoreNode) -> LocalBoxFuture<'static, Option<String>> + Send + Sync>;
+pub(super) type PhaseHook = Arc<dyn Fn(&CoreRun, Phase) + Send + Sync>;
+pub(super) type Distance = Arc<dyn Fn(&CoreRun) -> u64 + Send + Sync>;
+pub(super) type Readiness = Arc<dyn Fn(CoreRun) -> LocalBoxFuture<'static, ()> + Send + Sync>;
+pub(super) type Quorum = Arc<dyn Fn(&CoreRun, &[NodeId]) -> bool + Send + Sync>;
+type Observer = Arc<dyn Fn(&CoreRun, &mut World) + Send + Sync>;
+type Check = Arc<dyn Fn(&CoreTimeline) -> Result<(), String> + Send + Sync>;
+type NodeNames = Arc<dyn Fn(&CoreConfig) -> BTreeMap<NodeId, String> + Send + Sync>;
+/// Gives the run back, because it has to own it to change its type.
+type ReadStory = Arc<dyn Fn(CoreRecorded) -> (CoreRecorded, Story) + Send + Sync>;
+
+/// What a [`Simulation`](super::Simulation) consists of. The methods of that type describe the fields.
+#[derive(Clone)]
+pub struct Core {
+    pub(super) name: &'static str,
+    pub(super) process: Program,
+    pub(super) workload: Program,
+    pub(super) places: Places,
+    pub(super) observers: Vec<Observer>,
+    pub(super) phase_hook: Option<PhaseHook>,
+    pub(super) distance: Option<Distance>,
+    pub(super) readiness: Option<Readiness>,
+    pub(super) quorum: Quorum,
+    /// Crates whose assertions are the program's.
+    pub(super) asserting: BTreeSet<&'static str>,
+    pub(super) config: CoreConfig,
+    pub(super) choices: Choices,
+    pub(crate) custom_faults: Definitions,
+    pub(super) probes: Option<Arc<Probes<AnyParameters>>>,
+    pub(super) signature: fn() -> Box<dyn Signature>,
+    pub(super) named_parameters: deprecated::NamedParameters,
+    pub(super) reads: Option<Reads>,
+    pub(super) framing: Option<Framing>,
+    pub(super) story: Option<ReadStory>,
+    pub(super) node_names: Option<NodeNames>,
+    pub(super) check: Check,
+    pub(super) further_checks: Vec<Check>,
+    pub(super) panic_ends_run: bool,
+    /// Since the Unix epoch.
+    pub(super) start_time: Option<Duration>,
+    pub(super) shutdown_grace: Option<Duration>,
+}
+
+/// Where processes and workloads were given, for reports.
+#[derive(Copy, Clone)]
+pub(super) struct Places {
+    pub processes: &'static Location<'static>,
+    pub workloads: &'static Location<'static>,
+}
+
+impl Core {
+    #[track_caller]
+    pub(super) fn new(name: &'static str, parameters: AnyParameters) -> Self {
+        let nothing: Program = Arc::new(|_| async { None }.boxed_local());
+        Self {
+            name,
+            process: nothing.clone(),
+            workload: nothing,
+            places: Places { processes: Location::caller(), workloads: Location::caller() },
+            observers: Vec::new(),
+            phase_hook: None,
+            distance: None,
+            readiness: None,
+            quorum: Arc::new(lasting::majority),
+            asserting: BTreeSet::new(),
+            config: SimulationConfig::new(parameters),
+            choices: Choices::default(),
+            custom_faults: Definitions::default(),
+            probes: None,
+            signature: || Box::new(General::default()),
+            named_parameters: deprecated::NamedParameters::new(),
+            reads: None,
+            framing: None,
+            story: None,
+            node_names: None,
+            check: Arc::new(|timeline| check::values(timeline, None)),
+            further_checks: Vec::new(),
+            panic_ends_run: true,
+            start_time: None,
+            shutdown_grace: None,
+        }
+    }
+
+    /// Its name in reports.
+    pub fn name(&self) -> &'static str {
+        self.name
+    }
+
+    /// Gives the parameters of a timeline from a file the program's type.
+    ///
+    /// # Errors
+    /// If they do not fit that type.
+    pub fn decode(&self, timeline: &mut CoreTimeline) -> serde_json::Result<()> {
+        timeline.config.parameters.decode_like(&self.config.parameters)
+    }
+
+    /// Checks a timeline from a file, after [`Core::decode`].
+    ///
+    /// # Errors
+    /// The first invalid value, in a sentence.
+    pub fn check(&self, timeline: &CoreTimeline) -> Result<(), String> {
+        (self.check)(timeline)?;
+        self.further_checks.iter().try_for_each(|check| check(timeline))?;
+        check::custom_faults(timeline, &self.custom_faults.table)
+    }
+
+    /// Custom faults are switched on and off with the built-in ones.
+    pub(super) fn set_config(&mut self, config: CoreConfig) {
+        if config.faults.is_none() != self.config.faults.is_none() {
+            self.custom_faults.set_enabled(!config.faults.is_none());
+        }
+        self.config = config;
+    }
+}

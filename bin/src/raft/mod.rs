@@ -22,6 +22,7 @@ pub mod story;
 pub mod format_1;
 pub mod features;
 mod swarm;
+mod pursuit;
 mod plans;
 mod strikes;
 mod clients;

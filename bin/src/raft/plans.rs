@@ -2,7 +2,7 @@
 //!
 //! Most seeds have one of the pursuits, whose faults follow the moments of one part of the protocol.
 //!
-//! Not here: the shares of the pursuits, and the clusters that fit them (`swarm.rs`).
+//! Not here: the shares of the pursuits (`pursuit.rs`), and the clusters that fit them (`swarm.rs`).
 
 use raft_async::moments;
 use sim_io::fs::FSYNC_IN_FLIGHT;

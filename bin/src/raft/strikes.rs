@@ -16,10 +16,11 @@ use sim_io::simulation::Draws;
 use sim_runtime::probe::PREMISE_BROKEN;
 use sim_runtime::rng::Stream;
 
+use super::pursuit::Pursuit;
 use super::{RaftTimeline, operator};
 
 pub(super) fn draw(draws: &Draws, timeline: &mut RaftTimeline) {
-    if draws.pursuit() == Some("former leaders") {
+    if Pursuit::of(draws) == Some(Pursuit::FormerLeaders) {
         part_leaders_from_peers(&mut draws.stream("leaders without peers"), timeline);
     }
     if timeline.config.parameters.operator.is_some() {

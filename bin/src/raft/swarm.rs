@@ -21,6 +21,7 @@ use sim_runtime::NodeId;
 
 use super::features::{Feature, Without};
 use super::parameters::{Config, OperatorParameters, Parameters, recovery_time};
+use super::pursuit::Pursuit;
 use super::{Raft, clients, plans, strikes};
 
 /// The usual election timeout. Everything below is in proportion to it.
@@ -47,36 +48,28 @@ impl Raft {
         let raft = if without.has(Feature::Pursuit) {
             raft.faults(PlanConfig { aims: Vec::new(), ..plans::usual_faults() })
         } else {
-            raft.faults(plans::usual_faults())
-                .pursuit("leaders", 4, plans::leaders())
-                .pursuit("elections", 7, plans::elections())
-                .pursuit("members", 2, plans::members())
-                .pursuit("leases", 1, plans::leases())
-                .pursuit("former leaders", 1, plans::former_leaders())
-                .pursuit("late replies", 1, plans::late_replies())
-                .pursuit("snapshots", 1, plans::snapshots())
-                .draw_faults(strikes::draw)
+            Pursuit::add_all(raft.faults(plans::usual_faults())).draw_faults(strikes::draw)
         };
         let raft = raft
             .network(network())
             .disk(DiskConfig { lying_fsync: self.lying_fsync, ..disk() })
             .swarm(&servers)
             .draw(move |draws, config| {
-                if draws.pursuit() == Some("elections") && !disk_errors {
+                if Pursuit::of(draws) == Some(Pursuit::Elections) && !disk_errors {
                     // Servers that are missing for long need timeouts with which elections hardly overlap.
                     config.lasting = None;
                     config.bad_disks.clear();
                 }
                 // Of three servers, most quorums of two configurations overlap.
-                if draws.pursuit() == Some("members")
+                if Pursuit::of(draws) == Some(Pursuit::Members)
                     && may_add_servers
                     && draws.chance("five members", 750_000)
                 {
                     config.processes = config.processes.max(5);
                 }
-                let counts: &[u16] = match draws.pursuit() {
-                    Some("leases") => &[3, 4, 5],
-                    Some("former leaders") => &[1],
+                let counts: &[u16] = match Pursuit::of(draws) {
+                    Some(Pursuit::Leases) => &[3, 4, 5],
+                    Some(Pursuit::FormerLeaders) => &[1],
                     _ => &[1, 2, 3, 4, 5],
                 };
                 config.workloads = clients.unwrap_or_else(|| draws.pick("clients", counts));
@@ -98,8 +91,8 @@ impl Raft {
 
 /// After a partition, a stream delivers what was sent before it.
 fn drawn_transport(draws: &Draws) -> Transport {
-    match draws.pursuit() {
-        Some("late replies") => Transport::Tcp,
+    match Pursuit::of(draws) {
+        Some(Pursuit::LateReplies) => Transport::Tcp,
         _ => draws.pick("carrier", &[Transport::Udp, Transport::Udp, Transport::Tcp]),
     }
 }
@@ -124,10 +117,10 @@ fn disk() -> DiskConfig {
 
 /// Servers and clients that fit the timeout and the network.
 fn draw(draws: &Draws, config: &mut Config, transport: Transport, clock_drift_percent: u8) {
-    if draws.pursuit() == Some("elections") {
+    if Pursuit::of(draws) == Some(Pursuit::Elections) {
         slow_down_votes(draws, config);
     }
-    if draws.pursuit() == Some("former leaders") {
+    if Pursuit::of(draws) == Some(Pursuit::FormerLeaders) {
         speed_up_elections(config);
     }
     if transport == Transport::Tcp {
@@ -135,10 +128,10 @@ fn draw(draws: &Draws, config: &mut Config, transport: Transport, clock_drift_pe
     }
     let timeout_ms = config.timeout_ms;
     let of_timeout = |name: &str, percents: &[u64]| draws.percent_of(timeout_ms, name, percents);
-    let has_operator = match draws.pursuit() {
-        Some("members") => true,
-        Some("leases" | "former leaders") => draws.chance("operator", 600_000),
-        Some("elections") => draws.chance("operator", 30_000),
+    let has_operator = match Pursuit::of(draws) {
+        Some(Pursuit::Members) => true,
+        Some(Pursuit::Leases | Pursuit::FormerLeaders) => draws.chance("operator", 600_000),
+        Some(Pursuit::Elections) => draws.chance("operator", 30_000),
         _ => draws.chance("operator", 150_000),
     };
     let changes_members = !pursues_leases(draws);
@@ -170,28 +163,28 @@ fn draw(draws: &Draws, config: &mut Config, transport: Transport, clock_drift_pe
         }),
     };
     keep_leaders(draws, config, clock_drift_percent);
-    if draws.pursuit() == Some("leases") {
+    if Pursuit::of(draws) == Some(Pursuit::Leases) {
         read_during_elections(draws, config);
     }
-    if draws.pursuit() == Some("snapshots") {
+    if Pursuit::of(draws) == Some(Pursuit::Snapshots) {
         compact_often(draws, config);
     }
     // A server that misses a change then learns of it from a snapshot.
-    if draws.pursuit() == Some("members") && draws.chance("members compact", 500_000) {
+    if Pursuit::of(draws) == Some(Pursuit::Members) && draws.chance("members compact", 500_000) {
         config.parameters.raft.snapshot_interval = Some(draws.doubling("short snapshot interval", 2, 15));
     }
     if has_operator && changes_members {
         let_changes_complete(draws, config);
     }
-    if draws.pursuit() == Some("late replies") {
+    if Pursuit::of(draws) == Some(Pursuit::LateReplies) {
         wait_for_replies(draws, config);
     }
-    config.faults.heal_at_ms = match draws.pursuit() {
+    config.faults.heal_at_ms = match Pursuit::of(draws) {
         // Every client must complete a few operations.
         None => duration_ms(config, MESSAGES, 60).max(12 * config.parameters.think_max_us / 1_000),
         // During repeated elections there are few heartbeats and client operations.
-        Some("elections") => duration_ms(config, 3 * MESSAGES, 360),
-        Some("members" | "leases" | "former leaders" | "late replies") => {
+        Some(Pursuit::Elections) => duration_ms(config, 3 * MESSAGES, 360),
+        Some(Pursuit::Members | Pursuit::Leases | Pursuit::FormerLeaders | Pursuit::LateReplies) => {
             duration_ms(config, 2 * MESSAGES, 180)
         }
         Some(_) => duration_ms(config, MESSAGES, 180),
@@ -222,11 +215,11 @@ fn time_for_abandoned_operations(config: &Config) -> Duration {
 fn server(draws: &Draws, config: &Config, members_change: bool) -> ServerConfig {
     let min_ms = config.timeout_ms;
     let of_timeout = |name: &str, percents: &[u64]| draws.percent_of(min_ms, name, percents);
-    let (spreads, heartbeats): (&[u64], &[u64]) = match draws.pursuit() {
-        Some("elections") => (&[125, 135, 150, 200], &[33, 33, 25, 15]),
+    let (spreads, heartbeats): (&[u64], &[u64]) = match Pursuit::of(draws) {
+        Some(Pursuit::Elections) => (&[125, 135, 150, 200], &[33, 33, 25, 15]),
         // A lease outlasts an election only if it was just renewed, and the next election begins soon.
-        Some("leases" | "former leaders") => (&[110, 125, 150], &[15, 10]),
-        Some("late replies") => (&[110, 125, 150], &[33, 25]),
+        Some(Pursuit::Leases | Pursuit::FormerLeaders) => (&[110, 125, 150], &[15, 10]),
+        Some(Pursuit::LateReplies) => (&[110, 125, 150], &[33, 25]),
         _ => (&[150, 150, 200, 200, 200, 300], &[33, 33, 25, 15]),
     };
     // If all servers that are left must vote for the same candidate, their timeouts must differ by more than usual.
@@ -268,7 +261,7 @@ fn server(draws: &Draws, config: &Config, members_change: bool) -> ServerConfig 
 /// wrong as leases allow.
 fn keep_leaders(draws: &Draws, config: &mut Config, clock_drift_percent: u8) {
     let Parameters { raft, operator, .. } = &mut config.parameters;
-    let may_overlap = draws.pursuit() == Some("elections");
+    let may_overlap = Pursuit::of(draws) == Some(Pursuit::Elections);
     // Without PreVote, two servers that cannot hear each other can depose each other for ever.
     let needs_pre_vote = matches!(config.lasting, Some(LastingFault::Cut(..)));
     raft.pre_vote = needs_pre_vote || draws.chance("pre-vote", if may_overlap { 100_000 } else { 300_000 });
@@ -332,7 +325,7 @@ fn wait_for_replies(draws: &Draws, config: &mut Config) {
 }
 
 fn pursues_leases(draws: &Draws) -> bool {
-    matches!(draws.pursuit(), Some("leases" | "former leaders"))
+    matches!(Pursuit::of(draws), Some(Pursuit::Leases | Pursuit::FormerLeaders))
 }
 
 /// An election and a write take a small part of a timeout, so that they fit into the rest of a lease.
@@ -378,7 +371,7 @@ fn limit_delays(config: &mut Config) {
 
 /// From saturated to idle. In a pursuit, clients send less, so that a run of the same cost has more elections.
 fn think_max_us(draws: &Draws, timeout_us: u64, lanes: u64) -> u64 {
-    if draws.pursuit().is_some() {
+    if Pursuit::of(draws).is_some() {
         let think_us = draws.percent_of(timeout_us, "think time in a pursuit", &[30, 100, 100, 300]) * lanes;
         // A client that pauses longer than the recovery time would look unserved.
         return think_us.min(5 * timeout_us);

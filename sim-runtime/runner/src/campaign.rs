@@ -1,22 +1,18 @@
 //! One scenario under many seeds, on many threads, with a result that does not depend on either's order.
 //!
 //! ```text
-//!   seeds ──► worker threads (one run at a time each) ──reports──► Summary
-//!                  │ progress                                          ▲
-//!                  └────────► watchdog: no step for too long ── hung ──┘
+//!   seeds ──► workers ──reports, panics, hangs──► Summary
 //! ```
 //!
 //! Invariants: a run shares nothing with another but the thread; the summary of a set of seeds is the same
 //! for any number of threads and any order; a run that panics, hangs or is cut short is counted, never lost.
-//! Not here: printing (the command line's), what a run is (`scenario.rs`).
+//! Not here: printing (the command line's), what a run is (`scenario.rs`), threads (`workers.rs`).
 
 use std::collections::BTreeMap;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use sim_runtime::assert::Assertions;
 use sim_runtime::device::Coverage;
@@ -25,19 +21,16 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::rng::mix;
 use sim_runtime::subscriptions::EventCoverage;
 use sim_runtime::verdict::{Category, Failure, RunReport};
-use sim_runtime::words::panic_message;
 
 use crate::determinism::Repeater;
-use crate::fork_gate;
-use crate::isolation::{STACK_BYTES, hung_after, isolated_with};
+use crate::isolation::{hung_after, isolated_with};
 use crate::scenario::{Scenario, run_in};
+pub use crate::workers::MOST_JOBS;
+use crate::workers::{InFlight, News, Work, Workers};
 
 /// Seeds that are being run, plus one; 0 is none. For handlers of signals that no process survives: a display
 /// only, no run reads it.
-static IN_FLIGHT: [AtomicU64; MOST_JOBS] = [const { AtomicU64::new(0) }; MOST_JOBS];
-
-/// The most worker threads of a campaign.
-pub const MOST_JOBS: usize = 256;
+static IN_FLIGHT: InFlight = [const { AtomicU64::new(0) }; MOST_JOBS];
 
 /// The seeds that are being run in this process right now. Safe to call from a signal handler.
 pub fn in_flight() -> impl Iterator<Item = u64> {
@@ -176,21 +169,6 @@ impl Summary {
     }
 }
 
-enum News {
-    Report(Box<RunReport>),
-    /// The run itself could not be finished: a panic outside any world.
-    Lost(u64, String),
-    /// The worker in that place has no more seeds.
-    Idle,
-}
-
-struct Place {
-    seed: u64,
-    progress: Arc<RunMonitor>,
-    last: u64,
-    since: Instant,
-}
-
 /// Runs `scenario` under every seed of `seeds`. `on_run` is called as each run ends, with the summary so far.
 ///
 /// # Panics
@@ -217,7 +195,7 @@ pub fn run_each(
     settings: &Settings,
     mut on_run: impl FnMut(Option<&RunReport>, &Summary),
 ) -> Summary {
-    run_all(Arc::new(run_one), Failures::Trusted, Box::new(seeds.into_iter()), settings, &mut on_run)
+    run_all(Box::new(run_one), Failures::Trusted, Box::new(seeds.into_iter()), settings, &mut on_run)
 }
 
 /// [`run_each`] for failures that are shown to a user: each failing run is [made again](crate::determinism::confirm).
@@ -230,7 +208,7 @@ pub fn run_confirmed(
     settings: &Settings,
     mut on_run: impl FnMut(Option<&RunReport>, &Summary),
 ) -> Summary {
-    run_all(Arc::new(run_one), Failures::Confirmed, Box::new(seeds.into_iter()), settings, &mut on_run)
+    run_all(Box::new(run_one), Failures::Confirmed, Box::new(seeds.into_iter()), settings, &mut on_run)
 }
 
 /// The function that runs a seed of `scenario`, for [`run_confirmed`].
@@ -248,51 +226,52 @@ enum Failures {
 }
 
 fn run_all(
-    run_one: Arc<RunOne>,
+    run_one: Box<RunOne>,
     failures: Failures,
     seeds: Box<dyn Iterator<Item = u64> + Send>,
     settings: &Settings,
     on_run: &mut dyn FnMut(Option<&RunReport>, &Summary),
 ) -> Summary {
-    assert!((1..=MOST_JOBS).contains(&settings.jobs), "{} jobs, not 1 to {MOST_JOBS}", settings.jobs);
-    let queue = Queue {
-        seeds: Arc::new(Mutex::new(seeds)),
+    let failed = settings.failed.clone();
+    let run = move |seed, progress: &Arc<RunMonitor>| {
+        let run = |context: &RunContext| run_one(seed, context);
+        let report = isolated_with(progress, |context| run(&context));
+        if report.findings.category().is_failure() {
+            failed.store(true, Ordering::Relaxed);
+        }
+        match failures {
+            Failures::Trusted => report,
+            Failures::Confirmed => Repeater { run: &run, monitor: Some(progress) }.confirm(report),
+        }
+    };
+    let work = Work {
+        numbers: Mutex::new(seeds),
+        run: Box::new(run),
+        hung_after: settings.hung_after,
         stop: settings.stop.clone(),
         failed: settings.failed.clone(),
-        places: Arc::new(Mutex::new(Vec::new())),
-        run_one,
-        failures,
-        hung_after: settings.hung_after,
+        in_flight: Some(&IN_FLIGHT),
     };
-    let (tell, news) = channel();
-    for place in 0..settings.jobs {
-        queue.start(place, tell.clone());
-    }
+    let mut workers = Workers::start(settings.jobs, work);
     let mut summary = Summary::default();
-    let mut busy = settings.jobs;
-    while busy > 0 {
-        for (place, seed, evidence) in queue.hung(settings.hung_after) {
-            queue.failed.store(true, Ordering::Relaxed);
-            summary.add_lost(lost(seed, Category::Hung, "a task never yields", evidence));
-            on_run(None, &summary);
-            // The thread is lost; its place goes to a fresh one.
-            queue.start(place, tell.clone());
-        }
-        match news.recv_timeout(Duration::from_millis(250)) {
-            Ok(News::Report(report)) => {
+    while let Some(news) = workers.next() {
+        match news {
+            News::Ended(_, Ok(report)) => {
                 summary.add(&report, &settings.distributions);
                 on_run(Some(&report), &summary);
             }
-            Ok(News::Lost(seed, evidence)) => {
+            News::Ended(seed, Err(evidence)) => {
                 summary.add_broken(seed, evidence);
                 on_run(None, &summary);
             }
-            Ok(News::Idle) => busy -= 1,
-            Err(RecvTimeoutError::Timeout) => {}
-            Err(RecvTimeoutError::Disconnected) => unreachable!("this thread holds a sender"),
+            News::Hung(seed, evidence) => {
+                summary.add_lost(lost(seed, Category::Hung, "a task never yields", evidence));
+                on_run(None, &summary);
+            }
+            News::Quiet => {}
         }
     }
-    summary.interrupted = queue.has_more();
+    summary.interrupted = workers.has_more();
     summary
 }
 
@@ -309,117 +288,5 @@ fn lost(seed: u64, category: Category, property: &str, evidence: String) -> Fail
     FailedRun { seed, first, properties: vec![property] }
 }
 
-type Seeds = Arc<Mutex<Box<dyn Iterator<Item = u64> + Send>>>;
-
 /// Makes the run of a number.
 type RunOne = dyn Fn(u64, &RunContext) -> RunReport + Send + Sync;
-
-/// What the workers of a campaign share.
-#[derive(Clone)]
-struct Queue {
-    seeds: Seeds,
-    stop: Arc<AtomicBool>,
-    failed: Arc<AtomicBool>,
-    places: Arc<Mutex<Vec<Option<Place>>>>,
-    run_one: Arc<RunOne>,
-    failures: Failures,
-    hung_after: Duration,
-}
-
-fn lock<T: ?Sized>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-impl Queue {
-    fn run(&self, seed: u64, progress: &Arc<RunMonitor>) -> RunReport {
-        let run = |context: &RunContext| (self.run_one)(seed, context);
-        let report = isolated_with(progress, |context| run(&context));
-        if report.findings.category().is_failure() {
-            self.failed.store(true, Ordering::Relaxed);
-        }
-        match self.failures {
-            Failures::Trusted => report,
-            Failures::Confirmed => Repeater { run: &run, monitor: Some(progress) }.confirm(report),
-        }
-    }
-
-    fn start(&self, place: usize, tell: Sender<News>) {
-        let queue = self.clone();
-        let progress = Arc::new(RunMonitor::with_limit(self.hung_after));
-        let builder = thread::Builder::new().name(format!("worker {place}")).stack_size(STACK_BYTES);
-        let work = move || {
-            while let Some(seed) = queue.take(place, &progress) {
-                let result = catch_unwind(AssertUnwindSafe(|| queue.run(seed, &progress)));
-                if !queue.done(place, seed, &progress) {
-                    // Given up as hung: another thread has this place now.
-                    return;
-                }
-                if result.is_err() {
-                    queue.failed.store(true, Ordering::Relaxed);
-                }
-                let said = match result {
-                    Ok(report) => News::Report(Box::new(report)),
-                    Err(payload) => News::Lost(seed, panic_message(&*payload).to_owned()),
-                };
-                if tell.send(said).is_err() {
-                    return;
-                }
-            }
-            // The campaign may be over already.
-            let _ = tell.send(News::Idle);
-        };
-        builder.spawn(work).expect("the system can start a thread");
-    }
-
-    #[expect(clippy::disallowed_methods, reason = "the watchdog is about real time")]
-    fn take(&self, place: usize, progress: &Arc<RunMonitor>) -> Option<u64> {
-        if self.stop.load(Ordering::Relaxed) {
-            return None;
-        }
-        let seed = lock(&self.seeds).next()?;
-        IN_FLIGHT[place].store(seed.wrapping_add(1), Ordering::Relaxed);
-        let mut places = lock(&self.places);
-        if places.len() <= place {
-            places.resize_with(place + 1, || None);
-        }
-        let last = progress.mark();
-        places[place] = Some(Place { seed, progress: progress.clone(), last, since: Instant::now() });
-        Some(seed)
-    }
-
-    /// The worker has finished `seed`; false when it had been given up.
-    fn done(&self, place: usize, seed: u64, progress: &Arc<RunMonitor>) -> bool {
-        let mut places = lock(&self.places);
-        let mine =
-            places[place].as_ref().is_some_and(|p| p.seed == seed && Arc::ptr_eq(&p.progress, progress));
-        if mine {
-            places[place] = None;
-            IN_FLIGHT[place].store(0, Ordering::Relaxed);
-        }
-        mine
-    }
-
-    /// Frees the places whose run has taken no step for `limit`. Returns them with a description of the hang.
-    #[expect(clippy::disallowed_methods, reason = "the watchdog is about real time")]
-    fn hung(&self, limit: Duration) -> Vec<(usize, u64, String)> {
-        let now = Instant::now();
-        let mut hung = Vec::new();
-        for (at, slot) in lock(&self.places).iter_mut().enumerate() {
-            let Some(place) = slot else { continue };
-            let progress = place.progress.mark();
-            if progress != place.last || fork_gate::is_waiting(&place.progress) {
-                (place.last, place.since) = (progress, now);
-            } else if now.duration_since(place.since) >= limit {
-                hung.push((at, place.seed, place.progress.describe_hang(limit)));
-                fork_gate::release(&place.progress);
-                IN_FLIGHT[at].store(0, Ordering::Relaxed);
-                *slot = None;
-            }
-        }
-        hung
-    }
-
-    fn has_more(&self) -> bool {
-        self.stop.load(Ordering::Relaxed) && lock(&self.seeds).next().is_some()
-    }
-}

@@ -101,12 +101,15 @@ fn end_process_if_hung(progress: &Arc<RunMonitor>, hung_after: Duration, ended: 
             if mark == last && mark != 0 && !fork_gate::is_waiting(progress) { unchanged + 1 } else { 0 };
         last = mark;
         if unchanged >= most {
-            // Past the capture of the test harness, which would lose it.
-            let (seed, hang) = (progress.seed(), progress.describe_hang(hung_after));
-            let _ = writeln!(std::io::stderr(), "error: seed {seed} hangs: {hang}");
+            print_hang(progress.seed(), &progress.describe_hang(hung_after));
             std::process::exit(101);
         }
     }
+}
+
+/// Prints past the capture of the test harness, which would lose the text.
+pub(crate) fn print_hang(seed: u64, hang: &str) {
+    let _ = writeln!(std::io::stderr(), "error: seed {seed} hangs: {hang}");
 }
 
 thread_local! {

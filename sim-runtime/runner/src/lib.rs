@@ -15,6 +15,7 @@
 //! | [`isolation`] | a new thread for each run |
 //! | `fork_gate` | no run is under way while the process forks |
 //! | [`alone`] | tests in processes of their own |
+//! | `workers` | threads that make runs, and their watchdog |
 //! | [`campaign`] | many seeds on many threads |
 //! | [`exercised`] | report of what many runs covered |
 //! | `refused` | a test's warning about refused system calls |
@@ -31,6 +32,7 @@ pub mod scenario;
 pub mod isolation;
 mod fork_gate;
 pub mod alone;
+mod workers;
 pub mod campaign;
 pub mod exercised;
 mod refused;

@@ -12,7 +12,7 @@
 //! | `coverage` | coverage of a run: its moments by name, and what is new after each |
 //! | [`EditScript`] | edits of a timeline, anchored to what happens ("after n2's third vote grant") |
 //! | `frontier` | where to start from, and how often |
-//! | `pool` | worker threads |
+//! | `batch` | the runs of a round, on the workers of campaigns |
 //! | [`explore`] | the rounds |
 //! | [`Explored`] | the results |
 //! | [`until_coverage_stable`] | bare seeds until nothing new is seen |
@@ -24,7 +24,7 @@
 //! This is guided random testing: neither model checking nor a proof.
 
 mod frontier;
-mod pool;
+mod batch;
 mod edit_script;
 mod report;
 mod coverage;

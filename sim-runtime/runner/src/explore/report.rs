@@ -7,7 +7,6 @@ use sim_runtime::verdict::Failure;
 use sim_runtime::words::counted;
 
 use super::edit_script::EditScript;
-use super::pool::Aborted;
 use crate::scenario::Timeline;
 
 /// Why a search ended.
@@ -49,16 +48,6 @@ impl Stopped {
             Self::Deadline => "aborted: time limit reached",
             Self::Hung => "aborted: a run did not end",
             Self::Interrupt => "interrupted",
-        }
-    }
-}
-
-impl From<Aborted> for Stopped {
-    fn from(aborted: Aborted) -> Self {
-        match aborted {
-            Aborted::Deadline => Self::Deadline,
-            Aborted::Hung => Self::Hung,
-            Aborted::Interrupt => Self::Interrupt,
         }
     }
 }

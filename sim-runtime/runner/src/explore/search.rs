@@ -1,12 +1,12 @@
 //! The search: rounds of runs, some of new roots, some from states that are worth starting from.
 //!
 //! ```text
-//!   frontier, roots ──► batch ──► pool ──► results in order ──► frontier, findings, report
+//!   frontier, roots ──► batch ──► workers ──► results in order ──► frontier, findings, report
 //! ```
 //!
 //! Invariants: a batch is made of what was known when the round began, and its results are taken in the order of the
 //! batch, so that the search is the same for any number of workers; a finding is run again before it is reported.
-//! Not here: which states those are (`frontier.rs`), threads (`pool.rs`).
+//! Not here: which states those are (`frontier.rs`), how a batch is run (`batch.rs`).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,10 +18,10 @@ use sim_runtime::condition::{ALL_CONDITIONS, Set};
 use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
+use super::batch::{self, Limits, Ran};
 use super::coverage::{CoverageKind, NewCoverage, VIOLATION};
 use super::edit_script::{Change, Edit, EditScript, changed};
 use super::frontier::{Entry, Frontier};
-use super::pool::{Aborted, Patience, Pool, Ran};
 use super::report::{Explored, Finding, FirstHit, RootReport, Stopped};
 use crate::scenario::{Scenario, Timeline};
 
@@ -113,8 +113,7 @@ struct Job<T> {
 struct Search<S: Scenario> {
     scenario: Arc<S>,
     settings: Settings,
-    patience: Patience,
-    pool: Pool<S>,
+    limits: Limits,
     stream: Stream,
     frontier: Frontier<TimelineOf<S>>,
     known: Explored<S::Config, S::Plan>,
@@ -141,12 +140,16 @@ where
     S::Config: Send + Sync,
     S::Plan: Send + Sync,
 {
-    let deadline = settings.deadline.map(|after| Instant::now() + after);
-    let patience = Patience { deadline, hung_after: settings.hung_after, stop: settings.stop.clone() };
+    let limits = Limits {
+        workers: settings.exploration.workers,
+        most_steps: settings.most_steps,
+        deadline: settings.deadline.map(|after| Instant::now() + after),
+        hung_after: settings.hung_after,
+        stop: settings.stop.clone(),
+    };
     let mut search = Search {
         scenario: scenario.clone(),
-        patience,
-        pool: Pool::new(scenario.clone(), settings.exploration.workers.max(1), settings.most_steps),
+        limits,
         stream: Stream::derive(settings.seed, "exploration"),
         frontier: Frontier::new(settings.exploration.max_frontier.max(1)),
         known: Explored::default(),
@@ -180,15 +183,14 @@ where
             return Some(self.why_nothing_is_left());
         }
         let timelines = batch.iter().map(|job| (*job.timeline).clone()).collect();
-        let stops = self.settings.stops_at_first;
-        let is_the_last = |ran: &Ran| stops && self.is_found(ran);
-        let ran = match self.pool.run(timelines, &self.patience, is_the_last) {
+        let is_last: fn(&Ran) -> bool = if self.settings.stops_at_first { is_found } else { |_| false };
+        let ran = match batch::run(&self.scenario, timelines, &self.limits, is_last) {
             Ok(ran) => ran,
-            Err(aborted) => return Some(Stopped::from(aborted)),
+            Err(aborted) => return Some(aborted),
         };
         for (job, ran) in batch.into_iter().zip(ran) {
             if let Err(aborted) = self.take(job, ran) {
-                return Some(Stopped::from(aborted));
+                return Some(aborted);
             }
             if self.settings.stops_at_first && !self.known.findings.is_empty() {
                 return Some(Stopped::Finding);
@@ -238,16 +240,9 @@ where
         batch
     }
 
-    /// Whether a run is a finding. What a limit has ended is none: it may have been about to get over it.
-    fn is_found(&self, ran: &Ran) -> bool {
-        ran.report
-            .as_ref()
-            .map_or(true, |report| report.findings.category().is_failure() && !ran.coverage.pruned)
-    }
-
     /// Takes the result of one run.
-    fn take(&mut self, job: Job<TimelineOf<S>>, ran: Ran) -> Result<(), Aborted> {
-        let is_found = self.is_found(&ran);
+    fn take(&mut self, job: Job<TimelineOf<S>>, ran: Ran) -> Result<(), Stopped> {
+        let is_found = is_found(&ran);
         let Ran { report, coverage } = ran;
         self.known.runs += 1;
         let runs_before = self.known.runs - 1;
@@ -330,7 +325,7 @@ where
         job: &Job<TimelineOf<S>>,
         report: Result<RunReport, String>,
         runs_before: u64,
-    ) -> Result<(), Aborted> {
+    ) -> Result<(), Stopped> {
         let (failure, digest) = match &report {
             Ok(report) => (report.findings.first().cloned(), Some(report.digest())),
             Err(text) => (Some(harness_panic(text)), None),
@@ -342,7 +337,8 @@ where
             self.known.findings[*at].times += 1;
             return Ok(());
         }
-        let again = self.pool.run(vec![(*job.timeline).clone()], &self.patience, |_| false)?.remove(0);
+        let again =
+            batch::run(&self.scenario, vec![(*job.timeline).clone()], &self.limits, |_| false)?.remove(0);
         self.known.checks += 1;
         let reproduced = again.report.as_ref().ok().map(RunReport::digest) == digest;
         let failure = if reproduced { failure } else { unreproduced(&failure) };
@@ -357,6 +353,11 @@ where
         });
         Ok(())
     }
+}
+
+/// Whether a run is a finding. What a limit has ended is none: it may have been about to get over it.
+fn is_found(ran: &Ran) -> bool {
+    ran.report.as_ref().map_or(true, |report| report.findings.category().is_failure() && !ran.coverage.pruned)
 }
 
 fn harness_panic(text: &str) -> Failure {

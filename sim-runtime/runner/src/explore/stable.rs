@@ -4,12 +4,11 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use sim_runtime::words::counted;
 
-use super::pool::{Aborted, Patience, Pool};
+use super::batch::{self, Limits};
 use crate::campaign::Summary;
 use crate::scenario::Scenario;
 
@@ -61,8 +60,7 @@ where
     S::Config: Send,
     S::Plan: Send,
 {
-    let pool = Pool::new(scenario.clone(), workers.max(1), u64::MAX);
-    let patience = Patience { deadline: None, hung_after, stop: Arc::new(AtomicBool::new(false)) };
+    let limits = Limits { workers, most_steps: u64::MAX, deadline: None, hung_after, stop: Arc::default() };
     let mut stable = Stable::default();
     let mut seen = BTreeSet::new();
     let mut flat = 0;
@@ -70,12 +68,9 @@ where
     while next <= max_seeds {
         let to = max_seeds.min(next + AT_ONCE * workers.max(1) as u64 - 1);
         let batch = (next..=to).map(|seed| scenario.timeline(seed)).collect();
-        let ran = match pool.run(batch, &patience, |_| false) {
-            Ok(ran) => ran,
-            Err(Aborted::Deadline | Aborted::Hung | Aborted::Interrupt) => {
-                stable.summary.interrupted = true;
-                return stable;
-            }
+        let Ok(ran) = batch::run(scenario, batch, &limits, |_| false) else {
+            stable.summary.interrupted = true;
+            return stable;
         };
         for (seed, ran) in (next..=to).zip(ran) {
             let fresh = ran.coverage.items.iter().filter(|item| seen.insert(item.key)).count();

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use rand_core::Rng;
 use sim_runner::campaign::{self, Settings, Summary};
+use sim_runner::explore::{self, Exploration, Stopped};
 use sim_runner::scenario::{Scenario, Timeline};
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
@@ -112,4 +113,29 @@ fn a_campaign_that_is_stopped_says_so() {
         }
     });
     assert!(summary.interrupted && summary.runs >= 10 && summary.runs < 1_000_000);
+}
+
+#[test]
+fn an_exploration_ends_at_its_first_finding_with_any_number_of_workers() {
+    for workers in [1, 3, 300] {
+        let exploration = Exploration { workers, ..Exploration::default() };
+        let settings = explore::Settings { exploration, stops_at_first: true, ..Default::default() };
+        let scenario = Sleeper { breaks_harness_at: Some(2), panics_at: Some(3), ..Sleeper::default() };
+        let explored = explore::explore(&Arc::new(scenario), &settings, |_| {});
+        let roots: Vec<_> = explored.findings.iter().map(|finding| finding.root).collect();
+        assert_eq!(
+            (explored.stopped, explored.runs, roots),
+            (Stopped::Finding, 2, vec![2]),
+            "{workers} workers"
+        );
+    }
+}
+
+#[test]
+fn a_run_that_does_not_end_aborts_an_exploration() {
+    let scenario = Arc::new(Sleeper { hangs_at: Some(2), ..Sleeper::default() });
+    let settings = explore::Settings { hung_after: Duration::from_millis(200), ..Default::default() };
+    let stopped = explore::explore(&scenario, &settings, |_| {}).stopped;
+    scenario.release.store(true, Ordering::Relaxed);
+    assert_eq!(stopped, Stopped::Hung);
 }

@@ -1,0 +1,192 @@
+//! Worker threads that make numbered runs, and the watchdog that gives up those that hang.
+//!
+//! ```text
+//!   numbers ──► workers (one run at a time each) ──results──► Workers::next
+//!                  │ progress                                       ▲
+//!                  └────────► watchdog: no step for too long ── hung┘
+//! ```
+//!
+//! Invariants: runs begin in the order of their numbers; each run that begins has exactly one [`News`].
+//! Not here: what is made of the results (`campaign.rs`, `explore`).
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use sim_runtime::monitor::RunMonitor;
+use sim_runtime::words::panic_message;
+
+use crate::fork_gate;
+use crate::isolation::STACK_BYTES;
+
+/// The most worker threads of a campaign.
+pub const MOST_JOBS: usize = 256;
+
+/// For each worker, the number that it runs plus one; 0 is none.
+pub(crate) type InFlight = [AtomicU64; MOST_JOBS];
+
+/// Makes the run of a number, on a new thread that reports to the monitor.
+pub(crate) type Run<T> = dyn Fn(u64, &Arc<RunMonitor>) -> T + Send + Sync;
+
+/// What the workers do.
+pub(crate) struct Work<T> {
+    pub(crate) numbers: Mutex<Box<dyn Iterator<Item = u64> + Send>>,
+    pub(crate) run: Box<Run<T>>,
+    /// A run that takes no step for this long, in real time, hangs.
+    pub(crate) hung_after: Duration,
+    /// No run begins once it is set.
+    pub(crate) stop: Arc<AtomicBool>,
+    /// Set when a run panics or hangs, before its worker takes another number.
+    pub(crate) failed: Arc<AtomicBool>,
+    pub(crate) in_flight: Option<&'static InFlight>,
+}
+
+/// The end of a run, or the lack of one.
+pub(crate) enum News<T> {
+    /// The result of the run of a number, or the message of a panic outside any world.
+    Ended(u64, Result<Box<T>, String>),
+    /// The run of a number was given up, with a description of the hang.
+    Hung(u64, String),
+    /// No run has ended for a moment.
+    Quiet,
+}
+
+/// The longest wait for news. It bounds the delay of the watchdog, and of a caller with a deadline.
+const QUIET_AFTER: Duration = Duration::from_millis(100);
+
+/// The threads of one [`Work`]. When it is dropped, each ends after its current run.
+pub(crate) struct Workers<T> {
+    shared: Arc<Shared<T>>,
+    /// A worker sends `None` when it has no more numbers.
+    tell: Sender<Option<News<T>>>,
+    news: Receiver<Option<News<T>>>,
+    busy: usize,
+}
+
+struct Shared<T> {
+    work: Work<T>,
+    places: Mutex<Vec<Option<Place>>>,
+}
+
+/// The run of one worker.
+struct Place {
+    number: u64,
+    progress: Arc<RunMonitor>,
+    last: u64,
+    since: Instant,
+}
+
+fn lock<T: ?Sized>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl<T: Send + 'static> Workers<T> {
+    /// # Panics
+    /// If `jobs` is not in 1..=[`MOST_JOBS`].
+    pub(crate) fn start(jobs: usize, work: Work<T>) -> Self {
+        assert!((1..=MOST_JOBS).contains(&jobs), "{jobs} jobs, not 1 to {MOST_JOBS}");
+        let places = Mutex::new((0..jobs).map(|_| None).collect());
+        let (tell, news) = channel();
+        let workers = Self { shared: Arc::new(Shared { work, places }), tell, news, busy: jobs };
+        (0..jobs).for_each(|place| workers.spawn(place));
+        workers
+    }
+
+    /// Waits for news; `None` when all workers have ended.
+    pub(crate) fn next(&mut self) -> Option<News<T>> {
+        while self.busy > 0 {
+            if let Some((place, hung)) = self.shared.give_up_hung_run() {
+                // The thread is lost; its place goes to a fresh one.
+                self.spawn(place);
+                return Some(hung);
+            }
+            match self.news.recv_timeout(QUIET_AFTER) {
+                Ok(None) => self.busy -= 1,
+                Ok(news) => return news,
+                Err(_) => return Some(News::Quiet),
+            }
+        }
+        None
+    }
+
+    /// Whether they were stopped before the last number.
+    pub(crate) fn has_more(&self) -> bool {
+        let work = &self.shared.work;
+        work.stop.load(Ordering::Relaxed) && lock(&work.numbers).next().is_some()
+    }
+
+    fn spawn(&self, place: usize) {
+        let (shared, tell) = (self.shared.clone(), self.tell.clone());
+        let progress = Arc::new(RunMonitor::with_limit(shared.work.hung_after));
+        let builder = thread::Builder::new().name(format!("worker {place}")).stack_size(STACK_BYTES);
+        let work = move || {
+            while let Some(number) = shared.take(place, &progress) {
+                let result = catch_unwind(AssertUnwindSafe(|| (shared.work.run)(number, &progress)));
+                if !shared.done(place, &progress) {
+                    // Given up as hung: another thread has this place now.
+                    return;
+                }
+                if result.is_err() {
+                    shared.work.failed.store(true, Ordering::Relaxed);
+                }
+                let result = result.map(Box::new).map_err(|payload| panic_message(&*payload).to_owned());
+                if tell.send(Some(News::Ended(number, result))).is_err() {
+                    return;
+                }
+            }
+            // The caller may be gone already.
+            let _ = tell.send(None);
+        };
+        builder.spawn(work).expect("the system can start a thread");
+    }
+}
+
+impl<T> Shared<T> {
+    #[expect(clippy::disallowed_methods, reason = "the watchdog is about real time")]
+    fn take(&self, place: usize, progress: &Arc<RunMonitor>) -> Option<u64> {
+        if self.work.stop.load(Ordering::Relaxed) {
+            return None;
+        }
+        let number = lock(&self.work.numbers).next()?;
+        self.show(place, Some(number));
+        let (progress, last) = (progress.clone(), progress.mark());
+        lock(&self.places)[place] = Some(Place { number, progress, last, since: Instant::now() });
+        Some(number)
+    }
+
+    /// The worker has finished its run; false when it had been given up.
+    fn done(&self, place: usize, progress: &Arc<RunMonitor>) -> bool {
+        let own = lock(&self.places)[place].take_if(|run| Arc::ptr_eq(&run.progress, progress));
+        own.inspect(|_| self.show(place, None)).is_some()
+    }
+
+    /// Frees the place of a run that has taken no step for too long, if there is one.
+    #[expect(clippy::disallowed_methods, reason = "the watchdog is about real time")]
+    fn give_up_hung_run(&self) -> Option<(usize, News<T>)> {
+        let (now, limit) = (Instant::now(), self.work.hung_after);
+        for (place, slot) in lock(&self.places).iter_mut().enumerate() {
+            let Some(run) = slot else { continue };
+            let progress = run.progress.mark();
+            if progress != run.last || fork_gate::is_waiting(&run.progress) {
+                (run.last, run.since) = (progress, now);
+            } else if now.duration_since(run.since) >= limit {
+                let hung = News::Hung(run.number, run.progress.describe_hang(limit));
+                fork_gate::release(&run.progress);
+                self.work.failed.store(true, Ordering::Relaxed);
+                self.show(place, None);
+                *slot = None;
+                return Some((place, hung));
+            }
+        }
+        None
+    }
+
+    fn show(&self, place: usize, number: Option<u64>) {
+        if let Some(in_flight) = self.work.in_flight {
+            in_flight[place].store(number.map_or(0, |number| number.wrapping_add(1)), Ordering::Relaxed);
+        }
+    }
+}

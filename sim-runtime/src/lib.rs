@@ -54,6 +54,7 @@
 //! | [`invariant`] | properties that are checked after every step |
 //! | [`subscriptions`] | events that invariants look for, and whether they occurred |
 //! | [`verdict`] | verdicts and failures |
+//! | `counter` | what the counters of a run mean, and their sections in reports |
 //! | `refused` | system calls that are not simulated, counted by name |
 //! | `report` | the report of a run |
 //! | `panics` | panics of simulated code as failures |
@@ -102,6 +103,8 @@ pub mod assert;
 pub mod invariant;
 pub mod subscriptions;
 pub mod verdict;
+#[doc(hidden)]
+pub mod counter;
 mod refused;
 mod report;
 mod panics;

@@ -22,6 +22,7 @@ use slab::Slab;
 #[doc(hidden)]
 pub use crate::activity::Activity;
 use crate::context;
+use crate::counter::Counter;
 use crate::device::{Coverage, DeviceApi};
 use crate::handle::Handle;
 pub use crate::moment::{Moment, Role};
@@ -150,11 +151,11 @@ impl Windows {
 
     pub(crate) fn coverage(&self, into: &mut Coverage) {
         for name in &self.awaited {
-            into.add(&format!("window opened: {name}"), 0);
+            into.add(&Counter::WindowOpened(name).stored_name(), 0);
         }
         for count in &self.counts {
-            into.add(&format!("window opened: {}", count.name), count.opened);
-            into.add(&format!("window hit: {}", count.name), count.hit);
+            into.add(&Counter::WindowOpened(count.name).stored_name(), count.opened);
+            into.add(&Counter::WindowHit(count.name).stored_name(), count.hit);
         }
     }
 

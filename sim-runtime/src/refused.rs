@@ -4,15 +4,14 @@
 
 use std::collections::BTreeMap;
 
+use crate::counter::Counter;
 use crate::device::Coverage;
 use crate::handle::Handle;
 use crate::node::NodeId;
 
 /// The counter of all refused calls.
 const TOTAL: &str = "system calls that are not supported";
-
-/// The counter of one call has this prefix.
-const PREFIX: &str = "refused call: ";
+crate::declare_counters!(SystemCalls: TOTAL);
 
 /// Further names of one node are counted together: a program can try any number of options.
 const MAX_NAMES: usize = 100;
@@ -26,7 +25,9 @@ pub(crate) struct RefusedCalls(BTreeMap<NodeId, BTreeMap<String, u64>>);
 impl RefusedCalls {
     pub(crate) fn coverage(&self) -> Coverage {
         let mut coverage = Coverage::default();
-        self.0.values().flatten().for_each(|(name, count)| coverage.add(&format!("{PREFIX}{name}"), *count));
+        for (name, count) in self.0.values().flatten() {
+            coverage.add(&Counter::RefusedCall(name).stored_name(), *count);
+        }
         coverage
     }
 }
@@ -52,7 +53,10 @@ impl Handle {
 impl Coverage {
     /// The system calls that failed because they are not simulated, by name, with their counts.
     pub fn refused_calls(&self) -> impl Iterator<Item = (&str, u64)> {
-        self.iter().filter_map(|(name, count)| Some((name.strip_prefix(PREFIX)?, count)))
+        self.counters().filter_map(|(counter, count)| match counter {
+            Counter::RefusedCall(name) => Some((name, count)),
+            _ => None,
+        })
     }
 
     /// One line that names the refused calls, the most frequent first; `None` if there are none.

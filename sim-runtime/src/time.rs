@@ -188,6 +188,8 @@ pub const DRIFTING: &str = "waits on a drifting clock";
 /// How often a program read a wall clock that [`Handle::step_wall`] had moved.
 pub const STEPPED: &str = "wall times read after a step";
 
+crate::declare_counters!(Nodes: DRIFTING, STEPPED);
+
 impl Core {
     /// The clock of the node whose code runs now; a plain one while the nodes are in use.
     pub(crate) fn clock_of_current_node(&self) -> NodeClock {

@@ -18,6 +18,9 @@ use sim_runtime::invariant::View;
 use sim_runtime::trace::Record;
 use sim_runtime::{Handle, NodeId};
 
+const RESTARTS: &str = "restarts";
+sim_runtime::declare_counters!(Nodes: RESTARTS);
+
 /// Commit index of the cluster, and applied index of each server.
 #[derive(Debug, Default)]
 pub(super) struct ReplicationLag {
@@ -150,7 +153,7 @@ impl RecordObserver for ClusterStats {
             ("elections begun", self.elections),
             ("leaders elected", self.leaders),
             ("leader changes", self.leader_changes),
-            ("restarts", self.restarts),
+            (RESTARTS, self.restarts),
             ("log entries written", self.entries),
             ("terms", self.highest_term),
         ];

@@ -4,8 +4,9 @@
 
 use std::time::Duration;
 
+use sim_io::FaultKind;
 use sim_io::checks::OPERATIONS_OK;
-use sim_io::{FaultKind, FaultName};
+use sim_runtime::counter::{self, Counter};
 use sim_runtime::device::Coverage;
 
 use crate::corpus::FailedFile;
@@ -17,7 +18,7 @@ use crate::{say, table};
 
 /// A campaign prints the counters whose names begin with this, without it, unless they are 0. They are for events that a user should
 /// know of, and that are no failure.
-pub const NOTE_COUNTER: &str = "note: ";
+pub const NOTE_COUNTER: &str = counter::NOTE;
 
 /// At most this many kinds of failures are printed.
 const KINDS: usize = 10;
@@ -76,10 +77,10 @@ pub(crate) fn print(outcome: &Outcome, elapsed: Duration, jobs: usize, has_table
         let operations = counted(operations, "operation");
         say!(out, "{operations} completed; per run: minimum {fewest}, median {median}");
     }
-    for (name, count) in
-        outcome.coverage.iter().filter(|(name, count)| name.starts_with(NOTE_COUNTER) && *count > 0)
-    {
-        say!(out, "{} {}", escaped(name), counted(count, "time"));
+    for (counter, count) in outcome.coverage.counters() {
+        if matches!(counter, Counter::Note(_)) && count > 0 {
+            say!(out, "{} {}", escaped(&counter.shown()), counted(count, "time"));
+        }
     }
     if !outcome.premise.is_empty() {
         let rules: Vec<_> = outcome
@@ -112,18 +113,13 @@ pub(crate) fn print(outcome: &Outcome, elapsed: Duration, jobs: usize, has_table
 const FAULTS: usize = 6;
 
 fn print_faults(coverage: &Coverage, out: &mut Out) {
-    // `crashes: one` and `crashes: all` are both crashes.
-    let mut totals: Vec<(&str, u64)> = Vec::new();
-    for counter in FaultKind::ALL.into_iter().flat_map(|kind| kind.counters()) {
-        let (name, count) = (counter.split(':').next().unwrap_or(counter), coverage.get(counter));
-        match totals.iter_mut().find(|(known, _)| *known == name) {
-            Some((_, total)) => *total += count,
-            None => totals.push((name, count)),
-        }
-    }
-    let custom =
-        coverage.iter().filter_map(|(name, count)| Some((FaultName::of_counter(name)?.as_str(), count)));
-    totals.splice(..0, custom);
+    let custom = coverage.counters().filter_map(|(counter, count)| match counter {
+        Counter::CustomFault(name) => Some((name, count)),
+        _ => None,
+    });
+    let total = |kind: FaultKind| kind.counters().iter().map(|counter| coverage.get(counter)).sum();
+    let mut totals: Vec<_> =
+        custom.chain(FaultKind::ALL.map(|kind| (kind.total_name(), total(kind)))).collect();
     totals.retain(|(_, total)| *total > 0);
     let mut faults: Vec<_> =
         totals.iter().take(FAULTS).map(|(name, total)| format!("{name} {}", grouped(*total))).collect();

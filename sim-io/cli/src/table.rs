@@ -6,6 +6,7 @@ use std::time::Duration;
 use comfy_table::Cell;
 use sim_runner::exercised::{by_section, inapplicable, unreached};
 use sim_runner::scenario::Scenario;
+use sim_runtime::counter::Counter;
 use sim_runtime::verdict::Category;
 
 use crate::numbers::counted;
@@ -69,19 +70,9 @@ pub(crate) fn not_covered(outcome: &Outcome) -> Vec<String> {
     assertions.chain(events).chain(counters).collect()
 }
 
-/// The name of a counter as it is shown. Tests and results know some counters by names that need explaining.
+/// The name of a counter as it is shown.
 fn in_words(counter: &str) -> Cow<'_, str> {
-    if let Some(moment) = counter.strip_prefix("window opened: ") {
-        moment.into()
-    } else if let Some(moment) = counter.strip_prefix("window hit: ") {
-        format!("{moment}: a node went down").into()
-    } else if let Some(event) = counter.strip_prefix("flights ") {
-        format!("segments {event}").into()
-    } else if counter == "sectors: shorn" {
-        "sectors: torn".into()
-    } else {
-        counter.into()
-    }
+    Counter::of_stored_name(counter).shown()
 }
 
 /// Two decimals, without floats.

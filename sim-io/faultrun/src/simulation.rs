@@ -85,7 +85,7 @@ pub(crate) fn nodes(cluster: &Arc<Cluster>, mode: Mode) -> Simulation {
     let (test, context) = (&cluster.test, contexts(cluster, mode));
     let (of_host, of_client, named) = (context.clone(), context.clone(), cluster.clone());
     let exits: Vec<&'static str> =
-        cluster.hosts.iter().map(|host| &*host::exit_counter(cluster.service_of(host)).leak()).collect();
+        cluster.hosts.iter().map(|host| host::exit_counter(cluster.service_of(host))).collect();
     // One data centre. A seed varies latencies and sync times by a factor of up to four.
     let network =
         NetConfig { latency_min_us: 300, latency_max_us: 900, loss_per_million: 500, ..NetConfig::default() };

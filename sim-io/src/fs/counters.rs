@@ -7,9 +7,11 @@ use sim_runtime::device::Coverage;
 
 use super::config::DiskConfig;
 
-/// Declares the counters with the names that reports show.
+/// Declares the counters with their stored names, and after `=>` those in tables.
 macro_rules! counters {
-    ($($field:ident = $name:tt $(if $is_on:expr)?),* $(,)?) => {
+    ($($field:ident = $name:tt $(=> $shown:literal)? $(if $is_on:expr)?),* $(,)?) => {
+        sim_runtime::declare_counters!(Disks: $($name $(=> $shown)?),*);
+
         /// Counters of one run.
         #[derive(Debug, Default)]
         pub(super) struct Counters { $(pub(super) $field: u64),* }
@@ -56,7 +58,7 @@ counters! {
     disks_lost = "disks lost" if |_: &DiskConfig| false,
     sectors_old = "sectors: old",
     sectors_new = "sectors: new",
-    sectors_shorn = "sectors: shorn",
+    sectors_shorn = "sectors: shorn" => "sectors: torn",
     sectors_zeroed = "sectors: zeroed",
     // Only possible for programs that write to a sector again before they sync it.
     sectors_between = "sectors: intermediate version" if |_: &DiskConfig| false,

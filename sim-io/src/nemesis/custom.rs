@@ -9,17 +9,12 @@ use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Deserializer, Serialize};
 use sim_runtime::NodeId;
+use sim_runtime::counter::Counter;
 use sim_runtime::export::interned;
 use sim_runtime::rng::Stream;
 
 use super::plan::Aim;
 use super::planned::Target;
-
-/// Prefix of the counter of faults that began.
-const BEGAN: &str = "custom fault: ";
-
-/// Prefix of the counter of calls that found a fault active.
-const SEEN: &str = "custom fault seen by the program: ";
 
 /// The name of a [`CustomFault`](crate::CustomFault). The program asks it whether the fault is active.
 ///
@@ -48,7 +43,10 @@ impl FaultName {
 
     /// The custom fault whose occurrences a counter of the coverage counts, if there is one.
     pub fn of_counter(counter: &str) -> Option<Self> {
-        counter.strip_prefix(BEGAN).map(|name| Self(interned(name)))
+        match Counter::of_stored_name(counter) {
+            Counter::CustomFault(name) => Some(Self(interned(name))),
+            _ => None,
+        }
     }
 }
 
@@ -69,11 +67,6 @@ impl fmt::Display for FaultName {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.0)
     }
-}
-
-/// Whether a counter of the coverage belongs to a custom fault.
-pub(crate) fn is_custom_counter(counter: &str) -> bool {
-    counter.starts_with(BEGAN) || counter.starts_with(SEEN)
 }
 
 /// Values by the name of their parameter.
@@ -122,8 +115,8 @@ impl CustomKind {
             aims: Vec::new(),
             candidates: Vec::new(),
             has_action: false,
-            began_counter: interned(&format!("{BEGAN}{name}")),
-            seen_counter: interned(&format!("{SEEN}{name}")),
+            began_counter: Counter::CustomFault(name.0).interned(),
+            seen_counter: Counter::CustomFaultSeen(name.0).interned(),
         }
     }
 

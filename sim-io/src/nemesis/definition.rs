@@ -53,6 +53,8 @@ pub(super) trait Definition {
 pub(super) struct Properties {
     /// Names under which faults are counted when they begin: one for all, or those for one, several and all servers.
     pub counters: &'static [&'static str],
+    /// The name of the sum of `counters`.
+    pub total: &'static str,
     /// Names under which devices count what such a fault did. One that begins while nobody sends or syncs does nothing.
     pub effects: &'static [&'static str],
     /// What it does to a node.
@@ -90,7 +92,15 @@ impl Properties {
     /// Of a fault that nodes go on with.
     pub(super) fn new(counters: &'static [&'static str], effects: &'static [&'static str]) -> Self {
         let impact = Impact::Degraded;
-        Self { counters, effects, impact, has_own_sequence: true, weight: 20, condition: None }
+        Self {
+            counters,
+            total: counters[0],
+            effects,
+            impact,
+            has_own_sequence: true,
+            weight: 20,
+            condition: None,
+        }
     }
 }
 
@@ -179,6 +189,12 @@ impl FaultKind {
     /// The names under which faults of this kind are counted when they begin.
     pub fn counters(self) -> &'static [&'static str] {
         self.properties().counters
+    }
+
+    /// The name of the sum of its [counters](FaultKind::counters).
+    #[doc(hidden)]
+    pub fn total_name(self) -> &'static str {
+        self.properties().total
     }
 
     /// Those of its counters that a cluster of this size can reach.

@@ -33,6 +33,7 @@ const POLL_NS: u64 = 5_000_000;
 
 const ASKED: &str = "processes asked to shut down";
 const KILLED: &str = "processes killed after their grace period";
+sim_runtime::declare_counters!(Nodes: ASKED, KILLED);
 
 /// The state of the rolling deploy of a run.
 #[derive(Debug, Default)]

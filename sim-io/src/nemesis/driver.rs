@@ -40,6 +40,7 @@ const ROLE_POLL: Duration = Duration::from_millis(5);
 const FIRED: &str = "aimed faults fired";
 const NEVER_FIRED: &str = "aimed faults never fired";
 const IDLE: &str = "faults that found nothing to do";
+sim_runtime::declare_counters!(FaultPlan: FIRED, NEVER_FIRED, IDLE);
 const CLIENTS: &str = "clients killed or paused";
 
 /// Carries out `plan` and returns when everything is healed at `heal_at_ns`. Runs on the host.

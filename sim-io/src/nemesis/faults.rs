@@ -74,7 +74,8 @@ faults! {
 
 impl Definition for Kill {
     fn properties() -> Properties {
-        Properties::outage(Impact::Down, &["crashes: one", "crashes: several", "crashes: all"])
+        let counters = &["crashes: one", "crashes: several", "crashes: all"];
+        Properties { total: "crashes", ..Properties::outage(Impact::Down, counters) }
     }
     fn draw(draws: &mut Draws<'_>) -> Self {
         Self { target: draws.one_several_or_all(150_000, 50_000) }
@@ -91,7 +92,8 @@ impl Definition for Kill {
 
 impl Definition for PowerOff {
     fn properties() -> Properties {
-        Properties::outage(Impact::Down, &["power losses: one", "power losses: several", "power losses: all"])
+        let counters = &["power losses: one", "power losses: several", "power losses: all"];
+        Properties { total: "power losses", ..Properties::outage(Impact::Down, counters) }
     }
     fn draw(draws: &mut Draws<'_>) -> Self {
         Self { target: draws.one_several_or_all(250_000, 250_000) }

@@ -64,7 +64,7 @@ pub use planned::{Links, PlannedFault, Target, When};
 pub use stored::PlannedCustomFault;
 
 pub(crate) use active_custom::{Actions, CustomFaults};
-pub(crate) use custom::{CustomKind, is_custom_counter};
+pub(crate) use custom::CustomKind;
 pub(crate) use deploy::Deploy;
 pub(crate) use driver::{Begun, OutageWatch, run_full};
 pub(crate) use edit::FullEdit;

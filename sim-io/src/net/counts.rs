@@ -26,12 +26,26 @@ pub(super) struct Counts {
     frozen_lost: u64,
 }
 
+const SENT: &str = "datagrams sent";
+const DELIVERED: &str = "datagrams delivered";
+const OVERTAKEN: &str = "datagrams overtaken";
+const NODE_DOWN: &str = "datagrams to a node that was down";
+const PORT_UNBOUND: &str = "datagrams to a port that nobody had bound";
+const LOST: &str = "datagrams lost";
+const DUPLICATED: &str = "datagrams duplicated";
+const HELD_UP: &str = "datagrams held up";
+const CUT: &str = "datagrams cut off";
+const BUFFER_FULL: &str = "datagrams dropped by a full buffer";
+
 /// Counters of what faults did to datagrams; the nemesis declares those of the faults that are on.
 pub(crate) const SLOWED: &str = "datagrams slowed by a fault";
 pub(crate) const BURST_LOST: &str = "datagrams lost in a burst";
 pub(crate) const BURST_DUPLICATED: &str = "datagrams duplicated in a burst";
 pub(crate) const FROZEN_HELD: &str = "datagrams held by a frozen machine";
 pub(crate) const FROZEN_LOST: &str = "datagrams lost by a frozen machine";
+
+sim_runtime::declare_counters!(Datagrams: SENT, DELIVERED, OVERTAKEN, NODE_DOWN, PORT_UNBOUND, LOST, DUPLICATED, HELD_UP, CUT, BUFFER_FULL);
+sim_runtime::declare_counters!(Datagrams: SLOWED, BURST_LOST, BURST_DUPLICATED, FROZEN_HELD, FROZEN_LOST);
 
 impl Counts {
     /// How long a datagram that is sent now takes, and a copy of it if there is one; or why it gets lost.
@@ -81,17 +95,17 @@ impl Counts {
             // Nobody uses datagrams: that is off, too.
             return;
         }
-        into.add("datagrams sent", self.sent);
-        into.add("datagrams delivered", self.delivered);
-        into.add("datagrams overtaken", self.reordered);
-        into.add("datagrams to a node that was down", self.node_down);
-        into.add("datagrams to a port that nobody had bound", self.port_unbound);
+        into.add(SENT, self.sent);
+        into.add(DELIVERED, self.delivered);
+        into.add(OVERTAKEN, self.reordered);
+        into.add(NODE_DOWN, self.node_down);
+        into.add(PORT_UNBOUND, self.port_unbound);
         let switched = [
-            (config.loss_per_million > 0, "datagrams lost", self.lost),
-            (config.duplicate_per_million > 0, "datagrams duplicated", self.duplicated),
-            (config.reorder_per_million > 0, "datagrams held up", self.held_up),
-            (cuts_made > 0, "datagrams cut off", self.cut),
-            (false, "datagrams dropped by a full buffer", self.buffer_full),
+            (config.loss_per_million > 0, LOST, self.lost),
+            (config.duplicate_per_million > 0, DUPLICATED, self.duplicated),
+            (config.reorder_per_million > 0, HELD_UP, self.held_up),
+            (cuts_made > 0, CUT, self.cut),
+            (false, BUFFER_FULL, self.buffer_full),
             (false, SLOWED, self.slowed),
             (false, BURST_LOST, self.burst_lost),
             (false, BURST_DUPLICATED, self.burst_duplicated),

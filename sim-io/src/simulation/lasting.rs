@@ -19,6 +19,9 @@ use sim_runtime::{Handle, NodeId, task};
 use super::{CoreConfig, CoreRun, Draws, Parameters, Quorum, Run, Simulation, bad_disks};
 use crate::net::Net;
 
+const DOWN_FOR_GOOD: &str = "processes down for good";
+sim_runtime::declare_counters!(Nodes: DOWN_FOR_GOOD);
+
 /// How often the others are looked at.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
@@ -129,7 +132,7 @@ pub(super) fn begin(run: &CoreRun, quorum: &Quorum) {
     }
     match &fault {
         LastingFault::Down(nodes) => {
-            world.count("processes down for good", nodes.len() as u64);
+            world.count(DOWN_FOR_GOOD, nodes.len() as u64);
             world.power_off(nodes, mix(hash_name("lasting fault"), world.seed()));
         }
         LastingFault::Cut(one, other) => {

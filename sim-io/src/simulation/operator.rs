@@ -20,6 +20,7 @@ use crate::fs::Disks;
 
 const STOPPED: &str = "processes stopped by a failing disk";
 const STARTED_AGAIN: &str = "processes started again by an operator";
+sim_runtime::declare_counters!(Nodes: STOPPED, STARTED_AGAIN);
 
 pub(super) struct Operator {
     run: CoreRun,

@@ -32,6 +32,7 @@ use crate::story::{Recording, Tape};
 
 /// Counts the workloads that finished.
 const FINISHED: &str = "workloads finished";
+sim_runtime::declare_counters!(Nodes: FINISHED);
 
 const COPIES_ENDED: &str = "second copies of a process that ended with an error";
 

@@ -18,6 +18,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use sim_runtime::counter::Counter;
 use sim_runtime::time::{Instant, sleep, timeout};
 use sim_runtime::{Handle, JoinHandle, NodeId, Owner, probe, select};
 
@@ -26,8 +27,8 @@ use super::{AnyParameters, CoreRun, Node, Phase};
 use crate::nemesis::OutageWatch;
 use crate::net::Net;
 
-const WRITES: &str = "probing: writes acknowledged";
-const READS: &str = "probing: reads answered";
+const WRITES: Counter<'_> = Counter::Probing("writes acknowledged");
+const READS: Counter<'_> = Counter::Probing("reads answered");
 
 /// A call is dropped after so many timeouts.
 const PATIENCE: u32 = 10;
@@ -59,7 +60,7 @@ impl Prober {
 
     /// Call it on the host, before the faults.
     pub(super) fn start(self: &Rc<Self>) {
-        [WRITES, READS].into_iter().for_each(|counter| Handle::current().count(counter, 0));
+        [WRITES, READS].into_iter().for_each(|counter| Handle::current().count(counter.interned(), 0));
         let Some(point) = self.probes.takeover else { return };
         self.spawn(async move |me| {
             while me.run.phase() == Phase::Faults {
@@ -150,7 +151,7 @@ impl Prober {
         self.call(&self.probes.read, server, READS).await
     }
 
-    async fn call(&self, call: &Call<AnyParameters>, server: NodeId, counter: &'static str) -> bool {
+    async fn call(&self, call: &Call<AnyParameters>, server: NodeId, counter: Counter<'_>) -> bool {
         let world = Handle::current();
         let Some(id) = self.caller(server).filter(|_| self.run.phase() == Phase::Faults) else {
             return false;
@@ -168,7 +169,7 @@ impl Prober {
         });
         // The runtime reports panics.
         let has_succeeded = task.await.unwrap_or(false);
-        world.count(counter, has_succeeded.into());
+        world.count(counter.interned(), has_succeeded.into());
         has_succeeded
     }
 

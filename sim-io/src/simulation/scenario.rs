@@ -7,12 +7,13 @@ use sim_runner::scenario::{Scenario, run_in};
 use sim_runner::shrink::LargeReduction;
 use sim_runner::testing::{self, Test};
 use sim_runtime::NodeId;
+use sim_runtime::counter::{Counter, Section};
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
 use super::{Core, CoreConfig, CoreTimeline, Draws, reduce};
-use crate::nemesis::{FaultKind, FullEdit, FullPlan, Plan, Table, is_custom_counter};
+use crate::nemesis::{FaultKind, FullEdit, FullPlan, Plan, Table};
 use crate::story::{Limit, Style};
 
 impl Core {
@@ -127,7 +128,7 @@ impl Scenario for Core {
     }
 
     fn section(&self, counter: &str) -> &'static str {
-        section(counter).unwrap_or(self.name)
+        section(counter).map_or(self.name, Section::title)
     }
 
     fn asserting(&self) -> Vec<&str> {
@@ -177,52 +178,8 @@ impl Scenario for Core {
     }
 }
 
-/// Sections of reports, with the beginnings of the names of their counters. The first that fits is taken.
-const SECTIONS: [(&str, &[&str]); 6] = [
-    ("system calls", &["refused call: ", "system calls "]),
-    ("moments", &["window "]),
-    ("fault plan", &["aimed faults", "faults ", "probing: "]),
-    (
-        "network",
-        &[
-            "connection",
-            "datagram",
-            "flight",
-            "bytes",
-            "stream",
-            "half-open",
-            "receive ",
-            "writers ",
-            "unread ",
-        ],
-    ),
-    (
-        "disks",
-        &[
-            "disk ",
-            "file",
-            "folder",
-            "fsync",
-            "kept ",
-            "lengths",
-            "lost names",
-            "lost writes",
-            "partial ",
-            "power losses ",
-            "sectors",
-            "torn writes",
-            "writes to",
-        ],
-    ),
-    ("nodes", &["processes ", "restarts", "waits ", "wakes ", "wall times ", "workloads"]),
-];
-
 /// The section of a counter that is not the program's own.
-fn section(counter: &str) -> Option<&'static str> {
-    if is_custom_counter(counter) || FaultKind::ALL.into_iter().any(|kind| kind.counters().contains(&counter))
-    {
-        return Some("faults");
-    }
-    let is_in = |(_, names): &&(&str, &[&str])| names.iter().any(|name| counter.starts_with(name));
-    SECTIONS.iter().find(is_in).map(|(title, _)| *title)
+fn section(counter: &str) -> Option<Section> {
+    let is_of_fault = FaultKind::ALL.into_iter().any(|kind| kind.counters().contains(&counter));
+    if is_of_fault { Some(Section::Faults) } else { Counter::of_stored_name(counter).section() }
 }

@@ -3,6 +3,7 @@
 mod backends;
 mod byzantine;
 mod checks;
+mod counters;
 mod custom_faults;
 mod deploy;
 mod fs_conformance;

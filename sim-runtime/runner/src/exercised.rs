@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use sim_runtime::counter::{Counter, Section};
 use sim_runtime::device::Coverage;
 use sim_runtime::verdict::Category;
 use sim_runtime::words::counted;
@@ -18,7 +19,7 @@ const SHOWN: usize = 30;
 /// What `summary` covers: verdicts, events, moments and counters by section, each on one line, then a line for
 /// everything that was enabled and did not occur.
 pub fn exercised(scenario: &impl Scenario, summary: &Summary) -> Vec<String> {
-    let counters = || summary.coverage.iter().filter(|(name, _)| !name.starts_with("window "));
+    let counters = || summary.coverage.iter().filter(|(name, _)| !is_in(Section::Moments, name));
     let sections = by_section(scenario, counters().filter(|(_, count)| *count > 0));
     let verdicts = Category::ALL.iter().map(|category| (category.name(), summary.count(*category)));
     let seconds = summary.virtual_ns / 1_000_000_000;
@@ -36,9 +37,8 @@ pub fn exercised(scenario: &impl Scenario, summary: &Summary) -> Vec<String> {
     for (section, counters) in sections {
         add(section, list(counters.into_iter()));
     }
-    let of_moments = |verb: &str| list(moments(summary, verb).filter(|(_, count)| *count > 0));
-    add("moments", of_moments("opened"));
-    add("moments in which a node went down", of_moments("hit"));
+    add("moments", list(moments_opened(summary).filter(|(_, count)| *count > 0)));
+    add("moments in which a node went down", list(moments_hit(summary).filter(|(_, count)| *count > 0)));
     lines.extend(not_covered(scenario, summary));
     lines
 }
@@ -57,9 +57,9 @@ pub fn by_section<'a>(
 
 /// What was enabled in some run and occurred in none, a line each.
 fn not_covered(scenario: &impl Scenario, summary: &Summary) -> Vec<String> {
-    let counters = unreached(&summary.coverage).filter(|name| !name.starts_with("window "));
+    let counters = unreached(&summary.coverage).filter(|name| !is_in(Section::Moments, name));
     let counters = counters.map(|name| format!("{name} (enabled, 0 occurrences)"));
-    let moments = moments(summary, "hit").filter(|(_, count)| *count == 0);
+    let moments = moments_hit(summary).filter(|(_, count)| *count == 0);
     let moments = moments.map(|(name, _)| format!("node down during {name:?}"));
     let assertions = summary.assertions.gaps(&scenario.asserting());
     let events = summary.events.missing_lines(summary.runs);
@@ -83,12 +83,26 @@ fn never(coverage: &Coverage) -> impl Iterator<Item = &str> {
 
 /// Whether it counts what faults do to datagrams, in runs without any.
 fn is_inapplicable(coverage: &Coverage, name: &str) -> bool {
-    coverage.get("datagrams sent") == 0 && name.starts_with("datagrams ")
+    is_in(Section::Datagrams, name)
+        && !coverage.iter().any(|(other, count)| count > 0 && is_in(Section::Datagrams, other))
 }
 
-fn moments<'a>(summary: &'a Summary, verb: &str) -> impl Iterator<Item = (&'a str, u64)> {
-    let prefix = format!("window {verb}: ");
-    summary.coverage.iter().filter_map(move |(name, count)| Some((name.strip_prefix(&prefix)?, count)))
+fn is_in(section: Section, name: &str) -> bool {
+    Counter::of_stored_name(name).section() == Some(section)
+}
+
+fn moments_opened(summary: &Summary) -> impl Iterator<Item = (&str, u64)> {
+    summary.coverage.counters().filter_map(|(counter, count)| match counter {
+        Counter::WindowOpened(moment) => Some((moment, count)),
+        _ => None,
+    })
+}
+
+fn moments_hit(summary: &Summary) -> impl Iterator<Item = (&str, u64)> {
+    summary.coverage.counters().filter_map(|(counter, count)| match counter {
+        Counter::WindowHit(moment) => Some((moment, count)),
+        _ => None,
+    })
 }
 
 fn list<'a>(counts: impl Iterator<Item = (&'a str, u64)>) -> String {
@@ -127,9 +141,9 @@ pub(crate) fn vacuous(summary: &Summary) -> Option<String> {
     if blind.is_empty() {
         return None;
     }
-    let is_blind = |line: &String| blind.iter().any(|name| line.starts_with(&format!("invariant {name:?} ")));
+    let missing = summary.events.missing().zip(summary.events.missing_lines(summary.runs));
     let lines: Vec<String> =
-        summary.events.missing_lines(summary.runs).into_iter().filter(is_blind).collect();
+        missing.filter(|((invariant, _), _)| blind.contains(invariant)).map(|(_, line)| line).collect();
     Some(format!("{}\n  help: ask for events that must not occur with `View::unexpected`", lines.join("\n")))
 }
 
@@ -147,6 +161,7 @@ mod tests {
 
     #[test]
     fn what_cannot_happen_without_datagrams_is_no_gap() {
+        sim_runtime::declare_counters!(Datagrams: "datagrams sent", "datagrams lost in a burst");
         let mut coverage = Coverage::default();
         coverage.add("datagrams lost in a burst", 0);
         coverage.add("pauses", 0);

@@ -4,6 +4,7 @@
 use std::io::{self, Write};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
 
 use crate::isolation::is_repeat;
@@ -46,8 +47,11 @@ pub(crate) fn warn(test: &str, coverage: &Coverage) {
 
 /// The error of a probe is no failure, so one with a wrong port would go unnoticed. `sim-io` declares these counters in runs with probes.
 fn probes_warning(coverage: &Coverage) -> Option<String> {
-    let at_zero = coverage.iter().filter(|(_, count)| *count == 0);
-    let missing: Vec<_> = at_zero.filter_map(|(name, _)| name.strip_prefix("probing: ")).collect();
+    let missing = coverage.counters().filter_map(|counted| match counted {
+        (Counter::Probing(success), 0) => Some(success),
+        _ => None,
+    });
+    let missing: Vec<_> = missing.collect();
     (!missing.is_empty()).then(|| format!("warning: probes had no {}", missing.join(" and no ")))
 }
 

@@ -17,6 +17,10 @@ pub const WAKE_HOLD: Condition = Condition::new("wake hold");
 
 const _: () = assert!(BUCKET_NS > 50_000, "a held quantum ends within the next bucket");
 
+const HELD: &str = "wakes held";
+const HELD_LONG: &str = "wakes held for long";
+crate::declare_counters!(Nodes: HELD, HELD_LONG);
+
 /// Counts pairs of node and time bucket in which wakes were held back.
 #[derive(Debug, Default)]
 pub(crate) struct Holds {
@@ -26,7 +30,7 @@ pub(crate) struct Holds {
 
 impl Holds {
     pub(crate) fn coverage(&self, coverage: &mut Coverage) {
-        let counts = [("wakes held", self.short.get()), ("wakes held for long", self.long.get())];
+        let counts = [(HELD, self.short.get()), (HELD_LONG, self.long.get())];
         counts.iter().filter(|(_, count)| *count > 0).for_each(|(name, count)| coverage.add(name, *count));
     }
 }

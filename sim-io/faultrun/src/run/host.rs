@@ -6,11 +6,11 @@ use std::convert::Infallible;
 use std::future::pending;
 use std::time::Duration;
 
-use sim_cli::NOTE_COUNTER;
 use sim_io::net::Tcp;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{Category, NodeId, select};
 use sim_runtime::Handle;
+use sim_runtime::counter::Counter;
 use sim_runtime::verdict::NOTE;
 
 use super::launch::{error_text, on_host};
@@ -27,8 +27,8 @@ const SILENT_START: Duration = Duration::from_secs(2);
 const LISTEN_POLL: Duration = Duration::from_millis(10);
 
 /// The counter of a service's own exits that were no failure.
-pub(crate) fn exit_counter(service: &Service) -> String {
-    format!("{NOTE_COUNTER}{} exited by itself", service.name)
+pub(crate) fn exit_counter(service: &Service) -> &'static str {
+    Counter::Note(&format!("{} exited by itself", service.name)).interned()
 }
 
 /// The main task of a host. `exits` is its [`exit_counter`].

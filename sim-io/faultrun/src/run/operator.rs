@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use sim_cli::NOTE_COUNTER;
 use sim_io::time::timeout;
 use sim_io::{CustomFault, FaultName, NodeId};
+use sim_runtime::counter::Counter;
 use sim_runtime::{Handle, Owner};
 
 use super::launch::on_host;
@@ -45,7 +45,7 @@ fn command(cluster: &Arc<Cluster>, index: usize) -> CustomFault {
     const INSTANT: Duration = Duration::from_millis(1);
     let name: &'static str = cluster.test.operator[index].name.clone().leak();
     let [failed, succeeded] =
-        ["failed", "succeeded"].map(|end| &*format!("{NOTE_COUNTER}the command `{name}` {end}").leak());
+        ["failed", "succeeded"].map(|end| Counter::Note(&format!("the command `{name}` {end}")).interned());
     let fits = move |cluster: &Cluster, service| {
         cluster.test.operator[index].service.is_none_or(|own| own == service)
     };

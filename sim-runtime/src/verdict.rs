@@ -165,6 +165,8 @@ pub struct Findings {
     named: Vec<u64>,
     /// By fingerprint of the failure, where its check has measured it.
     harms: BTreeMap<u64, u64>,
+    /// Fingerprints of failures, with their [abridged evidence](Findings::abridged_evidence).
+    abridged: Vec<(u64, String)>,
     /// Of the next violation.
     measured: Option<u64>,
     /// A premise was broken in the current step.
@@ -214,6 +216,17 @@ impl Findings {
     /// What was looked at when that failure was found.
     pub fn compared(&self, failure: &Failure) -> Option<&Compared> {
         self.compared.get(&failure.fingerprint())
+    }
+
+    /// The evidence of a stuck run without the main task of the run, which always waits. For its story.
+    #[doc(hidden)]
+    pub fn abridged_evidence(&self, failure: &Failure) -> Option<&str> {
+        let wanted = failure.fingerprint();
+        self.abridged.iter().find(|(fingerprint, _)| *fingerprint == wanted).map(|(_, text)| text.as_str())
+    }
+
+    pub(crate) fn abridge_last(&mut self, evidence: String) {
+        self.abridged.extend(self.failures.last().map(|failure| (failure.fingerprint(), evidence)));
     }
 
     /// The failures after the first `known` were found by an invariant that asked for events of these names.

@@ -18,7 +18,7 @@ use std::fmt::{self, Write};
 use std::task::Waker;
 
 use crate::context;
-use crate::node::Owner;
+use crate::node::{NodeId, Owner};
 use crate::task::{TaskEntry, take_woken_outside};
 use crate::world::Core;
 
@@ -134,8 +134,18 @@ pub(crate) fn write_task(out: &mut dyn Write, task: Option<&TaskEntry>) -> fmt::
     write!(out, " of {node} (incarnation {incarnation}), spawned at {place}")
 }
 
-/// All tasks with their reasons to wait, oldest first. Only for a run that is over: it wakes futures.
-pub(crate) fn waiting_list(core: &Core) -> String {
+/// The name of the main task of a node, and of the run.
+pub(crate) const MAIN: &str = "main";
+
+/// The tasks with their reasons to wait, oldest first.
+pub(crate) struct WaitingList {
+    pub(crate) all: String,
+    /// Without the main task of the run, which always waits.
+    pub(crate) abridged: String,
+}
+
+/// Only for a run that is over: it wakes futures.
+pub(crate) fn waiting_list(core: &Core) -> WaitingList {
     let nested = nested_reasons(core);
     let mut tasks: Vec<(u64, u32, &str)> = {
         let executor = core.executor.borrow();
@@ -144,13 +154,19 @@ pub(crate) fn waiting_list(core: &Core) -> String {
     };
     tasks.sort_unstable();
     const SHOWN: usize = 40;
-    let shown = tasks.iter().take(SHOWN);
-    let mut lines: Vec<String> =
-        shown.map(|(_, id, waiting)| format!("{} waits for {waiting}", describe(core, *id))).collect();
-    if tasks.len() > SHOWN {
-        lines.push(format!("and {} more tasks", tasks.len() - SHOWN));
+    let (mut all, mut abridged) = (Vec::new(), Vec::new());
+    for (_, id, waiting) in tasks.iter().take(SHOWN) {
+        let line = format!("{} waits for {waiting}", describe(core, *id));
+        let task = &core.executor.borrow().tasks[*id as usize];
+        if (task.name, task.key, task.info.owner.node) != (MAIN, 0, NodeId::HOST) {
+            abridged.push(line.clone());
+        }
+        all.push(line);
     }
-    lines.join("; ")
+    let more = (tasks.len() > SHOWN).then(|| format!("and {} more tasks", tasks.len() - SHOWN));
+    all.extend(more.clone());
+    abridged.extend(more);
+    WaitingList { all: all.join("; "), abridged: abridged.join("; ") }
 }
 
 /// The latest nested wait of each task that has not ended. A future that is done or dropped wakes nobody.

@@ -15,6 +15,7 @@ use sim_runtime::event::{Event, Value};
 use sim_runtime::trace::Record;
 
 use super::frames::{self, Frame};
+use super::labels::Track;
 use crate::checks::{OPERATION_BEGINS, OPERATION_ENDS};
 
 /// How much an entry matters by itself, to a reader who wants to know how it came to the end.
@@ -193,7 +194,7 @@ pub trait Program {
 /// What an event begins or ends: a role, which it names in its field `role`, or an operation of a client, as
 /// [`crate::checks::linearizable`] reads it.
 pub fn span(event: &Event) -> Span {
-    let operation = || event.u64("operation").map(|number| format!("operation {number}"));
+    let operation = || event.u64("operation").map(|number| Track::Operation.numbered(number));
     match (event.name.as_str(), operation()) {
         (OPERATION_BEGINS, Ok(track)) => {
             let field = |name| event.text(name).unwrap_or_default();
@@ -201,7 +202,7 @@ pub fn span(event: &Event) -> Span {
         }
         (OPERATION_ENDS, Ok(track)) => Span::Ends(track),
         _ => match event.text("role") {
-            Ok(role) => Span::Begins("role".to_owned(), role.to_lowercase()),
+            Ok(role) => Span::Begins(Track::Role.name().to_owned(), role.to_lowercase()),
             Err(_) => Span::None,
         },
     }

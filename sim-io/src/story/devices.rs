@@ -11,6 +11,7 @@ use sim_runtime::trace::{Down, NodeDown, NodePaused, NodeUp, Record, TaskPanicke
 use super::connections::Connections;
 use super::description::{Description, Origin, Span, Weight};
 use super::files::Files;
+use super::labels::Track;
 use super::tape::Tape;
 use crate::nemesis::FaultKind;
 use crate::records as io;
@@ -76,7 +77,7 @@ impl<'a> Devices<'a> {
             }
             let causes = self.down.get(&record.node).copied().into_iter().chain(crashed.unwrap_or_default());
             let description = Description::new(weight, text).marked('^').after(causes);
-            let span = Span::Begins("life".to_owned(), format!("life {life}"));
+            let span = Span::Begins(Track::Life.name().to_owned(), format!("life {life}"));
             Some(Description { line: Some('│'), span, ..description })
         } else if let Some(NodeDown { how, fault }) = record.get() {
             self.down.insert(record.node, ordinal);
@@ -94,7 +95,11 @@ impl<'a> Devices<'a> {
             let origin = if how == Down::Exit { Origin::Device } else { Origin::Fault };
             let fault = self.faults.get(&fault).copied();
             let description = Description::new(Weight::Turn, text).marked('x').after(fault).by(origin);
-            Some(Description { line: Some(' '), span: Span::Ends("life".to_owned()), ..description })
+            Some(Description {
+                line: Some(' '),
+                span: Span::Ends(Track::Life.name().to_owned()),
+                ..description
+            })
         } else if let Some(NodePaused { paused }) = record.get() {
             let text = if paused { "paused" } else { "running again" };
             let (line, origin) = if paused { ('┆', Origin::Fault) } else { ('│', Origin::Device) };
@@ -130,7 +135,7 @@ impl<'a> Devices<'a> {
                     .collect();
                 format!("{} of{nodes}", name(id, kind))
             });
-            let span = Span::Begins(format!("fault {id}"), name(id, kind));
+            let span = Span::Begins(Track::Fault.numbered(id), name(id, kind));
             let description = Description::new(weight_of(kind), format!("fault: {text}")).marked('#');
             Some(Description { struck, span, ..description.by(Origin::Fault) })
         } else {
@@ -138,7 +143,7 @@ impl<'a> Devices<'a> {
             let began = self.faults.get(&id).copied();
             let description =
                 Description::new(weight_of(kind), format!("fault ends: {}", name(id, kind))).marked('#');
-            Some(Description { span: Span::Ends(format!("fault {id}")), ..description.after(began) })
+            Some(Description { span: Span::Ends(Track::Fault.numbered(id)), ..description.after(began) })
         }
     }
 

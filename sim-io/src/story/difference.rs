@@ -23,8 +23,8 @@ use sim_runtime::NodeId;
 use super::causal_slice::steps_back;
 use super::description::{Description, Origin, Weight};
 use super::entries::{Passage, TimelineEntries};
+use super::labels::Label;
 use super::proof::Proof;
-use super::{operations, output};
 
 /// Entries that are in one order: what a node does by itself, or sends to one other node.
 type Track = (NodeId, Option<NodeId>);
@@ -207,8 +207,10 @@ impl<'a> Comparison<'a> {
             (by, Some(to)) => format!("{} never sends {} {text}{again} (#{missing})", name(by), name(to)),
             // The name of an event need not be a verb.
             (by, None)
-                if ["events", output::LABEL, operations::LABEL]
-                    .contains(&self.entries[missing].description.label) =>
+                if matches!(
+                    self.entries[missing].description.known_label(),
+                    Some(Label::Event | Label::LogLine | Label::Operation)
+                ) =>
             {
                 format!("{} never reports \"{text}\"{again} (#{missing})", name(by))
             }

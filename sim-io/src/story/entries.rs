@@ -17,6 +17,7 @@ use super::description::{Description, Program, Seen, Weight, describe};
 use super::devices::{Devices, lost};
 use super::files::FileHistory;
 use super::frames::Frame;
+use super::labels::Label;
 use super::tape::Tape;
 use crate::net::Contents;
 use crate::records as io;
@@ -101,7 +102,7 @@ impl TimelineEntries {
             // The devices follow every record, also those for which the program has words.
             let usual = event.is_none().then(|| reader.devices.describe(ordinal, record));
             let mut description = program.describe(&seen).unwrap_or_else(|| {
-                let told = |event| Description::new(Weight::Scene, describe(event)).counted("events");
+                let told = |event| Description::new(Weight::Scene, describe(event)).labelled(Label::Event);
                 let mut usual = usual.or_else(|| event.map(told)).unwrap_or_default();
                 program.amend(&seen, &mut usual);
                 usual

@@ -14,6 +14,7 @@ use sim_runtime::words::counted;
 
 use super::description::{Description, Span, Weight};
 use super::devices::millis;
+use super::labels::Track;
 use super::tape::Tape;
 use crate::fs::{ChangedFile, DiskDetails, FileId, Name, PowerLossDetails};
 use crate::records as io;
@@ -232,7 +233,8 @@ impl<'a> Files<'a> {
         if let Some(io::FsyncStarted { file, done_ns }) = record.get() {
             self.file(node, file).syncing.push(ordinal);
             let text = format!("begins an fsync of {}, due at {}", self.path(node, file), millis(done_ns));
-            let span = Span::Begins(format!("fsync of file {file}"), "fsync".to_owned());
+            let span =
+                Span::Begins(Track::Fsync.numbered(format_args!("of file {file}")), "fsync".to_owned());
             return Some(Description { span, ..Description::new(Weight::Cause, text) });
         }
         let (file, has_synced, told) = if let Some(io::FsyncDone { file }) = record.get() {
@@ -260,7 +262,10 @@ impl<'a> Files<'a> {
         } else {
             state.failed = Some(ordinal);
         }
-        Some(Description { span: Span::Ends(format!("fsync of file {file}")), ..told.after(began) })
+        Some(Description {
+            span: Span::Ends(Track::Fsync.numbered(format_args!("of file {file}"))),
+            ..told.after(began)
+        })
     }
 
     /// The folder whose sync ends now. The record has only a hash of its path.

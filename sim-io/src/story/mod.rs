@@ -6,11 +6,13 @@
 //! |---|---|
 //! | [`tape`] | all records, events and messages of a run |
 //! | [`description`] | what a record says in words; what a program adds to that ([`Program`]) |
+//! | `labels` | the labels and tracks that stories interpret |
 //! | [`frames`] | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `resp`: those of Redis |
 //! | `plain` | the words for a program that says nothing of itself |
 //! | `output`, `operations` | the words for printed lines, and for operations of clients |
 //! | `devices`, `files`, `connections` | the words for what runtime, network, disks and nemesis record |
 //! | [`entries`] | records with words, what each follows from, and which message arrived when |
+//! | `evidence` | the text of a failure: its sentences, and the nodes and values that it names |
 //! | [`proof`] | the records that show a violation: the events that an invariant compared |
 //! | [`causal_slice`] | the causal past of the violation, as far as it fits |
 //! | [`removable`], [`necessity`], `difference` | a run without each of the faults, and what matters first in it |
@@ -31,6 +33,7 @@
 
 pub mod tape;
 pub mod description;
+mod labels;
 pub mod frames;
 mod resp;
 mod plain;
@@ -40,6 +43,7 @@ pub(crate) mod devices;
 mod files;
 mod connections;
 pub mod entries;
+mod evidence;
 pub mod proof;
 pub mod causal_slice;
 pub mod removable;

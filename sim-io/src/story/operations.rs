@@ -15,6 +15,7 @@ use sim_runtime::event::{Event, Value};
 
 use super::description::{Description, Span, Weight, without_middle};
 use super::entries::TimelineEntries;
+use super::labels::{Label, Track};
 use super::spans::{TimelineSpan, spans};
 use crate::checks::{OPERATION_BEGINS, OPERATION_ENDS};
 
@@ -23,9 +24,6 @@ pub const FAILED_MARK: char = '✗';
 /// The [mark](Description::mark) of the entry that ends an operation whose outcome is unknown.
 pub const UNKNOWN_MARK: char = '?';
 
-/// The label of the entries that end operations.
-pub(super) const LABEL: &str = "operations";
-const TRACK: &str = "operation";
 const LONGEST_VALUE: usize = 120;
 
 /// How an operation ended, in Jepsen's words.
@@ -70,7 +68,7 @@ pub(crate) struct TimedOperation {
 /// The operations that the entries tell of.
 pub(super) fn operation_spans(entries: &TimelineEntries) -> Vec<TimelineSpan> {
     let mut all = spans(entries);
-    all.retain(|span| span.track.starts_with(TRACK));
+    all.retain(|span| Track::Operation.has(&span.track));
     // The next operation of a client that has lost track of one does not end it.
     for span in &mut all {
         span.ends = span.ends.filter(|end| matches!(entries[*end].description.span, Span::Ends(_)));
@@ -119,7 +117,7 @@ impl TimedOperation {
         let is_name = |word: &&str| {
             word.starts_with(char::is_alphabetic) && !word.ends_with(':') && !word.contains('#')
         };
-        let word = self.name.split(' ').find(is_name).unwrap_or(TRACK);
+        let word = self.name.split(' ').find(is_name).unwrap_or(Track::Operation.name());
         word.split('(').next().unwrap_or(word)
     }
 }
@@ -147,7 +145,7 @@ impl OperationEvents {
             other => other.map(Value::to_string).unwrap_or_default(),
         };
         if matches!(event.name.as_str(), OPERATION_BEGINS | OPERATION_ENDS) {
-            let track = format!("{TRACK} {}", event.u64("operation").ok()?);
+            let track = Track::Operation.numbered(event.u64("operation").ok()?);
             if event.name == OPERATION_BEGINS {
                 return Some(self.begin(event, track, format!("{}:", text("key")), compact(&text("input"))));
             }
@@ -166,7 +164,8 @@ impl OperationEvents {
             _ => return None,
         };
         event.value("process").and(event.value("f")).ok()?;
-        let (track, value) = (format!("{TRACK} of process {}", text("process")), compact(&text("value")));
+        let track = Track::Operation.numbered(format_args!("of process {}", text("process")));
+        let value = compact(&text("value"));
         match completion {
             None => Some(self.begin(event, track, text("f"), value)),
             Some(completion) => self.end(event, track, completion, &value, &text("error")),
@@ -206,7 +205,8 @@ impl OperationEvents {
             format!("({})", without_middle(error, LONGEST_VALUE))
         };
         let text = joined([&function, input, "->", completion.name(), output, &error]);
-        let description = Description::new(Weight::Scene, text).marked(completion.mark()).counted(LABEL);
+        let description =
+            Description::new(Weight::Scene, text).marked(completion.mark()).labelled(Label::Operation);
         Some(Description { span: Span::Ends(track), ..description.after([record]) })
     }
 }

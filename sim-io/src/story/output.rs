@@ -8,9 +8,6 @@ use sim_runtime::event::{Event, Level};
 
 use super::description::without_middle;
 
-/// The label of the entries of printed lines, and of the events of downloaded packages.
-pub(super) const LABEL: &str = "log lines";
-
 const LONGEST: usize = 150;
 
 /// How alarming a line is.

@@ -16,8 +16,9 @@ use serde_json::{Value, json};
 use sim_runtime::NodeId;
 
 use super::account::Story;
-use super::description::{Origin, Span, Weight};
+use super::description::{Origin, Weight};
 use super::entries::{Passage, TimelineEntries, TimelineEntry};
+use super::labels::Track;
 use super::operations::TimedOperation;
 use super::proof::Proof;
 use super::spans::{TimelineSpan, spans};
@@ -63,11 +64,10 @@ fn plotted(operation: &TimedOperation) -> Value {
 /// `[time, node, life, text, kind, extent, causes, way]`, as the script reads it.
 fn record(ordinal: u64, entry: &TimelineEntry, told: &BTreeSet<u64>) -> Value {
     let TimelineEntry { time_ns, node, incarnation, description, passage } = entry;
-    let is_about = |what| matches!(&description.span, Span::Begins(track, _) | Span::Ends(track) if track.starts_with(what));
     let kind = match passage {
         Passage::Sent { .. } | Passage::Received { .. } => 1,
-        Passage::None if is_about("operation") => 2,
-        Passage::None if is_about("fault") || description.origin == Origin::Fault => 4,
+        Passage::None if description.span.is_on(Track::Operation) => 2,
+        Passage::None if description.span.is_on(Track::Fault) || description.origin == Origin::Fault => 4,
         Passage::None if description.origin == Origin::Device => 3,
         Passage::None => 0,
     };

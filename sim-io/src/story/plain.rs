@@ -12,6 +12,7 @@ use sim_runtime::trace::{NodeUp, TaskPanicked};
 
 use super::description::{Description, Program, Seen, Weight, describe, span};
 use super::frames::{self, Frame};
+use super::labels::Label;
 use super::operations::OperationEvents;
 use super::output;
 use crate::records as io;
@@ -64,13 +65,13 @@ impl Plain {
     fn event(&mut self, event: &Event) -> Description {
         if let Some(line) = output::line_of(event) {
             let text = format!("{}: {}", event.name, output::shortened(line));
-            return Description::new(Weight::Scene, text).counted(output::LABEL);
+            return Description::new(Weight::Scene, text).labelled(Label::LogLine);
         }
         self.operations.describe(event).unwrap_or_else(|| {
-            let label = if event.is_of_library { output::LABEL } else { "events" };
+            let label = if event.is_of_library { Label::LogLine } else { Label::Event };
             Description {
                 span: span(event),
-                ..Description::new(Weight::Scene, describe(event)).counted(label)
+                ..Description::new(Weight::Scene, describe(event)).labelled(label)
             }
         })
     }
@@ -122,7 +123,7 @@ impl Program for Plain {
                 let latest = self.latest.get(&node).copied();
                 let asked = self.arrived.remove(&(node, socket));
                 let before = latest.filter(|_| asked.is_some() && asked != latest);
-                let description = self.messages(seen).counted("messages");
+                let description = self.messages(seen).labelled(Label::Message);
                 Description { before, ..description.after(asked.or(latest)) }
             }
             (None, Some((socket, false))) => {

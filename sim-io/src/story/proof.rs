@@ -6,19 +6,21 @@
 //!             its evidence ──► events
 //! ```
 //!
-//! Not here: why the run came to that (`causal_slice.rs`, `necessity.rs`).
+//! Not here: reading the evidence (`evidence.rs`); why the run came to that (`causal_slice.rs`, `necessity.rs`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use sim_runtime::NodeId;
-use sim_runtime::event::{Event, Value};
+use sim_runtime::event::Event;
 use sim_runtime::verdict::{Category, Compared, Failure, Findings};
 
-use super::description::{Weight, without_middle};
+use super::description::Weight;
 use super::devices::millis;
 use super::entries::{Passage, TimelineEntries};
+use super::evidence::{self, crashed_node, has_value_of, named_nodes};
+use super::labels::Label;
 use super::necessity::Need;
-use super::operations::{self, operation_spans};
+use super::operations::operation_spans;
 use super::output::{self, Severity};
 use super::tape::Tape;
 
@@ -39,11 +41,6 @@ pub struct Proof {
 
 /// At most so many events are told as those that an invariant compared.
 const MOST_COMPARED: usize = 6;
-/// Longer evidence keeps its lines.
-const LONGEST_PARAGRAPH: usize = 300;
-/// The evidence of a crash or a stuck run quotes output and lists tasks. So many of its lines are told, in this length.
-const MOST_QUOTED: usize = 8;
-const LONGEST_QUOTED: usize = 290;
 
 impl Proof {
     /// What these records prove.
@@ -65,15 +62,16 @@ impl Proof {
         if roots.is_empty() {
             roots.extend(last_deed(failure, entries, tape, noticed));
         }
-        let mut sentences = evidence(failure, entries);
-        let label = |root: &u64| entries[*root].description.label;
-        let named = roots.iter().filter(|root| ![operations::LABEL, output::LABEL].contains(&label(root)));
+        let mut sentences = evidence::sentences(found, failure, entries);
+        let label = |root: &u64| entries[*root].description.known_label();
+        let named =
+            roots.iter().filter(|root| !matches!(label(root), Some(Label::Operation | Label::LogLine)));
         sentences.extend(named.map(|root| {
             format!("  {}, at {} (#{root})", entries.sentence(*root), millis(entries[*root].time_ns))
         }));
         let operations: Vec<String> = roots
             .iter()
-            .filter(|root| label(root) == operations::LABEL)
+            .filter(|root| label(root) == Some(Label::Operation))
             .map(|root| format!("#{root}"))
             .collect();
         sentences
@@ -89,75 +87,12 @@ impl Proof {
     }
 }
 
-/// The property and the evidence of a failure, as one sentence or as lines.
-fn evidence(failure: &Failure, entries: &TimelineEntries) -> Vec<String> {
-    let in_one_line = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
-    let is_simulators = failure.category == Category::Crash || failure.category.is_about_progress();
-    let text = if is_simulators { with_names(&failure.evidence, entries) } else { failure.evidence.clone() };
-    let mut lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
-    if failure.category == Category::Stuck && text.len() > LONGEST_PARAGRAPH {
-        // The first line lists the tasks that wait. The simulation's own always does.
-        let tasks = lines
-            .first()
-            .into_iter()
-            .flat_map(|line| line.split("; "))
-            .filter(|task| !task.starts_with("main of host "));
-        lines = tasks.chain(lines.iter().copied().skip(1)).collect();
-    }
-    let is_paragraph = text.len() <= LONGEST_PARAGRAPH || lines.len() <= 1;
-    let first = in_one_line(if is_paragraph { &text } else { lines.remove(0) });
-    let property = failure.property.to_uppercase();
-    if is_paragraph {
-        return vec![format!("{property}: {}.", first.trim_end_matches('.'))];
-    }
-    let mut sentences = vec![format!("{property}: {first}")];
-    if !is_simulators {
-        sentences.extend(lines.iter().map(|line| format!("  {}", line.trim_end())));
-        return sentences;
-    }
-    // The frames of a stack are indented further than other quoted lines.
-    let is_frame = |line: &str| {
-        line.strip_prefix("    ").unwrap_or(line).starts_with(['\t', ' '])
-            && !line.starts_with("  note: ")
-            && !line.starts_with("  help: ")
-    };
-    let mut places: Vec<usize> = (0..lines.len())
-        .filter(|place| failure.category != Category::Crash || !is_frame(lines[*place]))
-        .collect();
-    places.sort_by_key(|place| {
-        std::cmp::Reverse(output::severity(lines[*place].trim_start()) >= Severity::Error)
-    });
-    places.truncate(MOST_QUOTED);
-    places.sort_unstable();
-    let told = |place: &usize| {
-        format!(
-            "  {}",
-            without_middle(&in_one_line(&output::without_metadata(lines[*place].trim())), LONGEST_QUOTED)
-        )
-    };
-    sentences.extend(places.iter().map(told));
-    sentences.extend(
-        (lines.len() > places.len())
-            .then(|| format!("  ({} more lines are in the report)", lines.len() - places.len())),
-    );
-    sentences
-}
-
-/// The simulator's evidence begins with "n2 returned", whatever the program calls that node.
-fn with_names(evidence: &str, entries: &TimelineEntries) -> String {
-    let named = |(node, name): (&NodeId, &String)| {
-        Some(format!("{name} {}", evidence.strip_prefix(&format!("{node} "))?))
-    };
-    entries.names().iter().find_map(named).unwrap_or_else(|| evidence.to_owned())
-}
-
 /// The end of an operation tells its invocation too.
 fn ends_for_invocations(roots: &mut Vec<u64>, entries: &TimelineEntries, noticed: u64) {
     let operations = operation_spans(entries);
     let ends = operations.iter().filter_map(|operation| Some((operation.begins, operation.ends?)));
-    let ends: BTreeMap<u64, u64> = ends
-        .filter(|(_, end)| *end < noticed && entries[*end].description.label == operations::LABEL)
-        .collect();
+    let ends: BTreeMap<u64, u64> =
+        ends.filter(|(_, end)| *end < noticed && entries[*end].description.is(Label::Operation)).collect();
     let mut known = BTreeSet::new();
     *roots =
         roots.iter().map(|root| *ends.get(root).unwrap_or(root)).filter(|root| known.insert(*root)).collect();
@@ -179,10 +114,10 @@ fn last_deed(failure: &Failure, entries: &TimelineEntries, tape: &Tape, noticed:
     // What a run that is stuck did last is its last progress.
     let is_progress = |at: &u64| {
         failure.category == Category::Stuck
-            && ["events", operations::LABEL].contains(&entries[*at].description.label)
+            && matches!(entries[*at].description.known_label(), Some(Label::Event | Label::Operation))
     };
     let last = (0..noticed).rev().filter(fits).find(is_progress).or_else(|| (0..noticed).rev().find(fits))?;
-    if entries[last].description.label != output::LABEL {
+    if !entries[last].description.is(Label::LogLine) {
         return Some(last);
     }
     const AT_THE_END_NS: u64 = 100_000_000;
@@ -221,33 +156,4 @@ fn compared(failure: &Failure, by: &Compared, entries: &TimelineEntries, tape: &
         roots.extend(telling.filter(|_| !named.is_empty()).or(latest).map(|(at, _)| *at));
     }
     roots
-}
-
-fn words(text: &str) -> impl Iterator<Item = &str> {
-    text.split(|c: char| !c.is_alphanumeric() && c != '_' && c != '.').map(|word| word.trim_matches('.'))
-}
-
-fn named_nodes(evidence: &str, entries: &TimelineEntries) -> Vec<NodeId> {
-    let is_named = |(node, name): &(&NodeId, &String)| {
-        let is_name = |word: &str| word == *name || word == node.to_string();
-        // A host name may have a hyphen.
-        let hosts = evidence.split(|c: char| !c.is_alphanumeric() && !"_-".contains(c));
-        **node != NodeId::HOST && words(evidence).chain(hosts).any(is_name)
-    };
-    entries.names().iter().filter(is_named).map(|(node, _)| *node).collect()
-}
-
-/// The node with which the evidence of a crash begins. The output that it quotes may name others.
-pub(super) fn crashed_node(failure: &Failure, entries: &TimelineEntries) -> Option<NodeId> {
-    let first = failure.evidence.split(' ').next().filter(|_| failure.category == Category::Crash)?;
-    named_nodes(first, entries).pop()
-}
-
-/// Whether a field of the event stands in the evidence.
-fn has_value_of(event: &Event, evidence: &str) -> bool {
-    event.fields().iter().any(|(_, value)| match value {
-        Value::Bool(_) => false,
-        Value::Text(text) => !text.is_empty() && evidence.contains(text.as_str()),
-        number => words(evidence).any(|word| word == number.to_string()),
-    })
 }

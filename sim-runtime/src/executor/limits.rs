@@ -10,7 +10,7 @@ use crate::invariant::AtLimit;
 use crate::node::NodeId;
 use crate::task::TaskEntry;
 use crate::verdict::Category;
-use crate::wait_reasons::waiting_list;
+use crate::wait_reasons::{MAIN, WaitingList, waiting_list};
 use crate::words::without_numbers;
 use crate::world::{Core, World};
 
@@ -55,33 +55,30 @@ impl World {
 
     fn end_as_stuck(&self, property: &str, why: &str) {
         let core = &self.handle.core;
-        let mut evidence = waiting_list(core);
-        if !why.is_empty() {
-            evidence = format!("{why}; {evidence}");
-        }
+        let WaitingList { all, abridged } = waiting_list(core);
+        let why = if why.is_empty() { String::new() } else { format!("{why}; ") };
+        let mut devices = String::new();
         for device in self.handle.devices() {
             let mut held = String::new();
             device.describe(&mut held);
             if !held.is_empty() {
-                evidence = format!("{evidence}\n{held}");
+                devices = format!("{devices}\n{held}");
             }
         }
-        self.handle.fail(Category::Stuck, property, &kind_of_stuck(core), evidence);
+        self.handle.fail(Category::Stuck, property, &kind_of_stuck(core), format!("{why}{all}{devices}"));
+        core.findings.borrow_mut().abridge_last(format!("{why}{abridged}{devices}"));
         core.end();
     }
 
     #[cold]
     pub(super) fn end_as_livelock(&self) {
         let core = &self.handle.core;
-        let evidence = format!("tasks at the time: {}", waiting_list(core));
+        let evidence = format!("tasks at the time: {}", waiting_list(core).all);
         let shape = kind_of_livelock(core, self.instants);
         self.handle.fail(Category::Livelock, "too many steps while time hardly moves", &shape, evidence);
         core.end();
     }
 }
-
-/// The name of the main task of a node, and of the run.
-const MAIN: &str = "main";
 
 /// The state of the first node, in alphabetical order, that should have ended; of one that goes on only if all do. Without
 /// such nodes, the state of the main task of the run.

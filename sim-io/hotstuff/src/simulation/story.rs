@@ -106,8 +106,8 @@ impl Words {
         let Some(most) = lies.iter().map(|(_, receipts)| receipts.len()).max() else { return };
         lies.retain(|(_, receipts)| receipts.len() == most);
         lies.sort_by_key(|(_, receipts)| receipts.values().max());
-        // The sentences that name the roots are indented.
-        proof.sentences.retain(|sentence| !sentence.starts_with(' '));
+        // The sentences after the first are about the roots.
+        proof.sentences.truncate(1);
         proof.roots.clear();
         for ((client, text), receipts) in lies.into_iter().take(MOST_TOLD) {
             let (signers, client) = (self.list(receipts.keys()), self.name(*client));

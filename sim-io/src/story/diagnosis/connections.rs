@@ -11,8 +11,8 @@ use super::{Case, Diagnosis, HELPFUL, TELLING};
 use crate::records::Ended;
 use crate::story::connections::{CLIENT, Connection, SERVER};
 use crate::story::entries::Passage;
-use crate::story::operations;
-use crate::story::proof::crashed_node;
+use crate::story::evidence::crashed_node;
+use crate::story::labels::Label;
 
 /// So many broken connections are shown for each event of the violation.
 const MOST_BROKEN: usize = 2;
@@ -62,7 +62,7 @@ fn before_crash(case: &Case<'_>) -> Option<(NodeId, Range<u64>)> {
     let is_progress = |at: &u64| {
         let entry = &case.entries[*at];
         entry.node == node
-            && (["events", operations::LABEL].contains(&entry.description.label)
+            && (matches!(entry.description.known_label(), Some(Label::Event | Label::Operation))
                 || case.record(*at).get::<NodeUp>().is_some())
     };
     (case.failure.category == Category::Crash)

@@ -38,7 +38,7 @@ use super::causal_slice::{FEW_FAULTS, steps_back};
 use super::description::{Origin, Span, Weight};
 use super::devices::millis;
 use super::entries::{Passage, TimelineEntries};
-use super::operations;
+use super::labels::{Label, Track};
 use super::proof::Proof;
 use super::tape::Tape;
 use requests::Request;
@@ -96,9 +96,9 @@ impl Reruns {
         }
         let place = |at: u64| (entries[at].node, entries[at].time_ns);
         let lossy: BTreeSet<_> = entries.files.losses.keys().copied().map(place).collect();
-        let stops = entries
-            .iter()
-            .filter(|(_, entry)| matches!(&entry.description.span, Span::Ends(track) if track == "life"));
+        let stops = entries.iter().filter(
+            |(_, entry)| matches!(&entry.description.span, Span::Ends(track) if Track::Life.has(track)),
+        );
         self.lossless_stops.extend(stops.map(|(at, _)| place(at)).filter(|stop| !lossy.contains(stop)));
     }
 }
@@ -133,7 +133,7 @@ impl<'a> Case<'a> {
         let before = || entries.iter().take(end as usize).map(|(_, entry)| entry);
         let sent = before().filter(|entry| matches!(entry.passage, Passage::Sent { .. })).count();
         let reported =
-            before().filter(|entry| entry.node <= subject.last_server && entry.description.label == "events");
+            before().filter(|entry| entry.node <= subject.last_server && entry.description.is(Label::Event));
         let has_many_messages = sent > MANY_MESSAGES && !subject.reads_messages;
         Self {
             entries,
@@ -178,12 +178,12 @@ impl<'a> Case<'a> {
 
     fn hide_routine(&self, diagnosis: &mut Diagnosis) {
         let before = || self.entries.iter().take(self.end as usize);
-        let operations = before().filter(|(_, entry)| entry.description.label == operations::LABEL).count();
+        let operations = before().filter(|(_, entry)| entry.description.is(Label::Operation)).count();
         let steps = steps_back(self.entries, self.proof);
         let is_routine = |at: u64| {
             let entry = &self.entries[at];
             match entry.passage {
-                Passage::None if entry.description.label == operations::LABEL => operations > MANY_OPERATIONS,
+                Passage::None if entry.description.is(Label::Operation) => operations > MANY_OPERATIONS,
                 // Syncs, connections, and what a power loss kept.
                 Passage::None => {
                     diagnosis.is_opaque
@@ -201,13 +201,13 @@ impl<'a> Case<'a> {
         diagnosis.hidden.extend(routine);
         if diagnosis.is_opaque {
             let mut known = BTreeSet::new();
-            let events = before().filter(|(_, entry)| entry.description.label == "events");
+            let events = before().filter(|(_, entry)| entry.description.is(Label::Event));
             let repeated = events
                 .filter(|(_, entry)| !known.insert((entry.node, without_numbers(&entry.description.text))));
             diagnosis.hidden.extend(repeated.map(|(at, _)| at));
         }
         if operations <= MANY_OPERATIONS {
-            let all = before().filter(|(_, entry)| entry.description.label == operations::LABEL);
+            let all = before().filter(|(_, entry)| entry.description.is(Label::Operation));
             all.for_each(|(at, _)| diagnosis.choose(at, HELPFUL));
         }
     }

@@ -11,8 +11,9 @@ use sim_runtime::words::without_numbers;
 
 use super::{Case, Diagnosis, HELPFUL, MANY_LINES, Reruns, TELLING, losses};
 use crate::story::entries::TimelineEntries;
+use crate::story::labels::Label;
 use crate::story::operations::operation_spans;
-use crate::story::output::{LABEL, Severity, line_of, severity_of};
+use crate::story::output::{Severity, line_of, severity_of};
 use crate::story::tape::Tape;
 
 const MOST_SHOWN: usize = 7;
@@ -24,7 +25,8 @@ pub(super) fn log_lines(entries: &TimelineEntries, tape: &Tape, end: u64) -> Vec
     let clients = clients(entries);
     let readers = tape.events.iter().filter(|event| event.name == "stdin").map(|event| event.node);
     let readers: BTreeSet<NodeId> = readers.filter(|node| !clients.contains(node)).collect();
-    let is_log = |at: &u64| entries[*at].description.label == LABEL && !readers.contains(&entries[*at].node);
+    let is_log =
+        |at: &u64| entries[*at].description.is(Label::LogLine) && !readers.contains(&entries[*at].node);
     let is_repetition = |at: &u64| clients.contains(&entries[*at].node) && repeats_operation(tape, *at);
     (0..end).filter(is_log).filter(|at| !is_repetition(at)).collect()
 }
@@ -42,7 +44,7 @@ fn repeats_operation(tape: &Tape, at: u64) -> bool {
 }
 
 pub(super) fn patterns(entries: &TimelineEntries, end: u64) -> impl Iterator<Item = String> {
-    let lines = entries.iter().take(end as usize).filter(|(_, entry)| entry.description.label == LABEL);
+    let lines = entries.iter().take(end as usize).filter(|(_, entry)| entry.description.is(Label::LogLine));
     lines.map(|(_, entry)| without_numbers(&entry.description.text))
 }
 

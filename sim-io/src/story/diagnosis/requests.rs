@@ -11,11 +11,11 @@ use crate::records as io;
 use crate::story::description::{Origin, Weight};
 use crate::story::devices::millis;
 use crate::story::entries::{Passage, TimelineEntries};
+use crate::story::labels::{Label, Track};
 use crate::story::operations::{Completion, completion, operation_spans};
 use crate::story::proof::Proof;
 use crate::story::spans::spans;
 use crate::story::tape::Tape;
-use crate::story::{operations, output};
 
 /// What led to a root of the proof on its node. Numbers are records.
 #[derive(Clone, Debug)]
@@ -76,7 +76,7 @@ pub(super) fn behind(
         let operation = operations.iter().find(|operation| operation.ends == Some(root));
         let is_previous = |at: &u64| {
             let entry = &entries[*at];
-            let is_output = entry.description.label == output::LABEL;
+            let is_output = entry.description.is(Label::LogLine);
             entry.node == node && entry.description.weight >= Weight::Scene && !is_output
         };
         let mut from =
@@ -89,7 +89,7 @@ pub(super) fn behind(
         let value = value_of(text).to_owned();
         let is_success = match operation {
             Some(operation) => completion(entries, operation) == Completion::Ok,
-            None => entries[root].description.label == "events",
+            None => entries[root].description.is(Label::Event),
         };
         Request { root, during: from..root, answer, is_success, value }
     };
@@ -139,7 +139,7 @@ pub(super) fn choose(case: &Case<'_>, diagnosis: &mut Diagnosis) {
     let ends =
         answered.iter().enumerate().filter(|(at, _)| at + 1 < MOST_EXCHANGES || at + 1 == answered.len());
     for (_, (request, answer)) in ends {
-        let is_operation = case.entries[request.root].description.label == operations::LABEL;
+        let is_operation = case.entries[request.root].description.is(Label::Operation);
         // An operation says what its messages say.
         if !(is_operation && case.is_opaque()) {
             let messages = answer.asked.into_iter().chain([answer.sent]);
@@ -175,7 +175,7 @@ pub(super) fn choose(case: &Case<'_>, diagnosis: &mut Diagnosis) {
 pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
     const JUST_AFTER_NS: u64 = 100_000_000;
     let mut faults = spans(case.entries);
-    faults.retain(|span| span.track.starts_with("fault") && case.has_few_faults());
+    faults.retain(|span| Track::Fault.has(&span.track) && case.has_few_faults());
     faults.retain(|span| span.name != crate::simulation::PROBING.as_str());
     let observation = case.requests.iter().filter(|_| case.is_violation()).find_map(|request| {
         let Answer { server, asked, sent } = request.acknowledgement()?;

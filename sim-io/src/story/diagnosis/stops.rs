@@ -7,7 +7,7 @@ use super::{Case, Diagnosis, HELPFUL, NEEDED, TELLING};
 use crate::story::devices::millis;
 use crate::story::entries::Passage;
 use crate::story::files::ChangeKind;
-use crate::story::operations;
+use crate::story::labels::Label;
 
 /// The event of `sim-process` for a request to shut down.
 const SIGTERM: &str = "receives SIGTERM";
@@ -116,7 +116,7 @@ fn last_steps(case: &Case<'_>, kill: u64, diagnosis: &mut Diagnosis) -> Option<(
     let is_recent = |at: &u64| killed.time_ns - case.entries[*at].time_ns <= RECENT_NS;
     let is_to_client = |at: &u64| matches!(case.entries[*at].passage, Passage::Sent { to, .. } if to > case.subject.last_server);
     let is_answer =
-        |at: &u64| of_life(at) && is_to_client(at) && case.entries[*at].description.label == "messages";
+        |at: &u64| of_life(at) && is_to_client(at) && case.entries[*at].description.is(Label::Message);
     let mut steps = Vec::new();
     if let Some((at, change)) = change.filter(|(at, _)| is_recent(at)) {
         diagnosis.choose(*at, HELPFUL);
@@ -135,7 +135,7 @@ fn answered(case: &Case<'_>, answer: u64) -> String {
         let client = case.entries[*arrival].node;
         let own = (arrival + 1..case.end).filter(|at| case.entries[*at].node == client);
         let mut until_next_message = own.take_while(|at| case.entries[*at].passage == Passage::None);
-        until_next_message.find(|at| case.entries[*at].description.label == operations::LABEL)
+        until_next_message.find(|at| case.entries[*at].description.is(Label::Operation))
     };
     let end = match &case.entries[answer].passage {
         Passage::Sent { arrivals, .. } => arrivals.first().and_then(completes),

@@ -1,0 +1,109 @@
+//! Reads the evidence of a failure: as sentences, and for the nodes and values that it names.
+//!
+//! Any program can report a [`Failure`], and its evidence is free text, often with the output of a process. So this is a guess
+//! from conventions, and it only selects what a story shows.
+//!
+//! Not here: the records that prove a failure (`proof.rs`).
+
+use sim_runtime::NodeId;
+use sim_runtime::event::{Event, Value};
+use sim_runtime::verdict::{Category, Failure, Findings};
+
+use super::description::without_middle;
+use super::entries::TimelineEntries;
+use super::output::{self, Severity};
+
+/// Longer evidence keeps its lines.
+const LONGEST_PARAGRAPH: usize = 300;
+/// The evidence of a crash or a stuck run quotes output and lists tasks. So many of its lines are told, in this length.
+const MOST_QUOTED: usize = 8;
+const LONGEST_QUOTED: usize = 290;
+
+/// The property and the evidence of a failure, as one sentence or as lines.
+pub(super) fn sentences(found: &Findings, failure: &Failure, entries: &TimelineEntries) -> Vec<String> {
+    let in_one_line = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let is_simulators = failure.category == Category::Crash || failure.category.is_about_progress();
+    let text = if is_simulators { with_names(&failure.evidence, entries) } else { failure.evidence.clone() };
+    let mut lines: Vec<&str> = text.lines().collect();
+    let abridged = found.abridged_evidence(failure).map(|abridged| with_names(abridged, entries));
+    if failure.category == Category::Stuck && text.len() > LONGEST_PARAGRAPH {
+        // The first line is long: each of its clauses gets a line.
+        let mut all = abridged.as_ref().unwrap_or(&text).lines();
+        lines = all.next().unwrap_or_default().split("; ").chain(all).collect();
+    }
+    lines.retain(|line| !line.trim().is_empty());
+    let is_paragraph = text.len() <= LONGEST_PARAGRAPH || lines.len() <= 1;
+    let first = in_one_line(if is_paragraph { &text } else { lines.remove(0) });
+    let property = failure.property.to_uppercase();
+    if is_paragraph {
+        return vec![format!("{property}: {}.", first.trim_end_matches('.'))];
+    }
+    let mut sentences = vec![format!("{property}: {first}")];
+    if !is_simulators {
+        sentences.extend(lines.iter().map(|line| format!("  {}", line.trim_end())));
+        return sentences;
+    }
+    // The frames of a stack are indented further than other quoted lines.
+    let is_frame = |line: &str| {
+        line.strip_prefix("    ").unwrap_or(line).starts_with(['\t', ' '])
+            && !line.starts_with("  note: ")
+            && !line.starts_with("  help: ")
+    };
+    let mut places: Vec<usize> = (0..lines.len())
+        .filter(|place| failure.category != Category::Crash || !is_frame(lines[*place]))
+        .collect();
+    places.sort_by_key(|place| {
+        std::cmp::Reverse(output::severity(lines[*place].trim_start()) >= Severity::Error)
+    });
+    places.truncate(MOST_QUOTED);
+    places.sort_unstable();
+    let told = |place: &usize| {
+        format!(
+            "  {}",
+            without_middle(&in_one_line(&output::without_metadata(lines[*place].trim())), LONGEST_QUOTED)
+        )
+    };
+    sentences.extend(places.iter().map(told));
+    sentences.extend(
+        (lines.len() > places.len())
+            .then(|| format!("  ({} more lines are in the report)", lines.len() - places.len())),
+    );
+    sentences
+}
+
+/// Evidence such as "n2 returned ..", with the program's name for that node.
+fn with_names(evidence: &str, entries: &TimelineEntries) -> String {
+    let named = |(node, name): (&NodeId, &String)| {
+        Some(format!("{name} {}", evidence.strip_prefix(&format!("{node} "))?))
+    };
+    entries.names().iter().find_map(named).unwrap_or_else(|| evidence.to_owned())
+}
+
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_alphanumeric() && c != '_' && c != '.').map(|word| word.trim_matches('.'))
+}
+
+pub(super) fn named_nodes(evidence: &str, entries: &TimelineEntries) -> Vec<NodeId> {
+    let is_named = |(node, name): &(&NodeId, &String)| {
+        let is_name = |word: &str| word == *name || word == node.to_string();
+        // A host name may have a hyphen.
+        let hosts = evidence.split(|c: char| !c.is_alphanumeric() && !"_-".contains(c));
+        **node != NodeId::HOST && words(evidence).chain(hosts).any(is_name)
+    };
+    entries.names().iter().filter(is_named).map(|(node, _)| *node).collect()
+}
+
+/// The node with which the evidence of a crash begins. The output that it quotes may name others.
+pub(super) fn crashed_node(failure: &Failure, entries: &TimelineEntries) -> Option<NodeId> {
+    let first = failure.evidence.split(' ').next().filter(|_| failure.category == Category::Crash)?;
+    named_nodes(first, entries).pop()
+}
+
+/// Whether a field of the event stands in the evidence.
+pub(super) fn has_value_of(event: &Event, evidence: &str) -> bool {
+    event.fields().iter().any(|(_, value)| match value {
+        Value::Bool(_) => false,
+        Value::Text(text) => !text.is_empty() && evidence.contains(text.as_str()),
+        number => words(evidence).any(|word| word == number.to_string()),
+    })
+}

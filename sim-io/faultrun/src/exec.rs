@@ -109,12 +109,12 @@ impl ExecArgs {
         Ok(match ended.get().expect("a run without a failure has ended") {
             Ok(Ok(())) => 0,
             Ok(Err(error)) => {
-                let text = explained(error, "add `--reads PATH`");
+                let explanation = explained(error, "add `--reads PATH`");
                 match error.status() {
                     // As a shell reports a signal.
-                    Some(129..) => complain(&text),
-                    Some(_) => complain(text.split_once('\n').map_or("", |(_, notes)| notes)),
-                    None => complain(&format!("error: {text}")),
+                    Some(129..) => complain(&explanation.to_string()),
+                    Some(_) => complain(&explanation.details()),
+                    None => complain(&format!("error: {explanation}")),
                 }
                 error.status().unwrap_or(FAILED)
             }

@@ -28,6 +28,7 @@
 //! | `abi` | the types of Linux's interface |
 //! | `input` | lines that a process reads |
 //! | `output` | printed lines as events |
+//! | `explanation` | the parts of the error of a program |
 //! | `other_systems` | the same interface for systems on which node processes cannot run |
 //!
 //! The simulator's own interfaces (`sim_io::net`, `sim_io::time`, [`Run::shared`]) do not work in a node process: calls panic, or
@@ -57,6 +58,8 @@ mod abi;
 mod input;
 #[cfg(supported)]
 mod output;
+mod explanation;
+pub use explanation::{Explanation, HiddenFiles};
 #[cfg(supported)]
 pub use objects::stdio::Stdin;
 #[cfg(supported)]

@@ -8,6 +8,8 @@ use std::task::{Context, Poll};
 
 use sim_io::simulation::Outcome;
 
+use crate::Explanation;
+
 /// On Linux with glibc: runs `main` as the main function of a process. Here it fails.
 pub fn process<T: Outcome>(main: impl FnOnce() -> T + 'static) -> Process {
     drop(main);
@@ -160,6 +162,12 @@ impl ProcessError {
     /// On Linux with glibc: the exit status.
     pub fn status(&self) -> Option<u8> {
         None
+    }
+
+    /// Its text, in parts.
+    #[doc(hidden)]
+    pub fn explanation(&self) -> Explanation {
+        Explanation::new(self.to_string())
     }
 }
 

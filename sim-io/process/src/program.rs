@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use sim_io::simulation::Outcome;
 
+use crate::explanation::Explanation;
 use crate::input::Input;
 use crate::machine::timing::{MAX_PROCESSORS, TimingOptions};
 use crate::machine::{Launch, Machine};
@@ -333,13 +334,13 @@ impl fmt::Debug for Process {
 
 /// A node process failed: it returned an error, exited with a status other than 0, or was killed by a signal.
 pub struct ProcessError {
-    text: String,
+    explanation: Box<Explanation>,
     status: Option<u8>,
 }
 
 impl ProcessError {
     fn new(text: String) -> Self {
-        Self { text, status: None }
+        Self { explanation: Box::new(Explanation::new(text)), status: None }
     }
 
     /// The exit status, or 128 plus the number of the signal that killed the program. `None` if it did not start, or its main
@@ -347,17 +348,23 @@ impl ProcessError {
     pub fn status(&self) -> Option<u8> {
         self.status
     }
+
+    /// Its text, in parts.
+    #[doc(hidden)]
+    pub fn explanation(&self) -> Explanation {
+        (*self.explanation).clone()
+    }
 }
 
 impl fmt::Debug for ProcessError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
+        fmt::Display::fmt(&self.explanation, f)
     }
 }
 
 impl fmt::Display for ProcessError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
+        fmt::Display::fmt(&self.explanation, f)
     }
 }
 
@@ -376,7 +383,9 @@ impl Future for Process {
                 return self.poll(cx);
             }
         };
-        running.poll(cx).map_err(|text| ProcessError { text, status: running.status })
+        running
+            .poll(cx)
+            .map_err(|error| ProcessError { explanation: Box::new(error), status: running.status })
     }
 }
 

@@ -7,6 +7,9 @@ use super::problem::{Problem, Result, suggestion};
 use super::variables::{Environment, Variables};
 use super::yaml::{Content, Node};
 
+/// The key of the whole file in messages.
+const ROOT: &str = "the file";
+
 const LONGEST: Duration = Duration::from_secs(3_600);
 
 /// A value with the key that it stands under.
@@ -35,7 +38,7 @@ impl<'a> Fields<'a> {
 
 impl<'a> Value<'a> {
     pub(super) fn root(node: &'a Node, variables: &'a Variables) -> Self {
-        Self { key: "the file", line: node.line, node, variables }
+        Self { key: ROOT, line: node.line, node, variables }
     }
 
     pub(super) fn is_null(self) -> bool {
@@ -101,8 +104,8 @@ impl<'a> Value<'a> {
     }
 
     pub(super) fn unknown_key(self, entry: Self, known: &[&str]) -> Problem {
-        let cause =
-            format!("unknown key `{}` in `{}`", entry.key, self.key).replace("`the file`", "the file");
+        let parent = if self.key == ROOT { ROOT.to_owned() } else { format!("`{}`", self.key) };
+        let cause = format!("unknown key `{}` in {parent}", entry.key);
         Problem::new(entry.line, cause, suggestion(entry.key, known.iter().copied()))
     }
 

@@ -17,7 +17,7 @@ use sim_runtime::{Handle, Owner};
 use super::deadlines::give_up;
 use super::launch::{error_text, on_client};
 use super::probes::{Access, Request, Requests};
-use super::session::{Outcome, Session};
+use super::session::{Outcome, Session, Silence};
 use super::state::{Context, Mode, Stage};
 use crate::pace;
 use crate::workload::{Operation, Slot, Workload};
@@ -74,7 +74,7 @@ async fn set_up(context: &Context, me: &Node) {
     while let Some(setup) = &context.cluster.test.setup
         && let Err(error) = on_client(&context.cluster, me.id, setup).await
     {
-        context.change(|state| state.setup_error = Some(error_text(&error)));
+        context.change(|state| state.setup_error = Some(error_text(&error).to_string()));
         sleep(SETUP_RETRY).await;
     }
     context.change(|state| state.is_set_up = true);
@@ -289,22 +289,26 @@ impl Driver<'_> {
             outcome => outcome,
         };
         let (kind, reason) = match &outcome {
-            Outcome::Ok(_) => ("ok", ""),
-            Outcome::Fail(reason) => ("fail", reason.as_str()),
-            Outcome::Info(reason) => ("info", reason.as_str()),
+            Outcome::Ok(_) => ("ok", String::new()),
+            Outcome::Fail(reason) => ("fail", reason.clone()),
+            Outcome::Info(reason) => ("info", reason.clone()),
+            Outcome::Unanswered(silence) => ("info", silence.in_full()),
         };
         let trouble = format!("`{}` ends as {kind}: {reason}", operation.request())
             .trim_end_matches([':', ' '])
             .to_owned();
-        self.context.change_client(self.me.id, |client| client.trouble = (kind != "ok").then_some(trouble));
-        // The rest is output of the client, which its log has.
-        let reason =
-            reason.split("; it printed").next().and_then(|text| text.lines().next()).unwrap_or_default();
+        self.context.change_client(self.me.id, |client| {
+            client.trouble = (!matches!(outcome, Outcome::Ok(_))).then_some(trouble);
+            client.has_timed_out = matches!(outcome, Outcome::Unanswered(Silence::TimedOut(_)));
+        });
+        let reason = reason.lines().next().unwrap_or_default();
         match (&outcome, invocation) {
             (_, None) => {}
             (Outcome::Ok(result), Some(invocation)) => invocation.ok(result),
             (Outcome::Fail(_), Some(invocation)) => invocation.fail(reason),
             (Outcome::Info(_), Some(invocation)) => invocation.info(reason),
+            // The log of the client has its output.
+            (Outcome::Unanswered(silence), Some(invocation)) => invocation.info(&silence.in_brief()),
         }
         if let Outcome::Ok(result) = outcome { Some(result) } else { None }
     }

@@ -7,7 +7,7 @@ use sim_io::{Category, NodeId, Phase, spawn};
 use sim_runtime::Handle;
 use sim_runtime::verdict::NOTE;
 
-use super::state::{Context, Stage, State};
+use super::state::{ClientState, Context, Stage, State};
 use crate::pace;
 
 /// A run is idle if fewer than one in so many writes were acknowledged.
@@ -119,9 +119,11 @@ fn obstacle(context: &Context, state: &State) -> (String, String) {
     }
     let what =
         if stage == Stage::Reading { "no write is acknowledged" } else { "a server does not answer reads" };
-    let trouble =
-        state.clients.get(&client).and_then(|client| client.trouble.as_deref()).unwrap_or("no answer yet");
-    let is_silent = stage == Stage::Working && trouble.contains("no answer");
+    let (trouble, has_no_answer) = match state.clients.get(&client) {
+        Some(ClientState { trouble: Some(trouble), has_timed_out, .. }) => (trouble.as_str(), *has_timed_out),
+        _ => ("no answer yet", true),
+    };
+    let is_silent = stage == Stage::Working && has_no_answer;
     let help = if is_silent {
         format!("{NOTE}a client must print each answer as one line, and flush it")
     } else {

@@ -9,11 +9,12 @@ use std::time::Duration;
 use sim_io::net::Tcp;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{Category, NodeId, select};
+use sim_process::Explanation;
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 use sim_runtime::verdict::NOTE;
 
-use super::launch::{error_text, on_host};
+use super::launch::{error_text, exit_without_error, on_host};
 use super::state::{Context, HostState, State};
 use crate::cluster::{Condition, HealthCheck, Host, Restart, Service};
 
@@ -59,7 +60,7 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
             Restart::Never => false,
         };
         match (error, restarts_it) {
-            (Some(error), false) => return fail(&context, host, was_healthy, &error),
+            (Some(error), false) => return fail(&context, host, was_healthy, error),
             (None, false) => {
                 if context.read(|state| state.ready_ns.is_some()) {
                     Handle::current().count(exits, 1);
@@ -67,8 +68,8 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
                 return context.change_host(node, |state| state.has_completed = true);
             }
             (error, true) => {
-                let error = error.unwrap_or_else(|| "exit status 0".to_owned());
-                tracing::warn!(status = error.split([';', '\n']).next(), "exits by itself, and is restarted");
+                let error = error.unwrap_or_else(exit_without_error);
+                tracing::warn!(status = error.summary.as_str(), "exits by itself, and is restarted");
                 Handle::current().count(exits, 1);
                 context.change_host(node, |state| state.trouble = Some(format!("it exits with {error}")));
             }
@@ -143,7 +144,7 @@ async fn pass_check(context: &Context, host: &Host, check: &HealthCheck) {
 }
 
 /// The run ends, since the cluster cannot become whole again.
-fn fail(context: &Context, host: &Host, was_healthy: bool, error: &str) {
+fn fail(context: &Context, host: &Host, was_healthy: bool, mut error: Explanation) {
     let world = Handle::current();
     let has_served = context.read(|state| state.ready_ns.is_some());
     let (property, verb) = match (was_healthy, world.incarnation(host.node) > 1) {
@@ -154,10 +155,10 @@ fn fail(context: &Context, host: &Host, was_healthy: bool, error: &str) {
     // A program that has served before does not lack a hidden file.
     let has_same_needs =
         context.change_host(host.node, |state| state.was_healthy && state.upgraded_from.is_none());
-    let hidden =
-        error.split_once(&format!("{NOTE}the node looked for")).filter(|_| has_same_needs && !was_healthy);
-    let error = hidden.map_or(error, |(before, _)| before);
-    let shape = format!("{}: {}", context.cluster.service_of(host).name, cause(error));
+    if has_same_needs && !was_healthy {
+        error.hidden_files = None;
+    }
+    let shape = format!("{}: {}", context.cluster.service_of(host).name, cause(&error.to_string()));
     let help = if was_healthy {
         format!("{NOTE}if this exit is intended, set `restart: on-failure`")
     } else {

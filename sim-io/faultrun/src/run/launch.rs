@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use sim_io::NodeId;
-use sim_process::{HOME, Process, ProcessError};
+use sim_process::{Explanation, HOME, Process, ProcessError};
 use sim_runtime::Handle;
 use sim_runtime::rng::Stream;
 
@@ -81,16 +81,21 @@ pub(super) fn on_client(cluster: &Cluster, client: NodeId, words: &[String]) -> 
     process(cluster, client, words, &cluster.test.environment, Path::new(CLUSTER_FOLDER))
 }
 
-/// The text of an error, with its advice on Rust's builder replaced by `advice`, in which `PATH` stands for the file.
-pub(crate) fn explained(error: &ProcessError, advice: &str) -> String {
-    let text = error.to_string();
-    match text.rsplit_once("add `.reads(\"") {
-        Some((before, path)) => format!("{before}{}", advice.replace("PATH", path.trim_end_matches("\")`"))),
-        None => text,
+/// An error, with its advice on Rust's builder replaced by `advice`, in which `PATH` stands for the file.
+pub(crate) fn explained(error: &ProcessError, advice: &str) -> Explanation {
+    let mut explanation = error.explanation();
+    if let Some(files) = &mut explanation.hidden_files {
+        files.advice = advice.replace("PATH", &files.first.to_string_lossy());
     }
+    explanation
 }
 
-/// The text of an error, for the user of a cluster file.
-pub(crate) fn error_text(error: &ProcessError) -> String {
+/// An error, for the user of a cluster file.
+pub(crate) fn error_text(error: &ProcessError) -> Explanation {
     explained(error, "add `reads: [PATH]` to `x-faultrun`, or copy it with `volumes`")
+}
+
+/// The end of a program that should have gone on.
+pub(super) fn exit_without_error() -> Explanation {
+    Explanation::new("exit status 0".to_owned())
 }

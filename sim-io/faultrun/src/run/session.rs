@@ -12,10 +12,10 @@ use serde_json::Value;
 use sim_io::sync::mpsc::{Receiver, bounded};
 use sim_io::time::sleep;
 use sim_io::{Category, NodeId, select};
-use sim_process::{Process, Stdin};
+use sim_process::{Explanation, Process, Stdin};
 
 use super::deadlines::give_up;
-use super::launch::{error_text, on_client};
+use super::launch::{error_text, exit_without_error, on_client};
 use crate::cluster::Cluster;
 use crate::workload::{Operation, Workload};
 
@@ -43,6 +43,33 @@ pub(super) enum Outcome {
     Ok(Value),
     Fail(String),
     Info(String),
+    /// Its result is unknown, as with `Info`.
+    Unanswered(Silence),
+}
+
+/// Why a request has no answer.
+pub(super) enum Silence {
+    Closed,
+    Ended(Explanation),
+    TimedOut(Duration),
+}
+
+impl Silence {
+    /// With the output of the client.
+    pub(super) fn in_full(&self) -> String {
+        match self {
+            Self::Ended(error) => format!("the client ended with {error}"),
+            _ => self.in_brief(),
+        }
+    }
+
+    pub(super) fn in_brief(&self) -> String {
+        match self {
+            Self::Closed => "the client closed its output".to_owned(),
+            Self::Ended(error) => format!("the client ended with {}", error.summary),
+            Self::TimedOut(limit) => format!("no answer within {limit:?}"),
+        }
+    }
 }
 
 #[derive(Deserialize)]
@@ -137,17 +164,17 @@ impl Session {
         }
         program.stdin.write(format!("{request}\n").as_bytes());
         let (line, goes_on) = select! {
-            line = program.answers.recv() => (line.ok_or_else(|| "the client closed its output".to_owned()), true),
+            line = program.answers.recv() => (line.ok_or(Silence::Closed), true),
             ended = &mut program.process => {
-                let status = ended.err().map_or("exit status 0".to_owned(), |error| error_text(&error));
-                (program.answers.try_recv().ok_or(format!("the client ended with {status}")), false)
+                let error = ended.err().map_or_else(exit_without_error, |error| error_text(&error));
+                (program.answers.try_recv().ok_or(Silence::Ended(error)), false)
             },
-            () = sleep(limit) => (Err(format!("no answer within {limit:?}")), false),
+            () = sleep(limit) => (Err(Silence::TimedOut(limit)), false),
         };
         self.unanswered = if line.is_ok() { 0 } else { self.unanswered.saturating_add(1) };
         let line = match line {
             Ok(line) => line,
-            Err(reason) => return Outcome::Info(reason),
+            Err(silence) => return Outcome::Unanswered(silence),
         };
         self.program = goes_on.then_some(program);
         match self.outcome(operation, &line) {

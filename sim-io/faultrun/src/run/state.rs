@@ -76,6 +76,8 @@ pub(crate) struct ClientState {
     pub(crate) operations: u64,
     /// The result of its last operation, unless that was `ok`.
     pub(crate) trouble: Option<String>,
+    /// Its last operation had no answer in time.
+    pub(crate) has_timed_out: bool,
 }
 
 #[derive(Default)]

@@ -10,6 +10,7 @@ use sim_runtime::{Handle, NodeId};
 
 use super::{Ended, Launch, Machine, Thread};
 use crate::abi::Signal;
+use crate::explanation::{Explanation, HiddenFiles};
 use crate::output::Stream;
 
 /// How many of the last lines of a stream are shown, and how many earlier ones that report an error.
@@ -34,32 +35,38 @@ const OPTIONAL_FILES: [&str; 10] = [
 ];
 
 /// The error of a program that has ended; `None` if it has succeeded.
-pub(crate) fn error_of(ended: &Ended, machine: &Machine, launch: &Launch) -> Option<String> {
-    let mut text = match ended {
+pub(crate) fn error_of(ended: &Ended, machine: &Machine, launch: &Launch) -> Option<Explanation> {
+    let mut error = Explanation::new(match ended {
         Ended::Returned(None) | Ended::Exited(0) => return None,
         Ended::Returned(Some(error)) => error.clone(),
         Ended::Exited(status) => format!("exit status {status}"),
         Ended::Killed(signal) => format!("signal {signal} ({})", Signal(*signal)),
-    };
+    });
     let output = launch.output.borrow();
     for (stream, name) in [(Stream::Stderr, "stderr"), (Stream::Stdout, "stdout")] {
         let recent = output.recent(stream);
         let (earlier, last) = recent.split_at(recent.len().saturating_sub(LAST_LINES));
         if stream == Stream::Stderr && !last.is_empty() && !matches!(ended, Ended::Returned(_)) {
-            text += &format!("; it printed:\n{}", last.join("\n"));
+            error.printed = Some(last.join("\n"));
         } else {
-            text += &quoted(&format!("{name} ended with"), last);
+            error.notes += &quoted(&format!("{name} ended with"), last);
         }
         let errors: Vec<_> = earlier.iter().copied().filter(|line| reports_an_error(line)).collect();
-        text += &quoted(&format!("earlier on {name}"), &errors[errors.len().saturating_sub(ERROR_LINES)..]);
+        error.notes +=
+            &quoted(&format!("earlier on {name}"), &errors[errors.len().saturating_sub(ERROR_LINES)..]);
     }
-    let notes = notes(machine, &text);
-    Some(text + &notes)
+    error.hidden_files = hidden_files(machine, &error.to_string());
+    error.notes += &refused_calls(Handle::current().owner().node);
+    Some(error)
 }
 
 /// Notes on what the simulation has denied the current node, for a failure with this `text`.
 pub(crate) fn notes(machine: &Machine, text: &str) -> String {
-    refused_calls(Handle::current().owner().node) + &hidden_files(machine, text)
+    denied(Handle::current().owner().node, machine, text)
+}
+
+fn denied(node: NodeId, machine: &Machine, text: &str) -> String {
+    refused_calls(node) + &hidden_files(machine, text).map(|files| files.to_string()).unwrap_or_default()
 }
 
 /// For a run that is stuck: the calls in which the threads of a node wait, and what the node was denied.
@@ -71,7 +78,7 @@ pub(super) fn state(node: NodeId, machine: &Machine) -> Option<String> {
     let waits: BTreeSet<_> = machine.threads.borrow().values().map(|thread| wait(thread)).collect();
     let more = if waits.len() > SHOWN_THREADS { ", ..." } else { "" };
     let waits: Vec<_> = waits.into_iter().take(SHOWN_THREADS).collect();
-    let notes = refused_calls(node) + &hidden_files(machine, "");
+    let notes = denied(node, machine, "");
     (!waits.is_empty()).then(|| format!("threads of {node}: {}{more}{notes}", waits.join(", ")))
 }
 
@@ -98,7 +105,7 @@ fn refused_calls(node: NodeId) -> String {
 }
 
 /// The hidden files that `text` names, or else the last ones that the node looked for.
-fn hidden_files(machine: &Machine, text: &str) -> String {
+fn hidden_files(machine: &Machine, text: &str) -> Option<HiddenFiles> {
     let mut files = machine.files.real.hidden();
     // A path that was only examined is often one of a search.
     files.sort_by_key(|file| file.was_opened);
@@ -110,14 +117,9 @@ fn hidden_files(machine: &Machine, text: &str) -> String {
             !OPTIONAL_FILES.iter().any(|optional| path.to_string_lossy().starts_with(optional))
         });
     }
-    let Some(first) = paths.first() else { return String::new() };
+    let first = paths.first()?.clone();
     let names: Vec<_> = paths.iter().take(SHOWN_FILES).map(|path| path.to_string_lossy()).collect();
-    format!(
-        "{NOTE}the node looked for real files that it cannot see: {}\n  help: {} exists outside the simulation: to let the node \
-         read it, add `.reads({first:?})`",
-        names.join(", "),
-        first.display()
-    )
+    Some(HiddenFiles { names: names.join(", "), advice: format!("add `.reads({first:?})`"), first })
 }
 
 /// By its path, or by a file name that is no plain word.

@@ -7,6 +7,7 @@ use sim_runtime::external::ExternalProgram;
 
 use super::scheduler::Running;
 use crate::abi::{Pid, SigInfo, Signal};
+use crate::explanation::Explanation;
 use crate::machine::{Ended, diagnosis};
 
 /// A program with the part that a service manager plays for it.
@@ -26,7 +27,7 @@ impl Supervised {
 
     /// Runs the program, and returns its error. A server that ends on request takes its node down instead, as a kill does: the code
     /// that awaits it must not take it for finished.
-    pub(crate) fn poll(&mut self, cx: &Context<'_>) -> Poll<Result<(), String>> {
+    pub(crate) fn poll(&mut self, cx: &Context<'_>) -> Poll<Result<(), Explanation>> {
         let Some(running) = &mut self.running else { return Poll::Pending };
         let launch = running.launch.clone();
         if !self.is_terminating

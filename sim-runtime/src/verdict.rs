@@ -125,6 +125,10 @@ pub struct Failure {
 #[doc(hidden)]
 pub const NOTE: &str = "\n  note: ";
 
+/// The property of a run in which a thread outside the simulation woke a task.
+#[doc(hidden)]
+pub const FOREIGN_WAKE: &str = "foreign wake";
+
 pub(crate) fn without_notes(evidence: &str) -> &str {
     evidence.split_once(NOTE).map_or(evidence, |(before, _)| before)
 }

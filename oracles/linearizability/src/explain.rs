@@ -100,17 +100,13 @@ pub fn conditions<K: PartialEq, S: Spec>(
         let (from, until) =
             if is_forced { (operation.invoked, explainer.shown_at(id)) } else { explainer.room(order, *at) };
         let when = match until {
-            Some(until) => format!("between {} and {}", bare(&at_time(from)), bare(&at_time(until))),
-            None => format!("after {}", bare(&at_time(from))),
+            Some(until) => format!("between {} and {}", time(from), time(until)),
+            None => format!("after {}", time(from)),
         };
         let how = if is_forced { "linearizable only if" } else { "in the order found," };
         format!("{how} unknown {}{id}{argument} took effect {when}", phrase.verb)
     };
     Conditions { sentences: told.iter().map(sentence).collect(), more: unknown.len() - told.len() }
-}
-
-fn bare(time: &str) -> &str {
-    time.trim_start_matches("at ")
 }
 
 /// A short description of an operation: `get#66 saw 7`.
@@ -213,11 +209,15 @@ impl<K, S: Spec> Explainer<'_, K, S> {
 
 /// `at 90 ms`, `at 90.25 ms`, `at event 17`.
 pub(crate) fn at_time(moment: Moment) -> String {
-    let Some(ns) = moment.time_ns else { return format!("at event {}", moment.event) };
+    format!("at {}", time(moment))
+}
+
+fn time(moment: Moment) -> String {
+    let Some(ns) = moment.time_ns else { return format!("event {}", moment.event) };
     let (ms, below) = (ns / 1_000_000, ns % 1_000_000);
     let decimals = format!("{below:06}");
     match decimals.trim_end_matches('0') {
-        "" => format!("at {ms} ms"),
-        decimals => format!("at {ms}.{decimals} ms"),
+        "" => format!("{ms} ms"),
+        decimals => format!("{ms}.{decimals} ms"),
     }
 }

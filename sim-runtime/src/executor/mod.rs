@@ -42,7 +42,7 @@ use crate::panics::capture_panics;
 use crate::task::{JoinHandle, Metadata, OutsideWake, Runnable, is_any_woken_outside, take_woken_outside};
 use crate::timer::TimerAction;
 use crate::trace::ForeignWake;
-use crate::verdict::Category;
+use crate::verdict::{Category, FOREIGN_WAKE};
 use crate::wait_reasons::{self, UNKNOWN, describe};
 use crate::words::panic_message;
 use crate::world::{Core, Current, World};
@@ -208,7 +208,7 @@ impl World {
             let Metadata { id, info, .. } = *task.metadata();
             handle.emit_for(info.owner, ForeignWake {});
             let what = format!("{} was woken by a thread outside the simulation", describe(core, id));
-            handle.fail(Category::Nondeterministic, "foreign wake", "foreign wake", what);
+            handle.fail(Category::Nondeterministic, FOREIGN_WAKE, FOREIGN_WAKE, what);
         }
         core.schedule(task);
     }

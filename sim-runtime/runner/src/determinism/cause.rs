@@ -12,6 +12,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use sim_runtime::ambient::HostCall;
 use sim_runtime::frames::Frames;
+use sim_runtime::verdict::FOREIGN_WAKE;
 
 use super::divergence::{HostCallNote, Side};
 use super::known::KnownCause;
@@ -266,9 +267,7 @@ impl Evidence<'_> {
     }
 
     fn has_foreign_wake(&self) -> bool {
-        [self.first, self.second]
-            .iter()
-            .any(|side| side.failures.iter().any(|f| f.property == "foreign wake"))
+        [self.first, self.second].iter().any(|side| side.failures.iter().any(|f| f.property == FOREIGN_WAKE))
     }
 
     fn is_shuffled(&self) -> bool {

@@ -173,8 +173,8 @@ impl RunLog {
         self.end("steps", report.steps.to_string());
         self.end("virtual time in ns", report.virtual_ns.to_string());
         self.end("records", report.records.to_string());
-        self.end(&format!("{DIGEST} behaviour"), format!("{:016x}", report.behaviour));
-        self.end(&format!("{DIGEST} draws"), format!("{:016x}", report.draws));
+        self.end(BEHAVIOUR, format!("{:016x}", report.behaviour));
+        self.end(DRAWS, format!("{:016x}", report.draws));
         for (name, count) in report.coverage.iter() {
             self.end("count", format!("{name}: {count}"));
         }
@@ -296,8 +296,9 @@ pub(super) struct Recording {
     pub(super) accepted: Accepted,
 }
 
-/// How names of results begin that sum up all entries.
-const DIGEST: &str = "digest of";
+/// The results that sum up all entries.
+const BEHAVIOUR: &str = "digest of behaviour";
+const DRAWS: &str = "digest of draws";
 
 /// Entries that are shown before the first that differs.
 const BEFORE: usize = 10;
@@ -354,7 +355,8 @@ impl Recording {
     /// The entries that sum up all others, and the text of the event that entry `at` records, if it does: they differ
     /// wherever that entry does.
     pub(super) fn depending_on(&self, at: usize) -> impl Iterator<Item = usize> {
-        let is_digest = |what: &What| matches!(what, What::End { what, .. } if what.starts_with(DIGEST));
+        let is_digest =
+            |what: &What| matches!(what, What::End { what, .. } if what == BEHAVIOUR || what == DRAWS);
         let is_event = |what: &What| matches!(what, What::Event(_));
         let depends = move |(number, place): (usize, &usize)| {
             let what = &self.entries[*place].what;

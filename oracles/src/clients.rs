@@ -12,7 +12,6 @@
 //! Not here: the operations of clients, and their numbers (the harness).
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use linearizability::models::kv::{Input, Kv, Output, Value};
@@ -20,6 +19,7 @@ use linearizability::{History, OpId, Options, Verdict, check};
 use raft_async::kv::MAX_LIST_ITEMS;
 use raft_async::types as raft;
 use raft_async::types::{Key, Op, OpReply, Sequence, SessionId};
+use sim_ordered::OrderedMap;
 use sim_runtime::{Handle, trace};
 
 use crate::records::{Acknowledged, Invoked, Unknown};
@@ -41,7 +41,7 @@ pub struct Call {
 struct Log {
     history: KvHistory,
     /// By key: the number of appends, to know when a list may be full.
-    pushes: BTreeMap<Key, usize>,
+    pushes: OrderedMap<Key, usize>,
 }
 
 /// A handle to the history of a run. Clones share it.

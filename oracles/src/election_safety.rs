@@ -6,8 +6,7 @@
 //!
 //! Not here: whether the votes were valid (`premises.rs`).
 
-use std::collections::BTreeMap;
-
+use sim_ordered::OrderedMap;
 use sim_runtime::Owner;
 
 use crate::property::{Property, Report};
@@ -28,7 +27,7 @@ pub enum Evidence {
 #[derive(Debug, Default)]
 pub struct ElectionSafety {
     /// By term: the first leader, and the record that shows it.
-    leaders: BTreeMap<u64, (Owner, Evidence, u64)>,
+    leaders: OrderedMap<u64, (Owner, Evidence, u64)>,
     /// Cache of the last lookup: most messages come from the same leader as the one before.
     last: Option<(u64, Owner)>,
 }

@@ -6,8 +6,7 @@
 //!
 //! Not here: whether an acknowledged operation took effect at all (`durability.rs`).
 
-use std::collections::BTreeMap;
-
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 
 use crate::executions::Executions;
@@ -18,7 +17,7 @@ use crate::records::{Acknowledged, Applied, Executed, Invoked};
 /// The number of writes that clients requested.
 #[derive(Debug, Default)]
 pub struct ExactlyOnce {
-    writes_by_key: BTreeMap<u64, u64>,
+    writes_by_key: OrderedMap<u64, u64>,
 }
 
 impl ExactlyOnce {

@@ -5,7 +5,7 @@
 //!
 //! Not here: the checks (`exactly_once.rs`, `durability.rs`).
 
-use std::collections::BTreeMap;
+use sim_ordered::OrderedMap;
 
 use crate::dense::Dense;
 
@@ -25,12 +25,12 @@ const DENSE: u64 = 1 << 16;
 struct Session {
     id: u64,
     dense: Dense<Execution>,
-    sparse: BTreeMap<u64, Execution>,
+    sparse: OrderedMap<u64, Execution>,
 }
 
 impl Session {
     fn new(id: u64) -> Self {
-        Self { id, dense: Dense::of(Execution::default()), sparse: BTreeMap::new() }
+        Self { id, dense: Dense::of(Execution::default()), sparse: OrderedMap::new() }
     }
 }
 
@@ -41,7 +41,7 @@ const CACHED_SESSIONS: usize = 16;
 #[derive(Debug, Default)]
 pub struct Executions {
     sessions: Vec<Session>,
-    places: BTreeMap<u64, usize>,
+    places: OrderedMap<u64, usize>,
     /// Cache: positions of recently used sessions. The session at the position tells whether it is a hit.
     cache: [usize; CACHED_SESSIONS],
 }

@@ -15,9 +15,8 @@
 //! claims; a claim that is repeated in a later term is ignored.
 //! Not here: whether a claim is justified (`premises.rs`).
 
-use std::collections::BTreeMap;
-
 use raft_async::trace::Became;
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 
 use crate::cluster::Cluster;
@@ -66,13 +65,13 @@ pub struct LeaderCompleteness {
     /// By prefix.
     claims: Dense<Claim>,
     /// By term: the longest claimed logs, none of which begins with another.
-    longest: BTreeMap<u64, Vec<Prefix>>,
-    leaders: BTreeMap<u64, Vec<Leader>>,
+    longest: OrderedMap<u64, Vec<Prefix>>,
+    leaders: OrderedMap<u64, Vec<Leader>>,
 }
 
 impl Default for LeaderCompleteness {
     fn default() -> Self {
-        Self { claims: Dense::of(Claim::NONE), longest: BTreeMap::new(), leaders: BTreeMap::new() }
+        Self { claims: Dense::of(Claim::NONE), longest: OrderedMap::new(), leaders: OrderedMap::new() }
     }
 }
 

@@ -10,10 +10,9 @@
 //!
 //! Not here: how long recovery may take (the harness sets it in `Healed`).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use raft_async::trace::RoleKind;
 use raft_async::types::ServerId;
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 use sim_runtime::trace::Down;
 
@@ -54,7 +53,7 @@ struct Healed {
 /// Pending operations, and the progress of the cluster.
 #[derive(Debug)]
 pub struct Liveness {
-    clients: BTreeMap<NodeId, Client>,
+    clients: OrderedMap<NodeId, Client>,
     healed: Option<Healed>,
     /// The highest commit index of any server so far.
     commit: u64,
@@ -79,7 +78,7 @@ impl Liveness {
     /// Before the first record.
     pub fn new(config: &JudgeConfig) -> Self {
         Self {
-            clients: BTreeMap::new(),
+            clients: OrderedMap::new(),
             healed: None,
             commit: 0,
             target: 0,
@@ -211,7 +210,7 @@ impl Liveness {
     fn keeps_its_leader(&self, now_ns: u64, report: &mut Report<'_>) {
         const PARTS: u64 = 4;
         let part_ns = (now_ns - self.quiet_since_ns).div_ceil(PARTS).max(1);
-        let parts: BTreeSet<u64> =
+        let parts: OrderedSet<u64> =
             self.elected_ns.iter().map(|at_ns| (at_ns - self.quiet_since_ns) / part_ns).collect();
         if parts.len() as u64 >= PARTS {
             report.because(self.elections.iter().copied()).violation(Property::Liveness, "leaders keep changing", || {

@@ -5,10 +5,10 @@
 //!
 //! Not covered: a session that ends before its first write, and one that never ends.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use raft_async::types::SessionId;
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 
 use crate::instrumented::FORGOTTEN;
@@ -32,14 +32,14 @@ struct Session {
 #[derive(Debug)]
 pub(crate) struct SessionEnds {
     least_idle: Duration,
-    sessions: BTreeMap<u64, Session>,
+    sessions: OrderedMap<u64, Session>,
     /// The highest index that any server has applied.
     applied: u64,
 }
 
 impl SessionEnds {
     pub fn new(least_idle: Duration) -> Self {
-        Self { least_idle, sessions: BTreeMap::new(), applied: 0 }
+        Self { least_idle, sessions: OrderedMap::new(), applied: 0 }
     }
 
     pub fn invoked(&mut self, began_ns: u64, invoked: &Invoked, record: u64) {

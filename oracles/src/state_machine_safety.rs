@@ -7,8 +7,7 @@
 //! A snapshot stands for the entries that it covers (§7). So servers that save their state after the same entry must save
 //! the same state, and a restored state must be one that was saved after its entry.
 
-use std::collections::BTreeMap;
-
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 
 use crate::dense::Dense;
@@ -36,12 +35,12 @@ pub struct StateMachineSafety {
     /// By index.
     first: Dense<Option<First>>,
     /// By the last applied index.
-    saved: BTreeMap<u64, SavedState>,
+    saved: OrderedMap<u64, SavedState>,
 }
 
 impl Default for StateMachineSafety {
     fn default() -> Self {
-        Self { first: Dense::of(None), saved: BTreeMap::new() }
+        Self { first: Dense::of(None), saved: OrderedMap::new() }
     }
 }
 

@@ -1,8 +1,7 @@
 //! The entry point: pairs the events, finds the keys, and calls the checker of the model.
 
-use std::collections::BTreeMap;
-
 use linearizability::read::File;
+use sim_ordered::OrderedMap;
 
 use crate::models::{bank, counter, isolation, linearizable, long_fork, queue, set};
 use crate::operation::{Operation, are_pairs, operations, take_keys};
@@ -75,7 +74,7 @@ fn each_key(
     operations: &[Operation<'_>],
     check: impl Fn(&[Operation<'_>]) -> Result<Verdict, Malformed>,
 ) -> Result<Verdict, Malformed> {
-    let mut keys: BTreeMap<Option<String>, Vec<Operation<'_>>> = BTreeMap::new();
+    let mut keys: OrderedMap<Option<String>, Vec<Operation<'_>>> = OrderedMap::new();
     for operation in operations {
         keys.entry(operation.key.map(key_name)).or_default().push(*operation);
     }

@@ -1,8 +1,7 @@
 //! Tells from its operations which models a history may be of.
 
-use std::collections::BTreeSet;
-
 use serde_json::Value;
+use sim_ordered::OrderedSet;
 
 use crate::models::steps::{Verb, step};
 use crate::operation::{Operation, are_pairs, can_be_pairs, operations, take_keys};
@@ -22,7 +21,7 @@ pub fn models(events: &[Event]) -> Result<Vec<Model>, Malformed> {
     if are_pairs(Model::Set, &operations) {
         take_keys(&mut operations)?;
     }
-    let functions: BTreeSet<&str> = operations.iter().map(|operation| operation.f).collect();
+    let functions: OrderedSet<&str> = operations.iter().map(|operation| operation.f).collect();
     let has = |names: &[&str]| names.iter().any(|name| functions.contains(name));
     let reads = || operations.iter().filter(|read| read.is_read() && read.is_ok());
     let some_read_is = |test: fn(&Value) -> bool| reads().any(|read| test(read.result));
@@ -50,7 +49,8 @@ pub fn models(events: &[Event]) -> Result<Vec<Model>, Malformed> {
         // Only Porcupine's strings can be split into the parts that were appended.
         let is_part = |text: &str| text.starts_with("x ") && text.find('y') == Some(text.len() - 1);
         let mut appends = operations.iter().filter(|operation| operation.f == "append");
-        let appended: BTreeSet<_> = appends.clone().map(|append| append.key.map(Value::to_string)).collect();
+        let appended: OrderedSet<_> =
+            appends.clone().map(|append| append.key.map(Value::to_string)).collect();
         if appends.all(|append| append.argument.as_str().is_some_and(is_part)) {
             vec![Model::List]
         } else if reads()
@@ -92,7 +92,7 @@ pub fn may_have_pairs(model: Model, events: &[Event]) -> bool {
 fn repeats_numbers(operations: &[Operation<'_>]) -> bool {
     let adds = operations.iter().filter(|operation| !operation.is_read());
     let numbers: Option<Vec<i64>> = adds.map(|add| integer(add.argument)).collect();
-    numbers.is_some_and(|numbers| numbers.iter().collect::<BTreeSet<_>>().len() < numbers.len())
+    numbers.is_some_and(|numbers| numbers.iter().collect::<OrderedSet<_>>().len() < numbers.len())
 }
 
 fn of_transactions(operations: &[Operation<'_>]) -> Option<Vec<Model>> {

@@ -1,9 +1,9 @@
 //! Operations: each invocation with its completion and its key.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use serde_json::Value;
+use sim_ordered::OrderedMap;
 
 use crate::value::{brief, datum, pair};
 use crate::{Event, Kind, Malformed, Model};
@@ -96,7 +96,7 @@ impl fmt::Display for Operation<'_> {
 /// The operations in the order of their invocations.
 pub fn operations(history: &[Event]) -> Result<Vec<Operation<'_>>, Malformed> {
     let mut operations: Vec<Operation<'_>> = Vec::with_capacity(history.len() / 2);
-    let mut pending: BTreeMap<u64, usize> = BTreeMap::new();
+    let mut pending: OrderedMap<u64, usize> = OrderedMap::new();
     for (at, event) in history.iter().enumerate() {
         let problem = match (event.kind, pending.remove(&event.process)) {
             (Kind::Invoke, None) => {

@@ -2,11 +2,10 @@
 //!
 //! [`linearizability::read`] describes the formats. Keywords become strings, and sets become arrays.
 
-use std::collections::BTreeMap;
-
 use linearizability::read::raw::{self, Datum};
 pub use linearizability::read::{Format, Malformed as Unreadable};
 use serde_json::Value;
+use sim_ordered::OrderedMap;
 
 use crate::{Event, Kind};
 
@@ -20,7 +19,7 @@ pub fn events(text: &str, format: Format) -> Result<Vec<Event>, Unreadable> {
         events.iter().any(|event| event.kind == raw::Kind::Invoke && has_keyword(&event.value));
     let number = |name: &str| name.parse::<u64>().ok().filter(|number| number.to_string() == name);
     let are_numbers = events.iter().all(|event| number(&event.process).is_some());
-    let mut named: BTreeMap<String, u64> = BTreeMap::new();
+    let mut named: OrderedMap<String, u64> = OrderedMap::new();
     let convert = |event: raw::Event| {
         let kind = match event.kind {
             raw::Kind::Invoke => Kind::Invoke,

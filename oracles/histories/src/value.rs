@@ -2,6 +2,7 @@
 
 use linearizability::read::raw::Datum;
 use serde_json::Value;
+use sim_ordered::CompactSort;
 
 /// The whole number that a value is. Some languages write 5 as `5.0`.
 pub fn integer(value: &Value) -> Option<i64> {
@@ -23,7 +24,7 @@ pub fn datum(value: &Value) -> Datum {
         Value::Object(members) => {
             let member = |(name, value): (&String, &Value)| (Datum::Text(name.clone()), datum(value));
             let mut members: Vec<_> = members.iter().map(member).collect();
-            members.sort();
+            members.compact_sort();
             Datum::Map(members)
         }
     }

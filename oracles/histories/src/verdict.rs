@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use sim_ordered::CompactSort;
+
 use crate::operation::Operation;
 
 /// The verdict on a history.
@@ -38,7 +40,7 @@ impl Anomaly {
         operations: impl IntoIterator<Item = &'a Operation<'h>>,
     ) -> Self {
         let mut events: Vec<usize> = operations.into_iter().flat_map(Operation::events).collect();
-        events.sort_unstable();
+        events.compact_sort();
         events.dedup();
         Self { name: name.to_owned(), explanation, events, count: 1, others: Vec::new() }
     }

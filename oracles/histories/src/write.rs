@@ -2,9 +2,8 @@
 //!
 //! Those tools expect that a process ends with its first `info`. A process that goes on gets a new number here.
 
-use std::collections::BTreeMap;
-
 use serde_json::{Value, json};
+use sim_ordered::OrderedMap;
 
 use crate::{Event, Kind};
 
@@ -38,7 +37,7 @@ type Members = Vec<(&'static str, Value)>;
 fn members(events: &[Event]) -> impl Iterator<Item = Members> {
     let mut unused = events.iter().map(|event| u128::from(event.process) + 1).max().unwrap_or(0);
     // By process: its present number, and the argument of its last invocation.
-    let mut processes: BTreeMap<u64, (u64, &Value)> = BTreeMap::new();
+    let mut processes: OrderedMap<u64, (u64, &Value)> = OrderedMap::new();
     events.iter().enumerate().map(move |(index, event)| {
         let (number, argument) = processes.entry(event.process).or_insert((event.process, &event.value));
         if event.kind == Kind::Invoke {

@@ -13,6 +13,8 @@
 //! Invariants: operations are in the order of their invocations; nothing of the history is copied.
 //! Not here: slots, classes and the order of returns (`schedule.rs`).
 
+use sim_ordered::CompactSort;
+
 use crate::history::{OpId, Operation, Outcome};
 use crate::spec::{Call, Footprint, Role, Spec, Touch};
 
@@ -119,7 +121,7 @@ impl<'h> Observations<'h> {
         let unknown = ops.iter().filter(|op| op.is_unknown());
         let unknown: Vec<_> = unknown.map(|op| (op.id, spec.footprint(op.call.input, None))).collect();
         let mut seen: Vec<_> = unknown.iter().flat_map(|(_, print)| atoms(print.writes)).collect();
-        seen.sort_unstable();
+        seen.compact_sort();
         seen.dedup();
         let mut observations =
             Observations { seen: seen.into_iter().map(|atom| (atom, None)).collect(), unknown };

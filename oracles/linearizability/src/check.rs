@@ -11,7 +11,7 @@
 //! together.
 //! Not here: the near-linear path (`ranks/`), which costs no nodes; the search (`search.rs`).
 
-use std::collections::BTreeMap;
+use sim_ordered::{CompactSort, OrderedMap};
 
 use crate::case::{CaseOp, prepare};
 use crate::evidence::{Budget, find_evidence};
@@ -86,7 +86,7 @@ where
         open = still_open;
     }
     if open.is_empty() {
-        witnesses.sort_by(|a, b| a.key.cmp(&b.key));
+        witnesses.compact_sort_by(|a, b| a.key.cmp(&b.key));
         Verdict::Linearizable(witnesses)
     } else {
         Verdict::Undecided(open.into_iter().map(|check| check.key.clone()).collect())
@@ -137,9 +137,9 @@ where
 {
     let key = |ids: &[OpId]| &history.operations()[ids[0].0 as usize].key;
     let mut waiting = split(history);
-    let mut verdicts: BTreeMap<_, _> = waiting.iter().map(|ids| (key(ids), None)).collect();
+    let mut verdicts: OrderedMap<_, _> = waiting.iter().map(|ids| (key(ids), None)).collect();
     // Stable: of keys with equally many operations, the first comes first.
-    waiting.sort_by_key(Vec::len);
+    waiting.compact_sort_by_key(Vec::len);
     let mut budget = Budget::of(options.budget_nodes);
     // The first slice is empty: it decides the keys that need no search.
     let mut slice = 0;
@@ -173,7 +173,7 @@ where
     named(verdicts)
 }
 
-fn named<K: Clone, V>(by_key: BTreeMap<&K, V>) -> Vec<(K, V)> {
+fn named<K: Clone, V>(by_key: OrderedMap<&K, V>) -> Vec<(K, V)> {
     by_key.into_iter().map(|(key, value)| (key.clone(), value)).collect()
 }
 
@@ -207,7 +207,7 @@ fn split<K: Ord, I, O>(history: &History<K, I, O>) -> Vec<Vec<OpId>> {
     let key = |id: &OpId| &operations[id.0 as usize].key;
     let mut ids: Vec<OpId> = (0..operations.len() as u32).map(OpId).collect();
     // Stable: ids of a key stay in order.
-    ids.sort_by(|a, b| key(a).cmp(key(b)));
+    ids.compact_sort_by(|a, b| key(a).cmp(key(b)));
     ids.chunk_by(|a, b| key(a) == key(b)).map(<[OpId]>::to_vec).collect()
 }
 

@@ -14,7 +14,7 @@
 //! Invariant: the result is always illegal on its own; with a smaller budget it is longer.
 //! Not here: explanations (`explain.rs`).
 
-use std::collections::BTreeMap;
+use sim_ordered::{CompactSort, OrderedMap};
 
 use crate::case::{Atom, CaseOp, atoms};
 use crate::check::decide;
@@ -158,7 +158,7 @@ impl<S: Spec> Minimizer<'_, S> {
         mut proof: Option<NamedProof>,
     ) -> Shortest<'h, S> {
         let mut returns: Vec<_> = ops.iter().filter(|op| !op.is_unknown()).copied().collect();
-        returns.sort_unstable_by_key(|op| op.returned);
+        returns.compact_sort_by_key(|op| op.returned);
         let prefix = |at: usize| -> Ops<'h, S> {
             ops.iter().filter_map(|op| op.until(returns[at].returned)).collect()
         };
@@ -211,7 +211,7 @@ impl<S: Spec> Minimizer<'_, S> {
                 links.link(position, atom);
             }
         }
-        let mut groups: BTreeMap<usize, Vec<OpId>> = BTreeMap::new();
+        let mut groups: OrderedMap<usize, Vec<OpId>> = OrderedMap::new();
         for (position, op) in window.iter().enumerate() {
             groups.entry(links.root(position)).or_default().push(op.id);
         }
@@ -231,7 +231,7 @@ impl<S: Spec> Minimizer<'_, S> {
             while from < units.len() {
                 let to = (from + run).min(units.len());
                 let mut out: Vec<OpId> = units[from..to].iter().flatten().copied().collect();
-                out.sort_unstable();
+                out.compact_sort();
                 let rest: Ops<'h, S> =
                     window.iter().filter(|op| out.binary_search(&op.id).is_err()).copied().collect();
                 match self.is_illegal(rest.clone()) {
@@ -267,8 +267,8 @@ impl<S: Spec> Minimizer<'_, S> {
 /// Sets of operations that share values.
 #[derive(Default)]
 struct Links {
-    first_with: BTreeMap<Atom, usize>,
-    parents: BTreeMap<usize, usize>,
+    first_with: OrderedMap<Atom, usize>,
+    parents: OrderedMap<usize, usize>,
 }
 
 impl Links {

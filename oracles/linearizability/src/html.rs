@@ -13,6 +13,8 @@
 
 use std::fmt::Write;
 
+use sim_ordered::CompactSort;
+
 use crate::check::{Options, order_before};
 use crate::explain::{at_time, label};
 use crate::history::{History, OpId, Outcome};
@@ -84,9 +86,9 @@ fn lanes<S: Spec>(
     if drawn.len() > DRAWN {
         let is_part = |id: &u32| violation.is_some_and(|v| v.culprits.contains(&OpId(*id)));
         let distance = |id: &u32| history.operations()[*id as usize].invoked.event.abs_diff(end);
-        drawn.sort_by_key(|id| (!is_part(id), distance(id)));
+        drawn.compact_sort_by_key(|id| (!is_part(id), distance(id)));
         drawn.truncate(DRAWN);
-        drawn.sort_unstable();
+        drawn.compact_sort();
     }
     let operations: Vec<_> = drawn
         .iter()

@@ -3,6 +3,8 @@
 //! Invariant: a reason names only operations of the proof, or states that no other operation writes a value.
 //! Not here: descriptions of single operations (`explain.rs`).
 
+use sim_ordered::CompactSort;
+
 use crate::case::{Atom, atoms};
 use crate::explain::{Explainer, at_time};
 use crate::history::{OpId, Outcome};
@@ -63,7 +65,7 @@ impl<K: PartialEq, S: Spec> Explainer<'_, K, S> {
 
     fn each_first(&self, parties: &[OpId], last: OpId) -> String {
         let mut values: Vec<u64> = parties.iter().flat_map(|id| self.touched(*id)).collect();
-        values.sort_unstable();
+        values.compact_sort();
         values.dedup();
         let seen = self.values_seen(last);
         match (&values[..], &seen[..]) {

@@ -15,6 +15,8 @@
 //! members were invoked. Memory is O(n × operations in flight).
 //! Not here: which operations are legal (`search.rs`).
 
+use sim_ordered::CompactSort;
+
 use crate::case::{CaseOp, NEVER};
 
 /// No operation.
@@ -53,7 +55,7 @@ impl Schedule {
     pub fn new<I: Ord, O>(ops: &[CaseOp<'_, I, O>]) -> Self {
         let mut by_return: Vec<u32> =
             (0..ops.len() as u32).filter(|op| !ops[*op as usize].is_unknown()).collect();
-        by_return.sort_unstable_by_key(|op| ops[*op as usize].returned);
+        by_return.compact_sort_by_key(|op| ops[*op as usize].returned);
         let mut schedule = Schedule {
             slot: vec![NONE; ops.len()],
             slots: 0,
@@ -147,7 +149,7 @@ fn classes<I: Ord, O>(ops: &[CaseOp<'_, I, O>]) -> Vec<Class> {
     let mut unknown: Vec<u32> =
         (0..ops.len() as u32).filter(|op| ops[*op as usize].returned == NEVER).collect();
     // Stable: members of a class stay in the order of their invocations.
-    unknown.sort_by_key(|op| ops[*op as usize].call.input);
+    unknown.compact_sort_by_key(|op| ops[*op as usize].call.input);
     let alike = |a: &u32, b: &u32| ops[*a as usize].call.input == ops[*b as usize].call.input;
     let mut classes: Vec<Class> = unknown
         .chunk_by(alike)
@@ -156,6 +158,6 @@ fn classes<I: Ord, O>(ops: &[CaseOp<'_, I, O>]) -> Vec<Class> {
             useful_until: ops[members[0] as usize].useful_until,
         })
         .collect();
-    classes.sort_unstable_by_key(|class| class.members[0].1);
+    classes.compact_sort_by_key(|class| class.members[0].1);
     classes
 }

@@ -1,9 +1,9 @@
 //! [`Adversary`]: the traitors of a run, their active behaviours, and the nodes of their twins.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 
 use super::behaviour::{Action, Behaviour, Group};
@@ -12,10 +12,10 @@ use crate::simulation::Run;
 /// Tells invariants which nodes are honest. The program under test must not ask it.
 #[derive(Debug, Default)]
 pub struct Adversary {
-    traitors: RefCell<BTreeSet<NodeId>>,
-    active: RefCell<BTreeMap<(NodeId, Behaviour), Action>>,
+    traitors: RefCell<OrderedSet<NodeId>>,
+    active: RefCell<OrderedMap<(NodeId, Behaviour), Action>>,
     /// The node of each identity's twin. It is down between faults.
-    twins: RefCell<BTreeMap<NodeId, NodeId>>,
+    twins: RefCell<OrderedMap<NodeId, NodeId>>,
 }
 
 impl Adversary {

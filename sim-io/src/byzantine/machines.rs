@@ -3,8 +3,8 @@
 //! Not here: which instance of an identity gets a message (`adversary.rs`).
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 
+use sim_ordered::OrderedMap;
 use sim_runtime::{Handle, NodeId};
 
 use super::adversary::Adversary;
@@ -17,8 +17,8 @@ use crate::simulation::CoreRun;
 /// What the active behaviours need at their end, by traitor.
 #[derive(Default)]
 pub(super) struct Machines {
-    backups: RefCell<BTreeMap<NodeId, Backup>>,
-    cut_links: RefCell<BTreeMap<NodeId, Vec<(NodeId, NodeId)>>>,
+    backups: RefCell<OrderedMap<NodeId, Backup>>,
+    cut_links: RefCell<OrderedMap<NodeId, Vec<(NodeId, NodeId)>>>,
 }
 
 impl Machines {

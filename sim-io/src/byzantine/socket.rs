@@ -9,10 +9,10 @@
 //! Invariant: each forged or replayed message follows a `tracing` event, which explanations show.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::rc::{Rc, Weak};
 use std::{fmt, io};
 
+use sim_ordered::OrderedSet;
 use sim_runtime::rng::hash_bytes;
 use sim_runtime::time::{Duration, sleep};
 use sim_runtime::{Handle, NodeId, node, rng_named, task};
@@ -43,7 +43,7 @@ struct Endpoint {
 
 /// The hash of each endorsement of a run, with the node that has sent it.
 #[derive(Default)]
-struct Endorsements(RefCell<BTreeSet<(u64, NodeId)>>);
+struct Endorsements(RefCell<OrderedSet<(u64, NodeId)>>);
 
 impl fmt::Debug for Socket {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -1,7 +1,6 @@
 //! Checks of a field of `tracing` events.
 
-use std::collections::BTreeMap;
-
+use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::event::Event;
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::verdict::{Category, Findings};
@@ -10,21 +9,21 @@ use sim_runtime::{NodeId, Owner};
 /// No two nodes report the same `field` of `event`. With the event "becomes leader" and the field `term`: at most one
 /// leader a term.
 pub fn unique(event: &'static str, field: &'static str) -> impl Invariant {
-    let (seen, reports) = (Cursor::default(), BTreeMap::new());
+    let (seen, reports) = (Cursor::default(), OrderedMap::new());
     NoRepetition { name: "unique", event, field, scope: Scope::OtherNodes, seen, reports }
 }
 
 /// No incarnation of a node reports the same `field` of `event` twice. With the event "applies" and the field `request`:
 /// no server applies a request twice without a restart in between.
 pub fn at_most_once(event: &'static str, field: &'static str) -> impl Invariant {
-    let (seen, reports) = (Cursor::default(), BTreeMap::new());
+    let (seen, reports) = (Cursor::default(), OrderedMap::new());
     NoRepetition { name: "at most once", event, field, scope: Scope::Incarnation, seen, reports }
 }
 
 /// The same `field` of `event` is never reported twice, on whatever node and after whatever restart. With the event "accepted"
 /// and the field `id`: all ids are different.
 pub fn never_twice(event: &'static str, field: &'static str) -> impl Invariant {
-    let (seen, reports) = (Cursor::default(), BTreeMap::new());
+    let (seen, reports) = (Cursor::default(), OrderedMap::new());
     NoRepetition { name: "never twice", event, field, scope: Scope::Run, seen, reports }
 }
 
@@ -43,7 +42,7 @@ struct NoRepetition {
     scope: Scope,
     seen: Cursor,
     /// The latest event with each value, of each incarnation where those count.
-    reports: BTreeMap<(Option<(NodeId, u32)>, String), Event>,
+    reports: OrderedMap<(Option<(NodeId, u32)>, String), Event>,
 }
 
 impl Invariant for NoRepetition {
@@ -137,7 +136,7 @@ impl Invariant for Exclusive {
         let [begins, ends] = &mut self.seen;
         let mut events: Vec<&Event> =
             view.since(self.begins, begins).chain(view.since(self.ends, ends)).collect();
-        events.sort_unstable_by_key(|event| event.record);
+        events.compact_sort_by_key(|event| event.record);
         for event in events {
             let is_live =
                 |holder: &&Event| view.is_live(Owner { node: holder.node, incarnation: holder.incarnation });
@@ -177,7 +176,7 @@ pub fn acknowledged_stays(
     found: &'static str,
     field: &'static str,
 ) -> impl Invariant {
-    let events = |name| Values { name, field, seen: Cursor::default(), values: BTreeMap::new() };
+    let events = |name| Values { name, field, seen: Cursor::default(), values: OrderedMap::new() };
     AcknowledgedStays { acknowledged: events(acknowledged), found: events(found) }
 }
 
@@ -192,7 +191,7 @@ struct Values {
     field: &'static str,
     seen: Cursor,
     /// With the record of the latest event.
-    values: BTreeMap<String, u64>,
+    values: OrderedMap<String, u64>,
 }
 
 impl Values {

@@ -2,10 +2,9 @@
 //!
 //! Not here: the models (crate `histories`), objects with a specification in Rust (`operations.rs`).
 
-use std::collections::BTreeMap;
-
 use histories::{Kind, Model, Options, Verdict};
 use serde::Serialize;
+use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::NodeId;
 use sim_runtime::event::{Event, FieldError, Value};
 use sim_runtime::invariant::{Cursor, Invariant, View};
@@ -128,7 +127,7 @@ struct Log {
     /// The trace record of each event.
     records: Vec<u64>,
     /// By process: the index of its open invocation, and the incarnation that made it.
-    pending: BTreeMap<u64, (usize, (NodeId, u32))>,
+    pending: OrderedMap<u64, (usize, (NodeId, u32))>,
 }
 
 impl Log {
@@ -198,7 +197,7 @@ impl Invariant for HistoryCheck {
         let optional =
             view.unexpected(Kind::Fail.name(), fail).chain(view.unexpected(Kind::Info.name(), info));
         let mut events: Vec<&Event> = expected.chain(optional).collect();
-        events.sort_unstable_by_key(|event| event.record);
+        events.compact_sort_by_key(|event| event.record);
         let known = self.log.events.len();
         for event in events {
             self.is_broken |= found.field(self.log.add(event)).is_none();

@@ -9,11 +9,11 @@
 //! Not here: clients that are processes of their own (`reported_operations.rs`).
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
 
 use linearizability::{History, OpId, Options, Outcome, Spec, Verdict, check};
+use sim_ordered::OrderedMap;
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::verdict::{Category, Findings};
 use sim_runtime::{Handle, NodeId};
@@ -32,14 +32,14 @@ pub const OPERATIONS_UNKNOWN: &str = "operations unknown";
 pub(super) struct Log<S: Spec> {
     pub(super) history: History<String, S::Input, S::Output>,
     /// Of each client: operations without a known outcome. They may still take effect, beside its next ones.
-    unknown: BTreeMap<NodeId, u32>,
+    unknown: OrderedMap<NodeId, u32>,
     /// By operation that has no event: the latest record when it was answered, which is usually the arrival of that answer.
-    answered: BTreeMap<u32, u64>,
+    answered: OrderedMap<u32, u64>,
 }
 
 impl<S: Spec> Default for Log<S> {
     fn default() -> Self {
-        Self { history: History::new(), unknown: BTreeMap::new(), answered: BTreeMap::new() }
+        Self { history: History::new(), unknown: OrderedMap::new(), answered: OrderedMap::new() }
     }
 }
 

@@ -10,7 +10,6 @@
 //!
 //! [`ReportedOperation`] leaves these events. A program without it may leave them itself.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::marker::PhantomData;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,6 +17,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use linearizability::{OpId, Outcome, Spec};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::event::{Event, FieldError};
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::verdict::{Category, Findings};
@@ -122,7 +122,7 @@ where
     ReportedOperations {
         spec: S::default(),
         log: Log::default(),
-        pending: BTreeMap::new(),
+        pending: OrderedMap::new(),
         invocations: Vec::new(),
         seen: Default::default(),
     }
@@ -132,7 +132,7 @@ struct ReportedOperations<S: Spec> {
     spec: S,
     log: Log<S>,
     /// Operations that have not ended, by client, incarnation and number.
-    pending: BTreeMap<(NodeId, u32, u64), OpId>,
+    pending: OrderedMap<(NodeId, u32, u64), OpId>,
     /// The record with which each operation began.
     invocations: Vec<u64>,
     /// Of either event.
@@ -184,7 +184,7 @@ where
         let [begins, ends] = &mut self.seen;
         let mut events: Vec<&Event> =
             view.since(OPERATION_BEGINS, begins).chain(view.since(OPERATION_ENDS, ends)).collect();
-        events.sort_unstable_by_key(|event| event.record);
+        events.compact_sort_by_key(|event| event.record);
         for event in events {
             self.add(event, view, found);
         }

@@ -1,8 +1,8 @@
 //! Copies of a whole disk, for twins, for restarts from an old disk, and for exports.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 
 use super::attributes::Attributes;
@@ -17,7 +17,7 @@ use super::sparse::SparseBytes;
 pub(crate) struct Backup {
     pub(super) entries: Vec<Entry>,
     /// Initial files that a node process must not receive again.
-    pub(super) installed: BTreeSet<PathBuf>,
+    pub(super) installed: OrderedSet<PathBuf>,
 }
 
 pub(super) struct Entry {
@@ -41,7 +41,7 @@ impl Disks {
         let disk = state.disk(node);
         let (mut entries, mut folders) = (Vec::new(), vec![(ROOT, PathBuf::from("/"))]);
         // Durable names of moved folders can form a cycle.
-        let mut entered = BTreeSet::from([ROOT]);
+        let mut entered = OrderedSet::from([ROOT]);
         while let Some((folder, path)) = folders.pop() {
             for (name, &id) in disk.folder(folder).into_iter().flat_map(|folder| folder.names(side)) {
                 let bytes = disk.content(id).map(|content| {
@@ -71,7 +71,7 @@ impl Disks {
         let disk = state.disk(node);
         disk.empty();
         disk.extras.installed.clone_from(&backup.installed);
-        let mut restored = BTreeMap::new();
+        let mut restored = OrderedMap::new();
         for Entry { path, id, attributes, extras, bytes } in &backup.entries {
             let place = disk.place(path).expect("its folder is restored");
             if let Some(file) = restored.get(id) {

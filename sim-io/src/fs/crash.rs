@@ -17,6 +17,7 @@
 //! where the condition is disabled, everything is kept.
 //! Not here: names (`names.rs`); which files are hit (`power.rs`).
 
+use sim_ordered::CompactSort;
 use sim_runtime::Handle;
 use sim_runtime::condition::Sample;
 use sim_runtime::device::DeviceApi;
@@ -314,7 +315,7 @@ fn pieces(content: &Content, limits: &[u64]) -> Vec<Piece> {
             from = to;
         }
     }
-    pieces.sort_unstable();
+    pieces.compact_sort();
     pieces
 }
 

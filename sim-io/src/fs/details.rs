@@ -3,10 +3,10 @@
 //! Invariants: they are kept only in a run that is to be explained; keeping them changes nothing in the run.
 //! Not here: their words (`story/files.rs`).
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::path::Path;
 
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::rng::hash_bytes;
 use sim_runtime::{Handle, NodeId};
 
@@ -19,21 +19,21 @@ use super::names::{FileId, NameChange};
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct DiskDetails {
     /// For each `NameChanged`.
-    pub names: BTreeMap<u64, Name>,
+    pub names: OrderedMap<u64, Name>,
     /// The first known path of each folder in which a name changed.
-    pub folders: BTreeMap<(NodeId, FileId), String>,
+    pub folders: OrderedMap<(NodeId, FileId), String>,
     /// The path of each initial file and folder, whose creation has no record.
-    pub initial: BTreeMap<(NodeId, FileId), Name>,
+    pub initial: OrderedMap<(NodeId, FileId), Name>,
     /// By node and the first record after the power loss.
-    pub power_losses: BTreeMap<(NodeId, u64), PowerLossDetails>,
+    pub power_losses: OrderedMap<(NodeId, u64), PowerLossDetails>,
     /// From this record on, that thread of a node process runs.
-    pub threads: BTreeMap<u64, Option<u32>>,
+    pub threads: OrderedMap<u64, Option<u32>>,
     /// All threads that ran on each node.
-    pub thread_ids: BTreeSet<(NodeId, u32)>,
+    pub thread_ids: OrderedSet<(NodeId, u32)>,
     /// When a thread last read a file from its beginning: the next record.
-    pub reads: BTreeMap<(NodeId, u32, FileId), BTreeSet<u64>>,
+    pub reads: OrderedMap<(NodeId, u32, FileId), OrderedSet<u64>>,
     /// Current paths of folders, as far as they were needed.
-    cached_paths: BTreeMap<(NodeId, FileId), String>,
+    cached_paths: OrderedMap<(NodeId, FileId), String>,
 }
 
 /// A name that changed.
@@ -51,9 +51,9 @@ pub(crate) struct PowerLossDetails {
     /// The changes of names that it undid, oldest first. Each has the folder and the name of one entry, or of two for a rename.
     pub undone: Vec<Vec<(FileId, String)>>,
     /// Files whose contents differ afterwards.
-    pub files: BTreeMap<FileId, ChangedFile>,
+    pub files: OrderedMap<FileId, ChangedFile>,
     /// The paths of all files and folders afterwards.
-    pub paths: BTreeMap<FileId, String>,
+    pub paths: OrderedMap<FileId, String>,
     /// The whole disk was lost.
     pub is_emptied: bool,
 }
@@ -120,7 +120,7 @@ impl PowerLossDetails {
         self.files.retain(|id, file| {
             let Some(content) = disk.content(*id) else { return false };
             // Of several writes to one place, those up to the one that is found there have landed.
-            let mut landed = BTreeSet::new();
+            let mut landed = OrderedSet::new();
             for write in file.writes.iter_mut().rev() {
                 if write.digests.contains(&visible_digest(content, write.offset, write.len)) {
                     landed.insert((write.offset, write.len));
@@ -135,8 +135,8 @@ impl PowerLossDetails {
     }
 }
 
-fn all_paths(disk: &Disk) -> BTreeMap<FileId, String> {
-    let mut paths = BTreeMap::new();
+fn all_paths(disk: &Disk) -> OrderedMap<FileId, String> {
+    let mut paths = OrderedMap::new();
     let mut todo = vec![(ROOT, Path::new("/").to_owned())];
     while let Some((id, path)) = todo.pop() {
         let inside = disk.folder(id).into_iter().flat_map(|folder| &folder.visible);

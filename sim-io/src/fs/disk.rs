@@ -15,6 +15,8 @@ use std::ffi::{OsStr, OsString};
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
+use sim_ordered::OrderedMap;
+
 use super::attributes::Attributes;
 use super::config::DiskConfig;
 use super::content::Content;
@@ -29,12 +31,12 @@ pub(super) const ROOT: FileId = FileId(1);
 /// A folder, as programs see it and as it is on the platter.
 #[derive(Debug, Default)]
 pub(super) struct Folder {
-    pub(super) visible: BTreeMap<OsString, FileId>,
-    pub(super) durable: BTreeMap<OsString, FileId>,
+    pub(super) visible: OrderedMap<OsString, FileId>,
+    pub(super) durable: OrderedMap<OsString, FileId>,
 }
 
 impl Folder {
-    pub(super) fn names(&self, side: Side) -> &BTreeMap<OsString, FileId> {
+    pub(super) fn names(&self, side: Side) -> &OrderedMap<OsString, FileId> {
         match side {
             Side::Visible => &self.visible,
             Side::Durable => &self.durable,
@@ -395,7 +397,7 @@ impl Disk {
 
     /// Whether `dir` is `folder`, or somewhere in it.
     pub(super) fn is_within(&self, dir: FileId, folder: FileId) -> bool {
-        let below = |names: &BTreeMap<OsString, FileId>| {
+        let below = |names: &OrderedMap<OsString, FileId>| {
             names.values().any(|id| self.folder(*id).is_some() && self.is_within(dir, *id))
         };
         dir == folder || self.folder(folder).is_some_and(|folder| below(&folder.visible))

@@ -4,7 +4,6 @@
 //! so no path leads through a symbolic link.
 //! Not exported: the memory file system, sockets, pipes, extended attributes, and the set-user-ID and set-group-ID bits.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::fs::{self, File, Permissions};
 use std::io::{self, ErrorKind};
@@ -12,6 +11,7 @@ use std::os::unix::fs::{FileExt, PermissionsExt, symlink};
 use std::path::{Component, Path, PathBuf};
 use std::time::SystemTime;
 
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 use sim_runtime::invariant::View;
 
@@ -51,9 +51,9 @@ impl DiskSnapshot {
     /// If `folder` exists, or something cannot be written.
     pub fn write_to(&self, folder: &Path) -> io::Result<()> {
         fs::create_dir(folder)?;
-        let on_disk: BTreeSet<&Path> = self.0.entries.iter().map(|entry| entry.path.as_path()).collect();
-        let mut created = BTreeMap::from([(Path::new("/"), folder.to_owned())]);
-        let (mut files, mut folder_modes) = (BTreeMap::new(), Vec::new());
+        let on_disk: OrderedSet<&Path> = self.0.entries.iter().map(|entry| entry.path.as_path()).collect();
+        let mut created = OrderedMap::from([(Path::new("/"), folder.to_owned())]);
+        let (mut files, mut folder_modes) = (OrderedMap::new(), Vec::new());
         for entry in &self.0.entries {
             let Entry { path, id, attributes, extras, bytes } = entry;
             let named =
@@ -113,7 +113,7 @@ fn write_file(real: &Path, entry: &Entry, bytes: &SparseBytes) -> io::Result<()>
 
 /// The text for the link at `path` with which it leads to `target` in the export. An absolute target in a folder that the disk does
 /// not have, such as a program of the host, stays.
-fn link_target(path: &Path, target: &Path, on_disk: &BTreeSet<&Path>) -> PathBuf {
+fn link_target(path: &Path, target: &Path, on_disk: &OrderedSet<&Path>) -> PathBuf {
     let depth = path.components().count().saturating_sub(2);
     let is_on_disk =
         target == Path::new("/") || target.ancestors().take(2).any(|path| on_disk.contains(path));
@@ -154,7 +154,7 @@ mod tests {
     }
 
     fn write(entries: Vec<Entry>, to: &Path) -> io::Result<()> {
-        DiskSnapshot(Backup { entries, installed: BTreeSet::new() }).write_to(to)
+        DiskSnapshot(Backup { entries, installed: OrderedSet::new() }).write_to(to)
     }
 
     #[test]

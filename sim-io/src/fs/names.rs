@@ -16,9 +16,9 @@
 //! needs; that a folder's own name is durable is for a sync of *its* folder.
 //! Not here: walking paths (`disk.rs`).
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::rng::{hash_bytes, mix};
 
 /// Names a file or folder of a disk; never reused.
@@ -160,7 +160,7 @@ impl PendingNames {
         is_flushing: impl Fn(FileId, u64) -> bool,
         survives: impl Fn(&Link, u64, bool) -> bool,
     ) -> NameFates {
-        let mut kept_before: BTreeMap<(FileId, &OsStr), u64> = BTreeMap::new();
+        let mut kept_before: OrderedMap<(FileId, &OsStr), u64> = OrderedMap::new();
         let mut lost = Touched::default();
         let mut is_kept = Vec::with_capacity(self.changes.len());
         for (change, ordinal) in self.changes.iter().zip(&self.ordinals) {
@@ -186,13 +186,13 @@ impl PendingNames {
 /// may have many thousands of pending changes, too many to compare each with each.
 #[derive(Debug, Default)]
 struct Touched<'a> {
-    names: BTreeSet<(FileId, &'a OsStr)>,
+    names: OrderedSet<(FileId, &'a OsStr)>,
     /// Folders in which names were changed.
-    folders: BTreeSet<FileId>,
+    folders: OrderedSet<FileId>,
     /// Files and folders that were given a name.
-    named: BTreeSet<FileId>,
+    named: OrderedSet<FileId>,
     /// Files and folders that lost their name.
-    dropped: BTreeSet<FileId>,
+    dropped: OrderedSet<FileId>,
 }
 
 impl<'a> Touched<'a> {

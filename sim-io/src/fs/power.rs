@@ -9,8 +9,7 @@
 //! name is kept; a file that has lost its name is gone, whatever was synced of it.
 //! Not here: the fates of bytes (`crash.rs`), the order of names (`names.rs`), syncs (`syncs.rs`).
 
-use std::collections::BTreeMap;
-
+use sim_ordered::OrderedMap;
 use sim_runtime::Handle;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::mix;
@@ -136,7 +135,7 @@ impl Disk {
 
     /// Each name has a fate of its own, but for the changes that need each other.
     fn part_by_name(&mut self, world: &Handle, key: u64, in_flight: &[Covers]) -> NameFates {
-        let folder_keys: BTreeMap<FileId, u64> =
+        let folder_keys: OrderedMap<FileId, u64> =
             self.pending.iter().flat_map(|c| &c.links).map(|l| (l.dir, self.inode(l.dir).key)).collect();
         let is_flushing = |dir, ordinal| in_flight.iter().any(|sync| sync.id == dir && ordinal < sync.upto);
         let survives = |link: &Link, earlier: u64, flushing: bool| {

@@ -2,14 +2,15 @@
 //!
 //! Invariant: the ranges are disjoint and not empty. Nearly always there is none.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
+
+use sim_ordered::OrderedMap;
 
 /// A set of bytes.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Ranges {
     /// End of each range, by its start.
-    ends: BTreeMap<u64, u64>,
+    ends: OrderedMap<u64, u64>,
 }
 
 impl Ranges {
@@ -90,7 +91,7 @@ mod tests {
         set.insert(15..35);
         assert_eq!((set.bytes_in(&(0..100)), set.bytes_in(&(12..16))), (30, 4));
         set.remove(&(12..32));
-        assert_eq!(set.ends, BTreeMap::from([(10, 12), (32, 35), (35, 40)]));
+        assert_eq!(set.ends, OrderedMap::from([(10, 12), (32, 35), (35, 40)]));
         assert!(set.overlaps(&(39..50)) && !set.overlaps(&(12..32)) && !set.overlaps(&(40..50)));
         set.remove(&(0..u64::MAX));
         assert!(set.is_empty());

@@ -12,9 +12,9 @@
 //! Not here: which versions a file has (`content.rs`).
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
 use std::ops::Range;
 
+use sim_ordered::OrderedMap;
 use sim_runtime::rng::{hash_bytes, mix};
 
 use super::crash::SECTOR;
@@ -37,7 +37,7 @@ pub(super) struct SparseBytes {
     head: Vec<u8>,
     len: u64,
     /// By number: page n begins at byte n × 4,096.
-    pages: BTreeMap<u64, Box<[u8; PAGE_BYTES]>>,
+    pages: OrderedMap<u64, Box<[u8; PAGE_BYTES]>>,
     /// Bytes that were never written. They take no room on the disk, whether or not the head has zeros for them.
     holes: Ranges,
     /// The file as one slice, if it was asked for; the head when that is the whole file.
@@ -220,10 +220,10 @@ impl SparseBytes {
 
     /// The head grows to `end`, or beyond, where pages are on its way.
     fn join_pages_before(&mut self, end: u64) {
-        while let Some(page) = self.pages.first_entry()
-            && page.key() * PAGE <= end.max(self.head.len() as u64)
+        while let Some((number, _)) = self.pages.first_key_value()
+            && number * PAGE <= end.max(self.head.len() as u64)
+            && let Some((number, page)) = self.pages.pop_first()
         {
-            let (number, page) = page.remove_entry();
             let start = number * PAGE;
             self.head.resize(start as usize, 0);
             self.head.extend_from_slice(&page[..(self.len - start).min(PAGE) as usize]);

@@ -3,15 +3,16 @@
 //! Only a prefix of the pending log can land. A write behind an unsynced one stays in the log, and a power loss asks here
 //! whether it must survive.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
+
+use sim_ordered::OrderedMap;
 
 use super::sparse::PAGE;
 
 #[derive(Debug, Default)]
 pub(super) struct SyncedPages {
     /// By page number: the writes with a lower ordinal are durable in this page.
-    upto: BTreeMap<u64, u64>,
+    upto: OrderedMap<u64, u64>,
     length_upto: u64,
 }
 

@@ -3,9 +3,9 @@
 //! New addresses count up from 10.0.128.1. None is given out twice, and nobody answers at a former one.
 //! Not here: the address that a node begins with (`addr.rs`).
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 
 use super::addr::ip_of;
@@ -15,7 +15,7 @@ const FIRST_NEW: usize = 0x8001;
 
 #[derive(Debug, Default)]
 pub(super) struct Addresses {
-    current: BTreeMap<NodeId, IpAddr>,
+    current: OrderedMap<NodeId, IpAddr>,
     /// The node that got each new address.
     holders: Vec<NodeId>,
 }

@@ -3,9 +3,9 @@
 //! Records contain hashes of payloads, which suffices for invariants. Explanations need the bytes, so the devices keep a
 //! copy on request. It is read after the run.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 
 use crate::fs::DiskDetails;
@@ -15,11 +15,11 @@ use crate::records::FaultDetails;
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Contents {
     /// By the number of the datagram.
-    datagrams: BTreeMap<u64, Vec<u8>>,
+    datagrams: OrderedMap<u64, Vec<u8>>,
     /// By connection and receiver: everything written, whether or not it has arrived.
-    streams: BTreeMap<(u64, NodeId), Vec<u8>>,
+    streams: OrderedMap<(u64, NodeId), Vec<u8>>,
     /// By connection: the address that it asked for, if the server had left that.
-    pub(crate) former_addresses: BTreeMap<u64, IpAddr>,
+    pub(crate) former_addresses: OrderedMap<u64, IpAddr>,
     /// The custom faults of the run. They are here because no other part of a `Tape` can gain a field.
     pub(crate) custom_faults: Vec<FaultDetails>,
     /// The details of its disks, for the same reason.

@@ -5,9 +5,9 @@
 //! Not here: what a link does to a message (`link.rs`).
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use sim_ordered::OrderedMap;
 use sim_runtime::{Handle, NodeId};
 
 use super::addresses::Addresses;
@@ -48,7 +48,7 @@ pub(super) struct NetworkState {
     /// Set while calls are reported as moments.
     pub(super) moments: Option<Rc<Moments>>,
     pub(super) addresses: Addresses,
-    memories: BTreeMap<NodeId, BufferMemory>,
+    memories: OrderedMap<NodeId, BufferMemory>,
 }
 
 impl NetworkState {

@@ -3,9 +3,9 @@
 //! The anomalies are Jepsen's. As there, a stale read and a transfer that is lost as a whole go unnoticed.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use serde_json::Value;
+use sim_ordered::{CompactSort, OrderedMap};
 
 use crate::operation::Operation;
 use crate::value::{brief, integer};
@@ -17,7 +17,7 @@ const TRANSFERS: usize = 3;
 /// A successful read. An account without a balance has `None`.
 struct Read<'a> {
     operation: &'a Operation<'a>,
-    balances: BTreeMap<String, Option<i64>>,
+    balances: OrderedMap<String, Option<i64>>,
     total: i128,
 }
 
@@ -28,7 +28,7 @@ impl<'a> Read<'a> {
             Value::Null => Ok(None),
             _ => integer(value).map(Some).ok_or_else(malformed),
         };
-        let balances: Result<BTreeMap<_, _>, Malformed> = match operation.result {
+        let balances: Result<OrderedMap<_, _>, Malformed> = match operation.result {
             Value::Object(all) => {
                 all.iter().map(|(name, value)| Ok((name.clone(), balance(value)?))).collect()
             }
@@ -86,7 +86,7 @@ pub fn check(operations: &[Operation<'_>], options: &Options) -> Result<Verdict,
         !other.is_read() && other.outcome != Kind::Fail && other.invoked < read.last_event()
     };
     let mut transfers: Vec<_> = operations.iter().filter(is_candidate).collect();
-    transfers.sort_by_key(|transfer| transfer.last_event());
+    transfers.compact_sort_by_key(|transfer| transfer.last_event());
     let transfers = &transfers[transfers.len().saturating_sub(TRANSFERS)..];
     let mut explanation = format!("{read} returned {}: {clause}.", brief(read.result));
     if !transfers.is_empty() {
@@ -98,7 +98,7 @@ pub fn check(operations: &[Operation<'_>], options: &Options) -> Result<Verdict,
 
 /// The total that most reads have; of several, the first to be read.
 fn usual_total(reads: &[Read<'_>]) -> Option<i128> {
-    let mut counts: BTreeMap<i128, usize> = BTreeMap::new();
+    let mut counts: OrderedMap<i128, usize> = OrderedMap::new();
     for read in reads {
         *counts.entry(read.total).or_default() += 1;
     }

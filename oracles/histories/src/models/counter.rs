@@ -3,6 +3,8 @@
 //! An add that was acknowledged before the read began counts. Any other add that was invoked before the read ended, and
 //! did not fail, may count. Adds may be negative.
 
+use sim_ordered::CompactSort;
+
 use crate::operation::Operation;
 use crate::value::integer;
 use crate::{Anomaly, Kind, Malformed, Options, Verdict};
@@ -20,7 +22,7 @@ struct Sum<'a> {
 impl<'a> Sums<'a> {
     fn new(adds: impl Iterator<Item = (usize, &'a Operation<'a>, i64)>) -> Self {
         let mut adds: Vec<_> = adds.collect();
-        adds.sort_unstable_by_key(|(event, ..)| *event);
+        adds.compact_sort_by_key(|(event, ..)| *event);
         let mut sum = Sum::default();
         let add = |(event, add, amount): (usize, &'a Operation<'a>, i64)| {
             sum.positive += i128::from(amount.max(0));

@@ -1,9 +1,8 @@
 //! The elements that were given to a set or a queue, and whether an element that comes out is one of them.
 
-use std::collections::BTreeMap;
-
 use linearizability::read::raw::Datum;
 use serde_json::Value;
+use sim_ordered::OrderedMap;
 
 use crate::operation::Operation;
 use crate::value::{brief, datum, is_miscoded_number};
@@ -31,7 +30,7 @@ impl<'a> Element<'a> {
 /// All elements, in the order of their first inserts.
 pub struct Elements<'a> {
     pub all: Vec<Element<'a>>,
-    indices: BTreeMap<Datum, usize>,
+    indices: OrderedMap<Datum, usize>,
     are_numbers: bool,
     /// The index of the last event of any insert.
     last_event: Option<usize>,
@@ -40,7 +39,7 @@ pub struct Elements<'a> {
 impl<'a> Elements<'a> {
     /// The arguments of the operations named `f`.
     pub fn inserted_by(f: &str, operations: &'a [Operation<'a>]) -> Result<Self, Malformed> {
-        let (mut all, mut indices, mut last_event) = (Vec::<Element<'a>>::new(), BTreeMap::new(), None);
+        let (mut all, mut indices, mut last_event) = (Vec::<Element<'a>>::new(), OrderedMap::new(), None);
         for insert in operations.iter().filter(|operation| operation.f == f) {
             if insert.argument.is_null() {
                 return Err(insert.bad_argument("an element"));

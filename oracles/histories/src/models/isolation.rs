@@ -1,7 +1,6 @@
 //! `list-append` and `rw-register`: the isolation of transactions. The crate `transactions` checks it.
 
-use std::collections::BTreeSet;
-
+use sim_ordered::OrderedSet;
 use transactions::{MicroOp, Names, Outcome, Transaction, check_with_names};
 
 use super::steps::{Numbers, steps};
@@ -72,10 +71,10 @@ pub fn check(model: Model, operations: &[Operation<'_>], options: &Options) -> R
 fn drop_reads_of_unrecorded_writes(transactions: &mut [Vec<MicroOp>]) {
     let write =
         |step: &MicroOp| if let MicroOp::Write { key, value } = step { Some((*key, *value)) } else { None };
-    let written: BTreeSet<(i64, i64)> = transactions.iter().flatten().filter_map(write).collect();
+    let written: OrderedSet<(i64, i64)> = transactions.iter().flatten().filter_map(write).collect();
     for steps in transactions {
         // After a write of its own, a transaction must read that.
-        let mut own = BTreeSet::new();
+        let mut own = OrderedSet::new();
         steps.retain(|step| {
             own.extend(write(step).map(|(key, _)| key));
             let MicroOp::Read { key, value: Some(value) } = step else { return true };

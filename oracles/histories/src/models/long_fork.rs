@@ -1,7 +1,6 @@
 //! `long-fork`: each key is written once, and no two reads see two writes in opposite orders.
 
-use std::collections::BTreeMap;
-
+use sim_ordered::OrderedMap;
 use transactions::MicroOp;
 
 use super::steps::steps;
@@ -13,7 +12,7 @@ const STEPS: usize = 64;
 
 pub fn check(operations: &[Operation<'_>]) -> Result<Verdict, Malformed> {
     let (steps, numbers) = steps(Model::LongFork, operations)?;
-    let mut values = BTreeMap::new();
+    let mut values = OrderedMap::new();
     for (operation, steps) in operations.iter().zip(&steps) {
         if steps.len() > STEPS {
             return Err(operation.bad_argument(&format!("at most {STEPS} steps")));
@@ -28,7 +27,7 @@ pub fn check(operations: &[Operation<'_>]) -> Result<Verdict, Malformed> {
         }
     }
     // By two keys: a read that saw the first and missed the second.
-    let mut orders: BTreeMap<(i64, i64), &Operation<'_>> = BTreeMap::new();
+    let mut orders: OrderedMap<(i64, i64), &Operation<'_>> = OrderedMap::new();
     let mut reads = 0;
     for (read, steps) in operations.iter().zip(&steps) {
         let keys = |is_seen: bool| {

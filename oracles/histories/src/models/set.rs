@@ -3,6 +3,7 @@
 //! Both take time in proportion to the size of the history, times a logarithm.
 
 use serde_json::Value;
+use sim_ordered::CompactSort;
 
 use super::elements::Elements;
 use crate::operation::Operation;
@@ -35,7 +36,7 @@ fn reads<'a>(
     let resolve = |(operation, values): (&'a Operation<'a>, &[Value])| {
         let indices = values.iter().map(|value| elements.source(operation, value));
         let mut elements = indices.collect::<Result<Vec<_>, _>>()?;
-        elements.sort_unstable();
+        elements.compact_sort();
         Ok(Read { operation, elements })
     };
     Ok(results.into_iter().map(resolve).collect())

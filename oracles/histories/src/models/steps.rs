@@ -1,9 +1,8 @@
 //! The steps of transactions, such as `["append", key, value]` and `["r", key, null]`, with numbers for keys and values.
 
-use std::collections::BTreeMap;
-
 use linearizability::read::raw::Datum;
 use serde_json::Value;
+use sim_ordered::OrderedMap;
 use transactions::MicroOp;
 
 use crate::operation::Operation;
@@ -37,7 +36,7 @@ pub fn step(step: &Value) -> Option<(Verb, &Value, &Value)> {
 /// Keys and values by their numbers. Small integers stand for themselves.
 #[derive(Default)]
 pub struct Numbers<'h> {
-    numbers: BTreeMap<Datum, i64>,
+    numbers: OrderedMap<Datum, i64>,
     values: Vec<&'h Value>,
 }
 

@@ -7,7 +7,8 @@
 //! Not here: events and calls (`pairing.rs`).
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+
+use sim_ordered::OrderedMap;
 
 use super::datum::{Datum, Event, Kind};
 use super::pairing::{Step, pair};
@@ -22,7 +23,7 @@ const NAMED: u64 = 1 << 63;
 /// Values by their numbers.
 #[derive(Clone, Debug, Default)]
 pub struct Names {
-    numbers: BTreeMap<Datum, u64>,
+    numbers: OrderedMap<Datum, u64>,
     values: Vec<String>,
 }
 

@@ -48,7 +48,7 @@ mod time;
 mod pairing;
 mod meaning;
 
-use std::collections::BTreeSet;
+use sim_ordered::OrderedSet;
 
 use crate::history::History;
 use crate::models::{collections, kv, mutex, register};
@@ -268,8 +268,8 @@ impl Model {
 }
 
 /// Which functions seem to be called: the words after `"f"`, `:f` and, in logs, `:invoke`.
-fn functions(text: &str) -> BTreeSet<&str> {
-    let mut functions = BTreeSet::new();
+fn functions(text: &str) -> OrderedSet<&str> {
+    let mut functions = OrderedSet::new();
     for mark in ["\"f\"", ":f", ":invoke"] {
         for (at, _) in text.match_indices(mark) {
             let rest = &text[at + mark.len()..];

@@ -4,7 +4,7 @@
 //! Jepsen, but files exist that go on, so it may call again.
 //! Not here: the called operation (`meaning.rs`).
 
-use std::collections::BTreeMap;
+use sim_ordered::OrderedMap;
 
 use super::datum::{Datum, Event, Kind};
 use super::{Malformed, malformed};
@@ -46,7 +46,7 @@ pub fn contradicts(f: &str, answer: &Datum, written: &Datum) -> bool {
 
 /// The steps of a history, and the names of its processes.
 pub fn pair(events: Vec<Event>) -> Result<(Vec<Step>, Vec<String>), Malformed> {
-    let mut processes: BTreeMap<String, u32> = BTreeMap::new();
+    let mut processes: OrderedMap<String, u32> = OrderedMap::new();
     let mut names = Vec::new();
     // By process: the number of the call that it waits for, and the call.
     let mut open: Vec<Option<(u32, Asked)>> = Vec::new();

@@ -3,9 +3,10 @@
 //! Invariant: no object is called or dropped while the table is borrowed.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::ffi::c_int;
 use std::rc::Rc;
+
+use sim_ordered::OrderedMap;
 
 use crate::abi::{Errno, Fd, Pid, Result, require};
 use crate::objects::{OpenFile, refuse_with};
@@ -21,7 +22,7 @@ struct Descriptor {
 
 pub(crate) struct Descriptors {
     owner: Pid,
-    open: RefCell<BTreeMap<Fd, Descriptor>>,
+    open: RefCell<OrderedMap<Fd, Descriptor>>,
     /// No lower number is free.
     first_free: Cell<Fd>,
     /// Shared by the tables of one program and its descendants.

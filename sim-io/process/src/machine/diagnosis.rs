@@ -2,9 +2,9 @@
 //!
 //! Invariant: the first line, which gives the fingerprint, has no output and no note.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use sim_ordered::{CompactSort, OrderedSet};
 use sim_runtime::verdict::NOTE;
 use sim_runtime::{Handle, NodeId};
 
@@ -75,7 +75,7 @@ pub(super) fn state(node: NodeId, machine: &Machine) -> Option<String> {
         let name = String::from_utf8_lossy(&thread.name.borrow()).into_owned();
         format!("{name} in {}", thread.real.pending_call().map_or("no call".to_owned(), |call| call.name()))
     };
-    let waits: BTreeSet<_> = machine.threads.borrow().values().map(|thread| wait(thread)).collect();
+    let waits: OrderedSet<_> = machine.threads.borrow().values().map(|thread| wait(thread)).collect();
     let more = if waits.len() > SHOWN_THREADS { ", ..." } else { "" };
     let waits: Vec<_> = waits.into_iter().take(SHOWN_THREADS).collect();
     let notes = denied(node, machine, "");
@@ -108,7 +108,7 @@ fn refused_calls(node: NodeId) -> String {
 fn hidden_files(machine: &Machine, text: &str) -> Option<HiddenFiles> {
     let mut files = machine.files.real.hidden();
     // A path that was only examined is often one of a search.
-    files.sort_by_key(|file| file.was_opened);
+    files.compact_sort_by_key(|file| file.was_opened);
     let mut paths: Vec<PathBuf> = files.into_iter().rev().map(|file| file.path).collect();
     if paths.iter().any(|path| is_named(path, text)) {
         paths.retain(|path| is_named(path, text));

@@ -8,6 +8,8 @@ use std::ffi::c_int;
 use std::iter::successors;
 use std::rc::Rc;
 
+use sim_ordered::CompactSort;
+
 use super::{Change, Ended, Machine, Process, Work};
 use crate::abi::{Pid, SigInfo, Signal};
 use crate::objects::Events;
@@ -76,7 +78,7 @@ impl Process {
         let relatives = children.iter().map(|child| &**child).chain([self]);
         let mut groups: Vec<Pid> =
             relatives.filter(|process| process.connects_group()).map(|process| process.group.get()).collect();
-        groups.sort_unstable();
+        groups.compact_sort();
         groups.dedup();
         self.hand_over(&children);
         self.report(match self.ended().expect("the process has ended") {

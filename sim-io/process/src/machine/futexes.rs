@@ -3,10 +3,12 @@
 //! Invariant: the thread that has waited longest at a futex is woken first.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
+
+use sim_ordered::OrderedMap;
 
 use super::{Process, Thread};
 use crate::abi::{Ptr, Result, Tid, require};
@@ -36,7 +38,7 @@ type Queue = VecDeque<Rc<Waiter>>;
 
 /// The futexes of one address space, or the shared ones of a machine.
 #[derive(Clone, Default)]
-pub(crate) struct Futexes(Rc<RefCell<BTreeMap<Key, Queue>>>);
+pub(crate) struct Futexes(Rc<RefCell<OrderedMap<Key, Queue>>>);
 
 #[derive(Clone)]
 pub(crate) struct Futex {

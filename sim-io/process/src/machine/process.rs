@@ -1,10 +1,11 @@
 //! A process and its address space: their state, and the parts that `fork` and `execve` keep.
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::c_int;
 use std::path::PathBuf;
 use std::rc::{Rc, Weak};
+
+use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::descriptors::Descriptors;
 use super::futexes::Futexes;
@@ -77,7 +78,7 @@ pub(crate) struct Process {
     pub(crate) launch: Rc<Launch>,
     pub(crate) memory: Memory,
     pub(super) space: RefCell<Rc<AddressSpace>>,
-    pub(super) threads: RefCell<BTreeMap<Tid, Rc<Thread>>>,
+    pub(super) threads: RefCell<OrderedMap<Tid, Rc<Thread>>>,
     pub(crate) descriptors: Descriptors,
     /// The working directory.
     pub(crate) folder: RefCell<Location>,
@@ -89,7 +90,7 @@ pub(crate) struct Process {
     pub(crate) parent: Cell<Pid>,
     /// The thread of the parent that has made it.
     pub(crate) creator: Cell<Option<Tid>>,
-    pub(super) children: RefCell<BTreeSet<Pid>>,
+    pub(super) children: RefCell<OrderedSet<Pid>>,
     pub(crate) group: Cell<Pid>,
     pub(crate) session: Cell<Pid>,
     /// It adopts the orphans among its descendants.

@@ -10,7 +10,9 @@
 //! Not here: the start of a handler (`run`).
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
+
+use sim_ordered::OrderedMap;
 
 use super::{Change, Ended, Process, Thread};
 use crate::abi::{Disposition, SigAction, SigInfo, SigSet, Signal, Tid};
@@ -18,7 +20,7 @@ use crate::objects::Events;
 
 /// The actions of a process. The real kernel has the same, because it builds the frames of handlers.
 #[derive(Clone, Default)]
-pub(crate) struct Actions(RefCell<BTreeMap<Signal, SigAction>>);
+pub(crate) struct Actions(RefCell<OrderedMap<Signal, SigAction>>);
 
 impl Actions {
     pub(crate) fn get(&self, signal: Signal) -> SigAction {
@@ -45,7 +47,7 @@ impl Actions {
 
 /// The pending signals of a process or a thread. No queue is empty.
 #[derive(Default)]
-pub(crate) struct Pending(RefCell<BTreeMap<Signal, VecDeque<SigInfo>>>);
+pub(crate) struct Pending(RefCell<OrderedMap<Signal, VecDeque<SigInfo>>>);
 
 impl Pending {
     pub(crate) fn set(&self) -> SigSet {

@@ -1,11 +1,11 @@
 //! [`Machine`]: the state that all processes of a node share, from its boot until it goes down.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::ffi::c_int;
 use std::rc::{Rc, Weak};
 
 use sim_io::net::Tcp;
+use sim_ordered::OrderedMap;
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::trace::Down;
 use sim_runtime::{Handle, NodeId};
@@ -23,8 +23,8 @@ use crate::objects::socket::Sockets;
 #[derive(Default)]
 pub(crate) struct Machine {
     /// With the zombies.
-    pub(super) processes: RefCell<BTreeMap<Pid, Rc<Process>>>,
-    pub(super) threads: RefCell<BTreeMap<Tid, Rc<Thread>>>,
+    pub(super) processes: RefCell<OrderedMap<Pid, Rc<Process>>>,
+    pub(super) threads: RefCell<OrderedMap<Tid, Rc<Thread>>>,
     /// How many ids of processes and threads have been used. None is used twice.
     used_ids: Cell<c_int>,
     /// The thread that runs, or whose call is handled.
@@ -100,7 +100,7 @@ impl Machine {
 
 /// The machines of a world. Programs that run side by side or one after the other on a node share its machine.
 #[derive(Default)]
-struct Machines(RefCell<BTreeMap<NodeId, Rc<Machine>>>);
+struct Machines(RefCell<OrderedMap<NodeId, Rc<Machine>>>);
 
 impl Device for Machines {
     const ID: DeviceId = DeviceId(9);

@@ -1,9 +1,10 @@
 //! The timers of a process that send signals: those of `setitimer` and of `timer_create`. A child inherits none.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::ffi::c_int;
 use std::rc::Rc;
+
+use sim_ordered::OrderedMap;
 
 use super::{Process, Thread};
 use crate::abi::{Errno, Result, SigInfo, Signal, require};
@@ -26,8 +27,8 @@ pub(crate) struct Notification {
 
 #[derive(Default)]
 pub(crate) struct Timers {
-    interval: RefCell<BTreeMap<Signal, Rc<Timer>>>,
-    posix: RefCell<BTreeMap<c_int, Rc<PosixTimer>>>,
+    interval: RefCell<OrderedMap<Signal, Rc<Timer>>>,
+    posix: RefCell<OrderedMap<c_int, Rc<PosixTimer>>>,
     next_id: Cell<c_int>,
 }
 

@@ -9,7 +9,6 @@
 //! The folders and links on the way to a grant are visible too, without their other entries.
 #![expect(clippy::disallowed_methods, reason = "these files are real")]
 
-use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
@@ -17,6 +16,8 @@ use std::path::{Component, Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 use std::{env, fs};
+
+use sim_ordered::OrderedMap;
 
 use super::interpreter::interpreter;
 use crate::HOME;
@@ -93,7 +94,7 @@ struct Entry {
 
 /// The grants of one machine. Keys are absolute, without `.` and `..`. Methods that add or find read the real file system.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct Grants(BTreeMap<OsString, Entry>);
+pub(crate) struct Grants(OrderedMap<OsString, Entry>);
 
 static SYSTEM: LazyLock<Grants> = LazyLock::new(|| {
     let mut grants = Grants::default();

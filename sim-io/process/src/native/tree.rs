@@ -7,10 +7,10 @@
 #![allow(unsafe_code, reason = "processes are C's")]
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::ffi::c_int;
 use std::io::{self, ErrorKind};
 
+use sim_ordered::OrderedMap;
 use sim_runner::isolation;
 
 use super::policy::Policy;
@@ -28,7 +28,7 @@ pub(crate) struct RealTree {
 pub(super) struct RealGroup {
     pub(super) id: c_int,
     /// The processes that have not been reaped, so that their ids cannot belong to others.
-    members: RefCell<BTreeMap<c_int, Member>>,
+    members: RefCell<OrderedMap<c_int, Member>>,
     /// The processes that were reaped although the simulator had not killed them, with their signals.
     pub(super) lost: RefCell<Vec<(c_int, c_int)>>,
 }

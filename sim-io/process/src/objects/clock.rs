@@ -7,12 +7,12 @@
 //! As in Linux, a periodic timer is queued again only when its expirations are taken, so a short interval costs nothing.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
 use std::task::{Context, Waker};
 use std::time::Duration;
 
 use futures::FutureExt;
+use sim_ordered::OrderedMap;
 use sim_runtime::time::{Instant, Sleep, sleep, wall_now};
 
 /// The monotonic time at which a node's program starts: a machine is never 0 s old.
@@ -59,7 +59,7 @@ impl CpuTime {
 
 /// The timers of one clock, by their time and number.
 #[derive(Default)]
-struct Queue(RefCell<BTreeMap<(Duration, u64), Weak<Timer>>>);
+struct Queue(RefCell<OrderedMap<(Duration, u64), Weak<Timer>>>);
 
 impl Queue {
     fn first(&self) -> Option<Duration> {

@@ -9,12 +9,12 @@
 //! and its open file, and lasts until that file is closed everywhere.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::ffi::c_int;
 use std::path::PathBuf;
 use std::rc::{Rc, Weak};
 
 use sim_io::net::posix::Charge;
+use sim_ordered::OrderedMap;
 
 use super::blocking::buffer_memory;
 use super::{Events, Object, OpenFile, WaitQueue, Watcher, refuse_with};
@@ -73,8 +73,8 @@ impl Drop for Interest {
 #[derive(Default)]
 pub(crate) struct Epoll {
     /// Interests in closed files are removed when their number is next used.
-    interests: RefCell<BTreeMap<Fd, Vec<Rc<Interest>>>>,
-    ready: RefCell<BTreeMap<u64, Weak<Interest>>>,
+    interests: RefCell<OrderedMap<Fd, Vec<Rc<Interest>>>>,
+    ready: RefCell<OrderedMap<u64, Weak<Interest>>>,
     tickets: Cell<u64>,
     /// Its interests in other instances, and theirs in it.
     children: RefCell<Vec<Weak<Interest>>>,

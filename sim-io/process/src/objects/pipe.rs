@@ -3,13 +3,14 @@
 //! As in Linux, a pipe holds a number of pages. A write of at most a page is never split, and a pipe is writable while a page is free.
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::ffi::c_int;
 use std::path::PathBuf;
 use std::rc::{Rc, Weak};
 
 use futures::future::LocalBoxFuture;
 use sim_io::net::posix::{BufferMemory, Charge};
+use sim_ordered::OrderedMap;
 
 use super::blocking::{buffer_memory, retry};
 use super::{Events, Object, Transfer, WaitQueue, anonymous_status};
@@ -282,7 +283,7 @@ impl Object for PipeEnd {
 
 /// The named pipes that are open, by device and inode.
 #[derive(Default)]
-pub(crate) struct Fifos(RefCell<BTreeMap<(u64, u64), Weak<Pipe>>>);
+pub(crate) struct Fifos(RefCell<OrderedMap<(u64, u64), Weak<Pipe>>>);
 
 impl Fifos {
     /// Opens the FIFO that has this path and status. Waits for the other side unless `flags` has `O_NONBLOCK`.

@@ -5,7 +5,8 @@
 //! Invariant: parking has no effect that a program or the run can observe.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+
+use sim_ordered::OrderedMap;
 
 use crate::abi::Tid;
 use crate::machine::Machine;
@@ -19,7 +20,7 @@ const MIN_THREADS: usize = 16;
 pub(super) struct Parking {
     calls: Cell<u64>,
     /// The number of the last call of each thread that is not parked.
-    last_calls: RefCell<BTreeMap<Tid, u64>>,
+    last_calls: RefCell<OrderedMap<Tid, u64>>,
 }
 
 impl Parking {

@@ -1,12 +1,12 @@
 //! Polls the threads of a program that are woken, and releases its processes when they have ended.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::rc::Rc;
 use std::task::{Context, Poll};
 
 use futures::future::LocalBoxFuture;
 use sim_io::fs::Disks;
+use sim_ordered::OrderedMap;
 use sim_runtime::Handle;
 
 use super::call_trace;
@@ -27,7 +27,7 @@ use crate::syscalls::table;
 pub(crate) struct Running {
     pub(crate) launch: Rc<Launch>,
     pub(crate) first: Rc<Process>,
-    threads: BTreeMap<Task, (Rc<Thread>, LocalBoxFuture<'static, ()>)>,
+    threads: OrderedMap<Task, (Rc<Thread>, LocalBoxFuture<'static, ()>)>,
     pub(crate) machine: Rc<Machine>,
     /// How the last process ended, if it was in a session of its own.
     daemon_ended: Option<Ended>,
@@ -49,7 +49,7 @@ impl Running {
         Ok(Self {
             launch,
             first,
-            threads: BTreeMap::new(),
+            threads: OrderedMap::new(),
             machine,
             daemon_ended: None,
             parking: Rc::default(),

@@ -10,6 +10,7 @@ use std::{fs, io};
 
 use sim_guard::unwatched;
 use sim_io::fs::inodes::{DEFAULT_LIMIT_BYTES, Inode};
+use sim_ordered::CompactSort;
 
 use super::{LastLink, Vfs};
 use crate::HOME;
@@ -145,7 +146,7 @@ impl Vfs<'_> {
             self.install(path, mode, &[])?;
             let names = unwatched(|| fs::read_dir(real)?.map(|entry| Ok(entry?.file_name())).collect());
             let mut names: Vec<_> = io::Result::map_err(names, named)?;
-            names.sort();
+            names.compact_sort();
             for name in names {
                 self.install_copy(&path.join(&name), &real.join(&name), LastLink::Keep, limit_bytes)?;
             }

@@ -2,7 +2,6 @@
 //!
 //! A text is generated when it is read, so it shows the run as it is. It cannot be written.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::rc::Rc;
 use std::sync::LazyLock;
@@ -10,6 +9,7 @@ use std::time::Duration;
 
 use sim_io::fs::inodes::{Inode, Medium};
 use sim_io::net::Net;
+use sim_ordered::OrderedMap;
 use sim_runtime::ambient::HostCall;
 use sim_runtime::rng::hash_bytes;
 use sim_runtime::time::wall_now;
@@ -119,7 +119,7 @@ const ENTRIES: &[(&str, Content)] = &[
 ];
 
 /// [`ENTRIES`] and the folders above them. `/etc` is on the disk.
-static TREE: LazyLock<BTreeMap<&str, Content>> = LazyLock::new(|| {
+static TREE: LazyLock<OrderedMap<&str, Content>> = LazyLock::new(|| {
     let above =
         ENTRIES.iter().flat_map(|(path, _)| path.match_indices('/').skip(1).map(|(at, _)| &path[..at]));
     above.filter(|path| *path != "/etc").map(|path| (path, Folder)).chain(ENTRIES.iter().copied()).collect()

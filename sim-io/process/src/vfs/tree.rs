@@ -6,13 +6,13 @@
 //! 4. a real file in a readable folder
 //! 5. a folder on the way to a real file
 
-use std::collections::BTreeSet;
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use sim_guard::unwatched;
 use sim_io::fs::inodes::Inode;
+use sim_ordered::OrderedSet;
 
 use super::Vfs;
 use crate::abi::{Errno, Result, require};
@@ -90,7 +90,7 @@ impl Vfs<'_> {
     }
 
     /// Some of these names may have no entry.
-    fn unstored_names(self, folder: &Location) -> BTreeSet<OsString> {
+    fn unstored_names(self, folder: &Location) -> OrderedSet<OsString> {
         let real = &self.machine.files.real;
         if let Node::Real(file) = &folder.node {
             return real.names_in(&file.path).into_iter().collect();

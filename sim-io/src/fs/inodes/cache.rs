@@ -1,10 +1,10 @@
 //! The caches of the nodes' kernels. They are a device of their own, because `Disks` is `Send` and they are not.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::rc::Rc;
 
+use sim_ordered::OrderedMap;
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::{Handle, NodeId};
 
@@ -15,7 +15,7 @@ pub trait Cache: Debug {
 }
 
 #[derive(Default)]
-pub(in crate::fs) struct Caches(RefCell<BTreeMap<NodeId, Rc<dyn Cache>>>);
+pub(in crate::fs) struct Caches(RefCell<OrderedMap<NodeId, Rc<dyn Cache>>>);
 
 impl Caches {
     pub(super) fn replace(&self, node: NodeId, cache: Rc<dyn Cache>) {

@@ -15,12 +15,13 @@ mod data;
 mod space;
 mod cache;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
+
+use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::attributes::Attributes;
 use super::disk::{Disk, ROOT};
@@ -49,7 +50,7 @@ pub struct InodeExtras {
     /// The target of a symbolic link.
     pub target: Option<PathBuf>,
     /// Extended attributes.
-    pub extended: BTreeMap<Vec<u8>, Vec<u8>>,
+    pub extended: OrderedMap<Vec<u8>, Vec<u8>>,
     /// The seals of a memory file.
     pub seals: Option<i32>,
     /// The process that created it, if it is a System V segment.
@@ -67,7 +68,7 @@ pub struct InodeExtras {
 pub(super) struct DiskExtras {
     memory: Option<Box<Disk>>,
     /// The paths of initial files that the disk has received.
-    pub(super) installed: BTreeSet<PathBuf>,
+    pub(super) installed: OrderedSet<PathBuf>,
     budget: space::Budget,
 }
 

@@ -1,10 +1,11 @@
 //! The bound UDP sockets of node processes, and which of them receives a datagram.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
 use std::rc::{Rc, Weak};
 
+use sim_ordered::OrderedMap;
 use sim_runtime::rng::mix;
 use sim_runtime::{NodeId, Owner};
 use slab::Slab;
@@ -130,9 +131,9 @@ impl Endpoint {
 #[derive(Debug, Default)]
 pub(in crate::net) struct Endpoints {
     /// By node and port, in the order of binding. Unbound sockets are at port 0, since they can join groups.
-    bound: BTreeMap<(NodeId, u16), Vec<SharedEndpoint>>,
+    bound: OrderedMap<(NodeId, u16), Vec<SharedEndpoint>>,
     /// The headers of datagrams that are under way, by the slot of their packet.
-    pub(in crate::net) envelopes: BTreeMap<u32, (Envelope, Charge)>,
+    pub(in crate::net) envelopes: OrderedMap<u32, (Envelope, Charge)>,
     /// Datagrams that ICMP errors are carrying back, with the link that they take.
     pub(super) returning: Slab<((NodeId, NodeId), Datagram)>,
     pub(in crate::net) notices: Notices,

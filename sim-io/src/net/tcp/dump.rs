@@ -3,6 +3,8 @@
 use std::fmt::Write;
 use std::net::SocketAddr;
 
+use sim_ordered::CompactSort;
+
 use super::Tcp;
 use super::connection::{CLIENT, Connection, Phase, SERVER};
 
@@ -25,7 +27,7 @@ impl Tcp {
             ));
         }
         let mut connections: Vec<&Connection> = state.connections.iter().map(|(_, it)| it).collect();
-        connections.sort_unstable_by_key(|connection| connection.id);
+        connections.compact_sort_by_key(|connection| connection.id);
         for connection in connections {
             for side in [CLIENT, SERVER] {
                 let end = &connection.sides[side].end;

@@ -3,8 +3,10 @@
 //! A bound socket has a lease, and so has each end of a connection. The latter outlives its process, and lasts through
 //! TIME_WAIT if that end closed first.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::SocketAddr;
+
+use sim_ordered::OrderedMap;
 
 use crate::net::posix::{BoundIp, Options};
 
@@ -49,7 +51,7 @@ impl Lease {
 
 #[derive(Debug, Default)]
 pub(super) struct Leases {
-    held: BTreeMap<LeaseKey, Lease>,
+    held: OrderedMap<LeaseKey, Lease>,
     /// When each TIME_WAIT ends, in order.
     time_waits: VecDeque<(u64, LeaseKey)>,
     issued: u64,

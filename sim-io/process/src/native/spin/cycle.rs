@@ -2,9 +2,10 @@
 //!
 //! Invariant: positions count from the least rotation of the cycle, so they do not depend on where the search began.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::rc::Rc;
+
+use sim_ordered::{CompactSort, OrderedMap};
 
 use super::Interruption;
 use super::instruction::Footprint;
@@ -56,14 +57,14 @@ struct Search {
     steps: Vec<Step>,
     accessed: Vec<Range<u64>>,
     /// The first value of each byte that has another value now.
-    changed: BTreeMap<u64, u8>,
+    changed: OrderedMap<u64, u8>,
 }
 
 impl Search {
     fn step(&mut self, thread: &Tracee, mut before: State, footprint: Footprint) -> Result<(), Interruption> {
         let operands = read(thread.memory(), &footprint.data);
         step(thread)?;
-        let mut changes = BTreeMap::new();
+        let mut changes = OrderedMap::new();
         for ((range, old), new) in
             footprint.data.iter().zip(&operands).zip(read(thread.memory(), &footprint.data))
         {
@@ -90,7 +91,7 @@ impl Search {
         let Self { steps, mut accessed, .. } = self;
         let rotation = |start: usize| steps[start..].iter().chain(&steps[..start]);
         let origin = (0..steps.len()).min_by(|a, b| rotation(*a).cmp(rotation(*b))).unwrap_or(0);
-        accessed.sort_by_key(|range| range.start);
+        accessed.compact_sort_by_key(|range| range.start);
         accessed.dedup_by(|next, merged| {
             let touches = next.start <= merged.end;
             if touches {

@@ -19,9 +19,10 @@
 mod cycle;
 mod instruction;
 
-use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
+
+use sim_ordered::OrderedSet;
 
 use super::tracee::{LOOK_EVERY, Tracee};
 use crate::abi::{Errno, SigInfo};
@@ -56,7 +57,7 @@ impl From<Errno> for Interruption {
 #[derive(Default)]
 pub(crate) struct Detector {
     /// Hashes.
-    samples: BTreeSet<u64>,
+    samples: OrderedSet<u64>,
     /// The real processor time of the thread before which a sample does not count.
     next_sample: Duration,
     looks: u32,

@@ -1,7 +1,7 @@
 //! Watches of files and folders. Real and generated files never change, so their watches have no events.
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::ffi::{OsStr, c_int};
 use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
@@ -9,6 +9,7 @@ use std::rc::{Rc, Weak};
 
 use futures::future::LocalBoxFuture;
 use sim_io::fs::inodes::Inode;
+use sim_ordered::OrderedMap;
 
 use super::node::Key;
 use crate::abi::{Errno, Result, require};
@@ -91,7 +92,7 @@ struct Watch {
 
 #[derive(Default)]
 pub(crate) struct Inotify {
-    watches: RefCell<BTreeMap<Key, Watch>>,
+    watches: RefCell<OrderedMap<Key, Watch>>,
     last_id: Cell<c_int>,
     /// Encoded events.
     queue: RefCell<VecDeque<Vec<u8>>>,

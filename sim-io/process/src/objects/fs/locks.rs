@@ -3,8 +3,9 @@
 //! Invariant: the locks of one owner on one file do not overlap, and adjacent ones of the same type are merged.
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+
+use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
 
 use super::node::Key;
 use crate::abi::{Errno, Pid, Result, require};
@@ -45,8 +46,8 @@ impl Lock {
 #[derive(Default)]
 pub(crate) struct Locks {
     /// The locks of an owner stand together, by their start. `F_GETLK` reports the first conflict.
-    held: RefCell<BTreeMap<Key, Vec<Lock>>>,
-    waiting: RefCell<BTreeMap<u64, (Key, Lock)>>,
+    held: RefCell<OrderedMap<Key, Vec<Lock>>>,
+    waiting: RefCell<OrderedMap<u64, (Key, Lock)>>,
     changed: WaitQueue,
     last_id: Cell<u64>,
 }
@@ -85,7 +86,7 @@ impl Locks {
             new.extend(rest.into_iter().filter(|rest| !rest.is_empty()).map(|bytes| Lock { bytes, ..*lock }));
         }
         new.extend(is_exclusive.map(|is_exclusive| Lock { owner, bytes, is_exclusive }));
-        new.sort_by_key(|lock| lock.bytes.start);
+        new.compact_sort_by_key(|lock| lock.bytes.start);
         locks.splice(old.clone(), new);
         if !locks.is_empty() {
             held.insert(file, locks);
@@ -128,7 +129,7 @@ impl Locks {
 
     /// As in Linux, only cycles of processes are found.
     fn would_deadlock(&self, file: Key, wanted: &Lock) -> bool {
-        let (waiting, mut seen) = (self.waiting.borrow(), BTreeSet::new());
+        let (waiting, mut seen) = (self.waiting.borrow(), OrderedSet::new());
         let mut obstacle = self.conflict(file, wanted);
         while let Some(Lock { owner: owner @ LockOwner::Process(_), .. }) = obstacle
             && seen.insert(owner)

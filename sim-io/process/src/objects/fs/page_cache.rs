@@ -12,7 +12,6 @@
 //! of bytes on average, whatever is mapped. Holes that no process has touched are never compared.
 
 use std::cell::{Cell, OnceCell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::ops::{Bound, Range};
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
@@ -24,6 +23,7 @@ use rustix::fs::{FallocateFlags, SeekFrom, fallocate, seek};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use sim_guard::unwatched;
 use sim_io::fs::inodes::{Cache, Inode, Medium};
+use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::node::{BLOCK_BYTES, Key};
 use super::stored::mark_modified;
@@ -215,13 +215,13 @@ impl Mirror {
 #[derive(Default)]
 pub(crate) struct PageCache {
     /// By the number of their key.
-    mirrors: RefCell<BTreeMap<u64, Rc<Mirror>>>,
+    mirrors: RefCell<OrderedMap<u64, Rc<Mirror>>>,
     /// Lists the processes of the machine. `munmap` is not supervised, so only their real mappings tell which mirrors are in use.
     pub(crate) processes: OnceCell<Box<dyn Fn() -> Vec<Memory>>>,
     /// The number of mirrors after unmapped ones were last released.
     kept: Cell<usize>,
     /// The mirrors that the background write-back visits in turn, and the one that it has visited last.
-    background: RefCell<BTreeSet<u64>>,
+    background: RefCell<OrderedSet<u64>>,
     visited: Cell<u64>,
     credit_bytes: Cell<i64>,
 }
@@ -265,7 +265,7 @@ impl PageCache {
 
     /// Drops the mirrors that no process maps, and so frees removed files. Returns whether there was one.
     pub(crate) fn release_unmapped(&self) -> bool {
-        let mapped: BTreeSet<u64> = self.mappings().iter().filter_map(Mapping::file).collect();
+        let mapped: OrderedSet<u64> = self.mappings().iter().filter_map(Mapping::file).collect();
         let mut mirrors = self.mirrors.borrow_mut();
         let before = mirrors.len();
         mirrors.retain(|number, mirror| {

@@ -5,7 +5,7 @@
 //! Not here: which files are visible (`native::grants`).
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::ffi::OsStr;
 use std::ffi::OsString;
 use std::fs::{self, File, Metadata};
@@ -16,6 +16,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use sim_guard::unwatched;
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::rng::hash_bytes;
 
 use super::node::BLOCK_BYTES;
@@ -46,10 +47,10 @@ pub(crate) struct HiddenFile {
 
 pub(crate) struct RealFiles {
     pub(crate) grants: RefCell<Grants>,
-    found: RefCell<BTreeMap<OsString, Rc<RealFile>>>,
-    numbers: RefCell<BTreeSet<u64>>,
+    found: RefCell<OrderedMap<OsString, Rc<RealFile>>>,
+    numbers: RefCell<OrderedSet<u64>>,
     /// The targets of links, by inode number.
-    targets: RefCell<BTreeMap<u64, PathBuf>>,
+    targets: RefCell<OrderedMap<u64, PathBuf>>,
     open: RefCell<VecDeque<(u64, Rc<File>)>>,
     hidden: RefCell<Vec<HiddenFile>>,
 }

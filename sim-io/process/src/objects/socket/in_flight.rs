@@ -4,15 +4,16 @@
 //! chain of them closes without recursion.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::rc::{Rc, Weak};
+
+use sim_ordered::OrderedMap;
 
 use crate::abi::{Result, require};
 use crate::objects::OpenFile;
 
 #[derive(Default)]
 pub(super) struct InFlight {
-    files: RefCell<BTreeMap<u64, Vec<Rc<OpenFile>>>>,
+    files: RefCell<OrderedMap<u64, Vec<Rc<OpenFile>>>>,
     count: Cell<usize>,
     issued: Cell<u64>,
     /// The files of discarded messages, which the outermost [`InFlight::discard`] closes.

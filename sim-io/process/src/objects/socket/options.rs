@@ -2,13 +2,13 @@
 //!
 //! An option is in [`MODELLED`] or [`HARMLESS`], is answered by its protocol, or is refused.
 
-use std::collections::BTreeMap;
 use std::ffi::c_int;
 use std::rc::Rc;
 use std::time::Duration;
 
 use libc::{SOL_IP, SOL_IPV6, SOL_NETLINK, SOL_SOCKET, SOL_TCP, SOL_UDP};
 use sim_io::net::posix::{self, Keepalive};
+use sim_ordered::OrderedMap;
 
 use super::address::{field, int_at, ints};
 use crate::abi::{Errno, Result, require};
@@ -153,7 +153,7 @@ pub(super) fn refuse_name(error: c_int, call: &str, (level, number): Name) -> Er
 
 /// The options that a program has set.
 #[derive(Clone, Default)]
-pub(super) struct Options(BTreeMap<Name, i64>);
+pub(super) struct Options(OrderedMap<Name, i64>);
 
 impl Options {
     pub(super) fn chosen(&self, name: Name) -> Option<i64> {

@@ -4,7 +4,7 @@
 //! Not here: their messages (`unix_data`).
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::ffi::{OsStr, c_int};
 use std::net::Shutdown;
 use std::os::unix::ffi::OsStrExt;
@@ -12,6 +12,7 @@ use std::path::Path;
 use std::rc::{Rc, Weak};
 
 use sim_io::net::posix::{Charge, Ready, Shut};
+use sim_ordered::OrderedMap;
 
 use super::address::{Address, FileId, ints, with_family};
 use super::in_flight::InFlight;
@@ -34,7 +35,7 @@ enum Key {
 /// The state that the Unix sockets of a machine share.
 #[derive(Default)]
 pub(super) struct Namespace {
-    bound: RefCell<BTreeMap<Key, Weak<Unix>>>,
+    bound: RefCell<OrderedMap<Key, Weak<Unix>>>,
     automatic_names: Cell<u32>,
     pub(super) in_flight: Rc<InFlight>,
 }

@@ -1,9 +1,9 @@
 //! Extended attributes, as on an ext4 without access control lists. The user can set those that begin with `user.`.
 
-use std::collections::BTreeMap;
 use std::ffi::c_int;
 
 use sim_io::fs::inodes::Inode;
+use sim_ordered::OrderedMap;
 
 use super::paths::vfs;
 use crate::abi::{Errno, Ptr, Result, require};
@@ -27,11 +27,11 @@ fn checked_name(ctx: &Context, file: &Location, name: Ptr<u8>, wanted: c_int) ->
     require(name != b"user.", libc::EINVAL).map(|()| name)
 }
 
-fn attributes(file: &Location) -> BTreeMap<Vec<u8>, Vec<u8>> {
+fn attributes(file: &Location) -> OrderedMap<Vec<u8>, Vec<u8>> {
     file.stored().map(|inode| inode.metadata(|_, extras| extras.extended.clone())).unwrap_or_default()
 }
 
-fn store(ctx: &Context, inode: &Inode, attributes: BTreeMap<Vec<u8>, Vec<u8>>) {
+fn store(ctx: &Context, inode: &Inode, attributes: OrderedMap<Vec<u8>, Vec<u8>>) {
     inode.metadata(|_, extras| extras.extended = attributes);
     mark_changed(inode);
     ctx.machine.files.watches.notify(inode, libc::IN_ATTRIB);

@@ -1,32 +1,26 @@
 //! The protocols, and the commands that only this program has.
 //!
 //! ```text
-//!   arguments, or those in a timeline file ──--protocol──► Raft  ──► commands for any program, `mutants`, `check-history`
-//!                                                      ├──► Paxos, HotStuff ──► commands for any program, `mutants`
-//!                                                      └──► Engine ──► commands for any program
+//!   --protocol, or that of a timeline file ──► Raft, Paxos, HotStuff ──► commands for any program, `mutants`
+//!                                          └──► engine ──► commands for any program
 //! ```
 
 use std::ffi::OsString;
-use std::path::Path;
 use std::process::ExitCode;
 
-use clap::{Args, Subcommand, ValueEnum};
-use sim_cli::check_history;
-use sim_cli::out::Out;
-use sim_cli::program::ProgramFlags;
-use sim_cli::timeline_file::arguments_among;
-use sim_cli::{Error, Program, SimulationCommand, execute};
+use clap::builder::PossibleValue;
+use clap::{Arg, Args, Command, ValueEnum};
+use sim_cli::Program;
+use sim_cli::app::{App, Examples, OwnCommand, Selector, Subject};
 pub use sim_cli::{Status, Workers};
-#[cfg(feature = "guard")]
-use sim_engines::EngineFlags as Engine;
 use sim_io::Simulation;
 use sim_io::byzantine::{Behaviour, Traitors};
 
 pub use crate::check_history::CheckHistoryArgs;
 pub use crate::mutants::MutantsArgs;
-use crate::mutants::deprecated::{Features, MutantsCommand, ReportCommand};
-use crate::mutants::example::ExampleMutants;
-use crate::protocols::{Example, ExampleFlags, Flags, HotStuff, Paxos, ProtocolName};
+use crate::mutants::deprecated::{self, Features};
+use crate::mutants::example;
+use crate::protocols::{Example, ExampleFlags, HotStuff, Paxos};
 use crate::raft::{Parameters, Raft, format_1};
 
 #[allow(deprecated)]
@@ -57,173 +51,124 @@ struct RaftFlags {
 }
 
 impl RaftFlags {
-    fn simulation(&self) -> Simulation<Parameters> {
+    fn simulation(&self) -> Result<Simulation<Parameters>, String> {
+        self.features.check(self.raft.profile).map_err(|error| error.to_string())?;
         let raft = self.raft.simulation_without(self.features.without());
-        if self.old_disk { raft.traitors(Traitors::up_to(1).only(&[Behaviour::OldDisk])) } else { raft }
+        Ok(if self.old_disk { raft.traitors(Traitors::up_to(1).only(&[Behaviour::OldDisk])) } else { raft })
     }
 }
 
-/// The protocol's own flags, if the command has any.
-fn flags_of<F: ProgramFlags>(command: &SimulationCommand<Flags<F>>) -> Option<&F> {
-    command.flags().map(|flags| &flags.values.own)
-}
+const ABOUT: &str =
+    "Tests Raft, Paxos and HotStuff under simulated faults: finds, replays, shrinks and explains failures";
 
-/// The commands for Paxos and HotStuff.
-#[derive(Subcommand, Debug)]
-enum ExampleCommand<E: Example> {
-    #[command(flatten)]
-    Any(SimulationCommand<Flags<ExampleFlags<E>>>),
-    /// Measure for each planted defect the number of seeds and the CPU time until it is caught.
-    Mutants(ExampleMutants<E>),
-}
+const DETAILS: &str = "\
+One thread runs a whole cluster on a simulated network, disk and clock, and a run is determined by its seed. The protocols are \
+correct unless --mutant plants one of their known defects, which shows how a failure is found and explained.";
 
-impl<E: Example> ExampleCommand<E> {
-    fn results(&self) -> Vec<&Path> {
-        match self {
-            Self::Any(command) => command.results(),
-            Self::Mutants(command) => command.result.json.as_deref().into_iter().collect(),
-        }
-    }
-
-    fn run(&self, out: &mut Out) -> Result<Status, Error> {
-        match self {
-            Self::Any(command) => {
-                if let Some(flags) = flags_of(command) {
-                    flags.example.check().map_err(Error::Other)?;
-                }
-                let program = Program::new(|Flags { own, .. }: &Flags<ExampleFlags<E>>| {
-                    own.example.simulation(own.mutant)
-                });
-                command.run(&program, out)
-            }
-            Self::Mutants(command) => command.run(out),
-        }
-    }
-}
-
-/// The commands for Raft.
-#[derive(Subcommand, Debug)]
-enum Command {
-    #[command(flatten)]
-    Any(SimulationCommand<Flags<RaftFlags>>),
-    /// Measure for each planted defect the number of seeds and the CPU time until it is caught.
-    ///
-    /// Exit status: 0 if all defects were caught; 1 if a control raised an alarm; 3 if a defect was not caught in any range,
-    /// or the search was interrupted.
-    Mutants(Flags<MutantsCommand>),
-    /// Check recorded histories against a model, such as a register, a set or transactions, and explain violations.
-    CheckHistory(check_history::CheckHistoryArgs),
-    /// Test a storage engine with power losses, up to the first failure, and explain that.
-    ///
-    /// All options of `campaign` can be used, too.
-    // For the help: `with_long_command` replaces it in other cases.
-    #[cfg(feature = "guard")]
-    Engine(Engine),
-    #[command(flatten)]
-    Report(ReportCommand),
-}
-
-impl Command {
-    fn results(&self) -> Vec<&Path> {
-        match self {
-            Self::Any(command) => command.results(),
-            Self::Mutants(command) => command.own.args.result.json.as_deref().into_iter().collect(),
-            Self::Report(command) => command.result().into_iter().collect(),
-            Self::CheckHistory(args) => args.results(),
-            #[cfg(feature = "guard")]
-            Self::Engine(_) => Vec::new(),
-        }
-    }
-
-    fn run(&self, out: &mut Out) -> Result<Status, Error> {
-        match self {
-            Self::Any(command) => {
-                if let Some(RaftFlags { raft, features, .. }) = flags_of(command) {
-                    features.check(raft.profile)?;
-                }
-                let program = Program::new(|Flags { own, .. }: &Flags<RaftFlags>| own.simulation());
-                command.run(&program.with_migration(format_1::migrate), out)
-            }
-            Self::Mutants(command) => command.own.run(out),
-            Self::Report(command) => command.run(out),
-            Self::CheckHistory(args) => check_history::run(args, out),
-            #[cfg(feature = "guard")]
-            Self::Engine(_) => unreachable!("`main` replaces it by `campaign`"),
-        }
-    }
-}
+const EXAMPLES: Examples = &[
+    (
+        "raft-sim",
+        "# Plant a defect in the Raft, find it, and explain it\n\
+         raft-sim campaign --profile reference --mutant double_vote --seeds 20\n\
+         raft-sim replay 6 --profile reference --mutant double_vote --trace",
+    ),
+    (
+        "campaign",
+        "# Test the correct Raft with 2,000 seeds\n\
+         raft-sim campaign\n\
+         # Find a defect of Paxos, and shrink the failure\n\
+         raft-sim campaign --protocol paxos --mutant half_is_enough --shrink",
+    ),
+    (
+        "replay",
+        "# Explain how a server that votes twice leads to two leaders\n\
+         raft-sim replay 6 --profile reference --mutant double_vote --trace\n\
+         # Print the faults of seed 1\n\
+         raft-sim replay 1 --plan",
+    ),
+    (
+        "shrink",
+        "# Save the smallest run with the failure of seed 1 as shrunk-1.json\n\
+         raft-sim shrink 1 --profile reference --mutant kv_no_dedup",
+    ),
+    (
+        "sweep",
+        "# Try one fault in each run, at 500 moments of seed 1\n\
+         raft-sim sweep 1 --no-planned-faults --runs 500",
+    ),
+    ("explore", "# Search for one defect\nraft-sim explore --mutant double_vote --fail-fast"),
+    (
+        "check-determinism",
+        "# Repeat seeds 1 to 5, and compare their runs\nraft-sim check-determinism --seeds 5",
+    ),
+    ("bench", "# Measure with the same cluster in every seed\nraft-sim bench --profile reference"),
+    (
+        "mutants",
+        "# Measure one defect of Raft, then those of part A of HotStuff\n\
+         raft-sim mutants --only double_vote\n\
+         raft-sim mutants --protocol hotstuff --only a",
+    ),
+    (
+        "merge",
+        "# Run one half of the seeds on each of two machines, then combine them\n\
+         raft-sim campaign --shard 1/2 --json 1.json\n\
+         raft-sim campaign --shard 2/2 --json 2.json\n\
+         raft-sim merge 1.json 2.json --json all.json",
+    ),
+    (
+        "check-history",
+        "# Check a history that Jepsen has recorded\nraft-sim check-history history.edn --model set",
+    ),
+    ("engine", "# Test SQLite with 200 seeds\nraft-sim engine --driver sqlite --seeds 200"),
+];
 
 /// Runs the command line and returns the exit status.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    run(args.into_iter().collect())
+    app().run(&args.into_iter().collect::<Vec<_>>())
 }
 
-/// Not generic, so that the commands are compiled once, in this crate.
-fn run(args: Vec<OsString>) -> ExitCode {
-    let args = with_long_command(args);
-    match protocol(&args) {
-        ProtocolName::Raft => execute(args, Command::results, Command::run),
-        ProtocolName::Paxos => execute(args, ExampleCommand::<Paxos>::results, ExampleCommand::run),
-        ProtocolName::Hotstuff => execute(args, ExampleCommand::<HotStuff>::results, ExampleCommand::run),
+/// The command line, for the test that writes its page of the manual.
+#[doc(hidden)]
+pub fn app() -> App {
+    let root = Command::new("raft-sim").version(env!("CARGO_PKG_VERSION"));
+    let root = root.about(ABOUT).long_about(format!("{ABOUT}.\n\n{DETAILS}"));
+    let subjects = vec![
+        raft(),
+        example::<Paxos>("Paxos", "Multi-decree Paxos"),
+        example::<HotStuff>("HotStuff", "Two-chain HotStuff, with replicas that lie"),
         #[cfg(feature = "guard")]
-        ProtocolName::Engine => {
-            let program = Program::new(|flags: &Flags<Engine>| flags.own.simulation());
-            execute(args, SimulationCommand::results, |command, out| command.run(&program, out))
-        }
-    }
+        engine(),
+    ];
+    let help =
+        "Protocol to test; each has its own options, such as --traitors in `--protocol hotstuff --help`";
+    App::new(root, EXAMPLES, subjects)
+        .chosen_by(Arg::new("protocol").long("protocol").value_name("PROTOCOL").help(help))
+        .command(OwnCommand::check_history())
 }
 
-/// Replaces the command `engine` by what it is short for.
-fn with_long_command(mut args: Vec<OsString>) -> Vec<OsString> {
-    const LONG: [&str; 7] =
-        ["campaign", "--protocol", "engine", "--fail-fast", "--shrink", "--shrink-seeds", "1"];
-    let asks_for_help = args.iter().any(|arg| arg == "--help" || arg == "-h");
-    if args.get(1).is_some_and(|command| command == "engine") && !asks_for_help {
-        args.splice(1..2, LONG.map(OsString::from));
-    }
-    args
+fn named(name: &'static str, help: &'static str) -> Selector {
+    Selector::Name(PossibleValue::new(name).help(help))
 }
 
-/// The protocol that `args` name; else that of the first timeline file among them.
-fn protocol(args: &[OsString]) -> ProtocolName {
-    let words: Vec<&str> = args.iter().filter_map(|arg| arg.to_str()).collect();
-    named(&words).unwrap_or_else(|| {
-        let saved = arguments_among(args);
-        named(&saved.iter().map(String::as_str).collect::<Vec<_>>()).unwrap_or(ProtocolName::Raft)
-    })
+fn raft() -> Subject {
+    let program = Program::try_new(RaftFlags::simulation).with_migration(format_1::migrate);
+    let raft =
+        Subject::new("Raft", named("raft", "Raft, with sessions and a key-value store"), Box::new(program));
+    deprecated::commands().into_iter().fold(raft, Subject::command)
 }
 
-fn named(words: &[&str]) -> Option<ProtocolName> {
-    let flag = words.iter().position(|word| word.starts_with("--protocol"))?;
-    let name = words[flag].strip_prefix("--protocol=").or_else(|| words.get(flag + 1).copied())?;
-    ProtocolName::from_str(name, false).ok()
+fn example<E: Example>(title: &'static str, help: &'static str) -> Subject {
+    let program = Program::try_new(|ExampleFlags::<E> { mutant, example }| {
+        example.check().map(|()| example.simulation(*mutant))
+    });
+    Subject::new(title, named(E::NAME, help), Box::new(program)).command(example::command::<E>())
 }
 
-#[cfg(test)]
-mod tests {
-    use std::ffi::OsStr;
-
-    use super::*;
-
-    #[test]
-    fn the_command_for_engines_is_a_campaign() {
-        let of = |line: &str| {
-            let args = with_long_command(line.split(' ').map(OsString::from).collect());
-            args.join(OsStr::new(" ")).into_string().expect("text")
-        };
-        assert_eq!(
-            of("bin engine --driver x"),
-            "bin campaign --protocol engine --fail-fast --shrink --shrink-seeds 1 --driver x"
-        );
-        assert_eq!(of("bin campaign engine"), "bin campaign engine");
-    }
-
-    #[test]
-    fn the_protocol_is_found_among_the_arguments() {
-        let of = |line: &str| protocol(&line.split(' ').map(OsString::from).collect::<Vec<_>>());
-        assert_eq!(of("bin campaign"), ProtocolName::Raft);
-        assert_eq!(of("bin campaign --protocol paxos"), ProtocolName::Paxos);
-        assert_eq!(of("bin --seeds 3 --protocol=paxos campaign"), ProtocolName::Paxos);
-        assert_eq!(of("bin replay missing.json"), ProtocolName::Raft);
-    }
+#[cfg(feature = "guard")]
+fn engine() -> Subject {
+    let about = "Test a storage engine with power losses, up to the first failure, and explain that";
+    let details = "The other commands test an engine, too, if they have `--protocol engine`.";
+    let program = Program::new(sim_engines::EngineFlags::simulation);
+    Subject::new("Storage engines", named("engine", "A storage engine behind a driver"), Box::new(program))
+        .quick_command(Command::new("engine").about(about).long_about(format!("{about}.\n\n{details}")))
 }

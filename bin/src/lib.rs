@@ -8,7 +8,7 @@
 //! |---|---|
 //! | [`cli`] | the protocols, and the commands that only this program has |
 //! | [`raft`] | Raft as a program under test: parameters, clients, oracles, stories |
-//! | `protocols` | `--protocol`; the flags and defects of Paxos and HotStuff |
+//! | `protocols` | the flags and defects of Paxos and HotStuff |
 //! | `catalogue` | the defects of any protocol, for `mutants` |
 //! | [`mutants`] | `mutants`: how much searching each planted defect takes |
 //! | [`check_history`] | the released arguments of `check-history`, which is in `sim_cli` |

@@ -7,6 +7,7 @@
 //! A catch is a violation found by an *outcome* oracle. Premises, fidelity and panics are reported, but do not count.
 
 use std::io::IsTerminal;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -24,6 +25,7 @@ pub(crate) mod deprecated;
 use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use raft_async::mutant::{Mutant, Part};
+use sim_cli::app::OwnCommand;
 use sim_cli::files::{create, write_json};
 use sim_cli::out::{Out, print_error};
 use sim_cli::{Error, ResultFile, Status, Workers, say, signals};
@@ -33,6 +35,24 @@ use crate::raft::features::{Feature, Without};
 use crate::raft::{Profile, Raft, mutant, mutant_names};
 use report::Report;
 use search::{Defect, Search};
+
+/// The command `mutants`, with the arguments that it has for one protocol.
+fn command<A: Args + 'static>(
+    result: fn(&A) -> Vec<&Path>,
+    run: fn(&A, &mut Out) -> Result<Status, Error>,
+) -> OwnCommand {
+    const ABOUT: &str =
+        "Measure for each planted defect the number of seeds and the CPU time until it is caught";
+    const STATUS: &str = "Exit status: 0 if all defects were caught; 1 if a control raised an alarm; 3 if a defect was not \
+        caught in any range, or the search was interrupted.";
+    OwnCommand::new("mutants", ABOUT, result, run)
+        .adjusted(|command| command.long_about(format!("{ABOUT}.\n\n{STATUS}")))
+}
+
+/// The file that a command writes, if any.
+fn written(result: &ResultFile) -> Vec<&Path> {
+    result.json.as_deref().into_iter().collect()
+}
 
 /// `mutants`
 #[derive(Args, Clone, Debug)]

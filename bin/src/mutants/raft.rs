@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use oracles::property::Property;
 use raft_async::mutant::{Mutant, Part, Planted};
-use sim_io::Simulation;
+use sim_io::simulation::{Simulation, erase_timeline};
 use sim_runner::scenario::{Scenario, run_in};
 
 use crate::catalogue::{CONTROL, Entry, Runner};
@@ -39,7 +39,7 @@ pub(super) fn runners(raft: Simulation<Parameters>, mutants: &[Mutant]) -> Vec<(
         Box::new(move |seed, context| {
             let mut timeline = raft.timeline(seed);
             timeline.config.parameters.raft.planted = Planted::one(mutant);
-            run_in(&*raft, &timeline, context)
+            run_in(raft.core(), &erase_timeline(&timeline), context)
         })
     };
     mutants.iter().map(|mutant| (entry(*mutant), runner(*mutant))).collect()

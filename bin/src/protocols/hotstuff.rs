@@ -97,12 +97,6 @@ impl Example for HotStuff {
             traitors = traitors.only(&self.behaviours);
         }
         let mut hotstuff = hotstuff::HotStuff::default().traitors(traitors);
-        // The flags of a timeline file come here unchecked.
-        if self.check().is_err() {
-            return hotstuff
-                .simulation()
-                .checking(|_| Err("its `--traitors` contradicts its other arguments".to_owned()));
-        }
         if let Some(replicas) = self.replicas() {
             hotstuff = hotstuff.replicas(replicas);
         }

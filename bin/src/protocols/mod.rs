@@ -1,42 +1,18 @@
-//! The flag `--protocol`, and the flags and defects of the example protocols.
+//! The flags and defects of the example protocols.
 
 mod paxos;
 mod hotstuff;
 
 use std::fmt::Debug;
 
+use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use clap::{Args, ValueEnum};
 use sim_cli::program::ProgramFlags;
 use sim_io::simulation::{Parameters, Simulation};
 
 pub(crate) use self::hotstuff::HotStuff;
 pub(crate) use self::paxos::Paxos;
 use crate::catalogue::Entry;
-
-/// The values of `--protocol`. The public `cli::Protocol` is exhaustive, and cannot gain any.
-#[derive(ValueEnum, Copy, Clone, PartialEq, Eq, Debug)]
-pub(crate) enum ProtocolName {
-    /// Raft, with sessions and a key-value store
-    Raft,
-    /// Multi-decree Paxos
-    Paxos,
-    /// Two-chain HotStuff, with replicas that lie
-    Hotstuff,
-    /// A storage engine behind a driver
-    #[cfg(feature = "guard")]
-    Engine,
-}
-
-/// The protocol, and the flags that it has.
-#[derive(Args, Clone, Debug)]
-pub(crate) struct Flags<F: Args> {
-    /// Protocol to test; each has its own options, such as --traitors in `--protocol hotstuff --help`
-    #[arg(long, value_enum, default_value_t = ProtocolName::Raft)]
-    protocol: ProtocolName,
-    #[command(flatten)]
-    pub own: F,
-}
 
 /// A protocol with planted defects. The type is its flags, without `--mutant`.
 pub(crate) trait Example: ProgramFlags {
@@ -56,6 +32,7 @@ pub(crate) trait Example: ProgramFlags {
         Ok(())
     }
 
+    /// The flags have passed [`Example::check`].
     fn simulation(&self, mutant: Option<Self::Mutant>) -> Simulation<Self::Parameters>;
 }
 

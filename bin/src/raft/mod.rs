@@ -105,7 +105,7 @@ pub struct Raft {
     #[arg(long, default_value_t)]
     pub profile: Profile,
     /// Plant this defect in every server.
-    #[arg(long = "mutant", value_name = "MUTANT", value_parser = PossibleValuesParser::new(mutant_names().chain([NO_MUTANT])).try_map(|name| planted(&name)), hide_possible_values = true, default_value = NO_MUTANT, hide_default_value = true)]
+    #[arg(long = "mutant", value_name = "MUTANT", value_parser = PossibleValuesParser::new(mutant_names().chain([NO_MUTANT])).try_map(|name| planted(&name)), default_value = NO_MUTANT, hide_default_value = true)]
     pub planted: Planted,
     /// Number of servers (1 to 101) [default: set by the profile]
     #[arg(long = "nodes", value_parser = value_parser!(u16).range(1..=101))]

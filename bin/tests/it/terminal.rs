@@ -44,7 +44,7 @@ fn words<'a>(text: &'a str, start: &str) -> Vec<&'a str> {
 #[test]
 fn lines_fit_the_terminal_and_words_stay_whole() {
     for (args, start) in [
-        ("--help", "Tests a program"),
+        ("--help", "Tests Raft"),
         ("mutants --help", "Measure"),
         ("campaign --seeds 5", ""),
         ("campaign --seeds 5 --mutant canary", "seed 1"),

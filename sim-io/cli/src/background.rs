@@ -7,7 +7,7 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-use crate::Error;
+use crate::status::Error;
 
 /// Work in progress.
 pub(crate) struct Background<T> {

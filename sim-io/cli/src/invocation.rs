@@ -19,6 +19,16 @@ pub fn command_line(arguments: &[&str], flags: &[String]) -> String {
     arguments.iter().copied().chain(flags).fold(start, |line, argument| line + " " + &quoted(argument))
 }
 
+/// The command that reproduces `seed`.
+pub(crate) fn reproduce(seed: u64, flags: &[String]) -> String {
+    command_line(&["replay", &seed.to_string()], flags)
+}
+
+/// The command that reproduces the run of a timeline file.
+pub(crate) fn reproduce_file(file: &Path) -> String {
+    command_line(&["replay", &file.display().to_string()], &[])
+}
+
 /// Whether Cargo has started this process, or the working directory is in the project that contains `executable`.
 fn is_in_project(executable: &Path) -> bool {
     let here = std::env::current_dir().unwrap_or_default();

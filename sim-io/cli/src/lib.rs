@@ -40,74 +40,61 @@
 //!
 //! # Modules
 //!
+//! Each imports only from those above it.
+//!
 //! | module | contents |
 //! |---|---|
-//! | [`commands`] | arguments, exit statuses; `simulation_command`: all commands, and their dispatch |
-//! | [`program`] | the program under test and its flags; `inputs`: checksums of its files |
-//! | `campaign`, `merge` | many seeds; `outcome`: their result, `summary` and `table`: what is printed of it; `pull_request`: the same as Markdown |
-//! | `replay` | one run again; `comparison`: with what its file expects; `export`: its logs, disks and history; `nearby`: similar runs |
-//! | `shrink`, `sweep`, `explore`, `check_determinism`, `bench` | the commands of these names |
-//! | [`check_history`] | `check-history`, which a program may add to its commands |
-//! | `shard`, `resume`, `parts`, `sweep_result` | the part of a search for one machine; continuing it after a stop; the results of all parts; those of a sweep |
-//! | `corpus`, `corpus_join` | a folder of timelines of known failures; joining those of shards |
-//! | [`timeline_file`], [`milestones`] | timelines with their expected results; `file_kind`: files given by mistake |
+//! | [`out`], [`tabular`], `numbers`, `progress` | output for terminals and pipes |
+//! | [`seeds`], `shard`, `seed_or_file` | values of arguments |
 //! | `invocation` | the command that reproduces a run |
-//! | [`seeds`], `input`, [`files`], [`out`], [`tabular`], `numbers`, [`signals`], `progress`, `background` | what all commands need |
+//! | `status` | exit statuses and errors |
+//! | [`signals`], `background` | ending a command early |
+//! | [`files`] | writing results; the formats of timelines, corpora and results |
+//! | `report` | what is printed of a run or a campaign |
+//! | `configured` | the program under test, without type parameters |
+//! | `searches` | searches that are compiled once, for the commands of other crates |
+//! | `command` | the commands for any program |
+//! | [`check_history`] | `check-history`, which a program may add to its commands |
+//! | `app` | a command line for several programs; parsing, help and the pages of the manual |
+//! | `frozen` | the typed API: [`program`], [`commands`], [`timeline_file`], [`milestones`] |
 //!
 //! Not here: runs and searches (`sim_runner`), the simulated world and its faults (`sim_io`).
 
-pub mod commands;
-mod simulation_command;
-pub mod program;
-mod inputs;
-mod campaign;
-mod shard;
-mod resume;
-mod merge;
-mod parts;
-mod outcome;
-mod summary;
-mod pull_request;
-mod table;
-mod corpus;
-mod corpus_join;
-mod replay;
-mod comparison;
-mod export;
-mod nearby;
-mod shrink;
-mod sweep;
-mod sweep_result;
-mod explore;
-mod check_determinism;
-mod bench;
-pub mod check_history;
-pub mod timeline_file;
-pub mod milestones;
-mod file_kind;
-mod invocation;
-pub mod seeds;
-mod input;
-pub mod files;
 pub mod out;
 pub mod tabular;
 mod numbers;
-pub mod signals;
 mod progress;
+pub mod seeds;
+mod shard;
+mod seed_or_file;
+mod invocation;
+mod status;
+pub mod signals;
 mod background;
+pub mod files;
+mod report;
+mod configured;
+#[doc(hidden)]
+pub mod searches;
+mod command;
+pub mod check_history;
+#[doc(hidden)]
+pub mod app;
+mod frozen;
 
 use std::process::ExitCode;
 
+use clap::Subcommand;
 use sim_io::simulation::{Parameters, Simulation};
 
 pub use commands::{Command, Error, ResultFile, Status, Workers, execute};
+pub use frozen::simulation_command::SimulationCommand;
+pub use frozen::{commands, milestones, program, timeline_file};
 pub use invocation::command_line;
 pub use program::{Flags, Program, ProgramFlags};
-pub use simulation_command::SimulationCommand;
+pub use report::summary::NOTE_COUNTER;
 
-use commands::conflicting_flag;
-pub use summary::NOTE_COUNTER;
-
+use commands::{conflicting_flag, definition};
 use program::NoFlags;
 
 /// Runs the command line of this process for the simulation that `simulation` builds, and returns the exit status.
@@ -126,7 +113,7 @@ pub fn run_with_flags<F: ProgramFlags, P: Parameters>(
 pub fn run_program<F: ProgramFlags, P: Parameters>(program: &Program<F, P>) -> ExitCode {
     let args = std::env::args_os();
     // A program whose flag has the name of a newer option keeps the commands that it was written for.
-    if conflicting_flag::<SimulationCommand<F>>().is_some() {
+    if conflicting_flag(&definition(SimulationCommand::<F>::augment_subcommands)).is_some() {
         return execute(args, Command::results, |command, out| command.run(program, out));
     }
     execute(args, SimulationCommand::results, |command, out| command.run(program, out))

@@ -1,5 +1,7 @@
 //! Numbers for people: `2,000 runs`. Identifiers such as seeds, and JSON, have plain digits.
 
+use std::time::Duration;
+
 /// `n` with a comma after each three digits.
 pub(crate) fn grouped(n: u64) -> String {
     let digits = n.to_string();
@@ -18,6 +20,12 @@ pub(crate) fn counted(n: u64, noun: &str) -> String {
     format!("{} {noun}{}", grouped(n), if n == 1 { "" } else { "s" })
 }
 
+/// Runs per second, rounded down, for at least one microsecond.
+pub(crate) fn per_second(runs: u64, elapsed: Duration) -> u64 {
+    let per_second = u128::from(runs) * 1_000_000 / elapsed.as_micros().max(1);
+    u64::try_from(per_second).unwrap_or(u64::MAX)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -27,5 +35,10 @@ mod tests {
         let all = [0, 999, 1_000, 12_345, 1_234_567].map(grouped);
         assert_eq!(all, ["0", "999", "1,000", "12,345", "1,234,567"]);
         assert_eq!(counted(1, "run") + ", " + &counted(2_000, "run"), "1 run, 2,000 runs");
+    }
+
+    #[test]
+    fn rates_are_rounded_down() {
+        assert_eq!(per_second(11, Duration::from_secs(2)), 5);
     }
 }

@@ -16,7 +16,8 @@ use std::sync::{Arc, OnceLock};
 use signal_hook::consts::{SIGABRT, SIGHUP, SIGINT, SIGTERM};
 use sim_runner::campaign::in_flight;
 
-use crate::{Error, command_line};
+use crate::invocation::command_line;
+use crate::status::Error;
 
 /// Installs the handlers. The first signal sets `stop`, the second ends the process.
 ///

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
+use std::ops::ControlFlow;
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use clap::{Command as Clap, Subcommand};
-use sim_cli::check_history::{self, CheckHistoryArgs};
-use sim_cli::out::{Out, escaped, print_error};
-use sim_cli::timeline_file::arguments_among;
-use sim_cli::{Error, Program, SimulationCommand, Status, execute};
+use clap::Command;
+use sim_cli::app::{self, App, Examples, OwnCommand, Selector};
+use sim_cli::out::{escaped, print_error};
+use sim_cli::{Program, Status};
 use sim_engines::EngineFlags;
 
 use crate::exec::ExecArgs;
@@ -20,37 +20,117 @@ use crate::simulation::Subject;
 
 const ABOUT: &str = "Tests a cluster of real servers under simulated faults: finds, replays, shrinks and explains its failures";
 
-#[derive(Subcommand, Debug)]
-#[command(about = ABOUT, mut_subcommands = with_defaults_for_servers)]
-enum Command {
-    /// Write a working example: a cluster file and its client.
-    Init(InitArgs),
-    #[command(flatten)]
-    Any(SimulationCommand<ClusterFlags>),
-    /// Run one program in a node, with its output and its exit status.
-    Exec(ExecArgs),
-    /// Test a storage engine with power losses, up to the first failure, and explain that.
-    ///
-    /// All options of `campaign` can be used, too.
-    // For the help: `main` replaces it in other cases.
-    Engine(EngineFlags),
-    /// Check recorded histories against a model, and explain violations.
-    CheckHistory(CheckHistoryArgs),
+const DETAILS: &str = "\
+A cluster file in the style of Docker Compose names the servers and a client. faultrun runs these programs, unmodified, on a \
+simulated network, disk and clock. It crashes servers, cuts links and turns the power off, and checks the answers that the \
+clients get. A run is determined by its seed, so every failure can be repeated.";
+
+const ENGINE: &str = "Test a storage engine with power losses, up to the first failure, and explain that";
+
+const EXAMPLES: Examples = &[
+    (
+        "faultrun",
+        "# Write a small cluster with a bug, and find the bug\n\
+         faultrun init\n\
+         faultrun campaign\n\
+         # Explain the failure of seed 4\n\
+         faultrun replay 4 --trace",
+    ),
+    ("init", "# Write a cluster of etcd servers to a new folder\nfaultrun init etcd-test --example etcd"),
+    (
+        "campaign",
+        "# Run cluster.yaml up to the first failure\n\
+         faultrun campaign\n\
+         # Search for ten minutes, and keep a small timeline of each failure\n\
+         faultrun campaign --seeds 100000 --time 10m --shrink --corpus failures",
+    ),
+    (
+        "replay",
+        "# Explain the failure of seed 4\n\
+         faultrun replay 4 --trace\n\
+         # Write the logs and disks of all servers to a folder\n\
+         faultrun replay 4 --export logs\n\
+         # After a fix: run a saved failure and 200 similar timelines\n\
+         faultrun replay shrunk-4.json --nearby 200",
+    ),
+    ("shrink", "# Save the smallest run with the failure of seed 4 as shrunk-4.json\nfaultrun shrink 4"),
+    (
+        "sweep",
+        "# Try one fault in each run, at 500 moments of seed 1\n\
+         faultrun sweep 1 --no-planned-faults --runs 500",
+    ),
+    ("explore", "# Stop at the first finding, or after 500 runs\nfaultrun explore --runs 500 --fail-fast"),
+    (
+        "check-determinism",
+        "# Repeat seeds 1 to 3, and compare their runs\nfaultrun check-determinism --seeds 3",
+    ),
+    ("bench", "# Measure with ten seeds\nfaultrun bench --seeds 10 --rounds 3"),
+    (
+        "merge",
+        "# Run one half of the seeds on each of two machines, then combine them\n\
+         faultrun campaign --shard 1/2 --json 1.json\n\
+         faultrun campaign --shard 2/2 --json 2.json\n\
+         faultrun merge 1.json 2.json --json all.json",
+    ),
+    ("exec", "# See whether a program runs in a node\nfaultrun exec -- python3 --version"),
+    (
+        "check-history",
+        "# Check a history that Jepsen has recorded\nfaultrun check-history history.edn --model set",
+    ),
+    ("engine", "# Test SQLite with 200 seeds\nfaultrun engine --driver sqlite --seeds 200"),
+];
+
+/// Runs the command line and returns the exit status.
+pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
+    app().run(&args.into_iter().collect::<Vec<_>>())
+}
+
+/// The command line, for the programs that write its manual pages and completions.
+#[doc(hidden)]
+pub fn app() -> App {
+    let root = Command::new("faultrun").version(env!("CARGO_PKG_VERSION"));
+    let root = root.about(ABOUT).long_about(format!("{ABOUT}.\n\n{DETAILS}"));
+    let init = "Write a working example: a cluster file and its client";
+    let exec = "Run one program in a node, with its output and its exit status";
+    App::new(root, EXAMPLES, vec![cluster(), engine()])
+        .command(
+            OwnCommand::new("init", init, |_| Vec::new(), InitArgs::run)
+                .adjusted(|init| init.display_order(0)),
+        )
+        .command(OwnCommand::new("exec", exec, |_| Vec::new(), |args: &ExecArgs, _| args.clone().run()))
+        .command(OwnCommand::check_history())
+}
+
+fn cluster() -> app::Subject {
+    let subjects = Subjects::default();
+    app::Subject::new("Clusters", Selector::Default, Box::new(subjects.program()))
+        .adjusting(with_defaults_for_servers)
+        .stopping_at_first_failure()
+        .before_campaign(move |flags, words, quiet| subjects.measure_pace(flags, words, quiet))
+}
+
+fn engine() -> app::Subject {
+    let details = "The other commands test an engine, too, if they have --driver.";
+    app::Subject::new(
+        "Storage engines",
+        Selector::Flag("driver"),
+        Box::new(Program::new(EngineFlags::simulation)),
+    )
+    .quick_command(Command::new("engine").about(ENGINE).long_about(format!("{ENGINE}.\n\n{details}")))
 }
 
 /// A seed of real servers costs a thousand times as much as one of a protocol. Harsh seeds keep a single server down for most of
 /// a run, so some idle runs are normal.
-fn with_defaults_for_servers(command: Clap) -> Clap {
+fn with_defaults_for_servers(command: Command) -> Command {
     const IDLE: &str = "Accepted number of runs per million in which almost no write is acknowledged; with more, the exit status is 3";
-    let command = command.mut_args(|arg| {
-        if arg.get_id() == "idle_allowed" { arg.default_value("250000").help(IDLE) } else { arg }
+    let is_campaign = command.get_name() == "campaign";
+    let command = command.mut_args(|arg| match arg.get_id().as_str() {
+        "idle_allowed" => arg.default_value("250000").help(IDLE),
+        "seeds" if is_campaign => arg.default_value("200"),
+        _ => arg,
     });
-    match command.get_name() {
-        "campaign" => command.mut_arg("seeds", |seeds| seeds.default_value("200")).long_about(
-            "Run many seeds, and report failures.\n\nWithout --seeds, --time and --shard, it stops at the first failure.",
-        ),
-        _ => command,
-    }
+    let stop = "Run many seeds, and report failures.\n\nWithout --seeds, --time and --shard, it stops at the first failure.";
+    if is_campaign { command.long_about(stop) } else { command }
 }
 
 /// The clusters that this process has read. Each is read, noted and measured once.
@@ -80,85 +160,25 @@ impl Subjects {
             all.iter().map(|path| Path::new(".").join(path.strip_prefix(&here).unwrap_or(path))).collect()
         })
     }
-}
 
-impl Command {
-    fn results(&self) -> Vec<&Path> {
-        match self {
-            Self::Any(command) => command.results(),
-            Self::CheckHistory(args) => args.results(),
-            Self::Init(_) | Self::Exec(_) | Self::Engine(_) => Vec::new(),
-        }
-    }
-
-    /// `exec` sets `own_status`.
-    fn run(&self, out: &mut Out, own_status: &mut Option<u8>) -> Result<Status, Error> {
-        match self {
-            Self::Init(args) => args.run(out),
-            Self::Any(command) => run_on_cluster(command, out),
-            Self::Exec(args) => {
-                *own_status = Some(args.clone().run()?);
-                Ok(Status::Clean)
-            }
-            Self::Engine(_) => unreachable!("`main` replaces it by `campaign`"),
-            Self::CheckHistory(args) => check_history::run(args, out),
-        }
-    }
-}
-
-fn run_on_cluster(command: &SimulationCommand<ClusterFlags>, out: &mut Out) -> Result<Status, Error> {
-    let subjects = Subjects::default();
-    if let SimulationCommand::Campaign(campaign) = command {
-        let flags = shlex::try_join(campaign.flags.words.iter().map(String::as_str)).unwrap_or_default();
+    /// Runs the cluster without faults. A campaign ends if it does not serve then.
+    fn measure_pace(&self, flags: &ClusterFlags, words: &[String], quiet: bool) -> ControlFlow<Status> {
+        let words = shlex::try_join(words.iter().map(String::as_str)).unwrap_or_default();
         let does_not_serve = |evidence| {
             format!(
                 "the cluster does not serve, even without faults: {evidence}\n\
-                 help: for all logs: faultrun replay 1 --export logs {flags}"
+                 help: for all logs: faultrun replay 1 --export logs {words}"
             )
         };
-        match subjects.get(&campaign.flags.values).and_then(|subject| subject.pace().map_err(does_not_serve))
-        {
-            Ok(_) if campaign.quiet => {}
+        match self.get(flags).and_then(|subject| subject.pace().map_err(does_not_serve)) {
+            Ok(_) if quiet => {}
             Ok(pace) => print_error(&pace.to_string()),
             // It can quote lines of a program's output.
             Err(error) => {
                 format!("error: {error}").lines().for_each(|line| print_error(&escaped(line.trim_end())));
-                return Ok(Status::Unusable);
+                return ControlFlow::Break(Status::Unusable);
             }
         }
+        ControlFlow::Continue(())
     }
-    command.run(&subjects.program(), out)
-}
-
-/// Runs the command line and returns the exit status.
-pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    run_arguments(args.into_iter().collect())
-}
-
-/// Not generic, so that the commands are compiled once, in this crate.
-fn run_arguments(mut args: Vec<OsString>) -> ExitCode {
-    let has = |args: &[OsString], flags: &[&str]| {
-        args.iter().filter_map(|arg| arg.to_str()?.split('=').next()).any(|name| flags.contains(&name))
-    };
-    let command = args.get(1).and_then(|command| command.to_str()).unwrap_or_default().to_owned();
-    if command == "engine" && !has(&args, &["--help", "-h"]) {
-        args.splice(1..2, EngineFlags::CAMPAIGN.map(OsString::from));
-        return execute_for_engine(args);
-    }
-    if !["exec", "engine", "check-history"].contains(&command.as_str())
-        && (has(&args, &["--driver"]) || arguments_among(&args).iter().any(|saved| saved == "--driver"))
-    {
-        return execute_for_engine(args);
-    }
-    if command == "campaign" && !has(&args, &["--seeds", "--time", "--shard", "--fail-fast"]) {
-        args.insert(2, "--fail-fast".into());
-    }
-    let mut own_status = None;
-    let status = execute(args, Command::results, |command, out| command.run(out, &mut own_status));
-    own_status.map_or(status, ExitCode::from)
-}
-
-fn execute_for_engine(args: Vec<OsString>) -> ExitCode {
-    let program = Program::new(EngineFlags::simulation);
-    execute(args, SimulationCommand::results, |command, out| command.run(&program, out))
 }

@@ -27,4 +27,6 @@ mod init;
 mod exec;
 mod cli;
 
+#[doc(hidden)]
+pub use cli::app;
 pub use cli::main;

@@ -12,11 +12,13 @@ use serde::Serialize;
 use serde_json::json;
 use sim_cli::files::{create, write_json};
 use sim_cli::out::Out;
+use sim_cli::searches::explore;
 use sim_cli::seeds::duration;
 use sim_cli::tabular::{left, print, right, table};
 use sim_cli::{Error, ResultFile, Status, Workers, say};
-use sim_io::{Scenario, Simulation};
-use sim_runner::explore::{Exploration, Settings, explore};
+use sim_io::Scenario;
+use sim_io::simulation::Core;
+use sim_runner::explore::{Exploration, Settings};
 use sim_runtime::verdict::Failure;
 
 use super::Features;
@@ -26,7 +28,7 @@ use crate::mutants::raft::entry;
 use crate::mutants::search::catch;
 use crate::mutants::statistics::Spread;
 use crate::mutants::{Mutants, prepare};
-use crate::raft::{Parameters, Profile};
+use crate::raft::Profile;
 
 /// The distance between the first seeds of two searches.
 const ROOT_DISTANCE: u64 = 1_000_000;
@@ -78,7 +80,7 @@ impl ExploreReport {
         let (mut table, mut rows) =
             (table(&["defect", "plain", "runs", "CPU ms", "explore", "runs", "CPU ms"]), Vec::new());
         for (mutant, raft) in selected(&self.only, self.profile) {
-            let raft = Arc::new(raft.simulation_without(self.features.without()));
+            let raft = Arc::new(raft.simulation_without(self.features.without()).into_core());
             let searches = Searches { raft, mutant, budget_ms, stop: &stop };
             let (plain, guided): (Vec<_>, Vec<_>) = (0..self.repeat)
                 .map(|number| number * ROOT_DISTANCE + 1)
@@ -107,7 +109,7 @@ fn cells(costs: &[Cost]) -> [String; 3] {
 
 /// The searches for one defect.
 struct Searches<'a> {
-    raft: Arc<Simulation<Parameters>>,
+    raft: Arc<Core>,
     mutant: Mutant,
     budget_ms: u64,
     stop: &'a AtomicBool,
@@ -142,7 +144,7 @@ impl Searches<'_> {
             ..Settings::default()
         };
         let started_ms = process_cpu_ms();
-        let explored = explore(&self.raft, &settings, |so_far| {
+        let explored = explore(&self.raft, &settings, &mut |so_far| {
             let caught = so_far.findings.iter().any(|finding| self.is_catch(&finding.failure));
             settings.stop.fetch_or(caught || self.is_over(started_ms), Ordering::Relaxed);
         });

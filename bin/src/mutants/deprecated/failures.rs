@@ -5,12 +5,12 @@ use std::sync::atomic::Ordering;
 
 use clap::{Args, value_parser};
 use raft_async::mutant::{Mutant, Part, Planted};
-use sim_io::Simulation;
+use sim_io::simulation::Core;
 use sim_runner::{campaign, shrink};
 use sim_runtime::verdict::Category;
 
 use crate::mutants::{Mutants, mutants};
-use crate::raft::{Parameters, Profile, Raft};
+use crate::raft::{Profile, Raft};
 
 /// The flags that select failures.
 #[derive(Args, Debug)]
@@ -25,12 +25,7 @@ pub(super) struct Failures {
 
 impl Failures {
     /// The first `count` seeds that fail. Runs that hang cannot be shrunk, and are left out.
-    pub(super) fn seeds(
-        &self,
-        raft: &Arc<Simulation<Parameters>>,
-        count: u16,
-        settings: &campaign::Settings,
-    ) -> Vec<u64> {
+    pub(super) fn seeds(&self, raft: &Arc<Core>, count: u16, settings: &campaign::Settings) -> Vec<u64> {
         const BATCH: u64 = 32;
         let batches =
             (1..=self.budget).step_by(BATCH as usize).map(|from| from..=self.budget.min(from + BATCH - 1));

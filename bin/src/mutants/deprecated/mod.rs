@@ -12,15 +12,17 @@ mod shrink_report;
 mod stability;
 mod explore_report;
 
-use std::path::Path;
-
-use clap::{Args, Subcommand};
+use clap::Args;
+use sim_cli::app::OwnCommand;
 use sim_cli::out::{Out, print_error};
 use sim_cli::{Error, Status};
 
-use super::MutantsArgs;
+use super::{MutantsArgs, written};
 use crate::raft::Profile;
 use crate::raft::features::{Feature, Without};
+use explore_report::ExploreReport;
+use shrink_report::ShrinkReport;
+use stability::Stability;
 
 const PAGE: &str = "sim-io/docs/upgrading.md";
 
@@ -61,9 +63,9 @@ impl Features {
 
 /// `mutants` with its deprecated flags.
 #[derive(Args, Debug)]
-pub(crate) struct MutantsCommand {
+struct MutantsCommand {
     #[command(flatten)]
-    pub(crate) args: MutantsArgs,
+    args: MutantsArgs,
     #[command(flatten)]
     features: Features,
     /// Deprecated: search with all features of the swarm and without each, and compare.
@@ -72,7 +74,7 @@ pub(crate) struct MutantsCommand {
 }
 
 impl MutantsCommand {
-    pub(crate) fn run(&self, out: &mut Out) -> Result<Status, Error> {
+    fn run(&self, out: &mut Out) -> Result<Status, Error> {
         if self.ablation {
             require_swarm("--ablation", self.args.profile)?;
             return ablation::run(&self.args, out);
@@ -82,31 +84,31 @@ impl MutantsCommand {
     }
 }
 
-// No doc comment: clap would show it as the description of the program.
-#[derive(Subcommand, Debug)]
-pub(crate) enum ReportCommand {
-    /// Deprecated: measure how small the failures of planted defects become.
-    ShrinkReport(shrink_report::ShrinkReport),
-    /// Deprecated: measure how many failures survive the removal of an unrelated fault.
-    Stability(stability::Stability),
-    /// Deprecated: compare `explore` with plain seeds.
-    ExploreReport(explore_report::ExploreReport),
-}
-
-impl ReportCommand {
-    pub(crate) fn result(&self) -> Option<&Path> {
-        match self {
-            Self::ShrinkReport(args) => args.result.json.as_deref(),
-            Self::Stability(args) => args.result.json.as_deref(),
-            Self::ExploreReport(args) => args.result.json.as_deref(),
-        }
-    }
-
-    pub(crate) fn run(&self, out: &mut Out) -> Result<Status, Error> {
-        match self {
-            Self::ShrinkReport(args) => args.run(out),
-            Self::Stability(args) => args.run(out),
-            Self::ExploreReport(args) => args.run(out),
-        }
-    }
+/// `mutants` for Raft, and the three reports, which the help does not list.
+pub(crate) fn commands() -> [OwnCommand; 4] {
+    let hidden = |command: OwnCommand| command.adjusted(|command| command.hide(true));
+    let shrink = "Deprecated: measure how small the failures of planted defects become";
+    let stability = "Deprecated: measure how many failures survive the removal of an unrelated fault";
+    let explore = "Deprecated: compare `explore` with plain seeds";
+    [
+        super::command(|command: &MutantsCommand| written(&command.args.result), MutantsCommand::run),
+        hidden(OwnCommand::new(
+            "shrink-report",
+            shrink,
+            |args: &ShrinkReport| written(&args.result),
+            ShrinkReport::run,
+        )),
+        hidden(OwnCommand::new(
+            "stability",
+            stability,
+            |args: &Stability| written(&args.result),
+            Stability::run,
+        )),
+        hidden(OwnCommand::new(
+            "explore-report",
+            explore,
+            |args: &ExploreReport| written(&args.result),
+            ExploreReport::run,
+        )),
+    ]
 }

@@ -11,18 +11,19 @@ use serde::Serialize;
 use serde_json::json;
 use sim_cli::files::{create, write_json, write_text};
 use sim_cli::out::Out;
+use sim_cli::searches::{file_text, shrink};
 use sim_cli::tabular::{left, print, right, table};
-use sim_cli::timeline_file::TimelineFile;
 use sim_cli::{Error, ResultFile, Status, Workers, say};
-use sim_io::{Scenario, Simulation};
-use sim_runner::shrink::{Settings, shrink};
+use sim_io::Scenario;
+use sim_io::simulation::Core;
+use sim_runner::shrink::Settings;
 use sim_runtime::condition::Set;
 
 use super::failures::{Failures, selected, shrinking};
 use crate::mutants::cpu::process_cpu_ms;
 use crate::mutants::prepare;
 use crate::mutants::statistics::Spread;
-use crate::raft::{Parameters, Profile};
+use crate::raft::Profile;
 
 #[derive(Args, Debug)]
 pub(crate) struct ShrinkReport {
@@ -86,7 +87,7 @@ impl ShrinkReport {
         let mut table = table(&[&["defect", "shrunk"][..], &COLUMNS.map(|(title, _)| title)].concat());
         let (mut defects, mut is_complete) = (Vec::new(), true);
         for (mutant, raft) in selected(&self.failures.only, self.profile) {
-            let raft = Arc::new(raft.simulation());
+            let raft = Arc::new(raft.simulation().into_core());
             let mut shrunk = Vec::new();
             for seed in self.failures.seeds(&raft, self.seeds, &settings) {
                 shrunk.extend(self.measure(&raft, mutant, seed, &shrinking(&settings))?);
@@ -117,13 +118,13 @@ impl ShrinkReport {
     #[expect(clippy::disallowed_methods, reason = "the duration is real time")]
     fn measure(
         &self,
-        raft: &Simulation<Parameters>,
+        raft: &Core,
         mutant: Mutant,
         seed: u64,
         settings: &Settings,
     ) -> Result<Option<Measurement>, Error> {
         let (started, before_ms) = (Instant::now(), process_cpu_ms());
-        let shrunk = shrink(raft, raft.timeline(seed), settings, |_| {});
+        let shrunk = shrink(raft, raft.timeline(seed), settings);
         let (wall_ms, cpu_ms) = (started.elapsed().as_millis() as u64, process_cpu_ms() - before_ms);
         let Some(shrunk) = shrunk.filter(|shrunk| !shrunk.interrupted) else { return Ok(None) };
         let timeline = shrunk.timeline;
@@ -131,8 +132,7 @@ impl ShrinkReport {
         if let Some(path) = path.filter(|path| !path.exists()) {
             let flags =
                 ["--profile", &self.profile.to_string(), "--mutant", mutant.name()].map(str::to_owned);
-            let saved = TimelineFile::new(raft, &flags, timeline.clone()).with_outcome(raft);
-            write_text(create(Some(&path))?, &saved.to_text())?;
+            write_text(create(Some(&path))?, &file_text(raft, &flags, timeline.clone()))?;
         }
         let (report, operations) = raft
             .record(&timeline, |again| (again.report, again.run.shared::<Recorder>().history().len() as u64));

@@ -10,15 +10,18 @@ use clap::{Args, value_parser};
 use serde_json::json;
 use sim_cli::files::{create, write_json};
 use sim_cli::out::Out;
+use sim_cli::searches::shrink;
 use sim_cli::tabular::{left, print, right, table};
 use sim_cli::timeline_file::{TimelineFile, Unreadable};
 use sim_cli::{Error, ResultFile, Status, Workers, say};
-use sim_io::{Scenario, Simulation};
-use sim_runner::shrink::{Settings, shrink};
+use sim_io::Scenario;
+use sim_io::nemesis::Plan;
+use sim_io::simulation::Core;
+use sim_runner::shrink::Settings;
 
 use super::failures::{Failures, selected, shrinking};
 use crate::mutants::prepare;
-use crate::raft::{Parameters, Profile, RaftTimeline};
+use crate::raft::{Parameters, Profile};
 
 #[derive(Args, Debug)]
 pub(crate) struct Stability {
@@ -56,14 +59,14 @@ impl Stability {
         let file = create(self.result.json.as_deref())?;
         let (mut table, mut rows) = (table(&["defect", "edited", "same failure"]), Vec::new());
         for (mutant, raft) in selected(&self.failures.only, Profile::Swarm) {
-            let raft = Arc::new(raft.simulation());
+            let raft = Arc::new(raft.simulation().into_core());
             let mut results = Vec::new();
             for seed in self.failures.seeds(&raft, self.files, &search) {
                 let path = self.from.as_ref().map(|folder| folder.join(format!("{mutant}-{seed}.json")));
                 let saved =
                     path.filter(|path| path.exists()).map(|path| read(&path, out)).transpose()?.flatten();
                 let shrunk =
-                    saved.or_else(|| Some(shrink(&*raft, raft.timeline(seed), &settings, |_| {})?.timeline));
+                    saved.or_else(|| Some(shrink(&raft, raft.timeline(seed), &settings)?.timeline.plan));
                 results.extend(shrunk.and_then(|shrunk| survives(&raft, seed, &shrunk)));
             }
             let (made, survived) = (results.len(), results.iter().filter(|survived| **survived).count());
@@ -82,11 +85,11 @@ impl Stability {
     }
 }
 
-/// Reads the shrunk timeline of a seed, unless the seed had other faults when the file was written.
-fn read(path: &Path, out: &mut Out) -> Result<Option<RaftTimeline>, Error> {
+/// Reads the shrunk plan of a seed, unless the seed had other faults when the file was written.
+fn read(path: &Path, out: &mut Out) -> Result<Option<Plan>, Error> {
     let text = std::fs::read_to_string(path).map_err(|error| Error::Read(path.to_owned(), error))?;
-    match TimelineFile::parse(&text) {
-        Ok(saved) => Ok(Some(saved.timeline())),
+    match TimelineFile::<Parameters>::parse(&text) {
+        Ok(saved) => Ok(Some(saved.timeline().plan)),
         Err(Unreadable::Format(1)) => {
             say!(out, "{path:?} is not used: its seed has other faults in this release");
             Ok(None)
@@ -96,13 +99,13 @@ fn read(path: &Path, out: &mut Out) -> Result<Option<RaftTimeline>, Error> {
 }
 
 /// Removes the middle one of the faults that precede the failure and that `shrunk` lacks. Returns `None` if there is none.
-fn survives(raft: &Simulation<Parameters>, seed: u64, shrunk: &RaftTimeline) -> Option<bool> {
+fn survives(raft: &Core, seed: u64, shrunk: &Plan) -> Option<bool> {
     let mut timeline = raft.timeline(seed);
     let failure = raft.replay(&timeline).findings.first()?.clone();
     let mut unrelated: Vec<_> =
         timeline.plan.faults.iter().map(|fault| (fault.when.earliest_ns(), fault.id)).collect();
     unrelated.retain(|(at_ns, id)| {
-        *at_ns < failure.time_ns && shrunk.plan.faults.iter().all(|needed| needed.id != *id)
+        *at_ns < failure.time_ns && shrunk.faults.iter().all(|needed| needed.id != *id)
     });
     unrelated.sort_unstable();
     timeline.plan = timeline.plan.without(unrelated.get(unrelated.len() / 2)?.1);

@@ -8,7 +8,10 @@ use clap::builder::BoolishValueParser;
 use sim_io::checks::histories::{Event, Level, Model, Options, UnknownModel, infer};
 use sim_io::checks::linearizability::read::{FailedCas, Format};
 
-use crate::ResultFile;
+use crate::command::options::{ResultFile, heading};
+
+const INPUT: &str = "Input";
+const MODEL: &str = "Model";
 
 const BUDGET: u64 = 20_000_000;
 const MAX_SIZE_MIB: u32 = 256;
@@ -22,41 +25,41 @@ pub struct CheckHistoryArgs {
     pub files: Vec<PathBuf>,
     /// Data type: register, cas-register, kv, list, mutex, linearizable-set, fifo-queue, set, set-full, counter, total-queue,
     /// bank, list-append, rw-register or long-fork [default: derived from the operations]
-    #[arg(long, short)]
+    #[arg(long, short, help_heading = MODEL)]
     pub model: Option<ModelName>,
     /// Isolation of transactions: read-uncommitted, read-committed, snapshot-isolation, repeatable-read, serializable,
     /// strong-session-snapshot-isolation, strong-snapshot-isolation, strong-session-serializable or strict-serializable
     /// [default: strict-serializable]
-    #[arg(long, value_name = "LEVEL", aliases = ["consistency-models", "level", "isolation"])]
+    #[arg(long, value_name = "LEVEL", aliases = ["consistency-models", "level", "isolation"], help_heading = MODEL)]
     pub consistency_model: Option<Level>,
     /// File format: jsonl (or json), edn or log [default: derived from the first line]
-    #[arg(long, value_parser = format)]
+    #[arg(long, value_parser = format, help_heading = INPUT)]
     pub format: Option<Format>,
     /// Whether each value is a pair of a key and a value: yes or no [default: yes if reads are invoked with pairs]
-    #[arg(long, value_name = "yes|no", value_parser = BoolishValueParser::new(), hide_possible_values = true)]
+    #[arg(long, value_name = "yes|no", value_parser = BoolishValueParser::new(), hide_possible_values = true, help_heading = INPUT)]
     pub pairs: Option<bool>,
     /// Meaning of a failed compare-and-swap: did-not-happen (as in Jepsen), or found-another if it has seen a different value
     /// (as in Porcupine's etcd model) [default: found-another for logs, else did-not-happen]
-    #[arg(long, value_parser = failed_cas)]
+    #[arg(long, value_parser = failed_cas, help_heading = MODEL)]
     pub failed_cas: Option<FailedCas>,
     /// Initial value of a register or a counter: a number or `nothing` [default: nothing; for EDN, 0 is tried, too, as in
     /// Knossos; for rw-register, any value, as in Elle]
-    #[arg(long, allow_hyphen_values = true, value_parser = initial)]
+    #[arg(long, allow_hyphen_values = true, value_parser = initial, help_heading = MODEL)]
     pub initial: Option<Initial>,
     /// For set-full: report stale reads.
-    #[arg(long)]
+    #[arg(long, help_heading = MODEL)]
     pub linearizable: bool,
     /// For total-queue: report values that are delivered twice.
-    #[arg(long)]
+    #[arg(long, help_heading = MODEL)]
     pub exactly_once: bool,
     /// For bank: the number of accounts, which are numbered from 0 [default: any accounts]
-    #[arg(long, value_name = "COUNT")]
+    #[arg(long, value_name = "COUNT", help_heading = MODEL)]
     pub accounts: Option<u64>,
     /// For bank: the sum of all balances [default: the sum that most reads have]
-    #[arg(long, value_name = "SUM", allow_negative_numbers = true)]
+    #[arg(long, value_name = "SUM", allow_negative_numbers = true, help_heading = MODEL)]
     pub total_amount: Option<i64>,
     /// For bank: do not report negative balances.
-    #[arg(long)]
+    #[arg(long, help_heading = MODEL)]
     pub allow_negative_balances: bool,
     /// Check every key for linearizability, also after a violation has been found.
     #[arg(long)]
@@ -65,10 +68,10 @@ pub struct CheckHistoryArgs {
     #[arg(long, value_name = "NODES", default_value_t = BUDGET)]
     pub budget: u64,
     /// Maximum size of a history in MiB, also after decompression.
-    #[arg(long, value_name = "MIB", default_value_t = MAX_SIZE_MIB, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, value_name = "MIB", default_value_t = MAX_SIZE_MIB, value_parser = clap::value_parser!(u32).range(1..), help_heading = INPUT)]
     pub max_size: u32,
     /// Draw the history as an HTML page; of several files, the first one that is not linearizable. `-` is standard output.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = heading::OUTPUT)]
     pub html: Option<PathBuf>,
     /// File for the result.
     #[command(flatten)]

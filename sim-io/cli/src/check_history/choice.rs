@@ -10,7 +10,7 @@ use sim_io::checks::histories::{Event, Kind, Malformed, Model, Options, infer};
 use super::CheckHistoryArgs;
 use super::input::{Source, name};
 use super::judgement::Judgement;
-use crate::{Error, Status};
+use crate::status::{Error, Status};
 
 /// Why a history has no verdict.
 enum Refusal {

@@ -11,8 +11,8 @@ use sim_io::checks::histories::{Event, read};
 use sim_io::checks::linearizability::read::{Format, Malformed, text};
 
 use super::CheckHistoryArgs;
-use crate::Error;
-use crate::input::decode;
+use crate::files::input::decode;
+use crate::status::Error;
 
 /// The tools that a file comes from. Their conventions differ.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -10,8 +10,8 @@ use sim_io::checks::linearizability::{self, History, Spec, Verdict, check_keys, 
 use sim_runtime::words::counted;
 
 use super::CheckHistoryArgs;
-use crate::Status;
 use crate::out::escaped;
+use crate::status::Status;
 
 /// Maximum number of notes on unknown operations that linearizable keys rely on.
 const CONDITIONS: usize = 5;

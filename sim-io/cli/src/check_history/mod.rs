@@ -26,7 +26,8 @@ use judgement::Judgement;
 
 use crate::files::{create, write_json, write_text};
 use crate::out::{Out, escaped, escaped_lines};
-use crate::{Error, Status, say};
+use crate::say;
+use crate::status::{Error, Status};
 
 /// Checks the files.
 ///

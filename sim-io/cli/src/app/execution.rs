@@ -1,0 +1,52 @@
+//! The steps that every command line takes: parsing, choosing the stream for messages, and ending with a status.
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::process::ExitCode;
+
+use clap::ArgMatches;
+use clap::error::ErrorKind;
+
+use crate::files::is_stdout;
+use crate::out::Out;
+use crate::status::{Diagnostic, Error};
+
+pub(crate) const EXIT_STATUS: &str = "\
+Exit status:
+  0  no failure was found
+  1  a failure was found
+  2  the arguments or the input cannot be used
+  3  no failure was found, but the result is incomplete or undecided";
+
+/// Parses `args`. The flags that a program requires may be in the timeline file instead; `saved` returns those of the file.
+pub(crate) fn parse(
+    commands: clap::Command,
+    args: &[OsString],
+    saved: &dyn Fn() -> Vec<String>,
+) -> Result<ArgMatches, clap::Error> {
+    match commands.clone().try_get_matches_from(args) {
+        Err(error) if error.kind() == ErrorKind::MissingRequiredArgument => {
+            let all: Vec<_> = args.iter().cloned().chain(saved().into_iter().map(OsString::from)).collect();
+            commands.try_get_matches_from(&all[..]).map_err(|_| error)
+        }
+        parsed => parsed,
+    }
+}
+
+/// Runs a command and reports its error. Messages go to standard error where one of its `results` goes to standard output.
+pub(crate) fn finish(results: &[&Path], run: impl FnOnce(&mut Out) -> Result<ExitCode, Error>) -> ExitCode {
+    let ended = messages(results).and_then(|mut out| {
+        let status = run(&mut out)?;
+        out.finish().map_err(Error::Output)?;
+        Ok(status)
+    });
+    ended.unwrap_or_else(|error| Diagnostic::from(error).report())
+}
+
+fn messages(results: &[&Path]) -> Result<Out, Error> {
+    match results.iter().filter(|path| is_stdout(path)).count() {
+        0 => Ok(Out::default()),
+        1 => Ok(Out::on_stderr()),
+        _ => Err(Error::TwoResults),
+    }
+}

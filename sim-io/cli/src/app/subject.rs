@@ -1,0 +1,186 @@
+//! A program under test as an executable registers it: how the user chooses it, and how its commands differ from the usual ones.
+
+use std::ops::ControlFlow;
+use std::process::ExitCode;
+
+use clap::builder::{PossibleValue, Resettable};
+use clap::parser::ValueSource;
+use clap::{Arg, ArgMatches, Args, FromArgMatches, Subcommand};
+
+use super::execution::finish;
+use super::own_command::OwnCommand;
+use crate::command::Command;
+use crate::command::campaign::{CampaignOptions, ShrinkTime};
+use crate::configured::{AnyProgram, Configured, given};
+use crate::status::Status;
+
+/// Its arguments: those of the command, the program's flags as words, and `--quiet`.
+type Preparation = Box<dyn Fn(&ArgMatches, &[String], bool) -> Result<ControlFlow<Status>, clap::Error>>;
+
+/// How a command line chooses a subject.
+pub enum Selector {
+    /// Only as the first subject, when no other is chosen.
+    Default,
+    /// By this value of the flag of [`App::chosen_by`](super::App::chosen_by).
+    Name(PossibleValue),
+    /// By this long flag, which no other subject has.
+    Flag(&'static str),
+}
+
+/// A program under test.
+pub struct Subject {
+    /// The heading of its flags in the help.
+    pub(super) title: &'static str,
+    pub(super) selector: Selector,
+    program: Box<dyn AnyProgram>,
+    pub(super) commands: Vec<OwnCommand>,
+    pub(super) adjust: fn(clap::Command) -> clap::Command,
+    /// The name and the description of its [`Subject::quick_command`].
+    pub(super) quick_command: Option<clap::Command>,
+    stops_at_first_failure: bool,
+    preparation: Option<Preparation>,
+}
+
+impl Subject {
+    /// A [`Program`](crate::Program) with the usual commands. The help lists its flags under `title`.
+    pub fn new(title: &'static str, selector: Selector, program: Box<dyn AnyProgram>) -> Self {
+        Self {
+            title,
+            selector,
+            program,
+            commands: Vec::new(),
+            adjust: |command| command,
+            quick_command: None,
+            stops_at_first_failure: false,
+            preparation: None,
+        }
+    }
+
+    /// Adds a command that exists only for this subject.
+    #[must_use]
+    pub fn command(mut self, command: OwnCommand) -> Self {
+        self.commands.push(command);
+        self
+    }
+
+    /// Changes the definition of each command while this subject is chosen, for example its defaults.
+    #[must_use]
+    pub fn adjusting(self, adjust: fn(clap::Command) -> clap::Command) -> Self {
+        Self { adjust, ..self }
+    }
+
+    /// Adds a command that chooses this subject, runs a campaign up to the first failure, and shrinks that with few runs.
+    #[must_use]
+    pub fn quick_command(self, command: clap::Command) -> Self {
+        Self { quick_command: Some(command), ..self }
+    }
+
+    /// A campaign without `--seeds`, `--time` and `--shard` stops at the first failure.
+    #[must_use]
+    pub fn stopping_at_first_failure(self) -> Self {
+        Self { stops_at_first_failure: true, ..self }
+    }
+
+    /// Calls `prepare` before a campaign, with the program's flags, the same as words, and `--quiet`. It can end the command.
+    #[must_use]
+    pub fn before_campaign<F: FromArgMatches>(
+        self,
+        prepare: impl Fn(&F, &[String], bool) -> ControlFlow<Status> + 'static,
+    ) -> Self {
+        let preparation: Preparation =
+            Box::new(move |matches, words, quiet| Ok(prepare(&F::from_arg_matches(matches)?, words, quiet)));
+        Self { preparation: Some(preparation), ..self }
+    }
+
+    /// The program's flags, after the flag that chooses a subject by name.
+    pub(super) fn flags(&self, choice: Option<&Arg>) -> clap::Command {
+        self.program.add_flags(clap::Command::new("flags").args(choice).next_help_heading(self.title))
+    }
+
+    /// The commands for any program with this program's flags, and those of this subject alone.
+    pub(super) fn definitions(&self, choice: Option<&Arg>) -> Vec<clap::Command> {
+        let (usual, flags) = (
+            Command::augment_subcommands(clap::Command::new("usual").next_display_order(1)),
+            self.flags(choice),
+        );
+        let usual = usual.get_subcommands().map(|command| with_flags(command.clone(), &flags));
+        usual.chain(self.commands.iter().map(|own| own.definition.clone().args(choice))).collect()
+    }
+
+    pub(super) fn quick_definition(&self) -> Option<clap::Command> {
+        let described = self.quick_command.as_ref()?;
+        let campaign = ShrinkTime::augment_args(CampaignOptions::augment_args(described.clone()));
+        let campaign = campaign.mut_args(|option| match option.get_id().as_str() {
+            "fail_fast" | "shrink" => option.default_value("true").hide(true),
+            "shrink_seeds" => option
+                .default_value("1")
+                .help("Try each reduction under so many seeds; a higher number leads to a smaller run"),
+            "shrink_time" => option
+                .requires(Resettable::Reset)
+                .help("The time for shrinking; after it, the smallest run so far is kept"),
+            _ => option,
+        });
+        let text = |text: Option<&clap::builder::StyledStr>| Resettable::from(text.cloned());
+        let campaign =
+            campaign.about(text(described.get_about())).long_about(text(described.get_long_about()));
+        Some(with_flags(campaign, &self.flags(None)))
+    }
+
+    /// Runs one of the commands for any program. `matches` are those of the whole command line.
+    pub(super) fn run_usual(
+        &self,
+        choice: Option<&Arg>,
+        matches: &ArgMatches,
+    ) -> Result<ExitCode, clap::Error> {
+        let (command, (_, matches)) =
+            (Command::from_arg_matches(matches)?, matches.subcommand().expect("it was parsed"));
+        let words = given(&self.flags(choice), matches);
+        self.run(command, choice, words, matches)
+    }
+
+    pub(super) fn run_quick(
+        &self,
+        choice: Option<&Arg>,
+        matches: &ArgMatches,
+    ) -> Result<ExitCode, clap::Error> {
+        let (options, limit) =
+            (CampaignOptions::from_arg_matches(matches)?, ShrinkTime::from_arg_matches(matches)?);
+        let words = [self.choice_words(choice), given(&self.flags(None), matches)].concat();
+        self.run(Command::Campaign { options, limit }, choice, words, matches)
+    }
+
+    /// The words that choose it by name.
+    pub(super) fn choice_words(&self, choice: Option<&Arg>) -> Vec<String> {
+        match (choice.and_then(Arg::get_long), &self.selector) {
+            (Some(flag), Selector::Name(name)) => vec![format!("--{flag}"), name.get_name().to_owned()],
+            _ => Vec::new(),
+        }
+    }
+
+    fn run(
+        &self,
+        mut command: Command,
+        choice: Option<&Arg>,
+        words: Vec<String>,
+        matches: &ArgMatches,
+    ) -> Result<ExitCode, clap::Error> {
+        if let Command::Campaign { options, .. } = &mut command {
+            let has_seeds = matches.value_source("seeds") == Some(ValueSource::CommandLine);
+            let has_end = has_seeds || options.time.is_some() || options.shard.is_some();
+            options.fail_fast |= self.stops_at_first_failure && !has_end;
+            if let Some(prepare) = &self.preparation
+                && let ControlFlow::Break(status) = prepare(matches, &words, options.quiet)?
+            {
+                return Ok(status.into());
+            }
+        }
+        let (definition, recipe) = (self.flags(choice), self.program.recipe(matches)?);
+        let program = Configured { program: &*self.program, definition, recipe, words };
+        Ok(finish(&command.results(), |out| command.run(&program, out).map(ExitCode::from)))
+    }
+}
+
+/// Copies only the arguments: the struct of the flags would replace the description of the command by its own.
+fn with_flags(command: clap::Command, flags: &clap::Command) -> clap::Command {
+    command.args(flags.get_arguments()).groups(flags.get_groups())
+}

@@ -1,0 +1,137 @@
+//! A folder of timelines of known failures. A campaign runs them first and adds the new failures that it finds.
+//!
+//! ```text
+//!   FOLDER/*.json ──► run each, in order of name ──────► CorpusOutcome
+//!   failing seeds ──► one timeline per fingerprint ──► FOLDER/FINGERPRINT-SEED.json
+//! ```
+//!
+//! Invariants: a file that cannot be read does not stop the campaign, which then is not a pass; no stored timeline is lost.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use sim_io::simulation::Core;
+use sim_runner::campaign::{self, Settings, Summary};
+use sim_runner::scenario::{Scenario, run_in};
+use sim_runtime::observer::RunContext;
+use sim_runtime::rng::hash_bytes;
+use sim_runtime::verdict::{Category, RunReport};
+
+use crate::configured::Configured;
+use crate::files::corpus::{CorpusOutcome, FailedFile, UnreadableFile, file_name, files_in};
+use crate::files::timeline::{CoreFile, Origin, free_path};
+use crate::files::{check_folder, create, write_text};
+use crate::invocation::reproduce_file;
+use crate::shard::Shard;
+use crate::status::Error;
+
+/// The timelines of a folder with the names of their files.
+pub(super) struct Corpus {
+    timelines: Vec<(PathBuf, Core, CoreFile)>,
+    unreadable: Vec<UnreadableFile>,
+}
+
+impl Corpus {
+    /// Reads the files of `folder` that belong to `shard`, and creates a missing folder.
+    ///
+    /// # Errors
+    /// [`Error::Read`] if the folder cannot be read, [`Error::Write`] if new failures cannot be saved there.
+    pub(super) fn read(folder: &Path, shard: Shard, program: &Configured<'_>) -> Result<Self, Error> {
+        check_folder(folder)?;
+        std::fs::create_dir_all(folder).map_err(|error| Error::Write(folder.to_owned(), error))?;
+        // By name and not by position, which changes when another shard adds a file to the same folder.
+        let is_mine = |file: &PathBuf| {
+            let hash = hash_bytes(0, file.file_name().unwrap_or_default().as_encoded_bytes());
+            hash % shard.of == shard.number - 1
+        };
+        let (mut timelines, mut unreadable) = (Vec::new(), Vec::new());
+        for file in files_in(folder)?.into_iter().filter(is_mine) {
+            match program.read(&file) {
+                Ok((simulation, saved, _)) => timelines.push((file, simulation, saved)),
+                Err(error) => unreadable.push(UnreadableFile { file, error: error.to_string() }),
+            }
+        }
+        Ok(Self { timelines, unreadable })
+    }
+
+    /// The files that cannot be run.
+    pub(super) fn unreadable(&self) -> &[UnreadableFile] {
+        &self.unreadable
+    }
+
+    /// Runs every timeline.
+    pub(super) fn run(self, settings: &Settings) -> CorpusOutcome {
+        let files = Arc::new(self);
+        let count = files.timelines.len() as u64;
+        let (mut fixed, mut not_reproduced) = (Vec::new(), Vec::new());
+        let corpus = files.clone();
+        let run_one = move |place: u64, context: &RunContext| {
+            let (_, simulation, saved) = &corpus.timelines[place as usize];
+            let timeline = saved.timeline();
+            let mut report = run_in(simulation, &timeline, context);
+            if saved.is_failure() && timeline.config.operations == 0 {
+                // Shrinking has shown that this failure needs no operation, so the run tests it without any.
+                report.findings.failures.retain(|failure| failure.category != Category::Idle);
+            }
+            RunReport { seed: place, ..report }
+        };
+        let summary = campaign::run_confirmed(run_one, 0..count, settings, |report, _| {
+            let Some(report) = report else { return };
+            let ((file, _, saved), verdict) =
+                (&files.timelines[report.seed as usize], report.findings.category());
+            if !saved.is_failure() || verdict.is_failure() {
+                return;
+            }
+            if saved.simulator_changed() {
+                not_reproduced.push(file.clone());
+            } else if verdict == Category::Pass {
+                fixed.push(file.clone());
+            }
+        });
+        fixed.sort_unstable();
+        not_reproduced.sort_unstable();
+        let failed = |run: &campaign::FailedRun| {
+            let file = files.timelines[run.seed as usize].0.clone();
+            FailedFile {
+                reproduce: reproduce_file(&file),
+                file,
+                verdict: run.first.category,
+                property: run.first.property.clone(),
+                evidence: run.first.evidence.clone(),
+            }
+        };
+        CorpusOutcome {
+            files: summary.runs,
+            failures: summary.failures.iter().map(failed).collect(),
+            fixed,
+            not_reproduced,
+            unreadable: files.unreadable.clone(),
+        }
+    }
+}
+
+/// Saves one timeline of each kind of failure in `folder`, that of the lowest seed.
+///
+/// # Errors
+/// [`Error::Write`].
+pub(super) fn keep_failures(
+    folder: &Path,
+    simulation: &Core,
+    origin: &Origin,
+    summary: &Summary,
+) -> Result<Vec<PathBuf>, Error> {
+    let mut kinds = BTreeSet::new();
+    let mut kept = Vec::new();
+    for run in summary.failures.iter().filter(|run| run.first.category.is_failure()) {
+        let kind = run.first.fingerprint();
+        if kinds.insert(kind) {
+            let file = folder.join(file_name(kind, &origin.arguments, run.seed));
+            let timeline = origin.file(simulation, simulation.timeline(run.seed));
+            let file = free_path(simulation, &file, &|old| old.timeline() == timeline.timeline());
+            write_text(create(Some(&file))?, &timeline.surveyed_if_safe(simulation, &run.first).to_text())?;
+            kept.push(file);
+        }
+    }
+    Ok(kept)
+}

@@ -1,0 +1,270 @@
+//! `campaign`: runs many seeds and reports failures and coverage.
+//!
+//! ```text
+//!   earlier result ──► corpus ──► remaining seeds ──► save and shrink failures ──► report
+//! ```
+
+mod options;
+mod corpus;
+mod stop;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use sim_io::checks::OPERATIONS_OK;
+use sim_io::simulation::Core;
+use sim_runner::campaign::{self, FailedRun, Settings, Summary, by_seed};
+use sim_runner::scenario::Scenario;
+use sim_runtime::verdict::Category;
+
+pub(crate) use options::{CampaignOptions, ShrinkTime};
+
+use super::{replay, shrinking};
+use crate::configured::Configured;
+use crate::files::corpus::{CorpusOutcome, UnreadableFile, file_name};
+use crate::files::outcome::{Direction, Outcome, Stopped};
+use crate::files::timeline::{Origin, program_version};
+use crate::files::{check_folder, create, resume, write_json, write_text};
+use crate::invocation::reproduce_file;
+use crate::numbers::{counted, grouped};
+use crate::out::{Out, escaped, print_error};
+use crate::progress::Progress;
+use crate::report::comparison::SIMULATOR_CHANGED;
+use crate::report::run::tell_briefly;
+use crate::report::{pull_request, summary, table};
+use crate::shard::Shard;
+use crate::status::{Error, Status};
+use crate::{say, signals};
+use corpus::Corpus;
+use stop::StopCondition;
+
+/// With at most this many seeds, the JSON has the digest of each run, for comparison with `replay`.
+const DIGESTS_KEPT: u64 = 10_000;
+
+/// Runs the campaign and prints its summary.
+///
+/// # Errors
+/// When a file cannot be written, or signal handlers cannot be installed.
+pub(crate) fn run(
+    options: &CampaignOptions,
+    ShrinkTime { shrink_time }: ShrinkTime,
+    program: &Configured<'_>,
+    out: &mut Out,
+) -> Result<Status, Error> {
+    let file = create(options.result.json.as_deref())?;
+    let summary_file = create(options.summary.as_deref())?;
+    let campaign = Campaign::new(options, program)?;
+    let earlier = campaign.earlier()?;
+    let done = earlier.as_ref().map_or(0, |earlier| earlier.runs);
+    // The corpus comes before the first seed, so an earlier part with runs has all of it.
+    let corpus = if done == 0 { campaign.read_corpus(program)? } else { None };
+    if options.shrink {
+        check_folder(&campaign.shrink_folder())?;
+    }
+    signals::install(&campaign.settings.stop)?;
+
+    let corpus = corpus.map(|corpus| corpus.run(&campaign.settings)).inspect(warn_of_passes);
+    let (summary, outcome, mut elapsed) = campaign.run_seeds(done);
+    let mut outcome = Outcome { corpus, ..outcome };
+    if let Some(earlier) = earlier {
+        outcome = resume::joined(earlier, outcome);
+        elapsed = Duration::from_millis(outcome.wall_ms);
+    }
+    outcome.unfinished = (!outcome.is_finished()).then_some(campaign.direction());
+
+    summary::print_failures(&outcome, out);
+    campaign.keep_failures(&summary, out)?;
+    if options.shrink {
+        campaign.shrink_failures(&summary, shrink_time, out)?;
+    }
+    campaign.print_totals(&outcome, elapsed, out);
+    let (status, verdict) = outcome.status(options.idle_allowed);
+    if !options.quiet || status != Status::Clean {
+        say!(out, "{verdict}");
+    }
+    if summary_file.is_some() {
+        write_text(summary_file, &pull_request::summary(&campaign.simulation, &outcome, &verdict))?;
+    }
+    write_json(file, &outcome.to_json())?;
+    Ok(status)
+}
+
+/// What all steps of a campaign need.
+struct Campaign<'a> {
+    options: &'a CampaignOptions,
+    simulation: Arc<Core>,
+    origin: Origin,
+    settings: Settings,
+    /// The checksum of the executable. Reading that takes time, and only results in files need it.
+    build: Option<String>,
+}
+
+impl<'a> Campaign<'a> {
+    fn new(options: &'a CampaignOptions, program: &Configured<'_>) -> Result<Self, Error> {
+        let has_result_file = options.result.json.is_some() || options.resume_from.is_some();
+        Ok(Self {
+            options,
+            simulation: Arc::new(program.build()?),
+            origin: program.origin(),
+            settings: Settings {
+                jobs: options.workers.count(),
+                hung_after: Duration::from_secs(options.hung_after_s),
+                distributions: vec![OPERATIONS_OK],
+                ..Settings::default()
+            },
+            build: has_result_file.then(|| program_version().to_owned()),
+        })
+    }
+
+    fn shard(&self) -> Shard {
+        self.options.shard.unwrap_or(Shard::WHOLE)
+    }
+
+    fn direction(&self) -> Direction {
+        if self.options.reverse { Direction::Descending } else { Direction::Ascending }
+    }
+
+    /// The folder for shrunk timelines.
+    fn shrink_folder(&self) -> PathBuf {
+        self.options.corpus.clone().unwrap_or_else(|| PathBuf::from("shrunk"))
+    }
+
+    fn outcome(
+        &self,
+        summary: &Summary,
+        digests: BTreeMap<u64, u64>,
+        elapsed: Duration,
+        stopped: Option<Stopped>,
+    ) -> Outcome {
+        let (CampaignOptions { seeds, shard, .. }, flags) = (self.options, &self.origin.arguments);
+        Outcome {
+            program: self.build.clone(),
+            inputs: self.origin.inputs.clone(),
+            ..Outcome::of(seeds, *shard, flags, &self.simulation, summary, digests, elapsed, stopped)
+        }
+    }
+
+    /// The result that `--resume-from` names, if there is one.
+    fn earlier(&self) -> Result<Option<Outcome>, Error> {
+        let Some(file) = &self.options.resume_from else { return Ok(None) };
+        let start = Outcome {
+            corpus: self.options.corpus.as_ref().map(|_| CorpusOutcome::default()),
+            ..self.outcome(&Summary::default(), BTreeMap::new(), Duration::ZERO, None)
+        };
+        resume::earlier(file, &start, self.direction())
+    }
+
+    fn read_corpus(&self, program: &Configured<'_>) -> Result<Option<Corpus>, Error> {
+        let Some(folder) = &self.options.corpus else { return Ok(None) };
+        let corpus = Corpus::read(folder, self.shard(), program)?;
+        for UnreadableFile { error, .. } in corpus.unreadable() {
+            print_error(&escaped(&format!("warning: {error}; the file is skipped")));
+        }
+        Ok(Some(corpus))
+    }
+
+    /// Runs the seeds of the shard after the first `done`. Returns their results, and the time that they took.
+    #[expect(clippy::disallowed_methods, reason = "seeds per second are about real time")]
+    fn run_seeds(&self, done: u64) -> (Summary, Outcome, Duration) {
+        let Self { options, settings, .. } = self;
+        let total = options.seeds.count();
+        let share = self.shard().share(total) - done;
+        let mut progress = Progress::of_seeds(share, options.quiet);
+        let started = Instant::now();
+        let condition = StopCondition::new(options, started, settings);
+        let mut digests = BTreeMap::new();
+        let seeds = condition.limit(options.seeds.of_shard(self.shard(), options.reverse, done));
+        let run_one = by_seed(self.simulation.clone());
+        let summary = campaign::run_confirmed(run_one, seeds, settings, |report, summary| {
+            let kept = report.filter(|_| total <= DIGESTS_KEPT);
+            digests.extend(kept.map(|report| (report.seed, report.digest())));
+            let failures = || match summary.failed() {
+                0 => "no failures".to_owned(),
+                failed => counted(failed, "failure"),
+            };
+            let line =
+                || format!("{} of {} run, {}", grouped(summary.runs), counted(share, "seed"), failures());
+            progress.show(summary.runs, failures, line);
+        });
+        let elapsed = started.elapsed();
+        progress.finish();
+        let stopped = if summary.interrupted { Some(Stopped::Interrupt) } else { condition.reason() };
+        let outcome = self.outcome(&summary, digests, elapsed, stopped);
+        (summary, outcome, elapsed)
+    }
+
+    /// Adds the failures to the corpus, if there is one.
+    fn keep_failures(&self, summary: &Summary, out: &mut Out) -> Result<(), Error> {
+        let Some(folder) = &self.options.corpus else { return Ok(()) };
+        std::fs::create_dir_all(folder).map_err(|error| Error::Write(folder.clone(), error))?;
+        for kept in corpus::keep_failures(folder, &self.simulation, &self.origin, summary)? {
+            say!(out, "saved: {}", escaped(&kept.display().to_string()));
+        }
+        Ok(())
+    }
+
+    /// Shrinks the failure of the lowest seed of each kind, the gravest first, each for at most `time`.
+    fn shrink_failures(&self, summary: &Summary, time: Option<Duration>, out: &mut Out) -> Result<(), Error> {
+        let Self { options, simulation, origin, .. } = self;
+        let folder = self.shrink_folder();
+        // A signal that ended the campaign ends shrinking, too.
+        let settings = sim_runner::shrink::Settings {
+            stop: self.settings.stop.clone(),
+            ..shrinking::settings(options.workers.jobs, options.shrink_seeds)
+        };
+        let mut kinds = BTreeSet::new();
+        // A run that hangs would hang again, and take this process with it.
+        let is_shrunk =
+            |run: &&FailedRun| run.first.category.is_failure() && run.first.category != Category::Hung;
+        let mut shrunk: Vec<&FailedRun> = summary.failures.iter().filter(is_shrunk).collect();
+        shrunk.sort_by_key(|run| run.first.category.rank());
+        for run in shrunk {
+            let kind = run.first.fingerprint();
+            if !kinds.insert(kind) || settings.stop.load(Ordering::Relaxed) {
+                continue;
+            }
+            std::fs::create_dir_all(&folder).map_err(|error| Error::Write(folder.clone(), error))?;
+            let file =
+                shrinking::beside(simulation, &folder.join(file_name(kind, &origin.arguments, run.seed)));
+            let start = origin.file(simulation, simulation.timeline(run.seed));
+            let shrunk =
+                shrinking::shrink_to(simulation, &start, &settings, time, &file, options.quiet, out)?;
+            if let Some((_, Some(story))) = shrunk.filter(|_| !options.quiet) {
+                tell_briefly(&story, out);
+            }
+        }
+        Ok(())
+    }
+
+    fn print_totals(&self, outcome: &Outcome, elapsed: Duration, out: &mut Out) {
+        if self.options.coverage {
+            table::print_coverage(&*self.simulation, outcome, out);
+        }
+        if !self.options.quiet {
+            summary::print(outcome, elapsed, self.settings.jobs, self.options.coverage, out);
+        }
+        if let Some(warning) = outcome.coverage.refused_calls_warning() {
+            say!(out, "{}", escaped(&warning));
+        }
+    }
+}
+
+/// A stored failure that does not occur is no proof of a fix.
+fn warn_of_passes(corpus: &CorpusOutcome) {
+    for file in &corpus.not_reproduced {
+        print_error(&escaped(&format!(
+            "warning: {} no longer fails, but {SIMULATOR_CHANGED}",
+            file.display()
+        )));
+    }
+    if let Some(file) = corpus.fixed.first() {
+        print_error(&escaped(&format!(
+            "note: any change can move a failure; check each fix as in: {} --nearby {}",
+            reproduce_file(file),
+            replay::USUAL_COUNT
+        )));
+    }
+}

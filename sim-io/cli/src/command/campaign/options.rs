@@ -1,0 +1,76 @@
+//! The options of `campaign`.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+
+use crate::command::options::{ResultFile, Workers, heading};
+use crate::command::shrinking::USUAL_TIME;
+use crate::seeds::{Seeds, duration};
+use crate::shard::Shard;
+
+/// The options of `campaign`.
+#[derive(Args, Clone, Debug)]
+#[group(skip)]
+pub(crate) struct CampaignOptions {
+    /// Seeds to run: a number N for seeds 1 to N, or a range A..B for seeds A to B-1.
+    #[arg(long, default_value = "2000", help_heading = heading::SEARCH)]
+    pub(crate) seeds: Seeds,
+    #[command(flatten)]
+    pub(crate) workers: Workers,
+    /// Start no new seed after this time, for example 10m.
+    #[arg(long, value_name = "DURATION", value_parser = duration, help_heading = heading::SEARCH)]
+    pub(crate) time: Option<Duration>,
+    /// Start no new seed after the first failure; with several threads, the first failure may vary.
+    #[arg(long, help_heading = heading::SEARCH)]
+    pub(crate) fail_fast: bool,
+    /// Run the seeds in descending order; the result is the same.
+    #[arg(long, help_heading = heading::SEARCH)]
+    pub(crate) reverse: bool,
+    /// Accepted number of runs per million in which no message reaches a server; with more, the exit status is 3.
+    #[arg(long, value_name = "PER_MILLION", default_value_t = 10_000, help_heading = heading::SEARCH)]
+    pub(crate) idle_allowed: u32,
+    /// Report a run as hung after this many seconds of real time without progress.
+    #[arg(long, value_name = "SECONDS", default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=86_400), help_heading = heading::SEARCH)]
+    pub(crate) hung_after_s: u64,
+    /// First repeat the timeline files (*.json) in FOLDER, then save one file for each new kind of failure; the folder is
+    /// created if it does not exist.
+    #[arg(long, value_name = "FOLDER", help_heading = heading::FAILURES)]
+    pub(crate) corpus: Option<PathBuf>,
+    /// Shrink the first failure of each kind and save it as *-shrunk.json in the corpus folder, or in `shrunk`.
+    #[arg(long, help_heading = heading::FAILURES)]
+    pub(crate) shrink: bool,
+    /// With `--shrink`: try each reduction under so many seeds. A lower number is faster, a higher one leads to a smaller run.
+    /// With 1, no more than 60 reductions are tried [default: 8].
+    #[arg(long, value_name = "N", overrides_with = "shrink_seeds", value_parser = clap::value_parser!(u32).range(1..=1_000), help_heading = heading::FAILURES)]
+    pub(crate) shrink_seeds: Option<u32>,
+    #[command(flatten)]
+    pub(crate) result: ResultFile,
+    /// Print failures only.
+    #[arg(long, help_heading = heading::OUTPUT)]
+    pub(crate) quiet: bool,
+    /// Print how often each fault and event occurred, and which enabled ones did not.
+    #[arg(long, help_heading = heading::OUTPUT)]
+    pub(crate) coverage: bool,
+    /// Write the result as Markdown, for the summary of a workflow or a comment in a pull request.
+    #[arg(long, value_name = "FILE", help_heading = heading::OUTPUT)]
+    pub(crate) summary: Option<PathBuf>,
+    /// Run part I of N equal parts of the seeds, for example 2/3; `merge` combines the JSON results of all parts. `auto`
+    /// takes I and N from a Slurm job array, or from a Kubernetes indexed Job and SIM_SHARDS.
+    #[arg(long, value_name = "I/N", help_heading = heading::MACHINES)]
+    pub(crate) shard: Option<Shard>,
+    /// If FILE exists, it is the JSON result of this campaign from before it was stopped: run only the remaining seeds, and
+    /// report all of them. `--json` may name the same file.
+    #[arg(long, value_name = "FILE", help_heading = heading::MACHINES)]
+    pub(super) resume_from: Option<PathBuf>,
+}
+
+/// A later option of `campaign`. By default there is no limit.
+#[derive(Args, Copy, Clone, Default, Debug)]
+#[group(skip)]
+pub(crate) struct ShrinkTime {
+    /// With `--shrink`: the time for each kind of failure; after it, the smallest run so far is kept.
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = USUAL_TIME, requires = "shrink", help_heading = heading::FAILURES)]
+    pub(super) shrink_time: Option<Duration>,
+}

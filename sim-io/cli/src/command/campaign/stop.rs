@@ -1,0 +1,53 @@
+//! When a campaign starts no further seed.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use sim_runner::campaign::Settings;
+
+use super::options::CampaignOptions;
+use crate::files::outcome::Stopped;
+
+/// Ends the supply of seeds at the time limit or, with `--fail-fast`, at the first failure. Runs in progress are
+/// finished, so the set of failures may differ between campaigns.
+#[derive(Clone)]
+pub(super) struct StopCondition {
+    started: Instant,
+    time: Option<Duration>,
+    fail_fast: bool,
+    failed: Arc<AtomicBool>,
+    reason: Arc<Mutex<Option<Stopped>>>,
+}
+
+impl StopCondition {
+    pub(super) fn new(options: &CampaignOptions, started: Instant, settings: &Settings) -> Self {
+        let failed = settings.failed.clone();
+        Self { started, time: options.time, fail_fast: options.fail_fast, failed, reason: Arc::default() }
+    }
+
+    /// `seeds`, until a limit is reached.
+    pub(super) fn limit(
+        &self,
+        seeds: impl Iterator<Item = u64> + Send + 'static,
+    ) -> impl Iterator<Item = u64> + Send + 'static {
+        let condition = self.clone();
+        seeds.take_while(move |_| {
+            let reached = condition.reached();
+            *condition.reason.lock().unwrap_or_else(PoisonError::into_inner) = reached;
+            reached.is_none()
+        })
+    }
+
+    fn reached(&self) -> Option<Stopped> {
+        if self.fail_fast && self.failed.load(Ordering::Relaxed) {
+            return Some(Stopped::Failure);
+        }
+        self.time.is_some_and(|time| self.started.elapsed() >= time).then_some(Stopped::Time)
+    }
+
+    /// Why seeds were left out, if any.
+    pub(super) fn reason(&self) -> Option<Stopped> {
+        *self.reason.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

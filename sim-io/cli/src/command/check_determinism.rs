@@ -1,0 +1,253 @@
+//! `check-determinism`: checks that all runs of a seed are the same, and names the cause if they are not.
+
+use std::collections::BTreeSet;
+use std::ffi::OsString;
+use std::time::Instant;
+
+use clap::Args;
+use serde_json::{Value, json};
+use sim_runner::determinism::{self, Checked, Divergence, Fresh, KnownCause, Settings, Side};
+use sim_runner::scenario::Scenario;
+use sim_runtime::ambient::GuardSupport;
+use sim_runtime::verdict::Failure;
+use sim_runtime::words::counted;
+
+use super::options::{ResultFile, Workers, heading};
+use crate::configured::Configured;
+use crate::files::{create, write_json};
+use crate::invocation::command_line;
+use crate::out::{Out, print_error};
+use crate::seeds::Seeds;
+use crate::status::{Error, Status};
+use crate::{say, signals};
+
+/// The options of `check-determinism`.
+#[derive(Args, Clone, Debug)]
+#[group(skip)]
+pub(crate) struct CheckDeterminismOptions {
+    /// Seeds to run: a number N for seeds 1 to N, or a range A..B for seeds A to B-1.
+    #[arg(long, default_value = "20")]
+    pub(crate) seeds: Seeds,
+    /// Ignore this known cause of differences. `CAUSE: TEXT` ignores it only in code, variables and files with TEXT in
+    /// their name, for example "std::time::SystemTime: hyper". May be repeated.
+    #[arg(long, value_name = "CAUSE")]
+    pub(crate) accept: Vec<KnownCause>,
+    #[command(flatten)]
+    pub(crate) workers: Workers,
+    #[command(flatten)]
+    pub(crate) result: ResultFile,
+    /// Print differences only.
+    #[arg(long, help_heading = heading::OUTPUT)]
+    pub(crate) quiet: bool,
+}
+
+impl CheckDeterminismOptions {
+    /// Checks the seeds and prints differences.
+    ///
+    /// # Errors
+    /// When a file cannot be written, or signal handlers cannot be installed.
+    pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
+        let file = create(self.result.json.as_deref())?;
+        // The fresh process runs this command too; it receives its task through a file.
+        let mut words: Vec<OsString> = ["check-determinism", "--seeds", "1"].map(Into::into).to_vec();
+        words.extend(program.words.iter().map(Into::into));
+        let settings = Settings {
+            jobs: self.workers.count(),
+            fresh: Fresh::Command(words),
+            accept: self.accept.clone(),
+            ..Settings::default()
+        };
+        signals::install(&settings.stop)?;
+        let (status, value) = check(&program.build()?, self, &program.words, &settings, out);
+        write_json(file, &value)?;
+        Ok(status)
+    }
+}
+
+#[expect(clippy::disallowed_methods, reason = "the duration is real time")]
+fn check<S>(
+    scenario: &S,
+    args: &CheckDeterminismOptions,
+    flags: &[String],
+    settings: &Settings,
+    out: &mut Out,
+) -> (Status, Value)
+where
+    S: Scenario,
+    S::Config: PartialEq + Send + Sync,
+    S::Plan: PartialEq + Send + Sync,
+{
+    let (started, total) = (Instant::now(), args.seeds.count());
+    let told = |done: u64| {
+        if !args.quiet && done.is_multiple_of(PLAIN_EVERY) && done < total {
+            print_error(&format!("{done} of {} checked", counted(total, "seed")));
+        }
+    };
+    let checked = determinism::check(scenario, args.seeds.iter(false), settings, told);
+    let wall_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
+    if !args.quiet || !checked.divergences.is_empty() {
+        say!(out, "{}", checked.to_string().trim_end());
+        if let Some(line) = not_explained(&checked.divergences) {
+            say!(out, "{line}");
+        }
+        if let Some(first) = checked.divergences.first() {
+            say!(out, "  reproduce: {}", reproduce(flags, first.seed));
+        }
+        say!(out, "in {}.{} s", wall_ms / 1_000, wall_ms / 100 % 10);
+        if checked.interrupted {
+            say!(out, "interrupted: {} of {} checked", checked.seeds, counted(total, "seed"));
+        }
+    }
+    (status(&checked), to_json(flags, &checked, wall_ms))
+}
+
+fn status(checked: &Checked) -> Status {
+    if !checked.divergences.is_empty() {
+        Status::Failed
+    } else if checked.interrupted || !checked.skipped.is_empty() {
+        Status::NotAPass
+    } else {
+        Status::Clean
+    }
+}
+
+/// Numbers of seeds on one line.
+const SHOWN: usize = 10;
+
+/// The seeds whose divergences are only counted: finding a cause takes time, and most have the same.
+fn not_explained(divergences: &[Divergence]) -> Option<String> {
+    let seeds = |is_wanted: &dyn Fn(&Divergence) -> bool| -> BTreeSet<u64> {
+        divergences.iter().filter(|found| is_wanted(found)).map(|found| found.seed).collect()
+    };
+    let explained = seeds(&|found| found.is_explained);
+    let others = seeds(&|found| !explained.contains(&found.seed));
+    let mut shown: Vec<_> = others.iter().take(SHOWN).map(u64::to_string).collect();
+    if others.len() > SHOWN {
+        shown.push(format!("and {} more", others.len() - SHOWN));
+    }
+    let shown = shown.join(", ");
+    (!others.is_empty())
+        .then(|| format!("also nondeterministic, not explained here: {shown}; `--json FILE` lists all"))
+}
+
+/// Seeds between two progress lines.
+const PLAIN_EVERY: u64 = 50;
+
+fn reproduce(flags: &[String], seed: u64) -> String {
+    let seeds = format!("{seed}..{}", seed + 1);
+    command_line(&["check-determinism", "--seeds", &seeds], flags)
+}
+
+fn to_json(flags: &[String], checked: &Checked, wall_ms: u64) -> Value {
+    let names: Vec<_> = checked.perturbations.iter().map(|perturbation| perturbation.name()).collect();
+    let skipped: Vec<_> = (checked.skipped.iter())
+        .map(|(perturbation, why)| json!({"perturbation": perturbation.name(), "why": why}))
+        .collect();
+    let divergence = |divergence: &Divergence| {
+        json!({
+            "seed": divergence.seed,
+            "verdict": divergence.failure().category.name(),
+            "perturbation": divergence.perturbation.name(),
+            "record": divergence.record,
+            "cause": divergence.cause.kind.name(),
+            "place": divergence.cause.place,
+            "evidence": divergence.cause.to_string(),
+            "timeline": divergence.timeline,
+            "first": side(&divergence.first),
+            "second": side(&divergence.second),
+            "reproduce": reproduce(flags, divergence.seed),
+        })
+    };
+    let accepted: Vec<_> = (checked.accepted.iter())
+        .map(|(known, count)| json!({"cause": known.to_string(), "count": count}))
+        .collect();
+    json!({
+        "seeds": checked.seeds,
+        "runs": checked.runs,
+        "wall_ms": wall_ms,
+        "verdict": checked.category().name(),
+        "interrupted": checked.interrupted,
+        "perturbations": names,
+        "guard": GuardSupport::here().caveat().unwrap_or("tested on this platform"),
+        "skipped": skipped,
+        "accepted": accepted,
+        "divergences": checked.divergences.iter().map(divergence).collect::<Vec<_>>(),
+    })
+}
+
+/// One of two runs: its verdict, all that was found wrong in it, and how it goes on where they part.
+fn side(side: &Side) -> Value {
+    let failure = |failure: &Failure| {
+        let Failure { category, property, evidence, .. } = failure;
+        json!({"verdict": category, "property": property, "evidence": evidence})
+    };
+    json!({
+        "verdict": side.verdict,
+        "failures": side.failures.iter().map(failure).collect::<Vec<_>>(),
+        "entries": side.entries,
+        "differs": side.differing().map(|line| line.to_string()),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicU64, Ordering};
+
+    use sim_runner::determinism::Perturbation;
+    use sim_runner::scenario::Timeline;
+    use sim_runtime::observer::RunContext;
+    use sim_runtime::verdict::{Category, RunReport};
+    use sim_runtime::{Handle, Options};
+
+    use super::*;
+    use crate::command::options::parsed;
+
+    /// Violates a property that has the number of the run in its name.
+    #[derive(Default)]
+    struct Counted(AtomicU64);
+
+    impl Scenario for Counted {
+        type Config = ();
+        type Plan = ();
+
+        fn config(&self, _seed: u64) {}
+
+        fn plan(&self, _seed: u64, _config: &()) {}
+
+        fn run(&self, timeline: &Timeline<(), ()>, context: &RunContext) -> RunReport {
+            let runs = self.0.fetch_add(1, Ordering::Relaxed);
+            let mut world = context.world(timeline.seed, Options::default());
+            let main = async move {
+                Handle::current().fail(Category::Invariant, &format!("property {runs}"), "", String::new());
+            };
+            world.run(main);
+            world.report()
+        }
+    }
+
+    #[test]
+    fn a_divergence_is_a_failure_and_the_failures_of_both_runs_are_written() {
+        let args = parsed::<CheckDeterminismOptions>("--seeds 2 --quiet");
+        let perturbations = vec![Perturbation::Again];
+        let settings = Settings { perturbations, fresh: Fresh::Never, ..Settings::default() };
+        let (status, value) = check(&Counted::default(), &args, &[], &settings, &mut Out::default());
+        assert_eq!(status, Status::Failed);
+        assert_eq!((&value["seeds"], &value["verdict"]), (&json!(2), &json!("nondeterministic")));
+        let first = &value["divergences"][0];
+        assert_eq!((&first["seed"], &first["perturbation"]), (&json!(1), &json!("repeating the seed")));
+        assert_eq!((&first["cause"], &first["record"]), (&json!("surviving state"), &json!(0)));
+        let property = |run: &str| first[run]["failures"][0]["property"].clone();
+        assert_eq!((property("first"), property("second")), (json!("property 0"), json!("property 1")));
+    }
+
+    #[test]
+    fn seeds_that_are_not_explained_are_named() {
+        let settings =
+            Settings { perturbations: vec![Perturbation::Again], fresh: Fresh::Never, ..Settings::default() };
+        let checked = determinism::check(&Counted::default(), 1..=5, &settings, |_| {});
+        let line = not_explained(&checked.divergences).expect("three of five are explained");
+        let seeds = line.trim_end_matches("; `--json FILE` lists all").rsplit(": ").next();
+        assert_eq!(seeds.map(|seeds| seeds.split(", ").count()), Some(2), "{line}");
+        assert_eq!(not_explained(&[]), None);
+    }
+}

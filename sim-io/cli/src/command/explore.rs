@@ -1,0 +1,319 @@
+//! `explore`: searches for failures guided by coverage.
+//!
+//! Findings are saved as timelines, for `replay` and `shrink`, and printed with the edits that led to them.
+//!
+//! Not here: the search (`sim_runner::explore`).
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use clap::Args;
+use serde_json::{Value, json};
+use sim_io::nemesis::{Plan, PlanEdit};
+use sim_io::simulation::{Core, CoreConfig};
+use sim_runner::explore::{self, Change, Edit, EditScript, Exploration, Explored, Settings};
+use sim_runner::scenario::Scenario;
+use sim_runtime::condition::Set;
+use sim_runtime::verdict::Category;
+use sim_runtime::words::counted;
+
+use super::options::{ResultFile, heading};
+use super::shrinking;
+use crate::configured::Configured;
+use crate::files::timeline::Origin;
+use crate::files::{check_folder, create, write_json, write_text};
+use crate::invocation::reproduce_file;
+use crate::out::{Out, escaped, print_error};
+use crate::seeds::duration;
+use crate::status::{Error, Status};
+use crate::{say, searches, signals};
+
+type Finding = explore::Finding<CoreConfig, Plan>;
+
+const LIMITS: &str = "Limits";
+
+/// The options of `explore`.
+#[derive(Args, Clone, Debug)]
+#[group(skip)]
+pub(crate) struct ExploreOptions {
+    /// Seed for the random choices of the search.
+    #[arg(long, default_value_t = 0, help_heading = heading::SEARCH)]
+    pub(crate) seed: u64,
+    /// Seed of the first root, a run without changes at which the search begins; the next roots use the seeds after it.
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=1_000_000_000_000), help_heading = heading::SEARCH)]
+    pub(crate) first_root: u64,
+    /// Maximum number of roots.
+    #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(1..=1_000_000_000), help_heading = LIMITS)]
+    pub(crate) roots: u64,
+    /// Stop after this many successive roots without a new state.
+    #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u64).range(1..), help_heading = LIMITS)]
+    pub(crate) plateau: u64,
+    /// Maximum number of runs.
+    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..), help_heading = LIMITS)]
+    pub(crate) runs: u64,
+    /// Number of worker threads; results do not depend on it [default: all cores]
+    #[arg(long, visible_alias = "jobs", value_parser = clap::value_parser!(u16).range(1..=256))]
+    pub(crate) workers: Option<u16>,
+    /// Maximum number of runs for each root, including itself.
+    #[arg(long, default_value_t = Exploration::default().max_runs_per_seed, value_parser = clap::value_parser!(u64).range(1..), help_heading = heading::SEARCH)]
+    pub(crate) runs_per_root: u64,
+    /// Number of runs started from a state each time it is selected.
+    #[arg(long, default_value_t = Exploration::default().branching_factor, value_parser = clap::value_parser!(u32).range(1..=1_000), help_heading = heading::SEARCH)]
+    pub(crate) branching: u32,
+    /// Maximum number of states kept as starting points.
+    #[arg(long, default_value_t = Exploration::default().max_frontier, help_heading = heading::SEARCH)]
+    pub(crate) frontier: usize,
+    /// Maximum number of changes to the timeline of a root.
+    #[arg(long, default_value_t = Exploration::default().max_edits, help_heading = heading::SEARCH)]
+    pub(crate) recipe: usize,
+    /// Step limit per run; runs that reach it are never reported as failures.
+    #[arg(long, default_value_t = Settings::default().most_steps, value_parser = clap::value_parser!(u64).range(1..), help_heading = LIMITS)]
+    pub(crate) steps: u64,
+    /// Abort the search after this time, for example 10m, with exit status 3.
+    #[arg(long, value_name = "DURATION", value_parser = duration, help_heading = LIMITS)]
+    pub(crate) time: Option<Duration>,
+    /// Stop at the first finding.
+    #[arg(long, help_heading = LIMITS)]
+    pub(crate) fail_fast: bool,
+    /// Save the timelines of findings in this folder; existing files are kept.
+    #[arg(long, value_name = "FOLDER", default_value = "explored", help_heading = heading::FAILURES)]
+    pub(crate) out: PathBuf,
+    /// Shrink each finding and save it as *-shrunk.json in the same folder.
+    #[arg(long, help_heading = heading::FAILURES)]
+    pub(crate) shrink: bool,
+    #[command(flatten)]
+    pub(crate) result: ResultFile,
+    /// Print findings only.
+    #[arg(long, help_heading = heading::OUTPUT)]
+    pub(crate) quiet: bool,
+}
+
+impl ExploreOptions {
+    fn settings(&self) -> Settings {
+        let usual = Exploration::default();
+        Settings {
+            exploration: Exploration {
+                workers: self.workers.map_or(usual.workers, usize::from),
+                max_runs_per_seed: self.runs_per_root,
+                branching_factor: self.branching,
+                max_frontier: self.frontier,
+                max_edits: self.recipe,
+            },
+            seed: self.seed,
+            first_root: self.first_root,
+            max_roots: self.roots,
+            plateau_roots: self.plateau,
+            max_runs: self.runs,
+            most_steps: self.steps,
+            stops_at_first: self.fail_fast,
+            deadline: self.time,
+            ..Settings::default()
+        }
+    }
+
+    /// Explores and prints the findings.
+    ///
+    /// # Errors
+    /// When a file cannot be written, or signal handlers cannot be installed.
+    pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
+        let file = create(self.result.json.as_deref())?;
+        check_folder(&self.out)?;
+        let settings = self.settings();
+        signals::install(&settings.stop)?;
+        let scenario = Arc::new(program.build()?);
+        let origin = program.origin();
+        let explored = searches::explore(&scenario, &settings, &mut |known| {
+            const EVERY_ROUNDS: usize = 50;
+            if !self.quiet && known.frontier.len().is_multiple_of(EVERY_ROUNDS) {
+                let (runs, states) = (counted(known.runs, "run"), counted(known.states, "state"));
+                print_error(&format!(
+                    "{runs}, {states}, {}",
+                    counted(known.findings.len() as u64, "finding")
+                ));
+            }
+        });
+        let mut files = Vec::new();
+        for (at, finding) in explored.findings.iter().enumerate() {
+            files.push(keep(self, &scenario, &origin, at, finding, out)?);
+        }
+        if !files.is_empty() {
+            let folder = escaped(&self.out.display().to_string());
+            say!(out, "{} saved in {folder}", counted(files.len() as u64, "timeline"));
+        }
+        if !self.quiet {
+            explored.lines(&scenario.asserting()).iter().for_each(|line| say!(out, "{line}"));
+        }
+        if self.shrink {
+            // A signal that ended the search ends shrinking, too.
+            let stop = settings.stop.clone();
+            let settings = sim_runner::shrink::Settings { stop, ..shrinking::settings(self.workers, None) };
+            // A run that hangs would hang again, and take this process with it.
+            let is_shrunk = |finding: &Finding| finding.failure.category != Category::Hung;
+            for (finding, file) in
+                explored.findings.iter().zip(&files).filter(|(finding, _)| is_shrunk(finding))
+            {
+                if settings.stop.load(Ordering::Relaxed) {
+                    break;
+                }
+                let shrunk = shrinking::beside(&scenario, file);
+                let start = origin.file(&scenario, finding.timeline.clone());
+                shrinking::shrink_to(&scenario, &start, &settings, None, &shrunk, self.quiet, out)?;
+            }
+        }
+        write_json(file, &as_json(&explored, &scenario.asserting(), &files))?;
+        Ok(if !explored.findings.is_empty() {
+            Status::Failed
+        } else if explored.stopped.is_abort() || explored.pruned == explored.runs {
+            Status::NotAPass
+        } else {
+            Status::Clean
+        })
+    }
+}
+
+/// Saves the timeline of a finding and prints a summary.
+fn keep(
+    args: &ExploreOptions,
+    simulation: &Core,
+    origin: &Origin,
+    at: usize,
+    finding: &Finding,
+    out: &mut Out,
+) -> Result<PathBuf, Error> {
+    let Finding { failure, root, edits, runs_before, times, .. } = finding;
+    std::fs::create_dir_all(&args.out).map_err(|error| Error::Write(args.out.clone(), error))?;
+    let saved = origin.file(simulation, finding.timeline.clone()).surveyed(simulation);
+    let path = free_path(&args.out, &format!("{:016x}-{root}", failure.fingerprint()), &saved.to_text());
+    write_text(create(Some(&path))?, &saved.to_text())?;
+    let number = at + 1;
+    let evidence = escaped(&failure.evidence);
+    say!(out, "finding {number}: {}: {}: {evidence}", failure.category, failure.property);
+    let (after, met) = (counted(*runs_before, "run"), counted(*times, "time"));
+    say!(out, "  after {after}, found {met}; root {root}");
+    if !edits.0.is_empty() {
+        say!(out, "  changes to the root: {}", in_words(edits));
+    }
+    say!(out, "  reproduce: {}", reproduce_file(&path));
+    Ok(path)
+}
+
+/// What a search has changed in the timeline of a seed.
+fn in_words(edits: &EditScript) -> String {
+    let following = |nth: usize| match nth {
+        0 => "the next fault".to_owned(),
+        _ => format!("the next fault but {nth}"),
+    };
+    let change = |change: &Change| match change {
+        Change::Condition { condition, set: Set::Disabled, .. } => format!("nothing more of `{condition}`"),
+        Change::Condition { condition, .. } => format!("other values of `{condition}`"),
+        Change::Plan(edit) => match serde_json::from_value(edit.clone()) {
+            Ok(PlanEdit::Insert(fault)) => format!("one more fault ({})", fault.what.kind().name()),
+            Ok(PlanEdit::Remove { nth }) => format!("without {}", following(nth)),
+            Ok(PlanEdit::Move { nth, delay_us }) => {
+                format!("{} begins {} ms later", following(nth), delay_us / 1_000)
+            }
+            Ok(PlanEdit::Redraw { .. }) => "other faults from then on".to_owned(),
+            Err(_) => edit.to_string(),
+        },
+    };
+    let edit = |Edit { after, changes }: &Edit| {
+        let changes: Vec<_> = changes.iter().map(change).collect();
+        format!("after {after}: {}", changes.join(", "))
+    };
+    edits.0.iter().map(edit).collect::<Vec<_>>().join("; ")
+}
+
+/// A path in `folder` with this name that does not exist or already has this text. A number is appended to the name of
+/// a file with another text.
+fn free_path(folder: &Path, name: &str, text: &str) -> PathBuf {
+    let names =
+        std::iter::once(format!("{name}.json")).chain((2_u64..).map(|nth| format!("{name}-{nth}.json")));
+    let is_free =
+        |path: &PathBuf| std::fs::read_to_string(path).map_or(!path.exists(), |there| there == text);
+    names.map(|name| folder.join(name)).find(is_free).expect("there are more numbers than files")
+}
+
+fn as_json(explored: &Explored<CoreConfig, Plan>, crates: &[&str], files: &[PathBuf]) -> Value {
+    let finding = |(finding, file): (&Finding, &PathBuf)| {
+        let Finding { root, edits, failure, runs_before, times, .. } = finding;
+        json!({
+            "timeline": file,
+            "verdict": failure.category.name(),
+            "property": failure.property,
+            "runs_before": runs_before,
+            "times": times,
+            "root": root,
+            "recipe": edits,
+            "fingerprint": format!("{:016x}", failure.fingerprint()),
+            "reproduce": reproduce_file(file),
+        })
+    };
+    let root = |root: &explore::RootReport| {
+        json!({
+            "seed": root.seed,
+            "runs": root.runs,
+            "virtual_ms": (root.virtual_ns / 1_000_000) as u64,
+            "new": root.fresh,
+            "failed": root.failed,
+        })
+    };
+    json!({
+        "roots": explored.roots.len(),
+        "by_root": explored.roots.iter().map(root).collect::<Vec<_>>(),
+        "runs": explored.runs,
+        "virtual_ms": (explored.virtual_ns / 1_000_000) as u64,
+        "states": explored.states,
+        "near_misses": explored.near_misses,
+        "assertion_steps": explored.assertion_steps,
+        "findings": explored.findings.iter().zip(files).map(finding).collect::<Vec<_>>(),
+        "first_hits": explored.first_hits.iter().map(|hit| {
+            json!({ "site": hit.site.to_string(), "root": hit.root, "run": hit.run })
+        }).collect::<Vec<_>>(),
+        "unreached": explored.assertions.gaps(crates),
+        "limits_met": explored.assertions.limits_met(),
+        "frontier": explored.frontier,
+        "evicted": explored.evicted,
+        "pruned": explored.pruned,
+        "dropped": explored.dropped,
+        "stopped": explored.stopped.why(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use sim_runner::explore::TracePoint;
+    use sim_runtime::NodeId;
+
+    use super::*;
+
+    #[test]
+    fn changes_are_told_in_words() {
+        let after = TracePoint { node: NodeId(2), moment: "vote granted".to_owned(), ordinal: 3 };
+        let plan = |edit| Change::Plan(serde_json::to_value(edit).expect("plain data"));
+        let changes = vec![plan(PlanEdit::Remove { nth: 0 }), plan(PlanEdit::Redraw { seed: 7 })];
+        assert_eq!(
+            in_words(&EditScript(vec![Edit { after, changes }])),
+            "after n2's \"vote granted\" number 3: without the next fault, other faults from then on"
+        );
+    }
+
+    #[test]
+    #[expect(clippy::disallowed_methods, reason = "the folder is a real one")]
+    fn what_another_search_has_left_is_not_replaced() {
+        let folder = std::env::temp_dir().join(format!("explored-{}", std::process::id()));
+        std::fs::create_dir_all(&folder).expect("a folder");
+        let free = |text| free_path(&folder, "kind-1", text);
+        let name = |path: PathBuf| path.file_name().expect("a name").to_string_lossy().into_owned();
+        assert_eq!(name(free("one")), "kind-1.json");
+        std::fs::write(free("one"), "one").expect("it can be written");
+        assert_eq!(name(free("one")), "kind-1.json", "the same may be written again");
+        std::fs::write(free("two"), "two").expect("it can be written");
+        assert_eq!(
+            (name(free("two")), name(free("three"))),
+            ("kind-1-2.json".into(), "kind-1-3.json".into())
+        );
+        std::fs::remove_dir_all(&folder).expect("it can be removed");
+    }
+}

@@ -1,0 +1,148 @@
+//! `merge`: combines the JSON results of all shards of a campaign or a sweep, as if one process had run it.
+//!
+//! Not here: which results belong together (`files/parts.rs`).
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use serde_json::Value;
+
+use super::options::heading;
+use crate::files::input::read_text;
+use crate::files::kind::{SWEEP, kind_of};
+use crate::files::outcome::Outcome;
+use crate::files::parts::{Builds, Part, Parts};
+use crate::files::sweep_result::SweepResult;
+use crate::files::{Destination, check_folder, corpus_join, create, write_json};
+use crate::out::{Out, escaped, print_error};
+use crate::report::summary::print_failures;
+use crate::say;
+use crate::status::{Error, Status};
+
+const IDLE_ALLOWED: u32 = 10_000;
+
+/// `merge`
+#[derive(Args, Clone, Debug)]
+pub struct MergeArgs {
+    /// Results of `campaign` or `sweep` with `--shard I/N --json FILE`, one for each I; with `--corpus`, also the corpus folders of the shards.
+    #[arg(required = true)]
+    pub files: Vec<PathBuf>,
+    /// Write the result to this file instead of standard output, and print the failures and the verdict.
+    #[arg(long, value_name = "FILE", help_heading = heading::OUTPUT)]
+    pub json: Option<PathBuf>,
+    /// Accepted number of runs per million in which no message reaches a server; with more, the exit status is 3.
+    #[arg(long, value_name = "PER_MILLION", default_value_t = IDLE_ALLOWED)]
+    pub idle_allowed: u32,
+    /// Add the timelines in the given folders to this one, without duplicates; it is created if it does not exist.
+    #[arg(long, value_name = "FOLDER", help_heading = heading::OUTPUT)]
+    corpus: Option<PathBuf>,
+    /// Only print the shards that are missing or unfinished, as their scheduler numbers them, for example 3,7-9; if there are
+    /// any, the exit status is 3.
+    #[arg(long, conflicts_with_all = ["json", "corpus", "idle_allowed"], help_heading = heading::OUTPUT)]
+    missing: bool,
+    /// Accept results of different executables, for example if each machine has compiled the same source.
+    #[arg(long)]
+    allow_different_builds: bool,
+}
+
+impl MergeArgs {
+    /// Merges the files.
+    ///
+    /// # Errors
+    /// When a file cannot be read, is not the result of a campaign or a sweep, or contradicts itself or another file, and when the
+    /// result of a shard is missing or given twice.
+    pub fn run(&self, out: &mut Out) -> Result<Status, Error> {
+        let (folders, files) = self.folders_and_files()?;
+        // A pipe can be read only once.
+        if files[0].is_file() && read_text(files[0]).is_ok_and(|text| kind_of(&text) == Some(SWEEP)) {
+            return self.merge_sweeps(&files, out);
+        }
+        let parts = Parts::<Outcome>::read(&files, self.builds())?;
+        if self.missing {
+            return Ok(print_remaining(&parts, out));
+        }
+        parts.check_none_is_missing()?;
+        let output = create(self.json.as_deref())?;
+        self.corpus.as_deref().map(check_folder).transpose()?;
+
+        parts.print_unfinished();
+        let whole = Outcome { shard: None, scheduler: None, ..parts.sum() };
+        write(output, &whole.to_json(), out)?;
+        if let Some(target) = &self.corpus {
+            for file in corpus_join::join(&folders, target, &whole)? {
+                print_error(&escaped(&format!("saved: {}", file.display())));
+            }
+        }
+        if let Some(warning) = whole.coverage.refused_calls_warning() {
+            print_error(&escaped(&warning));
+        }
+        if self.json.is_some() {
+            print_failures(&whole, out);
+        }
+        Ok(self.announced(whole.status(self.idle_allowed), out))
+    }
+
+    fn merge_sweeps(&self, files: &[&Path], out: &mut Out) -> Result<Status, Error> {
+        if self.corpus.is_some() || self.idle_allowed != IDLE_ALLOWED {
+            let why = "it is the result of `sweep`, and `--corpus` and `--idle-allowed` are for campaigns";
+            return Err(Error::Parts(files[0].to_owned(), why.to_owned()));
+        }
+        let parts = Parts::<SweepResult>::read(files, self.builds())?;
+        if self.missing {
+            return Ok(print_remaining(&parts, out));
+        }
+        parts.check_none_is_missing()?;
+        let output = create(self.json.as_deref())?;
+        parts.print_unfinished();
+        let whole = parts.sum().whole();
+        write(output, &serde_json::to_value(&whole).expect("it was read from JSON"), out)?;
+        if self.json.is_some() {
+            whole.print_findings(out);
+        }
+        Ok(self.announced(whole.status(), out))
+    }
+
+    fn announced(&self, (status, verdict): (Status, String), out: &mut Out) -> Status {
+        if status != Status::Clean {
+            print_error(&verdict);
+        } else if self.json.is_some() {
+            say!(out, "{verdict}");
+        }
+        status
+    }
+
+    fn builds(&self) -> Builds {
+        if self.allow_different_builds { Builds::Any } else { Builds::Same }
+    }
+
+    fn folders_and_files(&self) -> Result<(Vec<&Path>, Vec<&Path>), Error> {
+        let (folders, files): (Vec<_>, Vec<_>) =
+            self.files.iter().map(PathBuf::as_path).partition(|path| path.is_dir());
+        match (folders.first(), &self.corpus) {
+            (Some(folder), None) => {
+                let why =
+                    "it is a folder: name the results in it, or add `--corpus FOLDER` if it is a corpus";
+                Err(Error::Parts(folder.to_path_buf(), why.to_owned()))
+            }
+            (None, Some(_)) => Err(Error::Other(
+                "`--corpus` needs the corpus folders of the shards after their results".to_owned(),
+            )),
+            _ if files.is_empty() => Err(Error::Other("missing results: only folders were given".to_owned())),
+            _ => Ok((folders, files)),
+        }
+    }
+}
+
+fn print_remaining(parts: &Parts<impl Part>, out: &mut Out) -> Status {
+    let Some(list) = parts.remaining_list() else { return Status::Clean };
+    out.verbatim(list);
+    Status::NotAPass
+}
+
+/// Without a file, standard output has the JSON only.
+fn write(file: Option<Destination>, value: &Value, out: &mut Out) -> Result<(), Error> {
+    if file.is_none() {
+        out.verbatim(format_args!("{value:#}"));
+    }
+    write_json(file, value)
+}

@@ -1,0 +1,258 @@
+//! `replay --export`: the logs and disks of all nodes, and the history of operations, as real files.
+//!
+//! ```text
+//!   FOLDER/README.txt                  which moment and which side of the disks, and the state of each node then
+//!   FOLDER/NODE/log.txt, NODE/disk/
+//!   FOLDER/history.edn, history.json
+//! ```
+//!
+//! Invariants: nothing is replaced, and nothing is written outside the folder, whatever the nodes are called.
+//! Not here: the files of a disk ([`DiskSnapshot`](sim_io::fs::DiskSnapshot)).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use serde_json::{Value, json};
+use sim_io::checks::{histories, recorded_history};
+use sim_io::fs::Side;
+use sim_io::simulation::{Core, CoreTimeline};
+use sim_io::story::Tape;
+use sim_runner::isolation::as_repeat;
+use sim_runtime::NodeId;
+use sim_runtime::event::{self, Event};
+use sim_runtime::trace::{Down, NodeDown, NodePaused, NodeUp, Record};
+
+use crate::files::{check_folder, create, write_text};
+use crate::out::{Out, escaped, print_error};
+use crate::say;
+use crate::seed_or_file::SeedOrFile;
+use crate::status::Error;
+
+const HEADING: &str = "Export";
+const README: &str = "README.txt";
+const HISTORIES: [&str; 2] = ["history.edn", "history.json"];
+
+/// Options of `replay` for an export.
+#[derive(Args, Clone, Default, Debug)]
+pub(crate) struct ExportArgs {
+    /// Write the log and the disk of each node, and the history of operations, to this folder; it must be empty or new.
+    #[arg(long, value_name = "FOLDER", conflicts_with = "plan", help_heading = HEADING)]
+    export: Option<PathBuf>,
+    /// Export the disks at this virtual time, for example 2503.1ms [default: the end of the run]
+    #[arg(long, value_name = "TIME", requires = "export", value_parser = virtual_time_ns, help_heading = HEADING)]
+    export_at: Option<u64>,
+    /// Export only the durable contents of the disks, instead of what a process would read.
+    #[arg(long, requires = "export", help_heading = HEADING)]
+    export_durable: bool,
+}
+
+/// Unlike a duration, a time can be 0 and has the fractions that explanations print.
+fn virtual_time_ns(text: &str) -> Result<u64, String> {
+    let unit = text.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
+    let unit_ns = [("ns", 1.0), ("us", 1e3), ("ms", 1e6), ("s", 1e9), ("m", 60e9), ("h", 3_600e9)];
+    let unit_ns = unit_ns.into_iter().find(|(name, _)| *name == unit.trim_start());
+    match text[..text.len() - unit.len()].parse::<f64>().ok().zip(unit_ns) {
+        Some((number, (_, unit_ns))) => Ok((number * unit_ns).round() as u64),
+        None => Err("expected a number and a unit (ns, us, ms, s, m, h), for example 2503.1ms".to_owned()),
+    }
+}
+
+impl ExportArgs {
+    /// Checks the folder, before the work begins.
+    pub(crate) fn check(&self) -> Result<(), Error> {
+        let Some(folder) = &self.export else { return Ok(()) };
+        match fs::read_dir(folder).map(|mut entries| entries.next().is_some()) {
+            Ok(true) => {
+                Err(Error::Other(format!("cannot export to {}: the folder is not empty", folder.display())))
+            }
+            Err(error) if error.kind() != ErrorKind::NotFound => Err(Error::Write(folder.clone(), error)),
+            _ => check_folder(folder),
+        }
+    }
+
+    /// Runs `timeline` and exports it, if that was asked for. Returns a description as data.
+    ///
+    /// # Errors
+    /// When a file cannot be written.
+    pub(crate) fn write(
+        &self,
+        simulation: &Core,
+        timeline: &CoreTimeline,
+        what: &SeedOrFile,
+        out: &mut Out,
+    ) -> Result<Option<Value>, Error> {
+        let Some(folder) = &self.export else { return Ok(None) };
+        let side = if self.export_durable { Side::Durable } else { Side::Visible };
+        let snapshot = simulation.snapshot(timeline, self.export_at, side);
+        let nodes: Vec<NodeId> = snapshot.disks.iter().map(|(node, _)| *node).collect();
+        let (tape, end_ns, names) = as_repeat(|| {
+            simulation.record(timeline, |recorded| {
+                let names = folder_names(nodes.iter().map(|node| recorded.run.node_name(*node)));
+                (recorded.tape, recorded.report.virtual_ns, names)
+            })
+        });
+        let at_ns = self.export_at.map_or(end_ns, |at_ns| at_ns.min(end_ns));
+        let moment =
+            format!("{} ms{}", millis(at_ns), if at_ns == end_ns { " (the end of the run)" } else { "" });
+        let contents = match side {
+            Side::Visible => "what a process would read, including data that is not synced",
+            Side::Durable => {
+                "only what is durable, as if a power loss had undone everything that is not synced"
+            }
+        };
+        let mut lines = vec![format!("disks at {moment}: {contents}")];
+
+        in_folder(folder, fs::create_dir_all(folder))?;
+        let (mut logs, mut states) = (logs(&tape, snapshot.records, at_ns), BTreeMap::new());
+        for ((node, disk), name) in snapshot.disks.iter().zip(&names) {
+            let (of_node, state) = (folder.join(name), state(&tape, *node, snapshot.records));
+            in_folder(
+                &of_node,
+                fs::create_dir(&of_node).and_then(|()| disk.write_to(&of_node.join("disk"))),
+            )?;
+            write_text(create(Some(&of_node.join("log.txt")))?, &logs.remove(node).unwrap_or_default())?;
+            lines.push(format!("{name}: {state}"));
+            states.insert(name, state);
+        }
+        let has_history = write_history(folder, &tape)?;
+        lines.push("logs of the whole run: NODE/log.txt; root of each disk: NODE/disk".to_owned());
+        lines.extend(
+            has_history.then(|| format!("operations of the whole run, for Elle: {}", HISTORIES.join(", "))),
+        );
+        let readme = format!("{}, {what}\n{}\n", simulation.name(), lines.join("\n"));
+        write_text(create(Some(&folder.join(README)))?, &readme)?;
+
+        say!(out, "exported to {}", escaped(&folder.display().to_string()));
+        lines.iter().for_each(|line| say!(out, "  {line}"));
+        Ok(Some(json!({
+            "folder": folder.display().to_string(),
+            "at_ns": at_ns,
+            "disks": if self.export_durable { "durable" } else { "visible" },
+            "nodes": states,
+            "history": has_history,
+        })))
+    }
+}
+
+fn in_folder(folder: &Path, written: io::Result<()>) -> Result<(), Error> {
+    written.map_err(|error| Error::Write(folder.to_owned(), error))
+}
+
+/// One plain name for each node, all different, also where case does not count.
+fn folder_names(names: impl Iterator<Item = String>) -> Vec<String> {
+    let mut taken: BTreeSet<String> =
+        HISTORIES.iter().chain([&README]).map(|name| name.to_lowercase()).collect();
+    let free = |name: String| {
+        let is_plain = |c: char| c.is_alphanumeric() || "._-".contains(c);
+        let plain: String = name.chars().take(60).map(|c| if is_plain(c) { c } else { '_' }).collect();
+        let plain = if plain.is_empty() || plain.starts_with('.') { format!("_{plain}") } else { plain };
+        let mut names =
+            std::iter::once(plain.clone()).chain((2_u64..).map(|number| format!("{plain}_{number}")));
+        names.find(|name| taken.insert(name.to_lowercase())).expect("there are more numbers than nodes")
+    };
+    names.map(free).collect()
+}
+
+/// Writes the operations that clients have reported for `checks::history`. Returns whether there are any.
+fn write_history(folder: &Path, tape: &Tape) -> Result<bool, Error> {
+    let history = recorded_history(tape).unwrap_or_else(|error| {
+        print_error(&escaped(&format!("warning: the history of operations is not exported: {error}")));
+        Vec::new()
+    });
+    if !history.is_empty() {
+        for (name, text) in HISTORIES.into_iter().zip([histories::write::edn, histories::write::json]) {
+            write_text(create(Some(&folder.join(name)))?, &text(&history))?;
+        }
+    }
+    Ok(!history.is_empty())
+}
+
+/// The state of a node after so many records.
+fn state(tape: &Tape, node: NodeId, records: u64) -> &'static str {
+    let state = |record: &Record| match record.get::<NodeDown>().map(|down| down.how) {
+        Some(Down::PowerOff) => Some("down after a power loss, so its disk has only what survived that"),
+        Some(Down::Kill) => Some("down after a kill"),
+        Some(Down::Exit) => Some("down after an exit"),
+        None => record.get::<NodeUp>().map(|_| "up"),
+    };
+    let before = tape.records.iter().take(records as usize).rev();
+    before.filter(|record| record.node == node).find_map(state).unwrap_or("not started")
+}
+
+/// The log of each node. A line marks the place of the disks, after `records` records.
+fn logs(tape: &Tape, records: u64, at_ns: u64) -> BTreeMap<NodeId, String> {
+    let line = |time_ns: u64, text: &str| format!("{:>12} ms  {text}\n", millis(time_ns));
+    let mut logs = BTreeMap::<NodeId, String>::new();
+    for (ordinal, record) in (0..).zip(&tape.records) {
+        if ordinal == records {
+            logs.values_mut().for_each(|log| *log += &line(at_ns, "------  the disk was exported here"));
+        }
+        if let Some(text) = tape.event(ordinal).map(event_in_words).or_else(|| change_in_words(record)) {
+            *logs.entry(record.node).or_default() += &line(record.time_ns, &text);
+        }
+    }
+    logs
+}
+
+/// A line of a node process is an event named after its stream.
+fn event_in_words(event: &Event) -> String {
+    match (event.name.as_str(), event.fields()) {
+        (stream @ ("stdout" | "stderr"), [("line", event::Value::Text(line))]) => {
+            // Tabs indent the lines of stack traces.
+            format!("{stream}  {}", line.split('\t').map(escaped).collect::<Vec<_>>().join("\t"))
+        }
+        _ => format!("{:<6}  {}", event.level.as_str(), escaped(event.to_string().trim_end())),
+    }
+}
+
+fn change_in_words(record: &Record) -> Option<String> {
+    let up = record.get::<NodeUp>().map(|_| if record.incarnation > 1 { "restarted" } else { "started" });
+    let down = record.get::<NodeDown>().map(|down| match down.how {
+        Down::Kill => "killed",
+        Down::PowerOff => "power lost",
+        Down::Exit => "exited",
+    });
+    let pause = record.get::<NodePaused>().map(|pause| if pause.paused { "paused" } else { "resumed" });
+    up.or(down).or(pause).map(|change| format!("------  {change}"))
+}
+
+fn millis(ns: u64) -> String {
+    format!("{}.{:03}", ns / 1_000_000, ns / 1_000 % 1_000)
+}
+
+#[cfg(test)]
+mod tests {
+    use sim_runtime::rng::Stream;
+
+    use super::*;
+
+    #[test]
+    fn times_are_read_as_explanations_print_them() {
+        for (text, ns) in
+            [("0s", 0), ("2503.112ms", 2_503_112_000), ("2503.1 ms", 2_503_100_000), ("1.5m", 90_000_000_000)]
+        {
+            assert_eq!(virtual_time_ns(text), Ok(ns), "{text}");
+        }
+        for text in ["", "5", "ms", "-1s", "1.2.3s", "1e3s", "5 days"] {
+            assert!(virtual_time_ns(text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn any_text_is_a_time_or_an_error_and_names_a_folder_of_its_own() {
+        let mut stream = Stream::derive(1, "texts");
+        let pieces =
+            ["9", ".", "..", "/", "ms", "µ", " ", "\0", "A", "a", "README.txt", "99999999999999999999"];
+        let mut text = || (0..stream.below(5)).map(|_| *stream.pick(&pieces)).collect::<String>();
+        let texts: Vec<String> = (0..500).map(|_| text()).collect();
+        assert!(texts.iter().all(|text| virtual_time_ns(text).is_err() || text.ends_with("ms")));
+        let names = folder_names(texts.into_iter());
+        assert!(
+            names.iter().all(|name| Path::new(name).file_name() == Some(name.as_ref()) && name != README)
+        );
+        assert_eq!(names.iter().map(|name| name.to_lowercase()).collect::<BTreeSet<_>>().len(), names.len());
+    }
+}

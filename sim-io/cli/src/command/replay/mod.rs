@@ -1,0 +1,144 @@
+//! `replay`: runs one seed or the timeline in a file again.
+//!
+//! ```text
+//!   run ──► story, if asked for ──► verdict ──► comparison with the file ──► export ──► nearby timelines
+//! ```
+
+mod export;
+mod nearby;
+mod options;
+
+use std::sync::Arc;
+
+use serde_json::json;
+use sim_io::simulation::{Core, CoreTimeline};
+use sim_io::story::Limit;
+use sim_runner::determinism::confirm;
+use sim_runner::scenario::Scenario;
+use sim_runtime::verdict::{Category, Failure, RunReport};
+
+pub(super) use nearby::USUAL_COUNT;
+pub use options::StoryFormat;
+pub(crate) use options::{ReplayExtras, ReplayOptions};
+
+use crate::configured::Configured;
+use crate::files::timeline::{CoreFile, program_version};
+use crate::files::{create, write_json, write_text};
+use crate::invocation::{command_line, reproduce, reproduce_file};
+use crate::out::Out;
+use crate::report;
+use crate::report::comparison::{Comparison, changed_inputs};
+use crate::say;
+use crate::seed_or_file::SeedOrFile;
+use crate::status::{Error, Status};
+
+/// Runs the timeline, or prints it.
+///
+/// # Errors
+/// When a file cannot be read or written, or flags contradict a file.
+pub(crate) fn run(
+    options: &ReplayOptions,
+    ReplayExtras { export, nearby }: &ReplayExtras,
+    program: &Configured<'_>,
+    out: &mut Out,
+) -> Result<Status, Error> {
+    let (what, file) = (&options.what, create(options.result.json.as_deref())?);
+    export.check()?;
+    nearby.check()?;
+    let (simulation, saved, origin) = program.timeline_of(what)?;
+    if options.plan {
+        out.verbatim(saved.to_text().trim_end());
+        return Ok(Status::Clean);
+    }
+    let (simulation, timeline) = (Arc::new(simulation), saved.timeline());
+    let report = confirm(&*simulation, &timeline, play(options, &simulation, &timeline, out)?);
+    let verdict = report.findings.category();
+
+    let mut quiet = Out::none();
+    let out = if options.trace && options.format == StoryFormat::Json { &mut quiet } else { out };
+    report::run::print(what, &report, out);
+    print_next_commands(options, verdict, &program.words, out);
+    let comparison = Comparison::new(&simulation, &saved, &origin, &report);
+    for line in &comparison.lines {
+        say!(out, "  {line}");
+    }
+    if saved.is_failure() && !verdict.is_failure() && nearby.nearby.is_none() {
+        say!(out, "  one run does not show that the defect is fixed: any change can move a failure");
+        say!(out, "  check: {} --nearby {USUAL_COUNT}", reproduction(what, &program.words));
+    }
+
+    let mut value = report::run::to_json(timeline.seed, &report);
+    value["compared_with_file"] = json!(comparison.lines);
+    value["changed_inputs"] = json!(changed_inputs(&saved, &origin));
+    value["changed_executable"] = json!(saved.program != program_version());
+    if let Some(exported) = export.write(&simulation, &timeline, what, out)? {
+        value["export"] = exported;
+    }
+    let mut status = comparison.status.unwrap_or(status_of(verdict));
+    let kind = failure_in_question(&saved, &report);
+    if let Some((of_nearby, tried)) = nearby.run(&simulation, &timeline, kind, &origin, what, out)? {
+        status = if verdict.is_failure() { Status::Failed } else { of_nearby };
+        value["nearby"] = tried;
+    }
+    write_json(file, &value)?;
+    Ok(status)
+}
+
+/// Runs the timeline, and tells its story in the forms that were asked for.
+fn play(
+    options: &ReplayOptions,
+    simulation: &Core,
+    timeline: &CoreTimeline,
+    out: &mut Out,
+) -> Result<RunReport, Error> {
+    let (page, trace_events) = (create(options.html.as_deref())?, create(options.perfetto.as_deref())?);
+    if !options.trace && page.is_none() && trace_events.is_none() {
+        return Ok(simulation.replay(timeline));
+    }
+    let (report, story) = simulation.tell(timeline);
+    write_text(page, &story.page(&format!("{}, {}", simulation.name(), options.what)))?;
+    write_json(trace_events, &story.trace_events())?;
+    if options.trace {
+        let limit = Limit { all: options.all, until: options.until, lines: options.lines };
+        let lines = match options.format {
+            StoryFormat::Text => story.lines(limit, out.style()),
+            StoryFormat::Json => story.json_lines(limit),
+        };
+        lines.iter().for_each(|line| out.verbatim(line));
+    }
+    Ok(report)
+}
+
+fn print_next_commands(options: &ReplayOptions, verdict: Category, flags: &[String], out: &mut Out) {
+    if verdict != Category::Pass {
+        say!(out, "  reproduce: {}", reproduction(&options.what, flags));
+    }
+    if let SeedOrFile::Seed(seed) = options.what
+        && options.trace
+        && verdict.is_failure()
+    {
+        say!(out, "  shrink: {}", command_line(&["shrink", &seed.to_string()], flags));
+    }
+}
+
+fn reproduction(what: &SeedOrFile, flags: &[String]) -> String {
+    match what {
+        SeedOrFile::Seed(seed) => reproduce(*seed, flags),
+        SeedOrFile::File(path) => reproduce_file(path),
+    }
+}
+
+fn status_of(verdict: Category) -> Status {
+    match verdict {
+        Category::Pass => Status::Clean,
+        category if category.is_failure() => Status::Failed,
+        _ => Status::NotAPass,
+    }
+}
+
+/// The fingerprint of the failure that the file records, or else of that of this run.
+fn failure_in_question(saved: &CoreFile, report: &RunReport) -> Option<u64> {
+    let recorded = saved.expected.as_ref().filter(|_| saved.is_failure());
+    let found = report.findings.first().filter(|_| report.findings.category().is_failure());
+    recorded.map(|expected| expected.fingerprint).or(found.map(Failure::fingerprint))
+}

@@ -1,0 +1,116 @@
+//! `shrink`: finds the smallest run with the same failure as a seed or a timeline file, and explains it.
+//!
+//! Not here: the search, and saving its result (`shrinking.rs`).
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use clap::Args;
+use serde_json::json;
+
+use super::options::{ResultFile, Workers, heading};
+use super::shrinking::{Size, USUAL_TIME, settings, shrink_to};
+use crate::configured::Configured;
+use crate::files::timeline::free_path;
+use crate::files::{create, write_json, write_text};
+use crate::out::{Out, print_error};
+use crate::report::comparison::SIMULATOR_CHANGED;
+use crate::report::run::tell_briefly;
+use crate::seed_or_file::{SeedOrFile, is_json};
+use crate::seeds::duration;
+use crate::signals;
+use crate::status::{Error, Status};
+
+/// The options of `shrink`.
+#[derive(Args, Clone, Debug)]
+#[group(skip)]
+pub(crate) struct ShrinkOptions {
+    /// Seed, or timeline file.
+    #[arg(value_name = "SEED|FILE.json")]
+    pub(crate) what: SeedOrFile,
+    /// Save the shrunk timeline in this file [default: shrunk-SEED.json]
+    #[arg(long, value_name = "FILE.json", value_parser = a_file, help_heading = heading::OUTPUT)]
+    pub(crate) out: Option<PathBuf>,
+    /// Write the shrunk run as an HTML page, to look at and to search; `-` is standard output.
+    #[arg(long, value_name = "FILE", help_heading = heading::OUTPUT)]
+    pub(crate) html: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) workers: Workers,
+    #[command(flatten)]
+    pub(crate) result: ResultFile,
+}
+
+/// A later option of `shrink`. By default there is no limit.
+#[derive(Args, Copy, Clone, Default, Debug)]
+#[group(skip)]
+pub(crate) struct TimeLimit {
+    /// Start no new reduction after this time, and keep the smallest run so far.
+    #[arg(long, value_name = "DURATION", value_parser = duration, default_value = USUAL_TIME)]
+    time: Option<Duration>,
+}
+
+/// `replay` reads timelines from files only.
+fn a_file(text: &str) -> Result<PathBuf, String> {
+    if is_json(Path::new(text)) {
+        Ok(text.into())
+    } else {
+        Err("expected a file named *.json, not another name or standard output; see sim-io/docs/upgrading.md"
+            .to_owned())
+    }
+}
+
+impl ShrinkOptions {
+    /// Shrinks a seed or a file.
+    ///
+    /// # Errors
+    /// When the timeline passes, or a file cannot be read or written.
+    #[expect(clippy::disallowed_methods, reason = "the duration is real time")]
+    pub(crate) fn run(
+        &self,
+        TimeLimit { time }: TimeLimit,
+        program: &Configured<'_>,
+        out: &mut Out,
+    ) -> Result<Status, Error> {
+        // An interrupt keeps the best so far, from the beginning.
+        let settings = settings(self.workers.jobs, None);
+        signals::install(&settings.stop)?;
+        let json_file = create(self.result.json.as_deref())?;
+        let page = create(self.html.as_deref())?;
+        let (simulation, start, origin) = program.timeline_of(&self.what)?;
+        let (simulation, seed) = (Arc::new(simulation), start.timeline().seed);
+        let usual = PathBuf::from(format!("shrunk-{seed}.json"));
+        let file = self.out.clone().unwrap_or_else(|| free_path(&simulation, &usual, &|old| *old != start));
+        let began = Instant::now();
+        let before = Size::of(&start.timeline());
+        let current = origin.file(&simulation, start.timeline());
+        let Some((shrunk, story)) = shrink_to(&simulation, &current, &settings, time, &file, false, out)?
+        else {
+            let passes = Error::Passes(self.what.clone());
+            if start.is_failure() && start.simulator_changed() {
+                return Err(Error::Other(format!("{passes}, but {SIMULATOR_CHANGED}")));
+            }
+            return Err(passes);
+        };
+        let wall_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
+        if let Some(story) = story {
+            tell_briefly(&story, out);
+            write_text(page, &story.page(&format!("{}, seed {seed}, shrunk", simulation.name())))?;
+        } else if page.is_some() {
+            print_error("warning: interrupted before the page was written; `replay --html` writes it");
+        }
+        let value = json!({
+            "seed": seed,
+            "verdict": shrunk.failure.category.name(),
+            "property": shrunk.failure.property,
+            "before": before,
+            "after": Size::of(&shrunk.timeline),
+            "tried": shrunk.tried,
+            "complete": !shrunk.interrupted,
+            "wall_ms": wall_ms,
+            "file": file,
+        });
+        write_json(json_file, &value)?;
+        Ok(Status::Failed)
+    }
+}

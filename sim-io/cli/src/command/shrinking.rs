@@ -1,0 +1,198 @@
+//! Reduces a failing timeline to the smallest one with the same failure, and saves it.
+//!
+//! ```text
+//!   shrink, until the end, the time limit or a signal ──► save ──► explain, run once more for milestones ──► save again
+//! ```
+//!
+//! Invariant: the best timeline so far is saved as soon as a signal is noticed, without another run.
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use serde::Serialize;
+use sim_io::nemesis::{Plan, PlannedCustomFault};
+use sim_io::simulation::{Core, CoreConfig, CoreTimeline, ENDLESS_OPERATIONS, SimulationConfig};
+use sim_io::story::Story;
+use sim_runner::shrink::{self, Settings, Shrunk, Watch};
+use sim_runtime::words::counted;
+
+use crate::background::Background;
+use crate::files::milestones::Milestones;
+use crate::files::timeline::{CoreFile, Origin, free_path};
+use crate::files::{create, write_text};
+use crate::invocation::{command_line, reproduce_file};
+use crate::out::{Out, escaped, escaped_lines};
+use crate::progress::Progress;
+use crate::say;
+use crate::status::Error;
+
+/// The default of the options that limit the time for shrinking one failure.
+pub(super) const USUAL_TIME: &str = "10m";
+
+/// After a signal, runs in progress and the explanation get this long.
+const GRACE: Duration = Duration::from_secs(3);
+
+type ShrunkTimeline = Shrunk<CoreConfig, Plan>;
+
+/// A result with its story, unless a signal has left no time for that.
+type Explained = (ShrunkTimeline, Option<Story>);
+
+/// Shrinks `start` for at most `time`, saves the result in `file` and prints a summary. `settings.stop` is set by signals. Returns
+/// `None` when `start` passes.
+///
+/// # Errors
+/// When the file cannot be written.
+#[expect(clippy::disallowed_methods, reason = "limits are about real time")]
+pub(super) fn shrink_to(
+    simulation: &Arc<Core>,
+    start: &CoreFile,
+    settings: &Settings,
+    time: Option<Duration>,
+    file: &Path,
+    quiet: bool,
+    out: &mut Out,
+) -> Result<Option<Explained>, Error> {
+    create(Some(file))?;
+    let origin = Origin { arguments: start.arguments.clone(), inputs: start.inputs.clone() };
+    let (began, watch, stop) = (Instant::now(), Arc::new(Watch::default()), Arc::<AtomicBool>::default());
+    let save = |saved: &CoreFile| write_text(create(Some(file))?, &saved.to_text());
+    let save_best = || {
+        let Some((best, report)) = watch.best() else { return Ok(None) };
+        save(&origin.file(simulation, best.timeline.clone()).with_report(&report, Milestones::default()))
+            .map(|()| Some(best))
+    };
+    let is_signalled = || settings.stop.load(Ordering::Relaxed);
+    let mut signalled_at = None;
+    let mut has_time = || !is_signalled() || signalled_at.get_or_insert_with(Instant::now).elapsed() < GRACE;
+
+    let shrinking = {
+        let (simulation, timeline, watch) = (simulation.clone(), start.timeline(), watch.clone());
+        let settings = Settings { stop: stop.clone(), ..settings.clone() };
+        Background::start(move || shrink::shrink_large_first(&*simulation, timeline, &settings, &watch))?
+    };
+    let mut progress = Progress::endless(quiet);
+    let mut has_ended = shrinking.wait_while(|| {
+        if let Some((best, _)) = watch.best() {
+            let line = || format!("{}, {}", counted(best.tried, "run"), Size::of(&best.timeline));
+            progress.show(best.tried, line, line);
+        }
+        stop.store(is_signalled() || time.is_some_and(|time| began.elapsed() >= time), Ordering::Relaxed);
+        !is_signalled()
+    });
+    if !has_ended {
+        stop.store(true, Ordering::Relaxed);
+        save_best()?;
+        has_ended = shrinking.wait_while(|| has_time() || watch.best().is_none());
+    }
+    let interrupted = !has_ended || shrinking.finish().is_some_and(|shrunk| shrunk.interrupted);
+    let cut_short = match (interrupted, is_signalled()) {
+        (false, _) => "",
+        (true, true) => " (interrupted)",
+        (true, false) => " (time limit reached)",
+    };
+    let Some(best) = save_best()? else {
+        progress.finish();
+        return Ok(None);
+    };
+    let mut shrunk = Shrunk { interrupted, ..best };
+
+    let explaining = {
+        let (simulation, timeline, origin) = (simulation.clone(), shrunk.timeline.clone(), origin.clone());
+        Background::start(move || {
+            let (timeline, report, story) = simulation.tell_shrunk(&timeline);
+            (origin.file(&simulation, timeline).surveyed(&simulation), report, story)
+        })?
+    };
+    let is_explained = explaining.wait_while(|| {
+        let line = || format!("saved {}; explaining the failure", escaped(&file.display().to_string()));
+        progress.show(shrunk.tried, line, line);
+        has_time()
+    });
+    progress.finish();
+    let explained = is_explained.then(|| explaining.finish());
+    if let Some((saved, report, _)) = &explained {
+        save(saved)?;
+        shrunk.timeline = saved.timeline();
+        shrunk.failure = report.findings.first().cloned().unwrap_or(shrunk.failure);
+    }
+    summarise(&start.timeline(), &shrunk, cut_short, file, out);
+    if !is_explained {
+        say!(out, "  explain: {} --trace", reproduce_file(file));
+    }
+    Ok(Some((shrunk, explained.map(|(_, _, story)| story))))
+}
+
+fn summarise(start: &CoreTimeline, shrunk: &ShrunkTimeline, cut_short: &str, file: &Path, out: &mut Out) {
+    say!(out, "seed {}: {}: {}", start.seed, shrunk.failure.category, shrunk.failure.property);
+    say!(out, "  {}", escaped_lines(&shrunk.failure.evidence));
+    say!(out, "  {}, {}{cut_short}", counted(shrunk.tried, "run"), counted(shrunk.steps, "step"));
+    say!(out, "  from {}", Size::of(start));
+    say!(out, "  to   {}", Size::of(&shrunk.timeline));
+    say!(out, "  reproduce: {}", reproduce_file(file));
+    if shrunk.interrupted {
+        say!(out, "  continue: {}", command_line(&["shrink", &file.display().to_string()], &[]));
+    }
+}
+
+/// The default file for the shrunk timeline of `file`: X.json becomes X-shrunk.json.
+pub(super) fn beside(simulation: &Core, file: &Path) -> PathBuf {
+    let name = file.file_stem().unwrap_or_default().to_string_lossy();
+    free_path(simulation, &file.with_file_name(format!("{name}-shrunk.json")), &|_| true)
+}
+
+/// One seed for each reduction means a quick search: few reductions are tried, and only the result is run without its faults.
+pub(super) fn settings(jobs: Option<u16>, seeds: Option<u32>) -> Settings {
+    let usual = Settings::default();
+    let seeds = seeds.unwrap_or(usual.seeds);
+    let jobs = jobs.unwrap_or(usual.jobs);
+    match seeds {
+        1 => Settings { jobs, seeds, many_seeds: 1, most: 60, controls_last: true, ..usual },
+        _ => Settings { jobs, seeds, many_seeds: usual.many_seeds.max(seeds), ..usual },
+    }
+}
+
+/// The size of a timeline.
+#[derive(Serialize)]
+pub(super) struct Size {
+    nodes: u16,
+    clients: u16,
+    /// `None`: as many as there is time for.
+    operations: Option<u64>,
+    final_reads: bool,
+    faults: usize,
+    overrides: usize,
+    duration_ms: u64,
+}
+
+impl Size {
+    pub(super) fn of(timeline: &CoreTimeline) -> Self {
+        let SimulationConfig { processes, workloads, operations, omitted, recovers, .. } = &timeline.config;
+        let omitted = omitted.iter().filter(|(_, operation)| operation <= operations).count();
+        let planned = operations.saturating_mul(u64::from(*workloads)).saturating_sub(omitted as u64);
+        let custom = PlannedCustomFault::all_in(timeline).len();
+        Self {
+            nodes: *processes,
+            clients: *workloads,
+            operations: (*operations < ENDLESS_OPERATIONS).then_some(planned),
+            final_reads: *recovers,
+            faults: timeline.plan.faults.len() + custom,
+            overrides: timeline.overrides.len() - custom,
+            duration_ms: timeline.plan.heal_at_ns / 1_000_000,
+        }
+    }
+}
+
+impl fmt::Display for Size {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}, ", counted(self.nodes.into(), "server"))?;
+        if self.clients > 0 {
+            let operations = self.operations.map(|count| counted(count, "operation"));
+            let operations = operations.as_deref().unwrap_or("any number of operations");
+            write!(f, "{}, {operations}, ", counted(self.clients.into(), "client"))?;
+        }
+        write!(f, "{}, {} ms", counted(self.faults as u64, "fault"), self.duration_ms)
+    }
+}

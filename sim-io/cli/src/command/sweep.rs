@@ -1,0 +1,265 @@
+//! `sweep`: tries every single fault at every moment of one run.
+//!
+//! The first failure of each kind is saved as a timeline, for `replay` and `shrink`.
+//!
+//! Not here: moments, faults and the table (`sim_io::sweep`).
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use serde_json::json;
+use sim_io::nemesis::PlannedCustomFault;
+use sim_io::simulation::{AnyParameters, Core, CoreTimeline};
+use sim_io::sweep::{Sweep, SweepFault, SweepFinding, SweepProgress, SweepReport};
+use sim_runtime::verdict::Category;
+
+use super::options::{ResultFile, Workers, heading};
+use super::shrinking;
+use crate::configured::Configured;
+use crate::files::sweep_result::Setup;
+use crate::files::timeline::{CoreFile, Origin, free_path, program_version};
+use crate::files::{check_folder, create, write_json, write_text};
+use crate::invocation::{reproduce, reproduce_file};
+use crate::numbers::grouped;
+use crate::out::Out;
+use crate::progress::Progress;
+use crate::report::run::tell_briefly;
+use crate::seed_or_file::SeedOrFile;
+use crate::seeds::duration;
+use crate::shard::{Scheduler, Shard};
+use crate::status::{Error, Status};
+use crate::{say, signals};
+
+const FAULTS: &str = "Faults";
+
+/// The rows of the table without `--coverage`.
+const ROWS: usize = 20;
+
+/// The options of `sweep`.
+#[derive(Args, Clone, Debug)]
+#[group(skip)]
+pub(crate) struct SweepOptions {
+    /// Seed, or timeline file.
+    #[arg(value_name = "SEED|FILE.json")]
+    what: SeedOrFile,
+    /// Faults to try, separated by commas [default: those that the simulation enables]
+    #[arg(long, value_name = "FAULTS", value_delimiter = ',', value_parser = fault_parser(), help_heading = FAULTS)]
+    strike: Vec<SweepFault>,
+    /// How long a node is down, paused or isolated, and a message held back [default: down for 10ms, otherwise as long as the
+    /// longest fault of the plan]
+    #[arg(long, value_name = "DURATION", value_parser = fault_duration, help_heading = FAULTS)]
+    strike_for: Option<Duration>,
+    /// Skip the moments before this virtual time, for example 500ms.
+    #[arg(long, value_name = "DURATION", value_parser = start_time, help_heading = FAULTS)]
+    strike_from: Option<Duration>,
+    /// Remove the faults that the run has by itself, so that each run has one fault.
+    #[arg(long, help_heading = FAULTS)]
+    no_planned_faults: bool,
+    /// Make only the first RUNS runs, of all shards together; they begin with the rarest classes of moments.
+    #[arg(long, value_parser = clap::value_parser!(u64).range(1..), help_heading = heading::SEARCH)]
+    runs: Option<u64>,
+    /// Start no new run after this time, for example 10m; the exit status is then 3.
+    #[arg(long, value_name = "DURATION", value_parser = duration, help_heading = heading::SEARCH)]
+    time: Option<Duration>,
+    /// Make part I of N equal parts of the runs, for example 2/3; `auto` takes both numbers from Slurm or Kubernetes.
+    #[arg(long, value_name = "I/N", help_heading = heading::MACHINES)]
+    shard: Option<Shard>,
+    #[command(flatten)]
+    workers: Workers,
+    /// Stop at the first failure.
+    #[arg(long, help_heading = heading::SEARCH)]
+    fail_fast: bool,
+    /// Save the first failure of each kind as a timeline in this folder; existing files are kept.
+    #[arg(long, value_name = "FOLDER", default_value = "swept", help_heading = heading::FAILURES)]
+    out: PathBuf,
+    /// Shrink and explain each of them, and save it as *-shrunk.json in the same folder.
+    #[arg(long, help_heading = heading::FAILURES)]
+    shrink: bool,
+    /// Print every row of the table of classes against faults.
+    #[arg(long, conflicts_with = "quiet", help_heading = heading::OUTPUT)]
+    coverage: bool,
+    /// Write the table and the failures as an HTML page; `-` is standard output.
+    #[arg(long, value_name = "FILE", help_heading = heading::OUTPUT)]
+    pub(crate) html: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) result: ResultFile,
+    /// Print only failures and totals.
+    #[arg(long, help_heading = heading::OUTPUT)]
+    quiet: bool,
+}
+
+fn fault_parser() -> impl TypedValueParser<Value = SweepFault> {
+    PossibleValuesParser::new(SweepFault::ALL.iter().map(|fault| fault.name())).try_map(|name| name.parse())
+}
+
+fn fault_duration(text: &str) -> Result<Duration, String> {
+    let lasts = duration(text)?;
+    if lasts <= Duration::from_secs(12 * 3_600) { Ok(lasts) } else { Err("must be at most 12h".to_owned()) }
+}
+
+fn start_time(text: &str) -> Result<Duration, String> {
+    if ["0", "0ms", "0s"].contains(&text) { Ok(Duration::ZERO) } else { duration(text) }
+}
+
+impl SweepOptions {
+    /// Sweeps, saves the failures and prints the result.
+    pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
+        let (file, page) = (create(self.result.json.as_deref())?, create(self.html.as_deref())?);
+        check_folder(&self.out)?;
+        let (simulation, saved, origin) = program.timeline_of(&self.what)?;
+        let (simulation, stop) = (Arc::new(simulation), Arc::default());
+        signals::install_stop(&stop)?;
+
+        let mut progress = Progress::endless(self.quiet);
+        let sweep = self.sweep(simulation.clone(), saved.timeline()).stop_on(stop.clone());
+        let mut report = sweep.run_with_progress(|SweepProgress { runs, planned, failed, .. }| {
+            let line =
+                || format!("{} of {} runs, {} failed", grouped(runs), grouped(planned), grouped(failed));
+            progress.show(runs, line, line);
+        });
+        progress.finish();
+
+        if !self.quiet {
+            report
+                .table(if self.coverage { usize::MAX } else { ROWS })
+                .iter()
+                .for_each(|line| out.verbatim(line));
+        }
+        let mut paths = Vec::new();
+        for finding in &mut report.findings {
+            let path = self.save(&simulation, &origin, finding)?;
+            finding.reproduce = Some(reproduce_file(&path));
+            finding.lines().iter().for_each(|line| say!(out, "{line}"));
+            paths.push(path);
+        }
+        let shard = self.shard.unwrap_or(Shard::WHOLE);
+        let part = self.shard.map(|shard| format!(", shard {shard}")).unwrap_or_default();
+        write_text(page, &report.page(&format!("{}, sweep of {}{part}", simulation.name(), self.what)))?;
+        let mut value = report.to_json();
+        (value["shard"], value["timelines"]) = (json!(shard.to_string()), json!(paths));
+        if file.is_some() {
+            value["scheduler"] = json!(self.shard.and_then(|_| Scheduler::current()));
+            value["setup"] = json!(self.setup(&origin));
+        }
+        write_json(file, &value)?;
+        if self.shrink {
+            self.shrink_findings(&report, &paths, (&simulation, &origin), stop, out)?;
+        }
+        report.summary().iter().for_each(|line| say!(out, "{line}"));
+        if report.pilot_failure.is_some() {
+            self.reproduce_pilot(&simulation, &origin, saved.timeline(), out)?;
+        }
+        Ok(if report.has_failure() {
+            Status::Failed
+        } else if report.is_clean() && !report.is_interrupted {
+            Status::Clean
+        } else {
+            Status::NotAPass
+        })
+    }
+
+    fn setup(&self, origin: &Origin) -> Setup {
+        Setup {
+            program: program_version().to_owned(),
+            flags: origin.arguments.clone(),
+            inputs: origin.inputs.clone(),
+            strike_for: self.strike_for,
+            strike_from: self.strike_from,
+            runs: self.runs,
+        }
+    }
+
+    fn sweep(&self, simulation: Arc<Core>, timeline: CoreTimeline) -> Sweep<AnyParameters> {
+        let Shard { number, of } = self.shard.unwrap_or(Shard::WHOLE);
+        let mut sweep = simulation.sweep(timeline).jobs(self.workers.count()).shard(number, of);
+        sweep = sweep.max_runs(self.runs.unwrap_or(u64::MAX));
+        if !self.strike.is_empty() {
+            sweep = sweep.faults(self.strike.iter().copied());
+        }
+        if let Some(lasts) = self.strike_for {
+            sweep = sweep.lasts(lasts);
+        }
+        if let Some(from) = self.strike_from {
+            sweep = sweep.start_at(from);
+        }
+        if let Some(time) = self.time {
+            sweep = sweep.max_time(time);
+        }
+        if self.no_planned_faults {
+            sweep = sweep.without_planned_faults();
+        }
+        if self.fail_fast { sweep.fail_fast() } else { sweep }
+    }
+
+    /// Prints the command for a pilot run that does not pass. Without its planned faults, it needs a file of its own.
+    fn reproduce_pilot(
+        &self,
+        simulation: &Core,
+        origin: &Origin,
+        mut timeline: CoreTimeline,
+        out: &mut Out,
+    ) -> Result<(), Error> {
+        let command = match &self.what {
+            _ if self.no_planned_faults => {
+                timeline.plan.faults.clear();
+                PlannedCustomFault::take_from(&mut timeline);
+                let name = format!("pilot-{}", timeline.seed);
+                reproduce_file(&self.write(simulation, &name, &origin.file(simulation, timeline))?)
+            }
+            SeedOrFile::Seed(seed) => reproduce(*seed, &origin.arguments),
+            SeedOrFile::File(path) => reproduce_file(path),
+        };
+        say!(out, "  reproduce: {command}");
+        Ok(())
+    }
+
+    fn save(
+        &self,
+        simulation: &Core,
+        origin: &Origin,
+        finding: &SweepFinding<AnyParameters>,
+    ) -> Result<PathBuf, Error> {
+        let file = origin.file(simulation, finding.timeline.clone());
+        // A run that hangs would hang again, and take this process with it.
+        let file = if finding.failure.category == Category::Hung { file } else { file.surveyed(simulation) };
+        let name = format!("{:016x}-{}", finding.failure.fingerprint(), finding.timeline.seed);
+        self.write(simulation, &name, &file)
+    }
+
+    /// Writes a timeline file to the folder, over no file with another timeline.
+    fn write(&self, simulation: &Core, name: &str, file: &CoreFile) -> Result<PathBuf, Error> {
+        let text = file.to_text();
+        std::fs::create_dir_all(&self.out).map_err(|error| Error::Write(self.out.clone(), error))?;
+        let path =
+            free_path(simulation, &self.out.join(format!("{name}.json")), &|old| old.to_text() == text);
+        write_text(create(Some(&path))?, &text)?;
+        Ok(path)
+    }
+
+    fn shrink_findings(
+        &self,
+        report: &SweepReport<AnyParameters>,
+        paths: &[PathBuf],
+        (simulation, origin): (&Arc<Core>, &Origin),
+        stop: Arc<AtomicBool>,
+        out: &mut Out,
+    ) -> Result<(), Error> {
+        let settings = sim_runner::shrink::Settings { stop, ..shrinking::settings(self.workers.jobs, None) };
+        for (finding, path) in report.findings.iter().zip(paths) {
+            if finding.failure.category == Category::Hung || settings.stop.load(Ordering::Relaxed) {
+                continue;
+            }
+            let (start, file) =
+                (origin.file(simulation, finding.timeline.clone()), shrinking::beside(simulation, path));
+            let shrunk = shrinking::shrink_to(simulation, &start, &settings, None, &file, self.quiet, out)?;
+            if let Some((_, Some(story))) = shrunk.filter(|_| !self.quiet) {
+                tell_briefly(&story, out);
+            }
+        }
+        Ok(())
+    }
+}

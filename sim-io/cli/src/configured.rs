@@ -1,0 +1,154 @@
+//! The program under test as the commands see it: without the types of its flags and parameters.
+//!
+//! ```text
+//!   command line ──clap──► Recipe ──► Core
+//!   timeline file ──its arguments──┘
+//! ```
+//!
+//! Invariant: the flags of a run are part of its timeline file and of the command that reproduces it.
+//! Not here: the typed side (`frozen/program.rs`).
+
+use std::path::{Path, PathBuf};
+
+use clap::parser::ValueSource;
+use clap::{ArgAction, ArgMatches};
+use sim_io::simulation::Core;
+use sim_runner::scenario::Scenario;
+
+use crate::files::input::read_text;
+use crate::files::inputs::Inputs;
+use crate::files::timeline::{CoreFile, Origin, arguments_of};
+use crate::out::{escaped, print_error};
+use crate::seed_or_file::SeedOrFile;
+use crate::status::{Error, Unreadable};
+
+/// A [`Program`](crate::Program) of any type.
+#[doc(hidden)]
+pub trait AnyProgram {
+    /// Adds the definitions of its flags.
+    fn add_flags(&self, command: clap::Command) -> clap::Command;
+
+    /// The program with the values of its flags in `matches`.
+    fn recipe(&self, matches: &ArgMatches) -> Result<Box<dyn Recipe + '_>, clap::Error>;
+
+    /// Reads the text of a timeline file of format 1, if it can.
+    fn migrate(&self, text: &str) -> Result<CoreFile, Unreadable>;
+}
+
+/// A program with the values of its flags.
+#[doc(hidden)]
+pub trait Recipe {
+    /// Builds the simulation, or says why it cannot.
+    fn build(&self) -> Result<Core, String>;
+
+    /// The files that the simulation depends on.
+    fn inputs(&self) -> Vec<PathBuf>;
+}
+
+/// A program with the flags of the command line.
+pub(crate) struct Configured<'a> {
+    pub(crate) program: &'a dyn AnyProgram,
+    /// The flags that a timeline file may contain.
+    pub(crate) definition: clap::Command,
+    pub(crate) recipe: Box<dyn Recipe + 'a>,
+    /// The flags that were given and differ from their defaults.
+    pub(crate) words: Vec<String>,
+}
+
+impl Configured<'_> {
+    pub(crate) fn build(&self) -> Result<Core, Error> {
+        self.recipe.build().map_err(Error::Other)
+    }
+
+    /// The flags, with the inputs as they are now.
+    pub(crate) fn origin(&self) -> Origin {
+        Origin { arguments: self.words.clone(), inputs: Inputs::read(&self.recipe.inputs()) }
+    }
+
+    /// The timeline of a seed, or of a file, which admits no flags but its own; its simulation, and the inputs as they are now.
+    pub(crate) fn timeline_of(&self, what: &SeedOrFile) -> Result<(Core, CoreFile, Origin), Error> {
+        match what {
+            SeedOrFile::Seed(seed) => {
+                let (simulation, origin) = (self.build()?, self.origin());
+                let saved = origin.file(&simulation, simulation.timeline(*seed));
+                Ok((simulation, saved, origin))
+            }
+            SeedOrFile::File(path) if !self.words.is_empty() && self.words != arguments_of(path) => {
+                Err(Error::FlagsWithFile(self.words.join(" ")))
+            }
+            SeedOrFile::File(path) => {
+                let (simulation, saved, program) = self.read(path)?;
+                Ok((simulation, saved, program.origin()))
+            }
+        }
+    }
+
+    /// Reads and checks a timeline file. Returns its simulation, its contents, and the program with the flags in it.
+    pub(crate) fn read(&self, file: &Path) -> Result<(Core, CoreFile, Self), Error> {
+        let text = read_text(file).map_err(|error| Error::Read(file.to_owned(), error))?;
+        let invalid = |why| Error::Timeline(file.to_owned(), why);
+        let saved = match CoreFile::parse(&text) {
+            Err(Unreadable::Format(1)) => self.program.migrate(&text),
+            parsed => parsed,
+        };
+        let saved = saved.map_err(invalid)?;
+        let program = self.with_flags(&saved.arguments).map_err(|error| {
+            invalid(Unreadable::Arguments(saved.arguments.join(" "), error.kind().to_string()))
+        })?;
+        let simulation = (program.recipe.build())
+            .map_err(|why| Error::Other(format!("cannot run {}: {why}", file.display())))?;
+        if !saved.simulation.is_empty() && saved.simulation != simulation.name() {
+            return Err(invalid(Unreadable::Program(saved.simulation, simulation.name())));
+        }
+        let saved = saved.decoded(&simulation).map_err(invalid)?;
+        simulation.check(&saved.timeline()).map_err(|why| invalid(Unreadable::Invalid(why)))?;
+        for (setting, value) in &saved.unsupported {
+            let warning = format!(
+                "warning: {}: `{setting}: {value}` has no effect any more; see sim-io/docs/upgrading.md",
+                file.display()
+            );
+            print_error(&escaped(&warning));
+        }
+        Ok((simulation, saved, program))
+    }
+
+    fn with_flags(&self, words: &[String]) -> Result<Self, clap::Error> {
+        let matches = self.definition.clone().no_binary_name(true).try_get_matches_from(words)?;
+        Ok(Self {
+            program: self.program,
+            definition: self.definition.clone(),
+            recipe: self.program.recipe(&matches)?,
+            words: given(&self.definition, &matches),
+        })
+    }
+}
+
+/// The flags of `program` on the command line, in the order of their declaration and in their long form, if they have one.
+pub(crate) fn given(program: &clap::Command, matches: &ArgMatches) -> Vec<String> {
+    let mut words = Vec::new();
+    for flag in program.get_arguments() {
+        let id = flag.get_id().as_str();
+        let long = flag.get_long().map(|name| format!("--{name}"));
+        let Some(name) = long.or_else(|| flag.get_short().map(|name| format!("-{name}"))) else { continue };
+        if matches.value_source(id) != Some(ValueSource::CommandLine) {
+            continue;
+        }
+        let values: Vec<_> = matches.get_raw(id).into_iter().flatten().collect();
+        match flag.get_action() {
+            ArgAction::SetTrue | ArgAction::SetFalse => words.push(name),
+            ArgAction::Count => words.extend(vec![name; matches.get_count(id).into()]),
+            _ if values == flag.get_default_values() => {}
+            _ => {
+                for value in values.iter().map(|value| value.to_string_lossy()) {
+                    // As a word of its own, it would be read as a flag.
+                    if value.len() > 1 && value.starts_with('-') && !flag.is_allow_hyphen_values_set() {
+                        words.push(format!("{name}={value}"));
+                    } else {
+                        words.extend([name.clone(), value.into_owned()]);
+                    }
+                }
+            }
+        }
+    }
+    words
+}

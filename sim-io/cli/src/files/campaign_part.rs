@@ -1,0 +1,93 @@
+//! The result of a campaign as one part among others: of a shard, or from before a stop.
+
+use std::path::Path;
+
+use super::input::read_text;
+use super::kind::{CAMPAIGN, other_kind};
+use super::outcome::{Outcome, digest};
+use super::parts::{Builds, Part};
+use crate::numbers::{counted, grouped};
+use crate::shard::{Scheduler, Shard};
+use crate::status::Error;
+
+/// Reads the result of a campaign.
+pub(super) fn read(file: &Path) -> Result<Outcome, Error> {
+    let text = read_text(file).map_err(|error| Error::Read(file.to_owned(), error))?;
+    let outcome: Outcome =
+        serde_json::from_str(&text).map_err(|error| match other_kind(&text, CAMPAIGN) {
+            Some(kind) => Error::NotAResult(file.to_owned(), kind),
+            None => Error::Outcome(file.to_owned(), error),
+        })?;
+    let invalid = |why: String| Error::Outcome(file.to_owned(), serde::de::Error::custom(why));
+    digest(&outcome.digest).map_err(|error| invalid(error.to_string()))?;
+    if outcome.runs > outcome.share() {
+        let (runs, seeds) = (counted(outcome.runs, "run"), counted(outcome.share(), "seed"));
+        return Err(invalid(format!("it has {runs} for {seeds}")));
+    }
+    Ok(outcome)
+}
+
+/// Why `part` is not of the same campaign as `other`, which the text calls `name`.
+pub(super) fn conflict(part: &Outcome, other: &Outcome, name: &str, builds: Builds) -> Option<String> {
+    // Release 97254d4 did not name the simulation, and 0502f30 not the executable. Their seeds mean other runs.
+    let release = |outcome: &Outcome| (outcome.simulation.is_empty(), outcome.program.is_none());
+    let changed_inputs = part.inputs.changes_since(&other.inputs);
+    Some(if release(part) != release(other) {
+        format!("it and {name} are of different releases: all shards must run with the same one")
+    } else if part.simulation != other.simulation {
+        format!("it is of `{}`, but {name} is of `{}`", part.simulation, other.simulation)
+    } else if (&part.seeds, &part.flags) != (&other.seeds, &other.flags) {
+        format!(
+            "it has seeds {} and flags `{}`, but {name} has seeds {} and flags `{}`",
+            part.seeds, part.flags, other.seeds, other.flags
+        )
+    } else if !changed_inputs.is_empty() {
+        format!("it has other inputs than {name}: {}", changed_inputs.join(", "))
+    } else if part.program.is_some() && part.corpus.is_some() != other.corpus.is_some() {
+        format!("it and {name} differ in `--corpus`: all shards must have a corpus, or none")
+    } else if builds == Builds::Same && part.program != other.program {
+        let [theirs, ours] = [part, other].map(|outcome| outcome.program.as_deref().unwrap_or_default());
+        format!("it is of another executable than {name} (checksum {theirs}, not {ours})")
+    } else {
+        return None;
+    })
+}
+
+impl Part for Outcome {
+    const HOW_TO_FINISH: &str = "`campaign --resume-from FILE` runs the remaining seeds of a shard";
+
+    fn read(file: &Path) -> Result<Self, Error> {
+        read(file)
+    }
+
+    fn shard(&self) -> Shard {
+        self.shard.unwrap_or(Shard::WHOLE)
+    }
+
+    fn scheduler(&self) -> Option<Scheduler> {
+        self.scheduler
+    }
+
+    fn runs(&self) -> u64 {
+        self.runs
+    }
+
+    fn stopped_after(&self) -> Option<String> {
+        (!self.is_finished()).then(|| format!("{} of {}", grouped(self.runs), counted(self.share(), "seed")))
+    }
+
+    fn conflict(&self, other: &Self, name: &str, builds: Builds) -> Option<String> {
+        conflict(self, other, name, builds)
+    }
+
+    fn failure_missing_in(&self, later: &Self) -> Option<String> {
+        let has = |seed| later.failures.binary_search_by_key(&seed, |run| run.seed).is_ok();
+        self.failures.iter().find(|run| !has(run.seed)).map(|lost| format!("seed {} did not pass", lost.seed))
+    }
+
+    fn add(&mut self, other: Self) {
+        self.merge(other).expect("`read` has checked the digests");
+        // The seeds that remain are no longer all at one end.
+        self.unfinished = None;
+    }
+}

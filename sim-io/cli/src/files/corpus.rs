@@ -1,0 +1,117 @@
+//! A folder of timelines of known failures: the names of its files, and the results of their runs.
+//!
+//! Not here: running them (`command/campaign/corpus.rs`).
+
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use sim_runtime::rng::hash_bytes;
+use sim_runtime::verdict::Category;
+
+use crate::seed_or_file::is_json;
+use crate::status::Error;
+
+/// A timeline file whose run was not a pass.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FailedFile {
+    /// The file.
+    pub file: PathBuf,
+    /// The verdict.
+    pub verdict: Category,
+    /// The first violated property.
+    pub property: String,
+    /// The evidence.
+    pub evidence: String,
+    /// The command that reproduces it.
+    pub reproduce: String,
+}
+
+/// A file that is not a valid timeline.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct UnreadableFile {
+    /// The file.
+    pub file: PathBuf,
+    /// Why it cannot be run.
+    pub error: String,
+}
+
+/// The results of the files of a corpus.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(from = "StoredOutcome")]
+pub struct CorpusOutcome {
+    /// Number of files that were run.
+    pub files: u64,
+    /// Files whose run was not a pass, by name.
+    pub failures: Vec<FailedFile>,
+    /// Files that used to fail and pass now with the same simulator, by name.
+    pub fixed: Vec<PathBuf>,
+    /// Files that failed with another version of the simulator and do not fail now, by name.
+    pub not_reproduced: Vec<PathBuf>,
+    /// Files that could not be run, by name.
+    pub unreadable: Vec<UnreadableFile>,
+}
+
+/// A [`CorpusOutcome`] of any release.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct StoredOutcome {
+    files: u64,
+    failures: Vec<FailedFile>,
+    fixed: Option<Vec<PathBuf>>,
+    /// The name of `fixed` in release 97254d4.
+    #[serde(default)]
+    mended: Vec<PathBuf>,
+    #[serde(default)]
+    not_reproduced: Vec<PathBuf>,
+    #[serde(default)]
+    unreadable: Vec<UnreadableFile>,
+}
+
+impl From<StoredOutcome> for CorpusOutcome {
+    fn from(stored: StoredOutcome) -> Self {
+        let StoredOutcome { files, failures, fixed, mended, not_reproduced, unreadable } = stored;
+        Self { files, failures, fixed: fixed.unwrap_or(mended), not_reproduced, unreadable }
+    }
+}
+
+impl CorpusOutcome {
+    /// Number of files whose run failed.
+    pub fn failed(&self) -> usize {
+        self.failures.iter().filter(|failed| failed.verdict.is_failure()).count()
+    }
+
+    /// Adds the results of other files.
+    pub fn merge(&mut self, other: Self) {
+        self.files += other.files;
+        self.failures.extend(other.failures);
+        self.failures.sort_unstable();
+        self.fixed.extend(other.fixed);
+        self.fixed.sort_unstable();
+        self.not_reproduced.extend(other.not_reproduced);
+        self.not_reproduced.sort_unstable();
+        self.unreadable.extend(other.unreadable);
+        self.unreadable.sort_unstable();
+    }
+}
+
+/// The JSON files of a folder, in order of name.
+pub(crate) fn files_in(folder: &Path) -> Result<Vec<PathBuf>, Error> {
+    let refuse = |error| Error::Read(folder.to_owned(), error);
+    let mut files = Vec::new();
+    for entry in std::fs::read_dir(folder).map_err(refuse)? {
+        let file = entry.map_err(refuse)?.path();
+        if is_json(&file) {
+            files.push(file);
+        }
+    }
+    files.sort_unstable();
+    Ok(files)
+}
+
+/// The file name for the timeline of a failing seed of a program with these flags.
+pub(crate) fn file_name(fingerprint: u64, flags: &[String], seed: u64) -> String {
+    let kind = flags.iter().fold(fingerprint, |kind, flag| hash_bytes(kind, flag.as_bytes()));
+    format!("{kind:016x}-{seed}.json")
+}

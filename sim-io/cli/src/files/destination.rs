@@ -1,0 +1,211 @@
+//! The path of a result: whether it can be written, and how its content is replaced.
+
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::os::fd::{AsFd, BorrowedFd};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use crate::status::Error;
+
+/// Whether a result for `path` goes to standard output.
+pub(crate) fn is_stdout(path: &Path) -> bool {
+    ["-", "/dev/stdout"].iter().any(|name| path == Path::new(name))
+}
+
+/// A path that a result can be written to.
+#[derive(Debug)]
+pub struct Destination {
+    /// As the user wrote it.
+    path: PathBuf,
+    sink: Sink,
+}
+
+#[derive(Debug)]
+enum Sink {
+    /// Standard output or error, a device, a pipe.
+    Stream(File),
+    /// The regular file to replace, symbolic links resolved.
+    File(PathBuf),
+}
+
+/// Checks that a result can be written to `path`, before the work begins. An existing file keeps its content until the
+/// result is written, and a missing one is not created.
+///
+/// # Errors
+/// [`Error::Write`].
+pub fn create(path: Option<&Path>) -> Result<Option<Destination>, Error> {
+    let open = |path: &Path| match Sink::open(path) {
+        Ok(sink) => Ok(Destination { path: path.to_owned(), sink }),
+        Err(error) => Err(Error::Write(path.to_owned(), error)),
+    };
+    path.map(open).transpose()
+}
+
+impl Sink {
+    fn open(path: &Path) -> io::Result<Self> {
+        if is_stdout(path) {
+            return duplicate(io::stdout().as_fd()).map(Self::Stream);
+        }
+        match File::create_new(path) {
+            Ok(_) => return fs::remove_file(path).map(|()| Self::File(path.to_owned())),
+            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
+            Err(_) => {}
+        }
+        let file = File::options().write(true).open(path)?;
+        let identity = |file: &File| file.metadata().map(|metadata| (metadata.dev(), metadata.ino()));
+        // Replacing the file behind /dev/stderr would lose all that is written there later.
+        for standard in [io::stdout().as_fd(), io::stderr().as_fd()] {
+            let standard = duplicate(standard)?;
+            if identity(&standard)? == identity(&file)? {
+                return Ok(Self::Stream(standard));
+            }
+        }
+        if !file.metadata()?.is_file() {
+            return Ok(Self::Stream(file));
+        }
+        let target = fs::canonicalize(path)?;
+        check_folder_of(&target)?;
+        Ok(Self::File(target))
+    }
+}
+
+fn duplicate(descriptor: BorrowedFd<'_>) -> io::Result<File> {
+    descriptor.try_clone_to_owned().map(File::from)
+}
+
+/// Checks that files can be written to `folder`, before the work begins. It need not exist yet.
+///
+/// # Errors
+/// [`Error::Write`].
+pub fn check_folder(folder: &Path) -> Result<(), Error> {
+    let existing = folder.ancestors().find(|ancestor| ancestor.exists());
+    check_folder_of(&existing.unwrap_or(Path::new(".")).join("file"))
+        .map_err(|error| Error::Write(folder.to_owned(), error))
+}
+
+fn check_folder_of(file: &Path) -> io::Result<()> {
+    let (temporary, _) = temporary_beside(file)?;
+    fs::remove_file(temporary)
+}
+
+/// Writes a result as JSON.
+///
+/// # Errors
+/// [`Error::Write`], except for a closed pipe.
+pub fn write_json(to: Option<Destination>, value: &serde_json::Value) -> Result<(), Error> {
+    write_text(to, &format!("{value:#}\n"))
+}
+
+/// Writes a result as it is.
+///
+/// # Errors
+/// [`Error::Write`], except for a closed pipe.
+pub fn write_text(to: Option<Destination>, text: &str) -> Result<(), Error> {
+    let Some(Destination { path, sink }) = to else { return Ok(()) };
+    let written = match sink {
+        Sink::Stream(mut file) => file.write_all(text.as_bytes()),
+        Sink::File(target) => replace(&target, text.as_bytes()),
+    };
+    match written {
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(Error::Write(path, error)),
+        _ => Ok(()),
+    }
+}
+
+/// Replaces the content of `target`, or creates it. The folder is not synced: after a power loss, either content is whole.
+fn replace(target: &Path, content: &[u8]) -> io::Result<()> {
+    let (temporary, mut file) = temporary_beside(target)?;
+    let mut write = || {
+        file.write_all(content)?;
+        if let Ok(old) = fs::metadata(target) {
+            file.set_permissions(old.permissions())?;
+        }
+        file.sync_all()?;
+        fs::rename(&temporary, target)
+    };
+    let written = write();
+    if written.is_err() {
+        let _ = fs::remove_file(&temporary);
+    }
+    written
+}
+
+/// A new file in the folder of `target`. Its name does not end in `.json`, so a corpus never reads it.
+fn temporary_beside(target: &Path) -> io::Result<(PathBuf, File)> {
+    let process = std::process::id();
+    for number in 0_u64.. {
+        let path = target.with_file_name(format!(".sim-{process}-{number}.tmp"));
+        match File::create_new(&path) {
+            // Of a process that was killed, or that has the same number in another container.
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+            opened => return opened.map(|file| (path, file)),
+        }
+    }
+    unreachable!("there are more numbers than files")
+}
+
+#[cfg(test)]
+#[expect(clippy::disallowed_methods, reason = "the files are real")]
+mod tests {
+    use std::os::unix::fs::{PermissionsExt, symlink};
+
+    use super::*;
+
+    /// An empty folder of one test.
+    fn folder(name: &str) -> PathBuf {
+        let folder = std::env::temp_dir().join(format!("sim-files-{}-{name}", std::process::id()));
+        fs::create_dir_all(&folder).expect("a folder");
+        folder
+    }
+
+    fn names(folder: &Path) -> Vec<String> {
+        let entries = fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("readable"));
+        let mut names: Vec<_> =
+            entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
+        names.sort_unstable();
+        names
+    }
+
+    #[test]
+    fn checking_a_path_creates_and_changes_nothing() {
+        let folder = folder("check");
+        let (old, new) = (folder.join("old"), folder.join("new"));
+        fs::write(&old, "old").expect("written");
+        let checked = [&old, &new].map(|path| create(Some(path)).expect("it can be written"));
+        assert_eq!(
+            (names(&folder), fs::read(&old).expect("readable")),
+            (vec!["old".into()], b"old".to_vec())
+        );
+        for destination in checked {
+            write_text(destination, "new\n").expect("written");
+        }
+        assert_eq!(names(&folder), ["new", "old"]);
+        assert_eq!(fs::read(&old).expect("readable"), fs::read(&new).expect("readable"));
+        fs::remove_dir_all(&folder).expect("removed");
+    }
+
+    #[test]
+    fn a_replaced_file_keeps_its_permissions_and_the_links_to_it() {
+        let folder = folder("link");
+        let (file, link) = (folder.join("file"), folder.join("link"));
+        fs::write(&file, "old").expect("written");
+        fs::set_permissions(&file, fs::Permissions::from_mode(0o640)).expect("its owner may");
+        symlink("file", &link).expect("linked");
+        write_text(create(Some(&link)).expect("it can be written"), "new").expect("written");
+        assert!(fs::symlink_metadata(&link).expect("a link").is_symlink());
+        assert_eq!(fs::read(&file).expect("readable"), b"new");
+        assert_eq!(fs::metadata(&file).expect("readable").permissions().mode() & 0o777, 0o640);
+        fs::remove_dir_all(&folder).expect("removed");
+    }
+
+    #[test]
+    fn a_missing_folder_is_not_created_by_the_check() {
+        let folder = folder("folders");
+        check_folder(&folder.join("a/b")).expect("it can be created");
+        assert_eq!(names(&folder), [""; 0]);
+        fs::write(folder.join("file"), "").expect("written");
+        check_folder(&folder.join("file/a")).expect_err("a file has no folders");
+        fs::remove_dir_all(&folder).expect("removed");
+    }
+}

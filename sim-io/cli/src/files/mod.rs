@@ -1,0 +1,30 @@
+//! Result files: checked before the work begins, replaced as a whole when it is done.
+//!
+//! ```text
+//!   path ─┬─ `-`, /dev/stdout, the file behind standard output or error ─► written through that descriptor
+//!         ├─ device or pipe ─► opened at once, written at the end
+//!         └─ regular or new file ─► temporary file in its folder ─► sync ─► rename
+//! ```
+//!
+//! Invariant: whatever fails, a regular file holds its old content or the new one, and nothing else is left in its folder.
+//! Every file that a command writes goes through here.
+
+// Writing and reading any file.
+mod destination;
+pub(crate) mod input;
+pub(crate) mod kind;
+// Timelines: checksums of a program's files, digests along a run, the file, and a folder of them.
+pub(crate) mod inputs;
+pub(crate) mod milestones;
+pub(crate) mod timeline;
+pub(crate) mod corpus;
+// Results of searches, and their sum over shards and over stops.
+pub(crate) mod parts;
+pub(crate) mod outcome;
+mod campaign_part;
+pub(crate) mod sweep_result;
+pub(crate) mod resume;
+pub(crate) mod corpus_join;
+
+pub(crate) use destination::is_stdout;
+pub use destination::{Destination, check_folder, create, write_json, write_text};

@@ -1,0 +1,467 @@
+//! The result of a campaign, as JSON that can be merged.
+//!
+//! ```text
+//!   Summary ──► Outcome ──► file ┐
+//!   Summary ──► Outcome ──► file ┴──► `merge` ──► Outcome of all seeds
+//! ```
+//!
+//! Invariants: everything but the times is a sum, a union or a histogram over seeds, so that the outcome of a range of
+//! seeds does not depend on the number of processes that ran it; derived values (medians, missing coverage) are
+//! computed again after merging.
+//! Not here: printing (`report/`).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use sim_io::simulation::Core;
+use sim_runner::campaign::{FailedRun, Summary};
+use sim_runner::exercised::unreached;
+use sim_runner::scenario::Scenario;
+use sim_runtime::device::Coverage;
+use sim_runtime::verdict::Category;
+
+use super::corpus::CorpusOutcome;
+use super::inputs::Inputs;
+use crate::invocation::reproduce;
+use crate::numbers::{counted, grouped, per_second};
+use crate::seeds::Seeds;
+use crate::shard::{Scheduler, Shard};
+use crate::status::Status;
+
+/// The order in which a campaign takes its seeds.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Direction {
+    Ascending,
+    Descending,
+}
+
+/// Why a campaign ended before its last seed.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Stopped {
+    /// The time limit was reached.
+    Time,
+    /// A run failed, with `--fail-fast`.
+    Failure,
+    /// A signal arrived.
+    Interrupt,
+}
+
+/// A run that was not a pass.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Failed {
+    /// Its seed.
+    pub seed: u64,
+    /// The verdict.
+    pub verdict: Category,
+    /// The first violated property.
+    pub property: String,
+    /// All violated properties, in order.
+    pub properties: Vec<String>,
+    /// Equal for failures with the same cause.
+    pub fingerprint: String,
+    /// The evidence.
+    pub evidence: String,
+    /// The command that reproduces it.
+    pub reproduce: String,
+}
+
+/// The distribution of a counter over runs.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Distribution {
+    /// The minimum.
+    pub fewest: u64,
+    /// The median; the upper of two middle values.
+    pub median: u64,
+    /// Runs by value.
+    pub runs: BTreeMap<u64, u64>,
+}
+
+impl Distribution {
+    fn of(runs: BTreeMap<u64, u64>) -> Self {
+        let mut before = runs.values().sum::<u64>() / 2;
+        let median = runs.iter().find(|(_, count)| match before.checked_sub(**count) {
+            Some(left) => {
+                before = left;
+                false
+            }
+            None => true,
+        });
+        let (fewest, median) =
+            (runs.keys().next().copied().unwrap_or(0), median.map_or(0, |(value, _)| *value));
+        Self { fewest, median, runs }
+    }
+}
+
+/// The result of a campaign.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Outcome {
+    /// The name of the simulation.
+    #[serde(default)]
+    pub simulation: String,
+    /// The seeds of the campaign, of which `shard` selects a part.
+    pub seeds: String,
+    /// The part that was run; absent for all seeds.
+    pub shard: Option<Shard>,
+    /// The scheduler that started the shard.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) scheduler: Option<Scheduler>,
+    /// Present if the seeds that were not run follow the others in this direction.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) unfinished: Option<Direction>,
+    /// The checksum of the executable. Releases 97254d4 and 0502f30 did not write one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) program: Option<String>,
+    /// The checksums of the other files that the runs depend on.
+    #[serde(default, skip_serializing_if = "Inputs::is_empty")]
+    pub(crate) inputs: Inputs,
+    /// The flags that shaped the runs.
+    pub flags: String,
+    /// Number of runs.
+    pub runs: u64,
+    /// One digest for all runs.
+    pub digest: String,
+    /// Real time.
+    pub wall_ms: u64,
+    /// Runs per second of real time.
+    pub seeds_per_second: u64,
+    /// The digest of each run, in campaigns of moderate size.
+    pub run_digests: BTreeMap<u64, String>,
+    /// Why the campaign ended early.
+    pub stopped: Option<Stopped>,
+    /// Whether a signal ended it.
+    pub interrupted: bool,
+    /// Runs by verdict; all verdicts are listed.
+    pub verdicts: BTreeMap<Category, u64>,
+    /// Event counts.
+    pub coverage: Coverage,
+    /// System calls that failed because they are not simulated: how often, by name.
+    #[serde(default)]
+    pub refused_calls: BTreeMap<String, u64>,
+    /// Distributions of some counters over the runs.
+    pub distributions: BTreeMap<String, Distribution>,
+    /// Enabled events that never happened.
+    pub unreached: Vec<String>,
+    /// Assertions that were never reached or never true.
+    #[serde(default)]
+    pub assertions_unreached: BTreeSet<String>,
+    /// Assertions with more values than are counted separately.
+    #[serde(default)]
+    pub assertion_limits: BTreeSet<String>,
+    /// Events and records that an invariant looks for and that never occurred, in words.
+    #[serde(default)]
+    pub events_missing: BTreeSet<String>,
+    /// Broken premises: in how many runs.
+    pub premise: BTreeMap<String, u64>,
+    /// Trace records.
+    pub records: u64,
+    /// Executor steps.
+    pub steps: u64,
+    /// Virtual time.
+    pub virtual_ns: u64,
+    /// Runs that were not a pass, by seed.
+    pub failures: Vec<Failed>,
+    /// The results of the corpus, if there is one.
+    pub corpus: Option<CorpusOutcome>,
+}
+
+impl Outcome {
+    /// The outcome of the runs in `summary`, which are of a campaign over `seeds` with the program's `flags`.
+    pub(crate) fn of(
+        seeds: &Seeds,
+        shard: Option<Shard>,
+        flags: &[String],
+        scenario: &Core,
+        summary: &Summary,
+        run_digests: BTreeMap<u64, u64>,
+        elapsed: Duration,
+        stopped: Option<Stopped>,
+    ) -> Self {
+        let hex = |digest: u64| format!("{digest:016x}");
+        let failed = |run: &FailedRun| Failed {
+            seed: run.seed,
+            verdict: run.first.category,
+            property: run.first.property.clone(),
+            properties: run.properties.clone(),
+            fingerprint: hex(run.first.fingerprint()),
+            evidence: run.first.evidence.clone(),
+            reproduce: reproduce(run.seed, flags),
+        };
+        let distribution = |values: &Vec<u64>| {
+            let mut runs = BTreeMap::new();
+            values.iter().for_each(|value| *runs.entry(*value).or_default() += 1);
+            Distribution::of(runs)
+        };
+        let distributions = summary.distributions.iter();
+        Self {
+            simulation: scenario.name().to_owned(),
+            seeds: seeds.to_string(),
+            shard,
+            scheduler: shard.and_then(|_| Scheduler::current()),
+            unfinished: None,
+            program: None,
+            inputs: Inputs::default(),
+            flags: flags.join(" "),
+            runs: summary.runs,
+            digest: hex(summary.digest),
+            wall_ms: elapsed.as_millis() as u64,
+            seeds_per_second: per_second(summary.runs, elapsed),
+            run_digests: run_digests.into_iter().map(|(seed, digest)| (seed, hex(digest))).collect(),
+            stopped,
+            interrupted: stopped == Some(Stopped::Interrupt),
+            verdicts: Category::ALL.iter().map(|c| (*c, summary.count(*c))).collect(),
+            coverage: summary.coverage.clone(),
+            refused_calls: refused_calls(&summary.coverage),
+            distributions: distributions
+                .map(|(name, values)| ((*name).to_owned(), distribution(values)))
+                .collect(),
+            unreached: unreached(&summary.coverage).map(str::to_owned).collect(),
+            assertions_unreached: summary
+                .assertions
+                .missing(&scenario.asserting())
+                .into_iter()
+                .map(ToString::to_string)
+                .collect(),
+            assertion_limits: summary.assertions.limits_met().into_iter().collect(),
+            events_missing: summary
+                .events
+                .missing()
+                .map(|(invariant, subject)| format!("invariant {invariant:?} looks for {subject}"))
+                .collect(),
+            premise: summary.premise.iter().map(|(name, n)| ((*name).to_owned(), *n)).collect(),
+            records: summary.records,
+            steps: summary.steps,
+            virtual_ns: u64::try_from(summary.virtual_ns).unwrap_or(u64::MAX),
+            failures: summary.failures.iter().map(failed).collect(),
+            corpus: None,
+        }
+    }
+
+    /// Adds the outcome of another shard of the same campaign.
+    pub fn merge(&mut self, other: Self) -> Result<(), NotADigest> {
+        // A part without runs does not know what the invariants look for.
+        match (self.runs, other.runs) {
+            (0, _) => self.events_missing = other.events_missing,
+            (_, 0) => {}
+            _ => self.events_missing.retain(|missing| other.events_missing.contains(missing)),
+        }
+        self.runs += other.runs;
+        self.digest = format!("{:016x}", digest(&self.digest)?.wrapping_add(digest(&other.digest)?));
+        // Parts run side by side.
+        self.wall_ms = self.wall_ms.max(other.wall_ms);
+        self.seeds_per_second = per_second(self.runs, Duration::from_millis(self.wall_ms));
+        self.run_digests.extend(other.run_digests);
+        self.stopped = self.stopped.max(other.stopped);
+        self.interrupted |= other.interrupted;
+        add(&mut self.verdicts, other.verdicts);
+        self.coverage.merge(&other.coverage);
+        self.refused_calls = refused_calls(&self.coverage);
+        for (name, theirs) in other.distributions {
+            let ours = self.distributions.entry(name).or_default();
+            let mut runs = std::mem::take(&mut ours.runs);
+            add(&mut runs, theirs.runs);
+            *ours = Distribution::of(runs);
+        }
+        self.unreached = unreached(&self.coverage).map(str::to_owned).collect();
+        // What one part has reached is reached.
+        self.assertions_unreached.retain(|gap| other.assertions_unreached.contains(gap));
+        self.assertion_limits.extend(other.assertion_limits);
+        add(&mut self.premise, other.premise);
+        self.records += other.records;
+        self.steps += other.steps;
+        self.virtual_ns = self.virtual_ns.saturating_add(other.virtual_ns);
+        self.failures.extend(other.failures);
+        self.failures.sort_by_key(|failed| failed.seed);
+        match (&mut self.corpus, other.corpus) {
+            (Some(ours), Some(theirs)) => ours.merge(theirs),
+            (ours, theirs) => *ours = ours.take().or(theirs),
+        }
+        Ok(())
+    }
+
+    /// The result as JSON. It repeats `corpus.fixed` under the deprecated key `mended`.
+    pub(crate) fn to_json(&self) -> serde_json::Value {
+        let mut value = serde_json::to_value(self).expect("an outcome is plain data");
+        if self.corpus.is_some() {
+            value["corpus"]["mended"] = value["corpus"]["fixed"].clone();
+        }
+        value
+    }
+
+    /// The number of seeds that belong to its shard.
+    pub(crate) fn share(&self) -> u64 {
+        self.shard.unwrap_or(Shard::WHOLE).share(self.seeds.parse().map_or(0, |seeds: Seeds| seeds.count()))
+    }
+
+    /// Whether it has all seeds of its shard.
+    pub(crate) fn is_finished(&self) -> bool {
+        self.runs == self.share()
+    }
+
+    /// Runs with that verdict.
+    pub fn count(&self, category: Category) -> u64 {
+        self.verdicts.get(&category).copied().unwrap_or(0)
+    }
+
+    /// Number of failed runs.
+    pub fn failed(&self) -> u64 {
+        self.verdicts.iter().filter(|(category, _)| category.is_failure()).map(|(_, n)| n).sum()
+    }
+
+    /// Runs that were not a pass, by kind: the gravest verdicts first, then the most frequent kinds.
+    pub(crate) fn kinds(&self) -> Vec<Vec<&Failed>> {
+        let mut kinds: BTreeMap<_, Vec<&Failed>> = BTreeMap::new();
+        for failed in &self.failures {
+            kinds.entry((failed.verdict, &failed.fingerprint)).or_default().push(failed);
+        }
+        let mut kinds: Vec<_> = kinds.into_values().collect();
+        kinds.sort_by_key(|runs| (runs[0].verdict.rank(), std::cmp::Reverse(runs.len()), runs[0].seed));
+        kinds
+    }
+
+    /// The exit status, and the verdict in one line.
+    pub fn status(&self, idle_allowed_per_million: u32) -> (Status, String) {
+        let (mut reasons, gaps) = (self.failure_counts(), self.gaps(idle_allowed_per_million));
+        let status = match (reasons.is_empty(), gaps.is_empty()) {
+            (false, _) => Status::Failed,
+            (true, false) => Status::NotAPass,
+            (true, true) => Status::Clean,
+        };
+        reasons.extend(gaps);
+        if status == Status::Clean {
+            let idle = match self.count(Category::Idle) {
+                0 => String::new(),
+                idle => format!(", {} of them idle", grouped(idle)),
+            };
+            reasons.push(format!("no failure in {}{idle}", counted(self.runs, "run")));
+        }
+        if !self.refused_calls.is_empty() {
+            reasons.push(format!("{} refused", counted(self.refused_calls.values().sum(), "system call")));
+        }
+        (status, reasons.join("; "))
+    }
+
+    fn failure_counts(&self) -> Vec<String> {
+        let mut counts = Vec::new();
+        if self.failed() > 0 {
+            let kinds = self.kinds().iter().filter(|runs| runs[0].verdict.is_failure()).count();
+            let (failed, runs) = (grouped(self.failed()), counted(self.runs, "run"));
+            counts.push(format!("{failed} of {runs} failed: {}", counted(kinds as u64, "kind")));
+        }
+        if let Some(corpus) = self.corpus.as_ref().filter(|corpus| corpus.failed() > 0) {
+            let timelines = counted(corpus.files, "corpus timeline");
+            counts.push(format!("{} of {timelines} failed", corpus.failed()));
+        }
+        counts
+    }
+
+    /// What keeps a campaign without failures from being a pass.
+    fn gaps(&self, idle_allowed_per_million: u32) -> Vec<String> {
+        let mut gaps = Vec::new();
+        let (undecided, idle) = (self.count(Category::Undecided), self.count(Category::Idle));
+        let runs = counted(self.runs, "run");
+        if undecided > 0 {
+            gaps.push(format!("{} of {runs} undecided", grouped(undecided)));
+        }
+        if u128::from(idle) * 1_000_000 > u128::from(self.runs) * u128::from(idle_allowed_per_million) {
+            let (idle, allowed) = (grouped(idle), grouped(idle_allowed_per_million.into()));
+            gaps.push(format!("{idle} of {runs} idle, more than {allowed} per million"));
+        }
+        if self.interrupted {
+            let share = self.share();
+            gaps.push(format!("interrupted: {} of {} run", grouped(self.runs), counted(share, "seed")));
+        } else if self.runs == 0 {
+            gaps.push("no seeds run".to_owned());
+        }
+        if let Some(corpus) = &self.corpus {
+            let undecided = corpus.failures.len() - corpus.failed();
+            if undecided > 0 {
+                let timelines = counted(corpus.files, "corpus timeline");
+                gaps.push(format!("{undecided} of {timelines} idle or undecided"));
+            }
+            if !corpus.unreadable.is_empty() {
+                let files = counted(corpus.unreadable.len() as u64, "corpus file");
+                gaps.push(format!("{files} skipped: not a valid timeline"));
+            }
+        }
+        gaps
+    }
+}
+
+pub(crate) fn refused_calls(coverage: &Coverage) -> BTreeMap<String, u64> {
+    coverage.refused_calls().map(|(name, count)| (name.to_owned(), count)).collect()
+}
+
+/// An invalid digest in a file.
+#[derive(Debug, thiserror::Error)]
+#[error("invalid digest `{0}`")]
+pub struct NotADigest(String);
+
+pub(crate) fn digest(text: &str) -> Result<u64, NotADigest> {
+    u64::from_str_radix(text, 16).map_err(|_| NotADigest(text.to_owned()))
+}
+
+fn add<K: Ord>(sums: &mut BTreeMap<K, u64>, more: BTreeMap<K, u64>) {
+    for (key, n) in more {
+        *sums.entry(key).or_default() += n;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn outcome(verdicts: &[(Category, u64)]) -> Outcome {
+        let runs = verdicts.iter().map(|(_, n)| n).sum();
+        let summary = Summary { runs, verdicts: verdicts.iter().copied().collect(), ..Summary::default() };
+        let (seeds, simulation) = ("9".parse().expect("seeds"), sim_io::Simulation::new("any"));
+        Outcome::of(&seeds, None, &[], simulation.core(), &summary, BTreeMap::new(), Duration::ZERO, None)
+    }
+
+    #[test]
+    fn only_passes_and_a_few_idle_runs_are_clean() {
+        use Category::{Idle, Invariant, Nondeterministic, Pass, Undecided};
+        let of = |verdicts: &[(Category, u64)]| outcome(verdicts).status(10_000).0;
+        assert_eq!(of(&[(Pass, 100)]), Status::Clean);
+        assert_eq!(of(&[(Pass, 99), (Idle, 1)]), Status::Clean);
+        assert_eq!(of(&[(Pass, 98), (Idle, 2)]), Status::NotAPass);
+        assert_eq!(of(&[(Pass, 999), (Undecided, 1)]), Status::NotAPass);
+        assert_eq!(of(&[(Pass, 999), (Undecided, 1), (Invariant, 1)]), Status::Failed);
+        assert_eq!(of(&[(Pass, 999), (Nondeterministic, 1)]), Status::Failed);
+        assert_eq!(of(&[]), Status::NotAPass);
+        let interrupted = Outcome { interrupted: true, ..outcome(&[(Pass, 5)]) };
+        let reason = "interrupted: 5 of 9 seeds run".to_owned();
+        assert_eq!(interrupted.status(10_000), (Status::NotAPass, reason));
+        let out_of_time = Outcome { stopped: Some(Stopped::Time), ..outcome(&[(Pass, 5)]) };
+        assert_eq!(out_of_time.status(10_000), (Status::Clean, "no failure in 5 runs".to_owned()));
+        let idle = outcome(&[(Pass, 1_999), (Idle, 1)]).status(10_000);
+        assert_eq!(idle, (Status::Clean, "no failure in 2,000 runs, 1 of them idle".to_owned()));
+    }
+
+    #[test]
+    fn medians_come_from_histograms() {
+        let of = |values: &[u64]| {
+            let mut runs = BTreeMap::new();
+            values.iter().for_each(|value| *runs.entry(*value).or_default() += 1);
+            let Distribution { fewest, median, .. } = Distribution::of(runs);
+            (fewest, median)
+        };
+        assert_eq!(of(&[9, 1, 5]), (1, 5));
+        assert_eq!(of(&[4, 4, 7, 7]), (4, 7));
+        assert_eq!(of(&[3, 3, 3, 8]), (3, 3));
+        assert_eq!(of(&[]), (0, 0));
+    }
+
+    #[test]
+    fn an_outcome_survives_its_file() {
+        let before = outcome(&[(Category::Pass, 3)]);
+        let text = serde_json::to_string(&before).expect("plain data");
+        assert_eq!(serde_json::from_str::<Outcome>(&text).expect("what was written"), before);
+    }
+}

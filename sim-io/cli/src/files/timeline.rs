@@ -1,0 +1,349 @@
+//! Timeline files: a timeline and its expected result.
+//!
+//!   { format, simulator, program, inputs, target, arguments, expected { verdict, property, fingerprint, digests, milestones }, seed, config,
+//!     plan, custom_faults, overrides }
+//!
+//! A file contains everything that the run depends on, so it needs no options. `expected` is missing in files that
+//! were not run yet, such as the output of `replay SEED --plan`.
+//!
+//! Invariant: a file that was read can be run. Unknown, contradictory or absurd values are refused with a one-line
+//! error. Not here: comparison with the expected result (`report/comparison.rs`).
+
+use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+
+use serde::{Deserialize, Serialize};
+use sim_io::nemesis::{Plan, PlannedCustomFault};
+use sim_io::simulation::{
+    AnyParameters, Core, CoreTimeline, Parameters, SimulationConfig, SimulationTimeline,
+};
+use sim_runner::scenario::Timeline;
+use sim_runtime::condition::Override;
+use sim_runtime::verdict::{Category, Failure, RunReport};
+
+use super::input::read_text;
+use super::inputs::Inputs;
+use super::kind::{TIMELINE, other_kind};
+use super::milestones::{Milestones, survey};
+use crate::status::{TIMELINE_FORMAT, Unreadable};
+
+/// The version of the simulator. Increase the last number with every change that makes a stored timeline run differently.
+const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+5");
+
+/// The version of this program, a checksum of its executable: two processes that have it run every timeline alike.
+#[expect(clippy::disallowed_methods, reason = "the executable is a real file")]
+pub fn program_version() -> &'static str {
+    static VERSION: OnceLock<String> = OnceLock::new();
+    VERSION.get_or_init(|| {
+        let executable = std::env::current_exe().and_then(std::fs::read);
+        executable.map_or_else(|_| "unknown".to_owned(), |bytes| format!("{:08x}", crc32fast::hash(&bytes)))
+    })
+}
+
+/// The contents of a file.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct TimelineFile<P> {
+    /// The version of this format.
+    format: u32,
+    /// The version of the simulator that ran it. Releases 97254d4 and 0502f30 did not write one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    simulator: Option<String>,
+    /// Settings of an earlier format that have no effect any more, with their values.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) unsupported: BTreeMap<String, serde_json::Value>,
+    /// The name of the simulation.
+    #[serde(default)]
+    pub simulation: String,
+    /// The version of the program that ran it.
+    pub program: String,
+    /// The checksums of the other files that the run depended on.
+    #[serde(default, skip_serializing_if = "Inputs::is_empty")]
+    pub(crate) inputs: Inputs,
+    /// The platform that it ran on, as [`sim_runner::target`] names it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub target: Option<String>,
+    /// The flags of the program.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub arguments: Vec<String>,
+    /// The result of the run.
+    pub expected: Option<Expected>,
+    seed: u64,
+    config: SimulationConfig<P>,
+    plan: Plan,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    custom_faults: Vec<PlannedCustomFault>,
+    overrides: Vec<Override>,
+}
+
+/// A file as the commands hold it, for any program.
+pub(crate) type CoreFile = TimelineFile<AnyParameters>;
+
+/// The result of a run.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Expected {
+    /// The verdict.
+    pub verdict: Category,
+    /// The property that objected first; empty for a pass.
+    pub property: String,
+    /// What happened, in a sentence.
+    pub evidence: String,
+    /// What failures of one kind share.
+    #[serde(with = "hex")]
+    pub fingerprint: u64,
+    /// The digest of every record.
+    #[serde(with = "hex")]
+    pub behaviour: u64,
+    /// The digest of every draw.
+    #[serde(with = "hex")]
+    pub draws: u64,
+    /// Digests of the behaviour up to some moments.
+    pub milestones: Milestones,
+}
+
+impl Expected {
+    fn of(report: &RunReport, milestones: Milestones) -> Self {
+        let first = report.findings.first();
+        Self {
+            verdict: report.findings.category(),
+            property: first.map(|failure| failure.property.clone()).unwrap_or_default(),
+            evidence: first.map(|failure| failure.evidence.clone()).unwrap_or_default(),
+            fingerprint: first.map_or(0, Failure::fingerprint),
+            behaviour: report.behaviour,
+            draws: report.draws,
+            milestones,
+        }
+    }
+}
+
+impl<P> TimelineFile<P> {
+    /// Whether another version of the simulator has written it. Then a failure can be gone although the program is not fixed.
+    pub(crate) fn simulator_changed(&self) -> bool {
+        self.simulator.as_deref() != Some(SIMULATOR)
+    }
+}
+
+impl<P: Parameters> TimelineFile<P> {
+    /// A timeline without a result, of the simulation with this name and these flags.
+    pub(crate) fn of(simulation: &str, arguments: &[String], mut timeline: SimulationTimeline<P>) -> Self {
+        let custom_faults = PlannedCustomFault::take_from(&mut timeline);
+        let Timeline { seed, config, plan, overrides } = timeline;
+        Self {
+            format: TIMELINE_FORMAT,
+            simulator: Some(SIMULATOR.to_owned()),
+            unsupported: BTreeMap::new(),
+            simulation: simulation.to_owned(),
+            program: program_version().to_owned(),
+            inputs: Inputs::default(),
+            target: Some(sim_runner::target()),
+            arguments: arguments.to_vec(),
+            expected: None,
+            seed,
+            config,
+            plan,
+            custom_faults,
+            overrides,
+        }
+    }
+
+    /// The same with the result of a run by this version of the simulator.
+    pub(crate) fn with_report(self, report: &RunReport, milestones: Milestones) -> Self {
+        Self {
+            expected: Some(Expected::of(report, milestones)),
+            simulator: Some(SIMULATOR.to_owned()),
+            ..self
+        }
+    }
+
+    /// The same file with another type of parameters.
+    pub(crate) fn with_config<Q>(self, config: SimulationConfig<Q>) -> TimelineFile<Q> {
+        TimelineFile {
+            format: self.format,
+            simulator: self.simulator,
+            unsupported: self.unsupported,
+            simulation: self.simulation,
+            program: self.program,
+            inputs: self.inputs,
+            target: self.target,
+            arguments: self.arguments,
+            expected: self.expected,
+            seed: self.seed,
+            config,
+            plan: self.plan,
+            custom_faults: self.custom_faults,
+            overrides: self.overrides,
+        }
+    }
+
+    /// Whether it failed when it was written.
+    pub fn is_failure(&self) -> bool {
+        self.expected.as_ref().is_some_and(|expected| expected.verdict.is_failure())
+    }
+
+    /// The timeline.
+    pub fn timeline(&self) -> SimulationTimeline<P> {
+        let Self { seed, config, plan, custom_faults, overrides, .. } = self.clone();
+        let mut timeline = Timeline { seed, config, plan, overrides };
+        custom_faults.into_iter().for_each(|fault| fault.add_to(&mut timeline));
+        timeline
+    }
+
+    /// The text of the file.
+    pub fn to_text(&self) -> String {
+        serde_json::to_string_pretty(self).expect("a timeline is plain data") + "\n"
+    }
+
+    /// From the text of a file. Its timeline is not checked.
+    ///
+    /// # Errors
+    /// See [`Unreadable`].
+    pub fn parse(text: &str) -> Result<Self, Unreadable> {
+        /// What any format has.
+        #[derive(Deserialize)]
+        struct Any {
+            format: u32,
+        }
+        let Any { format } = serde_json::from_str(text)
+            .map_err(|error| other_kind(text, TIMELINE).map_or(Unreadable::Json(error), Unreadable::Kind))?;
+        if format != TIMELINE_FORMAT {
+            return Err(Unreadable::Format(format));
+        }
+        Ok(serde_json::from_str(text)?)
+    }
+}
+
+impl CoreFile {
+    /// The same with the parameters in the type that `simulation` has for them.
+    pub(crate) fn decoded(self, simulation: &Core) -> Result<Self, Unreadable> {
+        let mut timeline = self.timeline();
+        simulation.decode(&mut timeline)?;
+        Ok(Self { config: timeline.config, ..self })
+    }
+
+    /// Runs the timeline, and adds the result.
+    pub(crate) fn surveyed(self, simulation: &Core) -> Self {
+        let (report, milestones) = survey(simulation, &self.timeline());
+        self.with_report(&report, milestones)
+    }
+
+    /// The same for a run with this failure, where running it again is safe: a run that hangs would block this thread, and
+    /// one that panicked outside its world may do so again.
+    pub(crate) fn surveyed_if_safe(self, simulation: &Core, failure: &Failure) -> Self {
+        if failure.category == Category::Hung {
+            return self;
+        }
+        catch_unwind(AssertUnwindSafe(|| self.clone().surveyed(simulation))).unwrap_or(self)
+    }
+}
+
+/// What a simulation was built from. It is taken before the first run, since files may change while a command runs.
+#[derive(Clone, Debug)]
+pub(crate) struct Origin {
+    /// The flags of the program.
+    pub(crate) arguments: Vec<String>,
+    pub(crate) inputs: Inputs,
+}
+
+impl Origin {
+    /// The file for a timeline of `simulation`, without a result.
+    pub(crate) fn file(&self, simulation: &Core, timeline: CoreTimeline) -> CoreFile {
+        CoreFile { inputs: self.inputs.clone(), ..CoreFile::of(simulation.name(), &self.arguments, timeline) }
+    }
+}
+
+/// Chooses the file for a result whose name the user has not given: `path`, or else `NAME-2.json`, `NAME-3.json` and so on. An
+/// existing file is chosen only if this version of the simulator has written it, and `may_replace` agrees.
+pub(crate) fn free_path(simulation: &Core, path: &Path, may_replace: &dyn Fn(&CoreFile) -> bool) -> PathBuf {
+    let is_free = |path: &PathBuf| match read_text(path) {
+        Ok(text) => CoreFile::parse(&text)
+            .and_then(|old| old.decoded(simulation))
+            .is_ok_and(|old| !old.simulator_changed() && may_replace(&old)),
+        Err(_) => !path.is_file(),
+    };
+    let name = path.file_stem().unwrap_or_default().to_string_lossy();
+    let numbered = (2_u64..).map(|number| path.with_file_name(format!("{name}-{number}.json")));
+    std::iter::once(path.to_owned()).chain(numbered).find(is_free).expect("there are more numbers than files")
+}
+
+/// The flags of the program in a timeline file; none if it cannot be read.
+pub(crate) fn arguments_of(file: &Path) -> Vec<String> {
+    #[derive(Deserialize)]
+    struct Any {
+        #[serde(default)]
+        arguments: Vec<String>,
+    }
+    let text = read_text(file).unwrap_or_default();
+    serde_json::from_str(&text).map(|Any { arguments }| arguments).unwrap_or_default()
+}
+
+/// Digests as text: JSON numbers of 64 bits do not survive every tool.
+mod hex {
+    use serde::{Deserialize, Deserializer, Serializer, de::Error};
+
+    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks for it")]
+    pub(super) fn serialize<S: Serializer>(digest: &u64, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_str(&format_args!("{digest:016x}"))
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
+        let text = String::deserialize(from)?;
+        u64::from_str_radix(&text, 16).map_err(|_| D::Error::custom(format!("invalid digest `{text}`")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use serde_json::{Value, json};
+    use sim_io::Simulation;
+    use sim_runner::scenario::Scenario;
+
+    use super::*;
+
+    fn simulation() -> Simulation {
+        let node = |_| async { sim_runtime::time::sleep(Duration::from_millis(5)).await };
+        Simulation::new("any").processes(1, node).workloads(1, node).duration(Duration::from_millis(100))
+    }
+
+    fn saved(seed: u64) -> TimelineFile<()> {
+        let simulation = simulation();
+        TimelineFile::new(&simulation, &["--lying".to_owned()], simulation.timeline(seed))
+            .with_outcome(&simulation)
+    }
+
+    #[test]
+    fn a_file_holds_the_whole_timeline_and_its_result() {
+        let (file, simulation) = (saved(3), simulation());
+        let read = TimelineFile::parse(&file.to_text()).expect("it was written so");
+        assert_eq!((read.timeline(), &read), (simulation.timeline(3), &file));
+        let (expected, report) = (read.expected.expect("it was run"), simulation.run_seed(3));
+        assert_eq!((expected.behaviour, expected.draws), (report.behaviour, report.draws));
+    }
+
+    #[test]
+    fn what_cannot_be_read_is_refused_with_the_reason() {
+        let text = |edit: fn(&mut Value)| {
+            let mut value = serde_json::to_value(saved(1)).expect("plain data");
+            edit(&mut value);
+            value.to_string()
+        };
+        let parse = |text: &str| TimelineFile::<()>::parse(text);
+        let refused = |edit: fn(&mut Value)| parse(&text(edit)).expect_err("refused").to_string();
+        assert!(refused(|v| v["format"] = json!(3)).contains("format 3"));
+        assert!(refused(|v| v["format"] = json!("new")).contains("invalid type"));
+        assert!(refused(|v| *v = json!({})).contains("missing field `format`"));
+        assert!(refused(|v| v["surprise"] = json!(1)).contains("surprise"));
+        assert!(refused(|v| v["config"]["surprise"] = json!(1)).contains("surprise"));
+        assert!(refused(|v| v["expected"]["surprise"] = json!(1)).contains("surprise"));
+        assert!(refused(|v| v["expected"]["behaviour"] = json!("xyz")).contains("digest"));
+        assert!(refused(|v| v["config"]["processes"] = json!(-1)).contains("invalid value"));
+        let whole = text(|_| {});
+        for cut in [0, 1, 20, whole.len() / 2, whole.len() - 1] {
+            assert!(matches!(parse(&whole[..cut]), Err(Unreadable::Json(_))), "{cut}");
+        }
+    }
+}

@@ -1,0 +1,147 @@
+//! Compares a run with the outcome that its timeline file records.
+//!
+//! | recorded | run | message | status |
+//! |---|---|---|---|
+//! | a failure | the same (fingerprint) | none, or a note that behaviour or draws differ | 1 |
+//! | a failure | another | the failure differs | 1 |
+//! | a failure | none | the failure no longer occurs, whether the simulator has changed, the first difference | 3 |
+//! | no failure | the same verdict | none, or a note | that of the run |
+//! | no failure | another verdict | the verdict differs | that of the run |
+//! | nothing | any | none | that of the run |
+//!
+//! Inputs that have changed are named, and a file from another platform is said to be one, whatever its run does here.
+
+use sim_io::simulation::Core;
+use sim_runtime::verdict::{Failure, RunReport};
+
+use crate::files::milestones::{Milestones, survey};
+use crate::files::timeline::{CoreFile, Expected, Origin, program_version};
+use crate::out::escaped;
+use crate::status::Status;
+
+/// Explains a stored failure that does not occur with this version of the simulator.
+pub(crate) const SIMULATOR_CHANGED: &str = "the simulator has changed since the file was written, so the defect may still exist: search for it with `campaign`";
+
+/// The messages, and the exit status where the run alone does not determine it.
+pub(crate) struct Comparison {
+    pub(crate) lines: Vec<String>,
+    pub(crate) status: Option<Status>,
+}
+
+impl Comparison {
+    /// Of the run of `saved` with the report `report`.
+    pub(crate) fn new(simulation: &Core, saved: &CoreFile, origin: &Origin, report: &RunReport) -> Self {
+        let Self { mut lines, status } = Self::unescaped(simulation, saved, origin, report);
+        lines.extend(changed_inputs(saved, origin).iter().map(|change| format!("note: {change}")));
+        lines.extend(other_target(saved));
+        Self { lines: lines.iter().map(|line| escaped(line)).collect(), status }
+    }
+
+    /// With the strings of the file as they are.
+    fn unescaped(simulation: &Core, saved: &CoreFile, origin: &Origin, report: &RunReport) -> Self {
+        let Some(expected) = &saved.expected else {
+            return Self { lines: Vec::new(), status: None };
+        };
+        let first = report.findings.first().filter(|failure| failure.category.is_failure());
+        let was = format!("{}: {}", expected.verdict, expected.property);
+        match first {
+            _ if !expected.verdict.is_failure() => {
+                let mut lines = notes(saved, origin, expected, report);
+                let is = report.findings.category();
+                if is != expected.verdict {
+                    let property = first.map(|now| format!(": {}", now.property)).unwrap_or_default();
+                    lines.insert(
+                        0,
+                        format!(
+                            "the file records the verdict {}, but this run has {is}{property}",
+                            expected.verdict
+                        ),
+                    );
+                }
+                Self { lines, status: None }
+            }
+            Some(now)
+                if now.fingerprint() == expected.fingerprint
+                    && format!("{}: {}", now.category, now.property) == was =>
+            {
+                Self { lines: notes(saved, origin, expected, report), status: Some(Status::Failed) }
+            }
+            Some(now) => {
+                let mut lines = vec![another(&was, now, expected)];
+                lines.extend(notes(saved, origin, expected, report));
+                Self { lines, status: Some(Status::Failed) }
+            }
+            None => {
+                let verdict = report.findings.category();
+                let mut lines = vec![format!(
+                    "the failure no longer occurs: the file records {was}, but this run has {verdict}"
+                )];
+                lines.extend(saved.simulator_changed().then(|| SIMULATOR_CHANGED.to_owned()));
+                lines.extend(difference(simulation, saved, origin, expected));
+                Self { lines, status: Some(Status::NotAPass) }
+            }
+        }
+    }
+}
+
+/// The order of a hash map is the same on platforms of one kind only.
+fn other_target(saved: &CoreFile) -> Option<String> {
+    let (recorded, here) = (saved.target.as_ref()?, sim_runner::target());
+    (*recorded != here)
+        .then(|| format!("note: recorded on {recorded}; this is {here}: the order of a HashMap can differ"))
+}
+
+fn another(was: &str, now: &Failure, expected: &Expected) -> String {
+    let is = format!("{}: {}", now.category, now.property);
+    if is == was {
+        format!("another failure of the same property: the file records {was}: {}", expected.evidence)
+    } else {
+        format!("another failure: the file records {was}")
+    }
+}
+
+/// What differs where the failure is the same.
+fn notes(saved: &CoreFile, origin: &Origin, expected: &Expected, report: &RunReport) -> Vec<String> {
+    if report.behaviour != expected.behaviour {
+        vec![format!("note: the run differs from the recorded one{}", by_program(saved, origin))]
+    } else if report.draws != expected.draws {
+        vec!["note: same behaviour, but other random draws".to_owned()]
+    } else {
+        Vec::new()
+    }
+}
+
+/// The inputs that are not as the file records them. A file without checksums says nothing about them.
+pub(crate) fn changed_inputs(saved: &CoreFile, origin: &Origin) -> Vec<String> {
+    if saved.inputs.is_empty() { Vec::new() } else { origin.inputs.changes_since(&saved.inputs) }
+}
+
+fn by_program(saved: &CoreFile, origin: &Origin) -> String {
+    let here = program_version();
+    if saved.program == here && saved.inputs.is_empty() && !origin.inputs.is_empty() {
+        ", whose inputs the file does not record".to_owned()
+    } else if saved.program == here && saved.inputs != origin.inputs {
+        ", which had other inputs".to_owned()
+    } else if saved.program == here {
+        ", although the program is the same: the file was edited, or the run depends on something outside the timeline"
+            .to_owned()
+    } else {
+        format!(", which another build of the program has written ({}; this is {here})", saved.program)
+    }
+}
+
+/// The first difference between the run and the recorded one.
+fn difference(simulation: &Core, saved: &CoreFile, origin: &Origin, expected: &Expected) -> Vec<String> {
+    let why = format!("the run differs from the recorded one{}", by_program(saved, origin));
+    if expected.milestones == Milestones::default() {
+        return vec![why];
+    }
+    let (_, milestones) = survey(simulation, &saved.timeline());
+    let place = match expected.milestones.first_difference(&milestones) {
+        Some((from_ms, to_ms)) => {
+            format!("the first difference is between {from_ms} and {to_ms} ms of virtual time")
+        }
+        None => "there is no difference up to the last milestone".to_owned(),
+    };
+    vec![why, place]
+}

@@ -1,0 +1,15 @@
+//! What the commands print of a run or a campaign.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `run` | the verdict and the story of one run |
+//! | `comparison` | how a run differs from the result in its timeline file |
+//! | `table` | all counters of a campaign |
+//! | `summary` | its failures and totals |
+//! | `pull_request` | the same as Markdown |
+
+pub(crate) mod run;
+pub(crate) mod comparison;
+pub(crate) mod table;
+pub(crate) mod summary;
+pub(crate) mod pull_request;

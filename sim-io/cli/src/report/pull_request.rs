@@ -1,0 +1,48 @@
+//! The result of a campaign in a pull request's words, as Markdown.
+
+use std::fmt::Write;
+
+use sim_io::simulation::Core;
+use sim_io::story::{Limit, Style};
+use sim_runner::Scenario;
+use sim_runner::summary::FailureSummary;
+use sim_runtime::verdict::Category;
+
+use crate::files::outcome::{Failed, Outcome};
+use crate::out::escaped;
+
+/// At most this many kinds of failures are explained.
+const KINDS: usize = 5;
+
+/// The verdict, and the first failure of each kind with what happened in it.
+pub(crate) fn summary(simulation: &Core, outcome: &Outcome, verdict: &str) -> String {
+    let mut text = format!("### {}: {verdict}\n\n", simulation.name());
+    if let Some(warning) = outcome.coverage.refused_calls_warning() {
+        text += &format!("    {}\n\n", escaped(&warning));
+    }
+    let mut add = |failure: FailureSummary| write!(text, "{failure}").expect("a string takes it");
+    let program = simulation.name().to_owned();
+    for failed in outcome.corpus.iter().flat_map(|corpus| &corpus.failures) {
+        add(FailureSummary {
+            program: program.clone(),
+            run: format!("the past failure {}", failed.file.display()),
+            what: format!("{}: {}: {}", failed.verdict, failed.property, failed.evidence),
+            reproduce: failed.reproduce.clone(),
+            story: Vec::new(),
+        });
+    }
+    for runs in outcome.kinds().iter().take(KINDS) {
+        let Failed { seed, verdict, property, evidence, reproduce, .. } = runs[0];
+        // A run that hangs would hang again.
+        let told = (*verdict != Category::Hung).then(|| simulation.tell(&simulation.timeline(*seed)).1);
+        let lines = |story: sim_io::story::Story| story.lines(Limit::default(), Style::default());
+        add(FailureSummary {
+            program: program.clone(),
+            run: format!("seed {seed}"),
+            what: format!("{verdict}: {property}: {evidence}"),
+            reproduce: reproduce.clone(),
+            story: told.map(lines).unwrap_or_default(),
+        });
+    }
+    text
+}

@@ -1,0 +1,66 @@
+//! The result of one run, as text and as JSON.
+
+use serde_json::{Value, json};
+use sim_io::story::{Limit, Story};
+use sim_runtime::verdict::{Failure, RunReport};
+use sim_runtime::words::counted;
+
+use crate::files::outcome::refused_calls;
+use crate::out::{Out, escaped, escaped_lines};
+use crate::say;
+use crate::seed_or_file::SeedOrFile;
+
+/// Prints the verdict, the failures and the digests.
+pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
+    say!(out, "{}: {}", escaped(&what.to_string()), report.findings.category());
+    for failure in &report.findings.failures {
+        let at_ms = failure.time_ns / 1_000_000;
+        let evidence = escaped_lines(&failure.evidence);
+        say!(out, "  {} at {at_ms} ms, record {}: {evidence}", failure.property, failure.record);
+    }
+    for (property, count) in &report.findings.premise {
+        let evidence = report.findings.premise_evidence.get(property).map_or("", String::as_str);
+        let times = counted(*count, "time");
+        say!(out, "  protocol rule broken {times} (not a failure by itself): {property}: {evidence}");
+    }
+    let RunReport { behaviour, draws, .. } = report;
+    say!(out, "  digest {:016x} (behaviour {behaviour:016x}, draws {draws:016x})", report.digest());
+    let (records, steps) = (counted(report.records, "record"), counted(report.steps, "step"));
+    say!(out, "  {} ms of virtual time, {records}, {steps}", report.virtual_ns / 1_000_000);
+    if let Some(warning) = report.coverage.refused_calls_warning() {
+        say!(out, "  {}", escaped(&warning));
+    }
+}
+
+pub(crate) fn to_json(seed: u64, report: &RunReport) -> Value {
+    let failure = |failure: &Failure| {
+        json!({
+            "verdict": failure.category.name(),
+            "property": failure.property,
+            "fingerprint": format!("{:016x}", failure.fingerprint()),
+            "evidence": failure.evidence,
+            "at_ms": failure.time_ns / 1_000_000,
+            "record": failure.record,
+        })
+    };
+    json!({
+        "seed": seed,
+        "verdict": report.findings.category().name(),
+        "property": report.findings.first().map(|first| &first.property),
+        "digest": format!("{:016x}", report.digest()),
+        "behaviour_digest": format!("{:016x}", report.behaviour),
+        "draw_digest": format!("{:016x}", report.draws),
+        "virtual_ms": report.virtual_ns / 1_000_000,
+        "events": report.records,
+        "failures": report.findings.failures.iter().map(failure).collect::<Vec<_>>(),
+        "coverage": report.coverage,
+        "refused_calls": refused_calls(&report.coverage),
+    })
+}
+
+/// Prints the events of a run in about as many lines as fit a screen.
+pub(crate) fn tell_briefly(story: &Story, out: &mut Out) {
+    for line in story.lines(Limit::default(), out.style()) {
+        out.verbatim(line);
+    }
+}

@@ -1,0 +1,171 @@
+//! The report of a campaign: the first failure of each kind, a few totals, and the verdict as the last line.
+//!
+//! Not here: all counters (`table.rs`), and the verdict itself (`files/outcome.rs`).
+
+use std::time::Duration;
+
+use sim_io::FaultKind;
+use sim_io::checks::OPERATIONS_OK;
+use sim_runtime::counter::{self, Counter};
+use sim_runtime::device::Coverage;
+
+use super::table;
+use crate::files::corpus::FailedFile;
+use crate::files::outcome::{Failed, Outcome, Stopped};
+use crate::numbers::{counted, grouped, per_second};
+use crate::out::{Out, escaped, escaped_lines};
+use crate::say;
+use crate::seeds::Seeds;
+use crate::shard::Shard;
+
+/// A campaign prints the counters whose names begin with this, without it, unless they are 0. They are for events that a user should
+/// know of, and that are no failure.
+pub const NOTE_COUNTER: &str = counter::NOTE;
+
+/// At most this many kinds of failures are printed.
+const KINDS: usize = 10;
+
+/// Prints the first run of each kind that was not a pass.
+pub(crate) fn print_failures(outcome: &Outcome, out: &mut Out) {
+    for failed in outcome.corpus.iter().flat_map(|corpus| &corpus.failures) {
+        let FailedFile { file, verdict, property, evidence, reproduce } = failed;
+        let (file, evidence) = (escaped(&file.display().to_string()), escaped_lines(evidence));
+        say!(out, "{file}: {verdict}: {property}: {evidence}");
+        say!(out, "  reproduce: {reproduce}");
+    }
+    let kinds = outcome.kinds();
+    for runs in kinds.iter().take(KINDS) {
+        let Failed { seed, verdict, property, evidence, reproduce, .. } = runs[0];
+        let more = match runs.len() as u64 - 1 {
+            0 => String::new(),
+            more => format!(" (and {} more)", grouped(more)),
+        };
+        say!(out, "seed {seed}{more}: {verdict}: {property}: {}", escaped_lines(evidence));
+        say!(out, "  reproduce: {reproduce}");
+    }
+    let more_kinds = match kinds.len().saturating_sub(KINDS) as u64 {
+        0 => String::new(),
+        more => format!(", among them {}", counted(more, "more kind")),
+    };
+    let more = outcome.failures.len() - kinds.len().min(KINDS);
+    if more > 0 {
+        say!(out, "{} did not pass{more_kinds}; `--json FILE` lists all", counted(more as u64, "more run"));
+    }
+    if !kinds.is_empty() {
+        say!(out);
+    }
+}
+
+/// Prints totals of the campaign. With `has_table`, the table above lists what was not covered.
+pub(crate) fn print(outcome: &Outcome, elapsed: Duration, jobs: usize, has_table: bool, out: &mut Out) {
+    let rate = match per_second(outcome.runs, elapsed) {
+        0 | 1 => format!("{} per hour", counted(per_second(outcome.runs * 3_600, elapsed), "seed")),
+        rate => format!("{} per second", counted(rate, "seed")),
+    };
+    say!(
+        out,
+        "{} in {:.1} s on {}: {rate}, {} s of virtual time",
+        counted(outcome.runs, "run"),
+        elapsed.as_secs_f64(),
+        counted(jobs as u64, "thread"),
+        grouped(outcome.virtual_ns / 1_000_000_000)
+    );
+    print_faults(&outcome.coverage, out);
+    let operations = outcome.coverage.get(OPERATIONS_OK);
+    if let Some(completed) = outcome.distributions.get(OPERATIONS_OK)
+        && operations > 0
+    {
+        let (fewest, median) = (grouped(completed.fewest), grouped(completed.median));
+        let operations = counted(operations, "operation");
+        say!(out, "{operations} completed; per run: minimum {fewest}, median {median}");
+    }
+    for (counter, count) in outcome.coverage.counters() {
+        if matches!(counter, Counter::Note(_)) && count > 0 {
+            say!(out, "{} {}", escaped(&counter.shown()), counted(count, "time"));
+        }
+    }
+    if !outcome.premise.is_empty() {
+        let rules: Vec<_> = outcome
+            .premise
+            .iter()
+            .map(|(rule, runs)| format!("{rule} ({})", counted(*runs, "run")))
+            .collect();
+        say!(out, "protocol rules broken, which is not a failure by itself: {}", rules.join(", "));
+    }
+    if !has_table {
+        print_not_covered(outcome, out);
+    }
+    if let Some(corpus) = &outcome.corpus {
+        let timelines = counted(corpus.files, "timeline");
+        let not_reproduced = match corpus.not_reproduced.len() {
+            0 => String::new(),
+            files => format!(", {files} not reproduced after a change of the simulator"),
+        };
+        say!(
+            out,
+            "corpus: {timelines}, {} failed, {} fixed{not_reproduced}",
+            corpus.failed(),
+            corpus.fixed.len()
+        );
+    }
+    print_digest(outcome, out);
+}
+
+/// Kinds of faults on one line.
+const FAULTS: usize = 6;
+
+fn print_faults(coverage: &Coverage, out: &mut Out) {
+    let custom = coverage.counters().filter_map(|(counter, count)| match counter {
+        Counter::CustomFault(name) => Some((name, count)),
+        _ => None,
+    });
+    let total = |kind: FaultKind| kind.counters().iter().map(|counter| coverage.get(counter)).sum();
+    let mut totals: Vec<_> =
+        custom.chain(FaultKind::ALL.map(|kind| (kind.total_name(), total(kind)))).collect();
+    totals.retain(|(_, total)| *total > 0);
+    let mut faults: Vec<_> =
+        totals.iter().take(FAULTS).map(|(name, total)| format!("{name} {}", grouped(*total))).collect();
+    if totals.len() > FAULTS {
+        faults.push(format!("and {}", counted((totals.len() - FAULTS) as u64, "more kind")));
+    }
+    if !faults.is_empty() {
+        say!(out, "faults: {}", faults.join(", "));
+    }
+}
+
+/// More gaps than this are only counted.
+const GAPS: usize = 5;
+
+fn print_not_covered(outcome: &Outcome, out: &mut Out) {
+    let gaps = table::not_covered(outcome);
+    if gaps.len() > GAPS {
+        // The program's own assertions come first among them.
+        for assertion in gaps.iter().take(outcome.assertions_unreached.len().min(GAPS)) {
+            say!(out, "not covered: {}", escaped(assertion));
+        }
+        say!(out, "not covered: {} enabled faults and events; `--coverage` lists them", gaps.len());
+    } else if !gaps.is_empty() {
+        say!(out, "not covered: {}", gaps.join("; "));
+    } else if outcome.runs > 0 {
+        say!(out, "all enabled faults and events occurred");
+    }
+}
+
+fn print_digest(outcome: &Outcome, out: &mut Out) {
+    let seeds: Option<Seeds> = outcome.seeds.parse().ok();
+    let total = seeds.as_ref().map_or(0, Seeds::count);
+    let share = counted(outcome.shard.unwrap_or(Shard::WHOLE).share(total), "seed");
+    let runs = grouped(outcome.runs);
+    match outcome.stopped {
+        Some(Stopped::Time) => say!(out, "time limit reached: {runs} of {share} run"),
+        Some(Stopped::Failure) => say!(out, "stopped at the first failure: {runs} of {share} run"),
+        // The verdict says so.
+        Some(Stopped::Interrupt) | None => {}
+    }
+    let shard = outcome.shard.map(|shard| format!(", shard {shard}")).unwrap_or_default();
+    let seeds = match outcome.stopped {
+        Some(_) => "the seeds that were run".to_owned(),
+        None => seeds.map_or_else(String::new, |seeds| seeds.in_words()),
+    };
+    say!(out, "digest {} ({seeds}{shard})", outcome.digest);
+}

@@ -1,0 +1,94 @@
+//! The table of all counters of a campaign, and what was enabled and never happened.
+
+use std::borrow::Cow;
+
+use comfy_table::Cell;
+use sim_runner::exercised::{by_section, inapplicable, unreached};
+use sim_runner::scenario::Scenario;
+use sim_runtime::counter::Counter;
+use sim_runtime::verdict::Category;
+
+use crate::files::outcome::Outcome;
+use crate::numbers::counted;
+use crate::out::Out;
+use crate::say;
+use crate::tabular::{left, print, right, table};
+
+/// Prints all counters by section, then what was not covered.
+pub(crate) fn print_coverage(scenario: &impl Scenario, outcome: &Outcome, out: &mut Out) {
+    let mut rows = table(&["verdicts", "total", "per run"]);
+    for category in Category::ALL {
+        rows.add_row([indented(category.name()), right(outcome.count(category).to_string())]);
+    }
+    let mut sections = Vec::new();
+    for (section, counters) in by_section(scenario, outcome.coverage.iter()) {
+        let mut counters: Vec<_> =
+            counters.into_iter().map(|(name, total)| (in_words(name), total)).collect();
+        counters.sort_unstable();
+        sections.push((section, counters));
+    }
+    sections.push(("trace", vec![("records".into(), outcome.records), ("steps".into(), outcome.steps)]));
+    for (section, counters) in sections {
+        rows.add_row([left(section)]);
+        for (name, total) in counters {
+            rows.add_row([indented(&name), right(total.to_string()), right(average(total, outcome.runs))]);
+        }
+    }
+    print(rows, out);
+    say!(out);
+    for line in &outcome.assertion_limits {
+        say!(out, "{line}");
+    }
+    for gap in not_covered(outcome) {
+        say!(out, "not covered: {gap}");
+    }
+    for name in inapplicable(&outcome.coverage) {
+        say!(out, "not applicable: {name} (no datagrams were sent)");
+    }
+    say!(out);
+}
+
+/// The name of a row within a section.
+fn indented(name: &str) -> Cell {
+    left(&format!("  {name}"))
+}
+
+/// What was enabled and never happened.
+pub(crate) fn not_covered(outcome: &Outcome) -> Vec<String> {
+    let runs = counted(outcome.runs, "run");
+    let assertions = outcome.assertions_unreached.iter();
+    let assertions = assertions.map(|gap| format!("{gap} (assertion never reached or never true)"));
+    let events = outcome.events_missing.iter().map(|event| format!("{event} (0 occurrences in {runs})"));
+    let counters = unreached(&outcome.coverage).map(|name| in_words(name).into_owned());
+    assertions.chain(events).chain(counters).collect()
+}
+
+/// The name of a counter as it is shown.
+fn in_words(counter: &str) -> Cow<'_, str> {
+    Counter::of_stored_name(counter).shown()
+}
+
+/// Two decimals, without floats.
+fn average(total: u64, runs: u64) -> String {
+    let hundredths = u128::from(total) * 100 / u128::from(runs.max(1));
+    format!("{}.{:02}", hundredths / 100, hundredths % 100)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn averages_have_two_decimals() {
+        assert_eq!(average(5, 2), "2.50");
+        assert_eq!(average(1, 3), "0.33");
+        assert_eq!(average(7, 0), "7.00");
+    }
+
+    #[test]
+    fn counters_are_shown_in_plain_words() {
+        assert_eq!(in_words("flights lost"), "segments lost");
+        assert_eq!(in_words("window hit: vote granted"), "vote granted: a node went down");
+        assert_eq!(in_words("partitions"), "partitions");
+    }
+}

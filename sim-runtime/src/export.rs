@@ -8,10 +8,10 @@
 //!
 //! Invariant: without [`export_with`] nothing is exported.
 
-use std::collections::BTreeSet;
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use serde::{Deserialize, Serialize};
+use sim_ordered::OrderedSet;
 
 use crate::assert::ExportedHit;
 use crate::event::ExportedEvent;
@@ -68,7 +68,7 @@ impl Handle {
 /// The same text for the rest of the process. There are as many as a program has names in its events.
 #[doc(hidden)]
 pub fn interned(text: &str) -> &'static str {
-    static KNOWN: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+    static KNOWN: Mutex<OrderedSet<&'static str>> = Mutex::new(OrderedSet::new());
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(known) = known.get(text) {
         return known;

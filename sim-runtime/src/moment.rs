@@ -8,11 +8,11 @@
 //! In files, hashes and reports they are their text.
 //! Not here: what happens at a moment (`probe.rs`).
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use sim_ordered::OrderedSet;
 
 use crate::rng::hash_name;
 
@@ -93,8 +93,8 @@ impl Moment {
 }
 
 /// Names that were used or read from files. There are few.
-fn names() -> MutexGuard<'static, BTreeSet<&'static str>> {
-    static NAMES: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
+fn names() -> MutexGuard<'static, OrderedSet<&'static str>> {
+    static NAMES: Mutex<OrderedSet<&'static str>> = Mutex::new(OrderedSet::new());
     NAMES.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

@@ -13,10 +13,10 @@
 //! somebody waits for them.
 //! Not here: choosing faults (sim-io's nemesis).
 
-use std::collections::BTreeSet;
 use std::future::Future;
 use std::time::Duration;
 
+use sim_ordered::{CompactSort, OrderedSet};
 use slab::Slab;
 
 #[doc(hidden)]
@@ -77,7 +77,7 @@ pub(crate) struct Windows {
     guesses: [u8; GUESSES],
     waiters: Vec<Waiter>,
     /// What somebody has waited for. One that no code uses is reported as never reached.
-    awaited: BTreeSet<&'static str>,
+    awaited: OrderedSet<&'static str>,
     /// With so many waiters it is time to look who has stopped waiting.
     sweep_at: usize,
 }
@@ -94,7 +94,7 @@ impl Default for Windows {
             counts: Vec::new(),
             guesses: [0; GUESSES],
             waiters: Vec::new(),
-            awaited: BTreeSet::new(),
+            awaited: OrderedSet::new(),
             sweep_at: SWEEP_FROM,
         }
     }
@@ -138,7 +138,7 @@ impl Windows {
         let names = self.open.iter().filter(|(_, open)| open.owner.node == node).map(|(_, open)| open.name);
         // Several of one name are as one.
         let mut names: Vec<u64> = names.map(hash_name).collect();
-        names.sort_unstable();
+        names.compact_sort();
         names.dedup();
         names.into_iter().fold(0, mix)
     }
@@ -146,7 +146,7 @@ impl Windows {
     /// The names of the windows that are open on a node, sorted, each once.
     pub(crate) fn names_on(&self, node: NodeId) -> Vec<&'static str> {
         let names = self.open.iter().filter(|(_, open)| open.owner.node == node).map(|(_, open)| open.name);
-        names.collect::<BTreeSet<_>>().into_iter().collect()
+        names.collect::<OrderedSet<_>>().into_iter().collect()
     }
 
     pub(crate) fn coverage(&self, into: &mut Coverage) {

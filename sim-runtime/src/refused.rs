@@ -2,7 +2,7 @@
 //!
 //! The counts are part of the [`Coverage`], so they add up over runs and shards.
 
-use std::collections::BTreeMap;
+use sim_ordered::{CompactSort, OrderedMap};
 
 use crate::counter::Counter;
 use crate::device::Coverage;
@@ -20,7 +20,7 @@ const MAX_NAMES: usize = 100;
 const SHOWN: usize = 20;
 
 #[derive(Default)]
-pub(crate) struct RefusedCalls(BTreeMap<NodeId, BTreeMap<String, u64>>);
+pub(crate) struct RefusedCalls(OrderedMap<NodeId, OrderedMap<String, u64>>);
 
 impl RefusedCalls {
     pub(crate) fn coverage(&self) -> Coverage {
@@ -46,7 +46,7 @@ impl Handle {
     /// The names of the calls that were refused to `node` in this run.
     #[doc(hidden)]
     pub fn calls_refused_to(&self, node: NodeId) -> Vec<String> {
-        self.core.refused.borrow().0.get(&node).into_iter().flat_map(BTreeMap::keys).cloned().collect()
+        self.core.refused.borrow().0.get(&node).into_iter().flat_map(OrderedMap::keys).cloned().collect()
     }
 }
 
@@ -62,7 +62,7 @@ impl Coverage {
     /// One line that names the refused calls, the most frequent first; `None` if there are none.
     pub fn refused_calls_warning(&self) -> Option<String> {
         let mut calls: Vec<_> = self.refused_calls().collect();
-        calls.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        calls.compact_sort_by_key(|(_, count)| std::cmp::Reverse(*count));
         let mut names: Vec<_> =
             calls.iter().take(SHOWN).map(|(name, count)| format!("{name} ({count})")).collect();
         if calls.len() > SHOWN {

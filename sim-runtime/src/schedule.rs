@@ -7,6 +7,7 @@
 //! two tasks are almost never ready at once.
 
 use serde::{Deserialize, Serialize};
+use sim_ordered::CompactSort;
 
 use crate::condition::BUCKET_NS;
 use crate::node::Owner;
@@ -111,7 +112,7 @@ impl Pct {
         let mut stream = Stream::derive(seed, "pct drops");
         let horizon_ns = horizon_ms.saturating_mul(1_000_000);
         let mut drops: Vec<_> = (1..depth).map(|k| (stream.range(0, horizon_ns), u64::from(k))).collect();
-        drops.sort_unstable_by(|one, other| other.cmp(one));
+        drops.compact_sort_by(|one, other| other.cmp(one));
         Self { seed: mix(seed, hash_name("pct priorities")), drops, dropped: Vec::new() }
     }
 }

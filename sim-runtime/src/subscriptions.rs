@@ -13,6 +13,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
+
 use crate::trace::{EventCaptured, Kind, LibraryEvent, OPEN_KINDS, Payload};
 use crate::words::counted;
 use crate::world::World;
@@ -73,7 +75,7 @@ impl Subscriptions {
 pub struct EventCoverage {
     counts: BTreeMap<String, u64>,
     /// By invariant and subject: in how many runs it occurred.
-    subscriptions: BTreeMap<(&'static str, Subject), u64>,
+    subscriptions: OrderedMap<(&'static str, Subject), u64>,
 }
 
 impl EventCoverage {
@@ -105,7 +107,7 @@ impl EventCoverage {
     /// Invariants for which nothing of what they looked for ever occurred: they cannot have found anything.
     pub fn blind(&self) -> BTreeSet<&'static str> {
         let seeing = self.subscriptions.iter().filter(|(_, runs)| **runs > 0);
-        let seeing: BTreeSet<&str> = seeing.map(|((invariant, _), _)| *invariant).collect();
+        let seeing: OrderedSet<&str> = seeing.map(|((invariant, _), _)| *invariant).collect();
         self.missing().map(|(invariant, _)| invariant).filter(|name| !seeing.contains(name)).collect()
     }
 
@@ -131,7 +133,7 @@ impl EventCoverage {
     fn similar(&self, name: &str) -> Vec<String> {
         const SHOWN: usize = 3;
         let mut names: Vec<_> = self.counts.keys().map(|other| (distance(name, other), other)).collect();
-        names.sort_unstable();
+        names.compact_sort();
         names.into_iter().take(SHOWN).map(|(_, name)| format!("{name:?}")).collect()
     }
 

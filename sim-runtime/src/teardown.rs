@@ -5,6 +5,8 @@
 
 use std::task::Waker;
 
+use sim_ordered::CompactSort;
+
 use crate::context;
 use crate::device::DeviceApi;
 use crate::handle::Handle;
@@ -82,7 +84,7 @@ impl Handle {
             let tasks = executor.tasks.iter().filter(|(_, task)| task.info.owner == owner);
             let mut wakers: Vec<(u64, Waker)> =
                 tasks.map(|(_, task)| (task.born, task.waker.clone())).collect();
-            wakers.sort_unstable_by_key(|(born, _)| *born);
+            wakers.compact_sort_by_key(|(born, _)| *born);
             wakers
         };
         // A task that is woken while its incarnation is dead goes to `dead_tasks`.

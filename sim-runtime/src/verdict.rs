@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use sim_ordered::OrderedMap;
 
 use crate::ambient::HostCallUse;
 use crate::assert::Assertions;
@@ -164,11 +165,11 @@ pub struct Findings {
     /// The virtual time at which each broken premise was first noticed.
     premise_ns: BTreeMap<&'static str, u64>,
     /// By fingerprint of the failure.
-    compared: BTreeMap<u64, Compared>,
+    compared: OrderedMap<u64, Compared>,
     /// Records that the next violation is about.
     named: Vec<u64>,
     /// By fingerprint of the failure, where its check has measured it.
-    harms: BTreeMap<u64, u64>,
+    harms: OrderedMap<u64, u64>,
     /// Fingerprints of failures, with their [abridged evidence](Findings::abridged_evidence).
     abridged: Vec<(u64, String)>,
     /// Of the next violation.

@@ -12,10 +12,10 @@
 //! Invariants: nothing here influences a run; a bounded number of wakers is kept, and they are dropped outside borrows.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::fmt::{self, Write};
 use std::task::Waker;
+
+use sim_ordered::{CompactSort, OrderedMap};
 
 use crate::context;
 use crate::node::{NodeId, Owner};
@@ -43,9 +43,9 @@ pub(crate) struct NestedWaits(RefCell<Waits>);
 #[derive(Default)]
 struct Waits {
     /// By the address that the waker holds. No other waker has it as long as this one is kept.
-    by_waker: BTreeMap<usize, Wait>,
+    by_waker: OrderedMap<usize, Wait>,
     /// Addresses by number.
-    by_age: BTreeMap<u64, usize>,
+    by_age: OrderedMap<u64, usize>,
     numbers: u64,
 }
 
@@ -152,7 +152,7 @@ pub(crate) fn waiting_list(core: &Core) -> WaitingList {
         let tasks = executor.tasks.iter().map(|(id, task)| (id as u32, task));
         tasks.map(|(id, task)| (task.born, id, nested.get(&id).copied().unwrap_or(task.waiting))).collect()
     };
-    tasks.sort_unstable();
+    tasks.compact_sort();
     const SHOWN: usize = 40;
     let (mut all, mut abridged) = (Vec::new(), Vec::new());
     for (_, id, waiting) in tasks.iter().take(SHOWN) {
@@ -170,19 +170,21 @@ pub(crate) fn waiting_list(core: &Core) -> WaitingList {
 }
 
 /// The latest nested wait of each task that has not ended. A future that is done or dropped wakes nobody.
-fn nested_reasons(core: &Core) -> BTreeMap<u32, &'static str> {
+fn nested_reasons(core: &Core) -> OrderedMap<u32, &'static str> {
     let waits = core.nested_waits.0.take();
-    let mut reasons = BTreeMap::new();
+    let mut reasons = OrderedMap::new();
     // Outside of the world, so that woken tasks come to the inbox instead of being scheduled.
     let left = context::leave();
     let mut woken = take_woken_outside(core.number);
     for address in waits.by_age.values().rev() {
         let Wait { waker, task, reason, .. } = &waits.by_waker[address];
-        let Entry::Vacant(entry) = reasons.entry(*task) else { continue };
+        if reasons.contains_key(task) {
+            continue;
+        }
         waker.wake_by_ref();
         let reached = take_woken_outside(core.number);
         if reached.iter().any(|reached| reached.task.metadata().id == *task) {
-            entry.insert(*reason);
+            reasons.insert(*task, *reason);
         }
         woken.extend(reached);
     }

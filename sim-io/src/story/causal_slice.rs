@@ -13,7 +13,9 @@
 //! Not here: what follows from what ([`super::Description::causes`]), lines (`rows.rs`).
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::collections::{BTreeSet, BinaryHeap};
+
+use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
 
 use super::description::{Origin, Weight};
 use super::diagnosis::Diagnosis;
@@ -86,7 +88,7 @@ pub(super) fn select_with(
     ranked.extend(diagnosis.chosen.iter().map(|(entry, steps)| (*steps, *entry)));
     ranked.retain(|(_, entry)| *entry < end);
     // Of what is equally far, the latest first.
-    ranked.sort_by_key(|(steps, entry)| (*steps, u64::MAX - entry));
+    ranked.compact_sort_by_key(|(steps, entry)| (*steps, u64::MAX - entry));
     let certain = ranked.iter().take_while(|(steps, _)| *steps == 0).count();
     let (mut fits, mut too_many) = (certain, ranked.len() + 1);
     while too_many - fits > 1 {
@@ -101,8 +103,8 @@ pub(super) fn select_with(
 }
 
 /// How many steps of reasons lie between each entry of the causal past and the roots.
-pub(super) fn steps_back(entries: &TimelineEntries, proof: &Proof) -> BTreeMap<u64, u32> {
-    let mut steps: BTreeMap<u64, u32> = BTreeMap::new();
+pub(super) fn steps_back(entries: &TimelineEntries, proof: &Proof) -> OrderedMap<u64, u32> {
+    let mut steps: OrderedMap<u64, u32> = OrderedMap::new();
     let roots = proof.roots.iter().map(|root| (0, *root));
     let ends = roots.chain(proof.latest.iter().map(|entry| (LATEST, *entry)));
     let mut edge: BinaryHeap<Reverse<(u32, u64)>> =
@@ -128,9 +130,9 @@ pub(super) fn steps_back(entries: &TimelineEntries, proof: &Proof) -> BTreeMap<u
 }
 
 /// Entries with their distances, those that set the scene among them.
-fn ranked(entries: &TimelineEntries, proof: &Proof, steps: &BTreeMap<u64, u32>) -> Vec<(u32, u64)> {
+fn ranked(entries: &TimelineEntries, proof: &Proof, steps: &OrderedMap<u64, u32>) -> Vec<(u32, u64)> {
     let near = |most: u32| steps.iter().filter(move |(_, steps)| **steps <= most).map(|(entry, _)| *entry);
-    let involved: BTreeSet<_> = near(NODES).map(|entry| entries[entry].node).collect();
+    let involved: OrderedSet<_> = near(NODES).map(|entry| entries[entry].node).collect();
     let first = near(TIME).min().unwrap_or(0);
     let last = proof.roots.iter().copied().max().unwrap_or(entries.len());
     let until = proof.noticed.unwrap_or(last).min(entries.len());

@@ -9,6 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::NodeId;
 
 use super::causal_slice::{FEW_FAULTS, Limit, select_with};
@@ -149,7 +150,7 @@ fn gaps(
             found.push((lasts_ns, to.ordinal, text));
         }
     }
-    found.sort_by(|a, b| b.cmp(a));
+    found.compact_sort_by(|a, b| b.cmp(a));
     found.into_iter().take(MOST_GAPS).map(|(_, before, text)| (before, text)).collect()
 }
 
@@ -160,7 +161,7 @@ struct Page {
     pitch: usize,
     roots: BTreeSet<u64>,
     /// How each node's line is drawn at the first row.
-    first_lines: BTreeMap<NodeId, char>,
+    first_lines: OrderedMap<NodeId, char>,
     style: Style,
 }
 
@@ -178,7 +179,7 @@ impl Page {
             columns.clear();
         }
         let first = rows.first().map_or(0, |row| row.ordinal);
-        let mut first_lines = BTreeMap::new();
+        let mut first_lines = OrderedMap::new();
         for (_, TimelineEntry { node, description, .. }) in
             entries.iter().take_while(|(ordinal, _)| *ordinal < first)
         {
@@ -232,7 +233,7 @@ impl Page {
     }
 
     /// The nodes' lines where nothing happens.
-    fn still(&self, drawn: &BTreeMap<NodeId, char>) -> String {
+    fn still(&self, drawn: &OrderedMap<NodeId, char>) -> String {
         let cell = |(node, _): &(NodeId, String)| {
             format!("{:<width$}", drawn.get(node).copied().unwrap_or('│'), width = self.pitch)
         };
@@ -240,7 +241,7 @@ impl Page {
     }
 
     /// The nodes' lines where something happens.
-    fn cells(&self, row: &Row, drawn: &BTreeMap<NodeId, char>) -> String {
+    fn cells(&self, row: &Row, drawn: &OrderedMap<NodeId, char>) -> String {
         let mut cells: Vec<char> = self.still(drawn).chars().collect();
         let place = |node: NodeId| {
             self.columns.iter().position(|(known, _)| *known == node).map(|at| at * self.pitch)

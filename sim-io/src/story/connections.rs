@@ -2,9 +2,9 @@
 //!
 //! Not here: the messages in them (`entries.rs`), which of them matter to a failure (`diagnosis`).
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::trace::Record;
 
@@ -34,7 +34,7 @@ pub(super) struct Connection {
 
 /// All connections of a run, by their numbers.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Connections(pub BTreeMap<u64, Connection>);
+pub(super) struct Connections(pub OrderedMap<u64, Connection>);
 
 const CLOSES: &str = "closes the connection";
 

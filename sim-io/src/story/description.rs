@@ -10,6 +10,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use sim_ordered::CompactSort;
 use sim_runtime::NodeId;
 use sim_runtime::event::{Event, Value};
 use sim_runtime::trace::Record;
@@ -181,7 +182,7 @@ pub trait Program {
     /// What passed without being told, by [`Description::label`], the most first.
     fn summary(&self, counts: &BTreeMap<&'static str, u64>) -> Vec<String> {
         let mut counts: Vec<_> = counts.iter().map(|(label, count)| (*count, *label)).collect();
-        counts.sort_unstable_by(|a, b| b.cmp(a));
+        counts.compact_sort_by(|a, b| b.cmp(a));
         counts.into_iter().map(|(count, label)| format!("{label} ×{count}")).collect()
     }
 

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::probe::Moment;
 use sim_runtime::trace::{Down, NodeDown, NodePaused, NodeUp, Record, TaskPanicked, WindowHit};
@@ -21,15 +22,15 @@ use crate::records as io;
 pub(crate) struct Devices<'a> {
     tape: &'a Tape,
     names: BTreeMap<NodeId, String>,
-    down: BTreeMap<NodeId, u64>,
-    faults: BTreeMap<u64, u64>,
+    down: OrderedMap<NodeId, u64>,
+    faults: OrderedMap<u64, u64>,
     latest_fault: Option<u64>,
     /// By id: what faults do, where their plan is known.
     planned: BTreeMap<u64, String>,
     /// By id: the names of custom faults.
-    custom: BTreeMap<u64, &'static str>,
+    custom: OrderedMap<u64, &'static str>,
     /// Of each node that has lost power since it started: what that did to files and folders.
-    crashed: BTreeMap<NodeId, Vec<u64>>,
+    crashed: OrderedMap<NodeId, Vec<u64>>,
     pub(super) files: Files<'a>,
     pub(super) connections: Connections,
 }
@@ -41,12 +42,12 @@ impl<'a> Devices<'a> {
         Self {
             tape,
             names: (0..=last).map(|node| (NodeId(node), name(NodeId(node)))).collect(),
-            down: BTreeMap::new(),
-            faults: BTreeMap::new(),
+            down: OrderedMap::new(),
+            faults: OrderedMap::new(),
             latest_fault: None,
             planned: tape.fault_sentences(name),
             custom: tape.contents.custom_faults.iter().map(|fault| (fault.id, fault.name)).collect(),
-            crashed: BTreeMap::new(),
+            crashed: OrderedMap::new(),
             files: Files::new(tape),
             connections: Connections::default(),
         }

@@ -16,8 +16,9 @@
 //! Invariant: nothing of the program is known but the words of its entries. What faults, devices and the runtime do is not
 //! compared.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 
 use super::causal_slice::steps_back;
@@ -35,9 +36,9 @@ pub(super) struct Comparison<'a> {
     other: &'a TimelineEntries,
     roots: &'a [u64],
     /// Steps of reasons between entries of the failing run and the violation.
-    steps: BTreeMap<u64, u32>,
+    steps: OrderedMap<u64, u32>,
     missing: Vec<u64>,
-    new: BTreeMap<Track, Vec<u64>>,
+    new: OrderedMap<Track, Vec<u64>>,
     /// The entry of the other run that says the same as the last of the roots.
     end: Option<u64>,
 }
@@ -77,13 +78,13 @@ impl<'a> Comparison<'a> {
         let until_ns = until.checked_sub(1).map_or(0, |last| entries[last].time_ns);
         // What is late in the other run is not missing.
         let late_ns = until_ns + until_ns / 5 + ABOUT_THE_SAME_STEP_NS;
-        let mut said: BTreeMap<(NodeId, String), Vec<u64>> = BTreeMap::new();
+        let mut said: OrderedMap<(NodeId, String), Vec<u64>> = OrderedMap::new();
         for (ordinal, _) in other.iter().take_while(|(_, entry)| entry.time_ns <= late_ns) {
             if let Some(statement) = statement(other, ordinal) {
                 said.entry(statement).or_default().push(ordinal);
             }
         }
-        let mut times: BTreeMap<(NodeId, String), usize> = BTreeMap::new();
+        let mut times: OrderedMap<(NodeId, String), usize> = OrderedMap::new();
         let (mut missing, mut end) = (Vec::new(), None);
         let last = proof.roots.iter().max();
         for ordinal in 0..until {
@@ -96,7 +97,7 @@ impl<'a> Comparison<'a> {
             }
             *time += 1;
         }
-        let mut new: BTreeMap<Track, Vec<u64>> = BTreeMap::new();
+        let mut new: OrderedMap<Track, Vec<u64>> = OrderedMap::new();
         let first = said.iter().filter(|(statement, _)| !times.contains_key(*statement));
         let first: BTreeSet<u64> = first.map(|(_, ordinals)| ordinals[0]).collect();
         let in_time = first.into_iter().filter(|ordinal| other[*ordinal].time_ns <= until_ns);
@@ -173,7 +174,7 @@ impl<'a> Comparison<'a> {
 
     /// The first thing that a node in question does only in the other run.
     fn new_step(&self) -> Option<String> {
-        let nodes: BTreeSet<NodeId> = self.roots.iter().map(|root| self.entries[*root].node).collect();
+        let nodes: OrderedSet<NodeId> = self.roots.iter().map(|root| self.entries[*root].node).collect();
         let steps = self.new.iter().filter(|((node, _), _)| nodes.contains(node));
         steps.flat_map(|(_, entries)| entries).min().map(|step| self.other.sentence(*step))
     }

@@ -9,6 +9,7 @@
 use std::collections::BTreeMap;
 use std::ops::{Index, Range};
 
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::trace::Record;
 
@@ -89,8 +90,8 @@ impl TimelineEntries {
             contents: &tape.contents,
             frames: frames(&tape.contents, program),
             devices: Devices::new(tape, |node| program.name(node)),
-            datagrams: BTreeMap::new(),
-            flights: BTreeMap::new(),
+            datagrams: OrderedMap::new(),
+            flights: OrderedMap::new(),
             all: Vec::with_capacity(tape.records.len()),
         };
         for (ordinal, record) in (0..).zip(&tape.records) {
@@ -177,7 +178,7 @@ impl TimelineEntries {
 type Stream = (u64, NodeId);
 
 /// Where messages lie in the streams that were written, as far as that is known.
-fn frames(contents: &Contents, program: &impl Program) -> BTreeMap<Stream, Vec<Frame>> {
+fn frames(contents: &Contents, program: &impl Program) -> OrderedMap<Stream, Vec<Frame>> {
     let known = |(connection, to, bytes)| Some(((connection, to), program.frames(bytes)?));
     contents.streams().filter_map(known).collect()
 }
@@ -186,7 +187,7 @@ fn frames(contents: &Contents, program: &impl Program) -> BTreeMap<Stream, Vec<F
 #[derive(Debug, Default)]
 struct Flights {
     /// By the place after the last byte of a piece: its latest sending.
-    sent: BTreeMap<u64, u64>,
+    sent: OrderedMap<u64, u64>,
     /// Whether the latest piece had been sent before.
     is_repeated: bool,
     /// The latest sending of the end of the stream.
@@ -199,11 +200,11 @@ struct Flights {
 struct Reader<'a> {
     contents: &'a Contents,
     /// Of streams that are not here, each piece is a message.
-    frames: BTreeMap<Stream, Vec<Frame>>,
+    frames: OrderedMap<Stream, Vec<Frame>>,
     devices: Devices<'a>,
     /// By number: the sending.
-    datagrams: BTreeMap<u64, u64>,
-    flights: BTreeMap<Stream, Flights>,
+    datagrams: OrderedMap<u64, u64>,
+    flights: OrderedMap<Stream, Flights>,
     all: Vec<TimelineEntry>,
 }
 
@@ -256,7 +257,7 @@ impl<'a> Reader<'a> {
             // Of pieces that were sent more than once, the last counts; of several that arrive together, the first is
             // told.
             let reaching = flights.sent.range(before.max(1) + 1..).take_while(|(limit, _)| **limit <= end);
-            let mut pieces: BTreeMap<u64, u64> = reaching.map(|(limit, sent)| (*limit, *sent)).collect();
+            let mut pieces: OrderedMap<u64, u64> = reaching.map(|(limit, sent)| (*limit, *sent)).collect();
             pieces.extend(flights.closed.filter(|_| len == 0).map(|closed| (end, closed)));
             seen.sent = pieces.values().next().copied();
             let stream = (connection, record.node);

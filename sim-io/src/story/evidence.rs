@@ -5,6 +5,7 @@
 //!
 //! Not here: the records that prove a failure (`proof.rs`).
 
+use sim_ordered::CompactSort;
 use sim_runtime::NodeId;
 use sim_runtime::event::{Event, Value};
 use sim_runtime::verdict::{Category, Failure, Findings};
@@ -52,11 +53,11 @@ pub(super) fn sentences(found: &Findings, failure: &Failure, entries: &TimelineE
     let mut places: Vec<usize> = (0..lines.len())
         .filter(|place| failure.category != Category::Crash || !is_frame(lines[*place]))
         .collect();
-    places.sort_by_key(|place| {
+    places.compact_sort_by_key(|place| {
         std::cmp::Reverse(output::severity(lines[*place].trim_start()) >= Severity::Error)
     });
     places.truncate(MOST_QUOTED);
-    places.sort_unstable();
+    places.compact_sort();
     let told = |place: &usize| {
         format!(
             "  {}",

@@ -6,8 +6,9 @@
 //!
 //! Not here: which of them matter to a failure (`diagnosis`).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 use sim_runtime::trace::Record;
 use sim_runtime::words::counted;
@@ -74,8 +75,8 @@ pub(super) struct Loss {
 /// The changes and losses of a run, by record.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FileHistory {
-    pub changes: BTreeMap<u64, FileChange>,
-    pub losses: BTreeMap<u64, Loss>,
+    pub changes: OrderedMap<u64, FileChange>,
+    pub losses: OrderedMap<u64, Loss>,
 }
 
 /// One file or folder since the latest power loss. Numbers are records.
@@ -94,18 +95,18 @@ struct File {
 /// What has to be remembered of one disk.
 #[derive(Debug, Default)]
 struct Disk {
-    paths: BTreeMap<u64, String>,
+    paths: OrderedMap<u64, String>,
     folders: BTreeSet<u64>,
-    files: BTreeMap<u64, File>,
+    files: OrderedMap<u64, File>,
     /// The records of changes of names, by folder and name.
-    names: BTreeMap<(FileId, String), Vec<u64>>,
+    names: OrderedMap<(FileId, String), Vec<u64>>,
 }
 
 /// Describes the records of disks, in their order.
 #[derive(Debug)]
 pub(super) struct Files<'a> {
     tape: &'a Tape,
-    disks: BTreeMap<NodeId, Disk>,
+    disks: OrderedMap<NodeId, Disk>,
     pub history: FileHistory,
 }
 
@@ -115,7 +116,7 @@ const ROOT: u64 = 1;
 
 impl<'a> Files<'a> {
     pub(super) fn new(tape: &'a Tape) -> Self {
-        let mut files = Self { tape, disks: BTreeMap::new(), history: FileHistory::default() };
+        let mut files = Self { tape, disks: OrderedMap::new(), history: FileHistory::default() };
         for ((node, FileId(file)), name) in &tape.contents.disks.initial {
             files.disk(*node).paths.insert(*file, name.path.clone());
             files.disk(*node).folders.extend(name.is_folder.then_some(*file));
@@ -411,13 +412,13 @@ impl<'a> Files<'a> {
     /// The records of the changes of names that a power loss undid, without those of names that came and went.
     fn undone_changes(&mut self, ordinal: u64, node: NodeId) -> Vec<u64> {
         let undone = self.power_loss(node, ordinal).map_or(&[][..], |details| &details.undone);
-        let mut records = BTreeSet::new();
+        let mut records = OrderedSet::new();
         // The changes of one name are undone from the latest one back.
         for entry in undone.iter().flatten() {
             records.extend(self.disk(node).names.get_mut(entry).and_then(Vec::pop));
         }
         records.retain(|at| self.history.changes.contains_key(at));
-        let mut created: BTreeMap<&str, u64> = BTreeMap::new();
+        let mut created: OrderedMap<&str, u64> = OrderedMap::new();
         for at in records.clone() {
             let FileChange { kind, path, .. } = &self.history.changes[&at];
             let transient = match kind {

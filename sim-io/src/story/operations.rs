@@ -7,9 +7,8 @@
 //!
 //! An operation of any program is a span whose track begins with "operation". The mark of its last entry is its result.
 
-use std::collections::BTreeMap;
-
 use linearizability::{History, Outcome};
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::event::{Event, Value};
 
@@ -134,7 +133,7 @@ struct Invocation {
 #[derive(Clone, Debug, Default)]
 pub(super) struct OperationEvents {
     /// By client and track.
-    pending: BTreeMap<(NodeId, String), Invocation>,
+    pending: OrderedMap<(NodeId, String), Invocation>,
 }
 
 impl OperationEvents {

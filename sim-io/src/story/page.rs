@@ -13,6 +13,7 @@ use std::fmt::Write;
 
 use linearizability::html::{STYLE, escaped};
 use serde_json::{Value, json};
+use sim_ordered::CompactSort;
 use sim_runtime::NodeId;
 
 use super::account::Story;
@@ -85,7 +86,7 @@ fn record(ordinal: u64, entry: &TimelineEntry, told: &BTreeSet<u64>) -> Value {
     let text = description.text.clone() + &note.unwrap_or_default();
     let mut causes: Vec<u64> = description.causes.iter().chain(&description.before).copied().collect();
     causes.retain(|cause| *cause < ordinal);
-    causes.sort_unstable();
+    causes.compact_sort();
     causes.dedup();
     json!([time_ns, node.0, incarnation, text, kind, extent, causes, way])
 }

@@ -6,9 +6,8 @@
 //!
 //! Format: "Trace Event Format", Google, 2016 (JSON object form).
 
-use std::collections::BTreeMap;
-
 use serde_json::{Value, json};
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 
 use super::description::Weight;
@@ -37,7 +36,7 @@ pub fn as_trace_events(entries: &TimelineEntries) -> Value {
 #[derive(Default)]
 struct Writer {
     events: Vec<Value>,
-    tracks: BTreeMap<(NodeId, String), u64>,
+    tracks: OrderedMap<(NodeId, String), u64>,
 }
 
 fn micros(ns: u64) -> Value {

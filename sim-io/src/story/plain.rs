@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::event::Event;
 use sim_runtime::trace::{NodeUp, TaskPanicked};
@@ -31,11 +32,11 @@ pub struct Plain {
     names: BTreeMap<NodeId, String>,
     operations: OperationEvents,
     /// The latest entry of each node.
-    latest: BTreeMap<NodeId, u64>,
+    latest: OrderedMap<NodeId, u64>,
     /// What arrived on each socket and has no answer.
-    arrived: BTreeMap<(NodeId, Socket), u64>,
+    arrived: OrderedMap<(NodeId, Socket), u64>,
     /// Ports of datagrams, by number.
-    ports: BTreeMap<u64, (u16, u16)>,
+    ports: OrderedMap<u64, (u16, u16)>,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -8,8 +8,7 @@
 //!
 //! Not here: reading the evidence (`evidence.rs`); why the run came to that (`causal_slice.rs`, `necessity.rs`).
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 use sim_runtime::event::Event;
 use sim_runtime::verdict::{Category, Compared, Failure, Findings};
@@ -56,7 +55,7 @@ impl Proof {
         let unknown = Compared::default();
         let mut roots = compared(failure, found.compared(failure).unwrap_or(&unknown), entries, tape);
         ends_for_invocations(&mut roots, entries, noticed);
-        roots.sort_unstable();
+        roots.compact_sort();
         // The last one is usually the event that contradicts the others.
         roots.drain((MOST_COMPARED - 1).min(roots.len().saturating_sub(1))..roots.len().saturating_sub(1));
         if roots.is_empty() {
@@ -76,7 +75,7 @@ impl Proof {
             .collect();
         sentences
             .extend((!operations.is_empty()).then(|| format!("  operations: {}", operations.join(", "))));
-        let nodes: BTreeSet<NodeId> = roots.iter().map(|root| entries[*root].node).collect();
+        let nodes: OrderedSet<NodeId> = roots.iter().map(|root| entries[*root].node).collect();
         let latest = nodes.into_iter().filter_map(|node| {
             let is_shown = |entry: &u64| {
                 entries[*entry].node == node && entries[*entry].description.weight > Weight::Detail
@@ -91,9 +90,9 @@ impl Proof {
 fn ends_for_invocations(roots: &mut Vec<u64>, entries: &TimelineEntries, noticed: u64) {
     let operations = operation_spans(entries);
     let ends = operations.iter().filter_map(|operation| Some((operation.begins, operation.ends?)));
-    let ends: BTreeMap<u64, u64> =
+    let ends: OrderedMap<u64, u64> =
         ends.filter(|(_, end)| *end < noticed && entries[*end].description.is(Label::Operation)).collect();
-    let mut known = BTreeSet::new();
+    let mut known = OrderedSet::new();
     *roots =
         roots.iter().map(|root| *ends.get(root).unwrap_or(root)).filter(|root| known.insert(*root)).collect();
 }

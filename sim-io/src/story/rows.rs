@@ -7,8 +7,9 @@
 //!
 //! Invariant: at each node, rows are in the order in which things happened there.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::NodeId;
 
 use super::devices::millis;
@@ -78,8 +79,8 @@ pub(super) fn arrange(entries: &TimelineEntries, shown: &BTreeSet<u64>, each_rec
 }
 
 /// The entries shown of each node, in order.
-fn by_node(entries: &TimelineEntries, shown: &BTreeSet<u64>) -> BTreeMap<NodeId, Vec<u64>> {
-    let mut at_node: BTreeMap<NodeId, Vec<u64>> = BTreeMap::new();
+fn by_node(entries: &TimelineEntries, shown: &BTreeSet<u64>) -> OrderedMap<NodeId, Vec<u64>> {
+    let mut at_node: OrderedMap<NodeId, Vec<u64>> = OrderedMap::new();
     for ordinal in shown {
         at_node.entry(entries[*ordinal].node).or_default().push(*ordinal);
     }
@@ -174,7 +175,7 @@ impl Row {
             self.also.push(next.node);
         }
         self.arrows.extend(next.arrows);
-        self.arrows.sort_unstable();
+        self.arrows.compact_sort();
         self.arrows.dedup();
     }
 

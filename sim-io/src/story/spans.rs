@@ -2,8 +2,7 @@
 //!
 //! Lives of processes, roles, syncs, operations of clients and faults are spans. On one track of a node only one is open.
 
-use std::collections::BTreeMap;
-
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 
 use super::description::Span;
@@ -31,7 +30,7 @@ pub struct TimelineSpan {
 /// All spans of a run, in the order of their beginnings.
 pub fn spans(entries: &TimelineEntries) -> Vec<TimelineSpan> {
     let mut spans: Vec<TimelineSpan> = Vec::new();
-    let mut open: BTreeMap<(NodeId, &str), usize> = BTreeMap::new();
+    let mut open: OrderedMap<(NodeId, &str), usize> = OrderedMap::new();
     let end_ns = entries.iter().last().map_or(0, |(_, entry)| entry.time_ns);
     for (ordinal, entry) in entries.iter() {
         let (track, name) = match &entry.description.span {

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use sim_ordered::OrderedMap;
 use sim_runtime::event::Event;
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::trace::{Kind, Record};
@@ -55,8 +56,8 @@ impl Tape {
     }
 
     /// How long each fault that has ended lasted, by its id.
-    fn fault_durations_us(&self) -> BTreeMap<u64, u64> {
-        let (mut began_ns, mut lasted_us) = (BTreeMap::new(), BTreeMap::new());
+    fn fault_durations_us(&self) -> OrderedMap<u64, u64> {
+        let (mut began_ns, mut lasted_us) = (OrderedMap::new(), OrderedMap::new());
         for record in &self.records {
             if let Some(FaultBegan { id, .. }) = record.get() {
                 began_ns.insert(id, record.time_ns);

@@ -206,6 +206,14 @@ impl<K: Ord, V> OrderedMap<K, V> {
         self.find(key).1
     }
 
+    pub(crate) fn get_key<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&K>
+    where
+        K: Borrow<Q>,
+    {
+        let (Place { chunk, index }, Some(_)) = self.find(key) else { return None };
+        Some(&self.chunk(chunk)[index].0)
+    }
+
     pub fn get_mut<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
     where
         K: Borrow<Q>,

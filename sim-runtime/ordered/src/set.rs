@@ -57,6 +57,17 @@ impl<T: Ord> OrderedSet<T> {
         self.0.contains_key(element)
     }
 
+    pub fn get<Q: Ord + ?Sized>(&self, element: &Q) -> Option<&T>
+    where
+        T: Borrow<Q>,
+    {
+        self.0.get_key(element)
+    }
+
+    pub fn is_subset(&self, other: &Self) -> bool {
+        self.iter().all(|element| other.contains(element))
+    }
+
     pub fn insert(&mut self, element: T) -> bool {
         self.0.insert(element, ()).is_none()
     }

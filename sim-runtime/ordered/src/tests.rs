@@ -98,10 +98,12 @@ fn a_set_behaves_like_a_btree_set() {
             (model.insert(added), model.remove(&removed))
         );
         assert_eq!((ours.first(), ours.last(), ours.len()), (model.first(), model.last(), model.len()));
+        assert_eq!(ours.get(&(added / 2)), model.get(&(added / 2)));
         assert!(ours.range(added..).eq(model.range(added..)));
         assert_eq!(format!("{ours:?}"), format!("{model:?}"));
     }
-    assert_ne!(OrderedSet::from([1, 2]), OrderedSet::from([1, 3]));
+    let (one, both) = (OrderedSet::from([1]), OrderedSet::from([1, 2]));
+    assert!(one.is_subset(&both) && !both.is_subset(&one) && both != OrderedSet::from([1, 3]));
     assert!(ours.into_iter().eq(model));
 }
 

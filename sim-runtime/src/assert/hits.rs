@@ -4,8 +4,10 @@
 //! stay.
 //! Not here: what is expected (`site.rs`).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
+
+use sim_ordered::{OrderedMap, OrderedSet};
 
 use crate::rng::mix;
 use crate::words::counted;
@@ -124,7 +126,7 @@ impl Hits {
 
 /// What happened at all sites that were reached.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Assertions(BTreeMap<&'static Site, Hits>);
+pub struct Assertions(OrderedMap<&'static Site, Hits>);
 
 impl Assertions {
     /// The sites that were reached.
@@ -152,7 +154,7 @@ impl Assertions {
         };
         // External sites are in no catalogue.
         let seen = self.0.keys().copied().filter(|site| crates.contains(&site.crate_name()));
-        let sites: BTreeSet<_> = catalogue(crates).into_iter().chain(seen).collect();
+        let sites: OrderedSet<_> = catalogue(crates).into_iter().chain(seen).collect();
         sites.into_iter().filter(is_missing).collect()
     }
 
@@ -201,7 +203,7 @@ impl Assertions {
 #[derive(Default)]
 pub(crate) struct Sites {
     /// By address: one comparison at a hit. The order is nobody's business; see [`Sites::report`].
-    hits: BTreeMap<usize, (&'static Site, Hits)>,
+    hits: OrderedMap<usize, (&'static Site, Hits)>,
     postponed: Vec<(&'static Site, String)>,
     /// What is new, with a number for it, where a search asks.
     news: Option<Vec<(&'static Site, u64)>>,

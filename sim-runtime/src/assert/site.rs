@@ -5,9 +5,10 @@
 //! Not here: what happened at it (`hits.rs`).
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Mutex, PoisonError};
+
+use sim_ordered::{CompactSort, OrderedMap};
 
 /// What is expected of what an assertion looks at.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -106,7 +107,7 @@ impl Site {
         must_be_reached: bool,
     ) -> &'static Self {
         type Place = (&'static str, String, u32, String, Duty, Shape, bool);
-        static SITES: Mutex<BTreeMap<Place, &'static Site>> = Mutex::new(BTreeMap::new());
+        static SITES: Mutex<OrderedMap<Place, &'static Site>> = Mutex::new(OrderedMap::new());
         let place = (origin, file.to_owned(), line, message.to_owned(), duty, shape, must_be_reached);
         SITES.lock().unwrap_or_else(PoisonError::into_inner).entry(place).or_insert_with(|| {
             let (file, message) = (file.to_owned().leak(), message.to_owned().leak());
@@ -200,7 +201,7 @@ inventory::collect!(Listed);
 pub fn catalogue(crates: &[&str]) -> Vec<&'static Site> {
     let listed = inventory::iter::<Listed>.into_iter().map(|Listed(site)| *site);
     let mut sites: Vec<_> = listed.filter(|site| crates.contains(&site.crate_name())).collect();
-    sites.sort_unstable();
+    sites.compact_sort();
     // A generic function that is compiled twice has its site once all the same.
     sites.dedup();
     sites

@@ -1,15 +1,14 @@
 //! Records about configurations, leases, pre-votes and successors, as causes of elections and reads.
 
-use std::collections::BTreeMap;
-
 use raft_async::trace as raft;
 use sim_io::story::{Description, Weight};
+use sim_ordered::OrderedMap;
 use sim_runtime::trace::Record;
 
 /// Numbers without another meaning are ordinals of records.
 #[derive(Debug, Default)]
 pub(super) struct Beliefs {
-    servers: BTreeMap<u64, Server>,
+    servers: OrderedMap<u64, Server>,
     /// The term that its leader handed over last, and the record.
     handed_over: Option<(u64, u64)>,
 }

@@ -6,8 +6,6 @@
 //!
 //! Not here: messages (`messages.rs`), crashes and disks (`restarts.rs`).
 
-use std::collections::BTreeMap;
-
 use oracles::Cluster;
 use oracles::event::{Event, decode};
 use oracles::log_tree::Prefix;
@@ -19,6 +17,7 @@ use raft_async::trace::{Group, RoleKind};
 use raft_async::types::Command;
 use raft_async::wire::{self, FRAME_HEADER_BYTES, Message};
 use sim_io::story::{Description, Frame, Program, Seen, Span, Tape, UNKNOWN_MARK, Weight, frames};
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::trace::Record;
 
@@ -34,14 +33,14 @@ pub(super) struct Describer {
     pub cluster: Cluster,
     /// Role, term and vote, and log of the current record's server before it.
     pub before: (RoleKind, HardState, Prefix),
-    pub nodes: BTreeMap<u64, History>,
-    pub operations: BTreeMap<Call, Operation>,
+    pub nodes: OrderedMap<u64, History>,
+    pub operations: OrderedMap<Call, Operation>,
     /// Operations in the order of their calls.
     pub calls: Vec<Call>,
     /// By digest of the command.
-    pub commands: BTreeMap<u64, (String, Call)>,
+    pub commands: OrderedMap<u64, (String, Call)>,
     /// The commands that servers propose themselves, by digest.
-    own_commands: BTreeMap<u64, Command>,
+    own_commands: OrderedMap<u64, Command>,
     pub beliefs: Beliefs,
     pub leaders: Vec<Leader>,
     pub lost: Vec<Lost>,
@@ -85,10 +84,10 @@ impl Describer {
             servers: servers.len() as u16,
             cluster: Cluster::new(servers),
             before: (RoleKind::Follower, HardState::default(), Prefix::EMPTY),
-            nodes: BTreeMap::new(),
-            operations: BTreeMap::new(),
+            nodes: OrderedMap::new(),
+            operations: OrderedMap::new(),
             calls: Vec::new(),
-            commands: BTreeMap::new(),
+            commands: OrderedMap::new(),
             own_commands: [Command::Noop, Command::OpenSession]
                 .map(|command| (command.digest(), command))
                 .into(),

@@ -3,7 +3,7 @@
 //! The state itself (role, term, log, commit index) is in the model, [`oracles::Cluster`]. In this file, `at` and all other
 //! numbers without a unit or name of their own are ordinals of records.
 
-use std::collections::BTreeMap;
+use sim_ordered::{CompactSort, OrderedMap};
 
 use oracles::replica::HardState;
 
@@ -61,7 +61,7 @@ pub(super) struct History {
     /// Term and vote, if they were written and not synced.
     pub hard_unsynced: Option<HardState>,
     /// By term.
-    pub granted: BTreeMap<u64, Vec<Granted>>,
+    pub granted: OrderedMap<u64, Vec<Granted>>,
     pub down: Option<u64>,
     /// Damage to its files by power losses since it last recovered.
     pub crashed: Vec<u64>,
@@ -71,7 +71,7 @@ pub(super) struct History {
     /// Acknowledged indices, in replies to AppendEntries.
     pub append_replies: Vec<(u64, u64)>,
     /// Acknowledged commands.
-    pub acknowledged: BTreeMap<Call, u64>,
+    pub acknowledged: OrderedMap<Call, u64>,
     pub life: Life,
 }
 
@@ -79,9 +79,9 @@ pub(super) struct History {
 #[derive(Debug, Default)]
 pub(super) struct Life {
     /// By file: entries that were written since the last sync began.
-    unsynced: BTreeMap<u64, Vec<u64>>,
+    unsynced: OrderedMap<u64, Vec<u64>>,
     /// By file: the entries of each sync in progress.
-    syncing: BTreeMap<u64, Vec<Vec<u64>>>,
+    syncing: OrderedMap<u64, Vec<Vec<u64>>>,
     pub candidate: Option<u64>,
     pub leader: Option<u64>,
     /// Counted votes: voter and record.
@@ -91,18 +91,18 @@ pub(super) struct Life {
     /// The latest part of a snapshot.
     pub chunk: Option<Receipt>,
     /// By candidate and term: the latest vote request.
-    pub vote_requests: BTreeMap<(u64, u64), Receipt>,
+    pub vote_requests: OrderedMap<(u64, u64), Receipt>,
     /// By voter: the latest vote, with its term.
-    pub vote_replies: BTreeMap<u64, (u64, Receipt)>,
+    pub vote_replies: OrderedMap<u64, (u64, Receipt)>,
     /// By follower, while it leads: acknowledged indices.
-    pub matched: BTreeMap<u64, Vec<(u64, Receipt)>>,
+    pub matched: OrderedMap<u64, Vec<(u64, Receipt)>>,
     /// Commit indices with their records.
     pub commits: Vec<(u64, u64)>,
     /// The latest read.
     pub read_served: Option<u64>,
-    pub requests: BTreeMap<Call, Request>,
+    pub requests: OrderedMap<Call, Request>,
     /// By operation: the entry for which it was executed.
-    pub executed: BTreeMap<Call, u64>,
+    pub executed: OrderedMap<Call, u64>,
 }
 
 impl History {
@@ -193,7 +193,7 @@ impl History {
             return (Vec::new(), None);
         };
         let mut servers = oldest.replies.clone();
-        servers.sort_unstable();
+        servers.compact_sort();
         servers.dedup();
         (servers, Some(oldest.receipt))
     }

@@ -1,8 +1,8 @@
 //! Connections that did not end as usual: closed with a request on its way, reset, never opened, or half-open.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 use sim_runtime::trace::NodeUp;
 use sim_runtime::verdict::Category;
@@ -43,14 +43,15 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
         // Clients first: they are the ones that do not finish.
         let mut half_open: Vec<_> =
             all().flat_map(|connection| [CLIENT, SERVER].map(|side| (side, connection))).collect();
-        half_open
-            .sort_by_key(|(side, connection)| (connection.nodes[*side] <= case.subject.last_server, *side));
+        half_open.compact_sort_by_key(|(side, connection)| {
+            (connection.nodes[*side] <= case.subject.last_server, *side)
+        });
         observations.extend(
             half_open.into_iter().find_map(|(side, connection)| left_open(case, connection, side, diagnosis)),
         );
         observations.extend(never_opened(case, diagnosis));
     }
-    let mut known = BTreeSet::new();
+    let mut known = OrderedSet::new();
     observations.retain(|observation| known.insert(observation.clone()));
     diagnosis.observations.extend(observations.into_iter().take(MOST_TOLD));
 }
@@ -160,7 +161,7 @@ fn left_open(
 
 /// The address that a node has tried most often since it last reached it.
 fn never_opened(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<String> {
-    let mut attempts: BTreeMap<_, Vec<&Connection>> = BTreeMap::new();
+    let mut attempts: OrderedMap<_, Vec<&Connection>> = OrderedMap::new();
     for connection in case.entries.connections.0.values().filter(|connection| connection.started < case.end) {
         let failed = attempts.entry((connection.nodes[CLIENT], &connection.address)).or_default();
         if connection.opened[CLIENT].is_some() { failed.clear() } else { failed.push(connection) }

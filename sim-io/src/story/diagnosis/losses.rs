@@ -7,8 +7,8 @@
 //! | the others, changes of names first | |
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 
+use sim_ordered::{CompactSort, OrderedSet};
 use sim_runtime::trace::NodeDown;
 use sim_runtime::words::counted;
 
@@ -49,7 +49,7 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
     let mut rated: Vec<Rated<'_>> =
         all().filter(|(at, _)| matters(**at)).map(|(at, loss)| rate(case, *at, loss, &alarming)).collect();
     let is_of_names = |at: u64| case.record(at).get::<CrashedNames>().is_some();
-    rated.sort_by_key(|one| {
+    rated.compact_sort_by_key(|one| {
         Reverse((one.has_value, one.request.is_some(), one.named.is_some(), is_of_names(one.at), one.at))
     });
     if !case.subject.has_own_words {
@@ -73,7 +73,7 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
     match shown.first() {
         Some(Rated { at, request: Some((root, change)), .. }) => {
             let alike = rated.iter().filter(|other| other.request.is_some_and(|(other, _)| other == *root));
-            let nodes: BTreeSet<String> =
+            let nodes: OrderedSet<String> =
                 alike.map(|other| case.who(other.at)).filter(|name| *name != case.who(*at)).collect();
             diagnosis.observe(acknowledged(case, *at, *root, change, &nodes));
         }
@@ -96,7 +96,7 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
         diagnosis.choose(removal, TELLING);
         diagnosis.observe(sentence);
     }
-    let paths: BTreeSet<&str> = others.iter().flat_map(|one| &one.loss.paths).map(String::as_str).collect();
+    let paths: OrderedSet<&str> = others.iter().flat_map(|one| &one.loss.paths).map(String::as_str).collect();
     if !paths.is_empty() && !case.subject.has_own_words {
         let first: Vec<&str> = paths.iter().copied().take(MOST_PATHS).collect();
         let more = if paths.len() > MOST_PATHS { ", .." } else { "" };
@@ -170,7 +170,7 @@ fn acknowledged(
     loss: u64,
     root: u64,
     change: &(u64, Vec<u8>),
-    others: &BTreeSet<String>,
+    others: &OrderedSet<String>,
 ) -> String {
     let others: Vec<&str> = others.iter().map(String::as_str).collect();
     let too = if others.is_empty() { String::new() } else { format!(" So did {}.", others.join(", ")) };

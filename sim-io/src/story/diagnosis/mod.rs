@@ -26,8 +26,9 @@ mod connections;
 mod threads;
 mod output;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 use sim_runtime::event::Event;
 use sim_runtime::trace::{NodeDown, Record};
@@ -50,7 +51,7 @@ pub(crate) use requests::note_answers;
 pub(crate) struct Diagnosis {
     pub(super) observations: Vec<String>,
     /// Entries to show, each with the number of steps from the violation at which it counts.
-    pub(super) chosen: BTreeMap<u64, u32>,
+    pub(super) chosen: OrderedMap<u64, u32>,
     /// Entries to leave out, unless they are chosen or prove the violation.
     pub(super) hidden: BTreeSet<u64>,
     pub(super) is_opaque: bool,
@@ -84,9 +85,9 @@ pub(crate) struct Subject {
 #[derive(Debug, Default)]
 pub(crate) struct Reruns {
     /// The patterns of the lines that runs without the failure print; `None` if there is no such run.
-    usual_lines: Option<BTreeSet<String>>,
+    usual_lines: Option<OrderedSet<String>>,
     /// Stops that lost no data in a run that failed all the same, by node and time.
-    lossless_stops: BTreeSet<(NodeId, u64)>,
+    lossless_stops: OrderedSet<(NodeId, u64)>,
 }
 
 impl Reruns {
@@ -95,7 +96,7 @@ impl Reruns {
             return self.usual_lines.get_or_insert_default().extend(output::patterns(entries, entries.len()));
         }
         let place = |at: u64| (entries[at].node, entries[at].time_ns);
-        let lossy: BTreeSet<_> = entries.files.losses.keys().copied().map(place).collect();
+        let lossy: OrderedSet<_> = entries.files.losses.keys().copied().map(place).collect();
         let stops = entries.iter().filter(
             |(_, entry)| matches!(&entry.description.span, Span::Ends(track) if Track::Life.has(track)),
         );
@@ -200,7 +201,7 @@ impl<'a> Case<'a> {
         let routine: Vec<u64> = (0..self.end).filter(|at| is_routine(*at)).collect();
         diagnosis.hidden.extend(routine);
         if diagnosis.is_opaque {
-            let mut known = BTreeSet::new();
+            let mut known = OrderedSet::new();
             let events = before().filter(|(_, entry)| entry.description.is(Label::Event));
             let repeated = events
                 .filter(|(_, entry)| !known.insert((entry.node, without_numbers(&entry.description.text))));

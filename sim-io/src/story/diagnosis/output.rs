@@ -4,8 +4,8 @@
 //! it counts if its pattern did not occur before the first fault. Alarming lines and those that name a damaged file come first.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
+use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 use sim_runtime::words::without_numbers;
 
@@ -24,14 +24,14 @@ const MOST_TELLING: usize = 3;
 pub(super) fn log_lines(entries: &TimelineEntries, tape: &Tape, end: u64) -> Vec<u64> {
     let clients = clients(entries);
     let readers = tape.events.iter().filter(|event| event.name == "stdin").map(|event| event.node);
-    let readers: BTreeSet<NodeId> = readers.filter(|node| !clients.contains(node)).collect();
+    let readers: OrderedSet<NodeId> = readers.filter(|node| !clients.contains(node)).collect();
     let is_log =
         |at: &u64| entries[*at].description.is(Label::LogLine) && !readers.contains(&entries[*at].node);
     let is_repetition = |at: &u64| clients.contains(&entries[*at].node) && repeats_operation(tape, *at);
     (0..end).filter(is_log).filter(|at| !is_repetition(at)).collect()
 }
 
-fn clients(entries: &TimelineEntries) -> BTreeSet<NodeId> {
+fn clients(entries: &TimelineEntries) -> OrderedSet<NodeId> {
     operation_spans(entries).into_iter().map(|operation| operation.node).collect()
 }
 
@@ -59,15 +59,15 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
     }
     diagnosis.hidden.extend(&case.log_lines);
     let first_fault = case.faults().next();
-    let before_faults: BTreeSet<String> = patterns(case.entries, first_fault.unwrap_or(0)).collect();
+    let before_faults: OrderedSet<String> = patterns(case.entries, first_fault.unwrap_or(0)).collect();
     let usual = reruns.usual_lines.as_ref().unwrap_or(&before_faults);
-    let damaged: BTreeSet<&String> = diagnosis
+    let damaged: OrderedSet<&String> = diagnosis
         .chosen
         .keys()
         .filter_map(|at| case.entries.files.losses.get(at))
         .flat_map(|loss| &loss.paths)
         .collect();
-    let concerned: BTreeSet<NodeId> = case
+    let concerned: OrderedSet<NodeId> = case
         .requests
         .iter()
         .flat_map(|request| {
@@ -75,7 +75,7 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
         })
         .collect();
     // The best line of each pattern, and of equal ones the first.
-    let mut best = BTreeMap::new();
+    let mut best = OrderedMap::new();
     for event in
         case.log_lines.iter().filter(|at| Some(**at) > first_fault).filter_map(|at| case.tape.event(*at))
     {
@@ -97,13 +97,13 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
         let known = best.entry(pattern).or_insert(rating);
         *known = rating.max(*known);
     }
-    let mut groups: BTreeMap<_, Vec<u64>> = BTreeMap::new();
+    let mut groups: OrderedMap<_, Vec<u64>> = OrderedMap::new();
     for (names_damage, severity, is_concerned, Reverse(at)) in best.into_values() {
         groups.entry(Reverse((names_damage, severity, is_concerned))).or_default().push(at);
     }
     let mut shown = Vec::new();
     for mut group in groups.into_values() {
-        group.sort_unstable();
+        group.compact_sort();
         shown.extend(spread(&group, MOST_SHOWN - shown.len()));
     }
     for (place, at) in shown.into_iter().enumerate() {

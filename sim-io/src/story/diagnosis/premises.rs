@@ -1,5 +1,6 @@
 //! Premises that the run broke before its failure. They do no harm by themselves, and often name the cause.
 
+use sim_ordered::CompactSort;
 use sim_runtime::verdict::Findings;
 
 use super::{Case, Diagnosis};
@@ -11,7 +12,7 @@ const LONGEST_EVIDENCE: usize = 250;
 pub(super) fn tell(case: &Case<'_>, found: &Findings, diagnosis: &mut Diagnosis) {
     let mut broken: Vec<_> =
         found.premise_times().filter(|(_, at_ns)| *at_ns <= case.failure.time_ns).collect();
-    broken.sort_by_key(|(_, at_ns)| *at_ns);
+    broken.compact_sort_by_key(|(_, at_ns)| *at_ns);
     for (property, at_ns) in broken {
         let evidence = found.premise_evidence.get(property).map_or("", String::as_str);
         let evidence = without_middle(&evidence.replace(char::is_control, " "), LONGEST_EVIDENCE);

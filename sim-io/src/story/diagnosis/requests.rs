@@ -1,8 +1,8 @@
 //! The exchange behind each event of a violation: what its node asked, who answered, and what that one did to its files.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::trace::{NodePaused, Record};
 
@@ -111,11 +111,11 @@ fn answer(entries: &TimelineEntries, tape: &Tape, client: NodeId, during: Range<
 /// Notes at the end of each operation how long it took, and which of several servers answered last.
 pub(crate) fn note_answers(entries: &mut TimelineEntries, tape: &Tape, subject: Subject) {
     let operations = operation_spans(entries);
-    let ends: BTreeMap<u64, (u64, u64)> = operations
+    let ends: OrderedMap<u64, (u64, u64)> = operations
         .iter()
         .filter_map(|span| Some((span.ends?, (span.begins, span.to_ns - span.from_ns))))
         .collect();
-    let mut latest: BTreeMap<NodeId, (u64, NodeId)> = BTreeMap::new();
+    let mut latest: OrderedMap<NodeId, (u64, NodeId)> = OrderedMap::new();
     for at in 0..entries.len() {
         let node = entries[at].node;
         if let Passage::Received { from, .. } = entries[at].passage

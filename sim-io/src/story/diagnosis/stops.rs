@@ -1,5 +1,6 @@
 //! Nodes that were stopped: their restarts, and what each had done last.
 
+use sim_ordered::CompactSort;
 use sim_runtime::trace::{Down, NodeDown, NodePaused, NodeUp};
 use sim_runtime::words::counted;
 
@@ -44,7 +45,7 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
     observations.extend(only_in_memory(case));
     let mut last_steps: Vec<(bool, String)> =
         kills.iter().rev().filter_map(|kill| last_steps(case, *kill, diagnosis)).collect();
-    last_steps.sort_by_key(|(leaves_empty_file, _)| !leaves_empty_file);
+    last_steps.compact_sort_by_key(|(leaves_empty_file, _)| !leaves_empty_file);
     observations.extend(last_steps.into_iter().map(|(_, sentence)| sentence));
     diagnosis.observations.extend(observations.into_iter().take(MOST_TOLD));
 }

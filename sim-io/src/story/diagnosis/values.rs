@@ -2,8 +2,7 @@
 //!
 //! Invariant: a value that is found in no message is told only if other values of the run are found, so an encoding is not taken for a loss.
 
-use std::collections::BTreeSet;
-
+use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;
 
 use super::requests::{Request, value_of};
@@ -36,7 +35,7 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
         promises.iter().rfind(|request| request.acknowledgement().is_some() && is_telling(&request.value));
     let Some(request) = promise.filter(|_| case.is_violation()) else { return };
     let messages = between_servers(case);
-    let mut ways = BTreeSet::new();
+    let mut ways = OrderedSet::new();
     let carrying: Vec<usize> = (0..messages.len())
         .filter(|place| {
             messages[*place].at > request.during.start && contains(messages[*place].bytes, &request.value)

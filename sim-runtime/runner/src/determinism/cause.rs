@@ -6,10 +6,10 @@
 //!
 //! It is a guess. Of two causes in a program, the second is reported when the first is fixed or accepted.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use sim_ordered::OrderedSet;
 use sim_runtime::ambient::HostCall;
 use sim_runtime::frames::Frames;
 use sim_runtime::verdict::FOREIGN_WAKE;
@@ -203,9 +203,9 @@ impl Cause {
 /// What is known of a divergence.
 pub(super) struct Evidence<'a> {
     /// Under which perturbations the seed diverges.
-    pub(super) diverging: BTreeSet<Perturbation>,
+    pub(super) diverging: OrderedSet<Perturbation>,
     /// Which of them make fresh processes differ from a fresh process; `None` if that could not be tried.
-    pub(super) isolated: Option<&'a BTreeSet<Perturbation>>,
+    pub(super) isolated: Option<&'a OrderedSet<Perturbation>>,
     pub(super) first: &'a Side,
     pub(super) second: &'a Side,
     /// Of the entries that differ, in the first and the second run.

@@ -8,12 +8,12 @@
 //! Invariant: a difference with a known cause is left out, and the rest of the runs is still compared where they go on in
 //! the same way.
 
-use std::collections::BTreeSet;
 use std::sync::Mutex;
 use std::sync::PoisonError;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use serde_json::Value;
+use sim_ordered::OrderedSet;
 use sim_runtime::ambient::{HostCall, HostVariation, Variables};
 
 use super::cause::{Cause, Evidence, explain};
@@ -51,7 +51,7 @@ pub(super) struct Checker<'a, S> {
 pub(super) struct OfSeed {
     pub(super) divergences: Vec<Divergence>,
     /// Perturbations whose process gave no answer.
-    pub(super) silent: BTreeSet<Perturbation>,
+    pub(super) silent: OrderedSet<Perturbation>,
 }
 
 impl OfSeed {
@@ -294,7 +294,7 @@ where
         &self,
         timeline: &TimelineOf<S>,
         parted: &[Parted],
-        isolated: Option<&BTreeSet<Perturbation>>,
+        isolated: Option<&OrderedSet<Perturbation>>,
     ) -> Cause {
         let origins = self.origins(timeline, &parted[0]);
         let evidence = evidence(parted, &origins, isolated);
@@ -328,7 +328,7 @@ where
     }
 
     /// Which perturbations make fresh processes differ; `None` when there are no processes.
-    fn isolate(&self, timeline: &TimelineOf<S>) -> Option<BTreeSet<Perturbation>> {
+    fn isolate(&self, timeline: &TimelineOf<S>) -> Option<OrderedSet<Perturbation>> {
         let digest = |perturbation: Perturbation| {
             let conditions = perturbation.conditions(timeline.seed);
             Some(self.ask(Surroundings::Process, timeline, conditions, None)?.digest)
@@ -342,7 +342,7 @@ where
     /// The variable that matters, if several are read.
     fn variable(&self, timeline: &TimelineOf<S>, evidence: &Evidence<'_>) -> Option<String> {
         let host_calls = evidence.first.host_calls.iter().chain(&evidence.second.host_calls);
-        let names: BTreeSet<&str> =
+        let names: OrderedSet<&str> =
             host_calls.filter(|note| note.is(HostCall::Environment)).map(|note| note.what.as_str()).collect();
         if names.len() < 2 {
             return None;
@@ -366,7 +366,7 @@ fn has_left_out_most(baseline: &Baseline) -> bool {
 fn evidence<'a>(
     parted: &'a [Parted],
     origins: &'a [Origin],
-    isolated: Option<&'a BTreeSet<Perturbation>>,
+    isolated: Option<&'a OrderedSet<Perturbation>>,
 ) -> Evidence<'a> {
     let diverging = parted.iter().map(|parted| parted.perturbation).collect();
     let Parted { first, second, .. } = &parted[0];

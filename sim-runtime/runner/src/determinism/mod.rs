@@ -34,13 +34,13 @@ mod known;
 mod report;
 mod confirm;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::Mutex;
 use std::sync::PoisonError;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 
+use sim_ordered::{CompactSort, OrderedSet};
 use sim_runtime::verdict::Category;
 
 use crate::scenario::Scenario;
@@ -119,7 +119,7 @@ impl Checked {
 
     /// How many seeds diverge.
     pub fn diverging_seeds(&self) -> usize {
-        self.divergences.iter().map(|divergence| divergence.seed).collect::<BTreeSet<_>>().len()
+        self.divergences.iter().map(|divergence| divergence.seed).collect::<OrderedSet<_>>().len()
     }
 
     /// # Panics
@@ -206,7 +206,7 @@ where
     });
     let (OfSeed { mut divergences, silent }, done) =
         found.into_inner().unwrap_or_else(PoisonError::into_inner);
-    divergences.sort_by_key(|divergence: &Divergence| (divergence.seed, divergence.perturbation));
+    divergences.compact_sort_by_key(|divergence: &Divergence| (divergence.seed, divergence.perturbation));
     let (runs, accepted) = checker.into_counts();
     let silent = silent.into_iter().map(|perturbation| (perturbation, "a process gave no answer".to_owned()));
     Checked {

@@ -8,9 +8,9 @@
 //! those calls are numbered, and a later run of the same timeline takes the backtrace of the one that matters.
 
 use std::backtrace::Backtrace;
-use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use sim_ordered::OrderedMap;
 use sim_runtime::ambient::HostCall;
 use sim_runtime::frames::Frames;
 
@@ -28,7 +28,7 @@ pub(super) struct Calls {
     /// By the slot of the task.
     woke: Vec<Call>,
     /// By deadline and the slot of the task that waits.
-    timers: BTreeMap<(u64, u32), Call>,
+    timers: OrderedMap<(u64, u32), Call>,
 }
 
 impl Calls {
@@ -121,7 +121,7 @@ pub(super) struct Search {
     entry: Option<Backtrace>,
     call: Option<Backtrace>,
     /// The latest use by each task.
-    host_calls: BTreeMap<(HostCall, u32), HostCallUsed>,
+    host_calls: OrderedMap<(HostCall, u32), HostCallUsed>,
     uses: u64,
     /// The task of the entry.
     task: u32,
@@ -136,7 +136,7 @@ struct HostCallUsed {
 
 impl Search {
     pub(super) fn new(mark: Mark) -> Self {
-        Self { mark, entry: None, call: None, host_calls: BTreeMap::new(), uses: 0, task: 0 }
+        Self { mark, entry: None, call: None, host_calls: OrderedMap::new(), uses: 0, task: 0 }
     }
 
     #[inline(never)]

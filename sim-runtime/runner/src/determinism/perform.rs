@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use serde::{Deserialize, Serialize};
+use sim_ordered::CompactSort;
 use sim_runtime::ambient::HostVariation;
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
@@ -135,7 +136,7 @@ fn lay_out_heap(order: Option<u64>) -> Held {
     for size in (STEP..=LARGEST).step_by(STEP) {
         let mut blocks: Vec<Vec<u8>> =
             (0..2 * OF_EACH).map(|_| Vec::with_capacity(size - STEP / 2)).collect();
-        blocks.sort_by_key(|block| block.as_ptr());
+        blocks.compact_sort_by_key(|block| block.as_ptr());
         let mut free = Vec::with_capacity(OF_EACH);
         for (place, block) in blocks.into_iter().enumerate() {
             if place % 2 == 0 { free.push(block) } else { held.push(block) }

@@ -9,10 +9,10 @@
 //! Not here: how runs are started (`perform.rs`), where an entry comes from (`origin.rs`).
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use sim_ordered::OrderedMap;
 use sim_runtime::ambient::HostCall;
 use sim_runtime::event::Event;
 use sim_runtime::observer::{ConditionRead, FiredTimer, RunObserver, SpawnedTask};
@@ -110,7 +110,7 @@ struct Content {
     by_slot: Vec<u32>,
     /// Tasks that run a node process.
     external: Vec<u32>,
-    streams: BTreeMap<u64, String>,
+    streams: OrderedMap<u64, String>,
     now_ns: u64,
     task: u32,
     calls: Calls,
@@ -287,7 +287,7 @@ pub(super) struct Recording {
     compared: Vec<usize>,
     tasks: Vec<SpawnedTask>,
     external: Vec<u32>,
-    streams: BTreeMap<u64, String>,
+    streams: OrderedMap<u64, String>,
     /// Of the marked entry.
     pub(super) origin: Option<Origin>,
     /// `None` when the scenario itself panicked.

@@ -3,13 +3,13 @@
 //! Invariants: the results are in the order of the batch, for any number of workers; a batch is complete, or the search is over.
 //! Not here: what is run, and what is made of it (`search.rs`).
 
-use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use sim_ordered::OrderedSet;
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::verdict::RunReport;
 use sim_runtime::words::panic_message;
@@ -51,7 +51,8 @@ pub(super) fn run<S: Scenario + Send + 'static>(
     let has_last = stop.clone();
     let run = move |place, progress: &Arc<RunMonitor>| {
         let ran = isolated_with(progress, |context| {
-            let observer = Rc::new(CoverageObserver::new(scenario.signature(), most_steps, BTreeSet::new()));
+            let observer =
+                Rc::new(CoverageObserver::new(scenario.signature(), most_steps, OrderedSet::new()));
             let context = context.with_observer(observer.clone());
             let report =
                 catch_unwind(AssertUnwindSafe(|| run_in(&*scenario, &batch[place as usize], &context)));

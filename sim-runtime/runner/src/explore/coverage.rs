@@ -9,11 +9,12 @@
 
 use std::borrow::Cow;
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::ControlFlow;
 
 use serde::{Deserialize, Serialize};
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::event::Event;
 use sim_runtime::node::NodeId;
 use sim_runtime::observer::{RunObserver, StepView};
@@ -89,12 +90,12 @@ type Name = Cow<'static, str>;
 struct State {
     signature: Box<dyn Signature>,
     most_steps: u64,
-    wanted: BTreeSet<TracePoint>,
-    ordinals: BTreeMap<(NodeId, Name), u64>,
+    wanted: OrderedSet<TracePoint>,
+    ordinals: OrderedMap<(NodeId, Name), u64>,
     fresh: Vec<(Name, NodeId)>,
     /// The latest moment: name, node, ordinal, time. An anchor is made of it only where one is wanted.
     latest: Option<(Name, NodeId, u64, u64)>,
-    seen: BTreeSet<u64>,
+    seen: OrderedSet<u64>,
     /// How often each premise was broken.
     premises: BTreeMap<&'static str, u64>,
     /// How many violations there are.
@@ -107,15 +108,19 @@ pub(super) struct CoverageObserver(RefCell<State>);
 
 impl CoverageObserver {
     /// One that notes when the moments of `wanted` come, and ends the run after `most_steps`.
-    pub(super) fn new(signature: Box<dyn Signature>, most_steps: u64, wanted: BTreeSet<TracePoint>) -> Self {
+    pub(super) fn new(
+        signature: Box<dyn Signature>,
+        most_steps: u64,
+        wanted: OrderedSet<TracePoint>,
+    ) -> Self {
         Self(RefCell::new(State {
             signature,
             most_steps,
             wanted,
-            ordinals: BTreeMap::new(),
+            ordinals: OrderedMap::new(),
             fresh: Vec::new(),
             latest: None,
-            seen: BTreeSet::new(),
+            seen: OrderedSet::new(),
             premises: BTreeMap::new(),
             failures: 0,
             coverage: RunCoverage::default(),

@@ -10,12 +10,12 @@
 //!
 //! Not here: which edits are worth trying (`search.rs`).
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use sim_ordered::OrderedSet;
 use sim_runtime::condition::{Override, Set};
 
 use super::coverage::{CoverageObserver, TracePoint};
@@ -139,7 +139,7 @@ impl EditScript {
         let mut timeline = root.clone();
         for (at, Edit { after, changes }) in self.0.iter().enumerate() {
             let number = at + 1;
-            let wanted = BTreeSet::from([after.clone()]);
+            let wanted = OrderedSet::from([after.clone()]);
             let coverage = isolated(|context| {
                 let observer = Rc::new(CoverageObserver::new(scenario.signature(), u64::MAX, wanted));
                 run_in(scenario, &timeline, &context.with_observer(observer.clone()));

@@ -13,9 +13,9 @@
 //! Not here: what is done from there (`search.rs`).
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
 use sim_runtime::rng::Stream;
 
 use super::coverage::{CoverageKind, TracePoint};
@@ -82,16 +82,16 @@ pub(super) struct Frontier<T> {
     entries: Vec<Entry<T>>,
     most: usize,
     /// In how many runs each key was seen.
-    seen: BTreeMap<u64, u64>,
+    seen: OrderedMap<u64, u64>,
     /// What roots had that are closed: the next run that shows it may take it up.
-    free: BTreeSet<u64>,
+    free: OrderedSet<u64>,
     /// How many had to give way.
     pub(super) evicted: u64,
 }
 
 impl<T> Frontier<T> {
     pub(super) fn new(most: usize) -> Self {
-        Self { entries: Vec::new(), most, seen: BTreeMap::new(), free: BTreeSet::new(), evicted: 0 }
+        Self { entries: Vec::new(), most, seen: OrderedMap::new(), free: OrderedSet::new(), evicted: 0 }
     }
 
     pub(super) fn len(&self) -> usize {
@@ -132,7 +132,7 @@ impl<T> Frontier<T> {
         let kept = self.most - (self.most / 8).max(1);
         let energies: Vec<u64> = self.entries.iter().map(|entry| self.energy(entry)).collect();
         let mut places: Vec<usize> = (0..self.entries.len()).collect();
-        places.sort_by_key(|at| (self.entries[*at].root, Reverse(energies[*at]), Reverse(*at)));
+        places.compact_sort_by_key(|at| (self.entries[*at].root, Reverse(energies[*at]), Reverse(*at)));
         let mut ranked: Vec<(usize, Reverse<u64>, Reverse<usize>)> = Vec::with_capacity(places.len());
         let mut of_root = 0;
         for (nth, at) in places.iter().enumerate() {
@@ -140,8 +140,8 @@ impl<T> Frontier<T> {
             of_root = if is_another { 0 } else { of_root + usize::from(nth > 0) };
             ranked.push((of_root, Reverse(energies[*at]), Reverse(*at)));
         }
-        ranked.sort_unstable();
-        let gone: BTreeSet<usize> = ranked[kept..].iter().map(|(_, _, Reverse(at))| *at).collect();
+        ranked.compact_sort();
+        let gone: OrderedSet<usize> = ranked[kept..].iter().map(|(_, _, Reverse(at))| *at).collect();
         let mut at = 0..;
         self.entries.retain(|_| !gone.contains(&at.next().expect("it has no end")));
         self.evicted += gone.len() as u64;

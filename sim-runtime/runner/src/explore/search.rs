@@ -8,11 +8,11 @@
 //! batch, so that the search is the same for any number of workers; a finding is run again before it is reported.
 //! Not here: which states those are (`frontier.rs`), how a batch is run (`batch.rs`).
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
+use sim_ordered::OrderedMap;
 use sim_runtime::assert::Site;
 use sim_runtime::condition::{ALL_CONDITIONS, Set};
 use sim_runtime::rng::Stream;
@@ -118,9 +118,9 @@ struct Search<S: Scenario> {
     frontier: Frontier<TimelineOf<S>>,
     known: Explored<S::Config, S::Plan>,
     /// By fingerprint, which findings there are.
-    kinds: BTreeMap<u64, usize>,
+    kinds: OrderedMap<u64, usize>,
     /// Sites that some run has reached.
-    hit: BTreeMap<&'static Site, ()>,
+    hit: OrderedMap<&'static Site, ()>,
     /// Roots that were begun in a row and showed nothing new.
     flat_roots: u64,
 }
@@ -153,8 +153,8 @@ where
         stream: Stream::derive(settings.seed, "exploration"),
         frontier: Frontier::new(settings.exploration.max_frontier.max(1)),
         known: Explored::default(),
-        kinds: BTreeMap::new(),
-        hit: BTreeMap::new(),
+        kinds: OrderedMap::new(),
+        hit: OrderedMap::new(),
         flat_roots: 0,
         settings: settings.clone(),
     };

@@ -5,8 +5,7 @@
 //!
 //! Not here: when it is taken, and what a search makes of it.
 
-use std::collections::BTreeMap;
-
+use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::event::Event;
 use sim_runtime::node::{NodeId, NodeSnapshot};
 use sim_runtime::observer::StepView;
@@ -39,7 +38,7 @@ pub fn class_of(node: &NodeSnapshot) -> u64 {
 
 /// The hash of some descriptions in which their order does not matter.
 pub fn unordered(mut parts: Vec<u64>) -> u64 {
-    parts.sort_unstable();
+    parts.compact_sort();
     parts.into_iter().fold(0, mix)
 }
 
@@ -47,7 +46,7 @@ pub fn unordered(mut parts: Vec<u64>) -> u64 {
 /// event that it logged.
 #[derive(Debug, Default)]
 pub struct General {
-    latest: BTreeMap<NodeId, u64>,
+    latest: OrderedMap<NodeId, u64>,
 }
 
 impl Signature for General {

@@ -2,10 +2,10 @@
 //!
 //! Invariant: where it ends does not depend on how many workers there are: what was run beyond that seed is dropped.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use sim_ordered::OrderedSet;
 use sim_runtime::words::counted;
 
 use super::batch::{self, Limits};
@@ -62,7 +62,7 @@ where
 {
     let limits = Limits { workers, most_steps: u64::MAX, deadline: None, hung_after, stop: Arc::default() };
     let mut stable = Stable::default();
-    let mut seen = BTreeSet::new();
+    let mut seen = OrderedSet::new();
     let mut flat = 0;
     let mut next = 1;
     while next <= max_seeds {

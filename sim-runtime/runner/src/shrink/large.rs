@@ -11,7 +11,7 @@
 //! Invariant: the order depends only on which earlier candidates were kept, so it can be computed ahead for many threads.
 //! Not here: which reductions there are ([`Scenario::large_reductions`](crate::scenario::Scenario::large_reductions)).
 
-use std::collections::BTreeMap;
+use sim_ordered::OrderedMap;
 
 use crate::scenario::Timeline;
 
@@ -83,14 +83,14 @@ pub(super) struct Estimates {
     /// The assumed chance that the failure repeats in another run that has all needed parts.
     repeats: f64,
     /// By part: the factor by which the odds that it is needed have grown.
-    evidence: BTreeMap<u64, f64>,
+    evidence: OrderedMap<u64, f64>,
     /// By place of a reduction of the current timeline: under how many seeds it was tried.
-    seeds: BTreeMap<usize, u32>,
+    seeds: OrderedMap<usize, u32>,
 }
 
 impl Estimates {
     pub(super) fn new(repeats: f64) -> Self {
-        Self { repeats, evidence: BTreeMap::new(), seeds: BTreeMap::new() }
+        Self { repeats, evidence: OrderedMap::new(), seeds: OrderedMap::new() }
     }
 
     /// A candidate was kept, so there are other reductions now.

@@ -29,12 +29,12 @@ mod large;
 mod trial;
 mod watch;
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
+use sim_ordered::OrderedSet;
 use sim_runtime::verdict::{Failure, RunReport};
 
 use crate::scenario::{Scenario, Timeline};
@@ -153,7 +153,7 @@ where
     let wanted = Wanted {
         failure: failure.fingerprint(),
         most_harm: report.findings.harm(),
-        controls: BTreeSet::new(),
+        controls: OrderedSet::new(),
         is_controlled: !settings.controls_last,
     };
     let best = Shrunk { timeline: start, failure, tried: runner.runs(), steps: 0, interrupted: false };
@@ -218,7 +218,7 @@ where
         }
     }
 
-    fn controls(&self, seeds: u32) -> BTreeSet<u64> {
+    fn controls(&self, seeds: u32) -> OrderedSet<u64> {
         self.runner.controls(&self.best.timeline, &self.best.failure, seeds)
     }
 

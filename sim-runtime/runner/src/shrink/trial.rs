@@ -6,13 +6,13 @@
 //!
 //! Invariant: what is found depends on the candidates and their order, never on the number of threads.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::thread;
 
+use sim_ordered::OrderedSet;
 use sim_runtime::rng::mix;
 use sim_runtime::verdict::{Failure, RunReport};
 
@@ -84,7 +84,7 @@ pub(super) struct Wanted {
     /// That of the timeline that shrinking began with.
     pub(super) most_harm: u64,
     /// How the timeline that it replaces fails without faults: none if that passes.
-    pub(super) controls: BTreeSet<u64>,
+    pub(super) controls: OrderedSet<u64>,
     /// Whether it is run without its faults.
     pub(super) is_controlled: bool,
 }
@@ -141,10 +141,10 @@ where
         timeline: &Timeline<S::Config, S::Plan>,
         failure: &Failure,
         seeds: u32,
-    ) -> BTreeSet<u64> {
+    ) -> OrderedSet<u64> {
         let seeds = if failure.category.is_about_progress() { 1 } else { seeds.max(1) };
         let candidates = Seeded { reductions: std::slice::from_ref(timeline), seeds: 0..seeds };
-        let (next, controls) = (AtomicUsize::new(0), Mutex::new(BTreeSet::new()));
+        let (next, controls) = (AtomicUsize::new(0), Mutex::new(OrderedSet::new()));
         self.on_all_threads(|| {
             loop {
                 let place = next.fetch_add(1, Ordering::Relaxed);

@@ -1,10 +1,10 @@
 //! Simulated network and disks with faults, for programs written as ordinary async code.
 //!
-//! To test a program, start with the [`guide`].
+//! To test a program, start with the [manual](guide).
 //!
 //! | module | contents |
 //! |---|---|
-//! | [`guide`] | guide for users |
+//! | [`guide`] | where the manual is |
 //! | `backend` | the choice between simulated and real sockets and files |
 //! | [`net`] | UDP and TCP sockets, addresses, links |
 //! | [`fs`] | files and folders, and what a crash leaves of them |
@@ -34,37 +34,7 @@
 //! A program and its tests find what they need at the root of this crate. The rest of the simulator is in [`runtime`]
 //! (one run: executor, trace, invariants) and [`runner`] (many runs: campaigns, shrinking, checks of determinism).
 //!
-//! # Glossary
-//!
-//! | word | meaning |
-//! |---|---|
-//! | seed | number from which everything random in a run is derived |
-//! | timeline | seed, configuration, fault plan and overrides: everything that a run depends on |
-//! | fault plan | list of faults with their times and targets |
-//! | custom fault | fault that the program defines |
-//! | traitor | process that lies; its behaviours are custom faults |
-//! | override | change of a condition during an interval |
-//! | condition | property of a link, disk or node at a time, such as latency; a function of the seed |
-//! | node | simulated machine with clock, network address and disk |
-//! | incarnation | one life of a node, from boot to crash |
-//! | process | program under test on a node; faults kill and restart it |
-//! | workload | client program that finishes; it is never killed |
-//! | phase | part of a run: faults, recovery, settling, end |
-//! | parameters | the program's own configuration, drawn for each seed |
-//! | nemesis | task that applies the fault plan |
-//! | window, point | moment named by the program, such as "fsync in flight"; faults can aim at it |
-//! | event | `tracing` event of the program |
-//! | record | fixed-size entry of the trace, written by runtime, devices and protocols |
-//! | invariant | property that is checked after every step |
-//! | oracle | check of one property of Raft (crate `oracles`) |
-//! | premise | rule that the safety proof needs. A run that only breaks such a rule passes, with a note |
-//! | verdict | result of a run: `pass`, `invariant`, `crash`, `stuck`, .. |
-//! | digest | hash of everything that happened in a run; equal digests mean equal runs |
-//! | fingerprint | hash of category, property and shape of a failure; failures with the same one count as one kind |
-//! | campaign | run of many seeds |
-//! | sweep | runs of one timeline, each with one more fault right after one write, sync, send or other call |
-//! | swarm | campaign in which each seed draws its own configuration |
-//! | story | explanation of a failure: the events that led to it |
+//! The glossary is in the manual: `docs/reference/glossary.md`.
 
 #![cfg_attr(
     not(feature = "real"),

@@ -2,13 +2,14 @@
 
 use crate::common::{bin, stderr};
 
-const DOCUMENTS: [(&str, &str); 8] = [
+const DOCUMENTS: [(&str, &str); 9] = [
     ("README.md", include_str!("../../../README.md")),
     (
         "sim-io/docs/guides/reading_a_failure.md",
         include_str!("../../../sim-io/docs/guides/reading_a_failure.md"),
     ),
     ("sim-io/docs/design/run.md", include_str!("../../../sim-io/docs/design/run.md")),
+    ("sim-io/docs/guides/sweep.md", include_str!("../../../sim-io/docs/guides/sweep.md")),
     ("sim-io/docs/guides/raft.md", include_str!("../../../sim-io/docs/guides/raft.md")),
     ("sim-io/docs/guides/paxos.md", include_str!("../../../sim-io/docs/guides/paxos.md")),
     ("sim-io/docs/guides/hotstuff.md", include_str!("../../../sim-io/docs/guides/hotstuff.md")),

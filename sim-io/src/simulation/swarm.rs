@@ -156,7 +156,7 @@ impl<P: Parameters> Simulation<P> {
     }
 
     /// So many percent of the seeds have further faults, which begin right after rare calls of a process, such as the truncation
-    /// inside `fs::write`, and after broken premises. The default is 25. See [the guide](crate::guide::sweep#rare-moments-in-every-campaign).
+    /// inside `fs::write`, and after broken premises. The default is 25. See `docs/design/seed.md` in the manual.
     ///
     /// # Panics
     /// If it is more than 100.

@@ -1,14 +1,14 @@
-//! Rust code in the guide is part of a test file, and the failure that it shows is the one that occurs.
+//! Rust code in the manual's pages on protocols is part of a test file, and the failure that they show is the one that occurs.
 //!
-//! Not here: the README and the chapter on services (`tests/services/tests/it/guide.rs`).
+//! Not here: the README and the tutorial for tokio (`tests/services/tests/guide.rs`).
 
 const UNIQUE_IDS: &str = include_str!("../unique_ids.rs");
 const OWN_PROTOCOL: &str = include_str!("../own_protocol.rs");
 
-const DOCUMENTS: [(&str, &str); 2] = [
-    ("sim-io/docs/guides/protocols.md", include_str!("../../docs/guides/protocols.md")),
-    ("sim-io/docs/guides/reading_a_failure.md", include_str!("../../docs/guides/reading_a_failure.md")),
-];
+const TUTORIAL: (&str, &str) = ("protocol.md", include_str!("../../docs/start/protocol.md"));
+const GUIDE: (&str, &str) = ("protocols.md", include_str!("../../docs/guides/protocols.md"));
+const READING: (&str, &str) =
+    ("reading_a_failure.md", include_str!("../../docs/guides/reading_a_failure.md"));
 
 #[test]
 fn documented_code_is_tested() {
@@ -16,7 +16,7 @@ fn documented_code_is_tested() {
     let unique_ids: Vec<&str> =
         UNIQUE_IDS.lines().filter(|line| !line.starts_with("#[should_panic")).collect();
     let unique_ids = unique_ids.join("\n");
-    for (document, text) in DOCUMENTS {
+    for (document, text) in [TUTORIAL, GUIDE, READING] {
         let blocks: Vec<&str> = text.split("\n```rust").skip(1).collect();
         assert!(!blocks.is_empty(), "{document} shows no code");
         for block in blocks {
@@ -34,7 +34,7 @@ fn documented_code_is_tested() {
 fn documented_failure_is_the_expected_one() {
     let (_before, expected) = UNIQUE_IDS.split_once("#[should_panic(expected = \"").expect("a test fails");
     let (message, _after) = expected.split_once('"').expect("the message ends");
-    for (document, text) in DOCUMENTS {
+    for (document, text) in [TUTORIAL, READING] {
         assert!(text.contains(message), "{document} does not show {message:?}");
     }
 }

@@ -8,7 +8,7 @@
 //! tokio and the crates that use it run as published, without `[patch]`, special features or `--cfg`. Each node is a process, and
 //! the simulation answers its system calls: see [`sim_process`].
 //!
-//! The [guide](guide::your_service) shows how to test a service. [`on_tokio`], [`process()`] and [`exec`] create nodes.
+//! The [manual](guide::your_service) shows how to test a service. [`on_tokio`], [`process()`] and [`exec`] create nodes.
 
 use std::future::Future;
 

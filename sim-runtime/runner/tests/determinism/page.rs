@@ -22,7 +22,7 @@ fn guess(kind: CauseKind) -> String {
 #[track_caller]
 pub fn assert_tells(program: &str, kind: CauseKind, perturbation: Perturbation) {
     let from = PAGE.find(source(program)).unwrap_or_else(|| panic!("the page has another {program}"));
-    let section = PAGE[from..].split("\n## ").next().expect("there is a first part");
+    let section = PAGE[from..].split("\n##").next().expect("there is a first part");
     let said = format!("\"{perturbation}\" makes runs differ\n  guess: {}\n", guess(kind));
     assert!(section.contains(&said), "the page does not say of {program}: {said}");
 }

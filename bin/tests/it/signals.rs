@@ -2,8 +2,10 @@
 
 #![expect(clippy::disallowed_methods, reason = "a command line deals with real files and real time")]
 
-use std::fs;
-use std::process::{Child, Command, Stdio};
+use std::process::{self, Child, Command, Stdio};
+use std::{env, fs};
+
+use test_support::signals;
 
 use crate::common::{command, folder, let_work, stdout, text};
 
@@ -22,10 +24,10 @@ fn send(signal: &str, to: &Child) {
 
 #[test]
 fn every_signal_that_ends_a_campaign_leaves_its_results() {
-    let folder = folder("signals");
+    let folder = folder(&format!("signals-{}", process::id()));
     for signal in ["-INT", "-TERM", "-HUP"] {
         let file = folder.join(signal);
-        // Without the limit it would go on for ever where the tests themselves run under `nohup`.
+        // The limit ends a campaign that misses the signal.
         let args = ["campaign", "--seeds", "1000000", "--time", "60s", "--json", text(&file)];
         let campaign = command(&args);
         let output = signalled(campaign, signal).wait_with_output().expect("it ends");
@@ -39,6 +41,15 @@ fn every_signal_that_ends_a_campaign_leaves_its_results() {
             serde_json::from_slice(&fs::read(&file).expect("it was written")).expect("it is JSON");
         assert_eq!(result["stopped"], "interrupt", "{signal}");
     }
+    fs::remove_dir_all(folder).expect("it is there");
+}
+
+#[test]
+fn the_test_above_passes_under_nohup_and_in_the_background() {
+    let mut test = Command::new(env::current_exe().expect("this executable"));
+    test.args(["signals::every_signal_that_ends_a_campaign_leaves_its_results", "--exact"]);
+    let output = signals::ignore_and_block(&mut test).output().expect("it starts");
+    assert!(stdout(&output).contains("ok. 1 passed"), "{}", stdout(&output));
 }
 
 /// One run is made to take long, so that it is still in progress at the second signal.
@@ -57,7 +68,8 @@ fn a_second_signal_ends_the_process_at_once() {
 
 #[test]
 fn nohup_keeps_a_campaign_running_when_the_terminal_is_closed() {
-    let mut nohup = Command::new("nohup");
+    let mut nohup = signals::command("nohup");
+    nohup.stdin(Stdio::null());
     nohup.args([env!("CARGO_BIN_EXE_raft-sim"), "campaign", "--seeds", "1000000", "--time", "3s"]);
     let output = signalled(nohup, "-HUP").wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
@@ -87,15 +99,13 @@ fn an_interrupted_check_of_determinism_reports_its_progress() {
 
 #[test]
 fn an_abort_names_the_seeds_in_flight_and_ends_the_process() {
-    let child = Command::new(env!("CARGO_BIN_EXE_raft-sim"))
-        .args(["campaign", "--seeds", "1000000"])
+    let child = command(&["campaign", "--seeds", "1000000"])
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
         .expect("it starts");
     let_work(&child, 500);
-    let abort = Command::new("kill").args(["-ABRT", &child.id().to_string()]).status();
-    assert!(abort.expect("kill exists").success());
+    send("-ABRT", &child);
     let output = child.wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), None, "a signal ended it");
     let error = String::from_utf8_lossy(&output.stderr);

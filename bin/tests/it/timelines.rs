@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::{Value, json};
 
-use crate::common::{bin, folder, stdout, text};
+use crate::common::{bin, command, folder, stdout, text};
 
 fn read(file: &Path) -> Value {
     serde_json::from_str(&fs::read_to_string(file).expect("it was written")).expect("it is JSON")
@@ -218,8 +218,7 @@ fn who_interrupts_it_keeps_the_best_so_far() {
     let file = folder("interrupted").join("best.json");
     // A race of three leaders takes a while.
     let seed = failing_seed(&["--mutant", "figure8"]);
-    let child = Command::new(env!("CARGO_BIN_EXE_raft-sim"))
-        .args(["shrink", &seed, "--mutant", "figure8", "--jobs", "1", "--out", text(&file)])
+    let child = command(&["shrink", &seed, "--mutant", "figure8", "--jobs", "1", "--out", text(&file)])
         .stdout(Stdio::piped())
         .stderr(Stdio::null())
         .spawn()

@@ -100,9 +100,15 @@ mod signal {
         }
     }
 
+    /// Also unblocks the signal, since a process inherits its mask from whoever starts it.
     pub(super) fn this_thread() -> Option<u64> {
-        // SAFETY: it has no demands.
-        Some(unsafe { libc::pthread_self() } as u64)
+        // SAFETY: zeros are an empty set.
+        unsafe {
+            let mut set = zeroed();
+            libc::sigaddset(&raw mut set, SIGNAL);
+            libc::pthread_sigmask(libc::SIG_UNBLOCK, &raw const set, null_mut());
+            Some(libc::pthread_self() as u64)
+        }
     }
 
     #[expect(clippy::disallowed_methods, reason = "the asking thread is not simulated")]
@@ -141,11 +147,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_spinning_thread_answers_and_one_that_has_ended_is_not_asked() {
+    fn a_spinning_thread_answers_whatever_its_mask_and_one_that_has_ended_is_not_asked() {
         let (slot, done) = (Arc::new(ThreadSlot::default()), AtomicBool::new(false));
         let question = || thread::current().name().unwrap_or_default().to_owned();
         thread::scope(|scope| {
             let spin = || {
+                // SAFETY: the set is filled before it is used.
+                unsafe {
+                    let mut all = std::mem::zeroed();
+                    libc::sigfillset(&raw mut all);
+                    libc::pthread_sigmask(libc::SIG_BLOCK, &raw const all, std::ptr::null_mut());
+                }
                 let _registration = slot.register();
                 while !done.load(Ordering::Relaxed) {
                     std::hint::spin_loop();

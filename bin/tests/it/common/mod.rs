@@ -6,9 +6,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
-/// The program with these arguments and nothing on its standard input.
+/// The program with these arguments, default signals, and nothing on its standard input.
 pub fn command(args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_raft-sim"));
+    let mut command = test_support::signals::command(env!("CARGO_BIN_EXE_raft-sim"));
     command.args(args).stdin(Stdio::null());
     command
 }

@@ -13,6 +13,7 @@ use raft_async::{ClientConfig, Transport};
 use rustix::net::{self, AddressFamily, SocketType};
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
+use test_support::signals;
 
 /// A port that the kernel gives to nobody else, also while its server is down: it is bound, without a listener.
 pub struct Port {
@@ -95,7 +96,7 @@ impl Servers {
     pub fn command(&self, arguments: &str) -> Command {
         let cluster: Vec<_> = self.addresses().map(|(id, address)| format!("{id}={address}")).collect();
         let mut command =
-            Command::new(std::env::var_os("RAFT_KV").unwrap_or(env!("CARGO_BIN_EXE_raft-kv").into()));
+            signals::command(std::env::var_os("RAFT_KV").unwrap_or(env!("CARGO_BIN_EXE_raft-kv").into()));
         command
             .args(["--cluster", &cluster.join(",")])
             .args(arguments.split_whitespace())

@@ -37,7 +37,7 @@ pub(crate) fn serve<F: ProgramFlags>(program: &Program<F, ()>) {
 
 /// The process of a command of the program in `module`.
 pub(crate) fn start(module: &str, folder: &Path, line: &str) -> Command {
-    let mut command = Command::new(env::current_exe().unwrap());
+    let mut command = test_support::signals::command(env::current_exe().unwrap());
     command.args([&format!("{module}::command_line"), "--exact", "--ignored"]);
     command.env("COMMAND_LINE", format!("service {line}")).current_dir(folder);
     command

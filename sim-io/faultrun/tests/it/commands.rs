@@ -1,7 +1,10 @@
 //! `init`, `exec`, and the commands that every simulation has.
 
+use std::process::{Command, Stdio};
+
 use serde_json::Value;
 use test_needs::needs;
+use test_support::signals;
 
 use crate::project::Project;
 
@@ -40,6 +43,14 @@ fn exec_has_the_output_and_the_status_of_its_program() {
         |seed| project.run(&format!("exec --seed {seed} -- od -An -N8 /dev/urandom")).expect(0, &[]).stdout;
     assert_eq!(random(1), random(1));
     assert_ne!(random(1), random(2));
+}
+
+#[test]
+fn a_program_does_not_inherit_the_signals_of_faultrun() {
+    let mut exec = Command::new(env!("CARGO_BIN_EXE_faultrun"));
+    exec.args(["exec", "--", "grep", "-E", "^Sig(Blk|Ign)", "/proc/self/status"]).stdin(Stdio::null());
+    let output = signals::ignore_and_block(&mut exec).output().unwrap();
+    assert_eq!(output.stdout, b"SigBlk:\t0000000000000000\nSigIgn:\t0000000000000000\n", "{output:?}");
 }
 
 #[test]

@@ -8,10 +8,12 @@
 use std::ffi::{c_int, c_void};
 use std::mem::{transmute, zeroed};
 use std::os::fd::{AsRawFd, BorrowedFd};
-use std::ptr::{null, null_mut};
+use std::ptr::null;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering::SeqCst};
 use std::time::Duration;
+
+use super::signal_mask;
 
 thread_local! {
     static IS_SIGNALLED: AtomicBool = const { AtomicBool::new(false) };
@@ -37,7 +39,7 @@ extern "C" fn on_signal(signal: c_int, info: *mut libc::siginfo_t, context: *mut
 
 /// Prepares the calling thread for [`poll`].
 pub(super) fn install() {
-    // SAFETY: zeros are an empty action and an empty set, and the handler only uses atomics.
+    // SAFETY: zeros are an empty action, and the handler only uses atomics.
     unsafe {
         PREVIOUS.get_or_init(|| {
             let (mut action, mut old): (libc::sigaction, libc::sigaction) = (zeroed(), zeroed());
@@ -46,10 +48,8 @@ pub(super) fn install() {
             libc::sigaction(libc::SIGCHLD, &raw const action, &raw mut old);
             old.sa_sigaction
         });
-        let mut set = zeroed();
-        libc::sigaddset(&raw mut set, libc::SIGCHLD);
-        libc::pthread_sigmask(libc::SIG_UNBLOCK, &raw const set, null_mut());
     }
+    signal_mask::unblock(libc::SIGCHLD);
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

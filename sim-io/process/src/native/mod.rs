@@ -10,6 +10,7 @@
 //! | `node` | the simulator's own code in that process |
 //! | `host_call` | messages from that code to the simulation |
 //! | `limits` | real resource limits |
+//! | `signal_mask` | unblocks the signals that the simulator needs |
 //! | `tree` | the real processes of a program |
 //! | `tracee` | runs and stops a thread |
 //! | `injection` | starts calls and signal handlers in a thread |
@@ -53,6 +54,7 @@ mod tree;
 mod injection;
 mod ptrace;
 mod child_signal;
+mod signal_mask;
 pub(crate) mod inherited;
 pub(crate) mod seccomp;
 pub(crate) mod policy;

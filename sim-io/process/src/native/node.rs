@@ -77,8 +77,10 @@ impl Inherited {
             for signal in 1..=Signal::LAST {
                 let mut old = default;
                 libc::syscall(libc::SYS_rt_sigaction, signal, &raw const default, &raw mut old, size);
+                // std ignores SIGPIPE. Any other ignored signal is inherited: glibc's `posix_spawn` ignores 32 and 33.
+                let is_inherited = old.handler == libc::SIG_IGN && signal != libc::SIGPIPE;
                 if Self::KEPT.contains(Signal(signal)) {
-                    state.actions.push((signal, old));
+                    state.actions.push((signal, if is_inherited { default } else { old }));
                 }
             }
         }

@@ -39,7 +39,7 @@ use super::policy::Policy;
 use super::ptrace::{self, Resume};
 use super::seccomp::{Listener, Unsupervised};
 use super::tree::{RealGroup, RealTree};
-use super::{fresh, inherited, landlock, limits, node, tsc_switch};
+use super::{fresh, inherited, landlock, limits, node, signal_mask, tsc_switch};
 use crate::HOME;
 
 /// The main function of a process. Returns its error, if it has one.
@@ -151,6 +151,8 @@ fn start_test(command: &mut Command) -> io::Result<Child> {
     unsafe {
         command.pre_exec(|| {
             limits::reset();
+            // It stops the process after `execve`.
+            signal_mask::unblock(libc::SIGTRAP);
             // Where this is forbidden, addresses differ.
             libc::personality(libc::ADDR_NO_RANDOMIZE as _);
             libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 
 use rustix::process::{TimeStampCounterReadability, set_time_stamp_counter_readability};
 
-use super::tsc;
+use super::{signal_mask, tsc};
 
 thread_local! {
     static IS_TRAPPING: AtomicBool = const { AtomicBool::new(false) };
@@ -67,6 +67,8 @@ fn action() -> libc::sigaction {
 
 /// Before the first fork, so that all nodes inherit the same action.
 pub(super) fn install_handler() {
+    // Linux kills a process that faults while the signal is blocked.
+    signal_mask::unblock(libc::SIGSEGV);
     PREVIOUS.get_or_init(|| {
         let old = action();
         if cfg!(target_arch = "x86_64")

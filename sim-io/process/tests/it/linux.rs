@@ -14,6 +14,8 @@
 #![expect(clippy::disallowed_methods, reason = "the compiler and the native runs are real")]
 
 use std::collections::BTreeMap;
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -73,6 +75,7 @@ fn check(source: &Path) -> Result<(), String> {
     let folder = native::folder();
     let program = folder.path().join("program");
     run("cc", Command::new("cc").args(["-O1", "-w", "-pthread", "-o"]).args([&program, source]).arg("-lm"))?;
+    share(&program);
     let real = has_real_folder.then(|| real_folder(folder.path()));
     if !is_node_only {
         native::with_longer_pauses(|pause| {
@@ -112,7 +115,14 @@ fn real_folder(parent: &Path) -> PathBuf {
     fs::create_dir(&folder).unwrap();
     fs::write(folder.join("kept"), "kept").unwrap();
     fs::write(parent.join("beside"), "beside").unwrap();
+    [folder.clone(), folder.join("kept"), parent.join("beside")].iter().for_each(|path| share(path));
     folder
+}
+
+/// Lets the user of native programs read and execute `path`, whatever the umask.
+fn share(path: &Path) {
+    let mode = fs::metadata(path).unwrap().permissions().mode();
+    fs::set_permissions(path, Permissions::from_mode(mode | mode >> 6 & 0o5)).unwrap();
 }
 
 /// A command with limited time and memory, and the usual limit on descriptors.
@@ -123,7 +133,7 @@ fn limited(program: &Path) -> Command {
         }
         Ok(())
     };
-    let mut command = Command::new("timeout");
+    let mut command = test_support::signals::command("timeout");
     command.args(["--signal=KILL", "180"]).arg(program);
     // SAFETY: the function only makes system calls.
     unsafe { command.pre_exec(set_limits) };

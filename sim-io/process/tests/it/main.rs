@@ -29,6 +29,7 @@ mod signals;
 mod sockets;
 mod repeats;
 mod spin;
+mod started;
 mod sweep;
 mod timing;
 mod std_files;

@@ -89,8 +89,10 @@ pub fn folder() -> TempDir {
     folder
 }
 
-/// Prepares the process of a native program. Root becomes `nobody`, in a network namespace of its own where that is permitted.
+/// Gives the process of a native program the signals and the umask of a node. Root becomes `nobody`, in a network namespace of its
+/// own where that is permitted.
 pub fn leave_root() -> io::Result<()> {
+    test_support::signals::reset();
     let check = |result| if result < 0 { Err(io::Error::last_os_error()) } else { Ok(result) };
     // SAFETY: the calls change only this process, and `request` is a valid `ifreq`.
     unsafe {

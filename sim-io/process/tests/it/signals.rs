@@ -80,6 +80,7 @@ fn signals_to_the_simulation_do_not_reach_its_nodes() {
     let simulation = Simulation::new("sort").workloads(1, |_| exec(&mut Command::new("sort")).input(["one"]));
     // SAFETY: only integers. Cargo is in the old group.
     assert_eq!(unsafe { libc::setpgid(0, 0) }, 0);
+    test_support::signals::reset();
     handle(libc::SIGINT, libc::SA_RESTART);
     let is_over = AtomicBool::new(false);
     thread::scope(|scope| {
@@ -103,6 +104,7 @@ fn both(pause: Duration) {
 
 #[sim_io::test]
 fn signals_on_the_real_kernel() {
+    test_support::signals::reset();
     native::with_longer_pauses(|pause| catch_unwind(|| both(pause))).unwrap();
 }
 

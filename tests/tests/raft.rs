@@ -6,6 +6,7 @@ use raft_sim::raft::{Profile, Raft, RaftTimeline};
 use sim_runner::scenario::Scenario;
 use sim_runtime::condition::{BUCKET_NS, Override, Set};
 use sim_runtime::verdict::{Category, RunReport};
+use test_support::quick_or_full;
 use tests::{campaign, with};
 
 fn properties(summary: &sim_runner::campaign::Summary) -> BTreeSet<&str> {
@@ -14,16 +15,18 @@ fn properties(summary: &sim_runner::campaign::Summary) -> BTreeSet<&str> {
 
 #[test]
 fn the_correct_raft_is_never_accused() {
-    let summary = campaign(Raft::of(Profile::Reference), 1..601, 2);
-    assert_eq!((summary.runs, summary.count(Category::Pass)), (600, 600), "{:?}", summary.failures);
+    let seeds = quick_or_full(50, 600);
+    let summary = campaign(Raft::of(Profile::Reference), 1..=seeds, 2);
+    assert_eq!((summary.runs, summary.count(Category::Pass)), (seeds, seeds), "{:?}", summary.failures);
     assert!(summary.premise.is_empty(), "{:?}", summary.premise);
 }
 
 #[test]
 fn the_digest_does_not_depend_on_threads_order_or_earlier_runs() {
-    let one = campaign(Raft::of(Profile::Reference), 1..41, 1);
-    let two = campaign(Raft::of(Profile::Reference), 1..41, 2);
-    let reverse = campaign(Raft::of(Profile::Reference), (1..41).rev(), 2);
+    let seeds = quick_or_full(8, 40);
+    let one = campaign(Raft::of(Profile::Reference), 1..=seeds, 1);
+    let two = campaign(Raft::of(Profile::Reference), 1..=seeds, 2);
+    let reverse = campaign(Raft::of(Profile::Reference), (1..=seeds).rev(), 2);
     assert_eq!((one.digest, one.digest), (two.digest, reverse.digest));
     let alone = Raft::of(Profile::Reference).simulation().run_seed(17);
     campaign(with("double_vote"), 1..5, 1);
@@ -117,15 +120,16 @@ fn planted_defects_are_caught_by_the_oracles_that_should() {
         ("vote_no_log_check", 20, "leader completeness"),
         ("append_no_prev_check", 120, "log matching"),
     ] {
-        let summary = campaign(with(mutant), 1..seeds + 1, 2);
-        assert!(properties(&summary).contains(expected), "{mutant}: {:?}", properties(&summary));
+        let raft = with(mutant).simulation();
+        let mut failures = (1..=seeds).flat_map(|seed| raft.run_seed(seed).findings.failures);
+        assert!(failures.any(|failure| failure.property == expected), "{mutant} does not violate {expected}");
     }
 }
 
 /// Reading from local state breaks no rule of Raft: only what clients saw can tell.
 #[test]
 fn a_local_read_is_invisible_to_every_safety_property() {
-    let summary = campaign(with("local_read"), 1..101, 2);
+    let summary = campaign(with("local_read"), 1..=quick_or_full(30, 100), 2);
     assert_eq!(properties(&summary), BTreeSet::from(["linearizability"]));
 }
 
@@ -138,8 +142,9 @@ fn controls_raise_no_alarm() {
         "control_duplicate_send",
         "control_late_reply",
     ] {
-        let summary = campaign(with(control), 1..61, 2);
-        assert_eq!(summary.count(Category::Pass), 60, "{control}: {:?}", summary.failures);
+        let seeds = quick_or_full(6, 60);
+        let summary = campaign(with(control), 1..=seeds, 2);
+        assert_eq!(summary.count(Category::Pass), seeds, "{control}: {:?}", summary.failures);
     }
 }
 

@@ -221,6 +221,7 @@ mod tests {
     use raft_async::mutant::{Mutant, Planted};
     use sim_runner::scenario::Scenario;
     use sim_runtime::verdict::Findings;
+    use test_support::quick_or_full;
 
     use super::*;
     use crate::mutants::raft::{entry, runners};
@@ -238,8 +239,9 @@ mod tests {
     #[test]
     fn what_is_found_does_not_depend_on_the_number_of_workers() {
         let mutants = [Mutant::KvNoDedup, Mutant::DoubleVote, Mutant::ControlExtraFsync];
-        let alone = search(&mutants, 12, 3, 1);
-        let together = search(&mutants, 12, 3, 4);
+        let (budget, ranges) = quick_or_full((5, 2), (12, 3));
+        let alone = search(&mutants, budget, ranges, 1);
+        let together = search(&mutants, budget, ranges, 4);
         for (one, other) in alone.iter().zip(&together) {
             assert_eq!((one.mutant.name, &one.ranges), (other.mutant.name, &other.ranges));
         }
@@ -261,7 +263,8 @@ mod tests {
     fn a_range_can_go_on_until_an_expected_oracle_objects() {
         let ranges = |expected_only| {
             let raft = Raft::of(Profile::Swarm);
-            let search = Search::new(runners(raft.simulation(), &[Mutant::UnpersistedVote]), 60, 4)
+            let (budget, ranges) = quick_or_full((20, 1), (60, 4));
+            let search = Search::new(runners(raft.simulation(), &[Mutant::UnpersistedVote]), budget, ranges)
                 .until_expected(expected_only);
             Arc::new(search).run(&Settings::default(), |_| {}).0.remove(0).ranges
         };

@@ -7,12 +7,18 @@ use raft_sim::raft::{self, Profile, Raft, RaftTimeline};
 use sim_io::nemesis::{Fault, Target};
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::Category;
+use test_support::quick_or_full;
 
-/// Runs the seeds that `fit`, up to the first failure. Without the defect, that run must pass. Returns its timeline.
-fn does_harm(defect: &str, fits: fn(&RaftTimeline) -> bool, premises: &[&str]) -> RaftTimeline {
+/// Runs the seeds from `first_seed` on that `fit`, up to the first failure. Without the defect, that run must pass. Returns its timeline.
+fn does_harm(
+    defect: &str,
+    first_seed: u64,
+    fits: fn(&RaftTimeline) -> bool,
+    premises: &[&str],
+) -> RaftTimeline {
     let planted = Planted::one(raft::mutant(defect).expect("it is in the catalogue"));
     let simulation = Raft { planted, ..Raft::of(Profile::Swarm) }.simulation();
-    let mut timelines = (1..).map(|seed| simulation.timeline(seed)).filter(fits).take(150);
+    let mut timelines = (first_seed..).map(|seed| simulation.timeline(seed)).filter(fits).take(150);
     let mut broken = BTreeSet::new();
     let failing = timelines.find(|timeline| {
         let found = simulation.replay(timeline).findings;
@@ -37,7 +43,7 @@ fn a_lease_without_promises_gives_a_stale_read() {
     for defect in
         ["lease_no_drift_margin", "lease_from_reply_time", "lease_timer_only", "lease_survives_transfer"]
     {
-        does_harm(defect, parts_leaders, &["lease used without promises"]);
+        does_harm(defect, 1, parts_leaders, &["lease used without promises"]);
     }
 }
 
@@ -52,15 +58,15 @@ fn a_wrong_configuration_breaks_safety() {
     };
     let premises =
         ["configuration in force not that of the log", "configuration in a snapshot not that of its log"];
-    does_harm("config_not_rolled_back", changes_members, &premises[..1]);
-    does_harm("snapshot_keeps_stale_config", changes_members, &premises);
+    does_harm("config_not_rolled_back", quick_or_full(1_571, 1), changes_members, &premises[..1]);
+    does_harm("snapshot_keeps_stale_config", quick_or_full(205, 1), changes_members, &premises);
 }
 
 #[test]
 fn early_pre_votes_depose_the_leader_of_an_idle_cluster() {
     let has_pre_vote = |timeline: &RaftTimeline| timeline.config.parameters.raft.pre_vote;
     let premise = "pre-vote granted while a leader is heard";
-    let failing = does_harm("prevote_ignores_leader", has_pre_vote, &[premise]);
+    let failing = does_harm("prevote_ignores_leader", 1, has_pre_vote, &[premise]);
     let (_, story) = Raft::of(Profile::Swarm).simulation().tell(&failing);
     assert!(story.observations().iter().any(|observation| observation.contains(premise)), "{story}");
     let names_cuts = |sentence: &String| sentence.starts_with("The idle leader was cut off");

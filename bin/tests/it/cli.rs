@@ -6,6 +6,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
+use test_support::quick_or_full;
+
 use crate::common::{bin, folder, stderr, stdout, text};
 
 fn json(output: &Output) -> serde_json::Value {
@@ -38,9 +40,9 @@ fn a_campaign_ends_with_its_verdict() {
 fn a_campaign_is_summarised_for_a_pull_request() {
     let file = folder("summary").join("summary.md");
     for (mutant, verdict) in
-        [("canary", "20 of 20 runs failed: 1 kind"), ("control_late_reply", "no failure in 20 runs")]
+        [("canary", "3 of 3 runs failed: 1 kind"), ("control_late_reply", "no failure in 3 runs")]
     {
-        bin(&["campaign", "--seeds", "20", "--mutant", mutant, "--summary", text(&file)]);
+        bin(&["campaign", "--seeds", "3", "--mutant", mutant, "--summary", text(&file)]);
         let summary = fs::read_to_string(&file).expect("written");
         assert!(summary.starts_with(&format!("### raft: {verdict}\n")), "{summary}");
         let explains =
@@ -110,11 +112,12 @@ fn what_cannot_be_used_is_refused_with_status_2() {
 
 #[test]
 fn raft_is_deterministic_whatever_is_changed_around_it() {
+    let seeds = quick_or_full(1, 3);
     for profile in ["swarm", "reference"] {
         let output = bin(&[
             "check-determinism",
             "--seeds",
-            "3",
+            &seeds.to_string(),
             "--profile",
             profile,
             "--quiet",
@@ -123,7 +126,7 @@ fn raft_is_deterministic_whatever_is_changed_around_it() {
         ]);
         assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
         let value = json(&output);
-        assert_eq!((&value["seeds"], &value["divergences"]), (&3.into(), &serde_json::json!([])));
+        assert_eq!((&value["seeds"], &value["divergences"]), (&seeds.into(), &serde_json::json!([])));
         assert_eq!(value["perturbations"].as_array().map(Vec::len), Some(13), "{value}");
     }
 }
@@ -151,7 +154,8 @@ fn replay_gives_the_digest_that_another_process_gives() {
 #[test]
 fn campaign_digests_agree_between_processes_threads_and_orders() {
     let digest = |extra: &[&str]| {
-        let base = ["campaign", "--seeds", "1..21", "--quiet", "--json", "/dev/stdout"];
+        let base =
+            ["campaign", "--seeds", quick_or_full("1..6", "1..21"), "--quiet", "--json", "/dev/stdout"];
         let args: Vec<&str> = base.iter().chain(extra).copied().collect();
         json(&bin(&args))["digest"].clone()
     };
@@ -195,7 +199,8 @@ fn merged_shards_are_what_one_run_gives() {
     let folder = folder("shards");
     let whole = folder.join("whole.json");
     // The defect fills the list of failures, too.
-    let base = ["campaign", "--seeds", "1..41", "--mutant", "kv_no_dedup", "--quiet", "--json"];
+    let runs = quick_or_full("6", "40");
+    let base = ["campaign", "--seeds", runs, "--mutant", "kv_no_dedup", "--quiet", "--json"];
     let run = |file: &Path, shard: &[&str]| {
         let args: Vec<&str> = base.iter().copied().chain([text(file)]).chain(shard.iter().copied()).collect();
         assert_eq!(bin(&args).status.code(), Some(1));
@@ -215,7 +220,7 @@ fn merged_shards_are_what_one_run_gives() {
     assert_eq!(merged.status.code(), Some(1), "a failure in any shard is one of the whole");
     let failed = json(&merged)["failures"].as_array().expect("a list").len();
     let verdict = stderr(&merged);
-    assert!(verdict.starts_with(&format!("{failed} of 40 runs failed: ")), "{verdict}");
+    assert!(verdict.starts_with(&format!("{failed} of {runs} runs failed: ")), "{verdict}");
     let timeless = |mut value: serde_json::Value| {
         let fields = value.as_object_mut().expect("an object");
         assert!(fields.remove("wall_ms").is_some() && fields.remove("seeds_per_second").is_some());

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::process::Output;
 
 use serde_json::Value;
+use test_support::quick_or_full;
 
 use crate::common::{bin, folder, stdout};
 
@@ -22,7 +23,14 @@ fn explore(folder: &Path, more: &[&str]) -> (Output, Value) {
 #[test]
 fn what_is_found_does_not_depend_on_workers_and_is_replayed_in_a_fresh_process() {
     let of = |workers: &str| {
-        let more = ["--mutant", "heartbeat_commit_overreach", "--runs", "24", "--jobs", workers];
+        let more = [
+            "--mutant",
+            "heartbeat_commit_overreach",
+            "--runs",
+            quick_or_full("12", "24"),
+            "--jobs",
+            workers,
+        ];
         explore(&folder("exploring-found"), &more)
     };
     let ((output, alone), (_, together)) = (of("1"), of("2"));
@@ -48,11 +56,12 @@ fn what_is_found_does_not_depend_on_workers_and_is_replayed_in_a_fresh_process()
 
 #[test]
 fn a_correct_raft_is_clean_and_the_report_says_what_such_a_search_is_worth() {
-    let (output, result) = explore(&folder("clean"), &["--runs", "40"]);
+    let runs = quick_or_full(12, 40);
+    let (output, result) = explore(&folder("clean"), &["--runs", &runs.to_string()]);
     let text = stdout(&output);
     assert_eq!(output.status.code(), Some(0), "{text}");
-    assert_eq!((result["runs"].as_u64(), result["findings"].as_array().map(Vec::len)), (Some(40), Some(0)));
-    assert!(result["states"].as_u64() > Some(40), "{result}");
+    assert_eq!((result["runs"].as_u64(), result["findings"].as_array().map(Vec::len)), (Some(runs), Some(0)));
+    assert!(result["states"].as_u64() > Some(runs), "{result}");
     for part in ["limit of runs reached", "frontier over", "not model checking or a proof"] {
         assert!(text.contains(part), "{part} in {text}");
     }

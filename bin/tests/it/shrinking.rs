@@ -6,6 +6,10 @@ use raft_async::{Mutant, Planted};
 use raft_sim::raft::{Profile, Raft, RaftTimeline};
 use sim_runner::scenario::Scenario;
 use sim_runner::shrink::{Settings, shrink};
+use test_support::quick_or_full;
+
+/// For each defect.
+const FAILURES: usize = quick_or_full(1, 2);
 
 /// The defect is in the timeline.
 fn without_defect(timeline: &RaftTimeline) -> RaftTimeline {
@@ -16,15 +20,16 @@ fn without_defect(timeline: &RaftTimeline) -> RaftTimeline {
 
 #[test]
 fn the_correct_raft_passes_the_shrunk_timelines_of_defects() {
-    // Enough to get near the end, and quick.
-    let settings = Settings { seeds: 4, many_seeds: 8, most: 1_500, ..Settings::default() };
+    // The full number of runs gets near the end.
+    let settings =
+        Settings { seeds: 4, many_seeds: 8, most: quick_or_full(60, 1_500), ..Settings::default() };
     for mutant in [Mutant::DoubleVote, Mutant::KvNoDedup, Mutant::VoteNoLogCheck] {
         let raft = Raft { planted: Planted::one(mutant), ..Raft::of(Profile::Swarm) }.simulation();
         let fails = |seed: &u64| raft.run_seed(*seed).findings.category().is_failure();
         // Long plans take minutes.
         let is_short = |seed: &u64| raft.timeline(*seed).plan.faults.len() <= 60;
-        let seeds: Vec<u64> = (1..=300).filter(is_short).filter(fails).take(2).collect();
-        assert_eq!(seeds.len(), 2, "{mutant} is found");
+        let seeds: Vec<u64> = (1..=300).filter(is_short).filter(fails).take(FAILURES).collect();
+        assert_eq!(seeds.len(), FAILURES, "{mutant} is found");
         for seed in seeds {
             let start = raft.timeline(seed);
             let shrunk = shrink(&raft, start.clone(), &settings, |_| {}).expect("it fails").timeline;

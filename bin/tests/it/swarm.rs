@@ -11,6 +11,7 @@ use sim_runner::campaign::{self, Settings, Summary};
 use sim_runner::scenario::Scenario;
 use sim_runtime::schedule::Schedule;
 use sim_runtime::verdict::Category;
+use test_support::quick_or_full;
 
 use crate::common::{bin, stderr, stdout};
 
@@ -24,7 +25,7 @@ fn passes(raft: Raft, seeds: u64) -> Summary {
 
 #[test]
 fn a_correct_raft_passes_whatever_is_drawn() {
-    let summary = passes(Raft::of(Profile::Swarm), 300);
+    let summary = passes(Raft::of(Profile::Swarm), quick_or_full(30, 300));
     for fault in [
         "power losses: all",
         "crashes: several",
@@ -96,7 +97,7 @@ fn clocks_that_drift_do_no_harm() {
     let clocks = raft.simulation().config(1).clocks;
     let drifts: BTreeSet<i32> = clocks.into_values().map(|clock| clock.drift_ppm).collect();
     assert!(drifts.len() > 1 && drifts.iter().all(|ppm| ppm.abs() <= 100_000), "{drifts:?}");
-    passes(raft, 150);
+    passes(raft, quick_or_full(10, 150));
 }
 
 /// A search may insert any drift that can be drawn, so every lease must allow the largest.

@@ -7,6 +7,7 @@ use raft_async::mutant::Mutant;
 use raft_async::rules::{self, Voter};
 use raft_async::types::{Index, LastEntry, ServerId, Term};
 use raft_async::wire::{Ballot, VoteRequest};
+use test_support::quick_or_full;
 
 /// The one term that the model is about.
 const TERM: Term = Term(5);
@@ -185,13 +186,15 @@ fn search(old_lengths: &[u8], rules: Rules) -> Result<usize, Vec<Server>> {
     Ok(seen.len())
 }
 
+/// Five servers have most of the states.
 const LENGTHS: [&[u8]; 6] = [&[1, 1, 1], &[1, 1, 2], &[1, 2, 2], &[1, 2, 3], &[1, 1, 1, 1], &[1, 1, 1, 1, 1]];
+const CLUSTERS: usize = quick_or_full(LENGTHS.len() - 1, LENGTHS.len());
 
 /// Any server may begin an election at any time, whatever its log. An order to do so, from a leader that did not check the log
 /// ([`Mutant::TimeoutNowUnchecked`]), adds nothing to that.
 #[test]
 fn the_model_has_one_leader_a_term_and_would_notice_two() {
-    for lengths in LENGTHS {
+    for lengths in &LENGTHS[..CLUSTERS] {
         let states = search(lengths, AS_BUILT);
         assert!(states.is_ok_and(|states| states > 100), "{lengths:?}");
     }
@@ -205,7 +208,7 @@ fn the_model_has_one_leader_a_term_and_would_notice_two() {
 /// step down when they hear of the leader, are a minority.
 #[test]
 fn a_vote_that_is_forgotten_when_stepping_down_elects_nobody_since_a_leader_begins_with_an_entry() {
-    for lengths in LENGTHS {
+    for lengths in &LENGTHS[..CLUSTERS] {
         let found = search(lengths, Rules { forgets: true, ..AS_BUILT });
         assert!(found.is_ok(), "{lengths:?}: {found:?}");
     }

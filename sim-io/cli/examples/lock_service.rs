@@ -354,8 +354,11 @@ fn main() -> ExitCode {
 
 #[cfg(test)]
 mod tests {
+    use test_needs::quick;
+
     use super::*;
 
+    #[quick(seeds = 30)]
     #[sim_io::test(seeds = 300)]
     fn the_correct_service_passes_under_all_faults() -> Simulation {
         lock_service(Mistake::None)

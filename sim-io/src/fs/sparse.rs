@@ -287,7 +287,7 @@ mod tests {
 
     #[test]
     fn it_reads_as_a_vector_does_whatever_is_done_to_it() {
-        for seed in 0..100 {
+        for seed in 0..test_support::quick_or_full(15, 100) {
             let mut stream = Stream::derive(seed, "sparse bytes");
             let (mut bytes, mut plain, mut written) = (SparseBytes::default(), Vec::new(), Vec::new());
             for _ in 0..40 {

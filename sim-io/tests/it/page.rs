@@ -74,23 +74,24 @@ fn clicks_lead_from_a_violation_to_the_write_that_was_lost() {
 #[needs(chromium)]
 #[test]
 fn filter_and_zoom_work_with_30_000_records() {
-    milliseconds_of_actions();
+    milliseconds_of_actions(1);
 }
 
 #[needs(chromium)]
 #[test]
 #[ignore = "a benchmark, for an idle machine"]
 fn filter_and_zoom_are_fast_with_30_000_records() {
-    let times = milliseconds_of_actions();
+    let times = milliseconds_of_actions(9);
     assert!(times.iter().all(|ms| *ms <= 100.0), "{times:?}");
 }
 
-fn milliseconds_of_actions() -> Vec<f64> {
+/// The shortest time of each action in so many turns.
+fn milliseconds_of_actions(turns: u32) -> Vec<f64> {
     let simulation = counters(3, Duration::from_secs(64));
     let page = simulation.page(&simulation.timeline(1)).expect("there is one");
     // What a canvas draws is not drawn before somebody looks at it.
     let script = r#"
-        const fastest = (action) => Math.min(...[1, 2, 3, 4, 5, 6, 7, 8, 9].map((turn) => {
+        const fastest = (action) => Math.min(...Array.from({ length: turns }, (_, turn) => {
           const begin = performance.now();
           action(turn);
           canvas.getContext("2d").getImageData(0, 0, 1, 1);
@@ -107,7 +108,7 @@ fn milliseconds_of_actions() -> Vec<f64> {
         const step = fastest(() => press("ArrowDown"));
         document.body.dataset.found = [shown.length, filtered, filter, whole, zoom, step].join(" ");
     "#;
-    let found = used(&page, script);
+    let found = used(&page, &format!("const turns = {turns}; {script}"));
     let found: Vec<f64> = found.split(' ').map(|number| number.parse().expect("a number")).collect();
     println!("records, of one node, milliseconds to filter, show all, zoom, go on: {found:?}");
     assert!(found[0] >= 30_000.0 && found[1] > 0.0 && found[1] < found[0], "{found:?}");

@@ -605,6 +605,19 @@ fn a_panic_in_the_drop_of_a_task_is_a_finding_and_not_the_end_of_the_process() {
 }
 
 #[test]
+fn a_loop_of_tiny_sleeps_is_a_livelock() {
+    let mut world = World::new(1, Options { steps_in_window: 100_000, ..Options::default() });
+    world.run(async {
+        loop {
+            sleep(Duration::from_nanos(1)).await;
+        }
+    });
+    let findings = world.report().findings;
+    let failure = findings.first().map(|failure| (failure.category, failure.property.as_str()));
+    assert_eq!(failure, Some((Category::Livelock, "too many steps while time hardly moves")));
+}
+
+#[test]
 fn tasks_that_start_tasks_without_end_in_one_instant_are_a_livelock() {
     fn go() {
         drop(spawn(async { go() }));

@@ -1,4 +1,4 @@
-//! Reports a test as ignored when the machine lacks a tool that it needs.
+//! Attributes for what a test needs: [`macro@needs`] for tools, and [`macro@quick`] for seeds.
 //!
 //! Rust's test harness cannot skip a test that has begun, so the machine is probed when the test is compiled. With `CI=true`
 //! nothing is ignored, and the test fails where it uses the missing tool.
@@ -8,7 +8,7 @@ use std::fs::File;
 use std::net::UdpSocket;
 use std::process::{Command, Stdio};
 
-use proc_macro::TokenStream;
+use proc_macro::{Delimiter, Group, TokenStream, TokenTree};
 
 /// Something that not every machine has.
 struct Requirement {
@@ -64,6 +64,29 @@ pub fn needs(names: TokenStream, test: TokenStream) -> TokenStream {
         Err(error) => format!("::core::compile_error!({error:?});"),
     };
     prefix.parse::<TokenStream>().expect("it is Rust").into_iter().chain(test).collect()
+}
+
+/// `#[quick(seeds = 10)]` above `#[sim_io::test(seeds = 100)]` replaces the arguments of that attribute, unless the tests are
+/// compiled with the variable `FULL_TESTS`, as in `.ci/long full`.
+#[proc_macro_attribute]
+pub fn quick(arguments: TokenStream, test: TokenStream) -> TokenStream {
+    if option_env!("FULL_TESTS").is_some() {
+        return test;
+    }
+    let mut tokens: Vec<TokenTree> = test.into_iter().collect();
+    let attribute = tokens.iter_mut().find_map(|token| Some((test_path(token)?, token)));
+    let (mut path, attribute) = attribute.expect("expected a test attribute below `quick`");
+    path.push(Group::new(Delimiter::Parenthesis, arguments).into());
+    *attribute = Group::new(Delimiter::Bracket, path.into_iter().collect()).into();
+    tokens.into_iter().collect()
+}
+
+/// The path in the brackets of an attribute, if it ends with `test`.
+fn test_path(token: &TokenTree) -> Option<Vec<TokenTree>> {
+    let TokenTree::Group(brackets) = token else { return None };
+    let path: Vec<_> =
+        brackets.stream().into_iter().take_while(|part| !matches!(part, TokenTree::Group(_))).collect();
+    (brackets.delimiter() == Delimiter::Bracket && path.last()?.to_string() == "test").then_some(path)
 }
 
 fn ignore_reason(known: &[Requirement], names: &str, is_ci: bool) -> Result<Option<String>, String> {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use object_store::{Error, ObjectStoreExt, local::LocalFileSystem, path::Path};
 use sim_tokio::{PlanConfig, Simulation, checks, on_tokio};
+use test_needs::quick;
 
 /// Stores the files 0, 1, 2 .. that are missing, one after the other.
 async fn store_files(fsync: bool) -> Result<(), Error> {
@@ -39,6 +40,7 @@ fn files_are_lost_by_default() -> Simulation {
     files(false)
 }
 
+#[quick(seeds = 30, check_determinism = 1)]
 #[sim_tokio::test(seeds = 300, check_determinism)]
 fn synced_files_stay() -> Simulation {
     files(true)

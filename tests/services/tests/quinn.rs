@@ -7,6 +7,7 @@ use quinn::rustls::RootCertStore;
 use quinn::rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
 use quinn::{ClientConfig, Connection, Endpoint, ServerConfig};
 use sim_tokio::{PlanConfig, Simulation, on_tokio};
+use test_needs::quick;
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
@@ -67,6 +68,7 @@ async fn echo(connection: &Connection, byte: u8) -> Result<()> {
     Ok(())
 }
 
+#[quick(seeds = 10)]
 #[sim_tokio::test(seeds = 50)]
 fn streams_survive_loss_and_duplication() -> Simulation {
     Simulation::new("transfers")

@@ -8,6 +8,7 @@ use std::time::Duration;
 use redis::aio::ConnectionLike;
 use redis::{AsyncCommands, Client, RedisResult};
 use sim_tokio::{PlanConfig, Simulation, on_tokio};
+use test_needs::quick;
 use tokio::time::timeout;
 
 async fn serve() -> mini_redis::Result<()> {
@@ -48,6 +49,7 @@ fn a_plain_connection_mixes_up_answers_after_a_timeout() -> Simulation {
     cache(|| on_tokio(look_up_users(async |client| client.get_async_connection().await)))
 }
 
+#[quick(seeds = 20)]
 #[sim_tokio::test]
 fn a_multiplexed_connection_does_not() -> Simulation {
     cache(|| on_tokio(look_up_users(async |client| client.get_multiplexed_async_connection().await)))

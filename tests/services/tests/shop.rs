@@ -54,6 +54,7 @@ async fn shop_that_remembers() -> io::Result<()> {
     axum::serve(TcpListener::bind("0.0.0.0:80").await?, routes).await
 }
 
+#[test_needs::quick(seeds = 30)]
 #[sim_tokio::test(seeds = 200)]
 fn nobody_pays_a_shop_that_remembers_twice() -> Simulation {
     Simulation::new("shop")

@@ -8,6 +8,7 @@ use axum::http::StatusCode;
 use axum::routing::{get, post};
 use rusqlite::Connection;
 use sim_tokio::{PlanConfig, Simulation, on_tokio};
+use test_needs::quick;
 
 type Database = Arc<Mutex<Connection>>;
 
@@ -95,6 +96,7 @@ fn orders(storage: Storage) -> Simulation {
         .faults(PlanConfig::all())
 }
 
+#[quick(seeds = 15, check_determinism = 1)]
 #[sim_tokio::test(seeds = 100, check_determinism)]
 fn committed_orders_survive() -> Simulation {
     orders(SAFE)

@@ -11,7 +11,7 @@ mod postgres;
 use std::time::Duration;
 
 use sim_tokio::{PlanConfig, Simulation, on_tokio};
-use test_needs::needs;
+use test_needs::{needs, quick};
 use tokio::time::timeout;
 
 /// Places orders, beside requests that begin a transaction and are cancelled. The same program for each version of sqlx.
@@ -62,6 +62,7 @@ fn sqlx_0_8_6_loses_orders_after_a_cancelled_begin() -> Simulation {
 }
 
 #[needs(postgres)]
+#[quick(seeds = 4)]
 #[sim_tokio::test(seeds = 20)]
 fn sqlx_0_9_1_does_not() -> Simulation {
     shop(|| on_tokio(place_orders!(sqlx)))

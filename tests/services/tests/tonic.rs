@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use sim_tokio::{PlanConfig, Simulation, on_tokio};
+use test_needs::quick;
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::transport::{Endpoint, Server};
@@ -97,6 +98,7 @@ fn a_stream_without_keep_alive_may_wait_for_ever() -> Simulation {
     numbers(endpoint)
 }
 
+#[quick(seeds = 20)]
 #[sim_tokio::test]
 fn a_stream_with_keep_alive_recovers() -> Simulation {
     numbers(|| {

@@ -7,9 +7,9 @@
 
 pub mod signals;
 
-/// Returns `full` if the variable `FULL_TESTS` is set, as in `.ci/long full`, and otherwise `quick`.
+/// Returns `full` if the tests are compiled with the variable `FULL_TESTS`, as in `.ci/long full`, and otherwise `quick`.
 ///
-/// Call it outside a simulated run, which may not read the environment.
-pub fn quick_or_full<T>(quick: T, full: T) -> T {
-    if std::env::var_os("FULL_TESTS").is_some() { full } else { quick }
+/// The attribute `test_needs::quick` does the same for the arguments of `#[sim_io::test]`.
+pub const fn quick_or_full<T: Copy>(quick: T, full: T) -> T {
+    if option_env!("FULL_TESTS").is_some() { full } else { quick }
 }

@@ -6,6 +6,7 @@
 use crate::common::{Mix, Mixed, Rng, Shape, Subject, generate};
 use linearizability::models::{CasRegister, Mutex, Queue, Register, Set};
 use linearizability::{History, Operation, Options, Outcome, Verdict, Violation, brute, check};
+use test_support::quick_or_full;
 
 #[derive(Default, Debug)]
 struct Tally {
@@ -129,7 +130,7 @@ fn fuzz_all(each: u64) {
 
 #[test]
 fn many_small_histories_get_the_verdict_of_brute_force() {
-    fuzz_all(1_000);
+    fuzz_all(quick_or_full(200, 1_000));
 }
 
 /// `cargo test --release -p linearizability --test it fuzz:: -- --ignored --nocapture`. `LIN_FUZZ_EACH` sets how many; 24 times as many are run.

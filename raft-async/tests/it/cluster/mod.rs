@@ -20,6 +20,8 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
+use test_support::quick_or_full;
+
 const LIST: Key = Key(1);
 const REGISTER: Key = Key(2);
 
@@ -340,7 +342,7 @@ fn the_same_seed_gives_the_same_run() {
 fn a_stormy_cluster_keeps_its_promises() {
     let mut failures = Vec::new();
     let mut total = Report::default();
-    for seed in 1..=100 {
+    for seed in 1..=quick_or_full(25, 100) {
         match TestCase::with_faults(seed).run_seed(seed) {
             Ok(report) => {
                 total.done += report.done;

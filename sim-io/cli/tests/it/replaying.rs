@@ -19,7 +19,7 @@ use crate::inputs::{output, serve, start};
 
 #[derive(clap::Args, Clone, Debug)]
 struct Flags {
-    /// Runs that were shortened take this many real seconds.
+    /// Runs that were shortened take this many real milliseconds.
     #[arg(long, default_value_t = 0)]
     slow: u64,
 }
@@ -54,7 +54,7 @@ fn simulation(&Flags { slow }: &Flags) -> Simulation {
     simulation.node_names(|_, node| format!("../store-{}", node.0)).observe(move |run, _| {
         if slow > 0 && run.config().faults.heal_at_ms < 6_000 {
             fs::write("slow run", "").unwrap();
-            thread::sleep(Duration::from_secs(slow));
+            thread::sleep(Duration::from_millis(slow));
         }
     })
 }
@@ -129,7 +129,7 @@ fn nearby_timelines_fail_until_the_defect_is_fixed() {
 #[test]
 fn the_time_limit_ends_shrinking_with_a_file_that_fails() {
     let temporary = tempdir().unwrap();
-    let line = format!("shrink {SEED} --slow 1 --time 1ms --jobs 1 --out small.json --json result.json");
+    let line = format!("shrink {SEED} --slow 50 --time 1ms --jobs 1 --out small.json --json result.json");
     let text = output("replaying", temporary.path(), &line, 1);
     assert!(text.contains("(time limit reached)") && text.contains("continue: "), "{text}");
     assert_eq!(json_in(temporary.path(), "result.json")["complete"], json!(false));
@@ -140,7 +140,7 @@ fn the_time_limit_ends_shrinking_with_a_file_that_fails() {
 fn a_signal_saves_the_best_timeline_without_waiting_for_a_run() {
     let temporary = tempdir().unwrap();
     let folder = temporary.path();
-    let line = format!("campaign --seeds {SEED}..{} --slow 3600 --shrink", SEED + 1);
+    let line = format!("campaign --seeds {SEED}..{} --slow 3600000 --shrink", SEED + 1);
     let mut child = start("replaying", folder, &line).stdout(Stdio::piped()).spawn().unwrap();
     while !folder.join("slow run").exists() {
         assert_eq!(child.try_wait().unwrap(), None);

@@ -12,6 +12,7 @@ use sim_engines::{Options, Workload, engine, engine_with};
 use sim_io::simulation::Simulation;
 use sim_process::process;
 use sim_runtime::rng::hash_bytes;
+use test_needs::quick;
 
 /// What is wrong with the store.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -187,6 +188,7 @@ fn tested_with(options: Options, defect: Defect) -> Simulation<Workload> {
     engine_with(options, move || process(move || store(defect, options.clients)))
 }
 
+#[quick(seeds = 10, check_determinism = 1)]
 #[sim_io::test(seeds = 100, check_determinism = 2)]
 fn a_correct_store_passes() -> Simulation<Workload> {
     tested(Defect::Nothing)
@@ -206,6 +208,7 @@ fn a_hole_is_found() -> Simulation<Workload> {
 
 const THREE_CLIENTS: Options = Options { clients: 3, creation: false, disk_errors: false };
 
+#[quick(seeds = 5, check_determinism = 1)]
 #[sim_io::test(seeds = 50, check_determinism = 2)]
 fn a_correct_store_with_several_clients_passes() -> Simulation<Workload> {
     tested_with(THREE_CLIENTS, Defect::Nothing)
@@ -219,6 +222,7 @@ fn a_sync_that_comes_too_early_is_found() -> Simulation<Workload> {
 
 const DISK_ERRORS: Options = Options { clients: 1, creation: false, disk_errors: true };
 
+#[quick(seeds = 10)]
 #[sim_io::test(seeds = 100)]
 fn a_correct_store_survives_disk_errors() -> Simulation<Workload> {
     tested_with(DISK_ERRORS, Defect::Nothing)

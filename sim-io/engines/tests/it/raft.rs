@@ -13,6 +13,7 @@ use sim_io::simulation::Simulation;
 use sim_runtime::Handle;
 use sim_runtime::rng::rng_named;
 use sim_runtime::sync::{Either, race};
+use test_needs::quick;
 
 const LONG: Duration = Duration::from_secs(60);
 const KEYS: u64 = 5;
@@ -83,6 +84,7 @@ fn raft(planted: Planted) -> Simulation<Workload> {
     })
 }
 
+#[quick(seeds = 60)]
 #[sim_io::test(seeds = 300)]
 fn a_server_keeps_what_it_has_acknowledged() -> Simulation<Workload> {
     raft(Planted::NONE)

@@ -4,6 +4,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 use test_needs::needs;
+use test_support::quick_or_full;
 use test_support::signals;
 
 use crate::project::Project;
@@ -94,8 +95,11 @@ fn a_sweep_strikes_between_two_calls_of_a_server() {
 #[test]
 fn a_shrunk_failure_replays_and_notices_a_changed_cluster() {
     let project = Project::new(LOCKING);
-    let ended =
-        project.run("campaign --shrink --shrink-time 5m --corpus found").expect(1, &["cannot restart"]);
+    let line = format!(
+        "campaign --shrink --shrink-time 5m --corpus found{}",
+        quick_or_full(" --shrink-seeds 1", "")
+    );
+    let ended = project.run(&line).expect(1, &["cannot restart"]);
     assert!(!ended.stdout.contains("time limit"), "{}", ended.stdout);
     let files =
         project.path("found").read_dir().unwrap().map(|entry| entry.unwrap().path().display().to_string());

@@ -8,6 +8,7 @@ use sim_io::nemesis::{PlannedCustomFault, Target, When};
 use sim_io::runner::{campaign, explore};
 use sim_io::time::Duration;
 use sim_io::{Category, NodeId, PlanConfig, Scenario};
+use test_support::quick_or_full;
 
 #[test]
 fn it_commits_blocks_under_every_behaviour() {
@@ -50,13 +51,14 @@ fn a_traitor_that_behaves_changes_no_message() {
 
 #[test]
 fn runs_are_deterministic() {
-    HotStuff::default().simulation().check_determinism(1..=2).expect_deterministic();
+    HotStuff::default().simulation().check_determinism(1..=quick_or_full(1, 2)).expect_deterministic();
 }
 
 #[test]
 fn a_guided_search_among_twins_raises_no_alarm() {
     let twins = HotStuff::default().replicas(4).traitors(Traitors::tolerated().only(&[Behaviour::Twins]));
-    let settings = explore::Settings { max_runs: 60, max_roots: 4, ..explore::Settings::default() };
+    let settings =
+        explore::Settings { max_runs: quick_or_full(24, 60), max_roots: 4, ..explore::Settings::default() };
     let explored = explore::explore(&Arc::new(twins.simulation()), &settings, |_| {});
     assert!(explored.runs > 20 && explored.findings.is_empty(), "{:?}", explored.findings);
 }

@@ -9,6 +9,7 @@ use sim_runner::campaign::{self, FailedRun, Summary};
 use sim_runner::scenario::Scenario;
 use sim_runner::shrink::{self, shrink};
 use sim_runtime::verdict::Category;
+use test_support::quick_or_full;
 
 fn correct() -> Simulation<Timing> {
     paxos::simulation(Planted::default())
@@ -27,22 +28,23 @@ fn first_failure(mutant: Mutant, seeds: u64) -> FailedRun {
     summary.failures.into_iter().next().unwrap_or_else(|| panic!("{mutant:?} is not found"))
 }
 
-fn campaign_of_the_correct(jobs: usize) -> Summary {
+fn campaign_of_the_correct(seeds: u64, jobs: usize) -> Summary {
     let settings = campaign::Settings { jobs, ..campaign::Settings::default() };
-    campaign::run(&Arc::new(correct()), 1..=60, &settings, |_, _| {})
+    campaign::run(&Arc::new(correct()), 1..=seeds, &settings, |_, _| {})
 }
 
 #[test]
 fn a_campaign_of_the_correct_paxos_passes_whatever_the_number_of_threads() {
-    let summary = campaign_of_the_correct(2);
-    assert_eq!(summary.count(Category::Pass), 60, "{:#?}", summary.failures.first());
+    let seeds = quick_or_full(10, 60);
+    let summary = campaign_of_the_correct(seeds, 2);
+    assert_eq!(summary.count(Category::Pass), seeds, "{:#?}", summary.failures.first());
     assert_eq!(summary.premise.get("learned means chosen"), None);
-    assert_eq!(summary.digest, campaign_of_the_correct(1).digest);
+    assert_eq!(summary.digest, campaign_of_the_correct(seeds, 1).digest);
 }
 
 #[test]
 fn a_campaign_reaches_what_makes_paxos_hard() {
-    let summary = campaign_of_the_correct(2);
+    let summary = campaign_of_the_correct(60, 2);
     let gaps = summary.assertions.gaps(&["paxos"]);
     assert!(gaps.is_empty(), "{gaps:#?}");
     for name in ["power losses: all", "partitions with a bridge", "torn writes", "window hit: phase 1"] {
@@ -67,7 +69,8 @@ fn a_failure_shrinks_and_its_story_ends_with_what_is_wrong() {
     let seed = first_failure(Mutant::HalfIsEnough, 100).seed;
     let scenario = with(Mutant::HalfIsEnough);
     let start = scenario.timeline(seed);
-    let settings = shrink::Settings::default();
+    let full = shrink::Settings::default();
+    let settings = shrink::Settings { many_seeds: quick_or_full(full.seeds, full.many_seeds), ..full };
     let shrunk = shrink(&scenario, start.clone(), &settings, |_| {}).expect("it fails");
     let small = &shrunk.timeline;
     assert!(
@@ -93,7 +96,7 @@ fn a_failure_shrinks_and_its_story_ends_with_what_is_wrong() {
 
 #[test]
 fn runs_are_deterministic() {
-    correct().check_determinism(1..=2).expect_deterministic();
+    correct().check_determinism(1..=quick_or_full(1, 2)).expect_deterministic();
 }
 
 #[test]

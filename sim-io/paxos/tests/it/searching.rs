@@ -5,6 +5,7 @@ use std::sync::Arc;
 use paxos::{Mutant, Planted};
 use sim_runner::explore::{Exploration, Settings, explore};
 use sim_runner::scenario::Scenario;
+use test_support::quick_or_full;
 
 #[test]
 fn any_number_of_workers_finds_the_same_and_its_timelines_fail_again() {
@@ -13,7 +14,7 @@ fn any_number_of_workers_finds_the_same_and_its_timelines_fail_again() {
         let exploration = Exploration { workers, ..Exploration::default() };
         explore(
             &scenario,
-            &Settings { exploration, max_runs: 60, max_roots: 20, ..Settings::default() },
+            &Settings { exploration, max_runs: quick_or_full(24, 60), max_roots: 20, ..Settings::default() },
             |_| {},
         )
     };

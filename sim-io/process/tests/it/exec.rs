@@ -8,6 +8,7 @@ use sim_io::simulation::Simulation;
 use sim_io::{Cursor, Findings, Invariant, Scenario, View};
 use sim_process::{Process, exec, process};
 use sim_runtime::verdict::RunReport;
+use test_needs::quick;
 
 /// The output of a node, in one piece.
 struct Prints {
@@ -39,6 +40,7 @@ impl Invariant for Prints {
     }
 }
 
+#[quick(seeds = 3, check_determinism = 1)]
 #[sim_io::test(seeds = 3, check_determinism)]
 fn a_program_of_the_system_reads_the_simulated_clock() -> Simulation {
     Simulation::new("date")
@@ -46,6 +48,7 @@ fn a_program_of_the_system_reads_the_simulated_clock() -> Simulation {
         .invariant(prints("2020-01-01 00:00:00"))
 }
 
+#[quick(seeds = 3, check_determinism = 1)]
 #[sim_io::test(seeds = 3, check_determinism)]
 fn a_program_reads_its_input() -> Simulation {
     let lines = ["one", "two", "three"];

@@ -33,6 +33,7 @@ enum Leaves {
 }
 use Leaves::{One, Several};
 use test_needs::needs;
+use test_support::quick_or_full;
 
 fn create(name: &str, bytes: &[u8]) -> io::Result<File> {
     let mut file = File::options().read(true).write(true).create(true).truncate(true).open(name)?;
@@ -153,7 +154,7 @@ impl Invariant for Outcomes {
 /// What the simulated disk can have after `calls` and a power loss. It is tried until that includes `expected`.
 fn simulated(calls: Calls, expected: &str) -> BTreeSet<String> {
     const MOST_SEEDS: u64 = 500;
-    const ENOUGH_SEEDS: u64 = 20;
+    const ENOUGH_SEEDS: u64 = quick_or_full(5, 20);
     let found = Arc::new(Mutex::new(BTreeSet::new()));
     let outcomes = found.clone();
     let faults = PlanConfig { first_ms: 200, every_min_ms: 900, ..PlanConfig::only(&[FaultKind::PowerOff]) };

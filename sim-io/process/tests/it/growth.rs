@@ -10,6 +10,7 @@ use sim_io::nemesis::{FaultKind, PlanConfig};
 use sim_io::simulation::Simulation;
 use sim_io::{Category, Scenario};
 use sim_process::process;
+use test_support::quick_or_full;
 
 fn answer_requests() {
     let listener = TcpListener::bind("0.0.0.0:80").unwrap();
@@ -44,7 +45,7 @@ fn resources() -> [usize; 3] {
 
 #[sim_io::test]
 fn memory_and_open_files_do_not_grow() {
-    let seeds = env::var("SIM_SEEDS").map_or(200, |seeds| seeds.parse().unwrap());
+    let seeds = env::var("SIM_SEEDS").map_or(quick_or_full(30, 200), |seeds| seeds.parse().unwrap());
     let simulation = Simulation::new("growth")
         .processes(1, |_| process(answer_requests))
         .workloads(2, |_| process(ask))

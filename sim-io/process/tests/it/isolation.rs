@@ -12,6 +12,8 @@ use sim_io::nemesis::{FaultKind, PlanConfig};
 use sim_io::simulation::{Node, Simulation};
 use sim_io::{Category, Scenario};
 use sim_process::process;
+use test_needs::quick;
+use test_support::quick_or_full;
 
 /// How often this process has counted.
 static COUNT: AtomicU32 = AtomicU32::new(0);
@@ -21,6 +23,7 @@ fn kills() -> PlanConfig {
 }
 
 /// Every boot begins with a fresh static, whatever ran before in any node.
+#[quick(seeds = 6)]
 #[sim_io::test(seeds = 50)]
 fn statics_end_with_their_process() -> Simulation {
     let count_once = |_: Node| {
@@ -148,7 +151,7 @@ fn real_threads_are_not_affected() {
                 std::fs::remove_file(path).unwrap();
             });
         }
-        for seed in 1..=100 {
+        for seed in 1..=quick_or_full(15, 100) {
             let report = simulation().run_seed(seed);
             assert_eq!(report.findings.category(), Category::Pass, "{:?}", report.findings);
         }

@@ -1,5 +1,7 @@
 //! Runs each C program in `tests/linux` on Linux and in a node. It must exit with 0 in both, and equal seeds must give equal digests.
 //!
+//! Of the seeds that must pass, only `.ci/long full` runs more than four.
+//!
 //! A new file needs no entry here. `CASE=text` selects the files whose names contain `text`. Two comments change how a file runs:
 //!
 //! | comment | meaning |
@@ -23,6 +25,7 @@ use std::{env, fs, io, thread};
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use sim_io::Scenario;
+use test_support::quick_or_full;
 
 use crate::native;
 use crate::node_command::NodeCommand;
@@ -31,6 +34,9 @@ const FLAGS: [&str; 5] = ["node-only", "fails", "short-hang", "may-hang", "real-
 
 /// The variable with the arguments of [`simulate`], one a line.
 const ARGUMENTS: &str = "ARGUMENTS_OF_NODE";
+
+/// The variable with the number of those seeds that it runs.
+const MOST_SEEDS: &str = "MOST_SEEDS_OF_NODE";
 
 /// One test for each prefix of the file names, so that they run side by side.
 macro_rules! areas {
@@ -95,6 +101,8 @@ fn check(source: &Path) -> Result<(), String> {
     command
         .args(["linux::simulate", "--exact", "--ignored", "--nocapture"])
         .env(ARGUMENTS, arguments.join("\n"));
+    let most_seeds = if must_fail { usize::MAX } else { quick_or_full(4, usize::MAX) };
+    command.env(MOST_SEEDS, most_seeds.to_string());
     command.envs(has_short_hang.then_some(("SIM_HUNG_AFTER", "1"))).env("RUST_BACKTRACE", "0");
     let simulated = run("node", &mut command);
     if real.is_some_and(|real| {
@@ -159,7 +167,7 @@ fn simulate() {
     let command = NodeCommand::parse(env::var(ARGUMENTS).unwrap().lines().map(Into::into)).unwrap();
     let (simulation, mut digests) = (command.simulation(), BTreeMap::new());
     println!();
-    for seed in command.seeds {
+    for seed in command.seeds.into_iter().take(env::var(MOST_SEEDS).unwrap().parse().unwrap()) {
         let report = simulation.run_seed(seed);
         if let Some(failure) = report.findings.first() {
             panic!("seed {seed}: {:?}: {}", failure.category, failure.evidence);

@@ -7,6 +7,7 @@ use std::time::Duration;
 use sim_io::simulation::{Node, Phase, Simulation};
 use sim_io::{PlanConfig, checks};
 use sim_process::process;
+use test_needs::quick;
 
 /// Stores a value, and looks for it when the faults are over.
 fn client(me: &Node) {
@@ -17,6 +18,7 @@ fn client(me: &Node) {
     tracing::info!(item = 1, "found");
 }
 
+#[quick(seeds = 3, check_determinism = 1)]
 #[sim_io::test(seeds = 20, check_determinism = 1)]
 fn a_client_waits_until_the_faults_are_over() -> Simulation {
     Simulation::new("phases")

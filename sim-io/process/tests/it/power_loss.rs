@@ -12,6 +12,7 @@ use memmap2::MmapMut;
 use sim_io::simulation::Simulation;
 use sim_io::{FaultKind, PlanConfig, checks};
 use sim_process::process;
+use test_needs::quick;
 
 /// Counts on, from the number of bytes in a file.
 fn count_in_file(syncs: bool) -> io::Result<()> {
@@ -71,11 +72,13 @@ fn counts(
         .invariant(|| checks::never_decreases("counted", "number"))
 }
 
+#[quick(seeds = 5, check_determinism = 1)]
 #[sim_io::test(seeds = 25, check_determinism)]
 fn synced_bytes_survive() -> Simulation {
     counts("synced file", count_in_file, true, PlanConfig::all())
 }
 
+#[quick(seeds = 5, check_determinism = 1)]
 #[sim_io::test(seeds = 25, check_determinism)]
 fn writes_that_wait_for_the_disk_survive() -> Simulation {
     Simulation::new("O_DSYNC")
@@ -90,6 +93,7 @@ fn bytes_that_are_not_synced_can_be_lost() -> Simulation {
     counts("file", count_in_file, false, PlanConfig::all())
 }
 
+#[quick(seeds = 5, check_determinism = 1)]
 #[sim_io::test(seeds = 25, check_determinism)]
 fn synced_memory_survives() -> Simulation {
     counts("synced memory", count_in_memory, true, PlanConfig::all())
@@ -102,6 +106,7 @@ fn memory_that_is_not_synced_can_be_lost() -> Simulation {
 }
 
 /// A kill loses neither.
+#[quick(seeds = 8)]
 #[sim_io::test(seeds = 50)]
 fn kills_lose_nothing() -> Simulation {
     let mut kills = PlanConfig::all();
@@ -128,6 +133,7 @@ fn counts_with(name: &'static str, sync: fn(&File)) -> Simulation {
         .invariant(|| checks::never_decreases("counted", "number"))
 }
 
+#[quick(seeds = 8)]
 #[sim_io::test(seeds = 25)]
 #[allow(unsafe_code, reason = "the call is C's")]
 fn a_sync_of_all_files_makes_writes_durable() -> Simulation {
@@ -135,6 +141,7 @@ fn a_sync_of_all_files_makes_writes_durable() -> Simulation {
     counts_with("sync", |_| unsafe { libc::sync() })
 }
 
+#[quick(seeds = 8)]
 #[sim_io::test(seeds = 25)]
 #[allow(unsafe_code, reason = "the call is C's")]
 fn a_single_write_can_wait_for_the_disk() -> Simulation {

@@ -12,6 +12,7 @@ use sim_io::{FaultKind, PlanConfig};
 use sim_process::{Process, exec, process};
 use sim_runner::scenario::Scenario;
 use test_needs::needs;
+use test_support::quick_or_full;
 
 const PATIENCE: Duration = Duration::from_millis(500);
 
@@ -83,7 +84,7 @@ fn acknowledged_values_survive_kills() {
     let mut faults = PlanConfig::all();
     faults.kinds.remove(&FaultKind::PowerOff);
     let simulation = cache(faults);
-    for seed in 1..=40 {
+    for seed in 1..=quick_or_full(3, 40) {
         assert_eq!(simulation.run_seed(seed).findings.first(), None, "seed {seed}");
     }
     let [first, again] = [(); 2].map(|()| simulation.run_seed(1).digest());

@@ -13,6 +13,7 @@ use std::time::Duration;
 use sim_io::Scenario;
 use sim_io::simulation::Simulation;
 use sim_process::{exec, process};
+use test_needs::quick;
 
 use crate::native;
 
@@ -108,6 +109,7 @@ fn signals_on_the_real_kernel() {
     native::with_longer_pauses(|pause| catch_unwind(|| both(pause))).unwrap();
 }
 
+#[quick(seeds = 3, check_determinism = 1)]
 #[sim_io::test(seeds = 5, check_determinism)]
 fn signals_in_a_node() -> Simulation {
     Simulation::new("signals").workloads(1, |_| process(|| both(Duration::from_millis(50))))

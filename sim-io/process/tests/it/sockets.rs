@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 use sim_io::simulation::Simulation;
 use sim_process::process;
-use test_needs::needs;
+use test_needs::{needs, quick};
 
 fn ms(n: u64) -> Duration {
     Duration::from_millis(n)
@@ -144,6 +144,7 @@ fn ipv6_on_the_real_kernel() {
     ipv6().unwrap();
 }
 
+#[quick(seeds = 3, check_determinism = 1)]
 #[sim_io::test(seeds = 5, check_determinism)]
 fn sockets_in_a_node() -> Simulation {
     Simulation::new("sockets").workloads(1, |_| process(|| without_ipv6().and_then(|()| ipv6())))

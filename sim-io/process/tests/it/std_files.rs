@@ -16,6 +16,7 @@ use std::{env, thread};
 use memmap2::{Mmap, MmapMut, MmapOptions};
 use sim_io::simulation::Simulation;
 use sim_process::process;
+use test_needs::quick;
 
 use crate::native::same_in_a_node;
 
@@ -251,32 +252,38 @@ fn mapped_files(folder: &Path) -> Report {
     report
 }
 
+#[quick(seeds = 3, check_determinism = 1)]
 #[sim_io::test(seeds = 3, check_determinism)]
 fn mapped_files_show_what_is_written() -> Simulation {
     same_in_a_node(|| mapped_files(&env::current_dir().unwrap()))
 }
 
+#[quick(seeds = 3, check_determinism = 1)]
 #[sim_io::test(seeds = 3, check_determinism)]
 fn open_files_are_read_and_written() -> Simulation {
     same_in_a_node(|| open_files(&env::current_dir().unwrap()))
 }
 
+#[quick(seeds = 3, check_determinism = 1)]
 #[sim_io::test(seeds = 3, check_determinism)]
 fn folders_are_listed_and_renamed() -> Simulation {
     same_in_a_node(|| folders(&env::current_dir().unwrap()))
 }
 
+#[quick(seeds = 3, check_determinism = 1)]
 #[sim_io::test(seeds = 3, check_determinism)]
 fn times_and_permissions_are_kept() -> Simulation {
     same_in_a_node(|| status(&env::current_dir().unwrap()))
 }
 
+#[quick(seeds = 3, check_determinism = 1)]
 #[sim_io::test(seeds = 3, check_determinism)]
 fn locks_exclude_other_open_files() -> Simulation {
     same_in_a_node(|| locks(&env::current_dir().unwrap()))
 }
 
 /// Through the C library, which reads `/etc/hosts`.
+#[quick(seeds = 3, check_determinism = 1)]
 #[sim_io::test(seeds = 3, check_determinism)]
 fn names_of_nodes_are_found() -> Simulation {
     Simulation::new("names").processes(2, |_| async {}).workloads(1, |_| {
@@ -293,6 +300,7 @@ fn names_of_nodes_are_found() -> Simulation {
 }
 
 /// A relative path begins in the home folder, and a program sees no real file that it may not.
+#[quick(seeds = 3, check_determinism = 1)]
 #[sim_io::test(seeds = 3, check_determinism)]
 fn real_files_are_hidden_unless_they_are_named() -> Simulation {
     let sources = concat!(env!("CARGO_MANIFEST_DIR"), "/src");

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use sim_io::simulation::Simulation;
 use sim_process::process;
+use test_support::quick_or_full;
 
 /// Answers every connection on a thread of its own.
 fn echo_server() -> io::Result<()> {
@@ -48,7 +49,9 @@ fn threads_sockets_and_clocks_of_std_are_simulated() -> Simulation {
 #[sim_io::test(seeds = 1, check_determinism)]
 fn threads_that_are_joined_at_once_are_deterministic() -> Simulation {
     Simulation::new("joins").workloads(1, |_| {
-        process(|| (0..200).for_each(|_| thread::spawn(|| ()).join().expect("it does not panic")))
+        process(|| {
+            (0..quick_or_full(50, 200)).for_each(|_| thread::spawn(|| ()).join().expect("it does not panic"))
+        })
     })
 }
 

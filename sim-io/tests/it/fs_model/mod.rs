@@ -25,6 +25,7 @@ use sim_runtime::verdict::Findings;
 use sim_runtime::{Handle, JoinHandle, NodeId, Options, Owner, World, time};
 
 use spec::{ALL_SEEN, Seen, SpecFile, SpecNames, Tally};
+use test_support::quick_or_full;
 
 const NODE: NodeId = NodeId(1);
 const ROOT: u64 = 1;
@@ -573,8 +574,8 @@ fn check(seeds: std::ops::Range<u64>) {
 }
 
 #[test]
-fn every_outcome_of_20_000_programs_is_permitted_and_every_kind_of_survivor_is_seen() {
-    check(0..20_000);
+fn every_outcome_of_random_programs_is_permitted_and_every_kind_of_survivor_is_seen() {
+    check(0..quick_or_full(2_000, 20_000));
 }
 
 #[test]

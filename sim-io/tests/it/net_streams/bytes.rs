@@ -4,6 +4,7 @@ use futures::{AsyncReadExt, AsyncWriteExt, FutureExt};
 use sim_io::net::{Net, NetConfig, TcpConfig, TcpStream, addr_of};
 use sim_runtime::time::{sleep, timeout};
 use sim_runtime::{NodeId, Options, World, spawn};
+use test_support::quick_or_full;
 
 use super::{PORT, listen, ms, pattern, play, play_calm, read, read_out, write};
 
@@ -75,8 +76,8 @@ fn operations_are_cut_short_where_configured_and_lose_nothing() {
 
 // Linux: below a stream, segments get lost and overtake each other; above, nothing of that is seen but time.
 #[test]
-fn ten_megabytes_arrive_whole_over_a_bad_network() {
-    const COUNT: usize = 10_000_000;
+fn megabytes_arrive_whole_over_a_bad_network() {
+    const COUNT: usize = quick_or_full(2_000_000, 10_000_000);
     let bad = NetConfig { loss_per_million: 20_000, reorder_per_million: 100_000, ..NetConfig::default() };
     let report = play(bad, |stage| async move {
         let (mut client, mut server) = stage.pair().await;

@@ -74,7 +74,7 @@ mod tests {
             };
             std::thread::scope(|scope| scope.spawn(work).join().expect("it returns"))
         };
-        for _ in 0..20 {
+        for _ in 0..test_support::quick_or_full(2, 20) {
             assert_eq!((on_thread(0), on_thread(1), on_thread(7)), (Some(false), Some(true), Some(true)));
         }
     }

@@ -103,6 +103,7 @@ async fn a_failure_that_does_not_occur_again_is_reported_as_such() {
 }
 
 #[sim_runner::test(seeds = 1)]
+#[ignore = "the default limit takes 50 million steps: `.ci/long full`"]
 #[should_panic(expected = "livelock: too many steps while time hardly moves")]
 async fn a_loop_of_tiny_sleeps_ends() {
     loop {

@@ -11,6 +11,7 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::time::sleep;
 use sim_runtime::verdict::RunReport;
 use sim_runtime::{Options, rng, task};
+use test_support::quick_or_full;
 
 /// Several tasks share a cache that is too small, and whose entries expire.
 struct Cached;
@@ -55,7 +56,7 @@ fn it_is_reproducible() {
     use Perturbation as P;
     let steady = [P::Again, P::AfterOthers, P::FreshProcess, P::Environment, P::Folder, P::Workers, P::Busy];
     let settings = Settings { perturbations: steady.to_vec(), ..Settings::default() };
-    let checked = check(&Cached, 1..6, &settings, |_| {});
+    let checked = check(&Cached, 1..=quick_or_full(1, 5), &settings, |_| {});
     checked.expect_deterministic();
     assert_eq!(checked.perturbations, steady);
 }
@@ -69,7 +70,7 @@ fn it_depends_on_hash_keys_and_clock() {
     ] {
         let settings =
             Settings { perturbations: vec![perturbation], fresh: Fresh::Never, ..Settings::default() };
-        let checked = check(&Cached, 1..4, &settings, |_| {});
+        let checked = check(&Cached, 1..=quick_or_full(1, 3), &settings, |_| {});
         assert!(!checked.divergences.is_empty(), "{perturbation}");
         let cause = &checked.divergences[0].cause;
         assert_eq!(cause.kind, kind);

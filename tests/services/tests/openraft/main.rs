@@ -135,6 +135,7 @@ fn store(durability: Durability, reads: Reads) -> Simulation {
         .duration(Duration::from_secs(2))
 }
 
+#[test_needs::quick(seeds = 15)]
 #[sim_tokio::test]
 fn answers_are_linearizable() -> Simulation {
     store(Durability::Synced, Reads::Leader)

@@ -1,4 +1,6 @@
 //! https://github.com/redis-rs/redis-rs/issues/374 (pattern): a subscriber only reads, and never learns that the server is gone.
+use test_needs::quick;
+
 use crate::common::*;
 
 #[derive(Clone, Copy, PartialEq)]
@@ -48,11 +50,13 @@ fn simulation(cure: Cure) -> Simulation {
 
 finds!(bug, 200, "stuck", simulation(Cure::None));
 
+#[quick(seeds = 20)]
 #[sim_tokio::test(seeds = 100)]
 fn control_keepalive() -> Simulation {
     simulation(Cure::Keepalive)
 }
 
+#[quick(seeds = 20)]
 #[sim_tokio::test(seeds = 100)]
 fn control_read_timeout() -> Simulation {
     simulation(Cure::ReadTimeout)

@@ -1,6 +1,7 @@
 //! https://github.com/hyperium/hyper/issues/2136 (real crate): the pool reuses a connection that the server is closing.
 use crate::common::*;
 use hyper_util::{client::legacy::Client, rt::TokioExecutor, rt::TokioTimer};
+use test_needs::quick;
 
 async fn server() -> io::Result<()> {
     let listener = TcpListener::bind("0.0.0.0:80").await?;
@@ -39,6 +40,7 @@ fn simulation(idle: Duration) -> Simulation {
 
 finds!(bug, 300, "IncompleteMessage", simulation(ms(90_000)));
 
+#[quick(seeds = 20)]
 #[sim_tokio::test(seeds = 100)]
 fn control() -> Simulation {
     simulation(ms(2000))

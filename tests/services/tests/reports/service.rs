@@ -3,6 +3,8 @@ use crate::common::*;
 use axum::extract::Path;
 use std::{fs, io::Write};
 
+use test_needs::quick;
+
 const CONFIG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/service.conf");
 
 #[derive(Clone, Copy, PartialEq)]
@@ -97,6 +99,7 @@ fn a_caller_gives_up_during_a_slow_sync() {
     assert!(defective.findings.category().is_failure() && !correct.findings.category().is_failure());
 }
 
+#[quick(seeds = 15)]
 #[sim_tokio::test(seeds = 100)]
 fn control() -> Simulation {
     simulation(Defect::None)
@@ -110,6 +113,7 @@ fn config_by_relative_path() -> Simulation {
 
 finds!(forgotten_reads_names_the_file, 1, "service.conf", alone(|| async { fs::read(CONFIG).map(drop) }));
 
+#[quick(seeds = 10)]
 #[sim_tokio::test(seeds = 50)]
 fn control_impatient() -> Simulation {
     with_clients(Defect::None, true)

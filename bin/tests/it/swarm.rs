@@ -63,7 +63,7 @@ fn what_is_drawn_fits_what_the_command_line_fixes() {
 /// A failed disk halts its server with a reason, and the others go on.
 #[test]
 fn bad_disks_halt_their_servers_and_nothing_else() {
-    let summary = passes(Raft { disk_errors: true, ..Raft::of(Profile::Swarm) }, 300);
+    let summary = passes(Raft { disk_errors: true, ..Raft::of(Profile::Swarm) }, quick_or_full(45, 300));
     for event in [
         "fsyncs failed",
         "disk io errors",

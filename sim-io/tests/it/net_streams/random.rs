@@ -10,12 +10,11 @@ use sim_io::net::{Net, NetConfig, TcpConfig, TcpListener, TcpStream, addr_of};
 use sim_runtime::rng::Stream;
 use sim_runtime::time::{sleep, timeout};
 use sim_runtime::{NodeId, Options, World, node, spawn};
-use test_support::quick_or_full;
 
 use super::{PORT, ms};
 
 const NODES: u16 = 4;
-const SEEDS: u64 = quick_or_full(15, 60);
+const SEEDS: u64 = 60;
 
 /// The byte at a place of the stream that `tag` names.
 fn byte(tag: u64, at: u64) -> u8 {

@@ -1,4 +1,4 @@
-//! A Raft cluster under steady load needs no more memory and disk in the long run than after some minutes.
+//! A Raft cluster under steady load needs no more memory and disk after an hour than after some minutes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,7 +9,6 @@ use sim_io::fs::Disks;
 use sim_io::net::addr_of;
 use sim_runtime::time::{Instant, sleep};
 use sim_runtime::{Handle, NodeId, Options, World, task};
-use test_support::quick_or_full;
 use tests::memory::{self, Counting};
 
 #[global_allocator]
@@ -17,7 +16,7 @@ static ALLOCATOR: Counting = Counting;
 
 const SERVERS: u16 = 3;
 const LIMIT: Duration = Duration::from_secs(10);
-const RUN_TIME: Duration = Duration::from_secs(quick_or_full(1_200, 3_600));
+const HOUR: Duration = Duration::from_secs(3_600);
 
 /// Uses a session for a minute, and then opens another one.
 async fn client(config: ClientConfig) {
@@ -69,7 +68,7 @@ fn servers_do_not_grow() {
             // Sizes rise until a snapshot is taken.
             let mut highest = [0, 0];
             for _ in 0..100 {
-                sleep(RUN_TIME / 600).await;
+                sleep(HOUR / 600).await;
                 let now = sizes(&handle);
                 highest = [0, 1].map(|at| now[at].max(highest[at]));
             }
@@ -78,7 +77,7 @@ fn servers_do_not_grow() {
         most
     });
     let measured = measured.expect("nothing ends the run before");
-    println!("most bytes in memory and on disks, in each sixth of the run: {measured:?}");
+    println!("most bytes in memory and on disks, every ten minutes: {measured:?}");
     let (first, last) = (measured[1], measured[5]);
     for at in [0, 1] {
         assert!(last[at] <= first[at] + first[at] / 20, "{measured:?}");

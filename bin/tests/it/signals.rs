@@ -9,17 +9,10 @@ use test_support::signals;
 
 use crate::common::{command, folder, let_work, stdout, text};
 
-/// The CPU time in which a command installs its handlers and begins to run seeds.
-const START_MS: u64 = 300;
-
-/// Starts a command and sends it a signal when it has begun.
-fn signalled(command: Command, signal: &str) -> Child {
-    signalled_after(START_MS, command, signal)
-}
-
-fn signalled_after(cpu_ms: u64, mut command: Command, signal: &str) -> Child {
+/// Starts a command and sends it a signal after a while.
+fn signalled(mut command: Command, signal: &str) -> Child {
     let child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("it starts");
-    let_work(&child, cpu_ms);
+    let_work(&child, 1_000);
     send(signal, &child);
     child
 }
@@ -66,7 +59,7 @@ fn a_second_signal_ends_the_process_at_once() {
         ["campaign", "--seeds", "2", "--jobs", "1", "--profile", "reference", "--duration-ms", "3600000"];
     for (first, second, status) in [("-TERM", "-TERM", 143), ("-INT", "-TERM", 143), ("-TERM", "-INT", 130)] {
         let mut child = signalled(command(&long), first);
-        let_work(&child, START_MS + 200);
+        let_work(&child, 1_200);
         assert!(child.try_wait().expect("it is a child").is_none(), "the run in progress is finished first");
         send(second, &child);
         assert_eq!(child.wait().expect("it ends").code(), Some(status), "{first}, {second}");
@@ -88,7 +81,7 @@ fn a_signal_during_a_campaign_prevents_shrinking() {
     let folder = folder("signal-shrink");
     let args =
         ["campaign", "--seeds", "1000000", "--mutant", "kv_no_dedup", "--shrink", "--corpus", text(&folder)];
-    let output = signalled_after(1_000, command(&args), "-TERM").wait_with_output().expect("it ends");
+    let output = signalled(command(&args), "-TERM").wait_with_output().expect("it ends");
     assert_eq!(output.status.code(), Some(1), "{}", stdout(&output));
     let names = fs::read_dir(&folder).expect("it is there").map(|entry| entry.expect("readable").file_name());
     let names: Vec<_> = names.map(|name| name.to_string_lossy().into_owned()).collect();

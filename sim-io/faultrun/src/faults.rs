@@ -1,5 +1,8 @@
 //! The faults of a test, by the names that files and `--faults` use.
 
+#[cfg(test)]
+mod manual;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use sim_io::FaultKind::{self, *};

@@ -4,5 +4,6 @@
 mod project;
 
 mod commands;
+mod manual;
 mod services;
 mod workloads;

@@ -50,7 +50,8 @@ fn words(text: &str) -> String {
 #[track_caller]
 fn assert_prints(ended: &Ended, shown: &str) {
     let printed = format!("{}{}", ended.stdout, ended.stderr);
-    for part in shown.lines().flat_map(|line| line.split("..")) {
+    // A report names the command as it was started.
+    for part in shown.replace("faultrun", "..").lines().flat_map(|line| line.split("..")) {
         assert!(words(&printed).contains(&words(part)), "no `{part}` in:\n{printed}");
     }
 }

@@ -38,6 +38,8 @@ pub mod write;
 pub use check::{calls, check};
 pub use event::{Event, Kind};
 pub use model::{Model, UnknownModel};
+#[doc(hidden)]
+pub use models::linearizable::verdicts_by_key;
 pub use options::Options;
 pub use transactions::Level;
 pub use verdict::{Anomaly, Malformed, Verdict};

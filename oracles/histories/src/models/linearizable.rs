@@ -3,6 +3,7 @@
 use linearizability::models::{CasRegister, Kv, Mutex, Queue, Set};
 use linearizability::read::raw;
 use linearizability::read::{File, Format, Reading, Recorded};
+use linearizability::{History, Spec, check_keys, check_until_violation};
 use serde_json::Value;
 
 use crate::operation::Operation;
@@ -55,6 +56,35 @@ pub fn check(
         format!("{key}{} ({})", file.names.restore(&violation.explanation), processes.join(", "));
     Ok(Verdict::Invalid(Anomaly::new("not-linearizable", explanation, involved)))
 }
+
+/// The verdict on each key; `None` for those after the first violation, unless `all_keys` is set.
+///
+/// It is here, so that the search for each model is compiled once, and always optimised.
+pub fn verdicts_by_key(file: &File, limits: &linearizability::Options, all_keys: bool) -> KeyVerdicts {
+    fn of<S: Spec>(
+        spec: &S,
+        history: &History<String, S::Input, S::Output>,
+        limits: &linearizability::Options,
+        all_keys: bool,
+    ) -> KeyVerdicts {
+        if all_keys {
+            check_keys(spec, history, limits).into_iter().map(|(key, verdict)| (key, Some(verdict))).collect()
+        } else {
+            check_until_violation(spec, history, limits)
+        }
+    }
+    match &file.history {
+        Recorded::Register { history, first } => {
+            of(&CasRegister { initial: *first }, history, limits, all_keys)
+        }
+        Recorded::Kv(history) => of(&Kv, history, limits, all_keys),
+        Recorded::Set(history) => of(&Set, history, limits, all_keys),
+        Recorded::Queue(history) => of(&Queue, history, limits, all_keys),
+        Recorded::Mutex(history) => of(&Mutex, history, limits, all_keys),
+    }
+}
+
+type KeyVerdicts = Vec<(String, Option<linearizability::Verdict<String>>)>;
 
 /// The operations as calls of a sequential object. They keep their order, so an id is an index of `operations`.
 pub fn history(

@@ -6,7 +6,7 @@ use sim_io::checks::histories::{self, Event, Kind, Level, Malformed, Model, Opti
 use sim_io::checks::linearizability::html::page;
 use sim_io::checks::linearizability::models::{CasRegister, Kv, Mutex, Queue, Set};
 use sim_io::checks::linearizability::read::{File, Names, Recorded};
-use sim_io::checks::linearizability::{self, History, Spec, Verdict, check_keys, check_until_violation};
+use sim_io::checks::linearizability::{self, History, Spec, Verdict};
 use sim_runtime::words::counted;
 
 use super::CheckHistoryArgs;
@@ -112,15 +112,17 @@ impl Judgement {
     }
 
     fn add_linearizability(&mut self, file: File, args: &CheckHistoryArgs) {
-        let names = &file.names;
+        let options =
+            linearizability::Options { budget_nodes: args.budget, witness: true, ..Default::default() };
+        let (names, keys) = (&file.names, histories::verdicts_by_key(&file, &options, args.all_keys));
         let verdicts = match &file.history {
             Recorded::Register { history, first } => {
-                self.add_keys(&CasRegister { initial: *first }, history, names, args)
+                self.add_keys(&CasRegister { initial: *first }, history, names, keys, args)
             }
-            Recorded::Kv(history) => self.add_keys(&Kv, history, names, args),
-            Recorded::Set(history) => self.add_keys(&Set, history, names, args),
-            Recorded::Queue(history) => self.add_keys(&Queue, history, names, args),
-            Recorded::Mutex(history) => self.add_keys(&Mutex, history, names, args),
+            Recorded::Kv(history) => self.add_keys(&Kv, history, names, keys, args),
+            Recorded::Set(history) => self.add_keys(&Set, history, names, keys, args),
+            Recorded::Queue(history) => self.add_keys(&Queue, history, names, keys, args),
+            Recorded::Mutex(history) => self.add_keys(&Mutex, history, names, keys, args),
         };
         self.drawing = Some(Drawing { file, verdicts });
     }
@@ -131,18 +133,9 @@ impl Judgement {
         spec: &S,
         history: &History<String, S::Input, S::Output>,
         names: &Names,
+        keys: Vec<(String, Option<Verdict<String>>)>,
         args: &CheckHistoryArgs,
     ) -> Vec<(String, Verdict<String>)> {
-        let options =
-            linearizability::Options { budget_nodes: args.budget, witness: true, ..Default::default() };
-        let keys = if args.all_keys {
-            check_keys(spec, history, &options)
-                .into_iter()
-                .map(|(key, verdict)| (key, Some(verdict)))
-                .collect()
-        } else {
-            check_until_violation(spec, history, &options)
-        };
         let (mut conditions, mut more) = (Vec::new(), 0);
         for (key, verdict) in &keys {
             let prefix = if key.is_empty() { String::new() } else { format!("key {}: ", escaped(key)) };

@@ -19,7 +19,7 @@ use sim_runtime::NodeId;
 use sim_runtime::condition::Override;
 use sim_runtime::schedule::Schedule;
 
-use super::{Config, Parameters, Profile, RaftTimeline, check, clients};
+use super::{Config, Parameters, Profile, RaftTimeline, allow_recovery, check, whole_lane};
 
 /// The longest time in a timeline.
 const LONGEST_MS: u64 = 24 * 3_600_000;
@@ -115,7 +115,7 @@ pub fn migrate(text: &str) -> Result<TimelineFile<Parameters>, Unreadable> {
     let mut timeline = RaftTimeline { seed, config: old.migrated(), plan, overrides };
     // The recovery time can be computed from valid values only.
     check(&timeline).map_err(Unreadable::Invalid)?;
-    clients::allow_recovery(&mut timeline.config);
+    allow_recovery(&mut timeline.config);
     timeline.config.grace_ms = timeline.config.grace_ms.min(LONGEST_MS);
 
     let mut arguments = Vec::new();
@@ -202,8 +202,7 @@ impl OldConfig {
                 ordinal.checked_sub(1)?.checked_mul(lanes.into())?.checked_add(u64::from(lane) + 1)?;
             (lane < lanes && operation <= ENDLESS_OPERATIONS).then_some((client, operation))
         });
-        let additional =
-            |client| (self.lanes_of(client)..lanes).map(move |lane| clients::whole_lane(client, lane));
+        let additional = |client| (self.lanes_of(client)..lanes).map(move |lane| whole_lane(client, lane));
         skipped.chain((1..=self.clients).flat_map(additional)).collect()
     }
 

@@ -398,7 +398,7 @@ mod tests {
     use sim_runner::scenario::Scenario;
 
     use super::*;
-    use crate::raft::Profile;
+    use crate::Profile;
 
     const SEEDS: u64 = 2_000;
 

@@ -9,7 +9,7 @@ use raft_async::membership::Configuration;
 use raft_async::trace::RoleKind;
 use raft_async::types::{Command, Entry, Key, LastEntry, Op, OpReply, ServerId, SessionId, Value};
 
-use crate::raft::probes;
+use crate::probes;
 use raft_async::wire::{
     self, Answer, AppendOutcome, Ballot, ClientReply, Entries, Goal, GoalState, Message, SessionAnswer,
 };

@@ -87,7 +87,8 @@ impl Without {
     }
 
     /// The features that are off.
-    pub(crate) fn features(self) -> impl Iterator<Item = Feature> {
+    #[doc(hidden)]
+    pub fn features(self) -> impl Iterator<Item = Feature> {
         Feature::ALL.iter().copied().filter(move |feature| self.has(*feature))
     }
 

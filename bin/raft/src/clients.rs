@@ -50,13 +50,13 @@ const FOR_EVER: Duration = Duration::from_secs(1 << 32);
 const OPERATIONS_PER_REGISTER: u64 = 32;
 
 /// Extends the run after the faults until all clients have finished or given up.
-pub(super) fn allow_recovery(config: &mut Config) {
+pub fn allow_recovery(config: &mut Config) {
     let recovery = parameters::recovery_time(config) + 2 * GRACE;
     config.grace_ms = recovery.as_millis() as u64 + config.parameters.operation_timeout_ms;
 }
 
 /// The entry of `omitted` that leaves out a whole lane, other than the first. In format 1, clients differ in their lanes.
-pub(super) fn whole_lane(client: u16, lane: u16) -> (u16, u64) {
+pub fn whole_lane(client: u16, lane: u16) -> (u16, u64) {
     (client, ENDLESS_OPERATIONS + u64::from(lane))
 }
 

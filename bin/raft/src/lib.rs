@@ -1,0 +1,365 @@
+//! Raft as a program under test: servers, clients and oracles of a [`Simulation`].
+//!
+//! | module | contents |
+//! |---|---|
+//! | [`parameters`] | configuration of servers and clients |
+//! | `swarm`, `plans` | parameters and fault plans of the swarm profile |
+//! | `strikes` | its faults in combinations, and after broken premises |
+//! | `clients` | closed-loop clients of the key-value store |
+//! | `probes` | a write and a read at every server after each election |
+//! | `flapping` | links that fail while the cluster is idle |
+//! | `operator` | an operator that changes leaders and members |
+//! | `cluster_stats` | statistics of the cluster |
+//! | `state_signature` | signature of a cluster state, for searches |
+//! | [`story`] | explanation of a run in Raft's words |
+//! | [`features`] | features of the swarm that `--without` switches off |
+//!
+//! Not here: phases, faults, shrinking (`sim_io::simulation`), the properties (crate `oracles`), the command line (`bin`, which
+//! exports this crate as `raft_sim::raft`, and is not optimised).
+
+pub mod parameters;
+pub mod story;
+pub mod features;
+mod swarm;
+mod pursuit;
+mod plans;
+mod strikes;
+mod clients;
+mod probes;
+mod flapping;
+mod operator;
+mod cluster_stats;
+mod state_signature;
+
+use std::fmt;
+use std::str::FromStr;
+use std::time::Duration;
+
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::{Args, value_parser};
+use oracles::records::{Healed, Quiesced, Settled};
+use oracles::{Instrumented, Judge, JudgeConfig, Recorder, Sweeps};
+use raft_async::mutant::Mutant;
+use raft_async::{ELECTION_TIMEOUT, Halt, Kv, Planted, Sessions, Transport, moments};
+use serde::{Deserialize, Serialize};
+use sim_io::fs::{DiskConfig, FSYNC_IN_FLIGHT};
+use sim_io::nemesis::{Fault, FaultKind, PlanConfig};
+use sim_io::net::{Net, NetConfig};
+use sim_io::simulation::{self, LastingFault, Phase, Run, Simulation, SimulationTimeline};
+use sim_runtime::verdict::Category;
+use sim_runtime::{Handle, World};
+
+#[doc(hidden)]
+pub use clients::{allow_recovery, whole_lane};
+use cluster_stats::{ClusterStats, ReplicationLag};
+pub use parameters::{Config, Parameters};
+use state_signature::StateSignature;
+
+/// A timeline of Raft.
+pub type RaftTimeline = SimulationTimeline<Parameters>;
+/// A server or client.
+type Node = sim_io::simulation::Node<Parameters>;
+
+/// A family of configurations.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Profile {
+    /// Draws a new configuration for each seed, which finds more failures.
+    #[default]
+    Swarm,
+    /// Five servers, three closed-loop clients, two keys and six seconds of faults for every seed, so that results are
+    /// comparable.
+    Reference,
+}
+
+impl Profile {
+    const NAMES: [(&'static str, Self); 2] = [("swarm", Self::Swarm), ("reference", Self::Reference)];
+}
+
+impl fmt::Display for Profile {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = Self::NAMES.iter().find(|(_, profile)| profile == self);
+        f.write_str(name.expect("every profile has a name").0)
+    }
+}
+
+impl FromStr for Profile {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let known = Self::NAMES.iter().find(|(name, _)| *name == text);
+        known.map(|(_, profile)| *profile).ok_or_else(|| {
+            let names: Vec<_> = Self::NAMES.iter().map(|(name, _)| *name).collect();
+            format!("expected one of {}", names.join(", "))
+        })
+    }
+}
+
+/// Flags that configure runs of Raft.
+#[derive(Args, Clone, Debug, Default)]
+pub struct Raft {
+    /// `swarm` draws a new configuration for each seed and finds the most; `reference` uses one fixed cluster, for
+    /// comparable numbers.
+    #[arg(long, default_value_t)]
+    pub profile: Profile,
+    /// Plant this defect in every server.
+    #[arg(long = "mutant", value_name = "MUTANT", value_parser = PossibleValuesParser::new(mutant_names().chain([NO_MUTANT])).try_map(|name| planted(&name)), default_value = NO_MUTANT, hide_default_value = true)]
+    pub planted: Planted,
+    /// Number of servers (1 to 101) [default: set by the profile]
+    #[arg(long = "nodes", value_parser = value_parser!(u16).range(1..=101))]
+    pub servers: Option<u16>,
+    /// Number of clients (1 to 50) [default: set by the profile]
+    #[arg(long, value_parser = value_parser!(u16).range(1..=50))]
+    pub clients: Option<u16>,
+    /// Virtual time with faults, in milliseconds (1 to 3,600,000) [default: set by the profile]
+    #[arg(long, value_parser = value_parser!(u64).range(1..=3_600_000))]
+    pub duration_ms: Option<u64>,
+    /// Transport between servers and clients: udp or tcp [default: set by the profile]
+    #[arg(long)]
+    pub transport: Option<Transport>,
+    /// Take a snapshot after this number of applied entries, and compact the log (1 to 1,000,000) [default: never with the
+    /// reference profile, drawn for each seed with swarm]
+    #[arg(long = "snapshot-every", value_name = "ENTRIES", value_parser = value_parser!(u64).range(1..=1_000_000))]
+    pub snapshot_every: Option<u64>,
+    /// Disks report syncs as done without storing anything; no program is correct on them.
+    #[arg(long)]
+    pub lying_fsync: bool,
+    /// A minority of disks have I/O errors, fill up or corrupt data; their servers halt and the others continue.
+    #[arg(long)]
+    pub disk_errors: bool,
+    /// Maximum clock drift of servers in percent, fast or slow (0 to 50).
+    #[arg(long = "clock-drift", value_name = "PERCENT", default_value_t = 0, value_parser = value_parser!(u8).range(0..=50))]
+    pub clock_drift_percent: u8,
+}
+
+/// The value of `--mutant` for a correct Raft.
+const NO_MUTANT: &str = "none";
+
+fn planted(text: &str) -> Result<Planted, String> {
+    if text == NO_MUTANT { Ok(Planted::NONE) } else { mutant(text).map(Planted::one) }
+}
+
+/// The names of the defects.
+pub fn mutant_names() -> impl Iterator<Item = &'static str> {
+    Mutant::all().map(Mutant::name)
+}
+
+/// The defect with this name.
+///
+/// # Errors
+/// If there is none, or none can be planted in this build.
+pub fn mutant(name: &str) -> Result<Mutant, String> {
+    if !cfg!(feature = "mutants") {
+        return Err("this binary was built without the feature `mutants`".to_owned());
+    }
+    let mutant = Mutant::all().find(|mutant| mutant.name() == name);
+    mutant.ok_or_else(|| "there is no such defect".to_owned())
+}
+
+impl Raft {
+    /// A profile without other settings.
+    pub fn of(profile: Profile) -> Self {
+        Self { profile, ..Self::default() }
+    }
+
+    /// The program under test.
+    pub fn simulation(&self) -> Simulation<Parameters> {
+        self.simulation_without(features::Without::default())
+    }
+
+    /// The same without some features of the swarm.
+    pub fn simulation_without(&self, without: features::Without) -> Simulation<Parameters> {
+        let mut parameters = Parameters::default();
+        parameters.raft.planted = self.planted;
+        let raft = Simulation::with_parameters("raft", parameters)
+            .processes(self.servers.unwrap_or(5), server)
+            .workloads(self.clients.unwrap_or(3), clients::run)
+            .operations(simulation::ENDLESS_OPERATIONS)
+            .shrink_to(&[3, 5])
+            .probes(probes::definition())
+            .custom_fault(operator::favour())
+            .observe(judge)
+            .at_phase(report_phase)
+            .settling(|run| run.shared::<ReplicationLag>().total(&run.processes()))
+            .quorum(|run, living| run.shared::<ReplicationLag>().is_core(living))
+            .signature(|| Box::new(StateSignature::default()))
+            .story(story::read)
+            .checking(check)
+            .asserting_in("raft_async")
+            .asserting_in("oracles")
+            .clock_drift(self.clock_drift_percent)
+            .bad_disks(if self.disk_errors { 100 } else { 0 });
+        let raft = match self.profile {
+            Profile::Reference => self.reference(raft),
+            Profile::Swarm => self.swarm(raft, without),
+        };
+        match self.duration_ms {
+            Some(duration_ms) => raft.duration(Duration::from_millis(duration_ms)),
+            None => raft,
+        }
+    }
+
+    /// The reference profile.
+    fn reference(&self, raft: Simulation<Parameters>) -> Simulation<Parameters> {
+        let kinds = [
+            (FaultKind::Kill, 20),
+            (FaultKind::PowerOff, 30),
+            (FaultKind::Pause, 10),
+            (FaultKind::Partition, 20),
+            (FaultKind::Isolate, 10),
+            (FaultKind::CutLink, 10),
+            (FaultKind::CutOneWay, 5),
+        ];
+        let faults = PlanConfig {
+            kinds: kinds.into(),
+            aims: plans::aims(
+                &[FSYNC_IN_FLIGHT, moments::ELECTION_IN_PROGRESS],
+                &[moments::VOTE_GRANTED, moments::APPEND_SENT],
+            ),
+            roles: vec![moments::LEADER],
+            lasts_max_us: 1_900_000,
+            ..PlanConfig::none()
+        };
+        let (transport, snapshot_interval) = (self.transport.unwrap_or_default(), self.snapshot_every);
+        raft.faults(faults)
+            .rare_moments(0)
+            .network(NetConfig { slow_per_million: 0, ..NetConfig::default() })
+            .disk(DiskConfig { lying_fsync: self.lying_fsync, ..DiskConfig::default() })
+            .configure(|config| {
+                config.parameters.raft.transport = transport;
+                config.parameters.raft.snapshot_interval = snapshot_interval;
+                clients::allow_recovery(config);
+            })
+    }
+}
+
+/// Runs a server. After a disk failure, the operator restarts it.
+async fn server(me: Node) -> Result<(), Halt> {
+    let config = parameters::server_config(&me);
+    let sessions = Sessions::new(Instrumented::of(Kv::default()), config.planted);
+    let halt = raft_async::run(config, Instrumented::of(sessions)).await;
+    let world = Handle::current();
+    let loses_data = me.config().bad_disks.get(&me.id).is_some_and(loses_data);
+    match &halt {
+        Halt::Shutdown => return Ok(()),
+        Halt::DiskFailed(_) => world.count("servers halted: disk failed", 1),
+        Halt::Corrupt(_) => world.count("servers halted: files corrupt", 1),
+        Halt::NoAddress(_) | Halt::TaskFailed => world.count("servers halted: otherwise", 1),
+    }
+    world.count("servers halted", 1);
+    if matches!(halt, Halt::Corrupt(_)) && !loses_data {
+        let shape = "a server calls sound files corrupt";
+        world.fail(Category::Invariant, "liveness", shape, format!("{}: {halt}", me.id));
+    }
+    if matches!(halt, Halt::DiskFailed(_)) { Err(halt) } else { Ok(()) }
+}
+
+/// Adds the oracles.
+fn judge(run: &Run<Parameters>, world: &mut World) {
+    let bad_disks = &run.config().bad_disks;
+    let mut judging = JudgeConfig::new(run.processes(), "/raft");
+    judging.clients = Some(Recorder::clone(&run.shared()));
+    judging.halts_allowed = !bad_disks.is_empty();
+    judging.sweeps = if bad_disks.values().any(loses_data) { Sweeps::NONE } else { Sweeps::ALL };
+    let lasting = run.config().lasting.as_ref();
+    if let Some(LastingFault::Cut(one, other)) = lasting {
+        judging.cut_off = Some((*one, *other));
+    }
+    judging.leaders_stay = run.config().settle_ms > 0;
+    let mut judge = Judge::new(judging);
+    let Parameters { raft, operator, .. } = run.parameters();
+    if raft.pre_vote || raft.protect_leader || operator.is_some() {
+        judge = judge.comparing_beliefs(Duration::from_millis(raft.election_timeout_min_ms));
+    }
+    if let Some(least) = parameters::shortest_session(run.config()) {
+        judge = judge.sessions_last(least);
+    }
+    world.watch(judge.with(ClusterStats::new(run.shared(), lasting.is_some())));
+}
+
+/// Whether data that was durable may be damaged or gone.
+fn loses_data(disk: &DiskConfig) -> bool {
+    disk.bit_rot_per_million > 0 || disk.lost_with_power
+}
+
+fn report_phase(run: &Run<Parameters>, phase: Phase) {
+    let world = Handle::current();
+    match phase {
+        Phase::Faults => {}
+        Phase::Recovery => {
+            let grace = parameters::recovery_time(run.config());
+            world.emit(Healed { grace_ns: u64::try_from(grace.as_nanos()).unwrap_or(u64::MAX) });
+        }
+        Phase::Settling => {
+            world.emit(Quiesced {});
+            if run.config().settle_ms > 0 {
+                // From now on, elections are due to the servers and not to lost messages.
+                world.device::<Net>().configure(run.config().network.without_faults());
+                flapping::begin(run);
+            }
+        }
+        Phase::End => {
+            world.emit(Settled {});
+            world.note_output("client history", || format!("{:?}", run.shared::<Recorder>().history()));
+        }
+    }
+}
+
+/// Checks a timeline from a file.
+///
+/// # Errors
+/// A message that names the first invalid value.
+pub fn check(timeline: &RaftTimeline) -> Result<(), String> {
+    let parameters = &timeline.config.parameters;
+    if parameters.raft.planted != Planted::NONE && !cfg!(feature = "mutants") {
+        return Err(
+            "it has a planted defect, but this binary was built without the feature `mutants`".to_owned()
+        );
+    }
+    parameters.check()?;
+    // Clients record their operations in memory, so a killed one would lose their outcomes.
+    let is_client = |node: &sim_io::NodeId| node.0 > timeline.config.processes;
+    let stops_client = |fault: &Fault| fault.kind().takes_down() && fault.nodes().iter().any(is_client);
+    if let Some(fault) = timeline.plan.faults.iter().find(|fault| stops_client(&fault.what)) {
+        return Err(format!("fault {}: clients cannot be killed or lose power", fault.id));
+    }
+    simulation::check(
+        timeline,
+        Some(&[ELECTION_TIMEOUT, clients::OPERATION, clients::THINK, operator::ACTION, flapping::CUT]),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use sim_io::nemesis::faults::Kill;
+    use sim_io::nemesis::{PlannedFault, Target, When};
+    use sim_runner::scenario::Scenario;
+    use sim_runtime::NodeId;
+
+    use super::*;
+
+    #[test]
+    fn timelines_of_seeds_are_valid() {
+        for profile in [Profile::Reference, Profile::Swarm] {
+            let raft = Raft { disk_errors: true, clock_drift_percent: 5, ..Raft::of(profile) }.simulation();
+            assert!((1..=300).all(|seed| check(&raft.timeline(seed)) == Ok(())));
+        }
+    }
+
+    #[test]
+    fn invalid_parameters_and_faults_are_named() {
+        let refused = |edit: fn(&mut RaftTimeline)| {
+            let mut timeline = Raft::of(Profile::Reference).simulation().timeline(1);
+            edit(&mut timeline);
+            check(&timeline).expect_err("it is invalid")
+        };
+        assert!(refused(|t| t.config.parameters.registers = 0).contains("registers"));
+        assert!(refused(|t| t.config.parameters.raft.heartbeat_ms = 0).contains("heartbeat_ms"));
+        assert!(refused(|t| t.config.parameters.raft.election_timeout_max_ms = 1).contains("election"));
+        let kill_client = |t: &mut RaftTimeline| {
+            let what = Kill { target: Target::Nodes(vec![NodeId(6)]) }.into();
+            t.plan.faults = vec![PlannedFault { id: 7, when: When::At { at_ns: 1 }, what, lasts_us: 1 }];
+        };
+        assert!(refused(kill_client).contains("fault 7: clients"));
+    }
+}

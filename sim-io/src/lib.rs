@@ -9,7 +9,12 @@
 //! | [`net`] | UDP and TCP sockets, addresses, links |
 //! | [`fs`] | files and folders, and what a crash leaves of them |
 //! | [`records`] | trace records of network and disks |
-//! | [`nemesis`] | faults, fault plans, and the task that applies them |
+//! | `moments` | the calls of a program at which a fault can strike |
+//! | `plan` | faults and fault plans as data |
+//! | `frozen` | the released forms of plans and timelines, and their encodings |
+//! | `config` | the configuration of a run |
+//! | `draw` | what a seed contains: its configuration and its plan |
+//! | [`nemesis`] | the task that applies a plan; the public names of faults and plans |
 //! | [`story`] | explanation of a run |
 //! | [`simulation`] | [`Simulation`]: a program under test with its clients, properties and faults |
 //! | [`sweep`] | every single fault at every moment of one run |
@@ -24,12 +29,15 @@
 //! | When does a stream deliver its bytes? | `net/tcp/transmit.rs` |
 //! | How long does an fsync take, and does it fail? | `fs/syncs.rs` |
 //! | What does a power loss leave of a write: old, new or torn? | `fs/crash.rs` |
-//! | Which faults does a seed have, when, and on which nodes? | `nemesis/plan.rs`, `nemesis/draws.rs` |
+//! | What does a seed contain, and in which order is it drawn? | `draw/mod.rs` |
+//! | Which faults does a seed have, when, and on which nodes? | `draw/sequences.rs`, `draw/kind.rs` |
+//! | Which faults may rare moments and sweeps add? | `draw/permitted.rs` |
+//! | What can a fault wait for, and what can it do? | `plan/entry.rs`, `plan/action.rs` |
 //! | Who begins and ends a fault? | `nemesis/driver.rs` |
-//! | What does each fault do? | `nemesis/faults.rs` |
-//! | What is drawn for the configuration of a seed? | `simulation/swarm.rs` |
-//! | How is a failing timeline made smaller? | `simulation/reduce.rs`; the search is `sim_runner::shrink` |
-//! | Where is a new kind of fault added? | as a [`CustomFault`]; `nemesis/table.rs` joins those with the built-in ones |
+//! | What does each fault do? | `nemesis/built_in.rs` |
+//! | How does a timeline hold a custom fault, a call or a graceful stop? | `frozen/mod.rs` |
+//! | How is a failing timeline made smaller? | `simulation/reduce.rs`, `plan/simpler.rs`; the search is `sim_runner::shrink` |
+//! | Where is a new kind of fault added? | as a [`CustomFault`]; `plan/table.rs` joins those with the built-in ones |
 //!
 //! A program and its tests find what they need at the root of this crate. The rest of the simulator is in [`runtime`]
 //! (one run: executor, trace, invariants) and [`runner`] (many runs: campaigns, shrinking, checks of determinism).
@@ -48,12 +56,15 @@ pub mod fs;
 pub mod records;
 #[doc(hidden)]
 pub mod moments;
+mod plan;
+mod frozen;
+mod config;
+mod draw;
 pub mod nemesis;
 pub mod story;
 pub mod simulation;
 pub mod byzantine;
 pub mod checks;
-mod deprecated;
 
 pub use sim_runner as runner;
 pub use sim_runtime as runtime;

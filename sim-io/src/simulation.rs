@@ -22,8 +22,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `config` | [`SimulationConfig`]: everything but the faults, as data |
-//! | `parameters`, `core` | the same and the whole simulation without the type of the parameters: all other code works on these |
+//! | `core` | the whole simulation without the type of its parameters: all other code works on this |
 //! | `typed` | the way back to that type, for code that is generic over scenarios |
 //! | `run` | [`Run`] and [`Node`]: what the program may ask |
 //! | `custom_fault` | [`CustomFault`]: a fault that the program defines |
@@ -34,7 +33,8 @@
 //! | `operator` | restarts processes that a failing disk has stopped |
 //! | `workload_watch` | whether workloads make progress after the faults, and so how long a run goes on |
 //! | `idle` | runs in which nothing was tested |
-//! | `swarm`, `draws`, `surroundings`, `bad_disks`, `lasting` | a configuration for each seed |
+//! | `swarm` | the settings from which seeds draw |
+//! | `lasting` | faults that are never repaired |
 //! | `reduce` | simpler timelines, for shrinking |
 //! | `nearby` | similar timelines, for checking a fix |
 //! | `snapshot` | the disks at one moment of a run |
@@ -45,10 +45,8 @@
 //! | `check` | validation of timelines from files |
 //! | `deprecated` | functions and timelines of release 97254d4 |
 //!
-//! Not here: many seeds (`sim_runner::campaign`), protocols.
+//! Not here: the configuration (`crate::config`), what a seed contains (`crate::draw`), many seeds (`sim_runner::campaign`), protocols.
 
-mod config;
-mod parameters;
 mod core;
 mod typed;
 mod phase;
@@ -62,10 +60,7 @@ mod play;
 mod operator;
 mod workload_watch;
 mod idle;
-mod draws;
 mod swarm;
-mod surroundings;
-mod bad_disks;
 mod lasting;
 mod reduce;
 mod nearby;
@@ -87,37 +82,37 @@ use std::time::Duration;
 
 use futures::FutureExt;
 use sim_runner::explore::Signature;
-use sim_runner::scenario::Timeline;
 pub use sim_runner::testing::Outcome;
 use sim_runtime::World;
 use sim_runtime::assert::crate_of;
 use sim_runtime::invariant::Invariant;
 
 #[doc(hidden)]
-pub use self::core::{Core, CoreConfig, CoreRecorded, CoreTimeline};
+pub use self::core::{Core, CoreRecorded};
 pub(crate) use self::core::{CoreNode, CoreRun};
 pub use check::check;
-pub use config::{Clock, Parameters, SimulationConfig};
 pub use custom_fault::CustomFault;
 #[allow(deprecated)]
 pub use deprecated::{parameter, processes, processes_in, read_timeline};
-pub use draws::Draws;
-pub use lasting::LastingFault;
-#[doc(hidden)]
-pub use parameters::{AnyParameters, erase_timeline, typed_timeline};
 pub use phase::Phase;
 #[doc(hidden)]
 pub use phase::{CurrentPhase, read_phase_with};
 pub use play::Recorded;
-pub use probes::{PROBING, Probe, Probes};
+pub use probes::{Probe, Probes};
 pub use run::{Node, Run};
 #[cfg(unix)]
 pub use snapshot::Snapshot;
 
+#[doc(hidden)]
+pub use crate::config::{AnyParameters, CoreConfig, CoreTimeline, erase_timeline, typed_timeline};
+pub use crate::config::{Clock, LastingFault, Parameters, SimulationConfig, SimulationTimeline};
+pub use crate::draw::Draws;
+pub use crate::plan::PROBING;
+
 use self::core::{Distance, PhaseHook, Program, Quorum, Readiness};
 use crate::fs::DiskConfig;
-use crate::nemesis::{Plan, PlanConfig};
 use crate::net::NetConfig;
+use crate::plan::PlanConfig;
 
 /// A program under test. Build it, then run seeds ([`Scenario::run_seed`](sim_runner::scenario::Scenario::run_seed)), hand
 /// it to a campaign, or search it ([`Simulation::explore`], [`Simulation::until_coverage_stable`]).
@@ -169,10 +164,6 @@ const LONGEST: Duration = Duration::from_secs(24 * 3_600);
 
 /// Nanoseconds of a millisecond.
 const MS: u64 = 1_000_000;
-
-/// A timeline of a [`Simulation`]. To save one, serialise it and keep [`sim_runner::target()`] with it: on another
-/// platform it can run differently.
-pub type SimulationTimeline<P = ()> = Timeline<SimulationConfig<P>, Plan>;
 
 impl Simulation {
     /// Without processes, workloads, invariants and faults, on the default network, for 6 s.

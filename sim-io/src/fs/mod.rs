@@ -70,6 +70,7 @@ mod attributes;
 mod config;
 pub(crate) mod counters;
 mod errors;
+mod deprecated;
 
 pub use attributes::Attributes;
 pub(crate) use backup::Backup;
@@ -91,4 +92,4 @@ pub use options::OpenOptions;
 pub use syncs::FSYNC_IN_FLIGHT;
 
 #[allow(deprecated)]
-pub use crate::deprecated::{FSYNC_WINDOW, Trouble};
+pub use deprecated::{FSYNC_WINDOW, Trouble};

@@ -1,20 +1,12 @@
-//! The name of an automatic moment in a timeline.
+//! Aims at automatic moments: the nth call of a kind on an object, or the first call of the nth class.
 //!
-//! `When` cannot gain a variant. So a fault waits for a window with a name such as `io: write#2 /data/log-#`: the second write
-//! to such a file, from the window's `after_ns` on. `io: new class#7` is the first moment of the seventh class from then on.
-//!
-//! Invariant: a name contains no node, line or counter of the whole run, so it survives shrinking and edits of the program.
+//! Invariant: an aim contains no node, line or counter of the whole run, so it survives shrinking and edits of the program.
+//! Not here: its name in a timeline (`frozen/when.rs`).
 
 use std::fmt;
 use std::path::Path;
 
-use sim_runtime::export::interned;
-use sim_runtime::probe::Moment;
-
 use super::MomentKind;
-
-const PREFIX: &str = "io: ";
-const NEW_CLASS: &str = "io: new class#";
 
 /// What a fault waits for.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -24,23 +16,6 @@ pub(crate) enum AutomaticAim {
     NewClass {
         nth: u32,
     },
-}
-
-impl AutomaticAim {
-    /// `None` for a window of the program.
-    pub fn of(window: Moment) -> Option<Self> {
-        match window.name().strip_prefix(NEW_CLASS) {
-            Some(nth) => Some(Self::NewClass { nth: nth.parse().ok().filter(|nth| *nth > 0)? }),
-            None => MomentAim::of(window).map(Self::Call),
-        }
-    }
-
-    pub fn window(self) -> Moment {
-        match self {
-            Self::Call(aim) => aim.window(),
-            Self::NewClass { nth } => Moment::new(interned(&format!("{NEW_CLASS}{nth}"))),
-        }
-    }
 }
 
 impl fmt::Display for AutomaticAim {
@@ -59,21 +34,6 @@ pub(crate) struct MomentAim<'a> {
     /// From 1.
     pub nth: u32,
     pub object: &'a str,
-}
-
-impl MomentAim<'_> {
-    /// `None` for a window of the program.
-    pub fn of(window: Moment) -> Option<MomentAim<'static>> {
-        let (call, object) = window.name().strip_prefix(PREFIX)?.split_once(' ')?;
-        let (kind, nth) = call.split_once('#').unwrap_or((call, "1"));
-        let kind = MomentKind::ALL.into_iter().find(|known| known.name() == kind)?;
-        Some(MomentAim { kind, nth: nth.parse().ok().filter(|nth| *nth > 0)?, object })
-    }
-
-    pub fn window(self) -> Moment {
-        let nth = if self.nth == 1 { String::new() } else { format!("#{}", self.nth) };
-        Moment::new(interned(&format!("{PREFIX}{}{nth} {}", self.kind.name(), self.object)))
-    }
 }
 
 /// The call in a sentence: "a write to /state".
@@ -118,8 +78,6 @@ pub(crate) fn path_pattern(path: &Path) -> String {
 
 #[cfg(test)]
 mod tests {
-    use sim_runtime::rng::Stream;
-
     use super::*;
 
     #[test]
@@ -131,23 +89,5 @@ mod tests {
         ] {
             assert_eq!(path_pattern(Path::new(path)), pattern);
         }
-    }
-
-    #[test]
-    fn any_name_is_a_window_of_the_program_or_an_aim_that_keeps_its_meaning() {
-        let parts = ["io: ", "write", "synced", "#", "0", "2", "99999999999", " ", "/a b", "é", "new class#"];
-        let mut stream = Stream::derive(1, "names");
-        let mut aims = 0;
-        for _ in 0..5_000 {
-            let rest: String = (0..stream.below(6)).map(|_| *stream.pick(&parts)).collect();
-            if let Some(aim) = AutomaticAim::of(Moment::new(interned(&format!("{PREFIX}{rest}")))) {
-                let (AutomaticAim::Call(MomentAim { nth, .. }) | AutomaticAim::NewClass { nth }) = aim;
-                assert!(nth > 0);
-                assert_eq!(AutomaticAim::of(aim.window()), Some(aim));
-                aims += 1;
-            }
-        }
-        assert!(aims > 20, "{aims}");
-        assert_eq!(MomentAim::of(Moment::new("write /state")), None);
     }
 }

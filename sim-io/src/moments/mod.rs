@@ -7,7 +7,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `aim` | the name of a moment in a timeline |
+//! | `aim` | what a fault can wait for |
 //! | `class` | moments that are alike |
 //! | `trigger` | the aims that wait for their moments |
 //! | `watch` | the device that matches calls with aims |
@@ -61,7 +61,7 @@ pub enum MomentKind {
 }
 
 impl MomentKind {
-    const ALL: [Self; 10] = [
+    pub(crate) const ALL: [Self; 10] = [
         Self::Create,
         Self::Write,
         Self::Truncate,

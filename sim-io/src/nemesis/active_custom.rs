@@ -1,4 +1,4 @@
-//! Custom faults during a run: their effect, and the question whether one is active.
+//! Custom faults during a run: which are active, and the question whether one is.
 //!
 //! ```text
 //!   driver ──begin, end──► CustomFaults ◄── FaultName::active, in a task or from a node process
@@ -6,6 +6,7 @@
 //! ```
 //!
 //! Invariant: a fault is active at most once on a node, so its beginnings and ends alternate there.
+//! Not here: their effect (`custom.rs`).
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -18,8 +19,7 @@ use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::rng::hash_name;
 use sim_runtime::{Handle, NodeId};
 
-use super::cluster::{Cluster, Effect, End};
-use super::custom::{Custom, CustomKind, FaultName, Values};
+use crate::plan::{CustomKind, FaultName, Values};
 use crate::records::FaultDetails;
 
 /// A custom fault on one node, between its beginning and its end.
@@ -56,16 +56,16 @@ pub(crate) trait Actions {
     /// What the node does or suffers: "drops its cache".
     fn describe(&self, fault: &ActiveFault) -> String;
 
-    fn begin(&self, fault: &ActiveFault) -> End;
+    fn begin(&self, fault: &ActiveFault) -> Box<dyn FnOnce()>;
 }
 
 /// The custom faults of a world, by the hashes of their names.
 #[derive(Default)]
 pub(crate) struct CustomFaults {
-    kinds: RefCell<BTreeMap<u64, CustomKind>>,
-    actions: RefCell<BTreeMap<u64, Rc<dyn Actions>>>,
-    active: RefCell<BTreeMap<(u64, NodeId), ActiveFault>>,
-    begun: RefCell<Vec<FaultDetails>>,
+    pub(super) kinds: RefCell<BTreeMap<u64, CustomKind>>,
+    pub(super) actions: RefCell<BTreeMap<u64, Rc<dyn Actions>>>,
+    pub(super) active: RefCell<BTreeMap<(u64, NodeId), ActiveFault>>,
+    pub(super) begun: RefCell<Vec<FaultDetails>>,
     /// The nodes that faults have added, each with the process whose twin it is.
     pub twins: RefCell<BTreeMap<NodeId, NodeId>>,
 }
@@ -94,40 +94,6 @@ impl Device for CustomFaults {
 
     fn clear(&self) {
         self.actions.take();
-    }
-}
-
-impl Custom {
-    pub(super) fn effect(&self, cluster: &Cluster, lasts_us: u64) -> Option<Effect> {
-        let (state, id, name) = (cluster.world.device::<CustomFaults>(), cluster.fault, self.name.as_str());
-        let key = hash_name(name);
-        let actions = state.actions.borrow()[&key].clone();
-        let mut nodes = cluster.nodes(&self.target);
-        nodes.sort_unstable();
-        nodes.dedup();
-        nodes.retain(|node| !state.active.borrow().contains_key(&(key, *node)));
-        nodes.retain(|node| actions.may_strike(*node));
-
-        let (values, lasts) = (state.kinds.borrow()[&key].values_of(self), Duration::from_micros(lasts_us));
-        let on = move |node: &NodeId| ActiveFault { id, node: *node, lasts, values: values.clone() };
-        let phrase = actions.describe(&on(nodes.first()?));
-        let moment = cluster.moment;
-        Some(Effect::new(nodes.clone(), move || {
-            state.begun.borrow_mut().push(FaultDetails {
-                id,
-                name,
-                nodes: nodes.clone(),
-                phrase,
-                lasts_us,
-                moment,
-            });
-            state.active.borrow_mut().extend(nodes.iter().map(|node| ((key, *node), on(node))));
-            let ends: Vec<End> = nodes.iter().map(|node| actions.begin(&on(node))).collect();
-            move || {
-                state.active.borrow_mut().retain(|_, fault| fault.id != id);
-                ends.into_iter().for_each(|end| end());
-            }
-        }))
     }
 }
 

@@ -14,11 +14,11 @@ use sim_runtime::device::DeviceApi;
 use sim_runtime::{Handle, NodeId, Owner};
 
 use super::active_custom::CustomFaults;
-use super::faults::FaultKind;
-use super::planned::{Links, Target};
 use crate::fs::{DiskFault, Disks};
 use crate::moments::MomentAim;
 use crate::net::{LinkFault, Net};
+use crate::plan::{FaultName, Links, Target};
+use crate::records::FaultDetails;
 
 /// A link in one direction.
 type Link = (NodeId, NodeId);
@@ -52,6 +52,7 @@ pub(super) struct Cluster {
     pub servers: u16,
     /// The fault that begins.
     pub fault: u64,
+    pub lasts_us: u64,
     /// The node that it was aimed at.
     pub hit: Option<NodeId>,
     /// The automatic moment that it was aimed at.
@@ -81,9 +82,36 @@ impl Cluster {
         self.world.device::<CustomFaults>().twins.borrow().get(&node).copied().unwrap_or(node)
     }
 
-    /// Whether a fault of this kind strikes the node already.
-    pub(super) fn is_struck(&self, kind: FaultKind, node: NodeId) -> bool {
-        self.active.iter().any(|(active, nodes)| *active == kind.name() && nodes.contains(&node))
+    /// Whether a fault of the kind with this name strikes the node already.
+    pub(super) fn is_struck(&self, kind: &str, node: NodeId) -> bool {
+        self.active.iter().any(|(active, nodes)| *active == kind && nodes.contains(&node))
+    }
+
+    /// The nodes of `target` on which no such fault is active, each once, in rising order.
+    pub(super) fn not_struck(&self, name: FaultName, target: &Target) -> Vec<NodeId> {
+        let mut nodes = self.nodes(target);
+        nodes.sort_unstable();
+        nodes.dedup();
+        nodes.retain(|node| !self.is_struck(name.as_str(), *node));
+        nodes
+    }
+
+    /// An effect that leaves its words for the story. The plan of a story has only the built-in faults.
+    pub(super) fn described<E: FnOnce() + 'static>(
+        &self,
+        name: FaultName,
+        phrase: String,
+        nodes: Vec<NodeId>,
+        begin: impl FnOnce() -> E + 'static,
+    ) -> Effect {
+        let Self { fault: id, lasts_us, moment, .. } = *self;
+        let details =
+            FaultDetails { id, name: name.as_str(), nodes: nodes.clone(), phrase, lasts_us, moment };
+        let state = self.world.device::<CustomFaults>();
+        Effect::new(nodes, move || {
+            state.begun.borrow_mut().push(details);
+            begin()
+        })
     }
 
     /// The running processes of `target`.
@@ -172,7 +200,7 @@ impl Cluster {
     /// Cuts these links.
     pub(super) fn cut_links(&self, mut links: Links) -> Option<Effect> {
         let found = self.links(&links);
-        let ends = super::definition::Parameter::targets(&mut links);
+        let ends = links.ends();
         let nodes = ends.into_iter().flat_map(|target| self.nodes(target)).collect();
         self.cut(nodes, found)
     }

@@ -1,170 +1,30 @@
-//! Custom faults as data: names, definitions, and the values of their parameters.
-//!
-//! Not here: the builder (`simulation/custom_fault.rs`), their state in a run (`active_custom.rs`), their place in a
-//! timeline (`stored.rs`).
+//! The effect of a custom fault: it is active on its nodes, and the program's actions run.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
-use std::ops::RangeInclusive;
+use std::time::Duration;
 
-use serde::{Deserialize, Deserializer, Serialize};
 use sim_runtime::NodeId;
-use sim_runtime::counter::Counter;
-use sim_runtime::export::interned;
-use sim_runtime::rng::Stream;
+use sim_runtime::rng::hash_name;
 
-use super::plan::Aim;
-use super::planned::Target;
+use super::active_custom::{ActiveFault, CustomFaults};
+use super::cluster::{Cluster, Effect, End};
+use crate::plan::{FaultName, Target, Values};
 
-/// The name of a [`CustomFault`](crate::CustomFault). The program asks it whether the fault is active.
-///
-/// ```
-/// use sim_io::FaultName;
-///
-/// const CACHE_MISS: FaultName = FaultName::new("cache miss");
-/// let from_a_file = FaultName::from(String::from("compact"));
-///
-/// // Outside a simulation, no fault is active.
-/// assert!(!CACHE_MISS.is_active());
-/// ```
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
-pub struct FaultName(&'static str);
+pub(super) fn effect(name: FaultName, target: &Target, values: &Values, cluster: &Cluster) -> Option<Effect> {
+    let (state, id, key) = (cluster.world.device::<CustomFaults>(), cluster.fault, hash_name(name.as_str()));
+    let actions = state.actions.borrow()[&key].clone();
+    let mut nodes = cluster.not_struck(name, target);
+    nodes.retain(|node| actions.may_strike(*node));
 
-impl FaultName {
-    /// Declares a name. Files and reports contain it.
-    pub const fn new(name: &'static str) -> Self {
-        Self(name)
-    }
-
-    /// Its text.
-    pub const fn as_str(self) -> &'static str {
-        self.0
-    }
-
-    /// The custom fault whose occurrences a counter of the coverage counts, if there is one.
-    pub fn of_counter(counter: &str) -> Option<Self> {
-        match Counter::of_stored_name(counter) {
-            Counter::CustomFault(name) => Some(Self(interned(name))),
-            _ => None,
+    let (values, lasts) =
+        (state.kinds.borrow()[&key].completed(values), Duration::from_micros(cluster.lasts_us));
+    let on = move |node: &NodeId| ActiveFault { id, node: *node, lasts, values: values.clone() };
+    let phrase = actions.describe(&on(nodes.first()?));
+    Some(cluster.described(name, phrase, nodes.clone(), move || {
+        state.active.borrow_mut().extend(nodes.iter().map(|node| ((key, *node), on(node))));
+        let ends: Vec<End> = nodes.iter().map(|node| actions.begin(&on(node))).collect();
+        move || {
+            state.active.borrow_mut().retain(|_, fault| fault.id != id);
+            ends.into_iter().for_each(|end| end());
         }
-    }
-}
-
-/// For names that are known only at run time. One copy of each is kept until the process ends.
-impl From<String> for FaultName {
-    fn from(name: String) -> Self {
-        Self(interned(&name))
-    }
-}
-
-impl<'de> Deserialize<'de> for FaultName {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        String::deserialize(deserializer).map(Self::from)
-    }
-}
-
-impl fmt::Display for FaultName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.0)
-    }
-}
-
-/// Values by the name of their parameter.
-pub(super) type Values = BTreeMap<String, u64>;
-
-/// One occurrence of a custom fault, without its time.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Custom {
-    pub name: FaultName,
-    pub target: Target,
-    pub values: Values,
-}
-
-/// The definition of a custom fault, without its actions.
-#[derive(Clone, Debug)]
-pub(crate) struct CustomKind {
-    pub name: FaultName,
-    /// As in [`PlanConfig::kinds`](super::PlanConfig::kinds), for a kind with a sequence of its own.
-    pub weight: u32,
-    pub parameters: BTreeMap<String, RangeInclusive<u64>>,
-    /// Replaces the durations of the plan.
-    pub lasts_us: Option<RangeInclusive<u64>>,
-    /// Replace the aims of the plan, if there are any.
-    pub aims: Vec<Aim>,
-    /// Replace the targets of the plan, if there are any: a fault strikes one of them, or all.
-    pub candidates: Vec<NodeId>,
-    /// A fault without an action has an effect only when the program asks for it.
-    pub has_action: bool,
-    pub began_counter: &'static str,
-    pub seen_counter: &'static str,
-}
-
-impl CustomKind {
-    /// The longest name of a fault or a parameter.
-    pub const NAME_BYTES: usize = 64;
-    /// The greatest number of parameters.
-    pub const PARAMETERS: usize = 16;
-
-    pub fn new(name: FaultName) -> Self {
-        Self {
-            name,
-            weight: 50,
-            parameters: BTreeMap::new(),
-            lasts_us: None,
-            aims: Vec::new(),
-            candidates: Vec::new(),
-            has_action: false,
-            began_counter: Counter::CustomFault(name.0).interned(),
-            seen_counter: Counter::CustomFaultSeen(name.0).interned(),
-        }
-    }
-
-    pub(super) fn draw_values(&self, stream: &mut Stream) -> Values {
-        let parameters = self.parameters.iter();
-        parameters.map(|(name, range)| (name.clone(), stream.range(*range.start(), *range.end()))).collect()
-    }
-
-    /// The values of all parameters. One that the fault lacks has its mildest value, so stored timelines stay valid when
-    /// the definition gains a parameter.
-    pub(super) fn values_of(&self, fault: &Custom) -> Values {
-        let mut values = fault.values.clone();
-        for (name, range) in &self.parameters {
-            values.entry(name.clone()).or_insert(*range.start());
-        }
-        values
-    }
-
-    pub(super) fn check(&self, fault: &Custom) -> Result<(), String> {
-        for (name, value) in &fault.values {
-            let Some(range) = self.parameters.get(name) else {
-                return Err(format!("`{}` has no parameter `{}`", self.name, name.escape_debug()));
-            };
-            if !range.contains(value) {
-                return Err(format!(
-                    "parameter `{name}` of `{}` is {value}: must be in {range:?}",
-                    self.name
-                ));
-            }
-        }
-        Ok(())
-    }
-
-    /// The fault with one value closer to the start of its range, the largest step first.
-    ///
-    /// The smallest step is a sixteenth of the way. Shrinking repeats a step that works, so steps of 1 in a wide range
-    /// would not end.
-    pub(super) fn milder(&self, fault: &Custom) -> Vec<Custom> {
-        let mut milder = Vec::new();
-        for (name, range) in &self.parameters {
-            let Some(value) = fault.values.get(name).filter(|value| *value > range.start()) else { continue };
-            let distance = value - range.start();
-            for lower in BTreeSet::from([1, 2, 4, 8, 16].map(|parts| value - distance.div_ceil(parts))) {
-                let mut fault = fault.clone();
-                fault.values.insert(name.clone(), lower);
-                milder.push(fault);
-            }
-        }
-        milder
-    }
+    }))
 }

@@ -4,13 +4,12 @@
 //!   request to shut down (SIGTERM) ──the server exits, or is killed after the grace period──► down ──► restart
 //! ```
 //!
-//! A plan has a `Kill` for each step, and cannot know how long a server takes to exit.
+//! A plan has an entry for each step, and cannot know how long a server takes to exit.
 //!
 //! Invariants: later steps wait for that long, so the deploy stops one server at a time; the end of the faults does not shorten
 //! a grace period.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use sim_runtime::device::DeviceApi;
@@ -19,11 +18,7 @@ use sim_runtime::trace::Down;
 use sim_runtime::{Handle, Owner};
 
 use super::cluster::{Cluster, Effect};
-use super::faults::Fault;
-use super::full_plan::PlanEntry;
-use super::incident::Incident;
-use super::planned::Target;
-use super::table::AnyFault;
+use crate::plan::Target;
 
 /// As in `docker stop`.
 const DEFAULT_GRACE: Duration = Duration::from_secs(10);
@@ -43,27 +38,14 @@ pub(crate) struct Deploy {
     /// How far the deploy is behind its plan.
     delay_ns: Cell<u64>,
     waited_until_ns: Cell<u64>,
-    /// By id of the fault.
-    stopping: RefCell<BTreeMap<u32, Stopping>>,
+    stopping: RefCell<Vec<Stopping>>,
 }
 
 #[derive(Clone, Debug)]
 struct Stopping {
+    fault: u64,
     servers: Vec<Owner>,
     deadline_ns: u64,
-}
-
-/// The servers that a fault stops, if it is a step of a rolling deploy.
-pub(super) fn deploy_target(id: u32, fault: &Fault) -> Option<&Target> {
-    match fault {
-        Fault::Kill(kill) if Incident::RollingDeploy.ids().contains(&id) => Some(&kill.target),
-        _ => None,
-    }
-}
-
-fn target_of(fault: &PlanEntry) -> Option<&Target> {
-    let AnyFault::BuiltIn(what) = &fault.what else { return None };
-    deploy_target(fault.id, what)
 }
 
 impl Deploy {
@@ -76,27 +58,27 @@ impl Deploy {
         self.waited_until_ns.get()
     }
 
-    /// If `fault` is a step, waits for as long as earlier servers took to exit.
-    pub(super) async fn await_turn(&self, fault: &PlanEntry) {
+    /// Waits before a step for as long as earlier servers took to exit.
+    pub(super) async fn await_turn(&self) {
         let mut waited_ns = 0;
-        while target_of(fault).is_some() && waited_ns < self.delay_ns.get() {
+        while waited_ns < self.delay_ns.get() {
             let left_ns = self.delay_ns.get() - waited_ns;
             sleep(Duration::from_nanos(left_ns)).await;
             waited_ns += left_ns;
         }
     }
 
-    /// The effect of `fault`, if it is a step whose servers are asked to shut down.
-    pub(super) fn graceful_stop(&self, fault: &PlanEntry, cluster: &Cluster) -> Option<Effect> {
+    /// The effect of a step, if its servers are asked to shut down.
+    pub(super) fn graceful_stop(&self, target: &Target, cluster: &Cluster) -> Option<Effect> {
         let (world, id) = (cluster.world.clone(), cluster.fault);
-        let servers = cluster.processes(target_of(fault)?);
+        let servers = cluster.processes(target);
         let grace = self.grace.unwrap_or(DEFAULT_GRACE);
         let is_asked = |server: &Owner| self.grace.is_some() || world.runs_external_program(server.node);
         if grace.is_zero() || !servers.iter().any(is_asked) {
             return None;
         }
         let deadline_ns = world.now_ns().saturating_add(grace.as_nanos() as u64);
-        self.stopping.borrow_mut().insert(fault.id, Stopping { servers: servers.clone(), deadline_ns });
+        self.stopping.borrow_mut().push(Stopping { fault: id, servers: servers.clone(), deadline_ns });
         Some(Effect::new(servers.iter().map(|server| server.node).collect(), move || {
             world.count(ASKED, servers.len() as u64);
             servers.iter().for_each(|server| world.shutdown(server.node));
@@ -113,14 +95,13 @@ impl Deploy {
 
     /// Whether the servers of this fault are in their grace period.
     pub(super) fn is_stopping(&self, fault: u32) -> bool {
-        self.stopping.borrow().contains_key(&fault)
+        self.stopping.borrow().iter().any(|step| step.fault == u64::from(fault))
     }
 
     /// Waits until the servers of this fault have exited, or kills them at the end of their grace period.
     pub(super) async fn await_exit(&self, world: &Handle, fault: u32) {
-        let Some(Stopping { servers, deadline_ns }) = self.stopping.borrow().get(&fault).cloned() else {
-            return;
-        };
+        let step = self.stopping.borrow().iter().find(|step| step.fault == u64::from(fault)).cloned();
+        let Some(Stopping { servers, deadline_ns, .. }) = step else { return };
         while world.now_ns() < deadline_ns && servers.iter().any(|server| world.is_live(*server)) {
             let wait_ns = POLL_NS.min(deadline_ns - world.now_ns());
             self.delay_ns.set(self.delay_ns.get() + wait_ns);
@@ -131,6 +112,6 @@ impl Deploy {
             world.count(KILLED, 1);
             world.kill(server.node, fault.into());
         }
-        self.stopping.borrow_mut().remove(&fault);
+        self.stopping.borrow_mut().retain(|step| step.fault != u64::from(fault));
     }
 }

@@ -9,7 +9,7 @@
 //!
 //! Invariants: when [`run`] returns, no fault is active; a fault is counted when it begins, and only if it finds its
 //! targets. Its effects are counted by the devices.
-//! Not here: which faults (`plan.rs`), what each does (`faults.rs`).
+//! Not here: which faults (`crate::draw`), what each does (`built_in.rs`, `custom.rs`, `moment_faults.rs`).
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,14 +24,14 @@ use sim_runtime::{Handle, JoinHandle, NodeId, Owner, probe, task};
 
 use super::cluster::{Cluster, Effect, End};
 use super::deploy::Deploy;
-use super::full_plan::{FullPlan, PlanEntry};
-use super::moment_faults::MomentFault;
-use super::plan::Plan;
-use super::planned::When;
-use super::table::{AnyFault, Kind, Table};
+use super::{built_in, custom};
+use crate::frozen::Plan;
 use crate::fs::Disks;
-use crate::moments::{AutomaticAim, Classifier, Fate, MomentAim, Moments, Passed, Striker, Timing};
+use crate::moments::{Classifier, Fate, MomentAim, Moments, Passed, Striker, Timing};
 use crate::net::Net;
+use crate::plan::{
+    Action, Custom, Entry, FaultKind, FullPlan, Kind, MomentFault, PROBING, Table, Trigger, Values,
+};
 use crate::records::{FaultBegan, FaultEnded};
 
 /// How often a fault that waits for a role looks for it.
@@ -58,13 +58,13 @@ pub async fn run(plan: Plan) -> Plan {
 
 /// Faults as they began. It can be read after a run that ended before its faults did.
 #[derive(Clone, Default)]
-pub(crate) struct Begun(Rc<RefCell<Vec<PlanEntry>>>);
+pub(crate) struct Begun(Rc<RefCell<Vec<Entry>>>);
 
 impl Begun {
     /// `plan` with these faults.
     pub fn in_place_of(&self, plan: FullPlan) -> FullPlan {
         let mut faults = self.0.take();
-        faults.sort_by_key(|fault| (fault.when.earliest_ns(), fault.id));
+        faults.sort_unstable_by_key(|fault| (fault.from_ns, fault.id));
         FullPlan { faults, take_turns: false, ..plan }
     }
 }
@@ -106,14 +106,14 @@ pub(crate) async fn run_full(
     });
     nemesis.declare_counters();
     nemesis.watch_moments();
-    let drive = |(at, fault): (usize, &PlanEntry)| {
+    let drive = |(at, fault): (usize, &Entry)| {
         let nemesis = nemesis.clone();
         task("fault")
             .key(u64::from(fault.id))
             .spawn(async move { nemesis.drive(&nemesis.plan.faults[at]).await })
     };
     let with_task =
-        nemesis.plan.faults.iter().enumerate().filter(|(_, fault)| fault.when.automatic().is_none());
+        nemesis.plan.faults.iter().enumerate().filter(|(_, fault)| fault.trigger.automatic().is_none());
     let driven: Vec<_> = with_task.map(drive).collect();
     sleep(Duration::from_nanos(heal_at_ns.saturating_sub(world.now_ns()))).await;
     driven.iter().chain(&nemesis.ending.take()).for_each(JoinHandle::abort);
@@ -122,19 +122,16 @@ pub(crate) async fn run_full(
     nemesis.heal().await;
 }
 
-/// Faults with the same aim begin together.
-fn faults_at_classes(plan: &FullPlan) -> BTreeMap<u32, Vec<MomentFault>> {
-    let is_at_class =
-        |fault: &&PlanEntry| matches!(fault.when.automatic(), Some((AutomaticAim::NewClass { .. }, _)));
-    let aimed: Vec<_> = plan.faults.iter().filter(is_at_class).collect();
-    let at = |when: &When| {
-        aimed
-            .iter()
-            .filter(|fault| fault.when == *when)
-            .filter_map(|fault| fault.what.moment_fault())
-            .collect()
-    };
-    aimed.iter().map(|fault| (fault.id, at(&fault.when))).collect()
+/// For each fault that is aimed at a class, the faults that must fit its moment: those with the same aim begin together.
+fn faults_at_classes(plan: &FullPlan) -> Vec<(u32, MomentFault)> {
+    let aimed = || plan.faults.iter().filter(|fault| matches!(fault.trigger, Trigger::Class { .. }));
+    let mut pairs = Vec::new();
+    for fault in aimed() {
+        let together =
+            aimed().filter(|other| (other.from_ns, other.trigger) == (fault.from_ns, fault.trigger));
+        pairs.extend(together.filter_map(|other| Some((fault.id, other.action.moment_fault()?))));
+    }
+    pairs
 }
 
 /// A fault that has begun.
@@ -150,8 +147,8 @@ struct Nemesis {
     net: Rc<Net>,
     disks: Rc<Disks>,
     plan: FullPlan,
-    /// By id of a fault that is aimed at a class: what must fit its moment.
-    at_classes: BTreeMap<u32, Vec<MomentFault>>,
+    /// The id of a fault that is aimed at a class, and a fault that must fit its moment.
+    at_classes: Vec<(u32, MomentFault)>,
     table: Table,
     deploy: Rc<Deploy>,
     /// By id of the fault.
@@ -160,8 +157,8 @@ struct Nemesis {
     unfired: RefCell<BTreeSet<u32>>,
     /// By moment: when a fault last began at it.
     taken: RefCell<BTreeMap<Moment, u64>>,
-    /// By id of a fault that was aimed at a class: its moment.
-    found: RefCell<BTreeMap<u32, When>>,
+    /// The faults whose class has occurred, with the time and the call in place of the class.
+    found: RefCell<Vec<Entry>>,
     begun: Begun,
     outages: Option<Rc<dyn OutageWatch>>,
     /// The tasks that end the faults of automatic moments.
@@ -174,26 +171,25 @@ impl Striker for Nemesis {
     }
 
     fn fits(&self, id: u32, moment: &Passed<'_>) -> bool {
-        !self.is_client(moment.call.owner.node) && self.at_classes[&id].iter().all(|fault| fault.fits(moment))
+        let mut together = self.at_classes.iter().filter(|(aimed, _)| *aimed == id);
+        !self.is_client(moment.call.owner.node) && together.all(|(_, fault)| fault.fits(moment))
     }
 
     fn found(&self, id: u32, moment: MomentAim<'static>, node: NodeId) {
-        let (name, after_ns) = (moment.window(), self.world.now_ns());
-        self.found
-            .borrow_mut()
-            .insert(id, When::Window { name, node: Some(node), after_ns, fraction_per_mille: 0 });
+        let (from_ns, trigger) = (self.world.now_ns(), Trigger::call(moment, node));
+        self.found.borrow_mut().push(Entry { from_ns, trigger, ..self.fault(id).clone() });
     }
 
     fn timing(&self, id: u32, node: NodeId) -> Timing {
         let fault = self.fault(id);
-        if fault.what.moment_fault().is_some_and(MomentFault::changes_call) {
+        if fault.action.moment_fault().is_some_and(MomentFault::changes_call) {
             return Timing::During;
         }
-        let (kind, cluster) = (self.table.kind_of(&fault.what), self.cluster(fault, Some(node)));
-        let is_target = fault.what.concrete(|target| cluster.nodes(target)).nodes().contains(&node);
-        Timing::After(if is_target && kind.takes_down() {
+        let (action, cluster) = (&fault.action, self.cluster(fault, Some(node)));
+        let is_target = action.concrete(|target| cluster.nodes(target)).nodes().contains(&node);
+        Timing::After(if is_target && action.is(FaultKind::takes_down) {
             Fate::Fails
-        } else if is_target && kind.stops_nodes() {
+        } else if is_target && action.is(FaultKind::stops_nodes) {
             Fate::Late { by_ns: fault.lasts_us.saturating_mul(1_000) }
         } else {
             Fate::Usual
@@ -221,21 +217,26 @@ impl Nemesis {
     /// Counters of what is switched on exist from the beginning: 0 says "on, but never reached". Those for which 0 is the
     /// best result are left out.
     fn declare_counters(&self) {
-        let kinds = self.plan.kinds.iter().copied().map(Kind::BuiltIn);
-        let kinds = kinds.chain(self.table.enabled_custom().map(|(kind, _)| kind));
-        let expected = self.plan.faults.iter().filter(|fault| !fault.when.awaits_premise());
-        let kinds = kinds.chain(expected.map(|fault| self.table.kind_of(&fault.what)));
-        let kinds: BTreeMap<_, _> = kinds.map(|kind| (kind.number(), kind)).collect();
-        for counter in
-            kinds.values().flat_map(|kind| kind.expected_counters(self.plan.servers, self.plan.clients))
-        {
-            self.world.count(counter, 0);
+        let enabled = self.plan.kinds.iter().copied().map(Kind::BuiltIn);
+        let enabled = enabled.chain(self.table.enabled_custom().map(Kind::Custom));
+        let expected = self.plan.faults.iter().filter(|fault| !fault.trigger.awaits_premise());
+        let mut declared = Vec::new();
+        for kind in enabled.chain(expected.map(|fault| self.table.kind_of(&fault.action))) {
+            if !declared.contains(&kind.name()) {
+                declared.push(kind.name());
+                for counter in kind.expected_counters(self.plan.servers, self.plan.clients) {
+                    self.world.count(counter, 0);
+                }
+            }
         }
-        if self.plan.faults.iter().any(|fault| self.stops_a_client(&fault.what)) {
+        if self.plan.faults.iter().any(|fault| self.stops_a_client(&fault.action)) {
             self.world.count(CLIENTS, 0);
         }
-        let aimed =
-            self.plan.faults.iter().filter(|fault| fault.when.is_aimed() && !fault.when.awaits_premise());
+        let aimed = self
+            .plan
+            .faults
+            .iter()
+            .filter(|fault| fault.trigger.is_aimed() && !fault.trigger.awaits_premise());
         self.unfired.borrow_mut().extend(aimed.map(|fault| fault.id));
         if !self.unfired.borrow().is_empty() {
             self.world.count(FIRED, 0);
@@ -246,12 +247,9 @@ impl Nemesis {
     fn watch_moments(self: &Rc<Self>) {
         let moments = self.world.device::<Moments>();
         for fault in &self.plan.faults {
-            if let Some((aim, node)) = fault.when.automatic() {
-                moments.aim(fault.id, aim, node, fault.when.earliest_ns());
+            if let Some((aim, node)) = fault.trigger.automatic() {
+                moments.aim(fault.id, aim, node, fault.from_ns);
             }
-        }
-        if self.plan.faults.iter().any(|fault| fault.what.moment_fault().is_some()) {
-            MomentFault::install(&self.world);
         }
         if moments.start(self.clone(), self.plan.heal_at_ns) {
             self.net.watch(Some(moments));
@@ -259,13 +257,16 @@ impl Nemesis {
         }
     }
 
-    fn fault(&self, id: u32) -> &PlanEntry {
+    fn fault(&self, id: u32) -> &Entry {
         self.plan.faults.iter().find(|fault| fault.id == id).expect("only faults of the plan are aimed")
     }
 
-    /// As planned, but with the call in place of a class.
-    fn when(&self, fault: &PlanEntry) -> When {
-        self.found.borrow().get(&fault.id).unwrap_or(&fault.when).clone()
+    /// The time and the call of a fault that begins at an automatic moment.
+    fn call_of(&self, fault: &Entry) -> Option<(u64, Trigger)> {
+        let found = self.found.borrow();
+        let Entry { from_ns, trigger, .. } =
+            *found.iter().find(|found| found.id == fault.id).unwrap_or(fault);
+        matches!(trigger, Trigger::Call { .. }).then_some((from_ns, trigger))
     }
 
     fn note_fired(&self, id: u32) {
@@ -277,16 +278,18 @@ impl Nemesis {
         node.0 > self.plan.servers
     }
 
-    fn stops_a_client(&self, fault: &AnyFault) -> bool {
-        self.table.kind_of(fault).stops_nodes() && fault.nodes().into_iter().any(|node| self.is_client(node))
+    fn stops_a_client(&self, action: &Action) -> bool {
+        action.is(FaultKind::stops_nodes) && action.nodes().into_iter().any(|node| self.is_client(node))
     }
 
-    async fn drive(&self, fault: &PlanEntry) {
-        let hit = self.moment(&fault.when).await;
-        if fault.when.is_aimed() {
+    async fn drive(&self, fault: &Entry) {
+        let hit = self.moment(fault).await;
+        if fault.trigger.is_aimed() {
             self.note_fired(fault.id);
         }
-        self.deploy.await_turn(fault).await;
+        if let Action::GracefulStop(_) = fault.action {
+            self.deploy.await_turn().await;
+        }
         if self.begin(fault, hit) {
             self.deploy.await_exit(&self.world, fault.id).await;
             sleep(Duration::from_micros(fault.lasts_us)).await;
@@ -295,28 +298,33 @@ impl Nemesis {
     }
 
     /// Waits until the fault is due; returns the node that was aimed at.
-    async fn moment(&self, when: &When) -> Option<NodeId> {
-        sleep(Duration::from_nanos(when.earliest_ns().saturating_sub(self.world.now_ns()))).await;
-        match when {
-            When::At { .. } => None,
-            When::Window { name, node, fraction_per_mille, .. } => {
-                let window = self.next(*name, *node).await;
-                let into_ns = window.expected_ns.unwrap_or(0) / 1_000 * u64::from(*fraction_per_mille);
-                sleep(Duration::from_nanos(into_ns)).await;
-                Some(window.node)
+    async fn moment(&self, fault: &Entry) -> Option<NodeId> {
+        sleep(Duration::from_nanos(fault.from_ns.saturating_sub(self.world.now_ns()))).await;
+        let (opened, delay) = match fault.trigger {
+            Trigger::Time => return None,
+            Trigger::Window { name, node, fraction_per_mille } => {
+                let window = self.next(name, node).await;
+                let into_ns = window.expected_ns.unwrap_or(0) / 1_000 * u64::from(fraction_per_mille);
+                (window, Duration::from_nanos(into_ns))
             }
-            When::Point { name, delay_us, .. } => {
-                let point = self.next(*name, None).await;
-                sleep(Duration::from_micros(*delay_us)).await;
-                Some(point.node)
+            Trigger::Point { name, delay_us } => {
+                (self.next(name, None).await, Duration::from_micros(delay_us))
             }
-            When::Role { role, .. } => loop {
-                match self.world.latest_with_role(*role) {
+            Trigger::Premise { delay_us } => {
+                (self.next(probe::PREMISE_BROKEN, None).await, Duration::from_micros(delay_us))
+            }
+            Trigger::Role(role) => loop {
+                match self.world.latest_with_role(role) {
                     Some(player) => return Some(player),
                     None => sleep(ROLE_POLL).await,
                 }
             },
-        }
+            Trigger::Call { .. } | Trigger::Class { .. } => {
+                unreachable!("a fault at an automatic moment has no task")
+            }
+        };
+        sleep(delay).await;
+        Some(opened.node)
     }
 
     /// The next such moment, and where faults take turns, the next that no other fault has begun at.
@@ -335,22 +343,17 @@ impl Nemesis {
     }
 
     /// Applies the fault; false when it found nothing to do.
-    fn begin(&self, fault: &PlanEntry, hit: Option<NodeId>) -> bool {
-        let (id, kind) = (u64::from(fault.id), self.table.kind_of(&fault.what));
+    fn begin(&self, fault: &Entry, hit: Option<NodeId>) -> bool {
+        let (id, kind) = (u64::from(fault.id), self.table.kind_of(&fault.action));
         let cluster = self.cluster(fault, hit);
-        let effect = self.deploy.graceful_stop(fault, &cluster);
-        let Some(Effect { nodes, begin }) = effect.or_else(|| fault.what.effect(&cluster, fault.lasts_us))
-        else {
+        let Some(Effect { nodes, begin }) = self.effect(&fault.action, &cluster) else {
             self.world.count(IDLE, 1);
             return false;
         };
         // A time alone does not tell the calls of one instant apart.
-        let when = cluster.moment.map_or(When::At { at_ns: self.world.now_ns() }, |_| self.when(fault));
-        self.begun.0.borrow_mut().push(PlanEntry {
-            when,
-            what: fault.what.concrete(|target| cluster.nodes(target)),
-            ..fault.clone()
-        });
+        let (from_ns, trigger) = self.call_of(fault).unwrap_or((self.world.now_ns(), Trigger::Time));
+        let action = fault.action.concrete(|target| cluster.nodes(target));
+        self.begun.0.borrow_mut().push(Entry { from_ns, trigger, action, ..*fault });
         let mask = nodes.iter().filter(|node| node.0 < 64).fold(0, |mask, node| mask | 1 << node.0);
         let began = FaultBegan { id, kind: hash_name(kind.name()), nodes: mask };
         if self.world.owner() == Owner::HOST {
@@ -358,9 +361,9 @@ impl Nemesis {
         } else {
             self.world.emit_for(Owner::HOST, began)
         }
-        self.count(kind, &nodes);
+        self.count(kind, &fault.action, &nodes);
         let mut end = begin();
-        if let Some(watch) = self.outages.clone().filter(|_| kind.takes_away()) {
+        if let Some(watch) = self.outages.clone().filter(|_| fault.action.is(FaultKind::takes_away)) {
             watch.clone().began(&nodes);
             let nodes = nodes.clone();
             end = Box::new(move || {
@@ -372,7 +375,20 @@ impl Nemesis {
         true
     }
 
-    fn cluster(&self, fault: &PlanEntry, hit: Option<NodeId>) -> Cluster {
+    /// What a fault does to the nodes and links that it finds; `None` when there is nothing to do.
+    fn effect(&self, action: &Action, cluster: &Cluster) -> Option<Effect> {
+        match action {
+            Action::BuiltIn(fault) => built_in::effect(fault, cluster),
+            Action::GracefulStop(target) => {
+                self.deploy.graceful_stop(target, cluster).or_else(|| built_in::kill(target, cluster))
+            }
+            Action::AtMoment(fault, target) => fault.effect(target, cluster),
+            Action::Probing(target) => custom::effect(PROBING, target, &Values::new(), cluster),
+            Action::Custom(Custom { name, target, values }) => custom::effect(*name, target, values, cluster),
+        }
+    }
+
+    fn cluster(&self, fault: &Entry, hit: Option<NodeId>) -> Cluster {
         let active = self.active.borrow();
         Cluster {
             world: self.world.clone(),
@@ -380,24 +396,20 @@ impl Nemesis {
             disks: self.disks.clone(),
             servers: self.plan.servers,
             fault: fault.id.into(),
+            lasts_us: fault.lasts_us,
             hit,
-            moment: match self.when(fault).automatic() {
-                Some((AutomaticAim::Call(aim), _)) => Some(aim),
+            moment: match self.call_of(fault) {
+                Some((_, Trigger::Call { aim, .. })) => Some(aim),
                 _ => None,
             },
             active: active.values().map(|fault| (fault.kind, fault.nodes.clone())).collect(),
         }
     }
 
-    fn count(&self, kind: Kind<'_>, nodes: &[NodeId]) {
-        let counter = match (kind.counters(), nodes.len()) {
-            ([counter], _) | ([counter, ..], 0 | 1) => counter,
-            ([_, several, _], n) if n < usize::from(self.plan.servers) => several,
-            (counters, _) => counters.last().expect("each kind has a counter"),
-        };
-        self.world.count(counter, 1);
+    fn count(&self, kind: Kind<'_>, action: &Action, nodes: &[NodeId]) {
+        self.world.count(kind.counter(nodes.len(), self.plan.servers), 1);
         let clients = nodes.iter().filter(|node| self.is_client(**node)).count() as u64;
-        if kind.stops_nodes() && clients > 0 {
+        if action.is(FaultKind::stops_nodes) && clients > 0 {
             self.world.count(CLIENTS, clients);
         }
     }

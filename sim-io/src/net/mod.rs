@@ -73,6 +73,7 @@ pub mod tcp;
 pub mod posix;
 #[doc(hidden)]
 pub mod endpoint;
+mod deprecated;
 
 /// All conditions of links and streams.
 pub(crate) const CONDITIONS: [Condition; 9] = [
@@ -101,4 +102,4 @@ pub use tcp::{
 pub use udp::{MAX_DATAGRAM_BYTES, UdpSocket};
 
 #[allow(deprecated)]
-pub use crate::deprecated::Burst;
+pub use deprecated::Burst;

@@ -6,11 +6,11 @@ use sim_runtime::condition::{ALL_CONDITIONS, Condition, Override};
 use sim_runtime::schedule::Schedule;
 use sim_runtime::{NodeId, WAKE_HOLD};
 
-use super::parameters::with_config;
 use super::{AnyParameters, CoreTimeline, LastingFault, MS, SimulationConfig, SimulationTimeline};
+use crate::config::with_config;
 use crate::fs::{self, DiskConfig};
-use crate::nemesis::{FullPlan, PlanEntry, PlannedCustomFault, Table, holds_fault};
-use crate::net;
+use crate::plan::{Entry, FullPlan, Table};
+use crate::{frozen, net};
 
 /// The longest run, and the longest delay in it.
 const LONGEST_MS: u64 = 24 * 3_600_000;
@@ -73,19 +73,15 @@ pub(super) fn values(timeline: &CoreTimeline, conditions: Option<&[Condition]>) 
         return Err(format!("invalid clock drift of {drift_ppm} ppm on {node}: expected at most 500000 ppm"));
     }
     check_faults(&FullPlan::of(timeline), exists)?;
-    timeline
-        .overrides
-        .iter()
-        .filter(|edit| !holds_fault(edit))
-        .try_for_each(|edit| check_override(edit, conditions))
+    frozen::conditions(&timeline.overrides).try_for_each(|edit| check_override(edit, conditions))
 }
 
 /// Checks the custom faults of a timeline against their definitions.
 pub(super) fn custom_faults(timeline: &CoreTimeline, table: &Table) -> Result<(), String> {
     let nodes = 1..=timeline.config.processes.saturating_add(timeline.config.workloads);
-    for fault in timeline.overrides.iter().filter_map(PlannedCustomFault::decode) {
-        let fault = PlanEntry::from(fault.map_err(|why| format!("invalid custom fault: {why}"))?);
-        table.check(&fault.what).map_err(|why| format!("fault {}: {why}", fault.id))?;
+    for fault in frozen::custom_entries(&timeline.overrides) {
+        let fault = fault?;
+        table.check(&fault.action).map_err(|why| format!("fault {}: {why}", fault.id))?;
         check_nodes(&fault, |node| nodes.contains(&node.0))?;
     }
     Ok(())
@@ -105,11 +101,11 @@ fn check_disk(disk: &DiskConfig) -> Result<(), String> {
 
 fn check_faults(plan: &FullPlan, exists: impl Fn(&NodeId) -> bool) -> Result<(), String> {
     let mut ids = BTreeSet::new();
-    for fault @ PlanEntry { id, when, lasts_us, .. } in &plan.faults {
+    for fault @ Entry { id, from_ns, lasts_us, .. } in &plan.faults {
         if !ids.insert(id) {
             return Err(format!("duplicate fault {id}"));
         }
-        let ends_ns = lasts_us.checked_mul(1_000).and_then(|ns| ns.checked_add(when.earliest_ns()));
+        let ends_ns = lasts_us.checked_mul(1_000).and_then(|ns| ns.checked_add(*from_ns));
         if ends_ns.is_none_or(|ns| ns > LONGEST_MS * MS) {
             return Err(format!("fault {id} does not end within 24 h"));
         }
@@ -118,8 +114,8 @@ fn check_faults(plan: &FullPlan, exists: impl Fn(&NodeId) -> bool) -> Result<(),
     Ok(())
 }
 
-fn check_nodes(fault: &PlanEntry, exists: impl Fn(&NodeId) -> bool) -> Result<(), String> {
-    match fault.what.nodes().into_iter().find(|node| !exists(node)) {
+fn check_nodes(fault: &Entry, exists: impl Fn(&NodeId) -> bool) -> Result<(), String> {
+    match fault.action.nodes().into_iter().find(|node| !exists(node)) {
         Some(nobody) => Err(format!("fault {}: unknown node {nobody}", fault.id)),
         None => Ok(()),
     }

@@ -20,17 +20,13 @@ use sim_runner::explore::{General, Signature};
 use sim_runtime::{NodeId, World};
 
 use super::custom_fault::Definitions;
-use super::swarm::Choices;
 use super::{
-    AnyParameters, Node, Phase, Probes, Recorded, Run, SimulationConfig, SimulationTimeline, check,
+    AnyParameters, CoreConfig, CoreTimeline, Node, Phase, Probes, Recorded, Run, SimulationConfig, check,
     deprecated, lasting,
 };
+use crate::draw::Choices;
 use crate::story::{Framing, Reads, Story};
 
-/// The configuration of a [`Core`].
-pub type CoreConfig = SimulationConfig<AnyParameters>;
-/// A timeline of a [`Core`].
-pub type CoreTimeline = SimulationTimeline<AnyParameters>;
 /// A finished run of a [`Core`].
 pub type CoreRecorded = Recorded<AnyParameters>;
 pub(crate) type CoreRun = Run<AnyParameters>;

@@ -1,6 +1,6 @@
 //! [`CustomFault`]: the builder with which a program defines a fault of its own.
 //!
-//! Not here: drawing, applying and shrinking, which `crate::nemesis` does for all faults.
+//! Not here: drawing (`crate::draw`), applying (`crate::nemesis`) and shrinking (`crate::plan`), which are the same for all faults.
 
 use std::fmt;
 use std::ops::RangeInclusive;
@@ -13,13 +13,14 @@ use futures::future::LocalBoxFuture;
 use sim_runtime::{Handle, JoinHandle, NodeId, Owner};
 
 use super::{AnyParameters, CoreRun, Draws, LONGEST, Parameters, Run};
-use crate::nemesis::{Actions, ActiveFault, Aim, CustomFaults, CustomKind, FaultName, Table};
+use crate::draw::Candidates;
+use crate::nemesis::{Actions, ActiveFault, CustomFaults};
+use crate::plan::{Aim, CustomKind, FaultName, Table};
 
 type Filter<P> = Box<dyn Fn(&Run<P>, NodeId) -> bool + Send + Sync>;
 type Action<P> = Box<dyn Fn(&Run<P>, &ActiveFault) + Send + Sync>;
 type Task<P> = Arc<dyn Fn(Run<P>, ActiveFault) -> LocalBoxFuture<'static, ()> + Send + Sync>;
 type Describe<P> = Box<dyn Fn(&Run<P>, &ActiveFault) -> String + Send + Sync>;
-type Candidates = Box<dyn Fn(&Draws, u16) -> Vec<NodeId> + Send + Sync>;
 
 const GREATEST_WEIGHT: u32 = 10_000;
 
@@ -178,7 +179,7 @@ impl<P> CustomFault<P> {
         mut self,
         candidates: impl Fn(&Draws, u16) -> Vec<NodeId> + Send + Sync + 'static,
     ) -> Self {
-        self.candidates = Some(Box::new(candidates));
+        self.candidates = Some(Arc::new(candidates));
         self
     }
 }
@@ -222,6 +223,8 @@ fn check_name(name: &str) {
 pub(crate) struct Definitions {
     /// Has a custom kind for each of `faults`, in the same order.
     pub table: Table,
+    /// In that order, too.
+    pub candidates: Vec<Option<Candidates>>,
     faults: Vec<Arc<CustomFault<AnyParameters>>>,
 }
 
@@ -229,6 +232,7 @@ impl Definitions {
     #[track_caller]
     pub fn add(&mut self, fault: CustomFault<AnyParameters>) {
         self.table.add(fault.kind.clone());
+        self.candidates.push(fault.candidates.clone());
         self.faults.push(Arc::new(fault));
     }
 
@@ -236,18 +240,6 @@ impl Definitions {
     pub fn set_enabled(&mut self, is_enabled: bool) {
         for (kind, fault) in self.table.custom.iter_mut().zip(&self.faults) {
             kind.weight = if is_enabled { fault.kind.weight } else { 0 };
-        }
-    }
-
-    /// Sets the nodes that the faults of a seed may strike. A fault that is left without any is not drawn.
-    pub fn draw_candidates(&self, seed: u64, processes: u16, table: &mut Table) {
-        for (kind, fault) in table.custom.iter_mut().zip(&self.faults) {
-            let Some(candidates) = &fault.candidates else { continue };
-            kind.candidates = candidates(&Draws::new(seed), processes);
-            kind.candidates.sort_unstable();
-            if kind.candidates.is_empty() {
-                kind.weight = 0;
-            }
         }
     }
 

@@ -5,18 +5,16 @@
 //!                                            └──the others cannot go on──► it is repaired
 //! ```
 //!
-//! Not here: faults that end (`crate::nemesis`).
+//! Not here: faults that end (`crate::nemesis`), the choice of a seed (`draw/lasting.rs`).
 
-use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
 use sim_runtime::rng::{hash_name, mix};
 use sim_runtime::time::sleep;
 use sim_runtime::{Handle, NodeId, task};
 
-use super::{CoreConfig, CoreRun, Draws, Parameters, Quorum, Run, Simulation, bad_disks};
+use super::{CoreRun, LastingFault, Parameters, Quorum, Run, Simulation};
 use crate::net::Net;
 
 const DOWN_FOR_GOOD: &str = "processes down for good";
@@ -24,52 +22,6 @@ sim_runtime::declare_counters!(Nodes: DOWN_FOR_GOOD);
 
 /// How often the others are looked at.
 const LOOK_EVERY: Duration = Duration::from_millis(20);
-
-/// A fault that begins when all others end, and lasts until the end of the run. It is repaired if the other processes cannot go
-/// on without what it took ([`Simulation::quorum`]).
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum LastingFault {
-    /// These processes are down, except those that the others need.
-    Down(Vec<NodeId>),
-    /// The link between two processes is cut both ways.
-    Cut(NodeId, NodeId),
-}
-
-impl fmt::Display for LastingFault {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Down(nodes) => {
-                let names: Vec<_> = nodes.iter().map(ToString::to_string).collect();
-                write!(f, "{} down after the other faults", names.join(", "))
-            }
-            Self::Cut(one, other) => {
-                write!(f, "the link between {one} and {other} cut after the other faults")
-            }
-        }
-    }
-}
-
-impl LastingFault {
-    /// The processes that it strikes.
-    pub fn nodes(&self) -> Vec<NodeId> {
-        match self {
-            Self::Down(nodes) => nodes.clone(),
-            Self::Cut(one, other) => vec![*one, *other],
-        }
-    }
-
-    /// The same where nodes have other numbers; `None` if nothing is left of it.
-    pub(super) fn renumbered(&self, number: impl Fn(&NodeId) -> Option<NodeId>) -> Option<Self> {
-        match self {
-            Self::Down(nodes) => {
-                let left: Vec<_> = nodes.iter().filter_map(number).collect();
-                (!left.is_empty()).then_some(Self::Down(left))
-            }
-            Self::Cut(one, other) => Some(Self::Cut(number(one)?, number(other)?)),
-        }
-    }
-}
 
 impl<P: Parameters> Simulation<P> {
     /// In so many percent of the seeds without bad disks, a fault outlasts all others: a minority of the processes stays down, or
@@ -92,19 +44,6 @@ impl<P: Parameters> Simulation<P> {
 /// More than half of the processes.
 pub(super) fn majority(run: &CoreRun, living: &[NodeId]) -> bool {
     living.len() > usize::from(run.config().processes) / 2
-}
-
-/// Draws the lasting fault of a seed.
-pub(super) fn draw(draws: &Draws, config: &mut CoreConfig) {
-    let mut nodes: Vec<NodeId> = (1..=config.processes).map(NodeId).collect();
-    draws.stream("processes with lasting faults").shuffle(&mut nodes);
-    config.lasting = match nodes[..] {
-        [one, other, _, ..] if draws.chance("a lasting cut", 500_000) => {
-            Some(LastingFault::Cut(one.min(other), one.max(other)))
-        }
-        [_, _, _, ..] => Some(LastingFault::Down(bad_disks::minority(draws, config.processes))),
-        _ => None,
-    };
 }
 
 /// Begins the lasting fault of a run.

@@ -10,7 +10,7 @@ use sim_runtime::rng::{Stream, mix};
 use super::{
     Core, CoreTimeline, MS, Parameters, Simulation, SimulationTimeline, erase_timeline, typed_timeline,
 };
-use crate::nemesis::FullPlan;
+use crate::plan::FullPlan;
 
 /// The greatest shift of a fault, by turns. A failure may need a fault within microseconds of its place, and another build of the
 /// program may reach that place milliseconds later.
@@ -31,7 +31,7 @@ impl Core {
         let seed = stream.below(1 << 63);
         let most_ns = SHIFTS_NS[(number % SHIFTS_NS.len() as u64) as usize];
         let mut plan = FullPlan::of(timeline);
-        let times: BTreeSet<u64> = plan.faults.iter().map(|fault| fault.when.earliest_ns()).collect();
+        let times: BTreeSet<u64> = plan.faults.iter().map(|fault| fault.from_ns).collect();
         let mut shifts = BTreeMap::new();
         for &at_ns in times.range(..plan.heal_at_ns) {
             let before_ns = times.range(..at_ns).next_back().copied().unwrap_or(0);
@@ -43,7 +43,8 @@ impl Core {
             shifts.insert(at_ns, stream.below(earlier_ns + later_ns + 1) as i64 - earlier_ns as i64);
         }
         for fault in &mut plan.faults {
-            fault.when = fault.when.moved(shifts.get(&fault.when.earliest_ns()).copied().unwrap_or(0));
+            fault.from_ns =
+                fault.from_ns.saturating_add_signed(shifts.get(&fault.from_ns).copied().unwrap_or(0));
         }
         SimulationTimeline { seed, ..plan.put_in(timeline) }
     }

@@ -18,16 +18,17 @@ use sim_runtime::{Handle, NodeId, Options, World};
 
 use super::operator::Operator;
 use super::prober::Prober;
-use super::probes::is_probed;
 use super::workload_watch::WorkloadWatch;
 use super::{
     Core, CoreRecorded, CoreRun, CoreTimeline, Distance, MS, Node, Parameters, Phase, PhaseHook, Quorum,
     Readiness, Run, Simulation, SimulationTimeline, erase_timeline, lasting, typed_timeline,
 };
 use super::{check, idle};
+use crate::frozen;
 use crate::fs::Disks;
-use crate::nemesis::{self, Begun, Deploy, FullPlan, OutageWatch, Table, holds_fault};
+use crate::nemesis::{self, Begun, Deploy, OutageWatch};
 use crate::net::Net;
+use crate::plan::{FullPlan, Table};
 use crate::story::{Recording, Tape};
 
 /// Counts the workloads that finished.
@@ -107,7 +108,7 @@ impl Core {
         let deploy = Rc::new(Deploy::new(self.shutdown_grace));
         let watch = WorkloadWatch::new(run.clone(), from_ns, deploy.clone());
         let options = Options {
-            overrides: timeline.overrides.iter().filter(|edit| !holds_fault(edit)).cloned().collect(),
+            overrides: frozen::conditions(&timeline.overrides).cloned().collect(),
             schedule: config.schedule,
             hold_per_million: config.hold_per_million,
             long_hold_per_million: config.long_hold_per_million,
@@ -129,7 +130,8 @@ impl Core {
         observe(&mut world);
 
         let operator = Rc::new(Operator::new(run.clone()));
-        let probes = self.probes.clone().filter(|_| is_probed(timeline));
+        let plan = FullPlan::of(timeline);
+        let probes = self.probes.clone().filter(|_| plan.is_probed());
         let prober = probes.map(|probes| Prober::new(probes, run.clone()));
         let unfinished = self.add_nodes(&world.handle(), &run, &operator, prober.is_some());
         configure_devices(&world.handle(), &run);
@@ -145,11 +147,11 @@ impl Core {
             readiness: self.readiness.clone(),
             quorum: self.quorum.clone(),
         };
-        let plan = FullPlan::of(timeline);
+        let planned = plan.clone();
         world.run(async move { director.lead(plan, table, deploy).await });
         let mut report = world.finish();
         idle::judge(&mut report, config.processes.saturating_add(config.workloads));
-        let struck = begun.in_place_of(FullPlan::of(timeline));
+        let struck = begun.in_place_of(planned);
         let faults = || struck.clone().built_in().faults;
         let tape = recording.map(|recording| recording.into_tape(faults())).unwrap_or_default();
         Recorded { timeline: timeline.clone(), report, tape, run, struck }

@@ -10,7 +10,7 @@
 //!
 //! Invariants: a later outage ends the retries of an earlier one; no call outlasts the faults, so none is acknowledged during the
 //! final reads of a workload.
-//! Not here: which runs have probes (`probes.rs`).
+//! Not here: which runs have probes (`draw/probing.rs`).
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -22,10 +22,11 @@ use sim_runtime::counter::Counter;
 use sim_runtime::time::{Instant, sleep, timeout};
 use sim_runtime::{Handle, JoinHandle, NodeId, Owner, probe, select};
 
-use super::probes::{Call, PROBING, Probe, Probes};
+use super::probes::{Call, Probe, Probes};
 use super::{AnyParameters, CoreRun, Node, Phase};
 use crate::nemesis::OutageWatch;
 use crate::net::Net;
+use crate::plan::PROBING;
 
 const WRITES: Counter<'_> = Counter::Probing("writes acknowledged");
 const READS: Counter<'_> = Counter::Probing("reads answered");

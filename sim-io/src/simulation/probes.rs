@@ -4,24 +4,19 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::LocalBoxFuture;
 use sim_runtime::NodeId;
 use sim_runtime::probe::Moment;
 
-use super::{
-    AnyParameters, Core, CoreTimeline, CustomFault, Node, Outcome, Parameters, Simulation, SimulationConfig,
-};
-use crate::nemesis::{FaultName, PlannedCustomFault, Target, When, is_in_share};
-
-/// While it lasts, its processes get [`Probes`]. It is part of the timeline like a fault, so that shrinking can limit or remove it.
-pub const PROBING: FaultName = FaultName::new("probing");
+use super::{AnyParameters, Core, CustomFault, Node, Outcome, Parameters, Simulation, SimulationConfig};
+use crate::draw::{Probing, SeedFilter};
+use crate::plan::PROBING;
 
 /// Its output is whether the probe has succeeded.
 pub(super) type Call<P> = Arc<dyn Fn(Node<P>, Probe) -> LocalBoxFuture<'static, bool> + Send + Sync>;
-type Choice<P> = Box<dyn Fn(&SimulationConfig<P>) -> bool + Send + Sync>;
+type Choice<P> = SeedFilter<SimulationConfig<P>>;
 
 /// One write or read of [`Probes`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -105,7 +100,7 @@ impl<P> Probes<P> {
         self,
         wanted: impl Fn(&SimulationConfig<P>) -> bool + Send + Sync + 'static,
     ) -> Self {
-        Self { seeds: Some(Box::new(wanted)), ..self }
+        Self { seeds: Some(Arc::new(wanted)), ..self }
     }
 }
 
@@ -114,7 +109,7 @@ impl<P: Parameters> Probes<P> {
         let call =
             |call: Call<P>| -> Call<AnyParameters> { Arc::new(move |node, probe| call(node.typed(), probe)) };
         let choice =
-            |wanted: Choice<P>| -> Choice<AnyParameters> { Box::new(move |config| wanted(&config.typed())) };
+            |wanted: Choice<P>| -> Choice<AnyParameters> { Arc::new(move |config| wanted(&config.typed())) };
         let Self { write, read, takeover, seeds } = self;
         Probes { write: call(write), read: call(read), takeover, seeds: seeds.map(choice) }
     }
@@ -149,33 +144,10 @@ impl Core {
             None => "is probed (writes and reads around each outage)",
         };
         assert!(self.probes.is_none(), "`probes` is called twice: a simulation has one write and one read");
+        self.choices.probing =
+            Some(Probing { seeds: probes.seeds.clone(), at_takeovers: probes.takeover.is_some() });
         self.probes = Some(Arc::new(probes));
         self.custom_faults
             .add(CustomFault::new(PROBING).weight(0).on_begin(|_, _| {}).describe(|_| phrase.to_owned()));
-    }
-
-    /// Adds [`PROBING`] to the timeline of a seed that has probes.
-    pub(super) fn plan_probes(&self, timeline: &mut CoreTimeline) {
-        let Some(probes) = &self.probes else { return };
-        let has_outages = timeline.plan.faults.iter().any(|fault| fault.what.kind().takes_away());
-        let is_chosen = match &probes.seeds {
-            Some(wanted) => wanted(&timeline.config),
-            None => is_in_share(timeline.seed, self.choices.rare_moments_percent),
-        };
-        if is_chosen && (has_outages || probes.takeover.is_some()) {
-            probe_from(timeline, 0);
-        }
-    }
-}
-
-pub(super) fn is_probed(timeline: &CoreTimeline) -> bool {
-    PlannedCustomFault::all_in(timeline).iter().any(|fault| fault.name == PROBING)
-}
-
-/// Probes all processes from `at_ns` to the end of the faults.
-pub(super) fn probe_from(timeline: &mut CoreTimeline, at_ns: u64) {
-    if timeline.config.workloads > 0 {
-        let lasts = Duration::from_nanos(timeline.plan.heal_at_ns.saturating_sub(at_ns));
-        PlannedCustomFault::new(PROBING, When::At { at_ns }, Target::AllServers, lasts).add_to(timeline);
     }
 }

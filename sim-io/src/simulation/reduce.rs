@@ -20,10 +20,10 @@ use sim_runtime::schedule::Schedule;
 use sim_runtime::verdict::Failure;
 
 use super::{AnyParameters, Core, CoreConfig, CoreTimeline, MS, SimulationConfig};
+use crate::frozen::active_conditions::{active_conditions, disabled_in_part};
 use crate::fs::DiskConfig;
-use crate::nemesis::active_conditions::{active_conditions, disabled_in_part};
-use crate::nemesis::{FullPlan, PlanConfig, Table, holds_fault};
 use crate::net::NetConfig;
+use crate::plan::{FullPlan, PlanConfig, Table};
 
 /// With more faults than this, no single one is made briefer or comes sooner, and no condition of a single link is disabled.
 const FEW_FAULTS: usize = 32;
@@ -59,15 +59,14 @@ impl Core {
 /// Neither planned faults nor links, disks, clocks and processors that fail by themselves. Conditions that were disabled stay
 /// so.
 pub(super) fn without_faults(timeline: &CoreTimeline) -> CoreTimeline {
-    let mut healthy = timeline.clone();
-    healthy.plan.faults.clear();
+    let mut healthy = FullPlan::of(timeline).without_faults().put_in(timeline);
     healthy.config.network = timeline.config.network.without_faults();
     healthy.config.disk = timeline.config.disk.without_faults();
     healthy.config.bad_disks.clear();
     healthy.config.clocks.clear();
     healthy.config.lasting = None;
     healthy.config.long_hold_per_million = 0;
-    healthy.overrides.retain(|edit| edit.set == Set::Disabled && !holds_fault(edit));
+    healthy.overrides.retain(|edit| edit.set == Set::Disabled);
     healthy
 }
 
@@ -329,7 +328,7 @@ fn choices(all: u16, fewer: u16) -> Vec<Vec<u16>> {
 
 /// The timeline with only these nodes, which are numbered anew.
 fn with_nodes(timeline: &CoreTimeline, kept: &[u16]) -> CoreTimeline {
-    let mut fewer = FullPlan::of(timeline).for_those(kept).put_in(timeline);
+    let mut fewer = timeline.clone();
     let (old, config) = (&timeline.config, &mut fewer.config);
     let number = |node: &NodeId| kept.iter().position(|kept| *kept == node.0).map(|at| NodeId(at as u16 + 1));
     config.processes = kept.iter().filter(|node| **node <= old.processes).count() as u16;
@@ -346,7 +345,7 @@ fn with_nodes(timeline: &CoreTimeline, kept: &[u16]) -> CoreTimeline {
     config.omitted = omitted.collect();
     // Links and disks have other names now.
     fewer.overrides.retain(|edit| edit.key.is_none());
-    fewer
+    FullPlan::of(timeline).for_those(kept).put_in(&fewer)
 }
 
 /// Whether the failure was found after the faults. Without a recovery, a correct program would not have had the time to do

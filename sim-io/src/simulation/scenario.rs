@@ -12,28 +12,15 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
-use super::{Core, CoreConfig, CoreTimeline, Draws, reduce};
-use crate::nemesis::{FaultKind, FullEdit, FullPlan, Plan, Table};
+use super::{Core, CoreConfig, CoreTimeline, reduce};
+use crate::draw::Configured;
+use crate::frozen::Plan;
+use crate::plan::{Edit, FaultKind, FullPlan, Table};
 use crate::story::{Limit, Style};
 
 impl Core {
-    /// The configuration of a seed, the table with the weights that custom faults have in it, and its draws.
-    fn configure_seed(&self, seed: u64) -> (CoreConfig, Table, Draws) {
-        let (mut table, mut draws) = (self.custom_faults.table.clone(), Draws::new(seed));
-        let config = self.choices.configure(&mut draws, self.config.clone(), &mut table);
-        self.custom_faults.draw_candidates(seed, config.processes, &mut table);
-        (config, table, draws)
-    }
-
-    fn with_faults(&self, seed: u64, config: CoreConfig, table: &Table, draws: &Draws) -> CoreTimeline {
-        let mut plan = FullPlan::derive(seed, &config.faults, table);
-        plan.aim_at_rare_moments(seed, &config.faults, self.choices.rare_moments_percent);
-        let mut timeline = plan.into_timeline(seed, config);
-        self.plan_probes(&mut timeline);
-        if let Some(draw) = self.choices.draw_faults.as_ref().filter(|_| !timeline.plan.kinds.is_empty()) {
-            draw(draws, &mut timeline);
-        }
-        timeline
+    fn configured(&self, seed: u64) -> Configured {
+        self.choices.configure(seed, &self.config, &self.custom_faults.table, &self.custom_faults.candidates)
     }
 }
 
@@ -42,16 +29,16 @@ impl Scenario for Core {
     type Plan = Plan;
 
     fn config(&self, seed: u64) -> CoreConfig {
-        self.configure_seed(seed).0
+        self.configured(seed).config
     }
 
     fn plan(&self, seed: u64, config: &CoreConfig) -> Plan {
-        self.with_faults(seed, config.clone(), &Table::default(), &self.configure_seed(seed).2).plan
+        let draws = self.configured(seed).draws;
+        self.choices.timeline(Configured { draws, config: config.clone(), table: Table::default() }).plan
     }
 
     fn timeline(&self, seed: u64) -> CoreTimeline {
-        let (config, table, draws) = self.configure_seed(seed);
-        self.with_faults(seed, config, &table, &draws)
+        self.choices.timeline(self.configured(seed))
     }
 
     fn run(&self, timeline: &CoreTimeline, context: &RunContext) -> RunReport {
@@ -119,8 +106,8 @@ impl Scenario for Core {
             // A fault that was held back keeps its time. Otherwise shrinking would move it forth and back without end.
             for fault in &mut struck.faults {
                 let planned = plan.faults.iter().find(|planned| planned.id == fault.id);
-                if let Some(planned) = planned.filter(|planned| !planned.when.is_aimed()) {
-                    fault.when = planned.when.clone();
+                if let Some(planned) = planned.filter(|planned| !planned.trigger.is_aimed()) {
+                    (fault.from_ns, fault.trigger) = (planned.from_ns, planned.trigger);
                 }
             }
         }
@@ -146,9 +133,8 @@ impl Scenario for Core {
         at_ns: u64,
         stream: &mut Stream,
     ) -> Option<Value> {
-        let (plan, (_, table, _)) = (FullPlan::of(timeline), self.configure_seed(timeline.seed));
-        let edit = FullEdit::draw(&plan, &timeline.config.faults, &table, node, at_ns, stream)?;
-        Some(serde_json::to_value(edit).expect("an edit is plain data"))
+        let (plan, table) = (FullPlan::of(timeline), self.configured(timeline.seed).table);
+        Edit::draw(&plan, &timeline.config.faults, &table, node, at_ns, stream).map(Edit::into_json)
     }
 
     fn edit_plan(&self, timeline: &CoreTimeline, node: NodeId, at_ns: u64, edit: &Value) -> Option<Plan> {
@@ -168,8 +154,8 @@ impl Scenario for Core {
         if node.0 > timeline.config.processes + timeline.config.workloads {
             return None;
         }
-        let edit: FullEdit = serde_json::from_value(edit.clone()).ok()?;
-        let (plan, (_, table, _)) = (FullPlan::of(timeline), self.configure_seed(timeline.seed));
+        let edit = Edit::of_json(edit)?;
+        let (plan, table) = (FullPlan::of(timeline), self.configured(timeline.seed).table);
         Some(edit.apply(&plan, &timeline.config.faults, &table, node, at_ns)?.put_in(timeline))
     }
 

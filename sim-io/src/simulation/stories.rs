@@ -17,7 +17,7 @@ use super::{
     SimulationTimeline, erase_timeline, typed_timeline,
 };
 use crate::checks::KeptOperations;
-use crate::nemesis::{self, FaultKind};
+use crate::plan::{self, FaultKind};
 use crate::story::diagnosis::{Case, Reruns, Subject, note_answers};
 use crate::story::necessity::explain_with;
 use crate::story::{Framing, Plain, Proof, Reads, Removable, Rerun, Story, Tape, TimelineEntries, removable};
@@ -233,7 +233,7 @@ fn conditions(timeline: &CoreTimeline, name: impl Fn(NodeId) -> String) -> Vec<R
     };
     let SimulationConfig { clocks, bad_disks, .. } = &timeline.config;
     let drifting = clocks.iter().filter(|(_, clock)| clock.drift_ppm != 0).map(|(node, clock)| {
-        let what = format!("clock runs {}", nemesis::speed(clock.drift_ppm));
+        let what = format!("clock runs {}", plan::speed(clock.drift_ppm));
         condition(node, &what, &|config| config.clocks.retain(|other, _| other != node))
     });
     let failing = bad_disks.keys().map(|node| {

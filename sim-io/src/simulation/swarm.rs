@@ -1,80 +1,15 @@
-//! Draws a configuration for each seed, because some bugs show only in some configurations.
+//! The methods with which a simulation says how its seeds differ.
 //!
-//! ```text
-//!   usual configuration ──► varied, in proportion to the timeout ──► Simulation::draw ──► SimulationConfig
-//! ```
-//!
-//! Most values are near the usual ones, and a few are extreme. In many seeds the faults wait for certain moments (a
-//! "pursuit"), and then strike the node that has reached one.
-//!
-//! Invariant: faults that the simulation does not enable stay disabled.
-//! Not here: the fault plan (`nemesis`).
+//! Not here: the draws (`crate::draw`).
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use sim_runtime::schedule::Schedule;
-
-use super::surroundings::{Surroundings, per_million};
 use super::{
-    CoreConfig, CoreTimeline, Draws, Parameters, Simulation, SimulationConfig, SimulationTimeline, bad_disks,
-    erase_timeline, lasting, millis, typed_timeline,
+    Draws, Parameters, Simulation, SimulationConfig, SimulationTimeline, erase_timeline, millis,
+    typed_timeline,
 };
-use crate::nemesis::{PlanConfig, Table};
-
-/// Which ready task runs next; the horizon is filled in.
-const SCHEDULES: [Schedule; 8] = {
-    const FIELD: Schedule = Schedule::Shuffled;
-    const fn pct(depth: u32) -> Schedule {
-        Schedule::Pct { depth, horizon_ms: 0 }
-    }
-    [FIELD, FIELD, FIELD, FIELD, FIELD, pct(2), pct(5), Schedule::Fifo]
-};
-
-/// The name of a pursuit that the simulation did not name itself.
-const SOME_MOMENTS: &str = "some moments";
-
-type Draw = Arc<dyn Fn(&Draws, &mut CoreConfig) + Send + Sync>;
-type DrawFaults = Arc<dyn Fn(&Draws, &mut CoreTimeline) + Send + Sync>;
-
-/// What seeds may choose from, and shrinking may return to.
-#[derive(Clone)]
-pub(super) struct Choices {
-    /// Numbers of processes. Without any, all seeds have the same configuration.
-    pub(super) processes: Vec<u16>,
-    /// Numbers of processes that only shrinking may choose.
-    pub(super) fewer_processes: Vec<u16>,
-    pub(super) has_duration: bool,
-    has_timeout: bool,
-    pursuits: Vec<(&'static str, PlanConfig)>,
-    draw: Option<Draw>,
-    pub(super) draw_faults: Option<DrawFaults>,
-    bad_disks_percent: u32,
-    lost_disks_percent: u32,
-    pub(super) lasting_faults_percent: u32,
-    clock_drift_percent: u8,
-    pub(super) rare_moments_percent: u32,
-}
-
-impl Default for Choices {
-    fn default() -> Self {
-        Self {
-            processes: Vec::new(),
-            fewer_processes: Vec::new(),
-            has_duration: false,
-            has_timeout: false,
-            pursuits: Vec::new(),
-            draw: None,
-            draw_faults: None,
-            bad_disks_percent: 0,
-            lost_disks_percent: 0,
-            lasting_faults_percent: 0,
-            clock_drift_percent: 0,
-            rare_moments_percent: 25,
-        }
-    }
-}
+use crate::plan::PlanConfig;
 
 /// Configurations that differ from seed to seed.
 impl<P: Parameters> Simulation<P> {
@@ -192,109 +127,11 @@ impl<P: Parameters> Simulation<P> {
     }
 }
 
-impl Choices {
-    /// The configuration that `draws` choose, where the simulation says `config`. Sets their pursuit, and the weights of custom
-    /// faults in `table`.
-    pub(super) fn configure(
-        &self,
-        draws: &mut Draws,
-        mut config: CoreConfig,
-        table: &mut Table,
-    ) -> CoreConfig {
-        let duration_ms = config.faults.heal_at_ms;
-        if !self.processes.is_empty() {
-            self.draw_surroundings(draws, &mut config, table);
-        }
-        self.draw_lasting_conditions(draws, &mut config);
-        if !self.processes.is_empty() {
-            if let Some(draw) = &self.draw {
-                let was_none = config.faults.is_none();
-                draw(draws, &mut config);
-                if !was_none && config.faults.is_none() {
-                    table.disable_custom();
-                }
-            }
-            if self.has_duration {
-                config.faults.heal_at_ms = duration_ms;
-            }
-            if let Schedule::Pct { horizon_ms, .. } = &mut config.schedule {
-                *horizon_ms = config.faults.heal_at_ms;
-            }
-        }
-        if self.clock_drift_percent > 0 {
-            bad_disks::draw_clocks(draws, &mut config, self.clock_drift_percent);
-        }
-        config.faults = config.faults.for_nodes(config.processes, config.workloads);
-        config
-    }
-
-    /// At most one of these takes processes away, so that the others are a majority.
-    fn draw_lasting_conditions(&self, draws: &Draws, config: &mut CoreConfig) {
-        if draws.chance("bad disks", self.bad_disks_percent * 10_000) {
-            bad_disks::draw(draws, config);
-        } else if draws.chance("lost disks", self.lost_disks_percent * 10_000) {
-            bad_disks::draw_lost(draws, config);
-        } else if draws.chance("lasting faults", self.lasting_faults_percent * 10_000) {
-            lasting::draw(draws, config);
-        }
-    }
-
-    fn draw_surroundings(&self, draws: &mut Draws, config: &mut CoreConfig, table: &mut Table) {
-        let usual_timeout_ms = config.timeout_ms;
-        if self.has_timeout {
-            // Short ones are the better half: more happens in the same time.
-            let percent = draws.pick("timeout", &[30, 30, 30, 60, 60, 60, 120, 240]);
-            let percent = draws.stream("timeout within").range(percent, percent * 2);
-            config.timeout_ms = (usual_timeout_ms * percent / 100).max(1);
-        }
-        let faults = self.pursue(draws, &config.faults);
-        if draws.pursuit().is_some() && faults.is_none() {
-            table.disable_custom();
-        }
-        config.processes = draws.pick("processes", &self.processes);
-        if draws.pursuit().is_some() {
-            // The fewer there are, the fewer faults it takes.
-            config.processes = config.processes.min(draws.pick("processes in a pursuit", &self.processes));
-        }
-        let least = u64::from(config.workloads.min(1));
-        config.workloads = draws.stream("workloads").range(least, config.workloads.into()) as u16;
-        let swarm = Surroundings { draws, timeout_ms: (config.timeout_ms, usual_timeout_ms) };
-        config.network = swarm.network(&config.network);
-        config.disk = swarm.disk(&config.disk);
-        config.faults = swarm.faults(&faults, &config.network, table);
-        config.schedule = draws.pick("schedule", &SCHEDULES);
-        config.hold_per_million = per_million(draws, "holds", config.hold_per_million, &[0, 1, 1, 4]);
-        config.long_hold_per_million =
-            per_million(draws, "long holds", config.long_hold_per_million, &[0, 1, 1, 10]);
-    }
-
-    /// The faults of this seed, before they are drawn: the usual ones, or a pursuit.
-    fn pursue(&self, draws: &mut Draws, usual: &PlanConfig) -> PlanConfig {
-        if !self.pursuits.is_empty() {
-            if draws.chance("pursuit", 300_000) {
-                return usual.clone();
-            }
-            let (name, faults) = draws.stream("which pursuit").pick(&self.pursuits).clone();
-            draws.set_pursuit(name);
-            return PlanConfig { heal_at_ms: usual.heal_at_ms, incidents: usual.incidents.clone(), ..faults };
-        }
-        let takes_away = usual.kinds.iter().filter(|(kind, _)| kind.takes_away());
-        let kinds: BTreeMap<_, _> = takes_away.map(|(kind, weight)| (*kind, *weight)).collect();
-        if usual.aims.is_empty() || kinds.is_empty() || !draws.chance("pursuit", 375_000) {
-            return usual.clone();
-        }
-        draws.set_pursuit(SOME_MOMENTS);
-        let mut aims = usual.aims.clone();
-        draws.stream("aims of the pursuit").shuffle(&mut aims);
-        aims.truncate(draws.pick("number of aims", &[1, 1, 2]));
-        PlanConfig { kinds, aims, aimed_per_million: 900_000, ..usual.clone() }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use sim_runner::scenario::Scenario;
     use sim_runtime::probe::Moment;
+    use sim_runtime::schedule::Schedule;
 
     use super::*;
     use crate::nemesis::{Aim, FaultKind};

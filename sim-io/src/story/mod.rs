@@ -57,6 +57,7 @@ pub mod spans;
 mod page;
 pub mod perfetto;
 mod account;
+mod deprecated;
 
 pub use account::Story;
 pub use causal_slice::{Limit, select};
@@ -75,4 +76,4 @@ pub use spans::{TimelineSpan, spans};
 pub use tape::{Recording, Tape};
 
 #[allow(deprecated)]
-pub use crate::deprecated::{Deed, Deeds, Reach, Told, deeds, past, told, usual_words};
+pub use deprecated::{Deed, Deeds, Reach, Told, deeds, past, told, usual_words};

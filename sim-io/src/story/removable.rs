@@ -17,10 +17,11 @@ use sim_runtime::verdict::RunReport;
 use super::causal_slice::FEW_FAULTS;
 use super::devices::millis;
 use super::tape::Tape;
+use crate::frozen::Plan;
 use crate::fs::{FATE, NAME_FATE, PowerLossDetails};
-use crate::nemesis::faults::{Kill, PowerOff};
-use crate::nemesis::{self, Fault, FullPlan, Plan};
 use crate::net::{DUPLICATION, LOSS, NetConfig, REORDERING, SLOWNESS};
+use crate::plan::faults::{Kill, PowerOff};
+use crate::plan::{self, Fault, FullPlan};
 use crate::records::{ConnectionEnded, Ended, FaultBegan, FsyncFailed, SectorRotted};
 
 /// A fault or condition, and timelines without it.
@@ -148,7 +149,7 @@ fn of_network<C: Clone>(
     let present = conditions.into_iter().filter(|(_, per_million, _)| *per_million > 0);
     let removable = |(field, per_million, what): (&str, u32, &str)| {
         let calm = disable_conditions(timeline, &[field]).pop()?;
-        Some(condition(&format!("{} of the messages {what}", nemesis::percent(per_million)), calm))
+        Some(condition(&format!("{} of the messages {what}", plan::percent(per_million)), calm))
     };
     present.filter_map(removable).collect()
 }

@@ -12,8 +12,9 @@ use sim_runtime::verdict::Findings;
 use sim_runtime::{NodeId, World};
 
 use crate::fs::Disks;
-use crate::nemesis::{self, CustomFaults, PlannedFault};
+use crate::nemesis::{CustomFaults, PlannedFault};
 use crate::net::{Contents, Net};
+use crate::plan;
 use crate::records::{FaultBegan, FaultDetails, FaultEnded};
 
 /// What a run left.
@@ -44,13 +45,13 @@ impl Tape {
         // The end of all faults cuts some short.
         let at_most =
             |id: u64, planned_us: u64| lasted_us.get(&id).map_or(planned_us, |us| planned_us.min(*us));
-        let built_in = self.faults.iter().map(|fault| {
+        let built_in = self.faults.iter().filter_map(|fault| {
             let fault = PlannedFault { lasts_us: at_most(fault.id.into(), fault.lasts_us), ..fault.clone() };
-            (fault.id.into(), nemesis::describe(&fault, &name))
+            Some((fault.id.into(), plan::describe(&fault.into(), &name)?))
         });
         let custom = self.contents.custom_faults.iter().map(|fault| {
             let fault = FaultDetails { lasts_us: at_most(fault.id, fault.lasts_us), ..fault.clone() };
-            (fault.id, nemesis::describe_custom(&fault, &name))
+            (fault.id, plan::describe_custom(&fault, &name))
         });
         built_in.chain(custom).collect()
     }

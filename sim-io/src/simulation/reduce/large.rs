@@ -13,7 +13,8 @@ use sim_runtime::rng::{hash_name, mix};
 use sim_runtime::verdict::Failure;
 
 use super::{FEW_FAULTS, Reductions, ends_at, keep_working_time, with_configs, with_plans};
-use crate::nemesis::{FullPlan, Plan};
+use crate::frozen::Plan;
+use crate::plan::FullPlan;
 use crate::simulation::{CoreConfig, CoreTimeline, MS, SimulationConfig};
 
 /// Most failures need about so many faults.
@@ -98,7 +99,7 @@ impl Removed {
         let needed = NEEDED_FAULTS / (NEEDED_FAULTS + faults.len() as f64);
         for fault in faults.iter().filter(|fault| !left.contains(&fault.id)) {
             removed.gain += 1.0;
-            if fault.when.earliest_ns() <= failure.time_ns {
+            if fault.from_ns <= failure.time_ns {
                 removed.parts.push(Part::new(fault.id.into(), needed));
             }
         }
@@ -131,10 +132,9 @@ impl Removed {
 /// Earlier ends of the faults: when the failure was seen, before some of the faults, after the last one, and after parts of the time.
 fn ends_ms(plan: &FullPlan, failure: &Failure) -> BTreeSet<u64> {
     let now_ms = plan.heal_at_ns / MS;
-    let mut starts_ms: Vec<u64> = plan.faults.iter().map(|fault| fault.when.earliest_ns() / MS).collect();
+    let mut starts_ms: Vec<u64> = plan.faults.iter().map(|fault| fault.from_ns / MS).collect();
     starts_ms.sort_unstable();
-    let over_ms =
-        plan.faults.iter().map(|fault| fault.when.earliest_ns() / MS + fault.lasts_us / 1_000 + 1).max();
+    let over_ms = plan.faults.iter().map(|fault| fault.from_ns / MS + fault.lasts_us / 1_000 + 1).max();
     let times = [failure.time_ns / MS + 1, now_ms / 4, now_ms / 2, now_ms / 4 * 3].into_iter().chain(over_ms);
     let before_faults = starts_ms.iter().rev().step_by(starts_ms.len().div_ceil(16).max(1)).copied();
     let ends = times.filter(|end_ms| *end_ms <= now_ms / 8 * 7).chain(before_faults);
@@ -143,7 +143,7 @@ fn ends_ms(plan: &FullPlan, failure: &Failure) -> BTreeSet<u64> {
 
 /// Without all faults, and without each half, quarter and so on of them in the order of time, the later ones first.
 fn without_runs_of_faults(plan: &FullPlan) -> Vec<FullPlan> {
-    let mut faults: Vec<_> = plan.faults.iter().map(|fault| (fault.when.earliest_ns(), fault.id)).collect();
+    let mut faults: Vec<_> = plan.faults.iter().map(|fault| (fault.from_ns, fault.id)).collect();
     faults.sort_unstable();
     let halved = |length: &usize| (*length > 1).then(|| length.div_ceil(2));
     let lengths = std::iter::successors(Some(faults.len().max(1)), halved);

@@ -1,7 +1,7 @@
 //! The faults of a sweep, and the choice among them.
 //!
-//! Invariant: unless the user names the faults, a sweep has only those that the simulation enables, or milder ones. A program
-//! that is tested with kills alone need not survive a power loss.
+//! Invariant: unless the user names the faults, a sweep has only those that the simulation enables, or milder ones
+//! (`draw/permitted.rs`).
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -11,8 +11,9 @@ use serde::Serialize;
 use sim_runtime::NodeId;
 
 use super::pilot::PilotMoment;
+use crate::draw::{Added, Enabled, Search};
 use crate::moments::MomentKind;
-use crate::nemesis::{FaultKind, Incident, MOST_CALLERS, PlanConfig};
+use crate::plan::{FaultKind, MOST_CALLERS, MomentFault, PlanConfig};
 use crate::simulation::{CoreConfig, CoreTimeline};
 
 /// A fault that a sweep tries.
@@ -69,20 +70,17 @@ impl SweepFault {
         }
     }
 
-    /// Whether a program that survives faults of `kind` must survive this one.
-    fn follows_from(self, kind: FaultKind) -> bool {
-        use FaultKind::*;
-        let cuts = matches!(kind, Partition | Bridge | Isolate | CutLink | CutOneWay);
+    /// Its row in the table of permitted faults.
+    fn added(self) -> Added {
         match self {
-            Self::Kill => matches!(kind, Kill | PowerOff),
-            Self::PowerOff | Self::PowerOffAll => kind == PowerOff,
-            Self::Pause => matches!(kind, Pause | Freeze),
-            Self::Isolate => matches!(kind, Partition | Isolate),
-            Self::Lose => cuts || kind == LossBurst,
-            Self::Delay => cuts || matches!(kind, Pause | Freeze),
-            // The death of a server resets connections, too.
-            Self::CallerGone => matches!(kind, ResetConnections | Kill | PowerOff),
-            Self::IoError => matches!(kind, IoErrors | FsyncErrors),
+            Self::Kill => Added::ToNode(FaultKind::Kill),
+            Self::PowerOff | Self::PowerOffAll => Added::ToNode(FaultKind::PowerOff),
+            Self::Pause => Added::ToNode(FaultKind::Pause),
+            Self::Isolate => Added::ToNode(FaultKind::Isolate),
+            Self::Lose => Added::AtMoment(MomentFault::Lost),
+            Self::Delay => Added::AtMoment(MomentFault::HeldBack),
+            Self::CallerGone => Added::AtMoment(MomentFault::CALLER_GONE),
+            Self::IoError => Added::AtMoment(MomentFault::IoError),
         }
     }
 }
@@ -122,30 +120,23 @@ impl Choice {
     pub fn new(usual: &PlanConfig, timeline: &CoreTimeline, named: Option<BTreeSet<SweepFault>>) -> Self {
         let config = &timeline.config;
         let plans = [usual, &config.faults];
-        let mut kinds: BTreeSet<_> = plans.into_iter().flat_map(enabled).collect();
-        if kinds.is_empty() && plans.iter().all(|plan| plan.incidents.is_empty()) {
-            kinds.extend(enabled(&PlanConfig::all()));
+        let mut enabled = plans.map(Enabled::by).concat();
+        if enabled.is_empty() {
+            enabled = Enabled::by(&PlanConfig::all());
         }
-        let has_incident = |incident| plans.iter().any(|plan| plan.incidents.contains(&incident));
         let failing_disks = failing_disks(config);
-        let is_enabled = |fault: &SweepFault| {
-            kinds.iter().any(|kind| fault.follows_from(*kind))
-                || match fault {
-                    SweepFault::Lose => config.network.loss_per_million > 0,
-                    SweepFault::CallerGone => has_incident(Incident::ClientGivesUp),
-                    SweepFault::IoError => !failing_disks.is_empty(),
-                    _ => false,
-                }
-        };
+        enabled.extend((config.network.loss_per_million > 0).then_some(Enabled::LossyNetwork));
+        enabled.extend((!failing_disks.is_empty()).then_some(Enabled::FailingDisk));
+        let is_enabled = |fault: &SweepFault| Search::Sweep.permits(fault.added(), &enabled);
         let is_explicit = named.is_some();
-        let writes_fail = is_explicit || kinds.contains(&FaultKind::IoErrors);
+        let writes_fail = is_explicit || enabled.contains(&Enabled::Kind(FaultKind::IoErrors));
         Self {
             faults: named.unwrap_or_else(|| SweepFault::ALL.iter().copied().filter(is_enabled).collect()),
             is_explicit,
             processes: config.processes,
             strikes_clients: plans.iter().any(|plan| plan.clients_struck_per_million > 0),
             writes_fail,
-            syncs_fail: writes_fail || kinds.contains(&FaultKind::FsyncErrors),
+            syncs_fail: writes_fail || enabled.contains(&Enabled::Kind(FaultKind::FsyncErrors)),
             failing_disks,
         }
     }
@@ -175,10 +166,6 @@ impl Choice {
             }
         })
     }
-}
-
-fn enabled(plan: &PlanConfig) -> impl Iterator<Item = FaultKind> {
-    plan.kinds.iter().filter(|(_, weight)| **weight > 0).map(|(kind, _)| *kind)
 }
 
 /// The nodes whose disks return errors by their configuration.

@@ -45,7 +45,7 @@ use super::{
     AnyParameters, Core, CoreTimeline, LONGEST, Parameters, Simulation, SimulationTimeline, erase_timeline,
 };
 use crate::moments::Moments;
-use crate::nemesis::{PlanConfig, holds_fault};
+use crate::plan::{FullPlan, PlanConfig};
 use pilot::Pilot;
 use strikes::Strikes;
 
@@ -143,8 +143,7 @@ impl<P: Parameters> Sweep<P> {
 
     /// Removes the planned faults of the timeline, so that each run has only the fault of the sweep.
     pub fn without_planned_faults(mut self) -> Self {
-        self.core.timeline.plan.faults.clear();
-        self.core.timeline.overrides.retain(|edit| !holds_fault(edit));
+        self.core.timeline = FullPlan::of(&self.core.timeline).without_faults().put_in(&self.core.timeline);
         self
     }
 

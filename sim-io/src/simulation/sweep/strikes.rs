@@ -10,13 +10,11 @@ use sim_runtime::rng::mix;
 
 use super::fault::{Choice, SweepFault};
 use super::pilot::{Pilot, PilotMoment};
-use crate::nemesis::faults::{Isolate, Kill, Pause, PowerOff};
-use crate::nemesis::{CALLER, Fault, FullPlan, MomentFault, PlannedCustomFault, PlannedFault, Target, When};
+use crate::draw::probe_from;
+use crate::frozen::ids::FIRST_OF_SWEEPS;
+use crate::plan::faults::{Isolate, Kill, Pause, PowerOff};
+use crate::plan::{Action, Entry, FullPlan, MomentFault, Target, Trigger};
 use crate::simulation::CoreTimeline;
-use crate::simulation::probes::{is_probed, probe_from};
-
-/// The ids of strikes begin after those of drawn faults and incidents.
-const FIRST_ID: u32 = 2_000_000_000;
 
 /// A node that is back soon meets the messages and timers of its last incarnation.
 const DOWN_US: u64 = 10_000;
@@ -33,6 +31,8 @@ pub(super) struct Strike {
 /// All strikes of a sweep.
 pub(super) struct Strikes {
     pub base: CoreTimeline,
+    /// The faults of `base`.
+    plan: FullPlan,
     pub pilot: Pilot,
     pub choice: Choice,
     /// By class: the number of its moments.
@@ -71,8 +71,10 @@ impl Strikes {
             }
         }
         ranked.sort_unstable_by_key(|(rank, _)| *rank);
+        let plan = FullPlan::of(&base);
         Self {
-            adds_probes: has_probes && !is_probed(&base),
+            adds_probes: has_probes && !plan.is_probed(),
+            plan,
             base,
             pilot,
             choice,
@@ -89,35 +91,28 @@ impl Strikes {
     /// The timeline with one more fault, and the id of that fault.
     pub fn timeline(&self, strike: Strike) -> (CoreTimeline, u32) {
         let PilotMoment { node, at_ns, aim, .. } = *self.moment(strike);
-        let mut timeline = self.base.clone();
-        let id = self.free_id(strike);
-        let when =
-            When::Window { name: aim.window(), node: Some(node), after_ns: at_ns, fraction_per_mille: 0 };
-        let (target, lasts_us) = (Target::Nodes(vec![node]), self.lasts_us(strike.fault, at_ns));
-        let what: Result<Fault, MomentFault> = match strike.fault {
-            SweepFault::Kill => Ok(Kill { target: target.clone() }.into()),
-            SweepFault::PowerOff => Ok(PowerOff { target: target.clone() }.into()),
-            SweepFault::PowerOffAll => Ok(PowerOff { target: Target::AllServers }.into()),
-            SweepFault::Pause => Ok(Pause { target: target.clone() }.into()),
-            SweepFault::Isolate => Ok(Isolate { target: target.clone() }.into()),
-            SweepFault::Lose => Err(MomentFault::Lost),
-            SweepFault::Delay => Err(MomentFault::HeldBack),
-            SweepFault::CallerGone => Err(MomentFault::CallerGone),
-            SweepFault::IoError => Err(MomentFault::IoError),
-        };
-        match what {
-            Ok(what) => timeline.plan.faults.push(PlannedFault { id, when, what, lasts_us }),
-            Err(custom) => {
-                let mut fault =
-                    PlannedCustomFault::new(custom.name(), when, target, Duration::from_micros(lasts_us));
-                fault.id = id;
-                fault.values.extend((strike.way > 0).then(|| (CALLER.to_owned(), strike.way as u64)));
-                fault.add_to(&mut timeline);
+        let target = Target::Nodes(vec![node]);
+        let action = match strike.fault {
+            SweepFault::Kill => Action::built_in(Kill { target }),
+            SweepFault::PowerOff => Action::built_in(PowerOff { target }),
+            SweepFault::PowerOffAll => Action::built_in(PowerOff { target: Target::AllServers }),
+            SweepFault::Pause => Action::built_in(Pause { target }),
+            SweepFault::Isolate => Action::built_in(Isolate { target }),
+            SweepFault::Lose => Action::AtMoment(MomentFault::Lost, target),
+            SweepFault::Delay => Action::AtMoment(MomentFault::HeldBack, target),
+            SweepFault::CallerGone => {
+                let nth = (strike.way > 0).then_some(strike.way as u64);
+                Action::AtMoment(MomentFault::CallerGone { nth }, target)
             }
-        }
+            SweepFault::IoError => Action::AtMoment(MomentFault::IoError, target),
+        };
+        let (id, lasts_us) = (self.free_id(strike), self.lasts_us(strike.fault, at_ns));
+        let mut plan = self.plan.clone();
+        plan.faults.push(Entry { id, from_ns: at_ns, trigger: Trigger::call(aim, node), action, lasts_us });
         if self.adds_probes {
-            probe_from(&mut timeline, at_ns.saturating_sub(1));
+            probe_from(&mut plan, at_ns.saturating_sub(1), &self.base.config);
         }
+        let mut timeline = plan.put_in(&self.base);
         let config = &mut timeline.config;
         if strike.fault == SweepFault::IoError && !config.has_failing_disk(node) {
             // The disk is as before. As a bad one, it lets the process end with an error and be restarted.
@@ -128,10 +123,9 @@ impl Strikes {
 
     /// An id seeds what a power loss leaves of a disk, so each moment has another.
     fn free_id(&self, strike: Strike) -> u32 {
-        let taken = FullPlan::of(&self.base).faults;
-        let first = FIRST_ID + (strike.moment % FIRST_ID as usize) as u32;
+        let first = FIRST_OF_SWEEPS + (strike.moment % FIRST_OF_SWEEPS as usize) as u32;
         (first..)
-            .find(|id| taken.iter().all(|fault| fault.id != *id))
+            .find(|id| self.plan.faults.iter().all(|fault| fault.id != *id))
             .expect("there are more ids than faults")
     }
 

@@ -1,0 +1,66 @@
+//! [`Choices`]: the settings of a simulation from which its seeds draw.
+//!
+//! Not here: the methods that set them (`simulation/swarm.rs`).
+
+use std::sync::Arc;
+
+use sim_runtime::NodeId;
+
+use super::draws::Draws;
+use crate::config::{CoreConfig, CoreTimeline};
+use crate::plan::PlanConfig;
+
+/// The nodes that a custom fault may strike, given the number of processes.
+pub(crate) type Candidates = Arc<dyn Fn(&Draws, u16) -> Vec<NodeId> + Send + Sync>;
+pub(crate) type SeedFilter<C = CoreConfig> = Arc<dyn Fn(&C) -> bool + Send + Sync>;
+type Draw = Arc<dyn Fn(&Draws, &mut CoreConfig) + Send + Sync>;
+type DrawFaults = Arc<dyn Fn(&Draws, &mut CoreTimeline) + Send + Sync>;
+
+/// What seeds may choose from, and shrinking may return to.
+#[derive(Clone)]
+pub(crate) struct Choices {
+    /// Numbers of processes. Without any, all seeds have the same configuration.
+    pub processes: Vec<u16>,
+    /// Numbers of processes that only shrinking may choose.
+    pub fewer_processes: Vec<u16>,
+    pub has_duration: bool,
+    pub has_timeout: bool,
+    pub pursuits: Vec<(&'static str, PlanConfig)>,
+    pub draw: Option<Draw>,
+    pub draw_faults: Option<DrawFaults>,
+    pub bad_disks_percent: u32,
+    pub lost_disks_percent: u32,
+    pub lasting_faults_percent: u32,
+    pub clock_drift_percent: u8,
+    pub rare_moments_percent: u32,
+    pub probing: Option<Probing>,
+}
+
+impl Default for Choices {
+    fn default() -> Self {
+        Self {
+            processes: Vec::new(),
+            fewer_processes: Vec::new(),
+            has_duration: false,
+            has_timeout: false,
+            pursuits: Vec::new(),
+            draw: None,
+            draw_faults: None,
+            bad_disks_percent: 0,
+            lost_disks_percent: 0,
+            lasting_faults_percent: 0,
+            clock_drift_percent: 0,
+            rare_moments_percent: 25,
+            probing: None,
+        }
+    }
+}
+
+/// The seeds that have probes.
+#[derive(Clone)]
+pub(crate) struct Probing {
+    /// Without it, the seeds that have rare moments.
+    pub seeds: Option<SeedFilter>,
+    /// Probes follow takeovers, so they need no outage.
+    pub at_takeovers: bool,
+}

@@ -1,0 +1,136 @@
+//! What a seed contains: first a configuration ([`Choices::configure`]), then faults ([`Choices::timeline`]).
+//!
+//! | stage | in which seeds | draws | streams | module |
+//! |---|---|---|---|---|
+//! | pursuit | some of a swarm | other faults, aimed at certain moments | `swarm: pursuit`, .. | `swarm` |
+//! | swarm | all of a swarm | timeout, nodes, links, disks, kinds and pace of faults, schedule | `swarm: NAME` for each value | `swarm`, `surroundings` |
+//! | losses | a set share | bad disks, lost disks or a lasting fault | `swarm: bad disks`, .. | `lasting` |
+//! | the program's `draw` | all of a swarm | any change of the configuration | `swarm: NAME` | |
+//! | clocks | all, if set | the drift of each process | `swarm: clock drift of NODE` | `lasting` |
+//! | candidates | all | the nodes that a custom fault may strike: the traitors | `swarm: NAME` | |
+//! | plan: outages | all | times; one fault at each | `plan`; `planned fault` with its id | `sequences` |
+//! | plan: each other kind | all | times; one fault at each | the kind's name; the same with the fault's id | `sequences` |
+//! | incidents | all | the faults of each | `incident: VARIANT` | `incidents` |
+//! | rare moments | every fourth by default | 8 strikes that wait for a class of calls | `faults at a rare moment` with an id | `rare_moments` |
+//! | premises | the same | 24 faults that wait for a broken premise | the same | `rare_moments` |
+//! | probes | the same, or the program's choice | nothing: one entry lasts throughout | | `probing` |
+//! | the program's `draw_faults` | those with built-in kinds | any change of the faults | `swarm: NAME` | |
+//!
+//! `faultrun` uses the program's `draw`: its `pace.rs` replaces the timeout and the times of faults that the swarm has drawn with
+//! times that fit the measured cluster. The plan is drawn from those.
+//!
+//! A stream is derived from the seed and its name, so one more stream changes no other. Within the stream of one fault the order is:
+//! its kind (for outages), its duration, its trigger, then its targets and parameters (`kind`, `fault`).
+//!
+//! Invariant: the names of streams, the order of draws in each, and the ids of faults (`frozen/ids.rs`) define what a seed means. A
+//! change of any of them gives released seeds other runs.
+//!
+//! Beside the stages: `choices` has the settings, `draws` the streams of a configuration, `permitted` the faults that rare moments
+//! and sweeps may add, and `edit` the random changes of a plan in a guided search.
+
+mod draws;
+mod choices;
+mod surroundings;
+mod swarm;
+mod lasting;
+mod fault;
+mod kind;
+mod incidents;
+mod sequences;
+mod permitted;
+mod rare_moments;
+mod probing;
+mod edit;
+
+use sim_runtime::schedule::Schedule;
+
+pub(crate) use choices::{Candidates, Choices, Probing, SeedFilter};
+pub use draws::Draws;
+pub(crate) use permitted::{Added, Enabled, Search};
+pub(crate) use probing::probe_from;
+
+use crate::config::{CoreConfig, CoreTimeline};
+use crate::plan::Table;
+
+/// A seed whose faults are not drawn yet.
+pub(crate) struct Configured {
+    pub draws: Draws,
+    pub config: CoreConfig,
+    /// With the weights and candidates that custom faults have in this seed.
+    pub table: Table,
+}
+
+impl Choices {
+    /// The configuration of `seed`, where the simulation says `usual`. `candidates` has an element for each custom kind of `table`.
+    pub fn configure(
+        &self,
+        seed: u64,
+        usual: &CoreConfig,
+        table: &Table,
+        candidates: &[Option<Candidates>],
+    ) -> Configured {
+        let (mut draws, mut config, mut table) = (Draws::new(seed), usual.clone(), table.clone());
+        let is_swarm = !self.processes.is_empty();
+        if is_swarm {
+            swarm::draw_pursuit(self, &mut draws, &mut config, &mut table);
+            swarm::vary(self, &draws, &mut config, &mut table);
+        }
+        lasting::draw_loss(self, &draws, &mut config);
+        if is_swarm {
+            self.call_draw(&draws, &mut config, &mut table);
+            if self.has_duration {
+                config.faults.heal_at_ms = usual.faults.heal_at_ms;
+            }
+            if let Schedule::Pct { horizon_ms, .. } = &mut config.schedule {
+                *horizon_ms = config.faults.heal_at_ms;
+            }
+        }
+        if self.clock_drift_percent > 0 {
+            lasting::draw_clocks(&draws, &mut config, self.clock_drift_percent);
+        }
+        config.faults = config.faults.for_nodes(config.processes, config.workloads);
+        draw_candidates(candidates, &Draws::new(seed), config.processes, &mut table);
+        Configured { draws, config, table }
+    }
+
+    /// Draws the faults of a seed.
+    pub fn timeline(&self, Configured { draws, config, table }: Configured) -> CoreTimeline {
+        let seed = draws.seed;
+        let mut plan = sequences::plain_plan(seed, &config.faults, &table);
+        let has_rare_moments = rare_moments::is_in_share(seed, self.rare_moments_percent);
+        if has_rare_moments {
+            rare_moments::aim_at_classes(&mut plan, seed, &config.faults);
+            rare_moments::aim_at_premises(&mut plan, seed, &config.faults);
+        }
+        if self.probing.as_ref().is_some_and(|probing| probing.is_wanted(&config, &plan, has_rare_moments)) {
+            probe_from(&mut plan, 0, &config);
+        }
+        let mut timeline = plan.into_timeline(seed, config);
+        if let Some(draw_faults) = self.draw_faults.as_ref().filter(|_| !timeline.plan.kinds.is_empty()) {
+            draw_faults(&draws, &mut timeline);
+        }
+        timeline
+    }
+
+    /// A program that switches off the built-in faults also switches off the custom ones.
+    fn call_draw(&self, draws: &Draws, config: &mut CoreConfig, table: &mut Table) {
+        let Some(draw) = &self.draw else { return };
+        let was_none = config.faults.is_none();
+        draw(draws, config);
+        if !was_none && config.faults.is_none() {
+            table.disable_custom();
+        }
+    }
+}
+
+/// Sets the nodes that custom faults may strike. A fault that is left without any is not drawn.
+fn draw_candidates(candidates: &[Option<Candidates>], draws: &Draws, processes: u16, table: &mut Table) {
+    for (kind, candidates) in table.custom.iter_mut().zip(candidates) {
+        let Some(candidates) = candidates else { continue };
+        kind.candidates = candidates(draws, processes);
+        kind.candidates.sort_unstable();
+        if kind.candidates.is_empty() {
+            kind.weight = 0;
+        }
+    }
+}

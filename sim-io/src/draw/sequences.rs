@@ -1,0 +1,104 @@
+//! The plain plan of a seed: sequences of faults of the enabled kinds, and the incidents.
+//!
+//! ```text
+//!   seed ──stream "plan"──► times ──┐
+//!   seed + place in the list ───────┴──► one fault ──────────────┬──► Plan { faults, heal_at_ns }
+//!   seed + kind ──► times, faults of a kind with its own sequence ┘
+//! ```
+//!
+//! Each fault has a random stream of its own, so one more fault does not change the earlier ones. Kinds that take nodes
+//! down or cut links share one sequence: enabling a kind does not change the times of the others. Every other kind (slow
+//! links, clocks, disks, custom faults) has a sequence of its own: enabling it changes no other fault.
+//!
+//! Invariants: a plan is a function of seed and configuration; clients go down or are paused only where the configuration
+//! says so ([`PlanConfig::strike_clients`]).
+//! Not here: the draws of one fault (`kind.rs`), what happens when two meet (`nemesis/cluster.rs`).
+
+use std::ops::Range;
+
+use sim_runtime::rng::{Stream, mix};
+
+use super::fault::FaultDraws;
+use super::incidents;
+use super::kind::DrawnKind;
+use crate::frozen::{Plan, ids};
+use crate::plan::{Entry, FullPlan, PlanConfig, Table};
+
+const MS: u64 = 1_000_000;
+
+impl Plan {
+    /// The plan of `seed`.
+    ///
+    /// # Panics
+    /// If a kind is switched on and there are no servers, or the shortest time between faults is 0.
+    pub fn derive(seed: u64, config: &PlanConfig) -> Self {
+        plain_plan(seed, config, &Table::default()).built_in()
+    }
+}
+
+/// See [`Plan::derive`].
+pub(super) fn plain_plan(seed: u64, config: &PlanConfig, table: &Table) -> FullPlan {
+    let mut plan = FullPlan {
+        servers: config.servers,
+        clients: config.clients,
+        kinds: config.enabled().collect(),
+        faults: sequences(seed, config, table),
+        heal_at_ns: config.heal_at_ms * MS,
+        take_turns: config.take_turns,
+    };
+    incidents::add(&mut plan, seed, config);
+    plan
+}
+
+fn sequences(seed: u64, config: &PlanConfig, table: &Table) -> Vec<Entry> {
+    let (kinds, mut faults) = (DrawnKind::enabled(config, table), Vec::new());
+    if kinds.is_empty() {
+        return faults;
+    }
+    assert!(config.servers > 0, "a plan needs servers to harm");
+    assert!(config.every_min_ms > 0, "faults without any time between them would never end");
+    if kinds.iter().any(|(kind, _)| kind.own_ids().is_none()) {
+        faults = shared_sequence(seed, config);
+    }
+    for (kind, percent) in kinds {
+        if let Some(ids) = kind.own_ids() {
+            faults.append(&mut own_sequence(kind, percent.into(), ids, seed, config));
+        }
+    }
+    faults
+}
+
+fn shared_sequence(seed: u64, config: &PlanConfig) -> Vec<Entry> {
+    let (mut times, mut faults) = (Stream::derive(seed, "plan"), Vec::new());
+    let mut at_ns = config.first_ms * MS;
+    while at_ns < config.heal_at_ms * MS {
+        let id = ids::FIRST_SHARED + faults.len() as u32;
+        let mut draws = FaultDraws::new(config, Stream::derive(mix(seed, id.into()), "planned fault"));
+        let kind = DrawnKind::BuiltIn(draws.kind());
+        faults.push(kind.fault(draws, id, at_ns));
+        at_ns += times.range(config.every_min_ms * MS, config.every_max_ms * MS);
+    }
+    faults
+}
+
+fn own_sequence(
+    kind: DrawnKind<'_>,
+    percent: u64,
+    ids: Range<u32>,
+    seed: u64,
+    config: &PlanConfig,
+) -> Vec<Entry> {
+    let (mut times, mut faults) = (Stream::derive(seed, kind.name()), Vec::new());
+    let mut gap_ns =
+        |least_ms: u64| times.range(least_ms * MS, config.every_max_ms * MS).saturating_mul(100) / percent;
+    let mut at_ns = (config.first_ms * MS).saturating_add(gap_ns(0));
+    for id in ids {
+        if at_ns >= config.heal_at_ms * MS {
+            break;
+        }
+        let stream = Stream::derive(mix(seed, id.into()), kind.name());
+        faults.push(kind.fault(FaultDraws::new(config, stream), id, at_ns));
+        at_ns = at_ns.saturating_add(gap_ns(config.every_min_ms).max(1));
+    }
+    faults
+}

@@ -1,0 +1,160 @@
+//! [`Action`]: what an entry of a plan does, and to whom.
+
+use sim_runtime::NodeId;
+
+use super::custom::{Custom, FaultName};
+use super::faults::{Fault, FaultKind, Kill, Partition};
+use super::target::Target;
+
+/// While it lasts, its processes get [`Probes`](crate::simulation::Probes). It is part of the timeline like a fault, so that shrinking
+/// can limit or remove it.
+pub const PROBING: FaultName = FaultName::new("probing");
+
+/// [`MomentFault::CallerGone`] chooses among so many callers.
+pub(crate) const MOST_CALLERS: usize = 8;
+
+/// A fault of any kind, with its parameters.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Action {
+    BuiltIn(Fault),
+    /// A step of a rolling deploy: a kill that may ask its servers to shut down first.
+    GracefulStop(Target),
+    AtMoment(MomentFault, Target),
+    /// The nodes are probed. A program sees this as the custom fault [`PROBING`].
+    Probing(Target),
+    Custom(Custom),
+}
+
+/// A fault that exists only at an [automatic moment](crate::moments). Anywhere else it finds nothing to do.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum MomentFault {
+    /// The message is lost.
+    Lost,
+    /// The message is late by the duration of the fault.
+    HeldBack,
+    /// The write or sync fails.
+    IoError,
+    /// The sync takes longer by the duration of the fault.
+    SlowSync,
+    /// The connection of a waiting caller is reset: of the oldest, or of the `nth` from 0.
+    CallerGone { nth: Option<u64> },
+    /// The connection of the oldest waiting caller is reset when the fault ends.
+    CallerGivesUp,
+}
+
+impl MomentFault {
+    pub const CALLER_GONE: Self = Self::CallerGone { nth: None };
+
+    pub const ALL: [Self; 6] =
+        [Self::Lost, Self::HeldBack, Self::IoError, Self::SlowSync, Self::CALLER_GONE, Self::CallerGivesUp];
+
+    /// Its name in files and counters; its hash is in records.
+    pub fn name(self) -> FaultName {
+        FaultName::new(match self {
+            Self::Lost => "moment: message lost",
+            Self::HeldBack => "moment: message held back",
+            Self::IoError => "moment: io error",
+            Self::SlowSync => "moment: slow sync",
+            Self::CallerGone { .. } => "moment: caller gone",
+            Self::CallerGivesUp => "moment: caller gives up",
+        })
+    }
+
+    pub fn named(name: FaultName) -> Option<Self> {
+        Self::ALL.into_iter().find(|fault| fault.name() == name)
+    }
+
+    /// Whether it changes the call of its moment, and so begins during that call.
+    pub fn changes_call(self) -> bool {
+        !matches!(self, Self::CallerGone { .. } | Self::CallerGivesUp)
+    }
+}
+
+impl Action {
+    pub fn built_in(fault: impl Into<Fault>) -> Self {
+        Self::BuiltIn(fault.into())
+    }
+
+    /// The built-in kind that it counts as.
+    pub fn kind(&self) -> Option<FaultKind> {
+        match self {
+            Self::BuiltIn(fault) => Some(fault.kind()),
+            Self::GracefulStop(_) => Some(FaultKind::Kill),
+            Self::AtMoment(..) | Self::Probing(_) | Self::Custom(_) => None,
+        }
+    }
+
+    /// Whether it is of a built-in kind with this property.
+    pub fn is(&self, property: fn(FaultKind) -> bool) -> bool {
+        self.kind().is_some_and(property)
+    }
+
+    pub fn moment_fault(&self) -> Option<MomentFault> {
+        let Self::AtMoment(fault, _) = self else { return None };
+        Some(*fault)
+    }
+
+    /// The same outside a deploy, where a stop is a kill.
+    pub fn abrupt(self) -> Self {
+        match self {
+            Self::GracefulStop(target) => Self::built_in(Kill { target }),
+            other => other,
+        }
+    }
+
+    /// The same in a deploy, where a kill is a graceful stop.
+    pub fn graceful(self) -> Self {
+        match self {
+            Self::BuiltIn(Fault::Kill(Kill { target })) => Self::GracefulStop(target),
+            other => other,
+        }
+    }
+
+    pub(super) fn targets(&mut self) -> Vec<&mut Target> {
+        match self {
+            Self::BuiltIn(fault) => fault.targets(),
+            Self::GracefulStop(target)
+            | Self::AtMoment(_, target)
+            | Self::Probing(target)
+            | Self::Custom(Custom { target, .. }) => vec![target],
+        }
+    }
+
+    /// Every node that it names.
+    pub fn nodes(&self) -> Vec<NodeId> {
+        let named = |target: &mut Target| match target {
+            Target::Nodes(nodes) => nodes.clone(),
+            Target::Role(_) | Target::Hit | Target::AllServers => Vec::new(),
+        };
+        let mut fault = self.clone();
+        match &fault {
+            Self::BuiltIn(Fault::Partition(Partition { sides })) => sides.concat(),
+            _ => fault.targets().into_iter().flat_map(named).collect(),
+        }
+    }
+
+    /// Replaces the targets that are meant.
+    pub fn replace_targets(&mut self, mut is_meant: impl FnMut(&Target) -> bool, by: &Target) {
+        for target in self.targets() {
+            if is_meant(target) {
+                *target = by.clone();
+            }
+        }
+    }
+
+    /// The same fault, to the nodes that `resolve` says its targets mean.
+    pub fn concrete(&self, resolve: impl Fn(&Target) -> Vec<NodeId>) -> Self {
+        let mut fault = self.clone();
+        for target in fault.targets() {
+            *target = Target::Nodes(resolve(target));
+        }
+        fault
+    }
+}
+
+impl Fault {
+    /// Every node that it names.
+    pub fn nodes(&self) -> Vec<NodeId> {
+        Action::BuiltIn(self.clone()).nodes()
+    }
+}

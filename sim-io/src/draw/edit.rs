@@ -4,6 +4,7 @@
 //! Not here: which moments (`sim_runner::explore`).
 
 use serde_json::Value;
+use sim_ordered::CompactSort;
 #[cfg(doc)]
 use sim_runner::scenario::Scenario;
 use sim_runtime::NodeId;
@@ -158,7 +159,7 @@ impl FullPlan {
     fn later_than(&self, at_ns: u64) -> Vec<usize> {
         let begins = |at: &usize| (self.faults[*at].from_ns, self.faults[*at].id);
         let mut places: Vec<usize> = (0..self.faults.len()).filter(|at| begins(at).0 > at_ns).collect();
-        places.sort_by_key(begins);
+        places.compact_sort_by_key(begins);
         places
     }
 }

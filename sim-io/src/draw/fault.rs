@@ -7,6 +7,7 @@
 //! Invariants: draws depend on the configuration and on earlier draws of the same stream, and on nothing else.
 //! Not here: how many faults, and from which streams (`sequences.rs`); the order of the draws for each kind (`kind.rs`).
 
+use sim_ordered::CompactSort;
 use sim_runtime::NodeId;
 use sim_runtime::rng::Stream;
 
@@ -140,7 +141,7 @@ impl<'a> FaultDraws<'a> {
         let how_many = self.stream.range(2, u64::from(self.config.servers).max(3) - 1) as usize;
         if draw < several && servers.len() > 2 {
             servers.truncate(how_many);
-            servers.sort_unstable();
+            servers.compact_sort();
             Target::Nodes(servers)
         } else if draw < several + u64::from(all_per_million) {
             Target::AllServers
@@ -187,8 +188,8 @@ impl<'a> FaultDraws<'a> {
             let side = if self.stream.chance(500_000) { &mut left } else { &mut right };
             side.push(NodeId(self.config.servers + client));
         }
-        left.sort_unstable();
-        right.sort_unstable();
+        left.compact_sort();
+        right.compact_sort();
         vec![left, right]
     }
 }

@@ -42,6 +42,7 @@ mod rare_moments;
 mod probing;
 mod edit;
 
+use sim_ordered::CompactSort;
 use sim_runtime::schedule::Schedule;
 
 pub(crate) use choices::{Candidates, Choices, Probing, SeedFilter};
@@ -128,7 +129,7 @@ fn draw_candidates(candidates: &[Option<Candidates>], draws: &Draws, processes: 
     for (kind, candidates) in table.custom.iter_mut().zip(candidates) {
         let Some(candidates) = candidates else { continue };
         kind.candidates = candidates(draws, processes);
-        kind.candidates.sort_unstable();
+        kind.candidates.compact_sort();
         if kind.candidates.is_empty() {
             kind.weight = 0;
         }

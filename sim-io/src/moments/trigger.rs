@@ -4,8 +4,8 @@
 //! name it, so that a timeline with that name repeats the run.
 
 use std::cell::OnceCell;
-use std::collections::BTreeSet;
 
+use sim_ordered::OrderedSet;
 use sim_runtime::export::interned;
 use sim_runtime::{Handle, NodeId};
 
@@ -18,7 +18,7 @@ struct Trigger {
     node: Option<NodeId>,
     after_ns: u64,
     /// The classes since `after_ns`, if the aim is one.
-    seen: BTreeSet<MomentClass>,
+    seen: OrderedSet<MomentClass>,
 }
 
 #[derive(Default)]
@@ -31,7 +31,7 @@ pub(super) struct Triggers {
 
 impl Triggers {
     pub fn add(&mut self, fault: u32, aim: AutomaticAim, node: Option<NodeId>, after_ns: u64) {
-        self.waiting.push(Trigger { fault, aim, node, after_ns, seen: BTreeSet::new() });
+        self.waiting.push(Trigger { fault, aim, node, after_ns, seen: OrderedSet::new() });
     }
 
     pub fn is_empty(&self) -> bool {

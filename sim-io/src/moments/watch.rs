@@ -12,11 +12,11 @@
 //! Invariants: an aim spawns no task and draws nothing before its moment; calls of a held node are no moments.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
 use std::task::{Poll, Waker};
 
+use sim_ordered::OrderedMap;
 use sim_runtime::device::{Device, DeviceApi, DeviceId};
 use sim_runtime::{Handle, NodeId, Owner};
 
@@ -90,7 +90,7 @@ pub(crate) struct Moments {
     /// Accepted connections on which the server has read and not written since, oldest first.
     callers: RefCell<Vec<(Owner, u64)>>,
     /// By fault: the ordinal of the moment at which it struck.
-    struck: RefCell<BTreeMap<u32, u64>>,
+    struck: RefCell<OrderedMap<u32, u64>>,
 }
 
 impl fmt::Debug for Moments {

@@ -9,12 +9,12 @@
 //! Not here: their effect (`custom.rs`).
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::OnceLock;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use sim_ordered::OrderedMap;
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::rng::hash_name;
 use sim_runtime::{Handle, NodeId};
@@ -62,12 +62,12 @@ pub(crate) trait Actions {
 /// The custom faults of a world, by the hashes of their names.
 #[derive(Default)]
 pub(crate) struct CustomFaults {
-    pub(super) kinds: RefCell<BTreeMap<u64, CustomKind>>,
-    pub(super) actions: RefCell<BTreeMap<u64, Rc<dyn Actions>>>,
-    pub(super) active: RefCell<BTreeMap<(u64, NodeId), ActiveFault>>,
+    pub(super) kinds: RefCell<OrderedMap<u64, CustomKind>>,
+    pub(super) actions: RefCell<OrderedMap<u64, Rc<dyn Actions>>>,
+    pub(super) active: RefCell<OrderedMap<(u64, NodeId), ActiveFault>>,
     pub(super) begun: RefCell<Vec<FaultDetails>>,
     /// The nodes that faults have added, each with the process whose twin it is.
-    pub twins: RefCell<BTreeMap<NodeId, NodeId>>,
+    pub twins: RefCell<OrderedMap<NodeId, NodeId>>,
 }
 
 impl CustomFaults {

@@ -10,6 +10,7 @@
 
 use std::rc::Rc;
 
+use sim_ordered::CompactSort;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::{Handle, NodeId, Owner};
 
@@ -90,7 +91,7 @@ impl Cluster {
     /// The nodes of `target` on which no such fault is active, each once, in rising order.
     pub(super) fn not_struck(&self, name: FaultName, target: &Target) -> Vec<NodeId> {
         let mut nodes = self.nodes(target);
-        nodes.sort_unstable();
+        nodes.compact_sort();
         nodes.dedup();
         nodes.retain(|node| !self.is_struck(name.as_str(), *node));
         nodes

@@ -12,10 +12,10 @@
 //! Not here: which faults (`crate::draw`), what each does (`built_in.rs`, `custom.rs`, `moment_faults.rs`).
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
+use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
 use sim_runtime::device::DeviceApi;
 use sim_runtime::probe::{Moment, Opened};
 use sim_runtime::rng::hash_name;
@@ -64,7 +64,7 @@ impl Begun {
     /// `plan` with these faults.
     pub fn in_place_of(&self, plan: FullPlan) -> FullPlan {
         let mut faults = self.0.take();
-        faults.sort_unstable_by_key(|fault| (fault.from_ns, fault.id));
+        faults.compact_sort_by_key(|fault| (fault.from_ns, fault.id));
         FullPlan { faults, take_turns: false, ..plan }
     }
 }
@@ -84,7 +84,7 @@ pub(crate) async fn run_full(
     begun: Begun,
     outages: Option<Rc<dyn OutageWatch>>,
 ) {
-    let ids: BTreeSet<u32> = plan.faults.iter().map(|fault| fault.id).collect();
+    let ids: OrderedSet<u32> = plan.faults.iter().map(|fault| fault.id).collect();
     assert_eq!(ids.len(), plan.faults.len(), "each fault of a plan has an id of its own");
     let world = Handle::current();
     let heal_at_ns = plan.heal_at_ns;
@@ -152,11 +152,11 @@ struct Nemesis {
     table: Table,
     deploy: Rc<Deploy>,
     /// By id of the fault.
-    active: RefCell<BTreeMap<u32, Active>>,
+    active: RefCell<OrderedMap<u32, Active>>,
     /// Aimed faults that have not fired yet.
-    unfired: RefCell<BTreeSet<u32>>,
+    unfired: RefCell<OrderedSet<u32>>,
     /// By moment: when a fault last began at it.
-    taken: RefCell<BTreeMap<Moment, u64>>,
+    taken: RefCell<OrderedMap<Moment, u64>>,
     /// The faults whose class has occurred, with the time and the call in place of the class.
     found: RefCell<Vec<Entry>>,
     begun: Begun,
@@ -423,7 +423,7 @@ impl Nemesis {
 
     async fn heal(&self) {
         let mut active: Vec<u32> = self.active.borrow().keys().copied().collect();
-        active.sort_by_key(|id| self.deploy.is_stopping(*id));
+        active.compact_sort_by_key(|id| self.deploy.is_stopping(*id));
         for id in active {
             self.deploy.await_exit(&self.world, id).await;
             self.end(id);

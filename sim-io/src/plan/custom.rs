@@ -8,6 +8,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 
 use serde::{Deserialize, Deserializer, Serialize};
+use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::counter::Counter;
 use sim_runtime::export::interned;
@@ -89,7 +90,7 @@ pub(crate) struct CustomKind {
     pub name: FaultName,
     /// As in [`PlanConfig::kinds`](super::PlanConfig::kinds), for a kind with a sequence of its own.
     pub weight: u32,
-    pub parameters: BTreeMap<String, RangeInclusive<u64>>,
+    pub parameters: OrderedMap<String, RangeInclusive<u64>>,
     /// Replaces the durations of the plan.
     pub lasts_us: Option<RangeInclusive<u64>>,
     /// Replace the aims of the plan, if there are any.
@@ -112,7 +113,7 @@ impl CustomKind {
         Self {
             name,
             weight: 50,
-            parameters: BTreeMap::new(),
+            parameters: OrderedMap::new(),
             lasts_us: None,
             aims: Vec::new(),
             candidates: Vec::new(),

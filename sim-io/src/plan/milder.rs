@@ -4,6 +4,7 @@
 //! harder one, so shrinking ends.
 //! Not here: plans with these faults (`simpler.rs`).
 
+use sim_ordered::CompactSort;
 use sim_runtime::NodeId;
 
 use super::action::{Action, MomentFault};
@@ -111,7 +112,7 @@ impl Target {
     fn union(&self, other: &Self) -> Option<Self> {
         let (Self::Nodes(some), Self::Nodes(others)) = (self, other) else { return None };
         let mut nodes = [some.as_slice(), others].concat();
-        nodes.sort_unstable();
+        nodes.compact_sort();
         nodes.dedup();
         Some(Self::Nodes(nodes))
     }

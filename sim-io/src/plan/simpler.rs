@@ -3,6 +3,8 @@
 //! Invariant: each plan has fewer faults, a milder or shorter one, or ends earlier, so shrinking ends.
 //! Not here: what a milder fault is, and one fault for two (`milder.rs`).
 
+use sim_ordered::CompactSort;
+
 use super::entry::Entry;
 use super::full_plan::FullPlan;
 use super::table::Table;
@@ -86,7 +88,7 @@ impl FullPlan {
     /// See [`Plan::sooner`](crate::nemesis::Plan::sooner).
     pub fn sooner(&self) -> Vec<Self> {
         let mut times: Vec<u64> = self.faults.iter().map(|fault| fault.from_ns).collect();
-        times.sort_unstable();
+        times.compact_sort();
         times.dedup();
         let before = [0].into_iter().chain(times.iter().copied());
         let gaps: Vec<(u64, u64)> =

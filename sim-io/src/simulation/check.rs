@@ -1,7 +1,6 @@
 //! Validation of timelines from files, so that a mistake in a file is not reported as a bug of the program.
 
-use std::collections::BTreeSet;
-
+use sim_ordered::OrderedSet;
 use sim_runtime::condition::{ALL_CONDITIONS, Condition, Override};
 use sim_runtime::schedule::Schedule;
 use sim_runtime::{NodeId, WAKE_HOLD};
@@ -100,7 +99,7 @@ fn check_disk(disk: &DiskConfig) -> Result<(), String> {
 }
 
 fn check_faults(plan: &FullPlan, exists: impl Fn(&NodeId) -> bool) -> Result<(), String> {
-    let mut ids = BTreeSet::new();
+    let mut ids = OrderedSet::new();
     for fault @ Entry { id, from_ns, lasts_us, .. } in &plan.faults {
         if !ids.insert(id) {
             return Err(format!("duplicate fault {id}"));

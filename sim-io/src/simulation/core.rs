@@ -9,13 +9,14 @@
 //!
 //! Not here: the methods of `Core`, which are in the files of their topics.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::panic::Location;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::LocalBoxFuture;
+use sim_ordered::OrderedSet;
 use sim_runner::explore::{General, Signature};
 use sim_runtime::{NodeId, World};
 
@@ -57,7 +58,7 @@ pub struct Core {
     pub(super) readiness: Option<Readiness>,
     pub(super) quorum: Quorum,
     /// Crates whose assertions are the program's.
-    pub(super) asserting: BTreeSet<&'static str>,
+    pub(super) asserting: OrderedSet<&'static str>,
     pub(super) config: CoreConfig,
     pub(super) choices: Choices,
     pub(crate) custom_faults: Definitions,
@@ -97,7 +98,7 @@ impl Core {
             distance: None,
             readiness: None,
             quorum: Arc::new(lasting::majority),
-            asserting: BTreeSet::new(),
+            asserting: OrderedSet::new(),
             config: SimulationConfig::new(parameters),
             choices: Choices::default(),
             custom_faults: Definitions::default(),

@@ -2,10 +2,9 @@
 //!
 //! See `docs/upgrading.md`.
 
-use std::collections::BTreeMap;
-
 use serde::de::Error;
 use serde_json::{Value, json};
+use sim_ordered::OrderedMap;
 use sim_runtime::invariant::View;
 use sim_runtime::verdict::RunReport;
 use sim_runtime::{Handle, NodeId};
@@ -16,13 +15,13 @@ use super::{
 use crate::story::{Limit, Style};
 
 /// The possible values of each named parameter.
-pub(super) type NamedParameters = BTreeMap<&'static str, Vec<u64>>;
+pub(super) type NamedParameters = OrderedMap<&'static str, Vec<u64>>;
 
 /// The answers of the free functions. [`CurrentPhase`] holds them, because programs may use all other device ids.
 #[derive(Debug, Default)]
 pub(super) struct RunSettings {
     processes: u16,
-    parameters: BTreeMap<&'static str, u64>,
+    parameters: OrderedMap<&'static str, u64>,
 }
 
 impl RunSettings {
@@ -54,9 +53,9 @@ pub fn processes_in(view: &View<'_>) -> Vec<NodeId> {
 pub fn parameter(name: &str) -> u64 {
     let device = Handle::current().device::<CurrentPhase>();
     let parameters = &device.settings.borrow().parameters;
-    *parameters
-        .get(name)
-        .unwrap_or_else(|| panic!("unknown parameter {name:?}: expected one of {:?}", parameters.keys()))
+    *parameters.get(name).unwrap_or_else(|| {
+        panic!("unknown parameter {name:?}: expected one of {:?}", Vec::from_iter(parameters.keys()))
+    })
 }
 
 impl<P: Parameters> Simulation<P> {

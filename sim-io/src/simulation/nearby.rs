@@ -3,8 +3,7 @@
 //! Invariant: a nearby timeline has the same configuration and the same faults, with the same targets and durations. Faults that
 //! begin together still do, and none passes another.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::rng::{Stream, mix};
 
 use super::{
@@ -31,8 +30,8 @@ impl Core {
         let seed = stream.below(1 << 63);
         let most_ns = SHIFTS_NS[(number % SHIFTS_NS.len() as u64) as usize];
         let mut plan = FullPlan::of(timeline);
-        let times: BTreeSet<u64> = plan.faults.iter().map(|fault| fault.from_ns).collect();
-        let mut shifts = BTreeMap::new();
+        let times: OrderedSet<u64> = plan.faults.iter().map(|fault| fault.from_ns).collect();
+        let mut shifts = OrderedMap::new();
         for &at_ns in times.range(..plan.heal_at_ns) {
             let before_ns = times.range(..at_ns).next_back().copied().unwrap_or(0);
             let after_ns =
@@ -60,7 +59,7 @@ mod tests {
     #[test]
     fn nearby_timelines_have_the_same_faults_in_the_same_order() {
         let simulation = Simulation::new("any").processes(3, |_| async {}).faults(PlanConfig::all());
-        let (mut seeds, mut greatest_ns) = (BTreeSet::new(), 0);
+        let (mut seeds, mut greatest_ns) = (OrderedSet::new(), 0);
         for number in 0..50 {
             let timeline = simulation.timeline(number / 5);
             let nearby = simulation.nearby(&timeline, number);

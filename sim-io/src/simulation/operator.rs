@@ -8,9 +8,9 @@
 //! A process that returns without an error has ended for good.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::time::Duration;
 
+use sim_ordered::OrderedMap;
 use sim_runtime::time::sleep;
 use sim_runtime::verdict::Category;
 use sim_runtime::{Handle, NodeId, Owner};
@@ -27,7 +27,7 @@ pub(super) struct Operator {
     /// Processes that a disk has stopped, as they lived then.
     stopped: RefCell<Vec<Owner>>,
     /// How often each was stopped.
-    times: RefCell<BTreeMap<NodeId, u32>>,
+    times: RefCell<OrderedMap<NodeId, u32>>,
     is_repaired: Cell<bool>,
 }
 

@@ -13,11 +13,11 @@
 //! Not here: which runs have probes (`draw/probing.rs`).
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use sim_ordered::OrderedMap;
 use sim_runtime::counter::Counter;
 use sim_runtime::time::{Instant, sleep, timeout};
 use sim_runtime::{Handle, JoinHandle, NodeId, Owner, probe, select};
@@ -44,7 +44,7 @@ pub(super) struct Prober {
     /// Changes when an outage begins or ends, and with an acknowledged write. Retries of a write end then.
     round: Cell<u64>,
     /// By server: its outages so far. Retries of a read end with the next.
-    outages: RefCell<BTreeMap<NodeId, u64>>,
+    outages: RefCell<OrderedMap<NodeId, u64>>,
 }
 
 impl Prober {

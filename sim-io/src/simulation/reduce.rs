@@ -12,6 +12,7 @@ mod large;
 use std::collections::BTreeSet;
 
 use serde_json::Value;
+use sim_ordered::{CompactSort, OrderedSet};
 use sim_runner::scenario::Timeline;
 use sim_runner::shrink::disable_conditions;
 use sim_runtime::NodeId;
@@ -40,7 +41,7 @@ const FEW_PROCESSES: u16 = 7;
 /// What timelines are reduced to.
 pub(super) struct Reductions<'a> {
     /// Numbers of processes with which the program can run.
-    processes: BTreeSet<u16>,
+    processes: OrderedSet<u16>,
     parameters: &'a AnyParameters,
     table: &'a Table,
 }
@@ -125,10 +126,10 @@ impl Reductions<'_> {
             return Vec::new();
         }
         let seen_ms = failure.time_ns / MS;
-        let begins_ms = BTreeSet::from([config.work_from_ms, 0, seen_ms * 3 / 4]);
+        let begins_ms = OrderedSet::from([config.work_from_ms, 0, seen_ms * 3 / 4]);
         let fewest = self.processes.first().copied().unwrap_or(config.processes).min(config.processes);
         let mut reduced = Vec::new();
-        for processes in BTreeSet::from([fewest, config.processes]) {
+        for processes in OrderedSet::from([fewest, config.processes]) {
             let kept: Vec<u16> = (1..=processes).chain([config.processes + 1]).collect();
             let fewer = with_nodes(timeline, &kept);
             for operations in [0, 1, 2, 4, 8].into_iter().filter(|few| *few <= config.operations) {
@@ -146,7 +147,7 @@ impl Reductions<'_> {
             }
         }
         reduced.retain(|one| size(&one.config) < size(config));
-        reduced.sort_by_key(|one| size(&one.config));
+        reduced.compact_sort_by_key(|one| size(&one.config));
         reduced.dedup();
         reduced
     }
@@ -322,7 +323,7 @@ fn choices(all: u16, fewer: u16) -> Vec<Vec<u16>> {
     let sets = 0_u32..1 << all;
     let numbers = |set: u32| (1..=all).filter(|n| set >> (n - 1) & 1 == 1).collect::<Vec<_>>();
     let mut choices: Vec<_> = sets.filter(|set| set.count_ones() == u32::from(fewer)).map(numbers).collect();
-    choices.sort_unstable();
+    choices.compact_sort();
     choices
 }
 
@@ -362,7 +363,7 @@ fn with_fewer_operations(config: &CoreConfig, needs_recovery: bool) -> Vec<CoreC
     }
     let now = config.operations;
     let limits =
-        BTreeSet::from([0, 1, 4, 16, 64, 256, now / 2, now - now.div_ceil(4), now.saturating_sub(1)]);
+        OrderedSet::from([0, 1, 4, 16, 64, 256, now / 2, now - now.div_ceil(4), now.saturating_sub(1)]);
     configs.extend(limits.into_iter().filter(|fewer| *fewer < now).map(|operations| {
         let mut fewer = SimulationConfig { operations, ..config.clone() };
         fewer.omitted.retain(|(_, operation)| *operation <= operations);

@@ -13,9 +13,9 @@
 //! Invariant: only what comes after the faults is looked at and remembered.
 //! Not here: the end of a run in which nothing can happen any more, which is stuck at once (`sim_runtime::executor`).
 
-use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;
 use sim_runtime::event::{Event, Level};
 use sim_runtime::invariant::{AtLimit, Cursor, Invariant, View};
@@ -46,7 +46,7 @@ pub(super) struct WorkloadWatch {
     grace_ns: u64,
     events: Cursor,
     /// Hashes of what workloads have heard and reported.
-    known: BTreeSet<u64>,
+    known: OrderedSet<u64>,
     /// When something was new last.
     latest_ns: u64,
     /// A workload has heard something new and not reported anything since.
@@ -65,7 +65,7 @@ impl WorkloadWatch {
             run,
             deploy,
             events: Cursor::default(),
-            known: BTreeSet::new(),
+            known: OrderedSet::new(),
             latest_ns: from_ns,
             has_answer: false,
             reported_ns: 0,

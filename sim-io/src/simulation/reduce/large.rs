@@ -5,9 +5,9 @@
 //!
 //! Not here: the order in which they are tried (`sim_runner::shrink`).
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
+use sim_ordered::{CompactSort, OrderedSet};
 use sim_runner::shrink::{LargeReduction, Part};
 use sim_runtime::rng::{hash_name, mix};
 use sim_runtime::verdict::Failure;
@@ -95,7 +95,7 @@ impl Removed {
     /// The faults, nodes and operations that `smaller` lacks.
     fn between(timeline: &CoreTimeline, smaller: &CoreTimeline, failure: &Failure) -> Self {
         let (faults, mut removed) = (FullPlan::of(timeline).faults, Self::default());
-        let left: BTreeSet<u32> = FullPlan::of(smaller).faults.iter().map(|fault| fault.id).collect();
+        let left: OrderedSet<u32> = FullPlan::of(smaller).faults.iter().map(|fault| fault.id).collect();
         let needed = NEEDED_FAULTS / (NEEDED_FAULTS + faults.len() as f64);
         for fault in faults.iter().filter(|fault| !left.contains(&fault.id)) {
             removed.gain += 1.0;
@@ -130,10 +130,10 @@ impl Removed {
 }
 
 /// Earlier ends of the faults: when the failure was seen, before some of the faults, after the last one, and after parts of the time.
-fn ends_ms(plan: &FullPlan, failure: &Failure) -> BTreeSet<u64> {
+fn ends_ms(plan: &FullPlan, failure: &Failure) -> OrderedSet<u64> {
     let now_ms = plan.heal_at_ns / MS;
     let mut starts_ms: Vec<u64> = plan.faults.iter().map(|fault| fault.from_ns / MS).collect();
-    starts_ms.sort_unstable();
+    starts_ms.compact_sort();
     let over_ms = plan.faults.iter().map(|fault| fault.from_ns / MS + fault.lasts_us / 1_000 + 1).max();
     let times = [failure.time_ns / MS + 1, now_ms / 4, now_ms / 2, now_ms / 4 * 3].into_iter().chain(over_ms);
     let before_faults = starts_ms.iter().rev().step_by(starts_ms.len().div_ceil(16).max(1)).copied();
@@ -144,15 +144,15 @@ fn ends_ms(plan: &FullPlan, failure: &Failure) -> BTreeSet<u64> {
 /// Without all faults, and without each half, quarter and so on of them in the order of time, the later ones first.
 fn without_runs_of_faults(plan: &FullPlan) -> Vec<FullPlan> {
     let mut faults: Vec<_> = plan.faults.iter().map(|fault| (fault.from_ns, fault.id)).collect();
-    faults.sort_unstable();
+    faults.compact_sort();
     let halved = |length: &usize| (*length > 1).then(|| length.div_ceil(2));
     let lengths = std::iter::successors(Some(faults.len().max(1)), halved);
     let runs = lengths
         .filter(|length| length * FEW_FAULTS >= faults.len())
         .flat_map(|length| faults.rchunks(length));
-    let mut known = BTreeSet::new();
+    let mut known = OrderedSet::new();
     let without = |run: &[(u64, u32)]| {
-        let (mut plan, gone) = (plan.clone(), run.iter().map(|(_, id)| *id).collect::<BTreeSet<u32>>());
+        let (mut plan, gone) = (plan.clone(), run.iter().map(|(_, id)| *id).collect::<OrderedSet<u32>>());
         plan.faults.retain(|fault| !gone.contains(&fault.id));
         plan
     };
@@ -162,7 +162,7 @@ fn without_runs_of_faults(plan: &FullPlan) -> Vec<FullPlan> {
 /// With half of the operations or fewer.
 fn with_far_fewer_operations(config: &CoreConfig) -> Vec<CoreConfig> {
     let now = config.operations.min(MANY_OPERATIONS);
-    let limits = BTreeSet::from([0, now / 16, now / 4, now / 2]).into_iter().filter(|fewer| *fewer < now);
+    let limits = OrderedSet::from([0, now / 16, now / 4, now / 2]).into_iter().filter(|fewer| *fewer < now);
     let with = |operations| {
         let mut fewer = SimulationConfig { operations, ..config.clone() };
         fewer.omitted.retain(|(_, operation)| *operation <= operations);

@@ -3,11 +3,11 @@
 //! Invariant: unless the user names the faults, a sweep has only those that the simulation enables, or milder ones
 //! (`draw/permitted.rs`).
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::str::FromStr;
 
 use serde::Serialize;
+use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;
 
 use super::pilot::PilotMoment;
@@ -104,7 +104,7 @@ impl FromStr for SweepFault {
 
 /// The faults of one sweep, and the nodes that they may strike.
 pub(super) struct Choice {
-    pub faults: BTreeSet<SweepFault>,
+    pub faults: OrderedSet<SweepFault>,
     /// The user has named them.
     pub is_explicit: bool,
     processes: u16,
@@ -112,12 +112,12 @@ pub(super) struct Choice {
     /// Whether writes may fail on any process, and whether syncs may.
     writes_fail: bool,
     syncs_fail: bool,
-    failing_disks: BTreeSet<NodeId>,
+    failing_disks: OrderedSet<NodeId>,
 }
 
 impl Choice {
     /// `usual` are the faults of the simulation, of which a swarm gives a timeline only some.
-    pub fn new(usual: &PlanConfig, timeline: &CoreTimeline, named: Option<BTreeSet<SweepFault>>) -> Self {
+    pub fn new(usual: &PlanConfig, timeline: &CoreTimeline, named: Option<OrderedSet<SweepFault>>) -> Self {
         let config = &timeline.config;
         let plans = [usual, &config.faults];
         let mut enabled = plans.map(Enabled::by).concat();
@@ -169,7 +169,7 @@ impl Choice {
 }
 
 /// The nodes whose disks return errors by their configuration.
-fn failing_disks(config: &CoreConfig) -> BTreeSet<NodeId> {
+fn failing_disks(config: &CoreConfig) -> OrderedSet<NodeId> {
     let failing = config.bad_disks.iter().filter(|(_, disk)| {
         disk.io_error_per_million > 0 || disk.fsync_error_per_million > 0 || disk.capacity_bytes.is_some()
     });

@@ -23,13 +23,13 @@ mod report;
 mod text;
 mod page;
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::marker::PhantomData;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use sim_ordered::OrderedSet;
 use sim_runner::campaign::{self, MOST_JOBS, Settings, Summary};
 use sim_runner::scenario::Scenario;
 use sim_runtime::World;
@@ -99,7 +99,7 @@ pub struct Sweep<P = ()> {
 struct CoreSweep {
     simulation: Arc<Core>,
     timeline: CoreTimeline,
-    faults: Option<BTreeSet<SweepFault>>,
+    faults: Option<OrderedSet<SweepFault>>,
     lasts: Option<Duration>,
     from: Duration,
     max_runs: usize,
@@ -248,7 +248,7 @@ impl CoreSweep {
             !(is_fail_fast && failed.load(Ordering::Relaxed))
                 && deadline.is_none_or(|end| Instant::now() < end)
         });
-        let missed = Arc::new(Mutex::new(BTreeSet::new()));
+        let missed = Arc::new(Mutex::new(OrderedSet::new()));
         let run_one = runner(self.simulation.clone(), strikes.clone(), missed.clone());
         let summary = campaign::run_confirmed(run_one, queue, &self.settings, |_, summary| {
             on_run(SweepProgress { runs: summary.runs, planned: planned as u64, failed: summary.failed() });
@@ -266,7 +266,7 @@ impl CoreSweep {
 fn runner(
     simulation: Arc<Core>,
     strikes: Arc<Strikes>,
-    missed: Arc<Mutex<BTreeSet<u64>>>,
+    missed: Arc<Mutex<OrderedSet<u64>>>,
 ) -> impl Fn(u64, &RunContext) -> RunReport + Send + Sync + 'static {
     move |index, context| {
         let strike = strikes.order[index as usize];

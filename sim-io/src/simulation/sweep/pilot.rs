@@ -3,9 +3,9 @@
 //! Invariant: the pilot run has the digest of the timeline's ordinary run.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use sim_ordered::{CompactSort, OrderedMap};
 use sim_runner::isolation::isolated;
 use sim_runtime::export::interned;
 use sim_runtime::verdict::RunReport;
@@ -58,7 +58,7 @@ impl Pilot {
             );
             let Recorder { moments, classes, .. } = recorder.take();
             let mut classes: Vec<_> = classes.into_iter().collect();
-            classes.sort_by_key(|(_, index)| *index);
+            classes.compact_sort_by_key(|(_, index)| *index);
             Self {
                 report: played.report,
                 moments,
@@ -73,9 +73,9 @@ struct Recorder {
     nodes: Classifier,
     from_ns: u64,
     moments: Vec<PilotMoment>,
-    classes: BTreeMap<MomentClass, usize>,
+    classes: OrderedMap<MomentClass, usize>,
     /// The calls at the instant of the latest moment.
-    at_instant: BTreeMap<(NodeId, MomentKind, &'static str), u32>,
+    at_instant: OrderedMap<(NodeId, MomentKind, &'static str), u32>,
 }
 
 impl Recorder {

@@ -2,7 +2,7 @@
 //!
 //! Not here: its words (`text.rs`, `page.rs`).
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::marker::PhantomData;
 use std::ops::AddAssign;
@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use sim_ordered::{CompactSort, OrderedSet};
 use sim_runner::campaign::FailedRun;
 use sim_runner::isolation::as_repeat;
 use sim_runner::scenario::Scenario;
@@ -129,7 +130,7 @@ pub(super) struct Runs<'a> {
     pub own: &'a [u64],
     /// How many of them, from the first, were run.
     pub made: usize,
-    pub missed: &'a BTreeSet<u64>,
+    pub missed: &'a OrderedSet<u64>,
     /// Sorted.
     pub not_passed: &'a [FailedRun],
     pub is_interrupted: bool,
@@ -176,8 +177,8 @@ impl SweepReport<AnyParameters> {
             report.total += counts;
             *report.classes[strikes.moment(strike).class].faults.entry(strike.fault).or_default() += counts;
         }
-        report.classes.sort_by_key(|row| row.moments);
-        report.findings.sort_by_key(|finding| finding.failure.category.rank());
+        report.classes.compact_sort_by_key(|row| row.moments);
+        report.findings.compact_sort_by_key(|finding| finding.failure.category.rank());
         report
     }
 

@@ -3,9 +3,9 @@
 //! The order has rounds. Each round has one more strike of each class with each fault, the rarest class first. So a small
 //! budget reaches every class, and a frequent class takes its moments from the whole run.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
+use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::rng::mix;
 
 use super::fault::{Choice, SweepFault};
@@ -54,9 +54,9 @@ impl Strikes {
         let mut sizes = vec![0; pilot.classes.len()];
         pilot.moments.iter().for_each(|moment| sizes[moment.class] += 1);
         let mut shuffled: Vec<_> = pilot.moments.iter().enumerate().collect();
-        shuffled.sort_by_key(|(_, moment)| mix(base.seed, moment.ordinal));
+        shuffled.compact_sort_by_key(|(_, moment)| mix(base.seed, moment.ordinal));
 
-        let mut rounds = BTreeMap::new();
+        let mut rounds = OrderedMap::new();
         let mut ranked = Vec::new();
         for (index, moment) in shuffled {
             for &fault in &choice.faults {
@@ -70,7 +70,7 @@ impl Strikes {
                 }
             }
         }
-        ranked.sort_unstable_by_key(|(rank, _)| *rank);
+        ranked.compact_sort_by_key(|(rank, _)| *rank);
         let plan = FullPlan::of(&base);
         Self {
             adds_probes: has_probes && !plan.is_probed(),

@@ -4,6 +4,7 @@
 
 use std::fmt;
 
+use sim_ordered::CompactSort;
 use sim_runtime::words::counted;
 
 use super::fault::SweepFault;
@@ -87,7 +88,7 @@ impl<P: Parameters> SweepReport<P> {
     /// The classes in the order of the table.
     pub(super) fn rows(&self) -> Vec<&ClassRow> {
         let mut rows: Vec<_> = self.classes.iter().collect();
-        rows.sort_by_key(|row| {
+        rows.compact_sort_by_key(|row| {
             let all = |holds: fn(&StrikeCounts) -> bool| row.faults.values().all(holds);
             (all(|counts| counts.failed == 0), all(|counts| counts.tried > 0))
         });

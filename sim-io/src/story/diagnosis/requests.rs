@@ -176,7 +176,7 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
     const JUST_AFTER_NS: u64 = 100_000_000;
     let mut faults = spans(case.entries);
     faults.retain(|span| Track::Fault.has(&span.track) && case.has_few_faults());
-    faults.retain(|span| span.name != crate::simulation::PROBING.as_str());
+    faults.retain(|span| span.name != crate::plan::PROBING.as_str());
     let observation = case.requests.iter().filter(|_| case.is_violation()).find_map(|request| {
         let Answer { server, asked, sent } = request.acknowledgement()?;
         let of_server = |at: &u64| case.entries[*at].node == server;

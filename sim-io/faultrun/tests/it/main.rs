@@ -5,5 +5,6 @@ mod project;
 
 mod commands;
 mod manual;
+mod help;
 mod services;
 mod workloads;

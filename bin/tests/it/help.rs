@@ -1,0 +1,89 @@
+//! The help, its examples, and the page of the manual that is generated from them.
+
+#![cfg(all(feature = "mutants", feature = "guard"))]
+
+use std::ffi::OsString;
+use std::{env, fs};
+
+use raft_sim::cli::app;
+use raft_sim::raft::mutant_names;
+
+use crate::common::{bin, stderr, stdout};
+
+const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../sim-io/docs/reference/raft-sim.md");
+
+fn output(line: &str) -> String {
+    let output = bin(&line.split(' ').collect::<Vec<_>>());
+    assert!(output.status.success(), "{line}: {}", stderr(&output));
+    stdout(&output)
+}
+
+#[test]
+fn the_help_says_what_raft_sim_is() {
+    let help = output("help");
+    assert_eq!(help, output("--help"));
+    assert!(help.starts_with("Tests Raft, Paxos and HotStuff"), "{help}");
+    for part in ["Examples:\n", "\n  raft-sim campaign ", "Exit status:\n", "sim-io/docs"] {
+        assert!(help.contains(part), "no `{part}` in:\n{help}");
+    }
+}
+
+#[test]
+fn deprecated_commands_have_a_help_but_are_not_listed() {
+    for command in ["shrink-report", "stability", "explore-report"] {
+        assert!(!output("--help").contains(command), "{command}");
+        assert!(output(&format!("{command} --help")).starts_with("Deprecated: "), "{command}");
+    }
+}
+
+#[test]
+fn the_options_of_a_campaign_have_headings_and_name_the_defects() {
+    let raft = output("campaign --help");
+    for heading in ["Search", "Failures", "Output", "Several machines", "Raft"] {
+        assert!(raft.contains(&format!("\n{heading}:\n")), "no `{heading}` in:\n{raft}");
+    }
+    assert_eq!(mutant_names().find(|name| !raft.contains(name)), None);
+    let paxos = output("campaign --help --protocol paxos");
+    assert!(paxos.contains("\nPaxos:\n") && !paxos.contains("double_vote"), "{paxos}");
+}
+
+#[test]
+fn the_help_of_each_command_has_an_example_and_names_the_manual() {
+    for command in app().definition().get_subcommands().filter(|command| !command.is_hide_set()) {
+        let name = command.get_name();
+        let help = output(&format!("help {name}"));
+        assert_eq!(help, output(&format!("{name} --help")));
+        let (_, examples) = help.split_once("\nExamples:\n").expect(&help);
+        assert!(
+            examples.contains(&format!("\n  raft-sim {name}")) && examples.contains("sim-io/docs"),
+            "{help}"
+        );
+    }
+}
+
+#[test]
+fn the_examples_are_valid_command_lines_that_fit_a_terminal() {
+    let app = app();
+    app.definition().debug_assert();
+    for line in app.examples().iter().flat_map(|(_, lines)| lines.lines()) {
+        assert!(line.len() <= 78, "{line}");
+        // A known engine would be compiled.
+        let line = line.replace("--driver sqlite", "--driver /bin/false");
+        if !line.starts_with("# ") {
+            app.check(&line.split(' ').map(OsString::from).collect::<Vec<_>>()).expect(&line);
+        }
+    }
+}
+
+#[test]
+#[allow(clippy::disallowed_methods, reason = "the page is a real file")]
+fn the_manual_lists_the_commands() {
+    let current = app().manual_page();
+    if env::var_os("UPDATE_MANUAL").is_some() {
+        fs::write(PAGE, &current).unwrap();
+    }
+    assert!(
+        fs::read_to_string(PAGE).unwrap() == current,
+        "{PAGE} is outdated: run this test with UPDATE_MANUAL=1"
+    );
+}

@@ -33,8 +33,8 @@ const EXAMPLES: Examples = &[
         "# Write a small cluster with a bug, and find the bug\n\
          faultrun init\n\
          faultrun campaign\n\
-         # Explain the failure of seed 4\n\
-         faultrun replay 4 --trace",
+         # Explain the failure of seed 6\n\
+         faultrun replay 6 --trace",
     ),
     ("init", "# Write a cluster of etcd servers to a new folder\nfaultrun init etcd-test --example etcd"),
     (
@@ -46,14 +46,14 @@ const EXAMPLES: Examples = &[
     ),
     (
         "replay",
-        "# Explain the failure of seed 4\n\
-         faultrun replay 4 --trace\n\
+        "# Explain the failure of seed 6\n\
+         faultrun replay 6 --trace\n\
          # Write the logs and disks of all servers to a folder\n\
-         faultrun replay 4 --export logs\n\
+         faultrun replay 6 --export logs\n\
          # After a fix: run a saved failure and 200 similar timelines\n\
-         faultrun replay shrunk-4.json --nearby 200",
+         faultrun replay shrunk-6.json --nearby 200",
     ),
-    ("shrink", "# Save the smallest run with the failure of seed 4 as shrunk-4.json\nfaultrun shrink 4"),
+    ("shrink", "# Save the smallest run with the failure of seed 6 as shrunk-6.json\nfaultrun shrink 6"),
     (
         "sweep",
         "# Try one fault in each run, at 500 moments of seed 1\n\

@@ -3,6 +3,8 @@
 //! A test that passes has exercised something, or nothing: this says which. Tests print it when `SIM_REPORT` is set.
 //! Not here: what was found (`campaign.rs`).
 
+use std::collections::BTreeMap;
+
 use sim_ordered::OrderedMap;
 use sim_runtime::counter::{Counter, Section};
 use sim_runtime::device::Coverage;
@@ -46,8 +48,8 @@ pub fn exercised(scenario: &impl Scenario, summary: &Summary) -> Vec<String> {
 pub fn by_section<'a>(
     scenario: &impl Scenario,
     counters: impl Iterator<Item = (&'a str, u64)>,
-) -> OrderedMap<&'static str, Vec<(&'a str, u64)>> {
-    let mut sections: OrderedMap<_, Vec<_>> = OrderedMap::new();
+) -> BTreeMap<&'static str, Vec<(&'a str, u64)>> {
+    let mut sections: BTreeMap<_, Vec<_>> = OrderedMap::new();
     for (name, count) in counters {
         sections.entry(scenario.section(name)).or_default().push((name, count));
     }

@@ -7,56 +7,51 @@ use sim_runtime::device::Coverage;
 
 use crate::net::network_state::NetworkState;
 
-/// Declares the counters by section, with their stored names, and after `=>` those in tables.
+/// Declares the counters with their stored names, and after `=>` those in tables.
 macro_rules! counters {
-    ($($section:ident { $($(#[$doc:meta])* $field:ident = $name:literal $(=> $shown:literal)? $(if $is_on:expr)?),* $(,)? })*) => {
-        $(sim_runtime::declare_counters!($section: $($name $(=> $shown)?),*);)*
+    ($($(#[$doc:meta])* $field:ident = $name:literal $(=> $shown:literal)? $(if $is_on:expr)?),* $(,)?) => {
+        sim_runtime::declare_counters!(Streams: $($name $(=> $shown)?),*);
 
         /// Counters of one run.
         #[derive(Debug, Default)]
-        pub(super) struct Counters { $($($(#[$doc])* pub(super) $field: u64,)*)* }
+        pub(super) struct Counters { $($(#[$doc])* pub(super) $field: u64,)* }
 
         impl Counters {
             /// Reports what is on, and whatever else has happened.
             pub(super) fn report(&self, net: &NetworkState, into: &mut Coverage) {
-                $($(
+                $(
                     let is_on = true $(&& ($is_on)(net))?;
                     if is_on || self.$field > 0 {
                         into.add($name, self.$field);
                     }
-                )*)*
+                )*
             }
         }
     };
 }
 
 counters! {
-    Streams {
-        started = "connections begun",
-        opened = "connections opened",
-        refused = "connections refused",
-        timed_out = "connections timed out",
-        /// Of a side that was told by the other.
-        reset = "connections reset",
-        aborted = "connections aborted",
-        closed = "connections closed",
-        power_lost = "connections left half-open",
-        half_open_found = "half-open connections found out",
-        backlog_full = "connections dropped by a full backlog",
-        syns_again = "connection requests sent again",
-        flights = "flights sent" => "segments sent",
-        delivered = "flights delivered" => "segments delivered",
-        bytes_delivered = "bytes delivered",
-        lost = "flights lost" => "segments lost" if |w: &NetworkState| w.config.loss_per_million > 0,
-        sent_again = "flights sent again" => "segments sent again",
-        stalled = "streams stalled by a cut" if |w: &NetworkState| w.cuts_made > 0,
-        windows_filled = "receive windows filled",
-        writers_stalled = "writers stalled",
-        destroyed = "unread bytes destroyed by a reset" if |w: &NetworkState| w.config.tcp.reset_destroys_unread_per_million > 0,
-    }
-    // Reports list these beside the partial flushes of disks.
-    Disks {
-        partial_reads = "partial reads" if |w: &NetworkState| w.config.tcp.partial_read_per_million > 0,
-        partial_writes = "partial writes" if |w: &NetworkState| w.config.tcp.partial_write_per_million > 0,
-    }
+    started = "connections begun",
+    opened = "connections opened",
+    refused = "connections refused",
+    timed_out = "connections timed out",
+    /// Of a side that was told by the other.
+    reset = "connections reset",
+    aborted = "connections aborted",
+    closed = "connections closed",
+    power_lost = "connections left half-open",
+    half_open_found = "half-open connections found out",
+    backlog_full = "connections dropped by a full backlog",
+    syns_again = "connection requests sent again",
+    flights = "flights sent" => "segments sent",
+    delivered = "flights delivered" => "segments delivered",
+    bytes_delivered = "bytes delivered",
+    lost = "flights lost" => "segments lost" if |w: &NetworkState| w.config.loss_per_million > 0,
+    sent_again = "flights sent again" => "segments sent again",
+    stalled = "streams stalled by a cut" if |w: &NetworkState| w.cuts_made > 0,
+    windows_filled = "receive windows filled",
+    writers_stalled = "writers stalled",
+    destroyed = "unread bytes destroyed by a reset" if |w: &NetworkState| w.config.tcp.reset_destroys_unread_per_million > 0,
+    partial_reads = "partial reads" if |w: &NetworkState| w.config.tcp.partial_read_per_million > 0,
+    partial_writes = "partial writes" if |w: &NetworkState| w.config.tcp.partial_write_per_million > 0,
 }

@@ -11,6 +11,7 @@ jobs:
           - .ci/long packaged instructions
           - .ci/long tokio peers schedulers
           - .ci/long engines services
+          - .ci/long full
           - .ci/long models
           - .ci/long cpython differential unprivileged
           - .ci/long servers

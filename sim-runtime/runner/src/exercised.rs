@@ -5,7 +5,6 @@
 
 use std::collections::BTreeMap;
 
-use sim_ordered::OrderedMap;
 use sim_runtime::counter::{Counter, Section};
 use sim_runtime::device::Coverage;
 use sim_runtime::verdict::Category;
@@ -49,7 +48,7 @@ pub fn by_section<'a>(
     scenario: &impl Scenario,
     counters: impl Iterator<Item = (&'a str, u64)>,
 ) -> BTreeMap<&'static str, Vec<(&'a str, u64)>> {
-    let mut sections: BTreeMap<_, Vec<_>> = OrderedMap::new();
+    let mut sections: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (name, count) in counters {
         sections.entry(scenario.section(name)).or_default().push((name, count));
     }

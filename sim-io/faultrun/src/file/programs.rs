@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::env::split_paths;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use super::Environment;
 use crate::cluster::{CLUSTER_FOLDER, Volume, Words};
@@ -13,6 +14,9 @@ const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
 /// The parts of an installation, such as a virtual environment, beside its `bin`.
 const INSTALLATION: [&str; 7] = ["bin", "sbin", "lib", "lib64", "libexec", "share", "pyvenv.cfg"];
+
+/// Each keeps its shims in `NAME/shims` or `.NAME/shims`, and has the command `which`.
+const VERSION_MANAGERS: [&str; 6] = ["asdf", "goenv", "mise", "nodenv", "pyenv", "rbenv"];
 
 /// Where a command runs.
 pub(crate) struct Place<'a> {
@@ -90,8 +94,8 @@ impl Programs {
         } else if path.iter().any(|folder| is_in_volume(&folder.join(name))) {
             return true;
         } else {
-            let mut elsewhere = self.user_path.iter().map(|folder| folder.join(name));
-            elsewhere.find(|file| is_program(file)).unwrap_or_default()
+            let found = self.on_user_path(name).unwrap_or_default();
+            self.behind_shim(&found).unwrap_or(found)
         };
         let parent = real.parent().and_then(|folder| folder.canonicalize().ok());
         let Some((parent, file)) = parent.zip(real.file_name()).filter(|_| is_program(&real)) else {
@@ -105,6 +109,22 @@ impl Programs {
         true
     }
 
+    fn on_user_path(&self, name: &str) -> Option<PathBuf> {
+        self.user_path.iter().map(|folder| folder.join(name)).find(|file| is_program(file))
+    }
+
+    /// The program that the shim of a version manager would start in the folder of the cluster file. The shim itself does not
+    /// work in a node, which sees neither the manager nor its settings.
+    fn behind_shim(&self, shim: &Path) -> Option<PathBuf> {
+        let root = shim.parent().filter(|folder| folder.ends_with("shims"))?.parent()?;
+        let name = root.file_name()?.to_str()?.trim_start_matches('.');
+        let name = VERSION_MANAGERS.into_iter().find(|manager| *manager == name)?;
+        let own = Some(root.join("bin").join(name)).filter(|manager| is_program(manager));
+        let mut which = Command::new(own.or_else(|| self.on_user_path(name))?);
+        let output = which.arg("which").arg(shim.file_name()?).current_dir(&self.folder).output().ok()?;
+        Some(PathBuf::from(str::from_utf8(&output.stdout).ok()?.trim_end())).filter(|real| is_program(real))
+    }
+
     fn read_program(&mut self, program: &Path) {
         self.inputs.insert(program.to_owned());
         for file in [Some(program.to_owned()), program.canonicalize().ok()].into_iter().flatten() {
@@ -113,6 +133,15 @@ impl Programs {
     }
 
     fn read_installation(&mut self, programs: &Path) {
+        self.read_prefix(programs);
+        // A virtual environment whose Python is a copy has no link to the installation with the standard library.
+        let settings = std::fs::read_to_string(programs.with_file_name("pyvenv.cfg")).unwrap_or_default();
+        if let Some(home) = settings.lines().find_map(|line| line.strip_prefix("home = ")) {
+            self.read_prefix(Path::new(home));
+        }
+    }
+
+    fn read_prefix(&mut self, programs: &Path) {
         let prefix = programs.parent().filter(|_| programs.ends_with("bin") || programs.ends_with("sbin"));
         if let Some(prefix) = prefix.filter(|prefix| prefix.parent().is_some() && !prefix.starts_with("/usr"))
         {

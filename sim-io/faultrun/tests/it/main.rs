@@ -6,5 +6,6 @@ mod project;
 mod commands;
 mod manual;
 mod help;
+mod programs;
 mod services;
 mod workloads;

@@ -1,0 +1,28 @@
+# Builds the wheel and the archive of faultrun, and keeps them as artifacts of the run. It publishes nothing.
+name: release
+on:
+  push:
+    tags: ["v*"]
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  build:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    container:
+      # An executable from this image needs glibc 2.34. Distributions that come with Linux 5.19 or later have that, and no test
+      # runs on an older one.
+      image: rust:1.95.0-bookworm
+      options: --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: apt-get update --quiet=2 && apt-get install --quiet=2 --yes --no-install-recommends python3-venv
+      - run: .ci/release target/dist
+      - uses: actions/upload-artifact@v4
+        with:
+          name: faultrun-x86_64-linux
+          path: target/dist
+          if-no-files-found: error

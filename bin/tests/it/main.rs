@@ -12,6 +12,7 @@ mod help;
 mod output;
 mod protocols;
 mod released_commands;
+mod released_digests;
 mod released_files;
 mod shrinking;
 mod signals;

@@ -2,86 +2,30 @@
 
 #![cfg(all(feature = "mutants", feature = "guard"))]
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
 use raft_sim::raft::features::Feature;
 use raft_sim::raft::{Config, Raft};
-use serde_json::Value;
 use sim_io::{FaultKind, Scenario};
 use sim_runtime::schedule::Schedule;
 
-use crate::common::{bin, command, folder, stderr, stdout};
-use crate::released_files::{released, releases};
+use crate::common::{bin, folder, stderr, stdout};
+use crate::released_files::{RAFT_SIM, released};
 
 fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()
 }
 
 #[test]
-fn all_flags_exist() {
-    for release in releases() {
-        let flags = fs::read_to_string(release.join("flags.txt")).expect("recorded");
-        assert!(flags.lines().count() >= 12);
-        for (command, flags) in flags.lines().map(|line| line.split_once(": ").expect("a command and flags"))
-        {
-            let help = stdout(&bin(&words(&format!("{command} --help"))));
-            // A flag that only a description mentions does not count.
-            let declarations =
-                help.lines().filter_map(|line| line.get(6..).filter(|rest| rest.starts_with("--")));
-            let aliases = help.split("[alias").skip(1).filter_map(|rest| rest.split_whitespace().nth(1));
-            let known: Vec<_> =
-                declarations.chain(aliases).filter_map(|text| text.split([' ', ']']).next()).collect();
-            for flag in words(flags) {
-                assert!(known.contains(&flag), "{release:?}: `{command} {flag}` is gone");
-            }
-        }
-    }
-}
-
-/// Adds the paths in `value` with their types, in the notation of `keys.txt`.
-fn add_keys(value: &Value, path: &str, keys: &mut BTreeSet<String>) {
-    let kind = match value {
-        Value::Null => "any",
-        Value::Bool(_) => "boolean",
-        Value::Number(_) => "number",
-        Value::String(_) => "string",
-        Value::Array(items) => {
-            items.iter().for_each(|item| add_keys(item, &format!("{path}[]"), keys));
-            "array"
-        }
-        Value::Object(fields) => {
-            fields.iter().for_each(|(key, item)| add_keys(item, &format!("{path}.{key}"), keys));
-            "object"
-        }
-    };
-    keys.extend([format!("{path}: {kind}"), format!("{path}: any")]);
+fn all_flags_are_accepted_with_their_defaults() {
+    RAFT_SIM.assert_flags();
 }
 
 #[test]
 fn all_json_keys_exist_with_their_types() {
     let folder = folder("released keys");
     fs::copy(released("history.edn"), folder.join("history.edn")).expect("copied");
-    let mut outputs = BTreeMap::new();
-    for release in releases() {
-        let recorded = fs::read_to_string(release.join("keys.txt")).expect("recorded");
-        for (line, expected) in recorded.split("$ ").filter_map(|section| section.split_once('\n')) {
-            let keys = outputs.entry(line.to_owned()).or_insert_with(|| {
-                let output = command(&words(line)).current_dir(&folder).output().expect("it starts");
-                assert!(matches!(output.status.code(), Some(0 | 1)), "{line}: {}", stderr(&output));
-                let mut keys = BTreeSet::new();
-                if !expected.is_empty() {
-                    for value in serde_json::Deserializer::from_slice(&output.stdout).into_iter() {
-                        add_keys(&value.expect(line), "", &mut keys);
-                    }
-                }
-                keys
-            });
-            let missing: Vec<_> = expected.lines().filter(|key| !keys.contains(*key)).collect();
-            assert!(missing.is_empty(), "{release:?}: `{line}` lacks {missing:?}");
-        }
-    }
-    assert!(outputs.len() >= 17);
+    RAFT_SIM.assert_keys(&folder);
 }
 
 #[test]

@@ -12,20 +12,26 @@ use raft_sim::raft::{Raft, check};
 use serde_json::{Value, json};
 use sim_cli::timeline_file::TimelineFile;
 use sim_runtime::rng::Stream;
+use test_released::Executable;
 
 use crate::common::{bin, command, folder, stderr, stdout, text};
 
 const EVERY_SETTING: &str = "97254d4/raft-every-setting.json";
 const FORMAT_1: [&str; 3] = [EVERY_SETTING, "97254d4/raft-shrunk.json", "97254d4/raft-corpus.json"];
+pub const TIMELINES_OF_48BA09C: [&str; 4] = [
+    "48ba09c/raft-shrunk.json",
+    "48ba09c/raft-plan.json",
+    "48ba09c/raft-swept.json",
+    "48ba09c/hotstuff-corpus.json",
+];
+
+pub const RAFT_SIM: Executable = Executable {
+    path: env!("CARGO_BIN_EXE_raft-sim"),
+    releases: concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released"),
+};
 
 pub fn released(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(name)
-}
-
-pub fn releases() -> Vec<PathBuf> {
-    let releases: Vec<_> = entries(&released("")).filter(|path| path.is_dir()).collect();
-    assert!(releases.len() >= 2);
-    releases
+    Path::new(RAFT_SIM.releases).join(name)
 }
 
 fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
@@ -122,6 +128,14 @@ fn format_2_keeps_every_value() {
     }
 }
 
+/// They have custom faults, rare moments, probes and a strike of a sweep.
+#[test]
+fn timelines_of_48ba09c_keep_their_bytes() {
+    for name in TIMELINES_OF_48BA09C {
+        assert_eq!(RAFT_SIM.stdout(&released(""), &format!("replay {name} --plan")), stored(name), "{name}");
+    }
+}
+
 /// Through the library, because the command would compile the driver.
 #[cfg(feature = "guard")]
 #[test]
@@ -197,7 +211,7 @@ fn new_failures_do_not_replace_old_files_of_the_same_name() {
 
 #[test]
 fn shards_of_each_release_merge() {
-    for release in releases() {
+    for release in RAFT_SIM.releases() {
         let files = ["shard-1.json", "shard-2.json"].map(|name| release.join(name));
         let whole = json_of(&["merge", text(&files[0]), text(&files[1])]);
         let parts = files.map(|file| parse(&fs::read_to_string(file).expect("stored")));
@@ -214,6 +228,22 @@ fn shards_of_each_release_merge() {
     let mixed =
         bin(&["merge", text(&released("97254d4/shard-1.json")), text(&released("0502f30/shard-2.json"))]);
     assert!(stderr(&mixed).contains("different releases"), "{}", stderr(&mixed));
+}
+
+#[test]
+fn shards_of_a_sweep_merge() {
+    let folder = released("48ba09c");
+    let parts = ["48ba09c/sweep-1.json", "48ba09c/sweep-2.json"].map(|name| parse(&stored(name)));
+    let whole = RAFT_SIM.json(&folder, "merge sweep-1.json sweep-2.json");
+    let tried = |result: &Value| result["total"]["tried"].as_u64().expect("a number");
+    assert_eq!(tried(&whole), parts.iter().map(tried).sum::<u64>());
+    assert_eq!(whole["pilot_digest"], parts[0]["pilot_digest"]);
+
+    let failed = parse(&stored("48ba09c/sweep-with-failure.json"));
+    let merged = RAFT_SIM.json(&folder, "merge sweep-with-failure.json");
+    for key in ["classes", "findings", "timelines", "total", "setup"] {
+        assert_eq!(merged[key], failed[key], "{key}");
+    }
 }
 
 #[test]

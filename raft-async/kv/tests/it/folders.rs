@@ -8,13 +8,15 @@ use std::path::Path;
 use crate::commands::{QUICK, ask, outcome, succeeds};
 use crate::servers::Servers;
 
-/// A server 1 with a copy of a folder in `tests/released`. Those folders never change.
-fn with_released(format: &str) -> Servers {
-    let servers = Servers::new(1, QUICK);
-    fs::create_dir(servers.data_dir(1)).expect("created");
-    for (name, bytes) in files_in(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(format))
-    {
-        fs::write(servers.data_dir(1).join(name), bytes).expect("copied");
+/// Servers with copies of these folders in `tests/released`. Those folders never change.
+fn with_released(folders: &[&str]) -> Servers {
+    let servers = Servers::new(folders.len(), QUICK);
+    let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released");
+    for (id, folder) in (1..).zip(folders) {
+        fs::create_dir(servers.data_dir(id)).expect("created");
+        for (name, bytes) in files_in(&released.join(folder)) {
+            fs::write(servers.data_dir(id).join(name), bytes).expect("copied");
+        }
     }
     servers
 }
@@ -36,13 +38,30 @@ fn is_refused(servers: &Servers, arguments: &str, reason: &str) {
 /// server 2.
 #[test]
 fn a_folder_of_format_1_opens_with_all_its_data() {
-    let mut servers = with_released("format-1");
+    let mut servers = with_released(&["format-1"]);
     servers.start(1, "");
     for (key, value) in (3..=10).map(|key| (key, 100 + key)).chain([(1, 7), (u64::MAX, u64::MAX)]) {
         assert_eq!(succeeds(&servers, &format!("get {key}")), format!("{value}\n"));
     }
     assert_eq!(ask(&servers, "get 2").0, 3, "it was deleted");
     assert_eq!(succeeds(&servers, "members").lines().count(), 1);
+    succeeds(&servers, "put 2 1");
+}
+
+/// The cluster changed its voters to 1 and 2 and back, and was killed. Each folder has a snapshot, log files on both sides of
+/// it, and open sessions.
+#[test]
+fn the_folders_of_a_killed_cluster_open_with_all_their_data() {
+    let mut servers = with_released(&["48ba09c/1", "48ba09c/2", "48ba09c/3"]);
+    (1..=3).for_each(|id| servers.start(id, ""));
+    let others = (4..=31).filter(|key| *key != 25).map(|key| (key, 100 * key));
+    for (key, value) in others.chain([(1, 111), (3, 333), (u64::MAX, u64::MAX)]) {
+        assert_eq!(succeeds(&servers, &format!("get {key}")), format!("{value}\n"));
+    }
+    for absent in [2, 25, 32] {
+        assert_eq!(ask(&servers, &format!("get {absent}")).0, 3, "key {absent}");
+    }
+    assert_eq!(succeeds(&servers, "members").lines().count(), 3);
     succeeds(&servers, "put 2 1");
 }
 
@@ -70,7 +89,7 @@ fn a_folder_without_data_needs_permission_and_must_be_empty() {
 
 #[test]
 fn a_folder_of_another_format_server_or_cluster_is_refused() {
-    let servers = with_released("format-1");
+    let servers = with_released(&["format-1"]);
     is_refused(&servers, "--founders 1", "its founders are 1 and 2");
     for (manifest, reason) in [
         (r#"{"format":2,"server":"one"}"#, "it has format 2, and this release reads format 1"),
@@ -85,7 +104,7 @@ fn a_folder_of_another_format_server_or_cluster_is_refused() {
 
 #[test]
 fn a_damaged_snapshot_stops_the_server() {
-    let servers = with_released("format-1");
+    let servers = with_released(&["format-1"]);
     let path = servers.data_dir(1).join("snapshot");
     let mut bytes = fs::read(&path).expect("read");
     *bytes.last_mut().expect("it has data") ^= 1;

@@ -7,5 +7,7 @@ mod commands;
 mod manual;
 mod help;
 mod programs;
+mod released;
+mod released_digests;
 mod services;
 mod workloads;

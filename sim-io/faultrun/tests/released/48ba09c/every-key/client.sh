@@ -1,0 +1,2 @@
+# Acknowledges every request, and stores nothing.
+while read -r _; do echo '{"type":"ok","value":[]}'; done

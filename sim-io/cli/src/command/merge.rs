@@ -4,7 +4,8 @@
 
 use std::path::{Path, PathBuf};
 
-use clap::Args;
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Args, FromArgMatches};
 use serde_json::Value;
 
 use super::options::heading;
@@ -30,6 +31,9 @@ pub struct MergeArgs {
     /// Write the result to this file instead of standard output, and print the failures and the verdict.
     #[arg(long, value_name = "FILE", help_heading = heading::OUTPUT)]
     pub json: Option<PathBuf>,
+    // Before the option, because clap takes each value out of the matches.
+    #[command(flatten)]
+    is_idle_given: IsIdleGiven,
     /// Accepted number of runs per million in which no message reaches a server; with more, the exit status is 3.
     #[arg(long, value_name = "PER_MILLION", default_value_t = IDLE_ALLOWED)]
     pub idle_allowed: u32,
@@ -43,6 +47,31 @@ pub struct MergeArgs {
     /// Accept results of different executables, for example if each machine has compiled the same source.
     #[arg(long)]
     allow_different_builds: bool,
+}
+
+/// Whether `--idle-allowed` is on the command line. Its value does not tell, because a program can change the default.
+#[derive(Copy, Clone, Debug)]
+struct IsIdleGiven(bool);
+
+impl FromArgMatches for IsIdleGiven {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        Ok(Self(matches.value_source("idle_allowed") == Some(ValueSource::CommandLine)))
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        self.0 |= Self::from_arg_matches(matches)?.0;
+        Ok(())
+    }
+}
+
+impl Args for IsIdleGiven {
+    fn augment_args(command: clap::Command) -> clap::Command {
+        command
+    }
+
+    fn augment_args_for_update(command: clap::Command) -> clap::Command {
+        command
+    }
 }
 
 impl MergeArgs {
@@ -83,7 +112,7 @@ impl MergeArgs {
     }
 
     fn merge_sweeps(&self, files: &[&Path], out: &mut Out) -> Result<Status, Error> {
-        if self.corpus.is_some() || self.idle_allowed != IDLE_ALLOWED {
+        if self.corpus.is_some() || (self.is_idle_given.0 && self.idle_allowed != IDLE_ALLOWED) {
             let why = "it is the result of `sweep`, and `--corpus` and `--idle-allowed` are for campaigns";
             return Err(Error::Parts(files[0].to_owned(), why.to_owned()));
         }

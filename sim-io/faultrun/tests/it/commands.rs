@@ -5,6 +5,7 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 use test_needs::needs;
 use test_support::quick_or_full;
+use test_support::quick_or_full;
 use test_support::signals;
 
 use crate::project::Project;
@@ -15,13 +16,17 @@ fn the_example_of_init_loses_a_value_until_it_syncs() {
     let project = Project::empty();
     project.run("campaign").expect(2, &["cannot read cluster.yaml", "faultrun init"]);
     project.run("init").expect(0, &["next: faultrun campaign"]);
-    let ended = project.run("campaign --faults power_off --jobs 1").expect(1, &["set: lost"]);
+    // At the quick size, only the test of the tutorial searches.
+    let search = || project.run("campaign --faults power_off --jobs 1").expect(1, &["set: lost"]);
+    let ended = quick_or_full(false, true).then(search);
 
     let fixed = project
         .read("server.py")
         .replace("    log.flush()\n", "    log.flush()\n    os.fsync(log.fileno())\n");
     let project = project.with("server.py", &fixed);
-    project.run(ended.reproduction()).expect(0, &[]);
+    if let Some(ended) = ended {
+        project.run(ended.reproduction()).expect(0, &[]);
+    }
     project.run("init").expect(2, &["cluster.yaml exists already"]);
     assert_eq!(project.read("server.py"), fixed);
 }

@@ -29,7 +29,7 @@ impl<'a, K, V> Iterator for Iter<'a, K, V> {
         if let ([], [chunk, later @ ..]) = (self.front, self.middle) {
             (self.front, self.middle) = (chunk.as_slice(), later);
         }
-        let part = if let [] = self.front { &mut self.back } else { &mut self.front };
+        let part = if self.front.is_empty() { &mut self.back } else { &mut self.front };
         let [(key, value), rest @ ..] = *part else { return None };
         *part = rest;
         Some((key, value))
@@ -45,7 +45,7 @@ impl<K, V> DoubleEndedIterator for Iter<'_, K, V> {
         if let ([], [earlier @ .., chunk]) = (self.back, self.middle) {
             (self.back, self.middle) = (chunk.as_slice(), earlier);
         }
-        let part = if let [] = self.back { &mut self.front } else { &mut self.back };
+        let part = if self.back.is_empty() { &mut self.front } else { &mut self.back };
         let [rest @ .., (key, value)] = *part else { return None };
         *part = rest;
         Some((key, value))
@@ -63,7 +63,7 @@ impl<'a, K, V> Iterator for IterMut<'a, K, V> {
     type Item = (&'a K, &'a mut V);
 
     fn next(&mut self) -> Option<Self::Item> {
-        if let [] = self.front {
+        if self.front.is_empty() {
             match mem::take(&mut self.middle) {
                 [chunk, later @ ..] => (self.front, self.middle) = (chunk.as_mut_slice(), later),
                 [] => self.front = mem::take(&mut self.back),

@@ -173,6 +173,7 @@ pub struct Outcome {
 
 impl Outcome {
     /// The outcome of the runs in `summary`, which are of a campaign over `seeds` with the program's `flags`.
+    #[expect(clippy::too_many_arguments, reason = "each is a part of the result")]
     pub(crate) fn of(
         seeds: &Seeds,
         shard: Option<Shard>,

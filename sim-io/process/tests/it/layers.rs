@@ -5,8 +5,19 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 /// From the bottom.
-const LAYERS: &[&str] =
-    &["abi", "native", "input", "output", "objects", "machine", "vfs", "syscalls", "run", "program"];
+const LAYERS: &[&str] = &[
+    "abi",
+    "explanation",
+    "native",
+    "input",
+    "output",
+    "objects",
+    "machine",
+    "vfs",
+    "syscalls",
+    "run",
+    "program",
+];
 
 fn files(path: PathBuf) -> Vec<PathBuf> {
     match fs::read_dir(&path) {

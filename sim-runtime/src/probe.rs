@@ -214,11 +214,13 @@ impl Handle {
             let mut windows = self.core.windows.borrow_mut();
             // Of a crowd, those who have stopped waiting are not gone through again.
             let is_crowd = windows.waiters.len() > SWEEP_FROM;
-            let wanted = |waiter: &mut Waiter| {
+            let wanted = |waiter: &Waiter| {
                 waiter.name == name && waiter.node.is_none_or(|node| node == opened.node)
                     || is_crowd && waiter.tell.is_closed()
             };
-            let told = windows.waiters.extract_if(.., wanted).collect();
+            // Usually none is wanted, and a search is cheaper than an extraction.
+            let first = windows.waiters.iter().position(wanted).unwrap_or(windows.waiters.len());
+            let told = windows.waiters.extract_if(first.., |waiter| wanted(waiter)).collect();
             if is_crowd {
                 windows.sweep_at = SWEEP_FROM.max(2 * windows.waiters.len());
             }

@@ -41,6 +41,9 @@ impl Triggers {
     /// Returns the faults whose moment this is.
     pub fn take_due(&mut self, world: &Handle, moment: &Passed<'_>, striker: &dyn Striker) -> Vec<u32> {
         let (call, node, now_ns) = (moment.call, moment.call.owner.node, world.now_ns());
+        if self.waiting.iter().all(|trigger| now_ns < trigger.after_ns) {
+            return Vec::new();
+        }
         let (object, class) = (OnceCell::new(), OnceCell::new());
         let object = || object.get_or_init(call.object).as_str();
         let class =

@@ -203,7 +203,8 @@ impl<K: Ord, V> OrderedMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        self.find(key).1
+        // Runs often ask maps that are empty, and this check is inlined.
+        if self.len == 0 { None } else { self.find(key).1 }
     }
 
     pub(crate) fn get_key<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&K>
@@ -226,7 +227,7 @@ impl<K: Ord, V> OrderedMap<K, V> {
     where
         K: Borrow<Q>,
     {
-        matches!(self.find(key), (_, Some(_)))
+        self.get(key).is_some()
     }
 
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
@@ -243,6 +244,9 @@ impl<K: Ord, V> OrderedMap<K, V> {
     where
         K: Borrow<Q>,
     {
+        if self.len == 0 {
+            return None;
+        }
         let (place, Some(_)) = self.find(key) else { return None };
         Some(self.remove_at(place).1)
     }

@@ -3,8 +3,7 @@
 #[test]
 fn the_code_of_the_documents_is_tested() {
     let tested: Vec<&str> = include_str!("shop.rs").lines().collect();
-    let documents =
-        [include_str!("../../../README.md"), include_str!("../../../sim-io/docs/start/tokio.md")];
+    let documents = [include_str!("../../../README.md"), include_str!("../../../sim-io/docs/start/tokio.md")];
     for document in documents {
         let blocks = document.split("```rust").skip(1).filter_map(|rest| rest.split("```").next());
         let code: Vec<&str> = blocks.flat_map(|block| block.lines().skip(1)).collect();

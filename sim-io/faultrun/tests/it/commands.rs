@@ -5,7 +5,6 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 use test_needs::needs;
 use test_support::quick_or_full;
-use test_support::quick_or_full;
 use test_support::signals;
 
 use crate::project::Project;

@@ -135,7 +135,7 @@ impl<P: Parameters> SimulationConfig<P> {
     }
 }
 
-/// The timeline as [`Core`](super::Core) takes it.
+/// The timeline as [`Core`](crate::simulation::Core) takes it.
 pub fn erase_timeline<P: Parameters>(timeline: &SimulationTimeline<P>) -> CoreTimeline {
     with_config(timeline, timeline.config.erased())
 }

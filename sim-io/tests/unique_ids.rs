@@ -9,7 +9,7 @@ use std::time::Duration;
 /// Answers each connection with a new id. The last id is kept in a file.
 async fn server() -> io::Result<()> {
     let file = fs::File::options().read(true).write(true).create(true).open("last_id").await?;
-    fs::sync_dir("/").await?;
+    fs::sync_dir("/").await?; // Makes the name of the new file durable.
     let mut id = [0];
     file.read_at(&mut id, 0).await?;
     let listener = TcpListener::bind("0.0.0.0:80").await?;

@@ -48,7 +48,8 @@ async fn flap(run: Run<Parameters>) {
         };
         let follower = NodeId(1 + (leader.0 - 1 + sample.range(1, u64::from(servers) - 1) as u16) % servers);
         let links = [(leader, follower), (follower, leader)];
-        tracing::info!(%leader, %follower, "{CUT_EVENT}");
+        // The target is part of the digest, so it is the released path of this module.
+        tracing::info!(target: "raft_sim::raft::flapping", %leader, %follower, "{CUT_EVENT}");
         world.count("links cut while the cluster is idle", 1);
         links.into_iter().for_each(|(from, to)| net.cut(from, to));
         sleep(half).await;

@@ -65,12 +65,13 @@ fn timelines_of_raft() {
     assert_digests("raft timelines", &cases.map(|(case, digest)| (case.to_owned(), digest)));
 }
 
-/// Seeds 1 and 6 have probes, and seeds 4 and 8 rare moments.
+/// Seeds 1 and 6 have probes, seeds 4 and 8 rare moments, and seed 12 links that fail while the cluster is idle.
 #[test]
 fn runs_of_raft() {
     assert_results(
         "raft",
         &[
+            "campaign --seeds 12..12",
             "campaign --seeds 8 --duration-ms 800",
             "sweep 2 --profile reference --nodes 3 --clients 1 --duration-ms 450 --mutant ack_before_fsync --strike power_off_all --runs 30 --out saved",
         ],

@@ -71,7 +71,7 @@ fn runs_of_raft() {
     assert_results(
         "raft",
         &[
-            "campaign --seeds 12..12",
+            "campaign --seeds 12..13",
             "campaign --seeds 8 --duration-ms 800",
             "sweep 2 --profile reference --nodes 3 --clients 1 --duration-ms 450 --mutant ack_before_fsync --strike power_off_all --runs 30 --out saved",
         ],

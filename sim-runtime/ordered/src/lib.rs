@@ -6,7 +6,7 @@
 //!
 //! | instead of | use | cost at run time |
 //! |---|---|---|
-//! | `BTreeMap`, `BTreeSet` | [`OrderedMap`], [`OrderedSet`] | none for small maps; up to twice the time for random changes to a million entries |
+//! | `BTreeMap`, `BTreeSet` | [`OrderedMap`], [`OrderedSet`] | within a fifth, for random changes to a thousand or a million integers |
 //! | `sort`, `sort_by`, `sort_by_key` | [`CompactSort`] | an indirect call for each comparison, so hot loops keep the sort of `std` |
 //!
 //! Public signatures keep the types of `std`.

@@ -41,8 +41,9 @@ fn with_cargo(executable: &Path) -> Option<String> {
     let folder = executable.parent()?;
     let is_example = folder.ends_with("examples");
     let build = if is_example { folder.parent()? } else { folder };
-    // Cargo marks its folder, and keeps tests in `deps`.
-    if !build.parent()?.join("CACHEDIR.TAG").exists() || !is_of_cargo(executable) {
+    // Cargo locks the folder of each profile, and keeps tests in `deps`. `CACHEDIR.TAG` is no sign: a target folder lacks it if
+    // something else has created it, such as a mounted volume.
+    if !build.join(".cargo-lock").exists() || !is_of_cargo(executable) {
         return None;
     }
     let profile = match build.file_name()?.to_str()? {
@@ -82,10 +83,11 @@ mod tests {
     #[test]
     fn executables_of_cargo_are_run_with_cargo() {
         let target = std::env::temp_dir().join(format!("target-{}", std::process::id()));
-        for folder in ["release", "debug/examples", "campaign"] {
-            std::fs::create_dir_all(target.join(folder)).expect("a folder");
+        for profile in ["release", "debug", "campaign"] {
+            std::fs::create_dir_all(target.join(profile).join("examples")).expect("a folder");
+            std::fs::write(target.join(profile).join(".cargo-lock"), "").expect("written");
         }
-        for file in ["CACHEDIR.TAG", "release/service.d", "debug/examples/lock.d", "campaign/service.d"] {
+        for file in ["release/service.d", "debug/examples/lock.d", "campaign/service.d"] {
             std::fs::write(target.join(file), "").expect("written");
         }
         let started = |path: &str| with_cargo(&target.join(path));

@@ -30,7 +30,7 @@ use super::milestones::{Milestones, survey};
 use crate::status::{TIMELINE_FORMAT, Unreadable};
 
 /// The version of the simulator. Increase the last number with every change that makes a stored timeline run differently.
-const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+5");
+const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+6");
 
 /// The version of this program, a checksum of its executable: two processes that have it run every timeline alike.
 #[expect(clippy::disallowed_methods, reason = "the executable is a real file")]

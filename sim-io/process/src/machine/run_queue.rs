@@ -1,18 +1,24 @@
 //! The threads of a program that can go on, and the choice among them.
 //!
-//! Invariants: the choice depends on the seed alone. Its cost does not depend on the number of threads.
+//! Invariants: the choice is a condition, so a further call changes no choice of another node or of a later time bucket. Its cost does
+//! not depend on the number of threads.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::{Wake, Waker};
 
-use sim_runtime::rng;
+use sim_runtime::Handle;
+use sim_runtime::condition::Condition;
+use sim_runtime::device::DeviceApi;
 
 use super::{Process, Thread};
 use crate::abi::Tid;
+
+/// Which of several threads runs next, by node. Where it is disabled, they run in the order in which they were woken.
+const THREAD_ORDER: Condition = Condition::new("thread order");
 
 /// Names a thread for the scheduler: the id that it was born with, which `execve` does not change.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -30,7 +36,7 @@ pub(crate) enum Work {
 
 #[derive(Default)]
 struct Woken {
-    threads: Vec<Arc<ThreadWaker>>,
+    threads: VecDeque<Arc<ThreadWaker>>,
     /// Set while the scheduler has nothing to do.
     scheduler: Option<Waker>,
 }
@@ -57,7 +63,7 @@ impl Wake for ThreadWaker {
             && let Some(woken) = self.woken.upgrade()
         {
             let mut woken = lock(&woken);
-            woken.threads.push(self);
+            woken.threads.push_back(self);
             wake_scheduler(woken);
         }
     }
@@ -68,6 +74,8 @@ pub(crate) struct RunQueue {
     /// Done in order, before any thread runs.
     urgent: RefCell<VecDeque<Work>>,
     woken: Arc<Mutex<Woken>>,
+    /// The time bucket of the last choice, and the number of that choice within it.
+    last_choice: Cell<(u64, u64)>,
 }
 
 impl RunQueue {
@@ -98,11 +106,21 @@ impl RunQueue {
             let index = match woken.threads.len() {
                 0 => return None,
                 1 => 0,
-                count => rand_core::Rng::next_u32(&mut rng()) as usize % count,
+                count => self.choose(count),
             };
-            let thread = woken.threads.swap_remove(index);
+            let thread = woken.threads.swap_remove_front(index)?;
             thread.is_queued.store(false, Ordering::Relaxed);
             Some(Work::Poll(thread.task))
         })
+    }
+
+    /// An index below `count`.
+    fn choose(&self, count: usize) -> usize {
+        let world = Handle::current();
+        let (bucket, (last_bucket, last)) = (THREAD_ORDER.bucket(world.now_ns()), self.last_choice.get());
+        let number = if bucket == last_bucket { last + 1 } else { 0 };
+        self.last_choice.set((bucket, number));
+        let sample = world.sample(THREAD_ORDER, world.owner().node.0.into());
+        sample.split(number).range(0, count as u64 - 1) as usize
     }
 }

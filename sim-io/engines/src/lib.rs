@@ -120,6 +120,7 @@ where
             let driver = driver.clone();
             node::run(me, move |lines| driver(lines), options.creation)
         })
+        .without_premises()
         .swarm(&[1])
         .draw(move |draws, config| {
             config.parameters = Workload::draw(draws);

@@ -42,6 +42,7 @@ impl Subject {
             .faults_after(move |run| deadlines::before_faults(at_start(&run)))
             .at_phase(move |run, phase| deadlines::at_phase(at_phase(run), phase))
             .asserting_in(antithesis::ORIGIN)
+            .without_premises()
             .swarm(&[cluster.hosts.len() as u16])
             .draw(move |draws, config| {
                 let test = &subject.cluster.test;

@@ -12,7 +12,7 @@
 //! | plan: each other kind | all | times; one fault at each | the kind's name; the same with the fault's id | `sequences` |
 //! | incidents | all | the faults of each | `incident: VARIANT` | `incidents` |
 //! | rare moments | every fourth by default | 8 strikes that wait for a class of calls | `faults at a rare moment` with an id | `rare_moments` |
-//! | premises | the same | 24 faults that wait for a broken premise | the same | `rare_moments` |
+//! | premises | the same, unless the simulation has none | 24 faults that wait for a broken premise | the same | `rare_moments` |
 //! | probes | the same, or the program's choice | nothing: one entry lasts throughout | | `probing` |
 //! | the program's `draw_faults` | those with built-in kinds | any change of the faults | `swarm: NAME` | |
 //!
@@ -101,6 +101,8 @@ impl Choices {
         let has_rare_moments = rare_moments::is_in_share(seed, self.rare_moments_percent);
         if has_rare_moments {
             rare_moments::aim_at_classes(&mut plan, seed, &config.faults);
+        }
+        if has_rare_moments && self.has_premises {
             rare_moments::aim_at_premises(&mut plan, seed, &config.faults);
         }
         if self.probing.as_ref().is_some_and(|probing| probing.is_wanted(&config, &plan, has_rare_moments)) {

@@ -103,6 +103,15 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
+    /// Declares that no invariant reports a broken premise, so that no fault waits for one. Released programs report premises
+    /// without a declaration, so this cannot be the default.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_premises(mut self) -> Self {
+        self.core.choices.has_premises = false;
+        self
+    }
+
     /// In so many percent of the seeds, disks of a minority of the processes fail, fill up or rot. They are repaired when the
     /// faults are over, and processes that they have stopped are started again.
     #[must_use]

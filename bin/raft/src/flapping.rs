@@ -3,6 +3,9 @@
 //! With PreVote, the leader must stay, because a majority still hears it (thesis, §9.6). Under load that proves little: a follower
 //! that is cut off lacks the latest entries, and gets no votes anyway.
 //!
+//! The cuts are no custom fault. They come after the recovery, when every fault of the plan has ended, and stored timelines have no
+//! entries for them. Shrinking removes them by disabling [`CUT`].
+//!
 //! Not here: the verdict (`oracles::liveness`).
 
 use std::time::Duration;

@@ -76,7 +76,7 @@ pub use other_systems::*;
 /// # use sim_io::nemesis::{Aim, PlanConfig};
 /// let faults = PlanConfig { aims: vec![Aim::Point(sim_process::METADATA_CHANGED)], ..PlanConfig::all() };
 /// ```
-pub const METADATA_CHANGED: Moment = Moment::new("length or name of a file changed");
+pub const METADATA_CHANGED: Moment = sim_io::nemesis::METADATA_CHANGED;
 
 /// The working folder of a process, on the disk of its node.
 pub const HOME: &str = "/home/user";

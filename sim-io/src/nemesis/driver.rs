@@ -26,7 +26,7 @@ use super::cluster::{Cluster, Effect, End};
 use super::deploy::Deploy;
 use super::{built_in, custom};
 use crate::frozen::Plan;
-use crate::fs::Disks;
+use crate::fs::{Disks, FSYNC_IN_FLIGHT};
 use crate::moments::{Classifier, Fate, MomentAim, Moments, Passed, Striker, Timing};
 use crate::net::Net;
 use crate::plan::{
@@ -43,6 +43,12 @@ const IDLE: &str = "faults that found nothing to do";
 sim_runtime::declare_counters!(FaultPlan: FIRED, NEVER_FIRED, IDLE);
 const CLIENTS: &str = "clients killed or paused";
 
+/// See `sim_process::METADATA_CHANGED`.
+pub const METADATA_CHANGED: Moment = Moment::new("length or name of a file changed");
+
+/// The moments that the simulator marks on every node, whether or not the program means its clients to be struck.
+const MARKED_EVERYWHERE: [Moment; 2] = [FSYNC_IN_FLIGHT, METADATA_CHANGED];
+
 /// Carries out `plan` and returns when everything is healed at `heal_at_ns`. Runs on the host.
 ///
 /// Returns the faults that found their targets as another plan, each with the time when it began and the nodes that it
@@ -52,7 +58,7 @@ const CLIENTS: &str = "clients killed or paused";
 /// Outside a run, or if the plan names nodes that do not exist, or two of its faults have the same id.
 pub async fn run(plan: Plan) -> Plan {
     let (plan, begun) = (FullPlan::from(plan), Begun::default());
-    run_full(plan.clone(), Table::default(), Rc::default(), begun.clone(), None).await;
+    run_full(plan.clone(), Table::default(), Rc::default(), begun.clone(), None, true).await;
     begun.in_place_of(plan).built_in()
 }
 
@@ -76,13 +82,14 @@ pub(crate) trait OutageWatch {
     fn ended(self: Rc<Self>, nodes: &[NodeId]);
 }
 
-/// [`run`] for faults of any kind in `table`.
+/// [`run`] for faults of any kind in `table`. Without `strikes_clients`, faults wait for the files of servers only.
 pub(crate) async fn run_full(
     plan: FullPlan,
     table: Table,
     deploy: Rc<Deploy>,
     begun: Begun,
     outages: Option<Rc<dyn OutageWatch>>,
+    strikes_clients: bool,
 ) {
     let ids: OrderedSet<u32> = plan.faults.iter().map(|fault| fault.id).collect();
     assert_eq!(ids.len(), plan.faults.len(), "each fault of a plan has an id of its own");
@@ -102,6 +109,7 @@ pub(crate) async fn run_full(
         found: RefCell::default(),
         begun,
         outages,
+        strikes_clients,
         ending: RefCell::default(),
     });
     nemesis.declare_counters();
@@ -161,6 +169,7 @@ struct Nemesis {
     found: RefCell<Vec<Entry>>,
     begun: Begun,
     outages: Option<Rc<dyn OutageWatch>>,
+    strikes_clients: bool,
     /// The tasks that end the faults of automatic moments.
     ending: RefCell<Vec<JoinHandle<()>>>,
 }
@@ -331,8 +340,10 @@ impl Nemesis {
     async fn next(&self, name: Moment, node: Option<NodeId>) -> Opened {
         loop {
             let opened = probe::next(name, node).await;
-            // The invariant may have noticed it in a record of a client, which the plan need not strike.
-            if name == probe::PREMISE_BROKEN && self.is_client(opened.node) {
+            // An invariant may have noticed a broken premise in a record of a client, which the plan need not strike.
+            let is_for_servers = name == probe::PREMISE_BROKEN
+                || MARKED_EVERYWHERE.contains(&name) && node.is_none() && !self.strikes_clients;
+            if is_for_servers && self.is_client(opened.node) {
                 continue;
             }
             let now_ns = self.world.now_ns();

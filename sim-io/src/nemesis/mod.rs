@@ -31,6 +31,8 @@ mod driver;
 pub use active_custom::ActiveFault;
 #[doc(hidden)]
 pub use active_custom::{FAULT_QUERY_BYTES, answer_fault_query, query_faults_with};
+#[doc(hidden)]
+pub use driver::METADATA_CHANGED;
 pub use driver::run;
 
 pub(crate) use active_custom::{Actions, CustomFaults};

@@ -294,7 +294,8 @@ impl Director {
         }
         self.prober.iter().for_each(Prober::start);
         let outages = self.prober.clone().map(|prober| prober as Rc<dyn OutageWatch>);
-        nemesis::run_full(plan, table, deploy, self.begun.clone(), outages).await;
+        let strikes_clients = self.run.config().faults.clients_struck_per_million > 0;
+        nemesis::run_full(plan, table, deploy, self.begun.clone(), outages, strikes_clients).await;
         if !self.run.config().recovers {
             return;
         }

@@ -6,6 +6,7 @@ mod project;
 mod commands;
 mod manual;
 mod help;
+mod own_settings;
 mod programs;
 mod released;
 mod released_digests;

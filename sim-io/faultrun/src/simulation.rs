@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use sim_io::fs::{DiskConfig, FSYNC_IN_FLIGHT};
 use sim_io::nemesis::Aim;
-use sim_io::net::NetConfig;
 use sim_io::simulation::{Run, SimulationTimeline};
 use sim_io::{PlanConfig, Simulation, checks};
 use sim_process::METADATA_CHANGED;
@@ -13,7 +12,7 @@ use sim_process::METADATA_CHANGED;
 use crate::cluster::Cluster;
 use crate::pace::Pace;
 use crate::prepare;
-use crate::run::{Context, LastLines, Mode, antithesis, client, deadlines, host, operator, probes};
+use crate::run::{Context, LastLines, Mode, antithesis, client, deadlines, devices, host, operator, probes};
 
 /// A cluster with its pace, which is measured when a seed first needs it. A timeline file does not.
 pub(crate) struct Subject {
@@ -87,9 +86,7 @@ pub(crate) fn nodes(cluster: &Arc<Cluster>, mode: Mode) -> Simulation {
     let (of_host, of_client, named) = (context.clone(), context.clone(), cluster.clone());
     let exits: Vec<&'static str> =
         cluster.hosts.iter().map(|host| host::exit_counter(cluster.service_of(host))).collect();
-    // One data centre. A seed varies latencies and sync times by a factor of up to four.
-    let network =
-        NetConfig { latency_min_us: 300, latency_max_us: 900, loss_per_million: 500, ..NetConfig::default() };
+    let network = devices::usual_network();
     let simulation = Simulation::new("cluster")
         .processes(cluster.hosts.len() as u16, move |me| {
             host::run(of_host(&me), me.id, exits[me.id.index() - 1])
@@ -108,12 +105,7 @@ pub(crate) fn nodes(cluster: &Arc<Cluster>, mode: Mode) -> Simulation {
 /// Sets the disks, the date and the time limits.
 pub(crate) fn surroundings(cluster: &Cluster, simulation: Simulation) -> Simulation {
     let test = &cluster.test;
-    let disk = DiskConfig {
-        journalled: test.is_journalled,
-        fsync_min_us: 400,
-        fsync_max_us: 1_200,
-        ..DiskConfig::default()
-    };
+    let disk = DiskConfig { journalled: test.is_journalled, ..devices::usual_disk() };
     // The limits of the file end a run before that.
     let mut simulation = simulation.disk(disk).grace(Duration::from_secs(12 * 3_600));
     if let Some(grace) = cluster.services.iter().filter_map(|service| service.stop_grace).max() {

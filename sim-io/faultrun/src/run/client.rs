@@ -90,6 +90,7 @@ async fn run_program(context: &Context, me: &Node) {
     let cluster = &context.cluster;
     if let (Err(error), Mode::Test) = (on_client(cluster, me.id, &cluster.test.client).await, context.mode) {
         let evidence = format!("{} ends with {}", cluster.name_of(me.id), error_text(&error));
+        let evidence = evidence + &super::devices::slow_settings(context);
         give_up(
             Category::Invariant,
             "the client's exit status",

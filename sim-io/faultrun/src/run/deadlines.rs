@@ -7,6 +7,7 @@ use sim_io::{Category, NodeId, Phase, spawn};
 use sim_runtime::Handle;
 use sim_runtime::verdict::NOTE;
 
+use super::devices;
 use super::state::{ClientState, Context, Stage, State};
 use crate::pace;
 
@@ -43,13 +44,16 @@ pub(crate) async fn start(context: &Context) {
 
 /// Holds the faults back until the cluster is ready.
 pub(crate) async fn before_faults(context: Context) {
+    devices::ease(&context);
     start(&context).await;
+    devices::use_drawn(&context);
     sleep(pace::calm(&context.cluster.test, context.recovery())).await;
     context.change(|state| state.has_faults = true);
 }
 
 pub(crate) fn at_phase(context: Context, phase: Phase) {
     if phase == Phase::Recovery {
+        devices::ease(&context);
         context.change(|state| state.has_faults = false);
         drop(spawn(watch_recovery(context)));
     } else if phase == Phase::End {
@@ -80,7 +84,10 @@ async fn watch_recovery(context: Context) {
         Category::Stuck,
         "recovery",
         &shape,
-        format!("{limit:?} after the faults (`recovery_timeout`), {cause}"),
+        format!(
+            "{limit:?} after the faults (`recovery_timeout`), {cause}{}",
+            devices::slow_settings(&context)
+        ),
     );
 }
 

@@ -14,6 +14,7 @@
 //! | `client` | the life of a client node |
 //! | `probes` | further operations of clients after outages |
 //! | `operator` | commands and upgrades as faults |
+//! | `devices` | links and disks, which are slow only while faults occur |
 //! | `deadlines` | ends runs that do not start or recover, and marks those that tested nothing |
 //! | `antithesis` | assertions of the Antithesis SDKs |
 
@@ -24,6 +25,7 @@ mod session;
 pub(crate) mod client;
 pub(crate) mod probes;
 pub(crate) mod operator;
+pub(crate) mod devices;
 pub(crate) mod deadlines;
 pub(crate) mod antithesis;
 

@@ -4,6 +4,7 @@ use linearizability::read::File;
 use sim_ordered::OrderedMap;
 
 use crate::models::{bank, counter, isolation, linearizable, long_fork, queue, set};
+use crate::note::{Note, Notes};
 use crate::operation::{Operation, are_pairs, operations, take_keys};
 use crate::value::key_name;
 use crate::{Event, Malformed, Model, Options, Verdict};
@@ -13,17 +14,34 @@ use crate::{Event, Malformed, Model, Options, Verdict};
 /// # Errors
 /// If an event does not fit the model or the events before it.
 pub fn check(model: Model, events: &[Event], options: &Options) -> Result<Verdict, Malformed> {
+    Ok(report(model, events, options)?.verdict)
+}
+
+/// A verdict with its limits.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Report {
+    pub verdict: Verdict,
+    /// Empty if the history is invalid.
+    pub notes: Vec<Note>,
+}
+
+/// As [`check`], with notes.
+#[doc(hidden)]
+pub fn report(model: Model, events: &[Event], options: &Options) -> Result<Report, Malformed> {
     let operations = prepare(model, events, options)?;
+    let mut notes = Notes::default();
+    let mut by_key = |check: &Checker<'_>| each_key(&operations, &mut notes, check);
     let verdict = match model {
-        Model::Set => each_key(&operations, set::check)?,
-        Model::SetFull => each_key(&operations, |operations| set::check_full(operations, options))?,
-        Model::Counter => each_key(&operations, |operations| counter::check(operations, options))?,
-        Model::TotalQueue => each_key(&operations, |operations| queue::check(operations, options))?,
-        Model::Bank => each_key(&operations, |operations| bank::check(operations, options))?,
+        Model::Set => by_key(&set::check)?,
+        Model::SetFull => by_key(&|operations, notes| set::check_full(operations, options, notes))?,
+        Model::Counter => by_key(&|operations, _| counter::check(operations, options))?,
+        Model::TotalQueue => by_key(&|operations, notes| queue::check(operations, options, notes))?,
+        Model::Bank => by_key(&|operations, _| bank::check(operations, options))?,
         Model::ListAppend | Model::RwRegister => {
-            each_key(&operations, |operations| isolation::check(model, operations, options))?
+            by_key(&|operations, _| isolation::check(model, operations, options))?
         }
-        Model::LongFork => each_key(&operations, long_fork::check)?,
+        Model::LongFork => by_key(&|operations, _| long_fork::check(operations))?,
         Model::Register
         | Model::CasRegister
         | Model::Kv
@@ -32,11 +50,14 @@ pub fn check(model: Model, events: &[Event], options: &Options) -> Result<Verdic
         | Model::LinearizableSet
         | Model::FifoQueue => linearizable::check(model, events, &operations, options)?,
     };
-    if operations.iter().any(Operation::is_ok) || verdict.anomaly().is_some() {
-        Ok(verdict)
+    Ok(if verdict.anomaly().is_some() {
+        Report { verdict, notes: Vec::new() }
+    } else if operations.iter().any(Operation::is_ok) {
+        Report { verdict, notes: notes.merged() }
     } else {
-        Ok(Verdict::Undecided(format!("no operation succeeded ({} invoked)", operations.len())))
-    }
+        let reason = format!("no operation succeeded ({} invoked)", operations.len());
+        Report { verdict: Verdict::Undecided(reason), notes: Vec::new() }
+    })
 }
 
 /// The history as the crate `linearizability` takes it, for verdicts by key and for drawings. `None` unless the promise
@@ -69,10 +90,14 @@ fn prepare<'h>(
     Ok(operations)
 }
 
+/// Checks the operations of one key.
+type Checker<'a> = dyn Fn(&[Operation<'_>], &mut Notes) -> Result<Verdict, Malformed> + 'a;
+
 /// The verdict of the first invalid key, or else of the first undecided one.
 fn each_key(
     operations: &[Operation<'_>],
-    check: impl Fn(&[Operation<'_>]) -> Result<Verdict, Malformed>,
+    notes: &mut Notes,
+    check: &Checker<'_>,
 ) -> Result<Verdict, Malformed> {
     let mut keys: OrderedMap<Option<String>, Vec<Operation<'_>>> = OrderedMap::new();
     for operation in operations {
@@ -81,7 +106,10 @@ fn each_key(
     let mut worst = Verdict::Valid;
     for (key, operations) in keys {
         let prefix = key.map(|key| format!("key {}: ", key.escape_debug())).unwrap_or_default();
-        match (check(&operations)?, &worst) {
+        let mut of_key = Notes::default();
+        let verdict = check(&operations, &mut of_key)?;
+        notes.append(&prefix, of_key);
+        match (verdict, &worst) {
             (Verdict::Invalid(mut anomaly), Verdict::Valid | Verdict::Undecided(_)) => {
                 anomaly.explanation.insert_str(0, &prefix);
                 worst = Verdict::Invalid(anomaly);

@@ -60,6 +60,11 @@ pub struct Event {
     pub key: Option<Value>,
     /// Why the operation failed, or why its outcome is unknown.
     pub error: Option<String>,
+    /// The server that was asked, Jepsen's `node`. Either event of an operation may name it.
+    pub node: Option<String>,
+    /// Whether the operation is a final read, Jepsen's `final?`: all writes and faults have ended, and the read is repeated
+    /// until it has all acknowledged writes or the time is up. Either event of an operation may say so.
+    pub is_final: bool,
     /// The line of the file that it was read from.
     pub(crate) line: Option<usize>,
     /// The name of the process in that file, if it is no number.
@@ -67,7 +72,7 @@ pub struct Event {
 }
 
 impl Event {
-    /// An event without time, key and error.
+    /// An event without time, key, error and server.
     pub fn new(process: u64, kind: Kind, f: impl Into<String>, value: Value) -> Self {
         let f = f.into();
         Self {
@@ -78,6 +83,8 @@ impl Event {
             time_ns: None,
             key: None,
             error: None,
+            node: None,
+            is_final: false,
             line: None,
             process_name: None,
         }

@@ -29,17 +29,22 @@ mod options;
 mod operation;
 mod value;
 mod models;
+mod note;
 mod verdict;
 mod check;
 pub mod infer;
 pub mod read;
 pub mod write;
 
+#[doc(hidden)]
+pub use check::{Report, report};
 pub use check::{calls, check};
 pub use event::{Event, Kind};
 pub use model::{Model, UnknownModel};
 #[doc(hidden)]
 pub use models::linearizable::verdicts_by_key;
+#[doc(hidden)]
+pub use note::{Note, NoteKind};
 pub use options::Options;
 pub use transactions::Level;
 pub use verdict::{Anomaly, Malformed, Verdict};

@@ -5,7 +5,7 @@ use std::fmt;
 use serde_json::Value;
 use sim_ordered::OrderedMap;
 
-use crate::value::{brief, datum, pair};
+use crate::value::{brief, datum, pair, seconds};
 use crate::{Event, Kind, Malformed, Model};
 
 static NULL: Value = Value::Null;
@@ -53,6 +53,15 @@ impl<'h> Operation<'h> {
         &self.history[self.invoked]
     }
 
+    /// The server that answered, or else the one that was asked.
+    pub fn node(&self) -> Option<&'h str> {
+        self.history[self.last_event()].node.as_deref().or(self.invocation().node.as_deref())
+    }
+
+    pub fn is_marked_final(&self) -> bool {
+        self.events().any(|at| self.history[at].is_final)
+    }
+
     pub fn bad_argument(&self, expected: &str) -> Malformed {
         Malformed::new(self.invoked, self.invocation(), format_args!("expected {expected} as the value"))
     }
@@ -62,17 +71,16 @@ impl<'h> Operation<'h> {
         Malformed::new(at, &self.history[at], format_args!("expected {expected} as the value"))
     }
 
-    /// `process 2, 1.250 s to 1.300 s`; lines or indices where there are no times.
+    /// `process 2 at db, 1.250 s to 1.300 s`; lines or indices where there are no times.
     pub fn origin(&self) -> String {
         let place = |at: usize| match (self.history[at].time_ns, self.history[at].line) {
-            (Some(time_ns), _) => {
-                format!("{}.{:06} s", time_ns / 1_000_000_000, time_ns % 1_000_000_000 / 1_000)
-            }
+            (Some(time_ns), _) => seconds(time_ns),
             (None, Some(line)) => format!("line {line}"),
             (None, None) => format!("event {at}"),
         };
         let process = self.invocation().process_name();
-        let (process, from) = (process.escape_debug(), place(self.invoked));
+        let server = self.node().map(|node| format!(" at {}", node.escape_debug())).unwrap_or_default();
+        let (process, from) = (format!("{}{server}", process.escape_debug()), place(self.invoked));
         match (self.completed.map(place), self.outcome) {
             (Some(until), Kind::Ok) if until == from => format!("process {process}, {from}"),
             (Some(until), Kind::Ok) => format!("process {process}, {from} to {until}"),

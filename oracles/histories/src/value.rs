@@ -63,6 +63,11 @@ pub fn brief(value: &Value) -> String {
     }
 }
 
+/// `1.250000 s`
+pub fn seconds(time_ns: u64) -> String {
+    format!("{}.{:06} s", time_ns / 1_000_000_000, time_ns % 1_000_000_000 / 1_000)
+}
+
 /// The first few values, and the number of the others.
 pub fn some<'v>(values: impl ExactSizeIterator<Item = &'v Value>) -> String {
     const SHOWN: usize = 8;

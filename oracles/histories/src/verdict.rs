@@ -34,6 +34,10 @@ pub struct Anomaly {
 }
 
 impl Anomaly {
+    /// The name for a read that lacks acknowledged writes at the end. It is the only anomaly that a later read can undo.
+    #[doc(hidden)]
+    pub const LOST: &'static str = "lost";
+
     pub(crate) fn new<'a, 'h: 'a>(
         name: &str,
         explanation: String,

@@ -57,6 +57,8 @@ fn members(events: &[Event]) -> impl Iterator<Item = Members> {
         ]);
         members.extend(event.key.clone().map(|key| ("key", key)));
         members.push(("value", value.clone()));
+        members.extend(event.node.as_ref().map(|node| ("node", json!(node))));
+        members.extend(event.is_final.then_some(("final?", json!(true))));
         members.extend(event.error.as_ref().map(|error| ("error", json!(error))));
         if event.kind == Kind::Info
             && let Ok(next) = u64::try_from(unused)

@@ -2,10 +2,11 @@
 //!
 //! Not here: the models (crate `histories`), objects with a specification in Rust (`operations.rs`).
 
-use histories::{Kind, Model, Options, Verdict};
+use histories::{Anomaly, Kind, Model, Options, Verdict};
 use serde::Serialize;
 use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::NodeId;
+use sim_runtime::counter::Counter;
 use sim_runtime::event::{Event, FieldError, Value};
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::verdict::{Category, Findings};
@@ -23,6 +24,8 @@ use crate::story::Tape;
 /// | `f` | the name of the operation |
 /// | `value` | the argument or the result, as JSON text; optional |
 /// | `error` | the reason for `fail` or `info`; optional |
+/// | `server` | the name of the server that is asked; optional |
+/// | `is_final` | `true` for a [final read](histories::Event::is_final); optional |
 ///
 /// An operation of a client that is killed has an unknown outcome. The property of a failure is the name of the model,
 /// and its shape is the name of the anomaly. A value that does not fit the model is a `crash`.
@@ -87,6 +90,14 @@ impl Invocation {
         Self { process, f: f.to_owned(), argument, has_ended: false }
     }
 
+    /// As [`Invocation::begin`], with the fields `server` and `is_final`.
+    #[doc(hidden)]
+    pub fn begin_at(process: u64, f: &str, argument: impl Serialize, server: &str, is_final: bool) -> Self {
+        let argument = json(argument);
+        tracing::info!(process, f, value = argument, server, is_final = is_final.then_some(true), "invoke");
+        Self { process, f: f.to_owned(), argument, has_ended: false }
+    }
+
     /// The operation took effect. The result of a write is `()` or its argument.
     ///
     /// # Panics
@@ -142,6 +153,8 @@ impl Log {
         let mut added =
             histories::Event::new(process, kind, event.text("f")?, value(event)?).at(event.time_ns);
         added.error = event.text("error").ok().map(str::to_owned);
+        added.node = event.text("server").ok().map(str::to_owned);
+        added.is_final = event.bool("is_final").is_ok_and(|is_final| is_final);
         if let Some((open, (node, incarnation))) = self.pending.remove(&process)
             && kind == Kind::Invoke
             && node == event.node
@@ -221,10 +234,16 @@ impl Invariant for HistoryCheck {
         if self.is_broken {
             return;
         }
-        match histories::check(self.model, events, &self.options) {
+        let report = histories::report(self.model, events, &self.options);
+        for note in report.iter().flat_map(|report| &report.notes) {
+            if let Some(event) = note.kind.event() {
+                view.count(Counter::Note(event).interned(), note.count as u64);
+            }
+        }
+        match report.map(|report| report.verdict) {
             Ok(Verdict::Valid) => {}
             // The last read of a run that was cut short may be stale.
-            Ok(Verdict::Invalid(anomaly)) if anomaly.name == "lost" && !view.has_finished() => {
+            Ok(Verdict::Invalid(anomaly)) if anomaly.name == Anomaly::LOST && !view.has_finished() => {
                 let evidence = "the run ended before the clients had made their final reads".to_owned();
                 found.failure(Category::Undecided, property, "undecided", evidence);
             }

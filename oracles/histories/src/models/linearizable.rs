@@ -117,7 +117,8 @@ pub fn history(
             };
             let (process, f, key, time_ns) =
                 (event.process_name(), event.f.clone(), key.clone(), event.time_ns);
-            calls[at] = Some(raw::Event { line: at, process, kind, f, key, value: datum(value), time_ns });
+            let (value, node, is_final) = (datum(value), event.node.clone(), event.is_final);
+            calls[at] = Some(raw::Event { line: at, process, kind, f, key, value, time_ns, node, is_final });
         }
         if operation.is_ok()
             && raw::contradicts(operation.f, &datum(operation.result), &datum(operation.argument))

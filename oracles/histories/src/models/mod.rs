@@ -3,7 +3,9 @@
 
 pub mod linearizable;
 mod elements;
+mod final_reads;
 pub mod set;
+mod set_order;
 pub mod queue;
 pub mod counter;
 pub mod bank;

@@ -6,18 +6,21 @@ use serde_json::Value;
 use sim_ordered::CompactSort;
 
 use super::elements::Elements;
+use super::final_reads::FinalReads;
+use super::set_order;
+use crate::note::{NoteKind, Notes};
 use crate::operation::Operation;
 use crate::value::{brief, some};
 use crate::{Anomaly, Malformed, Options, Verdict};
 
 /// A successful read, with the sorted indices of its elements.
-struct Read<'a> {
-    operation: &'a Operation<'a>,
-    elements: Vec<usize>,
+pub struct Read<'a> {
+    pub operation: &'a Operation<'a>,
+    pub elements: Vec<usize>,
 }
 
 impl Read<'_> {
-    fn has(&self, element: usize) -> bool {
+    pub fn has(&self, element: usize) -> bool {
         self.elements.binary_search(&element).is_ok()
     }
 }
@@ -42,29 +45,54 @@ fn reads<'a>(
     Ok(results.into_iter().map(resolve).collect())
 }
 
-/// `set`: the final read has every acknowledged element.
-pub fn check(operations: &[Operation<'_>]) -> Result<Verdict, Malformed> {
+/// `set`: the last final read of each server has every acknowledged element.
+pub fn check(operations: &[Operation<'_>], notes: &mut Notes) -> Result<Verdict, Malformed> {
     let elements = Elements::inserted_by("add", operations)?;
     let reads = match reads(operations, &elements)? {
         Ok(reads) => reads,
         Err(anomaly) => return Ok(Verdict::Invalid(anomaly)),
     };
-    let Some(last) = reads.last().filter(|read| elements.precede(read.operation)) else {
-        return Ok(Verdict::Undecided(
-            "no final read: no successful read began after all adds had ended".to_owned(),
-        ));
+    if let Some(anomaly) = duplicate(&elements, &reads) {
+        return Ok(Verdict::Invalid(anomaly));
+    }
+    Ok(match final_states(&FinalReads::new(operations), &elements, &reads, notes) {
+        Verdict::Valid if elements.all.iter().all(|element| element.acknowledged().is_none()) => {
+            Verdict::Undecided("no add was acknowledged".to_owned())
+        }
+        verdict => verdict,
+    })
+}
+
+fn final_states(
+    finals: &FinalReads<'_>,
+    elements: &Elements<'_>,
+    reads: &[Read<'_>],
+    notes: &mut Notes,
+) -> Verdict {
+    let read_of = |read: &Operation<'_>| {
+        &reads[reads.partition_point(|earlier| earlier.operation.invoked < read.invoked)]
     };
+    let verdict = finals.judge(notes, &mut |read| {
+        lost(elements, reads, read_of(read)).map_or(Verdict::Valid, Verdict::Invalid)
+    });
+    let mut is_seen = vec![false; elements.all.len()];
+    reads.iter().flat_map(|read| &read.elements).for_each(|element| is_seen[*element] = true);
+    let is_disputed = |at: &usize| is_seen[*at] && finals.last().any(|read| !read_of(read).has(*at));
+    let disputed: Vec<_> = (0..is_seen.len()).filter(is_disputed).map(|at| elements.all[at].value).collect();
+    let text = format!(
+        "a read returned elements whose adds have unknown outcomes, and a final read lacks them: {}",
+        some(disputed.iter().copied())
+    );
+    notes.add(NoteKind::Disagreement, disputed.len(), text);
+    verdict
+}
+
+/// The acknowledged elements that a final read lacks.
+fn lost(elements: &Elements<'_>, reads: &[Read<'_>], last: &Read<'_>) -> Option<Anomaly> {
     let acknowledged =
         || elements.all.iter().enumerate().filter_map(|(at, element)| Some((at, element.acknowledged()?)));
     let lost: Vec<_> = acknowledged().filter(|(at, _)| !last.has(*at)).collect();
-    let Some(&(first, add)) = lost.first() else {
-        let is_empty = acknowledged().next().is_none();
-        return Ok(if is_empty {
-            Verdict::Undecided("no add was acknowledged".to_owned())
-        } else {
-            Verdict::Valid
-        });
-    };
+    let &(first, add) = lost.first()?;
     let seen = reads.iter().rev().find(|read| read.has(first)).map(|read| read.operation);
     let explanation = format!(
         "{add} was acknowledged{}, but the final {} lacks it. Lost {} of {} acknowledged elements: {}.",
@@ -74,10 +102,8 @@ pub fn check(operations: &[Operation<'_>]) -> Result<Verdict, Malformed> {
         acknowledged().count(),
         some(lost.iter().map(|(_, add)| add.argument)),
     );
-    Ok(Verdict::Invalid(
-        Anomaly::new("lost", explanation, [add, last.operation].into_iter().chain(seen))
-            .affecting(lost.len()),
-    ))
+    let involved = [add, last.operation].into_iter().chain(seen);
+    Some(Anomaly::new(Anomaly::LOST, explanation, involved).affecting(lost.len()))
 }
 
 /// What the reads show of an element. "Last" is by invocation.
@@ -126,8 +152,13 @@ fn sightings<'a>(elements: &Elements<'a>, reads: &[Read<'a>]) -> Vec<Sightings<'
     all
 }
 
-/// `set-full`: an element that was acknowledged or read does not disappear for good; if linearizable, not at all.
-pub fn check_full(operations: &[Operation<'_>], options: &Options) -> Result<Verdict, Malformed> {
+/// `set-full`: an element that was acknowledged or read does not disappear for good; if linearizable, all
+/// operations have one order.
+pub fn check_full(
+    operations: &[Operation<'_>],
+    options: &Options,
+    notes: &mut Notes,
+) -> Result<Verdict, Malformed> {
     let elements = Elements::inserted_by("add", operations)?;
     let reads = match reads(operations, &elements)? {
         Ok(reads) => reads,
@@ -152,14 +183,26 @@ pub fn check_full(operations: &[Operation<'_>], options: &Options) -> Result<Ver
         );
         Some(Anomaly::new(name, explanation, [known, absent]).affecting(all.len()))
     };
-    let stale = || missed("stale", true).filter(|_| options.linearizable);
-    Ok(match missed("lost", false).or_else(|| duplicate(&elements, &reads)).or_else(stale) {
-        Some(anomaly) => Verdict::Invalid(anomaly),
-        None if sightings.iter().any(Sightings::is_stable) => Verdict::Valid,
-        None => {
-            Verdict::Undecided("no final read: no successful read shows that an element stays".to_owned())
-        }
-    })
+    let not_linearizable = || missed("stale", true).or_else(|| set_order::violation(&elements, &reads));
+    let anomaly = missed(Anomaly::LOST, false)
+        .or_else(|| duplicate(&elements, &reads))
+        .or_else(|| options.linearizable.then(not_linearizable).flatten());
+    if let Some(anomaly) = anomaly {
+        return Ok(Verdict::Invalid(anomaly));
+    }
+    if !sightings.iter().any(Sightings::is_stable) {
+        return Ok(Verdict::Undecided(
+            "no final read: no successful read shows that an element stays".to_owned(),
+        ));
+    }
+    let unread = elements.all.iter().zip(&sightings);
+    let unread = unread.filter(|(_, seen)| seen.known.is_some() && !seen.is_stable());
+    let unread: Vec<&Value> = unread.map(|(element, _)| element.value).collect();
+    let text = format!("no read began after these elements were added: {}", some(unread.iter().copied()));
+    notes.add(NoteKind::UnreadWrite, unread.len(), text);
+    // This model needs no final reads, but it judges those that the history has.
+    let finals = FinalReads::new(operations);
+    Ok(if finals.were_made() { final_states(&finals, &elements, &reads, notes) } else { Verdict::Valid })
 }
 
 /// An element that a read has more often than it was added.

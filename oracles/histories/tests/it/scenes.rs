@@ -74,7 +74,11 @@ fn sets() {
     let vanishes = "0 do add 1; 0 invoke add 2; 0 info add; 1 do read null [1,2]; 1 do read null [1]";
     let twice = "0 do add 1; 1 do read null [1,1]";
     let early = "0 do add 1; 1 do read null []; 0 invoke add 2; 0 info add";
-    expect(Model::Set, Options::default(), &[("valid", vanishes), ("valid", twice), ("undecided", early)]);
+    expect(
+        Model::Set,
+        Options::default(),
+        &[("valid", vanishes), ("duplicated", twice), ("undecided", early)],
+    );
     expect(Model::SetFull, Options::default(), &[("lost", vanishes), ("duplicated", twice), ("lost", early)]);
     let concurrent = "0 invoke add 1; 1 invoke read; 0 ok add; 1 ok read []; 1 do read null [1]";
     expect(
@@ -111,7 +115,7 @@ fn queues() {
         ("valid", twice),
         ("lost", "0 do enqueue 1; 0 do enqueue 2; 1 do drain null [2]"),
         ("lost", "0 do enqueue 1; 0 do enqueue 1; 1 do drain null [1]"),
-        ("valid", "1 invoke dequeue; 1 info dequeue; 0 do enqueue 1; 1 do drain null []"),
+        ("undecided", "1 invoke dequeue; 1 info dequeue; 0 do enqueue 1; 1 do drain null []"),
         ("lost", "1 invoke dequeue; 1 info dequeue; 0 do enqueue 1; 0 do enqueue 2; 1 do drain null []"),
         ("lost", "0 do enqueue 1; 1 do drain null []; 1 invoke dequeue"),
         ("undecided", "0 do enqueue 1; 1 invoke drain; 1 info drain; 1 do drain null []"),

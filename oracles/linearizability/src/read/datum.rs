@@ -67,6 +67,8 @@ pub struct Event {
     pub key: String,
     pub value: Datum,
     pub time_ns: Option<u64>,
+    pub node: Option<String>,
+    pub is_final: bool,
 }
 
 impl Kind {
@@ -88,7 +90,7 @@ pub fn word(name: &str) -> String {
 }
 
 /// The fields of an event.
-pub const KEYS: [&str; 6] = ["process", "type", "f", "key", "value", "time"];
+pub const KEYS: [&str; 8] = ["process", "type", "f", "key", "value", "time", "node", "final?"];
 
 /// The events that the maps of a file stand for.
 #[derive(Default)]
@@ -149,7 +151,9 @@ impl Events {
         self.stamps.push(stamp.transpose()?);
         self.indices.push(if let Some(Datum::Int(index)) = take("index") { Some(index) } else { None });
         let key = take("key").map(|key| key.to_string()).unwrap_or_default();
-        self.events.push(Event { line, process, kind, f, key, value, time_ns: None });
+        let node = take("node").map(|node| node.to_string());
+        let is_final = take("final?") == Some(Datum::Bool(true));
+        self.events.push(Event { line, process, kind, f, key, value, time_ns: None, node, is_final });
         Ok(())
     }
 

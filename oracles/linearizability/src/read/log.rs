@@ -52,6 +52,8 @@ pub fn events(text: &str) -> Result<Vec<Event>, Malformed> {
             key: String::new(),
             value,
             time_ns: None,
+            node: None,
+            is_final: false,
         });
     }
     Ok(events)

@@ -61,7 +61,11 @@ impl Judgement {
         }
         match histories::calls(model, events, options)? {
             Some(file) => judgement.add_linearizability(file, args),
-            None => judgement.add(histories::check(model, events, options)?, args),
+            None => {
+                let report = histories::report(model, events, options)?;
+                judgement.add(report.verdict, args);
+                judgement.notes.extend(report.notes.into_iter().map(|note| note.text));
+            }
         }
         let has_only_adds = events.iter().all(|event| event.f == "add");
         if model == Model::Counter && has_only_adds && events.iter().any(|event| event.kind == Kind::Ok) {

@@ -3,13 +3,13 @@
 use linearizability::read::File;
 use sim_ordered::OrderedMap;
 
-use crate::models::{bank, counter, isolation, linearizable, long_fork, queue, set};
+use crate::models::{bank, counter, isolation, linearizable, long_fork, observed, queue, set};
 use crate::note::{Note, Notes};
 use crate::operation::{Operation, are_pairs, operations, take_keys};
 use crate::value::key_name;
 use crate::{Event, Malformed, Model, Options, Verdict};
 
-/// Checks a history against a model. A history in which no operation succeeded is undecided.
+/// Checks a history against a model. A history in which no operation succeeded, or no read shows any write, is undecided.
 ///
 /// # Errors
 /// If an event does not fit the model or the events before it.
@@ -35,9 +35,9 @@ pub fn report(model: Model, events: &[Event], options: &Options) -> Result<Repor
     let verdict = match model {
         Model::Set => by_key(&set::check)?,
         Model::SetFull => by_key(&|operations, notes| set::check_full(operations, options, notes))?,
-        Model::Counter => by_key(&|operations, _| counter::check(operations, options))?,
+        Model::Counter => by_key(&|operations, notes| counter::check(operations, options, notes))?,
         Model::TotalQueue => by_key(&|operations, notes| queue::check(operations, options, notes))?,
-        Model::Bank => by_key(&|operations, _| bank::check(operations, options))?,
+        Model::Bank => by_key(&|operations, notes| bank::check(operations, options, notes))?,
         Model::ListAppend | Model::RwRegister => {
             by_key(&|operations, _| isolation::check(model, operations, options))?
         }
@@ -48,7 +48,13 @@ pub fn report(model: Model, events: &[Event], options: &Options) -> Result<Repor
         | Model::List
         | Model::Mutex
         | Model::LinearizableSet
-        | Model::FifoQueue => linearizable::check(model, events, &operations, options)?,
+        | Model::FifoQueue => {
+            observed::note_unread_writes(model, &operations, options, &mut notes);
+            let blind_spot = observed::blind_spot(model, &operations, options);
+            linearizable::check(model, events, &operations, options)?.and_then(|| {
+                blind_spot.map_or(Verdict::Valid, |reason| Verdict::Undecided(reason.to_owned()))
+            })
+        }
     };
     Ok(if verdict.anomaly().is_some() {
         Report { verdict, notes: Vec::new() }
@@ -68,6 +74,16 @@ pub fn report(model: Model, events: &[Event], options: &Options) -> Result<Repor
 pub fn calls(model: Model, events: &[Event], options: &Options) -> Result<Option<File>, Malformed> {
     let history = || linearizable::history(model, events, &prepare(model, events, options)?, options);
     model.is_linearizability().then(history).transpose()
+}
+
+/// Why a history that [`calls`] takes says nothing about its writes, even if it is linearizable.
+#[doc(hidden)]
+pub fn blind_spot(
+    model: Model,
+    events: &[Event],
+    options: &Options,
+) -> Result<Option<&'static str>, Malformed> {
+    Ok(observed::blind_spot(model, &prepare(model, events, options)?, options))
 }
 
 /// The operations with their keys. All have functions of the model.

@@ -37,7 +37,7 @@ pub mod read;
 pub mod write;
 
 #[doc(hidden)]
-pub use check::{Report, report};
+pub use check::{Report, blind_spot, report};
 pub use check::{calls, check};
 pub use event::{Event, Kind};
 pub use model::{Model, UnknownModel};

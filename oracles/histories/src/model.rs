@@ -24,18 +24,21 @@ pub enum Model {
     LinearizableSet,
     /// `fifo-queue`: `enqueue 7`, `dequeue` -> `7` or `null`. Linearizable.
     FifoQueue,
-    /// `set`: `add 7`, `read` -> `[7]`. The last read that began after all adds ended has every acknowledged element.
-    /// Earlier reads may be stale.
+    /// `set`: `add 7`, `read` -> `[7]`. The last [final read](crate::Event::is_final) of each
+    /// [server](crate::Event::node) has every acknowledged element; if none is marked, the reads that began after all adds ended are
+    /// final. Earlier reads may be stale. No read has an element more often than it was added.
     Set,
     /// `set-full`: as `set`, but each element is judged by the last read that began after it was known to exist.
     SetFull,
-    /// `counter`: `add 3`, `read` -> `10`. Each read lies between the least and the greatest possible sum.
+    /// `counter`: `add 3`, `read` -> `10`. Each read lies between the least and the greatest possible sum. Reads that are
+    /// marked as final may lag, but the last one of each server has all acknowledged adds.
     Counter,
     /// `total-queue` or `queue`: `enqueue 7`, `dequeue` -> `7` or `null`, `drain` -> `[7, 8]`. Every acknowledged value
     /// comes out, in any order, and nothing else does.
     TotalQueue,
     /// `bank`: `transfer {"from": 0, "to": 1, "amount": 5}`, `read` -> `{"0": 10, "1": 10}` or `[10, 10]`. The total is
-    /// constant.
+    /// constant. With [`Options::initial`](crate::Options::initial), the last final read of each server has all acknowledged
+    /// transfers.
     Bank,
     /// `list-append`: `txn [["append", key, 5], ["r", key, null]]` -> the same steps, each read with its list. A value is
     /// appended to a key only once. The transactions have the isolation of [`Options::level`](crate::Options::level).

@@ -49,6 +49,8 @@ impl Options {
     }
 
     /// Registers and `counter`: the initial value. By default a register is empty and a counter is 0.
+    ///
+    /// `bank`: the initial balance of each account. With it, the balances must follow from the transfers.
     #[must_use]
     pub fn initial(self, value: i64) -> Self {
         Self { initial: Some(value), ..self }
@@ -60,13 +62,13 @@ impl Options {
         Self { failed_cas, ..self }
     }
 
-    /// Linearizable models: the number of search steps after which a history is undecided.
+    /// Linearizable models, `counter` and `bank`: the number of search steps after which a history is undecided.
     #[must_use]
     pub fn budget(self, nodes: u64) -> Self {
         Self { budget_nodes: nodes, ..self }
     }
 
-    /// `set-full`: whether a stale read is an anomaly. By default it is not.
+    /// `set-full` and `counter`: whether all operations must have one order that respects real time. By default they need not.
     #[must_use]
     pub fn linearizable(self, linearizable: bool) -> Self {
         Self { linearizable, ..self }

@@ -55,6 +55,15 @@ impl Anomaly {
 }
 
 impl Verdict {
+    /// The worse of this verdict and that of a further check, which an invalid history does not need.
+    pub(crate) fn and_then(self, check: impl FnOnce() -> Verdict) -> Verdict {
+        match self {
+            Verdict::Invalid(_) => self,
+            Verdict::Valid => check(),
+            Verdict::Undecided(_) => Some(check()).filter(|other| other.anomaly().is_some()).unwrap_or(self),
+        }
+    }
+
     /// The anomaly of an invalid history.
     pub fn anomaly(&self) -> Option<&Anomaly> {
         match self {

@@ -1,14 +1,20 @@
 //! `bank`: transfers keep the sum of all balances, so each read has the same total.
 //!
-//! The anomalies are Jepsen's. As there, a stale read and a transfer that is lost as a whole go unnoticed.
+//! The anomalies of a single read are Jepsen's. A transfer that is lost as a whole keeps the total, so the balances are
+//! also compared with the transfers. That needs the initial balances and reads that are known to be final: isolation alone
+//! allows a read of any earlier state.
 
 use std::cmp::Reverse;
 
 use serde_json::Value;
 use sim_ordered::{CompactSort, OrderedMap};
 
+use super::final_reads::FinalReads;
+use super::ledger::Ledger;
+use super::transfers::Transfer;
+use crate::note::{NoteKind, Notes};
 use crate::operation::Operation;
-use crate::value::{brief, integer};
+use crate::value::{brief, integer, key_name};
 use crate::{Anomaly, Kind, Malformed, Options, Verdict};
 
 /// Maximum number of transfers that an explanation names.
@@ -66,7 +72,11 @@ impl<'a> Read<'a> {
     }
 }
 
-pub fn check(operations: &[Operation<'_>], options: &Options) -> Result<Verdict, Malformed> {
+pub fn check(
+    operations: &[Operation<'_>],
+    options: &Options,
+    notes: &mut Notes,
+) -> Result<Verdict, Malformed> {
     let mut reads = Vec::new();
     for operation in operations {
         let has = |member: &str| !operation.argument[member].is_null();
@@ -76,12 +86,87 @@ pub fn check(operations: &[Operation<'_>], options: &Options) -> Result<Verdict,
             return Err(operation.bad_argument(r#"{"from": account, "to": account, "amount": number}"#));
         }
     }
+    let finals = FinalReads::new(operations);
+    let is_compared = options.initial.is_some() || finals.are_marked;
+    let mut transfers = Vec::new();
+    for transfer in operations.iter().filter(|operation| is_compared && !operation.is_read()) {
+        let amount = integer(&transfer.argument["amount"]);
+        let amount = amount.ok_or_else(|| transfer.bad_argument("a transfer of a whole number"))?;
+        transfers.extend((transfer.outcome != Kind::Fail).then_some((transfer, amount)));
+    }
     let Some(usual) = usual_total(&reads) else {
         return Ok(Verdict::Undecided("no read succeeded".to_owned()));
     };
     let total = options.total.map_or(usual, i128::from);
-    let found = reads.iter().find_map(|read| Some((read.operation, read.defect(total, options)?)));
-    let Some((read, (name, clause))) = found else { return Ok(Verdict::Valid) };
+    if let Some(anomaly) = reads.iter().find_map(|read| anomaly(read, operations, total, options)) {
+        return Ok(Verdict::Invalid(anomaly));
+    }
+    let all_transfers = || operations.iter().filter(|operation| !operation.is_read());
+    let acknowledged = all_transfers().filter(|transfer| transfer.is_ok()).count();
+    let compared = is_compared.then(|| compare(&transfers, &reads, &finals, options, notes)).flatten();
+    let verdict = compared.unwrap_or_else(|| {
+        let text =
+            "without the initial balances and final reads, a transfer that is lost as a whole goes unnoticed";
+        notes.add(NoteKind::UnreadWrite, acknowledged, text.to_owned());
+        Verdict::Valid
+    });
+    let has_changed = acknowledged > 0 || reads.iter().any(|read| read.balances != reads[0].balances);
+    Ok(verdict.and_then(|| match all_transfers().next() {
+        Some(_) if !has_changed => Verdict::Undecided("no transfer was acknowledged".to_owned()),
+        _ => Verdict::Valid,
+    }))
+}
+
+/// Whether the balances follow from the transfers that did not fail; `None` if the initial balances are unknown.
+fn compare(
+    transfers: &[(&Operation<'_>, i64)],
+    reads: &[Read<'_>],
+    finals: &FinalReads<'_>,
+    options: &Options,
+    notes: &mut Notes,
+) -> Option<Verdict> {
+    let ends = |transfer: &Operation<'_>| ["from", "to"].map(|end| key_name(&transfer.argument[end]));
+    let mut names: Vec<String> = reads.iter().flat_map(|read| read.balances.keys().cloned()).collect();
+    names.extend(transfers.iter().flat_map(|(transfer, _)| ends(transfer)));
+    // Account 10 follows account 9.
+    let order = |one: &String, other: &String| (one.len(), one).cmp(&(other.len(), other));
+    names.compact_sort_by(order);
+    names.dedup();
+    let balances = |read: &Read<'_>| -> Vec<i128> {
+        names.iter().map(|name| read.balances.get(name).copied().flatten().map_or(0, i128::from)).collect()
+    };
+    let precedes_transfers = |read: &&Read<'_>| {
+        transfers.first().is_none_or(|(first, _)| read.operation.last_event() < first.invoked)
+    };
+    let initial = match options.initial {
+        Some(each) => vec![i128::from(each); names.len()],
+        None => balances(reads.iter().find(precedes_transfers)?),
+    };
+    let write = |&(transfer, amount): &(_, i64)| {
+        let [from, to] = ends(transfer).map(|end| names.partition_point(|name| order(name, &end).is_lt()));
+        (transfer, Transfer { from, to, amount: amount.into() })
+    };
+    let show = |balances: &[i128]| match reads[0].operation.result {
+        Value::Array(_) => brief(&balances.iter().map(number).collect()),
+        _ => brief(&names.iter().cloned().zip(balances.iter().map(number)).collect()),
+    };
+    let ledger = Ledger {
+        initial,
+        writes: transfers.iter().map(write).collect(),
+        reads: reads.iter().map(|read| (read.operation.invoked, (read.operation, balances(read)))).collect(),
+        noun: "transfers",
+        show: &show,
+    };
+    Some(ledger.check(finals, options, notes))
+}
+
+fn number(balance: &i128) -> Value {
+    i64::try_from(*balance).map_or_else(|_| balance.to_string().into(), Value::from)
+}
+
+/// The defect of one read, with the transfers before it.
+fn anomaly(read: &Read<'_>, operations: &[Operation<'_>], total: i128, options: &Options) -> Option<Anomaly> {
+    let ((name, clause), read) = (read.defect(total, options)?, read.operation);
     let is_candidate = |other: &&Operation<'_>| {
         !other.is_read() && other.outcome != Kind::Fail && other.invoked < read.last_event()
     };
@@ -93,7 +178,7 @@ pub fn check(operations: &[Operation<'_>], options: &Options) -> Result<Verdict,
         let transfers: Vec<String> = transfers.iter().map(ToString::to_string).collect();
         explanation += &format!(" Latest transfers: {}.", transfers.join(", "));
     }
-    Ok(Verdict::Invalid(Anomaly::new(name, explanation, transfers.iter().copied().chain([read]))))
+    Some(Anomaly::new(name, explanation, transfers.iter().copied().chain([read])))
 }
 
 /// The total that most reads have; of several, the first to be read.

@@ -75,12 +75,10 @@ impl<'a> FinalReads<'a> {
                 }
                 (None, _, None) => continue,
             };
-            match verdict {
-                Verdict::Invalid(_) => return verdict,
-                Verdict::Undecided(_) if worst == Verdict::Valid => worst = verdict,
-                Verdict::Valid if self.are_marked => server.note_delay(notes, judge),
-                _ => {}
+            if self.are_marked && verdict == Verdict::Valid {
+                server.note_delay(notes, judge);
             }
+            worst = worst.and_then(|| verdict);
         }
         worst
     }

@@ -2,12 +2,18 @@
 //! values of the wrong shape before it looks for anomalies.
 
 pub mod linearizable;
+pub mod observed;
 mod elements;
 mod final_reads;
 pub mod set;
 mod set_order;
 pub mod queue;
+mod budget;
+mod sums;
+mod transfers;
+mod ledger;
 pub mod counter;
+mod counter_order;
 pub mod bank;
 pub mod steps;
 pub mod isolation;

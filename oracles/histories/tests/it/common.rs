@@ -4,7 +4,7 @@ use histories::{Event, Kind, Model, Options, Verdict, check};
 use serde_json::Value;
 
 /// Events from `PROCESS TYPE F [VALUE]`, separated by `;`. `PROCESS do F ARGUMENT [RESULT]` is an invocation and its
-/// `ok`. Values have no blanks. Event n has the time n ms.
+/// `ok`. Values have no blanks. Event n has the time n ms. The process `1@a` asks the server a, and `1@a!` makes a final read.
 pub fn history(notes: &str) -> Vec<Event> {
     let mut events = Vec::new();
     for note in notes.split(';').filter(|note| !note.trim().is_empty()) {
@@ -15,7 +15,9 @@ pub fn history(notes: &str) -> Vec<Event> {
             None => vec![Kind::Invoke, Kind::Ok],
         };
         for (at, kind) in kinds.into_iter().enumerate() {
-            let event = Event::new(words[0].parse().unwrap(), kind, words[2], value(3 + at));
+            let mut names = words[0].trim_end_matches('!').split('@');
+            let mut event = Event::new(names.next().unwrap().parse().unwrap(), kind, words[2], value(3 + at));
+            (event.node, event.is_final) = (names.next().map(str::to_owned), words[0].ends_with('!'));
             events.push(event.at(events.len() as u64 * 1_000_000));
         }
     }

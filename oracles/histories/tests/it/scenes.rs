@@ -5,7 +5,7 @@ use histories::{Level, Model, Options, check};
 use crate::common::{history, outcome};
 
 #[track_caller]
-fn expect(model: Model, options: Options, scenes: &[(&str, &str)]) {
+pub fn expect(model: Model, options: Options, scenes: &[(&str, &str)]) {
     for (expected, notes) in scenes {
         let events = history(notes);
         assert_eq!(

@@ -136,7 +136,7 @@ fn a_store_that_loses_writes_is_invalid() {
     for model in MODELS {
         let expected: &[&str] = match model {
             Model::CasRegister => &["not-linearizable"],
-            Model::Counter => &["read-too-high", "read-too-low"],
+            Model::Counter => &["not-linearizable", "read-too-high", "read-too-low"],
             Model::Bank => &["wrong-total"],
             _ => &["lost"],
         };

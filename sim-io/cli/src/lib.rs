@@ -92,6 +92,8 @@ pub use frozen::simulation_command::SimulationCommand;
 pub use frozen::{commands, milestones, program, timeline_file};
 pub use invocation::command_line;
 pub use program::{Flags, Program, ProgramFlags};
+#[doc(hidden)]
+pub use report::notes::planned;
 pub use report::summary::NOTE_COUNTER;
 
 use commands::{conflicting_flag, definition};

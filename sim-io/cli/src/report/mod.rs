@@ -2,12 +2,14 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `notes` | the remarks on runs that are no failure |
 //! | `run` | the verdict and the story of one run |
 //! | `comparison` | how a run differs from the result in its timeline file |
 //! | `table` | all counters of a campaign |
 //! | `summary` | its failures and totals |
 //! | `pull_request` | the same as Markdown |
 
+pub(crate) mod notes;
 pub(crate) mod run;
 pub(crate) mod comparison;
 pub(crate) mod table;

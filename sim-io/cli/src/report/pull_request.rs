@@ -8,6 +8,7 @@ use sim_runner::Scenario;
 use sim_runner::summary::FailureSummary;
 use sim_runtime::verdict::Category;
 
+use super::notes;
 use crate::files::outcome::{Failed, Outcome};
 use crate::out::escaped;
 
@@ -19,6 +20,9 @@ pub(crate) fn summary(simulation: &Core, outcome: &Outcome, verdict: &str) -> St
     let mut text = format!("### {}: {verdict}\n\n", simulation.name());
     if let Some(warning) = outcome.coverage.refused_calls_warning() {
         text += &format!("    {}\n\n", escaped(&warning));
+    }
+    for line in notes::lines(&outcome.coverage) {
+        text += &format!("    {line}\n\n");
     }
     let mut add = |failure: FailureSummary| write!(text, "{failure}").expect("a string takes it");
     let program = simulation.name().to_owned();

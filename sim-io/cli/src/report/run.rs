@@ -5,12 +5,13 @@ use sim_io::story::{Limit, Story};
 use sim_runtime::verdict::{Failure, RunReport};
 use sim_runtime::words::counted;
 
+use super::notes;
 use crate::files::outcome::refused_calls;
 use crate::out::{Out, escaped, escaped_lines};
 use crate::say;
 use crate::seed_or_file::SeedOrFile;
 
-/// Prints the verdict, the failures and the digests.
+/// Prints the verdict, the failures, the digests and the notes.
 pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
     say!(out, "{}: {}", escaped(&what.to_string()), report.findings.category());
     for failure in &report.findings.failures {
@@ -27,6 +28,9 @@ pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
     say!(out, "  digest {:016x} (behaviour {behaviour:016x}, draws {draws:016x})", report.digest());
     let (records, steps) = (counted(report.records, "record"), counted(report.steps, "step"));
     say!(out, "  {} ms of virtual time, {records}, {steps}", report.virtual_ns / 1_000_000);
+    for line in notes::lines(&report.coverage) {
+        say!(out, "  {line}");
+    }
     if let Some(warning) = report.coverage.refused_calls_warning() {
         say!(out, "  {}", escaped(&warning));
     }

@@ -9,7 +9,7 @@ use sim_io::checks::OPERATIONS_OK;
 use sim_runtime::counter::{self, Counter};
 use sim_runtime::device::Coverage;
 
-use super::table;
+use super::{notes, table};
 use crate::files::corpus::FailedFile;
 use crate::files::outcome::{Failed, Outcome, Stopped};
 use crate::numbers::{counted, grouped, per_second};
@@ -18,7 +18,7 @@ use crate::say;
 use crate::seeds::Seeds;
 use crate::shard::Shard;
 
-/// A campaign prints the counters whose names begin with this, without it, unless they are 0. They are for events that a user should
+/// A campaign and a replay print the counters whose names begin with this, unless they are 0. They are for events that a user should
 /// know of, and that are no failure.
 pub const NOTE_COUNTER: &str = counter::NOTE;
 
@@ -79,10 +79,8 @@ pub(crate) fn print(outcome: &Outcome, elapsed: Duration, jobs: usize, has_table
         let operations = counted(operations, "operation");
         say!(out, "{operations} completed; per run: minimum {fewest}, median {median}");
     }
-    for (counter, count) in outcome.coverage.counters() {
-        if matches!(counter, Counter::Note(_)) && count > 0 {
-            say!(out, "{} {}", escaped(&counter.shown()), counted(count, "time"));
-        }
+    for line in notes::lines(&outcome.coverage) {
+        say!(out, "{line}");
     }
     if !outcome.premise.is_empty() {
         let rules: Vec<_> = outcome

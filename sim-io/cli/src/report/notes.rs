@@ -1,0 +1,36 @@
+//! What a reader should know of runs even if they pass: how much of their plan they carried out, and the counters that are notes.
+
+use sim_runtime::counter::Counter;
+use sim_runtime::device::Coverage;
+
+use crate::numbers::{counted, grouped};
+use crate::out::escaped;
+
+/// The counters of a program that plans its operations ahead.
+pub mod planned {
+    /// The operations of the plan.
+    pub const ALL: &str = "planned operations";
+    /// Those that were acknowledged.
+    pub const ACKNOWLEDGED: &str = "planned operations acknowledged";
+    /// Those of them that were sent after the faults had ended.
+    pub const ACKNOWLEDGED_AFTER_FAULTS: &str = "planned operations acknowledged after the faults";
+}
+
+/// The lines for the counters of one run or many.
+pub(crate) fn lines(coverage: &Coverage) -> Vec<String> {
+    let notes =
+        coverage.counters().filter(|(counter, count)| matches!(counter, Counter::Note(_)) && *count > 0);
+    let notes =
+        notes.map(|(counter, count)| format!("{} {}", escaped(&counter.shown()), counted(count, "time")));
+    acknowledged(coverage).into_iter().chain(notes).collect()
+}
+
+fn acknowledged(coverage: &Coverage) -> Option<String> {
+    let all = Some(coverage.get(planned::ALL)).filter(|all| *all > 0)?;
+    let after_faults = match coverage.get(planned::ACKNOWLEDGED_AFTER_FAULTS) {
+        0 => String::new(),
+        count => format!(", {} of them after the faults", grouped(count)),
+    };
+    let acknowledged = grouped(coverage.get(planned::ACKNOWLEDGED));
+    Some(format!("{acknowledged} of {} acknowledged{after_faults}", counted(all, "planned operation")))
+}

@@ -18,6 +18,9 @@ use crate::workload::Workload;
 /// Where every node finds the folder of the cluster file.
 pub(crate) const CLUSTER_FOLDER: &str = "/cluster";
 
+/// The placeholder for the host that a client is given.
+pub(crate) const SERVER: &str = "{server}";
+
 #[derive(Debug)]
 pub(crate) struct Cluster {
     /// The real folder of the file.
@@ -174,6 +177,11 @@ impl Cluster {
         self.test.servers[usize::from(self.client_number(client) - 1) % self.test.servers.len()]
     }
 
+    /// Whether the program `client` learns which host it is given.
+    pub(crate) fn gives_servers(&self) -> bool {
+        self.test.client.iter().chain(self.test.environment.values()).any(|text| text.contains(SERVER))
+    }
+
     /// Replaces the placeholders in `text`, for `node`. Other braces stay, since commands contain JSON and shell code.
     pub(crate) fn fill(&self, text: &str, node: NodeId) -> String {
         let list = |nodes: &mut dyn Iterator<Item = NodeId>| {
@@ -191,7 +199,7 @@ impl Cluster {
             ],
             None => [
                 ("{index}", self.client_number(node).to_string()),
-                ("{server}", self.name_of(self.server_of(node))),
+                (SERVER, self.name_of(self.server_of(node))),
             ],
         });
         values.iter().fold(text.to_owned(), |text, (placeholder, value)| text.replace(placeholder, value))

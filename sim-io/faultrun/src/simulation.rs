@@ -6,13 +6,15 @@ use std::time::Duration;
 use sim_io::fs::{DiskConfig, FSYNC_IN_FLIGHT};
 use sim_io::nemesis::Aim;
 use sim_io::simulation::{Run, SimulationTimeline};
-use sim_io::{PlanConfig, Simulation, checks};
+use sim_io::{PlanConfig, Simulation};
 use sim_process::METADATA_CHANGED;
 
 use crate::cluster::Cluster;
 use crate::pace::Pace;
 use crate::prepare;
-use crate::run::{Context, LastLines, Mode, antithesis, client, deadlines, devices, host, operator, probes};
+use crate::run::{
+    Context, LastLines, Mode, antithesis, client, deadlines, devices, driver, history, host, operator, probes,
+};
 
 /// A cluster with its pace, which is measured when a seed first needs it. A timeline file does not.
 pub(crate) struct Subject {
@@ -51,10 +53,10 @@ impl Subject {
                 subject.pace().unwrap_or_else(|_| Pace::unmeasured(test)).apply(test, draws, config);
             });
         if let Some(workload) = test.workload {
-            let (model, options) = workload.model();
+            let context = context.clone();
             simulation = simulation
                 .operations(test.operations.into())
-                .invariant(move || checks::history(model, options.clone()));
+                .observe(move |run, world| world.watch(history::check(context(run), workload)));
         }
         simulation = operator::faults(cluster).into_iter().fold(simulation, Simulation::custom_fault);
         if test.workload.is_some() {
@@ -119,6 +121,6 @@ pub(crate) fn surroundings(cluster: &Cluster, simulation: Simulation) -> Simulat
 
 fn faults(cluster: &Cluster) -> PlanConfig {
     let mut aims = vec![Aim::Window(FSYNC_IN_FLIGHT), Aim::Point(METADATA_CHANGED)];
-    aims.extend(cluster.test.workload.map(|_| Aim::Point(client::ACKNOWLEDGED)));
+    aims.extend(cluster.test.workload.map(|_| Aim::Point(driver::ACKNOWLEDGED)));
     PlanConfig { aims, take_turns: true, ..cluster.test.faults.plan() }
 }

@@ -1,4 +1,4 @@
-//! Ends a run whose cluster does not start or does not recover, and marks one in which almost nothing was acknowledged.
+//! Ends a run whose cluster does not start or does not recover.
 
 use std::time::Duration;
 
@@ -9,10 +9,8 @@ use sim_runtime::verdict::NOTE;
 
 use super::devices;
 use super::state::{ClientState, Context, Stage, State};
+use super::tally;
 use crate::pace;
-
-/// A run is idle if fewer than one in so many writes were acknowledged.
-const IDLE_BELOW_ONE_IN: u64 = 20;
 
 /// Reports a failure after which the run can show nothing more.
 pub(super) fn give_up(category: Category, property: &str, shape: &str, evidence: String) {
@@ -57,14 +55,7 @@ pub(crate) fn at_phase(context: Context, phase: Phase) {
         context.change(|state| state.has_faults = false);
         drop(spawn(watch_recovery(context)));
     } else if phase == Phase::End {
-        let (invoked, acknowledged) = context.read(|state| (state.writes_invoked, state.writes_acknowledged));
-        if acknowledged * IDLE_BELOW_ONE_IN < invoked
-            || invoked == 0 && context.cluster.test.workload.is_some()
-        {
-            let evidence =
-                format!("only {acknowledged} of {invoked} writes were acknowledged before the faults ended");
-            Handle::current().fail(Category::Idle, "acknowledged writes", "too few", evidence);
-        }
+        tally::judge(&context);
     }
 }
 
@@ -73,12 +64,13 @@ async fn watch_recovery(context: Context) {
     let limit = test.recovery_timeout;
     // Faults can delay a client without a workload by all the time that they last.
     let planned = Duration::from_nanos(Handle::current().now_ns());
-    let extra = match test.workload {
-        Some(workload) if workload.may_lag() => pace::settle(test, context.recovery()),
-        Some(_) => Duration::ZERO,
-        None => planned.max(pace::LONGEST_CLIENT),
-    };
-    sleep(limit + extra).await;
+    context.allow(if test.workload.is_none() { planned.max(pace::LONGEST_CLIENT) } else { Duration::ZERO });
+    let deadline = || Duration::from_nanos(context.read(|state| state.waits_from_ns)) + limit;
+    while let left = deadline().saturating_sub(Duration::from_nanos(Handle::current().now_ns()))
+        && !left.is_zero()
+    {
+        sleep(left).await;
+    }
     let (shape, cause) = context.read(|state| obstacle(&context, state));
     give_up(
         Category::Stuck,
@@ -120,7 +112,8 @@ fn obstacle(context: &Context, state: &State) -> (String, String) {
     let Some((client, stage)) = waiting.into_iter().flatten().next() else {
         return ("check".to_owned(), "the final check does not end".to_owned());
     };
-    let (name, server) = (cluster.name_of(client), cluster.server_of(client));
+    let further_server = state.clients.get(&client).and_then(|client| client.further_server);
+    let (name, server) = (cluster.name_of(client), further_server.unwrap_or(cluster.server_of(client)));
     if cluster.test.workload.is_none() {
         return ("client".to_owned(), format!("{name} does not end{}", context.last_lines(client)));
     }
@@ -133,6 +126,8 @@ fn obstacle(context: &Context, state: &State) -> (String, String) {
     let is_silent = stage == Stage::Working && has_no_answer;
     let help = if is_silent {
         format!("{NOTE}a client must print each answer as one line, and flush it")
+    } else if further_server.is_some() {
+        format!("{NOTE}each host in `servers` must answer reads, also one without a client of its own")
     } else {
         String::new()
     };

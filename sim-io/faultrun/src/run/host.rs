@@ -3,7 +3,6 @@
 //! Not here: restarts after faults, which boot the node again.
 
 use std::convert::Infallible;
-use std::future::pending;
 use std::time::Duration;
 
 use sim_io::net::Tcp;
@@ -99,27 +98,42 @@ fn may_start(context: &Context, host: &Host, state: &State) -> bool {
             .all(|(on, condition)| context.cluster.hosts_of(*on).all(|other| holds(other, *condition)))
 }
 
-/// Marks the host as healthy once it is. Nothing acts on a later failure of the check, so it is not run again.
+/// Marks the host as healthy once it is, and again whenever [`check_health_again`] has removed the mark.
 async fn watch_health(context: &Context, host: &Host) -> Infallible {
     let (world, began) = (Handle::current(), Instant::now());
-    match &context.cluster.service_of(host).health {
-        Some(check) => pass_check(context, host, check).await,
+    let check = context.cluster.service_of(host).health.as_ref();
+    match check {
+        Some(check) => sleep(check.interval).await,
         None => {
             while !world.device::<Tcp>().is_listening(host.node) && began.elapsed() < SILENT_START {
                 sleep(LISTEN_POLL).await;
             }
         }
     }
-    context.change_host(host.node, |state| {
-        (state.healthy, state.was_healthy, state.trouble) = (Some(world.incarnation(host.node)), true, None);
-    });
-    pending().await
+    loop {
+        if let Some(check) = check {
+            pass_check(context, host, check, began).await;
+        }
+        context.change_host(host.node, |state| {
+            (state.healthy, state.was_healthy, state.trouble) =
+                (Some(world.incarnation(host.node)), true, None);
+        });
+        context.until(|state| state.hosts[&host.node].healthy.is_none()).await;
+    }
 }
 
-async fn pass_check(context: &Context, host: &Host, check: &HealthCheck) {
-    let began = Instant::now();
+/// Returns when all hosts are healthy, and each health check has passed once more.
+pub(super) async fn check_health_again(context: &Context) {
+    let cluster = &context.cluster;
+    for host in cluster.hosts.iter().filter(|host| cluster.service_of(host).health.is_some()) {
+        context.change_host(host.node, |state| state.healthy = None);
+    }
+    context.all_hosts_healthy().await;
+}
+
+/// The program of the host was started at `began`.
+async fn pass_check(context: &Context, host: &Host, check: &HealthCheck, began: Instant) {
     loop {
-        sleep(check.interval).await;
         // Each check starts a process, and nobody asks for the result during faults.
         context.until(|state| !state.has_faults).await;
         let trouble = match timeout(check.timeout, on_host(&context.cluster, host, &check.test)).await {
@@ -140,6 +154,7 @@ async fn pass_check(context: &Context, host: &Host, check: &HealthCheck) {
             super::deadlines::give_up(Category::Stuck, "start", "unhealthy dependency", evidence);
         }
         context.change_host(host.node, |state| state.trouble = Some(trouble));
+        sleep(check.interval).await;
     }
 }
 

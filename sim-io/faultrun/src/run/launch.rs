@@ -10,7 +10,7 @@ use sim_runtime::Handle;
 use sim_runtime::rng::Stream;
 
 use super::antithesis;
-use crate::cluster::{CLUSTER_FOLDER, Cluster, Host};
+use crate::cluster::{CLUSTER_FOLDER, Cluster, Host, SERVER};
 use crate::file::Environment;
 
 /// A process that sees the real `folder` as `/cluster`, and the `readable` paths under their own names.
@@ -79,6 +79,14 @@ pub(crate) fn on_host(cluster: &Cluster, host: &Host, words: &[String]) -> Proce
 /// In the folder of the cluster file, with the environment of `x-faultrun`.
 pub(super) fn on_client(cluster: &Cluster, client: NodeId, words: &[String]) -> Process {
     process(cluster, client, words, &cluster.test.environment, Path::new(CLUSTER_FOLDER))
+}
+
+/// The program `client`, with `server` in place of `{server}`.
+pub(super) fn client_of(cluster: &Cluster, client: NodeId, server: NodeId) -> Process {
+    let given = |text: &String| text.replace(SERVER, &cluster.name_of(server));
+    let words: Vec<_> = cluster.test.client.iter().map(given).collect();
+    let environment = cluster.test.environment.iter().map(|(name, value)| (name.clone(), given(value)));
+    process(cluster, client, &words, &environment.collect(), Path::new(CLUSTER_FOLDER))
 }
 
 /// An error, with its advice on Rust's builder replaced by `advice`, in which `PATH` stands for the file.

@@ -1,8 +1,8 @@
 //! What happens in one run of a cluster.
 //!
 //! ```text
-//!   hosts start ──► set-up ──► every client is answered ──► faults and operations ──► a write, final reads ──► check
-//!   └──────────────── start_timeout ─────────────────┘                               └──── recovery_timeout ────┘
+//!   hosts start ──► set-up ──► every client is answered ──► faults and operations ──► a write, final reads, health ──► check
+//!   └──────────────── start_timeout ─────────────────┘                               └────────── recovery_timeout ────────┘
 //! ```
 //!
 //! | module | contents |
@@ -11,18 +11,28 @@
 //! | `launch` | a command as a process of a node |
 //! | `host` | the life of a server: dependencies, health, its own exits |
 //! | `session` | the lines to and from a client program |
+//! | `driver` | one operation, from its request to the history |
+//! | `schedule` | when the planned operations are carried out |
+//! | `final_reads` | the state of each server after the faults |
 //! | `client` | the life of a client node |
+//! | `tally` | how many operations were acknowledged; marks runs that tested little or nothing |
+//! | `history` | the check of the history |
 //! | `probes` | further operations of clients after outages |
 //! | `operator` | commands and upgrades as faults |
 //! | `devices` | links and disks, which are slow only while faults occur |
-//! | `deadlines` | ends runs that do not start or recover, and marks those that tested nothing |
+//! | `deadlines` | ends runs that do not start or recover |
 //! | `antithesis` | assertions of the Antithesis SDKs |
 
 mod state;
 mod launch;
 pub(crate) mod host;
 mod session;
+pub(crate) mod driver;
+mod schedule;
+mod final_reads;
 pub(crate) mod client;
+mod tally;
+pub(crate) mod history;
 pub(crate) mod probes;
 pub(crate) mod operator;
 pub(crate) mod devices;

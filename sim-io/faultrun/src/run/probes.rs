@@ -1,6 +1,6 @@
 //! The simulation's [`Probes`], as further operations of the client that was given their server.
 //!
-//! Not here: carrying them out (`client`), and which operations they are (`crate::workload`).
+//! Not here: carrying them out (`driver`), and which operations they are (`crate::workload`).
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};

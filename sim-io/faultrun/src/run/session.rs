@@ -15,7 +15,7 @@ use sim_io::{Category, NodeId, select};
 use sim_process::{Explanation, Process, Stdin};
 
 use super::deadlines::give_up;
-use super::launch::{error_text, exit_without_error, on_client};
+use super::launch::{client_of, error_text, exit_without_error};
 use crate::cluster::Cluster;
 use crate::workload::{Operation, Workload};
 
@@ -104,6 +104,8 @@ struct Program {
 pub(super) struct Session {
     cluster: Arc<Cluster>,
     node: NodeId,
+    /// The host that the program is given.
+    pub(super) server: NodeId,
     workload: Workload,
     program: Option<Program>,
     /// How many calls in a row had no answer.
@@ -111,15 +113,15 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) fn new(cluster: Arc<Cluster>, node: NodeId, workload: Workload) -> Self {
-        Self { cluster, node, workload, program: None, unanswered: 0 }
+    pub(super) fn new(cluster: Arc<Cluster>, node: NodeId, server: NodeId, workload: Workload) -> Self {
+        Self { cluster, node, server, workload, program: None, unanswered: 0 }
     }
 
     fn start(&self) -> Program {
         // One answer too many is enough to report it.
         let (sender, answers) = bounded(2);
         let (mut process, room) =
-            (on_client(&self.cluster, self.node, &self.cluster.test.client), Cell::new(MAX_OTHER_LINES));
+            (client_of(&self.cluster, self.node, self.server), Cell::new(MAX_OTHER_LINES));
         let stdin = process.piped_stdin();
         let process = process.on_stdout(by_line(move |line| {
             if line.starts_with('{') {

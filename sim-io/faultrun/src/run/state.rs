@@ -14,6 +14,7 @@ use sim_runtime::device::DeviceApi;
 use sim_runtime::trace::{EventCaptured, Kind, Payload};
 use sim_runtime::{Handle, Owner};
 
+use super::tally::Tally;
 use crate::cluster::{Cluster, Host, ServiceId};
 use crate::workload::Ledger;
 
@@ -38,9 +39,11 @@ pub(crate) struct State {
     pub(crate) ledger: Ledger,
     /// When the newest acknowledged write was invoked.
     pub(crate) last_write_ns: Option<u64>,
-    /// Writes while faults occur.
-    pub(crate) writes_invoked: u64,
-    pub(crate) writes_acknowledged: u64,
+    pub(crate) tally: Tally,
+    /// `recovery_timeout` counts from this time, if that is after the faults; see [`Context::allow`].
+    pub(crate) waits_from_ns: u64,
+    /// The first server that lacked acknowledged writes when its time was up, as a note for the evidence.
+    pub(crate) overdue: Option<String>,
     last_lines: BTreeMap<NodeId, VecDeque<String>>,
 }
 
@@ -72,8 +75,12 @@ pub(crate) enum Stage {
 #[derive(Default)]
 pub(crate) struct ClientState {
     pub(crate) stage: Stage,
-    /// The number of its last operation.
-    pub(crate) operations: u64,
+    /// The number of its last planned operation.
+    pub(crate) last_planned: u64,
+    /// Its writes outside the plan, without probes.
+    pub(crate) further_writes: u64,
+    /// The host that its program is given, once that is another than its own.
+    pub(crate) further_server: Option<NodeId>,
     /// The result of its last operation, unless that was `ok`.
     pub(crate) trouble: Option<String>,
     /// Its last operation had no answer in time.
@@ -127,6 +134,12 @@ impl Context {
     /// The measured time in which the cluster recovers from an outage. A timeline keeps it as its timeout.
     pub(crate) fn recovery(&self) -> Duration {
         Duration::from_millis(self.run.config().timeout_ms)
+    }
+
+    /// The recovery has made a step, and the next one begins after `pause`. It has the whole `recovery_timeout`.
+    pub(crate) fn allow(&self, pause: Duration) {
+        let from_ns = Handle::current().now_ns() + pause.as_nanos() as u64;
+        self.change(|state| state.waits_from_ns = state.waits_from_ns.max(from_ns));
     }
 
     /// The client nodes of this run; shrinking removes some.

@@ -1,0 +1,37 @@
+//! The check of a workload's history, with what only faultrun knows of the run: its plan, and how long it has waited for writes.
+
+use sim_io::checks::histories::Anomaly;
+use sim_io::{Findings, Invariant, View, checks};
+
+use super::state::Context;
+use super::tally;
+use crate::workload::Workload;
+
+pub(crate) fn check(context: Context, workload: Workload) -> impl Invariant {
+    let (model, options) = workload.model();
+    Check { context, history: checks::history(model, options) }
+}
+
+struct Check<I> {
+    context: Context,
+    history: I,
+}
+
+impl<I: Invariant> Invariant for Check<I> {
+    fn name(&self) -> &'static str {
+        self.history.name()
+    }
+
+    fn observe(&mut self, view: &View<'_>, found: &mut Findings) {
+        self.history.observe(view, found);
+    }
+
+    fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
+        let known = found.failures.len();
+        self.history.finish(view, found);
+        for failure in found.failures[known..].iter_mut().filter(|failure| failure.shape == Anomaly::LOST) {
+            failure.evidence.extend(self.context.read(|state| state.overdue.clone()));
+        }
+        tally::counters(&self.context).into_iter().for_each(|(name, count)| view.count(name, count));
+    }
+}

@@ -1,0 +1,221 @@
+//! The workloads: the operations that clients are asked for, and the model that judges them.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `operation` | a request to a client, and the answers that fit it |
+//! | `ledger` | the writes of a run, and which of them a final read lacks |
+//!
+//! Invariant: an operation depends on its seed, client and number, not on other operations, so shrinking can leave any out. Only the
+//! old value of a `cas` is the one that was acknowledged last.
+//! Not here: talking to the client (`run::session`), the checkers (`sim_io::checks::histories`).
+
+mod operation;
+mod ledger;
+
+use serde_json::Value;
+use sim_io::checks::histories::{Level, Model, Options};
+use sim_runtime::rng::Stream;
+
+use crate::file::suggestion;
+pub(crate) use ledger::Ledger;
+pub(crate) use operation::Operation;
+
+const REGISTERS: u64 = 3;
+const ACCOUNTS: u64 = 5;
+const FIRST_BALANCE: i64 = 20;
+/// Transactions use so many keys at a time, and move on by one key after so many operations of each client, by seed. The first append
+/// to a key creates it, which most databases treat differently from an update.
+const ACTIVE_LISTS: u64 = 3;
+const OPERATIONS_PER_LIST: [u64; 3] = [8, 2, 1];
+/// A client may take a round trip for each, within the timeout of one operation.
+const LISTS_PER_FINAL_READ: usize = 12;
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Kind {
+    Register,
+    Set,
+    Counter,
+    Queue,
+    Bank,
+    ListAppend,
+}
+
+impl Kind {
+    pub(crate) const NAMES: [(&str, Self); 6] = [
+        ("register", Self::Register),
+        ("set", Self::Set),
+        ("counter", Self::Counter),
+        ("queue", Self::Queue),
+        ("bank", Self::Bank),
+        ("list-append", Self::ListAppend),
+    ];
+}
+
+/// A kind with the consistency that the system promises.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Workload {
+    Register,
+    Set { is_linearizable: bool },
+    Counter { is_linearizable: bool },
+    Queue { is_exactly_once: bool },
+    Bank,
+    ListAppend(Level),
+}
+
+/// The place of an operation in a run.
+#[derive(Copy, Clone)]
+pub(crate) struct Slot {
+    pub(crate) seed: u64,
+    pub(crate) number: u64,
+    /// No other operation has it.
+    pub(crate) unique: i64,
+}
+
+impl Workload {
+    /// The error is a suggestion.
+    pub(crate) fn new(kind: Kind, consistency: Option<&str>) -> Result<Self, String> {
+        let choices = match kind {
+            Kind::Register => vec![("linearizable", Self::Register)],
+            Kind::Set => vec![
+                ("eventual", Self::Set { is_linearizable: false }),
+                ("linearizable", Self::Set { is_linearizable: true }),
+            ],
+            Kind::Counter => {
+                vec![
+                    ("linearizable", Self::Counter { is_linearizable: true }),
+                    ("eventual", Self::Counter { is_linearizable: false }),
+                ]
+            }
+            Kind::Queue => {
+                vec![
+                    ("at-least-once", Self::Queue { is_exactly_once: false }),
+                    ("exactly-once", Self::Queue { is_exactly_once: true }),
+                ]
+            }
+            Kind::Bank => vec![("snapshot-isolation", Self::Bank), ("serializable", Self::Bank)],
+            Kind::ListAppend => {
+                let others = Level::ALL.iter().filter(|level| **level != Level::Serializable);
+                [&Level::Serializable]
+                    .into_iter()
+                    .chain(others)
+                    .map(|level| (level.name(), Self::ListAppend(*level)))
+                    .collect()
+            }
+        };
+        let name = consistency.unwrap_or(choices[0].0).to_lowercase().replace([' ', '_'], "-");
+        let found = choices.iter().find(|(known, _)| *known == name).map(|(_, workload)| *workload);
+        found.ok_or_else(|| suggestion(&name, choices.iter().map(|(known, _)| *known)))
+    }
+
+    pub(crate) fn model(self) -> (Model, Options) {
+        let options = Options::default();
+        match self {
+            Self::Register => (Model::CasRegister, options.pairs(true)),
+            Self::Set { is_linearizable: false } => (Model::Set, options),
+            Self::Set { is_linearizable: true } => (Model::SetFull, options.linearizable(true)),
+            Self::Counter { is_linearizable } => (Model::Counter, options.linearizable(is_linearizable)),
+            Self::Queue { is_exactly_once } => (Model::TotalQueue, options.exactly_once(is_exactly_once)),
+            Self::Bank => (
+                Model::Bank,
+                options.accounts(ACCOUNTS).initial(FIRST_BALANCE).total(ACCOUNTS as i64 * FIRST_BALANCE),
+            ),
+            Self::ListAppend(level) => (Model::ListAppend, options.level(level)),
+        }
+    }
+
+    pub(crate) fn draw(self, slot: Slot, stream: &mut Stream, ledger: &Ledger) -> Operation {
+        let percent = stream.below(100);
+        match self {
+            Self::Register if percent < 45 => Operation::ReadKey { key: stream.below(REGISTERS) },
+            Self::Register if percent < 60 => {
+                let key = stream.below(REGISTERS);
+                match ledger.registers.get(&key) {
+                    Some(old) => Operation::Cas { key, old: *old, new: slot.unique },
+                    None => Operation::Write { key, value: slot.unique },
+                }
+            }
+            Self::Set { is_linearizable: true } | Self::Counter { is_linearizable: true } | Self::Bank
+                if percent < 40 =>
+            {
+                Operation::Read
+            }
+            Self::Queue { .. } if percent < 40 => Operation::Dequeue,
+            Self::ListAppend(_) => {
+                let step = |step| {
+                    let key = slot.number / operations_per_list(slot.seed) + stream.below(ACTIVE_LISTS);
+                    (key, (stream.below(2) == 0).then_some(slot.unique * 10 + step))
+                };
+                Operation::Transaction((0..=(percent % 4) as i64).map(step).collect())
+            }
+            _ => self.write(slot, stream),
+        }
+    }
+
+    pub(crate) fn write(self, slot: Slot, stream: &mut Stream) -> Operation {
+        match self {
+            Self::Register => Operation::Write { key: stream.below(REGISTERS), value: slot.unique },
+            Self::Set { .. } => Operation::Add(slot.unique),
+            Self::Counter { .. } => Operation::Add(stream.range(1, 5) as i64),
+            Self::Queue { .. } => Operation::Enqueue(slot.unique),
+            Self::Bank => {
+                let from = stream.below(ACCOUNTS);
+                Operation::Transfer {
+                    from,
+                    to: (from + stream.range(1, ACCOUNTS - 1)) % ACCOUNTS,
+                    amount: stream.range(1, 5),
+                }
+            }
+            Self::ListAppend(_) => Operation::Transaction(vec![(0, Some(slot.unique * 10))]),
+        }
+    }
+
+    /// `None` where only the final reads are judged.
+    pub(crate) fn read_of_last_write(self, ledger: &Ledger) -> Option<Operation> {
+        match self {
+            Self::Register => Some(Operation::ReadKey { key: ledger.last_key }),
+            Self::ListAppend(_) => Some(Operation::Transaction(vec![(ledger.last_key, None)])),
+            Self::Bank => Some(Operation::Read),
+            _ => (!self.may_lag()).then_some(Operation::Read),
+        }
+    }
+
+    /// Reads that together cover the first `operations` of each client.
+    pub(crate) fn final_reads(self, seed: u64, operations: u64) -> Vec<Operation> {
+        match self {
+            Self::Register => (0..REGISTERS).map(|key| Operation::ReadKey { key }).collect(),
+            Self::Set { .. } | Self::Counter { .. } | Self::Bank => vec![Operation::Read],
+            Self::Queue { .. } => vec![Operation::Drain],
+            Self::ListAppend(_) => {
+                let keys = 0..operations / operations_per_list(seed) + ACTIVE_LISTS;
+                let reads: Vec<_> = keys.map(|key| (key, None)).collect();
+                reads
+                    .chunks(LISTS_PER_FINAL_READ)
+                    .map(|reads| Operation::Transaction(reads.to_vec()))
+                    .collect()
+            }
+        }
+    }
+
+    /// Whether the result of a read shows all that `setup` creates. A replica can have a snapshot from before.
+    pub(crate) fn is_set_up(self, result: &Value) -> Result<(), String> {
+        match result.as_array() {
+            Some(balances) if self == Self::Bank && (balances.len() as u64) < ACCOUNTS => {
+                Err(format!("{result} lacks accounts; `setup` must create {ACCOUNTS}"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Whether a final read may lack acknowledged writes for a while.
+    pub(crate) fn may_lag(self) -> bool {
+        match self {
+            Self::Set { is_linearizable } | Self::Counter { is_linearizable } => !is_linearizable,
+            Self::Queue { .. } | Self::Bank | Self::ListAppend(_) => true,
+            Self::Register => false,
+        }
+    }
+}
+
+fn operations_per_list(seed: u64) -> u64 {
+    *Stream::derive(seed, "operations per list").pick(&OPERATIONS_PER_LIST)
+}

@@ -3,12 +3,15 @@
 
 mod project;
 
+mod after_faults;
 mod commands;
 mod manual;
 mod help;
+mod matrix;
 mod own_settings;
 mod programs;
 mod released;
 mod released_digests;
+mod schedule;
 mod services;
 mod workloads;

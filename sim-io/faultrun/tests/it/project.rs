@@ -25,6 +25,25 @@ impl Project {
         Self::empty().with("cluster.yaml", cluster)
     }
 
+    /// A host that does nothing, and a client that runs the shell code `answer` for each request, which is in `$line`.
+    /// `ok VALUE` and `fail` print answers. `keys` are further keys of `x-faultrun`.
+    pub fn scripted(keys: &str, answer: &str) -> Self {
+        const ANSWERS: &str =
+            r#"ok() { echo "{\"type\":\"ok\",\"value\":${1:-null}}"; }; fail() { echo '{"type":"fail"}'; }"#;
+        let services = "services:\n  idle: {command: sleep 1000}";
+        Self::new(&format!(
+            "{services}\nx-faultrun: {{client: sh client.sh, clients: 1, faults: none, {keys}}}"
+        ))
+        .with("client.sh", &format!("{ANSWERS}\nwhile read -r line; do\n{answer}\ndone"))
+    }
+
+    /// Replaces `old` in the cluster file.
+    pub fn edited(self, old: &str, new: &str) -> Self {
+        let cluster = self.read("cluster.yaml");
+        assert!(cluster.contains(old), "no `{old}` in:\n{cluster}");
+        self.with("cluster.yaml", &cluster.replace(old, new))
+    }
+
     pub fn with(self, name: &str, text: &str) -> Self {
         fs::write(self.path(name), text).unwrap();
         self

@@ -67,12 +67,7 @@ fn probes_are_operations_of_the_history() {
 
 /// A set whose client runs `answer` for each request, which is in `$line`.
 fn scripted(answer: &str) -> Project {
-    let cluster = "
-services:
-  idle: {command: sleep 1000}
-x-faultrun: {client: sh client.sh, workload: set, clients: 1, start_timeout: 10s, recovery_timeout: 10s, faults: none}
-";
-    Project::new(cluster).with("client.sh", &format!("while read -r line; do\n{answer}\ndone"))
+    Project::scripted("workload: set, start_timeout: 10s, recovery_timeout: 10s", answer)
 }
 
 const OK: &str = r#"echo '{"type":"ok","value":[]}'"#;

@@ -25,6 +25,9 @@ use sim_runtime::{Handle, probe};
 use std::path::PathBuf;
 use std::rc::Rc;
 
+/// The size of a page, and of a block of ext4.
+const PAGE_BYTES: u64 = 4_096;
+
 struct Segment {
     header: SegmentHeader,
     file: File,
@@ -263,9 +266,16 @@ impl Segments {
             self.remove(at).await?;
         }
         let segment = self.segments.last_mut().expect("the entry to remove is in one");
-        segment.file.set_len(first.offset.into()).await.map_err(Halt::DiskFailed)?;
-        segment.len = first.offset.into();
-        sync(&segment.file, self.planted).await?;
+        // A file system zeroes the rest of the last page before it stores the new length. A crash in between must not leave
+        // frames behind these zeros, so the pages after that one go first.
+        let len = u64::from(first.offset);
+        for len in [len.next_multiple_of(PAGE_BYTES), len] {
+            if len < segment.len {
+                segment.file.set_len(len).await.map_err(Halt::DiskFailed)?;
+                segment.len = len;
+                sync(&segment.file, self.planted).await?;
+            }
+        }
         self.places.truncate(kept);
         Ok(())
     }

@@ -89,8 +89,7 @@ impl Disks {
             disk.inode_mut(file).extras = extras.clone();
             restored.insert(*id, file);
         }
-        let commit = disk.begin_commit();
-        disk.finish_commit(commit);
+        disk.commit_now();
     }
 }
 

@@ -63,9 +63,9 @@ pub struct DiskConfig {
     /// Sectors that the latest fsync of their file made durable do not rot. No format that writes once can tell
     /// damage there from a write that a crash tore.
     pub bit_rot_spares_latest: bool,
-    /// Names and lengths reach the disk as on ext4 with its default options: in the order of their changes, all at once when
-    /// any file is synced; and each sector is written as a whole. By default a disk promises what POSIX does: a name is durable after
-    /// a sync of its folder.
+    /// The disk is like ext4 with its default options: names and lengths reach it in the order of their changes, all at once
+    /// when a folder or a changed file is synced; and each sector is written as a whole. By default a disk promises what POSIX
+    /// does: a name is durable after a sync of its folder.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub journalled: bool,
     /// A power loss leaves the disk empty, as if another one had taken its place.

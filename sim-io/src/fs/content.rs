@@ -41,8 +41,8 @@ pub(super) struct Op {
     pub(super) len: u64,
     /// Where its bytes are, counted from the first byte that was ever logged.
     at: u64,
-    /// How many changes of names the disk had had.
-    pub(super) names_before: u64,
+    /// In the journal, if there is one.
+    pub(super) position: u64,
 }
 
 impl Op {
@@ -60,6 +60,12 @@ impl Op {
             Change::SetLen => self.offset.saturating_sub(BEFORE_CUT)..self.offset,
             Change::Write | Change::Dropped => self.offset..self.offset + self.len,
         }
+    }
+
+    /// The bytes of `range` that it writes, if there are any.
+    fn writes_in(&self, range: &Range<u64>) -> Option<Range<u64>> {
+        let common = self.offset.max(range.start)..(self.offset + self.len).min(range.end);
+        (self.change == Change::Write && !common.is_empty()).then_some(common)
     }
 
     /// The bytes that differ from what they were, or may.
@@ -91,8 +97,6 @@ pub(super) struct Content {
     /// Bytes that have their room on the disk, written or not. They can be behind the end.
     pub(super) reserved: Ranges,
     pub(super) synced: SyncedPages,
-    /// For the next operation; [`Disk::content_mut`](super::disk::Disk::content_mut) keeps it current.
-    pub(super) names_before: u64,
 }
 
 /// How many bytes before a cut count as the latest.
@@ -112,7 +116,6 @@ impl Default for Content {
             latest: 0..0,
             reserved: Ranges::default(),
             synced: SyncedPages::default(),
-            names_before: 0,
         }
     }
 }
@@ -189,29 +192,17 @@ impl Content {
 
     /// Writes `bytes`; a gap between the old end and `offset` reads zero.
     #[inline]
-    pub(super) fn write(&mut self, offset: u64, bytes: &[u8]) {
+    pub(super) fn write(&mut self, offset: u64, bytes: &[u8], position: u64) {
         self.visible.write(offset, bytes);
         let at = self.log_first + self.log.len() as u64;
         self.log.extend_from_slice(bytes);
-        self.push(Op {
-            change: Change::Write,
-            offset,
-            len: bytes.len() as u64,
-            at,
-            names_before: self.names_before,
-        });
+        self.push(Op { change: Change::Write, offset, len: bytes.len() as u64, at, position });
     }
 
     /// Cuts the file, or extends it by zeros.
-    pub(super) fn set_len(&mut self, len: u64) {
+    pub(super) fn set_len(&mut self, len: u64, position: u64) {
         let at = self.log_first + self.log.len() as u64;
-        self.push(Op {
-            change: Change::SetLen,
-            offset: len,
-            len: self.len(),
-            at,
-            names_before: self.names_before,
-        });
+        self.push(Op { change: Change::SetLen, offset: len, len: self.len(), at, position });
         self.visible.set_len(len);
     }
 
@@ -232,9 +223,14 @@ impl Content {
         self.first
     }
 
-    /// Whether a pending operation changes the length.
-    pub(super) fn has_new_length(&self) -> bool {
-        self.ops.iter().any(|op| op.change == Change::SetLen || op.offset + op.len > self.durable.len())
+    /// Whether a sync has data to write.
+    pub(super) fn has_pending_writes(&self) -> bool {
+        self.ops.iter().any(|op| op.change == Change::Write)
+    }
+
+    /// The length after the first `steps` pending operations.
+    pub(super) fn length_after(&self, steps: usize) -> u64 {
+        self.ops[..steps].iter().fold(self.durable.len(), |length, op| op.length_after(length))
     }
 
     /// The ordinal of the next operation: an fsync that begins now covers all below.
@@ -273,6 +269,7 @@ impl Content {
                 }
                 Change::SetLen => {
                     self.durable.set_len(op.offset);
+                    self.synced.add_cut(self.first + at as u64);
                     self.lost.remove(&(op.offset..u64::MAX));
                 }
             }
@@ -294,20 +291,40 @@ impl Content {
     /// A sync of the whole pages `range`, which covered the ordinals below `upto`, is done. It stores the length that these
     /// pages need, and no data of other pages.
     pub(super) fn land_range(&mut self, upto: u64, range: &Range<u64>) {
-        let covered = &self.ops[..self.pending_below(upto)];
-        for (ordinal, op) in (self.first..).zip(covered) {
-            let common = op.touches().start.max(range.start)..op.touches().end.min(range.end);
-            match op.change {
-                Change::SetLen => self.synced.add_length(ordinal),
-                Change::Write if !common.is_empty() => self.synced.add_write(ordinal, common),
-                Change::Write | Change::Dropped => {}
+        self.store_pages(upto, range);
+        self.land_stored();
+    }
+
+    /// Notes that the operations below `upto` are durable in the whole pages `range`, with their length.
+    pub(super) fn store_pages(&mut self, upto: u64, range: &Range<u64>) {
+        self.store_length(upto, range);
+        for (ordinal, op) in (self.first..).zip(&self.ops[..self.pending_below(upto)]) {
+            if let Some(written) = op.writes_in(range) {
+                self.synced.add_write(ordinal, written);
             }
         }
-        let is_durable = |(ordinal, op): &(u64, &Op)| {
-            *ordinal < self.synced.length_upto()
-                && (op.change != Change::Write || self.synced.has_all(*ordinal, op.touches()))
+    }
+
+    /// Notes that the cuts below `upto` are durable, and the length that the writes to `range` among them need.
+    pub(super) fn store_length(&mut self, upto: u64, range: &Range<u64>) {
+        for (ordinal, op) in (self.first..).zip(&self.ops[..self.pending_below(upto)]) {
+            if op.change == Change::SetLen {
+                self.synced.add_cut(ordinal);
+            } else if let Some(written) = op.writes_in(range) {
+                self.synced.add_length(ordinal, written.end);
+            }
+        }
+    }
+
+    /// Lands the oldest operations, as far as each is wholly durable.
+    pub(super) fn land_stored(&mut self) {
+        let synced = &self.synced;
+        let is_durable = |(ordinal, op): &(u64, &Op)| match op.change {
+            Change::SetLen => *ordinal < synced.cuts_upto(),
+            Change::Write => synced.has_all(*ordinal, op.touches()),
+            Change::Dropped => *ordinal < synced.cuts_upto() || op.touches().end <= synced.least_len(),
         };
-        let durable = (self.first..).zip(covered).take_while(is_durable).count();
+        let durable = (self.first..).zip(&self.ops).take_while(is_durable).count();
         if durable > 0 {
             self.land(self.first + durable as u64);
         }

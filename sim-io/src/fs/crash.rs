@@ -1,23 +1,26 @@
 //! Power loss of one file: chooses for each unsynced sector whether it is old, new or torn.
 //!
 //! ```text
-//!   pending log ──regime──► how much of it landed ──► length: one that the file had since the last sync
+//!   pending log ──regime──► how much of it landed ──► length: one that the file had, or the end of a page
 //!                                                └──► sectors: a version, or new up to a byte and older after
 //! ```
 //!
-//! Two regimes, for tails that are kept, lost or torn are all what recovery code must meet:
-//! *in order* (some prefix of the log, its last write perhaps in part) and *scattered* (each sector by itself).
+//! Three regimes, for tails that are kept, lost or torn are all what recovery code must meet:
+//! *in order* (some prefix of the log, its last write perhaps in part), *by page* and *scattered* (each sector by itself).
 //!
 //! The length is metadata and goes by the journal: the file has the length that it had after its first `k`
 //! pending operations, and the cuts among those have happened: no byte that a cut removed comes back. Cuts
-//! after the first `k` have not happened. Data goes sector by sector and may land in any order.
+//! after the first `k` have not happened, but may have zeroed the rest of their page, all at once. A file that has grown can also end with
+//! any page that has data. Data goes sector by sector and may land in any order.
 //!
 //! Invariants: durable bytes that no pending operation covers are never touched; a byte that was never
 //! written reads zero; a fate is a function of (fault, disk, path at creation, sector) and of nothing else;
 //! where the condition is disabled, everything is kept.
-//! Not here: names (`names.rs`); which files are hit (`power.rs`).
+//! Not here: names (`names.rs`); which files are hit (`power.rs`); what ext4 rules out (`ordered.rs`).
 
-use sim_ordered::CompactSort;
+use std::ops::Range;
+
+use sim_ordered::{CompactSort, OrderedSet};
 use sim_runtime::Handle;
 use sim_runtime::condition::Sample;
 use sim_runtime::device::DeviceApi;
@@ -26,8 +29,8 @@ use sim_runtime::rng::mix;
 use super::config::FATE;
 use super::content::{Change, Content, Op};
 use super::counters::Counters;
-use super::journal::{spare_freed_blocks, written_before_length};
-use super::sparse::SparseBytes;
+use super::ordered::{Blocks, spare_freed_blocks};
+use super::sparse::{PAGE, SparseBytes};
 
 /// The unit in which a disk writes.
 pub(super) const SECTOR: u64 = 512;
@@ -38,6 +41,8 @@ const SECTOR_BYTES: usize = SECTOR as usize;
 enum Regime {
     /// The first `whole` operations, and of the next one what lies below byte `cut`.
     InOrder { whole: usize, cut: u64 },
+    /// Each page has a version of its own.
+    ByPage,
     /// Each sector has a fate of its own.
     Scattered,
 }
@@ -64,25 +69,45 @@ impl Fate {
             Self { base: self.base.max(synced), ..self }
         }
     }
+}
 
-    /// The same on a disk with a journal: the sector is written as a whole, and bytes that are written before the length have
-    /// landed. Those of an operation begin at `written_first`.
-    fn journalled(self, group: &[Piece], written_first: &[u64]) -> Self {
-        let has_landed = |piece: &Piece| {
-            written_first.get(piece.op).is_some_and(|from| piece.sector * SECTOR + piece.end as u64 > *from)
-        };
-        let landed = group.iter().rposition(has_landed).map_or(0, |latest| latest + 1);
-        Self::version(self.upto.max(landed))
+/// The length that survived.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct Length {
+    pub(super) bytes: u64,
+    /// It is the length after this many operations, or the end of a page before that.
+    pub(super) steps: usize,
+    /// The number of operations up to the last cut that has happened.
+    pub(super) after_cuts: usize,
+    /// The part of `bytes` that this cut or a sync has stored. Writes have added the rest.
+    pub(super) stored: u64,
+}
+
+impl Length {
+    /// Whether writes have added some of `bytes` to it.
+    pub(super) fn grows_over(&self, bytes: &Range<u64>) -> bool {
+        self.stored.max(bytes.start) < self.bytes.min(bytes.end)
     }
 }
 
-/// The pending write `op` covers the bytes `start..end` of a sector.
+/// The pending operation `op` covers the bytes `start..end` of a sector.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-struct Piece {
+pub(super) struct Piece {
     sector: u64,
-    op: usize,
+    pub(super) op: usize,
     start: usize,
     end: usize,
+}
+
+impl Piece {
+    pub(super) fn page(&self) -> u64 {
+        self.sector * SECTOR / PAGE
+    }
+
+    /// Whether a sync of a range or a commit has made it durable.
+    pub(super) fn is_synced(&self, content: &Content) -> bool {
+        content.synced.has(content.first_ordinal() + self.op as u64, self.sector * SECTOR)
+    }
 }
 
 /// How many bytes of a write survived, and how many did not.
@@ -117,10 +142,8 @@ pub(super) struct PowerLoss<'a> {
     pub(super) key: u64,
     /// An fsync in flight covers this many of the pending operations; 0 for none.
     pub(super) flushing: usize,
-    /// See [`DiskConfig::journalled`](super::DiskConfig::journalled).
-    pub(super) is_journalled: bool,
-    /// The journal ends before the change of names with this ordinal.
-    pub(super) first_lost_name: Option<u64>,
+    /// The position of the first change that the journal has lost, if there is a journal.
+    pub(super) journal_end: Option<u64>,
 }
 
 impl PowerLoss<'_> {
@@ -133,26 +156,41 @@ impl PowerLoss<'_> {
         }
         let whole_file = self.world.sample_fixed(FATE, mix(self.key, u64::MAX));
         let regime = self.regime(whole_file, content);
-        let (steps, length) = self.length(whole_file, content, regime);
-        count_length(content, steps, length, counters);
+        let in_journal = self.journal_end.map(|end| content.ops.partition_point(|op| op.position < end));
+        let drawn = self.length(whole_file, content, regime, in_journal);
 
-        let mut limits = limits_by_cuts(content, steps);
-        if self.is_journalled {
-            spare_freed_blocks(&content.ops, steps, &mut limits[1..]);
+        let mut limits = limits_by_cuts(content, drawn.steps);
+        if in_journal.is_some() {
+            spare_freed_blocks(&content.ops, drawn.steps, &mut limits[1..]);
         }
+        let zeroes_tails = in_journal.is_some() || whole_file.split(8).range(0, 1) == 1;
+        let pieces = pieces(content, &limits[1..], if zeroes_tails { drawn.steps } else { usize::MAX });
+        let total = content.ops.len();
+        let blocks = in_journal.map(|in_journal| {
+            let written_back = |page| self.landed_in_page(regime, page, total);
+            Blocks::new(content, &pieces, (in_journal, limits[0]), drawn, written_back)
+        });
+        let length = blocks.as_ref().map_or(drawn.bytes, |blocks| blocks.len);
+        count_length(content, drawn.steps, length, counters);
+
         let durable_len = content.durable.len();
         let mut platter = std::mem::take(&mut content.durable);
         platter.set_len(durable_len.min(limits[0]).min(length));
         platter.set_len(length);
 
-        let pieces = pieces(content, &limits[1..]);
-        let mut tallies = vec![Tally::default(); content.ops.len()];
-        let written_first =
-            self.is_journalled.then(|| written_before_length(&content.ops[..steps], durable_len));
+        let mut tallies = vec![Tally::default(); total];
+        let is_cut = |piece: &&Piece| content.ops[piece.op].change == Change::SetLen;
+        let zeroed_pages: OrderedSet<u64> = pieces.iter().filter(is_cut).map(Piece::page).collect();
         for group in pieces.chunk_by(|a, b| a.sector == b.sector) {
-            let mut fate = self.fate(regime, group).at_least(synced_pieces(content, group));
-            if let Some(written_first) = &written_first {
-                fate = fate.journalled(group, written_first);
+            let regime = match regime {
+                Regime::Scattered if zeroed_pages.contains(&group[0].page()) => Regime::ByPage,
+                regime => regime,
+            };
+            let mut fate = self.fate(regime, group, total).at_least(synced_pieces(content, group));
+            if let Some(blocks) = &blocks {
+                // A sector is written as a whole.
+                let landed = blocks.landed(group[0].page());
+                fate = Fate::version(landed.map_or(0, |ops| fate.upto.max(pieces_before(ops, group))));
             }
             let mut sector = Sector { content, group, fate, length, durable_len };
             sector.tally(&mut tallies);
@@ -176,6 +214,7 @@ impl PowerLoss<'_> {
                     if self.flushing > 0 && file.split(1).range(0, 3) > 0 { self.flushing } else { total };
                 among - file.split(2).range(0, among as u64) as usize
             }
+            _ if spans_pages(&content.ops) && file.split(9).range(0, 1) == 1 => return Regime::ByPage,
             _ => return Regime::Scattered,
         };
         let mut cut = 0;
@@ -188,8 +227,8 @@ impl PowerLoss<'_> {
         Regime::InOrder { whole, cut }
     }
 
-    /// After how many of the operations the length is the one that survived, and that length.
-    fn length(&self, file: Sample, content: &Content, regime: Regime) -> (usize, u64) {
+    /// Draws the length. A journal has the cuts among the first `in_journal` operations, and nothing of the others.
+    fn length(&self, file: Sample, content: &Content, regime: Regime, in_journal: Option<usize>) -> Length {
         let total = content.ops.len();
         let steps = match regime {
             Regime::InOrder { whole, .. } if whole == total => total,
@@ -197,24 +236,49 @@ impl PowerLoss<'_> {
                 let chance = if cut > 0 { 2 } else { 4 };
                 whole + usize::from(file.split(5).range(1, chance) == 1)
             }
-            Regime::Scattered => match file.split(6).range(0, 99) {
+            Regime::ByPage | Regime::Scattered => match file.split(6).range(0, 99) {
                 0..55 => total,
                 55..75 => 0,
                 _ => file.split(7).range(0, total as u64) as usize,
             },
         };
-        let is_in_journal = |op: &Op| self.first_lost_name.is_none_or(|lost| op.names_before <= lost);
-        let steps = steps
-            .min(content.ops.partition_point(is_in_journal))
-            .max(content.pending_below(content.synced.length_upto()));
-        let before = content.durable.len();
-        (steps, content.ops[..steps].iter().fold(before, |length, op| op.length_after(length)))
+        let upto_last_cut = |steps| {
+            content.ops[..steps].iter().rposition(|op| op.change == Change::SetLen).map_or(0, |at| at + 1)
+        };
+        let synced_cuts = content.pending_below(content.synced.cuts_upto());
+        let steps = in_journal.map_or(steps, |ops| steps.clamp(upto_last_cut(ops), ops)).max(synced_cuts);
+        let after_cuts = upto_last_cut(steps);
+        let least = if after_cuts > synced_cuts { 0 } else { content.synced.least_len() };
+        let stored = content.length_after(after_cuts).max(least);
+        let mut bytes = content.length_after(steps).max(stored);
+        let is_complete = matches!(regime, Regime::InOrder { whole, .. } if whole == total);
+        if !is_complete && file.split(10).range(0, 2) == 2 {
+            bytes = page_end(file.split(11), &content.ops[after_cuts..steps], stored..bytes).unwrap_or(bytes);
+        }
+        Length { bytes, steps, after_cuts, stored }
     }
 
-    fn fate(&self, regime: Regime, group: &[Piece]) -> Fate {
+    /// `total` operations are pending.
+    fn fate(&self, regime: Regime, group: &[Piece], total: usize) -> Fate {
         match regime {
             Regime::InOrder { whole, cut } => in_order(whole, cut, group),
+            Regime::ByPage => {
+                Fate::version(pieces_before(self.landed_in_page(regime, group[0].page(), total), group))
+            }
             Regime::Scattered => self.scattered(group),
+        }
+    }
+
+    /// How many of the `total` operations have landed in a page that is written as a whole.
+    fn landed_in_page(&self, regime: Regime, page: u64, total: usize) -> usize {
+        if let Regime::InOrder { whole, cut } = regime {
+            return whole + usize::from((page + 1) * PAGE <= cut);
+        }
+        let sample = self.world.sample_fixed(FATE, mix(self.key, page * PAGE / SECTOR));
+        match sample.split(6).range(0, 99) {
+            0..35 => total,
+            35..60 => 0,
+            _ => sample.split(7).range(0, total as u64) as usize,
         }
     }
 
@@ -269,9 +333,27 @@ fn is_torn_at_once(file: Sample) -> bool {
     file.split(4).range(0, 1) == 1
 }
 
+fn spans_pages(ops: &[Op]) -> bool {
+    let page = ops[0].offset / PAGE;
+    ops.iter().map(Op::touches).any(|bytes| bytes.start / PAGE != page || bytes.end > (page + 1) * PAGE)
+}
+
+/// Draws the end of a page inside `growth`, which `writes` have added to a file. The page must have data.
+fn page_end(sample: Sample, writes: &[Op], growth: Range<u64>) -> Option<u64> {
+    let (first, last) = (growth.start / PAGE, growth.end.checked_sub(1)? / PAGE);
+    let page = (first < last).then(|| sample.range(first, last - 1))?;
+    let has_data = |op: &Op| op.offset < (page + 1) * PAGE && op.offset + op.len > page * PAGE;
+    writes.iter().any(has_data).then_some((page + 1) * PAGE)
+}
+
+/// How many pieces of a sector belong to the first `ops` operations.
+fn pieces_before(ops: usize, group: &[Piece]) -> usize {
+    group.partition_point(|piece| piece.op < ops)
+}
+
 /// The first `whole` operations landed, and of the next what lies below byte `cut`.
 fn in_order(whole: usize, cut: u64, group: &[Piece]) -> Fate {
-    let landed = group.iter().filter(|piece| piece.op < whole).count();
+    let landed = pieces_before(whole, group);
     let Some(torn) = group.iter().find(|piece| piece.op == whole) else { return Fate::version(landed) };
     let cut = cut.saturating_sub(torn.sector * SECTOR).min(SECTOR) as usize;
     if cut <= torn.start {
@@ -295,21 +377,24 @@ fn limits_by_cuts(content: &Content, steps: usize) -> Vec<u64> {
     limits
 }
 
-/// The pending writes, cut into sectors: by sector, then in the order in which they were written.
-fn pieces(content: &Content, limits: &[u64]) -> Vec<Piece> {
+/// The pending writes, cut into sectors: by sector, then in the order in which they were written. From operation `lost` on,
+/// a cut is a write of zeros to the rest of its page.
+fn pieces(content: &Content, limits: &[u64], lost: usize) -> Vec<Piece> {
     let mut pieces = Vec::new();
     for (op_at, (op, limit)) in content.ops.iter().zip(limits).enumerate() {
-        if op.change == Change::SetLen {
-            continue;
-        }
-        let (mut from, end) = (op.offset, (op.offset + op.len).min(*limit));
+        let end = match op.change {
+            Change::SetLen if op_at < lost => continue,
+            Change::SetLen => op.touches().end.min(op.offset.next_multiple_of(PAGE)),
+            Change::Write | Change::Dropped => op.touches().end,
+        };
+        let (mut from, end) = (op.offset, end.min(*limit));
         while from < end {
             let sector = from / SECTOR;
             let first = sector * SECTOR;
             let to = end.min(first + SECTOR);
             let piece =
                 Piece { sector, op: op_at, start: (from - first) as usize, end: (to - first) as usize };
-            if op.change == Change::Write || is_synced(content, &piece) {
+            if op.change != Change::Dropped || piece.is_synced(content) {
                 pieces.push(piece);
             }
             from = to;
@@ -319,13 +404,8 @@ fn pieces(content: &Content, limits: &[u64]) -> Vec<Piece> {
     pieces
 }
 
-/// Whether a sync of a range has made the piece durable.
-fn is_synced(content: &Content, piece: &Piece) -> bool {
-    content.synced.has(content.first_ordinal() + piece.op as u64, piece.sector * SECTOR)
-}
-
 fn synced_pieces(content: &Content, group: &[Piece]) -> usize {
-    group.iter().take_while(|piece| is_synced(content, piece)).count()
+    group.iter().take_while(|piece| piece.is_synced(content)).count()
 }
 
 fn count_length(content: &Content, steps: usize, length: u64, counters: &mut Counters) {
@@ -366,6 +446,10 @@ impl Sector<'_> {
     fn apply(&self, pieces: &[Piece], bytes: &mut [u8; SECTOR_BYTES]) {
         for piece in pieces {
             let op = &self.content.ops[piece.op];
+            if op.change == Change::SetLen {
+                bytes[piece.start..piece.end].fill(0);
+                continue;
+            }
             let from = (self.first_byte() + piece.start as u64 - op.offset) as usize;
             let source = &self.content.bytes(op)[from..from + piece.end - piece.start];
             bytes[piece.start..piece.end].copy_from_slice(source);

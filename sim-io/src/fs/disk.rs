@@ -23,7 +23,9 @@ use super::content::Content;
 use super::disk_fault::ActiveFault;
 use super::errors;
 use super::inodes::{DiskExtras, InodeExtras};
+use super::journal::{Journal, SyncPositions};
 use super::names::{FileId, Link, NameChange, PendingNames, name_key};
+use super::writeback::CachedState;
 
 /// The folder that everything is in.
 pub(super) const ROOT: FileId = FileId(1);
@@ -59,6 +61,8 @@ pub(super) struct Inode {
     pub(super) key: u64,
     pub(super) attributes: Attributes,
     pub(super) extras: InodeExtras,
+    pub(super) syncs: SyncPositions,
+    pub(super) cached: CachedState,
     /// Open handles, and fsyncs in flight.
     pub(super) held: u32,
     /// How many names it has, as programs see it.
@@ -112,6 +116,7 @@ pub(super) struct Disk {
     /// Index: id - 1.
     pub(super) inodes: Vec<Option<Box<Inode>>>,
     pub(super) pending: PendingNames,
+    pub(super) journal: Journal,
     /// Files and folders whose removal is durable. They are freed when nothing holds them.
     orphans: Vec<FileId>,
     /// Instead of the one for all disks.
@@ -134,6 +139,7 @@ impl Default for Disk {
         let mut disk = Self {
             inodes: Vec::new(),
             pending: PendingNames::default(),
+            journal: Journal::default(),
             orphans: Vec::new(),
             config: None,
             faults: Vec::new(),
@@ -172,12 +178,8 @@ impl Disk {
     /// The bytes of a file that an open handle or an fsync refers to.
     #[inline]
     pub(super) fn content_mut(&mut self, id: FileId) -> &mut Content {
-        let names_before = self.pending.next_ordinal();
         match &mut self.inode_mut(id).body {
-            Body::File(content) => {
-                content.names_before = names_before;
-                content
-            }
+            Body::File(content) => content,
             Body::Folder(_) => unreachable!("handles are of files"),
         }
     }
@@ -202,19 +204,24 @@ impl Disk {
             key,
             attributes: Attributes::default(),
             extras: InodeExtras::default(),
+            syncs: SyncPositions::default(),
+            cached: CachedState::default(),
             held: 0,
             links: 0,
             durable_in: Vec::new(),
             dropping: 0,
         };
         self.inodes.push(Some(Box::new(inode)));
-        FileId(self.inodes.len() as u64)
+        let id = FileId(self.inodes.len() as u64);
+        self.set_modified(id);
+        id
     }
 
     /// Makes a file or folder under a name that is free.
     pub(super) fn create_at(&mut self, place: &Place, body: Body) -> FileId {
         let id = self.create(body, place.key);
         self.link_at(place, id);
+        self.note_layout(id);
         id
     }
 
@@ -222,6 +229,7 @@ impl Disk {
     pub(super) fn create_unnamed(&mut self, key: u64) -> FileId {
         let id = self.create(Body::File(Content::default()), key);
         self.orphans.push(id);
+        self.note_layout(id);
         id
     }
 
@@ -231,8 +239,7 @@ impl Disk {
         if place.id.is_none() {
             self.create_at(&place, Body::Folder(Folder::default()));
             // The name may have been removed before. That must not become durable later.
-            let commit = self.begin_commit();
-            self.finish_commit(commit);
+            self.commit_now();
         }
         Ok(())
     }
@@ -241,7 +248,7 @@ impl Disk {
     pub(super) fn link_at(&mut self, place: &Place, id: FileId) {
         self.orphans.retain(|orphan| *orphan != id);
         let link = Link { dir: place.dir, name: place.name.clone(), before: None, after: Some(id) };
-        self.change(vec![link], None);
+        self.change(vec![link]);
     }
 
     /// How many names it has.
@@ -252,20 +259,17 @@ impl Disk {
     /// Removes a name that is taken.
     pub(super) fn remove_at(&mut self, place: &Place) {
         let link = Link { dir: place.dir, name: place.name.clone(), before: place.id, after: None };
-        self.change(vec![link], None);
+        self.change(vec![link]);
     }
 
     /// Moves what is at `from` to `to`, over what is there.
     pub(super) fn rename_to(&mut self, from: &Place, to: &Place) {
         let source = Link { dir: from.dir, name: from.name.clone(), before: from.id, after: None };
         let target = Link { dir: to.dir, name: to.name.clone(), before: to.id, after: from.id };
-        let moves_a_folder = from.id.is_some_and(|id| self.folder(id).is_some()) && from.dir != to.dir;
-        let replacement = to.id.and(from.id).and_then(|id| Some((id, self.content(id)?.next_ordinal())));
-        self.change(vec![source, target], replacement);
-        if moves_a_folder {
-            // Some subsets of such moves would tie a folder into itself. The journal is flushed instead.
-            self.flush_names();
+        if let Some(replacement) = to.id.and(from.id) {
+            self.write_back_replacement(replacement);
         }
+        self.change(vec![source, target]);
     }
 
     /// Swaps two names that are taken, in one change.
@@ -276,19 +280,10 @@ impl Disk {
             before: at.id,
             after: new.id,
         };
-        self.change(vec![link(one, other), link(other, one)], None);
-        if one.dir != other.dir && one.id.into_iter().chain(other.id).any(|id| self.folder(id).is_some()) {
-            self.flush_names();
-        }
+        self.change(vec![link(one, other), link(other, one)]);
     }
 
-    /// Makes all changes of names durable.
-    pub(super) fn flush_names(&mut self) {
-        let all = self.pending.take_all();
-        all.into_iter().for_each(|change| self.make_durable(change));
-    }
-
-    fn change(&mut self, links: Vec<Link>, replacement: Option<(FileId, u64)>) {
+    fn change(&mut self, links: Vec<Link>) {
         for link in &links {
             let names = &mut self.folder_mut(link.dir).visible;
             match link.after {
@@ -302,11 +297,16 @@ impl Disk {
                 self.inode_mut(id).links += 1;
             }
         }
-        let change = NameChange { links, replacement };
+        let names_folder = links.iter().filter_map(|link| link.after).any(|id| self.folder(id).is_some());
+        let change = NameChange { links, names_folder };
         for id in change.dropped() {
             self.inode_mut(id).dropping += 1;
         }
-        self.pending.push(change);
+        let position = self.journal.add();
+        for id in change.links.iter().flat_map(|link| [link.before, link.after]).flatten() {
+            self.note_metadata(id);
+        }
+        self.pending.push(change, position);
     }
 
     /// Puts a change on the platter.

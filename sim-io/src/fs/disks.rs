@@ -216,7 +216,7 @@ impl Device for Disks {
             let mut guard = self.state();
             let state = &mut *guard;
             let config = state.config(node).clone();
-            state.disk(node);
+            state.current_disk(world, node);
             let (disk, counters) = (&mut state.disks[node.index()], &mut state.counters);
             counters.power_losses += 1;
             counters.power_losses_in_fsync += u64::from(!in_flight.is_empty());

@@ -71,9 +71,10 @@ pub(super) struct Modes {
 impl Drop for Open {
     fn drop(&mut self) {
         let mut state = self.process.disks.state();
-        let disk = state.disk(self.process.owner.node);
+        let disk = state.current_disk(&self.process.world, self.process.owner.node);
         // A power loss has closed all handles already.
         if disk.power_losses == self.power_losses {
+            disk.close(self.id);
             disk.release(self.id);
         }
     }
@@ -143,7 +144,7 @@ impl Open {
                 return Ok((at, 0));
             }
             let count = self.process.fitting(state, self.id, at, bytes.len() as u64)? as usize;
-            self.content(state)?.write(at, &bytes[..count]);
+            state.disk(self.process.owner.node).write(self.id, at, &bytes[..count]);
             state.counters.writes += 1;
             Ok((at, count))
         })?;
@@ -180,11 +181,8 @@ impl Open {
             if len > LARGEST_BYTES {
                 return Err(errors::too_large());
             }
-            let content = self.content(state)?;
-            let changed = content.len() != len;
-            if changed {
-                content.set_len(len);
-            }
+            let changed = self.content(state)?.len() != len;
+            state.disk(self.process.owner.node).set_len(self.id, len);
             Ok(changed)
         })?;
         if changed {
@@ -330,7 +328,9 @@ impl File {
         let open = simulated_or_return!(self, |_real| crate::backend::refuse("`File::change_attributes`"));
         if open.process.world.is_live(open.process.owner) {
             let mut state = open.process.disks.state();
-            change(&mut state.disk(open.process.owner.node).inode_mut(open.id).attributes);
+            let disk = state.current_disk(&open.process.world, open.process.owner.node);
+            change(&mut disk.inode_mut(open.id).attributes);
+            disk.note_metadata(open.id);
         }
     }
 

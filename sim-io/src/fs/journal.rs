@@ -1,134 +1,237 @@
-//! A file system with a journal, as ext4 with its default options.
+//! The journal of a file system like ext4: which changes a sync commits, and where a power loss ends the journal.
 //!
 //! ```text
-//!   sync of any file or folder ──commit──► all earlier changes of names, cuts of other files
-//!   power loss ──► the names of some moment since the latest commit
+//!   names, lengths, blocks ──► ── durable ──┬── being committed ──┬── running transaction ──►
+//!                                       committed              closed                     next
 //! ```
 //!
-//! These rules were observed on ext4, and a test compares both (`sim-io/process/tests/it/ext4.rs`):
+//! Each change has a position. A sync of a file waits for the transaction that last changed its inode, as Linux does with
+//! `i_sync_tid` and `i_datasync_tid`. If that is committed already, the sync commits nothing. A sync of a folder always commits,
+//! and so does a timer. The kernel may commit at any other time too, so a power loss keeps the journal up to any position
+//! from `committed` on.
 //!
-//! - `fsync` commits. `fdatasync` does so only if it has a new length to store.
-//! - A file that is renamed over another one is written before its new name.
-//! - Bytes that are appended in a new block are written before the length. In the last block that the file had, the new length can
-//!   be there without them: they read zero.
+//! A test compares these rules with a real ext4 (`sim-io/process/tests/it/ext4`).
 //!
-//! The journal is replayed in order, so at a power loss no length is newer than a lost name, and no cut is older than a kept one. Blocks that
-//! a cut frees are not used again before its commit.
-//!
-//! A real ext4 can also have new blocks that read zero, with the new length, if the power fails before it has noted that they were written.
-//! This is not simulated.
-//!
-//! Not here: sectors (`crash.rs`), file systems that promise no more than POSIX (`power.rs`, `names.rs`).
+//! Invariants: `committed <= closed <= next`; on a disk without a journal, only changes of names have positions.
+//! Not here: which calls change an inode (`writeback.rs`), the bytes that a power loss leaves (`ordered.rs`).
 
-use sim_runtime::Handle;
+use std::ops::Range;
+
+use sim_ordered::OrderedSet;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::mix;
+use sim_runtime::{Handle, NodeId};
 
-use super::config::NAME_FATE;
-use super::content::{Change, Op};
+use super::config::{FATE, NAME_FATE};
 use super::disk::Disk;
-use super::names::{FileId, NameChange, NameFates};
+use super::disks::State;
+use super::names::{FileId, NameFates};
 use super::power::Covers;
 
-/// The size of a block.
-const BLOCK: u64 = 4_096;
+/// The longest time for which a change stays uncommitted: Linux sets a timer of 5 s, and rounds it up to a whole second.
+const COMMIT_AFTER_NS: u64 = 6_000_000_000;
 
-/// What a commit of the journal makes durable.
+#[derive(Debug, Default)]
+pub(super) struct Journal {
+    /// See [`DiskConfig::journalled`](super::DiskConfig::journalled).
+    pub(super) is_active: bool,
+    /// The time of the current call.
+    pub(super) now_ns: u64,
+    committed: u64,
+    closed: u64,
+    next: u64,
+    /// When the timer commits.
+    due_ns: Option<u64>,
+    /// Uncommitted, with their positions, oldest first.
+    entries: Vec<(u64, Entry)>,
+}
+
+/// A change of a file that a commit makes durable.
+#[derive(Debug)]
+pub(super) struct Entry {
+    /// The file, and its operations so far. The commit stores the cuts among them.
+    pub(super) covers: Covers,
+    /// The pages that were sent to the disk. The commit stores their blocks, and the length that they need.
+    pub(super) pages: Range<u64>,
+    /// When the disk has written these pages.
+    pub(super) done_ns: u64,
+}
+
+/// The positions up to which the syncs of an inode commit.
+#[derive(Copy, Clone, Debug, Default)]
+pub(super) struct SyncPositions {
+    fsync: u64,
+    fdatasync: u64,
+}
+
+/// A commit that has begun.
 #[derive(Debug)]
 pub(super) struct Commit {
-    /// Names that were changed before.
-    names_upto: u64,
-    /// Files that were cut or extended, and have no earlier writes that are pending.
-    cuts: Vec<Covers>,
+    upto: u64,
+    /// When it began, if it did not wait for data first. It overtakes the pages that are in flight then.
+    overtakes_ns: Option<u64>,
+    /// Data that is written with it.
+    data: Vec<Covers>,
+}
+
+impl Journal {
+    /// The position of the next change.
+    pub(super) fn next(&self) -> u64 {
+        self.next
+    }
+
+    /// Adds a change to the running transaction, and returns its position.
+    pub(super) fn add(&mut self) -> u64 {
+        self.due_ns.get_or_insert(self.now_ns + COMMIT_AFTER_NS);
+        self.next += 1;
+        self.next - 1
+    }
+
+    /// Adds `entry` to the latest change.
+    pub(super) fn attach(&mut self, entry: Entry) {
+        self.entries.push((self.next - 1, entry));
+    }
+
+    /// The pages of a file that are in flight arrive.
+    pub(super) fn wait_for_pages(&mut self, id: FileId) {
+        let of_file = self.entries.iter_mut().filter(|(_, entry)| entry.covers.id == id);
+        of_file.for_each(|(_, entry)| entry.done_ns = 0);
+    }
+
+    /// Begins to commit the transaction that ends at or after `position`, unless that is durable.
+    fn begin_commit(&mut self, position: u64, waits_for_data: bool) -> Option<Commit> {
+        if position > self.closed {
+            self.closed = self.next;
+        }
+        let overtakes_ns = (!waits_for_data).then_some(self.now_ns);
+        (position > self.committed).then(|| Commit { upto: self.closed, overtakes_ns, data: Vec::new() })
+    }
+}
+
+impl State {
+    /// The disk of `node`, after the commit that its timer has made since the last call. The timer is not one of the world: it
+    /// would keep an idle run going.
+    #[inline]
+    pub(super) fn current_disk(&mut self, world: &Handle, node: NodeId) -> &mut Disk {
+        let config = self.config(node);
+        let (is_active, lies) = (config.journalled, config.lying_fsync);
+        let disk = self.disk(node);
+        disk.journal.is_active = is_active;
+        if is_active {
+            let now_ns = world.now_ns();
+            disk.journal.now_ns = now_ns;
+            if disk.journal.due_ns.is_some_and(|due_ns| due_ns <= now_ns) && !lies && !disk.holds_syncs() {
+                disk.commit_now();
+            }
+        }
+        disk
+    }
 }
 
 impl Disk {
-    /// A commit that begins now.
-    pub(super) fn begin_commit(&self) -> Commit {
-        Commit { names_upto: self.pending.next_ordinal(), cuts: self.cuts_before(u64::MAX) }
+    /// Notes a change of an inode that `fdatasync` does not wait for: of its times, permissions or number of names.
+    pub(super) fn note_metadata(&mut self, id: FileId) {
+        if self.journal.is_active {
+            self.inode_mut(id).syncs.fsync = self.journal.add() + 1;
+        }
     }
 
-    /// The cuts that were made before the change of names with this ordinal.
-    fn cuts_before(&self, name: u64) -> Vec<Covers> {
-        let cut = |id: FileId| {
-            let content = self.content(id)?;
-            let is_cut = |op: &&Op| op.change == Change::SetLen && op.names_before <= name;
-            let cuts = content.ops.iter().take_while(is_cut).count();
-            (cuts > 0).then(|| Covers { id, upto: content.first_ordinal() + cuts as u64 })
-        };
-        self.files().filter_map(cut).collect()
+    /// Notes a change that is needed to read a file: its creation, its length or its blocks.
+    pub(super) fn note_layout(&mut self, id: FileId) {
+        if self.journal.is_active {
+            let upto = self.journal.add() + 1;
+            self.inode_mut(id).syncs = SyncPositions { fsync: upto, fdatasync: upto };
+        }
     }
 
-    /// A commit that begins now, and stores the data of all files too.
-    pub(super) fn begin_full_commit(&self) -> Commit {
+    /// Begins the commit of a sync of `pages` of a file, if it needs one.
+    pub(super) fn begin_file_commit(&mut self, id: FileId, pages: &Range<u64>, all: bool) -> Option<Commit> {
+        self.allocate(id, pages);
+        let SyncPositions { fsync, fdatasync } = self.inode(id).syncs;
+        let waits_for_data = self.content_mut(id).has_pending_writes();
+        self.journal.begin_commit(if all { fsync } else { fdatasync }, waits_for_data)
+    }
+
+    /// Begins the commit of a sync of a folder.
+    pub(super) fn begin_folder_commit(&mut self) -> Option<Commit> {
+        self.journal.begin_commit(self.journal.next, false)
+    }
+
+    /// Begins a commit that stores the data of all files too.
+    pub(super) fn begin_full_commit(&mut self) -> Commit {
         let all = |id: FileId| Some(Covers { id, upto: self.content(id)?.next_ordinal() });
-        Commit { names_upto: self.pending.next_ordinal(), cuts: self.files().filter_map(all).collect() }
+        let data: Vec<Covers> = self.files().filter_map(all).collect();
+        data.iter().for_each(|file| self.allocate(file.id, &(0..u64::MAX)));
+        self.journal.closed = self.journal.next;
+        Commit { upto: self.journal.next, overtakes_ns: None, data }
     }
 
-    pub(super) fn finish_commit(&mut self, commit: Commit) {
-        for Covers { id, upto } in commit.cuts {
+    /// Commits all changes at once.
+    pub(super) fn commit_now(&mut self) {
+        self.finish_commit(Commit { upto: self.journal.next, overtakes_ns: None, data: Vec::new() });
+    }
+
+    pub(super) fn finish_commit(&mut self, Commit { upto, overtakes_ns, data }: Commit) {
+        for Covers { id, upto } in data {
             if self.content(id).is_some() {
                 self.content_mut(id).land(upto);
             }
         }
-        let committed = self.pending.take_oldest(self.pending.count_below(commit.names_upto));
-        for change in committed {
-            self.write_replacement(&change);
+        self.commit_entries(upto, overtakes_ns);
+        for change in self.pending.take_oldest(self.pending.count_below(upto)) {
             self.make_durable(change);
         }
+        let journal = &mut self.journal;
+        journal.committed = journal.committed.max(upto);
+        journal.closed = journal.closed.max(upto);
+        journal.due_ns = (journal.committed < journal.next).then_some(journal.now_ns + COMMIT_AFTER_NS);
     }
 
-    fn write_replacement(&mut self, change: &NameChange) {
-        if let Some((id, upto)) = change.replacement {
-            self.content_mut(id).land(upto);
+    fn commit_entries(&mut self, upto: u64, overtakes_ns: Option<u64>) {
+        let count = self.journal.entries.partition_point(|(position, _)| *position < upto);
+        let mut files = OrderedSet::new();
+        for (_, entry) in self.journal.entries.drain(..count).collect::<Vec<_>>() {
+            let Covers { id, upto } = entry.covers;
+            if self.content(id).is_none() {
+                continue;
+            }
+            files.insert(id);
+            if overtakes_ns.is_some_and(|began_ns| began_ns < entry.done_ns) {
+                // New blocks read zero until a later transaction notes that they were written.
+                self.content_mut(id).store_length(upto, &entry.pages);
+                self.note_layout(id);
+                self.journal.attach(Entry { done_ns: 0, ..entry });
+            } else {
+                self.content_mut(id).store_pages(upto, &entry.pages);
+            }
         }
+        files.iter().for_each(|id| self.content_mut(*id).land_stored());
     }
 
-    /// Parts the names that a power loss keeps from those that it loses: the oldest ones are kept. Also returns the ordinal of the
-    /// first lost one.
-    pub(super) fn part_in_order(&mut self, world: &Handle, key: u64) -> (NameFates, Option<u64>) {
-        let sample = world.sample_fixed(NAME_FATE, mix(key, u64::MAX));
+    /// Ends the journal at a power loss. Returns the names that are kept and lost, and the position of the first lost change.
+    pub(super) fn end_journal(&mut self, world: &Handle, key: u64) -> (NameFates, u64) {
+        let names = world.sample_fixed(NAME_FATE, mix(key, u64::MAX));
         let all = self.pending.len() as u64;
-        let lost = match sample.split(0).range(0, 99) {
+        let lost = match names.split(0).range(0, 99) {
             0..25 => 0,
             25..50 => all,
-            _ => sample.split(1).range(0, all),
+            _ => names.split(1).range(0, all),
         };
-        let count = (all - lost) as usize;
-        let last_kept = count.checked_sub(1).and_then(|place| self.pending.ordinal(place));
-        for Covers { id, upto } in last_kept.map(|name| self.cuts_before(name)).unwrap_or_default() {
-            self.content_mut(id).land(upto);
-        }
-        let first_lost = self.pending.ordinal(count);
-        let kept = self.pending.take_oldest(count);
-        kept.iter().for_each(|change| self.write_replacement(change));
-        (NameFates { kept, lost: self.pending.take_all() }, first_lost)
+        let kept = (all - lost) as usize;
+        let last_kept = kept.checked_sub(1).and_then(|place| self.pending.position(place));
+        let earliest = last_kept.map_or(self.journal.committed, |position| position + 1);
+        let latest = self.pending.position(kept).unwrap_or(self.journal.next);
+        let between = world.sample_fixed(FATE, mix(key, u64::MAX));
+        let end = match between.split(0).range(0, 99) {
+            0..50 => latest,
+            50..65 => earliest,
+            _ => between.split(1).range(earliest, latest),
+        };
+        self.commit_entries(end, None);
+        let next = self.journal.next;
+        let Journal { is_active, now_ns, .. } = self.journal;
+        self.journal =
+            Journal { is_active, now_ns, committed: next, closed: next, next, ..Journal::default() };
+        (NameFates { kept: self.pending.take_oldest(kept), lost: self.pending.take_all() }, end)
     }
-}
-
-/// Limits the writes that follow a lost cut to the blocks that the cut had left. `limits` has an entry for each operation.
-pub(super) fn spare_freed_blocks(ops: &[Op], happened: usize, limits: &mut [u64]) {
-    let mut left = u64::MAX;
-    for (op, limit) in ops.iter().zip(limits).skip(happened) {
-        if op.change == Change::SetLen && op.offset < op.len {
-            left = left.min(op.offset.next_multiple_of(BLOCK));
-        }
-        *limit = left.min(*limit);
-    }
-}
-
-/// Of each operation: from which byte on what it wrote is durable before the length is. That is all in new blocks, and an append that begins
-/// in the last old one.
-pub(super) fn written_before_length(ops: &[Op], durable_len: u64) -> Vec<u64> {
-    let mut length = durable_len;
-    let mut allocated = length.next_multiple_of(BLOCK);
-    let first_byte = |op: &Op| {
-        let before = length;
-        length = op.length_after(before);
-        // A cut gives blocks back.
-        allocated = allocated.min(length.next_multiple_of(BLOCK));
-        let is_in_new_blocks = op.change == Change::Write && op.offset + op.len > allocated;
-        if is_in_new_blocks { before.min(allocated) } else { u64::MAX }
-    };
-    ops.iter().map(first_byte).collect()
 }

@@ -21,11 +21,11 @@
 //! | `synced_pages` | pending writes that a sync of a range has made durable |
 //! | `sparse`, `ranges` | the bytes of one version of a file, without its holes |
 //! | `names` | names that are visible and not durable |
-//! | `journal` | names and lengths on a file system like ext4 |
+//! | `journal`, `writeback` | a file system like ext4: its transactions, and what changes of files add to them |
 //! | `details` | paths, threads and losses, for stories |
 //! | `backup` | copies of a whole disk |
 //! | `export` | such a copy in a real folder |
-//! | `power`, `crash` | a power loss: of a disk, of a file's sectors |
+//! | `power`, `crash`, `ordered` | a power loss: of a disk, of a file's sectors, of its blocks on ext4 |
 //! | `trouble` | what a fault does to a disk for a while |
 //! | `attributes` | permissions and times |
 //! | `config`, `counters`, `errors` | what disks are like, what happened to them, what they answer |
@@ -33,7 +33,7 @@
 //! The model. A write is visible at once and durable only after a sync that began after it; a sync takes
 //! virtual time, and a power loss in that window flushes part of it. A power loss leaves of each unsynced
 //! 512-byte sector the old bytes, the new ones, a version in between, or new bytes up to a point and older ones
-//! after; of the length, one that the file had since its last sync. Durable bytes that no unsynced change
+//! after; of the length, one that the file had since its last sync, or the end of a page in between. Durable bytes that no unsynced change
 //! covers are never touched. Names are durable only after [`sync_dir`] of their folder; a rename over another
 //! file leaves the old or the new, never none. A kill loses nothing.
 //!
@@ -59,8 +59,10 @@ mod sparse;
 mod ranges;
 mod names;
 mod journal;
+mod writeback;
 mod power;
 mod crash;
+mod ordered;
 mod details;
 mod backup;
 #[cfg(unix)]

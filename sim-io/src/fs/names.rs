@@ -13,7 +13,8 @@
 //! its names have; so do the removal of a folder and what emptied it, and what happens in a folder and how that
 //! got its name. No file with a durable name is lost by moving it. A change belongs to the folder of its last
 //! name (of a rename, the target), and is durable once that is synced, together with the earlier ones that it
-//! needs; that a folder's own name is durable is for a sync of *its* folder.
+//! needs; that a folder's own name is durable is for a sync of *its* folder. The move of a folder to another parent
+//! needs all earlier changes that gave a folder a name: some subsets of those would tie a folder into itself.
 //! Not here: walking paths (`disk.rs`).
 
 use std::ffi::{OsStr, OsString};
@@ -45,13 +46,17 @@ impl Link {
 #[derive(Clone, Debug)]
 pub(super) struct NameChange {
     pub(super) links: Vec<Link>,
-    /// A file that took the place of another one, and the ordinal of its next operation then.
-    pub(super) replacement: Option<(FileId, u64)>,
+    /// It gives a folder a name.
+    pub(super) names_folder: bool,
 }
 
 impl NameChange {
     fn home(&self) -> &Link {
         self.links.last().expect("a change has a name")
+    }
+
+    fn moves_folder(&self) -> bool {
+        self.names_folder && self.links[0].dir != self.home().dir
     }
 
     /// Whom it leaves without a name.
@@ -65,9 +70,8 @@ impl NameChange {
 #[derive(Debug, Default)]
 pub(super) struct PendingNames {
     changes: Vec<NameChange>,
-    /// Ordinal of each.
-    ordinals: Vec<u64>,
-    next: u64,
+    /// Of each, in the journal.
+    positions: Vec<u64>,
 }
 
 /// What a power loss made of the pending changes.
@@ -78,55 +82,49 @@ pub(super) struct NameFates {
 }
 
 impl PendingNames {
-    pub(super) fn push(&mut self, change: NameChange) {
+    pub(super) fn push(&mut self, change: NameChange, position: u64) {
         self.changes.push(change);
-        self.ordinals.push(self.next);
-        self.next += 1;
-    }
-
-    /// The ordinal of the next change: a sync that begins now covers all below.
-    pub(super) fn next_ordinal(&self) -> u64 {
-        self.next
+        self.positions.push(position);
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &NameChange> {
         self.changes.iter()
     }
 
-    /// Takes out, in order, what a sync of `dir` that began at ordinal `upto` makes durable.
+    /// Takes out, in order, what a sync of `dir` that began at position `upto` makes durable.
     pub(super) fn take_synced(&mut self, dir: FileId, upto: u64) -> Vec<NameChange> {
-        self.take(|ordinal, change| ordinal < upto && change.home().dir == dir)
+        self.take(|position, change| position < upto && change.home().dir == dir)
     }
 
     /// Takes out the latest change, and the earlier ones that it needs.
     pub(super) fn take_latest(&mut self) -> Vec<NameChange> {
-        let next = self.next;
-        self.take(|ordinal, _| ordinal + 1 == next)
+        let latest = self.positions.last().copied();
+        self.take(|position, _| Some(position) == latest)
     }
 
     pub(super) fn len(&self) -> usize {
         self.changes.len()
     }
 
-    /// The ordinal of the change at this place.
-    pub(super) fn ordinal(&self, place: usize) -> Option<u64> {
-        self.ordinals.get(place).copied()
+    /// The position of the change at this place.
+    pub(super) fn position(&self, place: usize) -> Option<u64> {
+        self.positions.get(place).copied()
     }
 
-    /// How many changes have an ordinal below `upto`.
+    /// How many changes have a position below `upto`.
     pub(super) fn count_below(&self, upto: u64) -> usize {
-        self.ordinals.partition_point(|ordinal| *ordinal < upto)
+        self.positions.partition_point(|position| *position < upto)
     }
 
     /// Takes out the oldest `count` changes.
     pub(super) fn take_oldest(&mut self, count: usize) -> Vec<NameChange> {
-        self.ordinals.drain(..count);
+        self.positions.drain(..count);
         self.changes.drain(..count).collect()
     }
 
     /// Takes out everything.
     pub(super) fn take_all(&mut self) -> Vec<NameChange> {
-        self.ordinals.clear();
+        self.positions.clear();
         std::mem::take(&mut self.changes)
     }
 
@@ -135,19 +133,19 @@ impl PendingNames {
         let mut later = Touched::default();
         let mut needed = vec![false; self.changes.len()];
         for (at, change) in self.changes.iter().enumerate().rev() {
-            if wanted(self.ordinals[at], change) || later.need(change) {
+            if wanted(self.positions[at], change) || later.need(change) {
                 needed[at] = true;
                 later.add(change);
             }
         }
-        let ordinals = std::mem::take(&mut self.ordinals);
+        let positions = std::mem::take(&mut self.positions);
         let mut taken = Vec::new();
         for (at, change) in std::mem::take(&mut self.changes).into_iter().enumerate() {
             if needed[at] {
                 taken.push(change);
             } else {
                 self.changes.push(change);
-                self.ordinals.push(ordinals[at]);
+                self.positions.push(positions[at]);
             }
         }
         taken
@@ -163,10 +161,10 @@ impl PendingNames {
         let mut kept_before: OrderedMap<(FileId, &OsStr), u64> = OrderedMap::new();
         let mut lost = Touched::default();
         let mut is_kept = Vec::with_capacity(self.changes.len());
-        for (change, ordinal) in self.changes.iter().zip(&self.ordinals) {
+        for (change, position) in self.changes.iter().zip(&self.positions) {
             let home = change.home();
             let earlier = kept_before.entry(home.place()).or_default();
-            let survives = !lost.undo(change) && survives(home, *earlier, is_flushing(home.dir, *ordinal));
+            let survives = !lost.undo(change) && survives(home, *earlier, is_flushing(home.dir, *position));
             if survives {
                 *earlier += 1;
             } else {
@@ -193,6 +191,8 @@ struct Touched<'a> {
     named: OrderedSet<FileId>,
     /// Files and folders that lost their name.
     dropped: OrderedSet<FileId>,
+    names_folder: bool,
+    moves_folder: bool,
 }
 
 impl<'a> Touched<'a> {
@@ -201,13 +201,16 @@ impl<'a> Touched<'a> {
         self.folders.extend(change.links.iter().map(|link| link.dir));
         self.named.extend(change.links.iter().filter_map(|link| link.after));
         self.dropped.extend(change.dropped());
+        self.names_folder |= change.names_folder;
+        self.moves_folder |= change.moves_folder();
     }
 
-    /// Whether one of these changes cannot be durable before `earlier` is: both are of one name, or this one removes a
-    /// folder that `earlier` helped to empty.
+    /// Whether one of these changes cannot be durable before `earlier` is: both are of one name, this one removes a
+    /// folder that `earlier` helped to empty, or it moves a folder and `earlier` named one.
     fn need(&self, earlier: &NameChange) -> bool {
         let mut links = earlier.links.iter();
         links.any(|link| self.names.contains(&link.place()) || self.dropped.contains(&link.dir))
+            || self.moves_folder && earlier.names_folder
     }
 
     /// Whether `later` is undone when these changes are: it needs one of them, or is in a folder that has its name from
@@ -216,6 +219,7 @@ impl<'a> Touched<'a> {
         let mut links = later.links.iter();
         links.any(|link| self.names.contains(&link.place()) || self.named.contains(&link.dir))
             || later.dropped().any(|folder| self.folders.contains(&folder))
+            || self.names_folder && later.moves_folder()
     }
 }
 

@@ -68,10 +68,9 @@ impl Disk {
     ) -> Losses {
         let rot =
             Rot { per_million: config.bit_rot_per_million, spares_latest: config.bit_rot_spares_latest };
-        let is_journalled = config.journalled;
         let mut losses = Losses::default();
         let before = self.files().count();
-        let first_lost_name = self.lose_names(world, key, in_flight, is_journalled, &mut losses);
+        let journal_end = self.lose_names(world, key, in_flight, &mut losses);
         counters.names_lost += losses.names_lost;
         counters.names_kept += losses.names_kept;
         counters.files_lost += (before - self.files().count()) as u64;
@@ -82,8 +81,7 @@ impl Disk {
                 let durable_len = content.durable.len();
                 let covered = in_flight.iter().filter(|sync| sync.id == id);
                 let flushing = covered.map(|sync| content.pending_below(sync.upto)).max().unwrap_or(0);
-                let counts = PowerLoss { world, key, flushing, is_journalled, first_lost_name }
-                    .strike(content, counters);
+                let counts = PowerLoss { world, key, flushing, journal_end }.strike(content, counters);
                 let payload = content.visible().digest();
                 losses.files.push(FileFate { id, counts, durable_len, len: content.len(), payload });
             }
@@ -106,17 +104,17 @@ impl Disk {
         self.free_unreachable();
     }
 
-    /// Returns the ordinal of the first change that a journal has lost.
+    /// Returns the position of the first change that the journal has lost, if there is a journal.
     fn lose_names(
         &mut self,
         world: &Handle,
         key: u64,
         in_flight: &[Covers],
-        is_journalled: bool,
         losses: &mut Losses,
     ) -> Option<u64> {
-        let (NameFates { kept, lost }, first_lost) = if is_journalled {
-            self.part_in_order(world, key)
+        let (NameFates { kept, lost }, journal_end) = if self.journal.is_active {
+            let (fates, end) = self.end_journal(world, key);
+            (fates, Some(end))
         } else {
             (self.part_by_name(world, key, in_flight), None)
         };
@@ -125,19 +123,20 @@ impl Disk {
         kept.into_iter().for_each(|change| self.make_durable(change));
         for inode in self.inodes.iter_mut().flatten() {
             inode.dropping = 0;
+            inode.cached = Default::default();
             if let Body::Folder(folder) = &mut inode.body {
                 folder.visible.clone_from(&folder.durable);
             }
         }
         self.free_unreachable();
-        first_lost
+        journal_end
     }
 
     /// Each name has a fate of its own, but for the changes that need each other.
     fn part_by_name(&mut self, world: &Handle, key: u64, in_flight: &[Covers]) -> NameFates {
         let folder_keys: OrderedMap<FileId, u64> =
             self.pending.iter().flat_map(|c| &c.links).map(|l| (l.dir, self.inode(l.dir).key)).collect();
-        let is_flushing = |dir, ordinal| in_flight.iter().any(|sync| sync.id == dir && ordinal < sync.upto);
+        let is_flushing = |dir, position| in_flight.iter().any(|sync| sync.id == dir && position < sync.upto);
         let survives = |link: &Link, earlier: u64, flushing: bool| {
             let folder = folder_keys[&link.dir];
             let regime = world.sample_fixed(NAME_FATE, mix(key, folder)).range(0, 99);

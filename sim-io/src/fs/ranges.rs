@@ -6,6 +6,8 @@ use std::ops::Range;
 
 use sim_ordered::OrderedMap;
 
+use super::sparse::inner_pages;
+
 /// A set of bytes.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Ranges {
@@ -71,6 +73,11 @@ impl Ranges {
         }
         gaps.push(range.start..end);
         gaps.into_iter().rev().filter(|gap| !gap.is_empty()).collect()
+    }
+
+    /// The runs of pages in `range` that have no byte in the set.
+    pub(super) fn empty_pages(&self, range: &Range<u64>) -> Vec<Range<u64>> {
+        self.gaps_in(range).iter().map(inner_pages).filter(|pages| !pages.is_empty()).collect()
     }
 
     /// How many bytes of `range` are in the set.

@@ -31,6 +31,16 @@ const LARGE_HEAD_BYTES: usize = 32 << 20;
 /// Longer files are not copied or shown as a whole.
 pub(super) const LARGEST_WHOLE: u64 = 1 << 32;
 
+/// The pages that `bytes` touch, as a range of bytes. An empty range touches the page that it is inside of.
+pub(super) fn whole_pages(bytes: &Range<u64>) -> Range<u64> {
+    bytes.start / PAGE * PAGE..bytes.end.next_multiple_of(PAGE)
+}
+
+/// The pages that lie within `bytes`, as a range of bytes.
+pub(super) fn inner_pages(bytes: &Range<u64>) -> Range<u64> {
+    bytes.start.next_multiple_of(PAGE)..bytes.end / PAGE * PAGE
+}
+
 /// See the head of the file.
 #[derive(Debug, Default)]
 pub(super) struct SparseBytes {
@@ -105,6 +115,21 @@ impl SparseBytes {
     /// How many bytes of `range` a write would take new room for.
     pub(super) fn unwritten_in(&self, range: &Range<u64>) -> u64 {
         self.holes.bytes_in(range) + range.end.saturating_sub(range.start.max(self.len))
+    }
+
+    /// Whether a byte of `range` was written.
+    pub(super) fn has_data_in(&self, range: &Range<u64>) -> bool {
+        self.unwritten_in(range) < range.end - range.start
+    }
+
+    /// The runs of pages in `range` of which no byte was written.
+    pub(super) fn empty_pages(&self, range: &Range<u64>) -> Vec<Range<u64>> {
+        if range.end - range.start == PAGE && self.has_data_in(range) {
+            return Vec::new();
+        }
+        let mut data = Ranges::default();
+        self.extents(range).into_iter().for_each(|extent| data.insert(extent));
+        data.empty_pages(range)
     }
 
     /// How many bytes were written.

@@ -1,4 +1,4 @@
-//! The pending writes of a file that a sync of a range (`msync`, `O_DSYNC`) has made durable.
+//! The pending writes of a file that a sync of a range (`msync`, `O_DSYNC`) or a commit of the journal has made durable.
 //!
 //! Only a prefix of the pending log can land. A write behind an unsynced one stays in the log, and a power loss asks here
 //! whether it must survive.
@@ -13,7 +13,8 @@ use super::sparse::PAGE;
 pub(super) struct SyncedPages {
     /// By page number: the writes with a lower ordinal are durable in this page.
     upto: OrderedMap<u64, u64>,
-    length_upto: u64,
+    cuts_upto: u64,
+    least_len: u64,
 }
 
 fn pages(bytes: &Range<u64>) -> Range<u64> {
@@ -21,17 +22,30 @@ fn pages(bytes: &Range<u64>) -> Range<u64> {
 }
 
 impl SyncedPages {
-    /// The operations with a lower ordinal have changed the length durably.
-    pub(super) fn length_upto(&self) -> u64 {
-        self.length_upto
+    /// The cuts with a lower ordinal are durable.
+    pub(super) fn cuts_upto(&self) -> u64 {
+        self.cuts_upto
     }
 
-    pub(super) fn add_length(&mut self, ordinal: u64) {
-        self.length_upto = self.length_upto.max(ordinal + 1);
+    /// The durable length is at least this, unless a further cut has happened.
+    pub(super) fn least_len(&self) -> u64 {
+        self.least_len
+    }
+
+    pub(super) fn add_cut(&mut self, ordinal: u64) {
+        if ordinal >= self.cuts_upto {
+            (self.cuts_upto, self.least_len) = (ordinal + 1, 0);
+        }
+    }
+
+    /// The write `ordinal` has made the file at least `len` long.
+    pub(super) fn add_length(&mut self, ordinal: u64, len: u64) {
+        if ordinal >= self.cuts_upto {
+            self.least_len = self.least_len.max(len);
+        }
     }
 
     pub(super) fn add_write(&mut self, ordinal: u64, bytes: Range<u64>) {
-        self.add_length(ordinal);
         for page in pages(&bytes) {
             let upto = self.upto.entry(page).or_default();
             *upto = (*upto).max(ordinal + 1);
@@ -56,6 +70,7 @@ impl SyncedPages {
 
     #[inline]
     pub(super) fn clear(&mut self) {
+        self.least_len = 0;
         if !self.upto.is_empty() {
             self.upto.clear();
         }

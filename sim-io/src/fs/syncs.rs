@@ -144,19 +144,20 @@ impl Disks {
         let window = open_window(world, owner, FSYNC_IN_FLIGHT, Some(takes_ns));
         let slot = {
             let mut state = self.state();
-            let is_journalled = state.config(owner.node).journalled;
-            let disk = state.disk(owner.node);
+            let disk = state.current_disk(world, owner.node);
             disk.inode_mut(id).held += 1;
             let upto = match target {
                 Target::Data { .. } | Target::Pages { .. } => disk.content_mut(id).next_ordinal(),
-                Target::Names(_) | Target::Disk => disk.pending.next_ordinal(),
+                Target::Names(_) | Target::Disk => disk.journal.next(),
             };
-            let only_data = matches!(target, Target::Data { all: false } | Target::Pages { all: false, .. })
-                && !disk.content_mut(id).has_new_length();
             let commit = match target {
-                Target::Disk => Some(Box::new(disk.begin_full_commit())),
-                _ => (is_journalled && !only_data).then(|| Box::new(disk.begin_commit())),
+                Target::Disk => Some(disk.begin_full_commit()),
+                _ if !disk.journal.is_active => None,
+                Target::Data { all } => disk.begin_file_commit(id, &(0..u64::MAX), all),
+                Target::Pages { start, end, all } => disk.begin_file_commit(id, &(start..end), all),
+                Target::Names(_) => disk.begin_folder_commit(),
             };
+            let commit = commit.map(Box::new);
             let (holds, frozen) = (disk.holds_syncs(), disk.frozen);
             state.count_held(holds.into(), frozen);
             let entry = state.syncs.vacant_entry();
@@ -226,7 +227,7 @@ impl Disks {
         let commit = sync.commit.take();
         let PendingSync { owner, target, covers: Covers { id, upto }, fails, window, .. } = *sync;
         let lies = state.config(owner.node).lying_fsync && !fails;
-        let disk = state.disk(owner.node);
+        let disk = state.current_disk(world, owner.node);
         match target {
             _ if lies => {}
             Target::Data { .. } if fails => disk.content_mut(id).drop_data(upto),

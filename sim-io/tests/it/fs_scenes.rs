@@ -573,21 +573,25 @@ fn one_byte_or_one_fate_changes_the_behaviour_digest() {
     assert!(digests.iter().any(|other| other.0 != plain.0));
 }
 
-/// A move of a folder to another one flushes the journal: some subsets of such moves would tie it into itself.
+/// "The move of a folder to another parent survives only with all earlier changes that gave a folder a name."
 #[test]
-fn a_folder_that_moves_to_another_folder_has_moved_durably() {
-    let moved = times(|n1| async move {
+fn moves_of_folders_survive_in_order_and_sync_nothing() {
+    let scene = |n1: Machine| async move {
         n1.does(async {
-            fs::create_dir_all("/raft/log").await.expect("made");
-            fs::create_dir("/other").await.expect("made");
-            fs::rename("/raft/log", "/other/log").await.expect("moved");
+            fs::create_dir_all("/a/b").await.expect("made");
+            fs::sync_dir_all("/a").await.expect("synced");
+            fs::sync_dir("/").await.expect("synced");
+            fs::rename("/a/b", "/b").await.expect("moved");
+            // Without the first move, this one would put `a` into itself.
+            fs::rename("/a", "/b/a").await.expect("moved");
         })
         .await;
         n1.loses_power();
         let folders = n1.disks.durable_image(NODE).folders;
-        folders.iter().map(|path| path.display().to_string()).eq(["/other", "/other/log", "/raft"])
-    });
-    assert_eq!(moved, SEEDS);
+        folders.iter().map(|path| path.display().to_string()).collect::<Vec<_>>().join(" ")
+    };
+    let found: BTreeSet<String> = (0..SEEDS as u64).map(|seed| play(seed, scene)).collect();
+    assert_eq!(Vec::from_iter(found), ["/a /a/b", "/a /b", "/b /b/a"]);
 }
 
 /// "A change inside a folder survives only with the change that gave the folder its name."

@@ -8,10 +8,11 @@ use sim_runtime::rng::hash_bytes;
 
 use super::{Inode, Medium};
 use crate::fs::content::{Content, Op};
+use crate::fs::disk::Disk;
 use crate::fs::errors;
 use crate::fs::folders::path_hash;
 use crate::fs::process::{LARGEST_BYTES, Syncing};
-use crate::fs::sparse::PAGE;
+use crate::fs::sparse::whole_pages;
 use crate::fs::syncs::Target;
 use crate::moments::MomentKind;
 use crate::records::{FileIoFailed, FileResized, FileWritten};
@@ -30,19 +31,22 @@ pub enum SyncScope {
     FileSystem,
 }
 
+fn pages(bytes: &Range<u64>) -> Range<u64> {
+    whole_pages(&(bytes.start..bytes.end.min(LARGEST_BYTES)))
+}
+
 impl Inode {
     fn content<T: Default>(&self, look: impl FnOnce(&Content) -> T) -> T {
         self.or_default(|disk| disk.content(self.id).map(look).unwrap_or_default())
     }
 
     /// Changes the bytes, and counts the memory that this takes.
-    fn change(&self, change: impl FnOnce(&mut Content)) -> io::Result<()> {
+    fn change(&self, change: impl FnOnce(&mut Disk)) -> io::Result<()> {
         let memory = |content: &Content| content.visible().memory_bytes() + content.pending_bytes();
         self.with(|disk| {
             let before = memory(disk.content(self.id).ok_or_else(errors::is_a_folder)?);
-            let content = disk.content_mut(self.id);
-            change(content);
-            let grown = memory(content).saturating_sub(before);
+            change(disk);
+            let grown = memory(disk.content_mut(self.id)).saturating_sub(before);
             disk.spend(grown.max(size_of::<Op>() as u64));
             Ok(())
         })
@@ -94,9 +98,9 @@ impl Inode {
         };
         let bytes = &bytes[..count as usize];
         if self.medium == Medium::Memory {
-            self.change(|content| content.visible_mut().write(offset, bytes))?;
+            self.change(|disk| disk.content_mut(self.id).visible_mut().write(offset, bytes))?;
         } else {
-            self.change(|content| content.write(offset, bytes))?;
+            self.change(|disk| disk.write(self.id, offset, bytes))?;
             self.process.disks.state().counters.writes += 1;
             self.process.note(FileWritten {
                 file: self.id.0,
@@ -116,13 +120,14 @@ impl Inode {
         }
         // A short hole is held as zeros.
         self.with(|disk| disk.require(u64::from(len > before)))?;
-        self.change(|content| {
+        self.change(|disk| {
+            let content = disk.content_mut(self.id);
             if len <= before {
                 content.reserved.remove(&(len..u64::MAX));
             }
             match self.medium {
-                _ if len == before => {}
-                Medium::Disk => content.set_len(len),
+                Medium::Disk => disk.set_len(self.id, len),
+                Medium::Memory if len == before => {}
                 Medium::Memory => content.visible_mut().set_len(len),
             }
         })?;
@@ -142,10 +147,13 @@ impl Inode {
             }
             return Err(errors::full());
         }
-        self.change(|content| content.reserved.insert(range))
+        self.change(|disk| {
+            disk.content_mut(self.id).reserved.insert(range);
+            disk.note_layout(self.id);
+        })
     }
 
-    /// Writes zeros over the data in `range`.
+    /// Writes zeros over the data in `range`. A journal stores them with its next commit.
     pub fn zero(&self, range: &Range<u64>) -> io::Result<()> {
         static ZEROS: [u8; 1 << 16] = [0; 1 << 16];
         for Range { mut start, end } in self.extents(range) {
@@ -153,17 +161,39 @@ impl Inode {
                 start += self.write_at(&ZEROS[..ZEROS.len().min((end - start) as usize)], start)? as u64;
             }
         }
-        Ok(())
+        self.change(|disk| {
+            disk.write_back(self.id, pages(range), true);
+            disk.note_layout(self.id);
+        })
     }
 
     /// Zeroes `range` and frees its room. The length stays.
     pub fn punch_hole(&self, range: &Range<u64>) -> io::Result<()> {
         self.zero(range)?;
-        self.change(|content| {
+        self.change(|disk| {
+            let content = disk.content_mut(self.id);
             let inside = range.start..range.end.min(content.len());
             content.reserved.remove(range);
             content.visible_mut().mark_hole(inside);
         })
+    }
+
+    /// Sends the pages of `range` to the disk, without a flush of its cache. A journal stores them with its next commit; unless
+    /// the caller `waits`, that commit may overtake them.
+    pub fn write_back(&self, range: &Range<u64>, waits: bool) {
+        if !self.is_folder {
+            self.or_default(|disk| disk.write_back(self.id, pages(range), waits));
+        }
+    }
+
+    /// Waits for the pages that were sent to the disk. That takes no time.
+    pub fn wait_for_write_back(&self) {
+        self.or_default(|disk| disk.journal.wait_for_pages(self.id));
+    }
+
+    /// Notes that an open file of it was closed.
+    pub fn note_closed(&self) {
+        self.or_default(|disk| disk.close(self.id));
     }
 
     /// Waits until `scope` is durable. `with_metadata` tells `fsync` from `fdatasync`.
@@ -178,11 +208,10 @@ impl Inode {
                 Target::Names(path_hash(&Path::new("/").join(self.path().unwrap_or_default())))
             }
             SyncScope::Inode => Target::Data { all: with_metadata },
-            SyncScope::Range(Range { start, end }) => Target::Pages {
-                start: start / PAGE * PAGE,
-                end: end.min(LARGEST_BYTES).next_multiple_of(PAGE),
-                all: with_metadata,
-            },
+            SyncScope::Range(bytes) => {
+                let Range { start, end } = pages(&bytes);
+                Target::Pages { start, end, all: with_metadata }
+            }
         };
         Syncing::start(&self.process, self.id, target).await
     }

@@ -109,7 +109,7 @@ impl Inode {
         match self.medium {
             Medium::Disk => self.process.note_name(place, id),
             Medium::Memory => self.or_default(|disk| {
-                disk.flush_names();
+                disk.commit_now();
                 disk.free_orphans();
             }),
         }
@@ -148,6 +148,7 @@ impl Inode {
         self.or_default(|disk| {
             note_found(disk, created.id, self.id, name);
             disk.pending.take_latest().into_iter().for_each(|change| disk.make_durable(change));
+            disk.inode_mut(created.id).syncs = Default::default();
             if let Some(bytes) = bytes {
                 let content = disk.content_mut(created.id);
                 content.visible_mut().write(0, bytes);

@@ -101,7 +101,7 @@ impl Inode {
     /// Runs `act` on its file system. `act` must not drop an `Inode`.
     fn with<T>(&self, act: impl FnOnce(&mut Disk) -> io::Result<T>) -> io::Result<T> {
         let mut state = self.process.disks.state();
-        let disk = state.disk(self.process.owner.node);
+        let disk = state.current_disk(&self.process.world, self.process.owner.node);
         match self.medium {
             _ if disk.power_losses != self.power_losses => Err(errors::io_error()),
             Medium::Disk => act(disk),
@@ -158,6 +158,16 @@ impl Inode {
             let inode = disk.inode_mut(self.id);
             act(&mut inode.attributes, &mut inode.extras)
         })
+    }
+
+    /// Notes a change of its metadata, which the next `fsync` of it commits.
+    pub fn note_changed(&self) {
+        self.or_default(|disk| disk.note_metadata(self.id));
+    }
+
+    /// Notes that a program has read its times. The next write changes them, however soon it comes.
+    pub fn note_times_read(&self) {
+        self.or_default(|disk| disk.inode_mut(self.id).cached.modified_tick = None);
     }
 
     /// Has `cache` written back when the node next goes down, or when another cache replaces it.

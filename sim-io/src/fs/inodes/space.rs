@@ -65,7 +65,8 @@ impl Disk {
             *(if is_live { &mut stored } else { &mut dirty }) += bytes;
         }
         if dirty > DIRTY_BYTES {
-            self.finish_commit(self.begin_full_commit());
+            let commit = self.begin_full_commit();
+            self.finish_commit(commit);
             self.free_orphans();
         }
         let room = self.extras.budget.limit_bytes.saturating_sub(stored);

@@ -30,7 +30,7 @@ use test_support::quick_or_full;
 const NODE: NodeId = NodeId(1);
 const ROOT: u64 = 1;
 const NAMES: [&str; 6] = ["/a", "/b", "/c", "/d/x", "/d/y", "/e/x"];
-const FOLDERS: [&str; 2] = ["/d", "/e"];
+const FOLDERS: [&str; 4] = ["/d", "/e", "/d/e", "/e/d"];
 
 /// Notes when the latest sync will be done.
 #[derive(Clone, Default)]
@@ -89,11 +89,7 @@ impl Model {
     /// The folder's id and the name, of a path whose folder exists.
     fn place(&self, path: &str) -> Option<(u64, String)> {
         let (folder, name) = path.rsplit_once('/').expect("paths are absolute");
-        let dir = if folder.is_empty() {
-            ROOT
-        } else {
-            *self.names.visible.get(&(ROOT, folder[1..].to_owned()))?
-        };
+        let dir = if folder.is_empty() { ROOT } else { self.at(folder)? };
         Some((dir, name.to_owned()))
     }
 
@@ -185,7 +181,7 @@ impl Model {
     async fn step(&mut self) -> Result<(), String> {
         self.catch_up().await?;
         if self.names.pending.len() > 9 {
-            for path in ["/", "/d", "/e"] {
+            for path in ["/"].into_iter().chain(FOLDERS) {
                 if let Some(id) = if path == "/" { Some(ROOT) } else { self.at(path) } {
                     self.start_sync(id, Some(path)).await;
                 }
@@ -212,13 +208,13 @@ impl Model {
             }
             70..77 => self.rename().await,
             77..81 => self.remove().await,
-            81..83 => self.make_folder().await,
-            83..84 => {
+            81..85 => self.make_folder().await,
+            85..86 => {
                 self.disks.fail_next_fsync(NODE);
                 self.failing += 1;
                 Ok(())
             }
-            84..93 => {
+            86..93 => {
                 let pause = Duration::from_micros(self.rng.range(1, 7_000));
                 self.sleep(pause).await;
                 Ok(())
@@ -274,7 +270,8 @@ impl Model {
     async fn write(&mut self) -> Result<(), String> {
         let Some(file) = self.some_handle() else { return Ok(()) };
         let known = self.files.get_mut(&file.id().0).expect("it is known");
-        let longest = if self.rng.chance(200_000) { 1_500 } else { 300 };
+        let longest =
+            if self.rng.chance(200_000) { *self.rng.pick(&[1_000, 1_000, 1_500, 5_000]) } else { 300 };
         let len = self.rng.below(longest) as usize;
         let bytes: Vec<u8> = (0..len).map(|_| self.rng.range(1, 255) as u8).collect();
         let end = known.visible.len();
@@ -307,8 +304,9 @@ impl Model {
     }
 
     async fn rename(&mut self) -> Result<(), String> {
-        let (from, to) = if self.rng.chance(150_000) {
-            (self.pick(&FOLDERS), self.pick(&FOLDERS))
+        let (from, to) = if self.rng.chance(300_000) {
+            let there = FOLDERS.into_iter().rfind(|path| self.at(path).is_some());
+            (there.unwrap_or(FOLDERS[0]), self.pick(&FOLDERS))
         } else {
             (self.pick(&NAMES), self.pick(&NAMES))
         };
@@ -322,6 +320,10 @@ impl Model {
         let replaced = self.at(to);
         if replaced == Some(source) {
             return done.map_err(|error| format!("rename onto itself: {error}"));
+        }
+        if to.starts_with(from) {
+            let invalid = done.is_err_and(|error| error.kind() == io::ErrorKind::InvalidInput);
+            return if invalid { Ok(()) } else { Err(format!("rename of {from} into itself should fail")) };
         }
         let is_full = |dir: u64| self.names.visible.keys().any(|(of, _)| *of == dir);
         if replaced.is_some_and(is_full) {
@@ -355,16 +357,21 @@ impl Model {
     }
 
     async fn make_folder(&mut self) -> Result<(), String> {
-        let path = self.pick(&FOLDERS);
+        let free = FOLDERS.into_iter().find(|path| self.at(path).is_none());
+        let path = free.filter(|_| self.rng.chance(700_000)).unwrap_or_else(|| self.pick(&FOLDERS));
         let done = self.ask(fs::create_dir(path)).await;
         self.note(format!("create_dir {path}: {done:?}"));
+        let Some(place) = self.place(path) else {
+            let missing = done.is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
+            return if missing { Ok(()) } else { Err(format!("create_dir {path}: it has no parent")) };
+        };
         if self.at(path).is_some() {
             let exists = done.is_err_and(|error| error.kind() == io::ErrorKind::AlreadyExists);
             return if exists { Ok(()) } else { Err(format!("create_dir {path}: it is there")) };
         }
         done.map_err(|error| format!("create_dir {path}: {error}"))?;
         let id = self.ask(fs::metadata(path)).await.map_err(|error| format!("metadata: {error}"))?.id().0;
-        let place = self.place(path).expect("the root is there");
+        self.names.folders.insert(id);
         self.names.change(vec![(place, None, Some(id))]);
         Ok(())
     }
@@ -473,7 +480,8 @@ impl Model {
         }
         self.files = survivors;
         self.syncs.clear();
-        self.names = SpecNames { changes: self.names.changes, ..SpecNames::default() };
+        let folders = std::mem::take(&mut self.names.folders);
+        self.names = SpecNames { changes: self.names.changes, folders, ..SpecNames::default() };
         for (path, id) in &found {
             let (folder, name) = path.rsplit_once('/').expect("paths are absolute");
             let dir = if folder.is_empty() { ROOT } else { found[folder] };

@@ -3,18 +3,20 @@
 //! A file is its durable bytes and the list of what was done since. Permitted after a power loss:
 //!
 //! * a length that the file had after its first k pending operations, for some k; the cuts among those k have
-//!   happened, the others have not;
+//!   happened, the others have not, but each may act as a write of zeros to the rest of its page;
+//! * or the end of a page between that length and the one after the last of those cuts;
 //! * each 512-byte sector for itself: for some i <= j and some b, the bytes below b as after the first j of the
 //!   pending writes that touch the sector, and the bytes from b on as after the first i;
 //! * the names after some subset of the pending changes, in order, such that a change is in it only if all
 //!   earlier changes are that share a name with it, gave a name to its folder, or emptied the folder that it
-//!   removes.
+//!   removes; and, if it moves a folder to another parent, that gave any folder a name.
 //!
 //! Shares no code with `sim_io::fs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 pub const SECTOR: usize = 512;
+const PAGE: usize = 4_096;
 
 #[derive(Clone, Debug)]
 pub enum Op {
@@ -80,9 +82,16 @@ pub enum Seen {
     DroppedDataLost,
     SyncAfterKill,
     CutBackUndone,
+    /// The file ends with a page, in the middle of what was appended.
+    LengthOfPage,
+    /// A lost cut has zeroed the rest of its page.
+    TailZeroed,
+    /// A folder has its new parent, or the old one.
+    MoveKept,
+    MoveLost,
 }
 
-pub const ALL_SEEN: [Seen; 30] = [
+pub const ALL_SEEN: [Seen; 34] = [
     Seen::SectorOld,
     Seen::SectorNew,
     Seen::SectorShorn,
@@ -113,6 +122,10 @@ pub const ALL_SEEN: [Seen; 30] = [
     Seen::DroppedDataLost,
     Seen::SyncAfterKill,
     Seen::CutBackUndone,
+    Seen::LengthOfPage,
+    Seen::TailZeroed,
+    Seen::MoveKept,
+    Seen::MoveLost,
 ];
 
 pub type Tally = BTreeMap<Seen, u64>;
@@ -206,14 +219,39 @@ impl SpecFile {
         })
     }
 
+    fn may_end_with_page(&self, steps: usize, len: usize) -> bool {
+        let last_cut = self.ops[..steps].iter().rposition(|op| matches!(op, Op::SetLen(_)));
+        let least = self.length_after(last_cut.map_or(0, |at| at + 1));
+        len.is_multiple_of(PAGE) && least < len && len < self.length_after(steps)
+    }
+
+    /// The same file, where the cuts after the first `steps` operations write zeros.
+    fn with_zeroed_tails(&self, steps: usize) -> Self {
+        let mut file = self.clone();
+        for (number, op) in file.ops.iter_mut().enumerate().skip(steps) {
+            if let Op::SetLen(at) = *op {
+                let end = self.length_after(number).clamp(at, at.next_multiple_of(PAGE));
+                *op = Op::Write { at, bytes: vec![0; end - at] };
+            }
+        }
+        file
+    }
+
     /// Whether `found` is permitted after a power loss; `flushing` operations were covered by an fsync in
     /// flight. Adds what kinds of survivors it shows.
     pub fn judge(&self, found: &[u8], flushing: usize, tally: &mut Tally) -> Result<(), String> {
         let mut why = Vec::new();
-        for steps in (0..=self.ops.len()).rev().filter(|steps| self.length_after(*steps) == found.len()) {
-            match self.judge_with(found, steps, flushing) {
+        let all = || (0..=self.ops.len()).rev();
+        let whole = || all().filter(|steps| self.length_after(*steps) == found.len());
+        let of_page = || all().filter(|steps| self.may_end_with_page(*steps, found.len()));
+        let ways = (whole().map(|steps| (steps, None)))
+            .chain(of_page().map(|steps| (steps, Some(Seen::LengthOfPage))))
+            .chain(whole().chain(of_page()).map(|steps| (steps, Some(Seen::TailZeroed))));
+        for (steps, way) in ways {
+            let zeroed = (way == Some(Seen::TailZeroed)).then(|| self.with_zeroed_tails(steps));
+            match zeroed.as_ref().unwrap_or(self).judge_with(found, steps, flushing) {
                 Ok(seen) => {
-                    seen.into_iter().for_each(|kind| *tally.entry(kind).or_default() += 1);
+                    seen.into_iter().chain(way).for_each(|kind| *tally.entry(kind).or_default() += 1);
                     return Ok(());
                 }
                 Err(reason) => why.push(reason),
@@ -332,6 +370,7 @@ pub struct SpecNames {
     /// Number of the change; the last link is in the folder that it belongs to.
     pub pending: Vec<(usize, Vec<Link>)>,
     pub changes: usize,
+    pub folders: BTreeSet<u64>,
 }
 
 /// `later` shares a name with `earlier`, or removes a folder in which `earlier` changed something.
@@ -356,6 +395,18 @@ fn apply(names: &mut BTreeMap<(u64, String), u64>, links: &[Link]) {
 }
 
 impl SpecNames {
+    fn names_folder(&self, links: &[Link]) -> bool {
+        links.iter().any(|link| link.2.is_some_and(|id| self.folders.contains(&id)))
+    }
+
+    fn moves_folder(&self, links: &[Link]) -> bool {
+        self.names_folder(links) && matches!(links, [from, to] if from.0.0 != to.0.0)
+    }
+
+    fn needs(&self, later: &[Link], earlier: &[Link]) -> bool {
+        needs(later, earlier) || self.moves_folder(later) && self.names_folder(earlier)
+    }
+
     pub fn change(&mut self, links: Vec<Link>) {
         apply(&mut self.visible, &links);
         self.pending.push((self.changes, links));
@@ -370,7 +421,10 @@ impl SpecNames {
         loop {
             let needs = |(number, links): &&(usize, Vec<Link>)| {
                 !wanted.contains(number)
-                    && self.pending.iter().any(|(n, l)| wanted.contains(n) && n > number && needs(l, links))
+                    && self
+                        .pending
+                        .iter()
+                        .any(|(n, l)| wanted.contains(n) && n > number && self.needs(l, links))
             };
             let more: Vec<usize> = self.pending.iter().filter(needs).map(|(number, _)| *number).collect();
             if more.is_empty() {
@@ -421,7 +475,7 @@ impl SpecNames {
             let chosen = |n: usize| subset & 1 << n != 0;
             let closed = (0..count).filter(|n| chosen(*n)).all(|n| {
                 let links = &self.pending[n].1;
-                let tied = |earlier: &[Link]| needs(links, earlier) || is_inside(links, earlier);
+                let tied = |earlier: &[Link]| self.needs(links, earlier) || is_inside(links, earlier);
                 (0..n).all(|earlier| chosen(earlier) || !tied(&self.pending[earlier].1))
             });
             if !closed {
@@ -442,6 +496,7 @@ impl SpecNames {
         let (mut kept, mut lost) = (0, 0);
         for (n, (number, links)) in self.pending.iter().enumerate() {
             let (of_kept, of_lost) = match &links[..] {
+                _ if self.moves_folder(links) => (Seen::MoveKept, Seen::MoveLost),
                 [(_, None, _)] => (Seen::CreatedKept, Seen::CreatedLost),
                 [_] => (Seen::RemovedKept, Seen::RemovedLost),
                 [_, (_, None, _)] => (Seen::RenamedKept, Seen::RenamedLost),

@@ -197,6 +197,9 @@ impl File {
         }
         self.advance(transfer, end);
         self.files.modified(inode);
+        if transfer.flags & libc::O_DIRECT != 0 {
+            inode.write_back(&(start..end), true);
+        }
         if transfer.flags & libc::O_DSYNC == 0 {
             return Ok(());
         }
@@ -314,6 +317,9 @@ impl Drop for File {
         let only_reads = self.opened_with & libc::O_ACCMODE == libc::O_RDONLY;
         self.notify(if only_reads { libc::IN_CLOSE_NOWRITE } else { libc::IN_CLOSE_WRITE });
         if let Some(inode) = self.location.stored() {
+            if self.opened_with & libc::O_PATH == 0 {
+                inode.note_closed();
+            }
             self.files.watches.notify_if_gone(inode);
         }
     }

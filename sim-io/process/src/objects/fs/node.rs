@@ -214,6 +214,7 @@ impl Location {
                     .metadata(|file, extras| [file.accessed, file.modified, extras.changed, file.created]);
                 allocated = if inode.is_folder() { size } else { inode.allocated_bytes() };
                 links = inode.links();
+                inode.note_times_read();
             }
             Node::Real(file) => times[1] = file.modified.unwrap_or(INSTALLED),
             Node::Generated(Generated::Device(device)) => stat.st_rdev = *device as _,

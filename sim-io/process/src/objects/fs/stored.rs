@@ -28,6 +28,7 @@ pub(crate) fn initialise(inode: &Inode, mode: u32) {
 pub(crate) fn mark_changed(inode: &Inode) {
     let now = wall_now();
     inode.metadata(|_, extras| extras.changed = now);
+    inode.note_changed();
 }
 
 /// Notes a change of contents.
@@ -126,6 +127,14 @@ impl Files {
     pub(crate) fn metadata_changed(&self, inode: &Inode) {
         if inode.medium() == Medium::Disk {
             point(METADATA_CHANGED);
+        }
+    }
+
+    /// Sends `range` to the disk, with the stores to its mappings. A full disk is reported at the next sync.
+    pub(crate) fn write_back(&self, inode: &Inode, range: &Range<u64>) {
+        if inode.medium() == Medium::Disk {
+            _ = self.cache.write_back_range(inode, range);
+            inode.write_back(range, false);
         }
     }
 

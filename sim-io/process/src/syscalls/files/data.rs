@@ -96,7 +96,7 @@ pub(crate) async fn syncfs(ctx: &Context, fd: Fd) -> Result<()> {
 }
 
 pub(crate) fn sync_file_range(ctx: &Context, fd: Fd, offset: i64, len: i64, flags: u32) -> Result<()> {
-    let kind = opened(ctx, fd)?.kind();
+    let file = opened(ctx, fd)?;
     require(
         flags < 2 * libc::SYNC_FILE_RANGE_WAIT_AFTER
             && offset >= 0
@@ -104,7 +104,19 @@ pub(crate) fn sync_file_range(ctx: &Context, fd: Fd, offset: i64, len: i64, flag
             && offset.checked_add(len).is_some(),
         libc::EINVAL,
     )?;
-    require(matches!(kind, libc::S_IFREG | libc::S_IFDIR), libc::ESPIPE)
+    require(matches!(file.kind(), libc::S_IFREG | libc::S_IFDIR), libc::ESPIPE)?;
+    let Some(inode) = file.stored().filter(|inode| !inode.is_folder()) else { return Ok(()) };
+    if flags & libc::SYNC_FILE_RANGE_WAIT_BEFORE != 0 {
+        inode.wait_for_write_back();
+    }
+    if flags & libc::SYNC_FILE_RANGE_WRITE != 0 {
+        let end = if len == 0 { u64::MAX } else { (offset + len) as u64 };
+        ctx.machine.files.write_back(inode, &(offset as u64..end));
+    }
+    if flags & libc::SYNC_FILE_RANGE_WAIT_AFTER != 0 {
+        inode.wait_for_write_back();
+    }
+    Ok(())
 }
 
 pub(crate) fn fadvise(ctx: &Context, fd: Fd, _offset: i64, len: i64, advice: c_int) -> Result<()> {

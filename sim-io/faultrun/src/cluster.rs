@@ -8,11 +8,11 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use sim_io::NodeId;
+use sim_io::fs::InitialDisk;
 use sim_io::net::addr_of;
 
 use crate::faults::Faults;
 use crate::file::Environment;
-use crate::prepare::Prepared;
 use crate::workload::Workload;
 
 /// Where every node finds the folder of the cluster file.
@@ -103,7 +103,7 @@ pub(crate) struct Host {
     /// Among the replicas of its service, from 1.
     pub(crate) index: u16,
     /// Takes the place of its volumes.
-    pub(crate) prepared: OnceLock<Prepared>,
+    pub(crate) prepared: OnceLock<InitialDisk>,
 }
 
 /// The contents of `x-faultrun`.

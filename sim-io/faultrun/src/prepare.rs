@@ -1,28 +1,18 @@
 //! Runs the `prepare` command of a host once, and keeps the files that it leaves for all runs.
 //!
 //! Invariant: the files are a function of the cluster file and the programs, since the command runs in a node with a fixed seed.
+//! They stay in memory, so the real machine never sees their names, links or modes.
 
-use std::io;
-use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use sim_io::fs::Side;
+use sim_io::fs::{InitialDisk, Side};
 use sim_io::time::timeout;
 use sim_io::{NodeId, Scenario, Simulation};
-use tempfile::TempDir;
 
 use crate::cluster::{Cluster, Words};
 use crate::run::{error_text, on_host};
 use crate::simulation::surroundings;
-
-/// The disk of a host after its `prepare` command. Dropping it removes the real files.
-#[derive(Debug)]
-pub(crate) struct Prepared {
-    /// The real paths of the entries of its root.
-    pub(crate) entries: Vec<PathBuf>,
-    _folder: TempDir,
-}
 
 /// Prepares the hosts that have such a command.
 pub(crate) fn all(cluster: &Arc<Cluster>) -> Result<(), String> {
@@ -36,7 +26,7 @@ pub(crate) fn all(cluster: &Arc<Cluster>) -> Result<(), String> {
     Ok(())
 }
 
-fn one(cluster: &Arc<Cluster>, node: NodeId, command: &Words) -> Result<Prepared, String> {
+fn one(cluster: &Arc<Cluster>, node: NodeId, command: &Words) -> Result<InitialDisk, String> {
     let (limit, ended) = (cluster.test.start_timeout, Arc::new(OnceLock::new()));
     let program = {
         let (cluster, command, ended) = (cluster.clone(), command.clone(), ended.clone());
@@ -48,19 +38,12 @@ fn one(cluster: &Arc<Cluster>, node: NodeId, command: &Words) -> Result<Prepared
     };
     let simulation =
         surroundings(cluster, Simulation::new("prepare").workloads(1, program).duration(Duration::ZERO));
-    let snapshot = simulation.snapshot(&simulation.timeline(1), None, Side::Visible);
+    let mut snapshot = simulation.snapshot(&simulation.timeline(1), None, Side::Visible);
     match ended.get() {
         Some(Ok(Ok(()))) => {}
         Some(Ok(Err(error))) => return Err(format!("ends with {}", error_text(error))),
-        Some(Err(_)) | None => return Err(format!("does not end within {limit:?} (`start_timeout`)")),
+        Some(Err(_)) => return Err(format!("does not end within {limit:?} (`start_timeout`)")),
+        None => return Err("hangs without a system call, or was killed from outside".to_owned()),
     }
-    let keep = || -> io::Result<Prepared> {
-        let folder = tempfile::Builder::new().prefix("faultrun-").tempdir()?;
-        let root = folder.path().join("disk");
-        snapshot.disks[0].1.write_to(&root)?;
-        let mut entries = root.read_dir()?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
-        entries.sort();
-        Ok(Prepared { entries, _folder: folder })
-    };
-    keep().map_err(|error| format!("cannot be kept in a temporary folder: {error}"))
+    Ok(snapshot.disks.swap_remove(0).1.into())
 }

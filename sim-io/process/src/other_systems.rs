@@ -68,6 +68,13 @@ impl Process {
         self
     }
 
+    /// Has no effect.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn initial_disk(self, _disk: sim_io::fs::InitialDisk) -> Self {
+        self
+    }
+
     /// On Linux with glibc: passes standard output to a function.
     #[must_use]
     pub fn on_stdout(self, _receive: impl Fn(&[u8]) + 'static) -> Self {

@@ -13,6 +13,7 @@ use std::rc::Rc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
+use sim_io::fs::InitialDisk;
 use sim_io::simulation::Outcome;
 
 use crate::explanation::Explanation;
@@ -155,6 +156,14 @@ impl Process {
     #[must_use]
     pub fn initial_folder(mut self, path: impl Into<PathBuf>) -> Self {
         self.settings.files.initial.push((path.into(), Source::Folder));
+        self
+    }
+
+    /// Starts the node with the disk that a node process has left in another run, under the rules of [`Process::initial_file`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn initial_disk(mut self, disk: InitialDisk) -> Self {
+        self.settings.files.disk = Some(disk);
         self
     }
 

@@ -7,7 +7,7 @@ use sim_runtime::NodeId;
 
 use super::attributes::Attributes;
 use super::content::Content;
-use super::disk::{Body, Folder, ROOT, Side};
+use super::disk::{Body, Disk, Folder, ROOT, Side};
 use super::disks::Disks;
 use super::inodes::InodeExtras;
 use super::names::FileId;
@@ -70,12 +70,19 @@ impl Disks {
         let mut state = self.state();
         let disk = state.disk(node);
         disk.empty();
-        disk.extras.installed.clone_from(&backup.installed);
+        disk.fill(backup);
+    }
+}
+
+impl Disk {
+    /// Puts the files of `backup` on an empty disk, durably.
+    pub(super) fn fill(&mut self, backup: &Backup) {
+        self.extras.installed.clone_from(&backup.installed);
         let mut restored = OrderedMap::new();
         for Entry { path, id, attributes, extras, bytes } in &backup.entries {
-            let place = disk.place(path).expect("its folder is restored");
+            let place = self.place(path).expect("its folder is restored");
             if let Some(file) = restored.get(id) {
-                disk.link_at(&place, *file);
+                self.link_at(&place, *file);
                 continue;
             }
             let body = bytes.as_ref().map_or(Body::Folder(Folder::default()), |bytes| {
@@ -84,12 +91,12 @@ impl Disks {
                 content.reread();
                 Body::File(content)
             });
-            let file = disk.create_at(&place, body);
-            disk.inode_mut(file).attributes = *attributes;
-            disk.inode_mut(file).extras = extras.clone();
+            let file = self.create_at(&place, body);
+            self.inode_mut(file).attributes = *attributes;
+            self.inode_mut(file).extras = extras.clone();
             restored.insert(*id, file);
         }
-        disk.commit_now();
+        self.commit_now();
     }
 }
 

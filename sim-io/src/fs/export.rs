@@ -23,11 +23,11 @@ use super::inodes::Caches;
 use super::sparse::SparseBytes;
 
 /// The bits of a mode that hold the type of a file, and their value for a regular one.
-const TYPE: u32 = 0o170_000;
+pub(super) const TYPE: u32 = 0o170_000;
 const REGULAR: u32 = 0o100_000;
 
 /// One side of a node's disk at one instant; see [`Simulation::snapshot`](crate::Simulation::snapshot).
-pub struct DiskSnapshot(Backup);
+pub struct DiskSnapshot(pub(super) Backup);
 
 impl fmt::Debug for DiskSnapshot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

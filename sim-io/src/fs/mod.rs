@@ -25,6 +25,7 @@
 //! | `details` | paths, threads and losses, for stories |
 //! | `backup` | copies of a whole disk |
 //! | `export` | such a copy in a real folder |
+//! | `initial` | such a copy as the start of other runs |
 //! | `power`, `crash`, `ordered` | a power loss: of a disk, of a file's sectors, of its blocks on ext4 |
 //! | `trouble` | what a fault does to a disk for a while |
 //! | `attributes` | permissions and times |
@@ -67,6 +68,7 @@ mod details;
 mod backup;
 #[cfg(unix)]
 mod export;
+mod initial;
 mod disk_fault;
 mod attributes;
 mod config;
@@ -89,6 +91,8 @@ pub use folders::{
     DirEntry, Metadata, create_dir, create_dir_all, exists, hard_link, metadata, read, read_dir,
     read_to_string, remove_dir, remove_dir_all, remove_file, rename, sync_dir, sync_dir_all, write,
 };
+#[doc(hidden)]
+pub use initial::InitialDisk;
 pub use names::FileId;
 pub use options::OpenOptions;
 pub use syncs::FSYNC_IN_FLIGHT;

@@ -61,11 +61,7 @@ pub(crate) fn on_host(cluster: &Cluster, host: &Host, words: &[String]) -> Proce
             process.processors(*Stream::derive(Handle::current().seed(), "processors").pick(&[1, 2, 2, 4]));
     }
     if let Some(prepared) = host.prepared.get() {
-        let in_node = |real: &Path| Path::new("/").join(real.file_name().unwrap_or_default());
-        return prepared
-            .entries
-            .iter()
-            .fold(process, |process, real| process.initial_copy(in_node(real), real));
+        return process.initial_disk(prepared.clone());
     }
     if !service.working_dir.starts_with(CLUSTER_FOLDER) {
         process = process.initial_folder(&service.working_dir);

@@ -9,6 +9,7 @@ use std::rc::Rc;
 use std::{fs, io};
 
 use sim_guard::unwatched;
+use sim_io::fs::InitialDisk;
 use sim_io::fs::inodes::{DEFAULT_LIMIT_BYTES, Inode};
 use sim_ordered::CompactSort;
 
@@ -53,6 +54,7 @@ pub(crate) struct FileSettings {
     pub(crate) sinks: Vec<(PathBuf, Sink)>,
     /// The executable, if the node runs one.
     pub(crate) program: Option<Program>,
+    pub(crate) disk: Option<InitialDisk>,
     pub(crate) initial: Vec<(PathBuf, Source)>,
     pub(crate) limit_bytes: Option<u64>,
 }
@@ -62,6 +64,12 @@ pub(crate) fn prepare(machine: &Rc<Machine>, settings: &FileSettings) -> io::Res
     let files = &machine.files;
     let vfs = Vfs { machine, process: Pid::INIT, thread: Tid(0), restrictions: 0 };
     let limit_bytes = settings.limit_bytes.unwrap_or(DEFAULT_LIMIT_BYTES);
+    if let Some(disk) = &settings.disk
+        && files.disk.begin_install(Path::new(""))
+    {
+        disk.install(&files.disk);
+        initialise(&files.disk, FOLDER);
+    }
     for (root, folders) in [(&files.disk, &DISK_FOLDERS[..]), (&files.memory, &MEMORY_FOLDERS)] {
         if root.begin_install(Path::new("")) {
             initialise(root, FOLDER);

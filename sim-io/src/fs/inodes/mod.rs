@@ -24,6 +24,7 @@ use std::time::Duration;
 use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::attributes::Attributes;
+use super::backup::Backup;
 use super::disk::{Disk, ROOT};
 use super::errors;
 use super::names::FileId;
@@ -173,6 +174,15 @@ impl Inode {
     /// Has `cache` written back when the node next goes down, or when another cache replaces it.
     pub fn set_cache(&self, cache: Rc<dyn Cache>) {
         self.process.world.device::<Caches>().replace(self.process.owner.node, cache);
+    }
+
+    /// Puts initial files on the empty disk of this root.
+    pub(super) fn fill(&self, backup: &Backup) {
+        self.or_default(|disk| disk.fill(backup));
+        for entry in &backup.entries {
+            let found = self.or_default(|disk| disk.place(&entry.path).ok().zip(disk.find(&entry.path).ok()));
+            found.into_iter().for_each(|(place, id)| self.process.note_initial(&place, id));
+        }
     }
 
     /// Notes that the file system receives the initial file `path`. Returns false if it has received it before.

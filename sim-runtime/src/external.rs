@@ -9,7 +9,7 @@ use crate::context;
 use crate::device::DeviceApi;
 use crate::handle::Handle;
 use crate::node::{NodeId, Owner};
-use crate::verdict::Category;
+use crate::verdict::{Category, KILLED_FROM_OUTSIDE};
 
 /// The current task runs an external program, until this is dropped.
 #[derive(Debug)]
@@ -54,6 +54,13 @@ impl ExternalProgram {
     /// Ends the run with the verdict `hung`.
     pub fn end_run_as_hung(&self, evidence: String) {
         self.world.fail(Category::Hung, "a task never yields", "node process", evidence);
+        self.world.core.end();
+    }
+
+    /// Ends the run with the verdict `undecided`: the real machine has killed a process, so the rest would not follow from the seed.
+    #[doc(hidden)]
+    pub fn end_run_as_killed(&self, evidence: String) {
+        self.world.fail(Category::Undecided, KILLED_FROM_OUTSIDE, "node process", evidence);
         self.world.core.end();
     }
 }

@@ -130,6 +130,10 @@ pub const NOTE: &str = "\n  note: ";
 #[doc(hidden)]
 pub const FOREIGN_WAKE: &str = "foreign wake";
 
+/// The property of a run in which something on the real machine killed a node process.
+#[doc(hidden)]
+pub const KILLED_FROM_OUTSIDE: &str = "a node process was killed from outside";
+
 pub(crate) fn without_notes(evidence: &str) -> &str {
     evidence.split_once(NOTE).map_or(evidence, |(before, _)| before)
 }

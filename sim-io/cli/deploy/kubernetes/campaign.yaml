@@ -35,6 +35,9 @@ spec:
       restartPolicy: Never
       # After SIGTERM, a shard finishes the seeds that it has begun and writes its result.
       terminationGracePeriodSeconds: 120
+      # The seccomp profile RuntimeDefault forbids personality(ADDR_NO_RANDOMIZE), without which a seed of real servers may not
+      # repeat. If the log warns of that, use a profile that allows the call, or:
+      # securityContext: {seccompProfile: {type: Unconfined}}
       containers:
         - name: campaign
           # It has the program, the files that the program reads, and a shell.

@@ -25,7 +25,8 @@ pub(crate) struct Launch {
     pub(crate) program: RefCell<Option<ExternalProgram>>,
     /// The real time for which a thread has run without a system call.
     pub(crate) silent_for: Cell<Duration>,
-    pub(crate) is_hung: Cell<bool>,
+    /// It hangs, or was killed from outside.
+    pub(crate) has_ended_run: Cell<bool>,
     pub(crate) output: Rc<RefCell<Output>>,
     pub(crate) queue: RunQueue,
 }

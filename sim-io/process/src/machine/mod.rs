@@ -8,6 +8,7 @@
 //! | `process` | a process and its address space |
 //! | `family` | exits, orphans and the reports to a parent |
 //! | `thread` | a thread |
+//! | `lost` | a process that is killed from outside |
 //! | `run_queue` | the choice of the next thread |
 //! | `facts` | the name, kernel and memory that a node reports |
 //! | `timing` | processors, timer slack and priorities |
@@ -28,6 +29,7 @@ pub(crate) mod diagnosis;
 mod process;
 mod family;
 mod thread;
+mod lost;
 mod run_queue;
 pub(crate) mod facts;
 pub(crate) mod timing;

@@ -10,6 +10,7 @@
 //! | `node` | the simulator's own code in that process |
 //! | `host_call` | messages from that code to the simulation |
 //! | `limits` | real resource limits |
+//! | `layout` | the same addresses in each run |
 //! | `signal_mask` | unblocks the signals that the simulator needs |
 //! | `tree` | the real processes of a program |
 //! | `tracee` | runs and stops a thread |
@@ -37,6 +38,7 @@
 pub(crate) mod start;
 pub(crate) mod host_call;
 pub(crate) mod limits;
+mod layout;
 pub(crate) mod tracee;
 pub(crate) mod stack;
 pub(crate) mod registers;

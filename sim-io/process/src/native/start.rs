@@ -39,7 +39,7 @@ use super::policy::Policy;
 use super::ptrace::{self, Resume};
 use super::seccomp::{Listener, Unsupervised};
 use super::tree::{RealGroup, RealTree};
-use super::{fresh, inherited, landlock, limits, node, signal_mask, tsc_switch};
+use super::{fresh, inherited, landlock, layout, limits, node, signal_mask, tsc_switch};
 use crate::HOME;
 
 /// The main function of a process. Returns its error, if it has one.
@@ -58,6 +58,7 @@ pub(crate) fn start(main: Main, unsupervised: Unsupervised) -> io::Result<RealTr
         ));
     }
     detect_processor();
+    layout::warn_if_refused();
     tsc_switch::install_handler();
     limits::raise_own_descriptor_limit();
     let mut main = Some(main);
@@ -147,14 +148,14 @@ inventory::submit! { Starter(start_test) }
 
 /// Starts the process of a test that runs alone. C code there finds no clock but the simulation's, and the same addresses each time.
 fn start_test(command: &mut Command) -> io::Result<Child> {
+    layout::warn_if_refused();
     // SAFETY: the function makes system calls and allocates nothing.
     unsafe {
         command.pre_exec(|| {
             limits::reset();
             // It stops the process after `execve`.
             signal_mask::unblock(libc::SIGTRAP);
-            // Where this is forbidden, addresses differ.
-            libc::personality(libc::ADDR_NO_RANDOMIZE as _);
+            layout::fix_addresses();
             libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
             match libc::ptrace(libc::PTRACE_TRACEME, 0, 0, 0) {
                 0 => Ok(()),
@@ -214,11 +215,8 @@ fn run(main: Main, simulation: UnixStream, unsupervised: Unsupervised) -> ! {
     /// The number of the listener, or of an error below 0.
     static LISTENER: AtomicI32 = AtomicI32::new(0);
     // SAFETY: only integers.
-    unsafe {
-        libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
-        // A program that it executes has the same addresses each time. Where this is forbidden, they differ.
-        libc::personality(libc::ADDR_NO_RANDOMIZE as _);
-    }
+    unsafe { libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL) };
+    layout::fix_addresses();
     // SAFETY: no other thread of this process runs.
     unsafe {
         // The same on every machine.

@@ -96,6 +96,11 @@ impl Tracee {
         if let State::InCall(call) = self.state.get() { Some(call) } else { None }
     }
 
+    /// The signal of which it is known to have died.
+    pub(crate) fn fatal_signal(&self) -> Option<Signal> {
+        if let State::Killed(signal) = self.state.get() { Some(signal) } else { None }
+    }
+
     /// Of a stopped thread.
     pub(crate) fn registers(&self) -> Result<Registers> {
         ptrace::registers(self.id())

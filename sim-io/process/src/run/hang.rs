@@ -57,7 +57,7 @@ pub(super) async fn note_silence(thread: &Thread, waited: Duration) {
         position(thread).as_deref().unwrap_or("its stack is not known").trim_end(),
     );
     launch.with_program(|program| program.end_run_as_hung(evidence));
-    launch.is_hung.set(true);
+    launch.has_ended_run.set(true);
     std::future::pending().await
 }
 

@@ -64,7 +64,7 @@ impl Running {
             trapping.get_or_insert_with(Trapping::begin);
             self.perform(work);
             self.machine.spinners.wake_changed();
-            if self.launch.is_hung.get() {
+            if self.launch.has_ended_run.get() {
                 self.kill();
                 return Poll::Pending;
             }
@@ -107,7 +107,7 @@ impl Running {
                     // Nothing may access their memory any more, since Linux can reuse their real ids.
                     for (memory, signal) in thread.real.take_lost_processes() {
                         let lost = self.processes().find(|process| process.memory.0 == memory.0);
-                        lost.into_iter().for_each(|process| process.end(Ended::Killed(signal.0)));
+                        lost.into_iter().for_each(|process| process.note_death(signal));
                     }
                 }
             }

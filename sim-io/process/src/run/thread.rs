@@ -48,7 +48,7 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
                 is_stopped = finish(&ctx, result, preparation.is_some()).await;
             }
             Some(Event::Fault(info)) => fault(&thread, info),
-            Some(Event::Killed(signal)) => process.end(Ended::Killed(signal.0)),
+            Some(Event::Killed(signal)) => process.note_death(signal),
             None => {}
         }
     }
@@ -100,7 +100,7 @@ async fn finish(ctx: &Context, result: Result<Answer>, must_stop: bool) -> bool 
         }
     };
     if send(answer).or_else(|denial| send(Answer::Error(ctx.report_denial(&denial).0))).is_err() {
-        ctx.process.end(Ended::Killed(libc::SIGKILL));
+        ctx.process.note_death(Signal(libc::SIGKILL));
         return true;
     }
     stops
@@ -131,7 +131,7 @@ fn start_handler(thread: &Thread, info: SigInfo) {
     call_trace::signal(thread, info.signal());
     let handler = thread.process.actions.get(info.signal()).handler;
     if thread.real.enter_handler(info, handler, thread.begin_handler(info.signal())).is_err() {
-        thread.process.end(Ended::Killed(libc::SIGSEGV));
+        thread.give_up(Signal(libc::SIGSEGV));
     }
 }
 

@@ -16,8 +16,8 @@ use sim_guard::unwatched;
 
 use super::Context;
 use super::files::open::{Executable, open_executable};
-use crate::abi::{Errno, Fd, Ptr, Result, require};
-use crate::machine::{Ended, Image};
+use crate::abi::{Errno, Fd, Ptr, Result, Signal, require};
+use crate::machine::Image;
 use crate::native::exec::prepare_program;
 use crate::native::interpreter::Format;
 use crate::native::seccomp::Answer;
@@ -75,7 +75,7 @@ pub(super) fn execveat(
     rand_core::Rng::fill_bytes(&mut sim_runtime::rng(), &mut random);
     // Linux does the same when it cannot finish loading a program.
     if prepare_program(&ctx.thread.real, random).is_err() {
-        ctx.process.end(Ended::Killed(libc::SIGSEGV));
+        ctx.thread.give_up(Signal(libc::SIGSEGV));
     }
     Ok(Answer::NoReturn)
 }

@@ -10,7 +10,7 @@ use crate::abi::{
 };
 use crate::machine::pid_fd::PidFd;
 use crate::machine::signal_fd::SignalFd;
-use crate::machine::{Ended, Pending, Process};
+use crate::machine::{Pending, Process};
 use crate::native::memory::bytes_of;
 use crate::native::seccomp::Answer;
 use crate::objects::refuse_with;
@@ -62,7 +62,7 @@ pub(super) fn sigprocmask(
 pub(super) fn sigreturn(ctx: &Context) -> Result<Answer> {
     match ctx.thread.real.leave_handler() {
         Ok(mask) => ctx.thread.set_mask(mask),
-        Err(_) => ctx.process.end(Ended::Killed(libc::SIGKILL)),
+        Err(_) => ctx.thread.give_up(Signal(libc::SIGKILL)),
     }
     Ok(Answer::NoReturn)
 }

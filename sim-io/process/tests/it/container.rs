@@ -62,4 +62,6 @@ fn a_container_is_enough() {
     // SAFETY: the function makes two system calls and allocates nothing.
     let output = unsafe { command.pre_exec(forbid) }.output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+    let warnings = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(warnings.matches("warning: cannot switch off address space").count(), 1, "{warnings}");
 }

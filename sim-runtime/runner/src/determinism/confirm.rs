@@ -14,7 +14,7 @@ use std::sync::Arc;
 use sim_runtime::ambient::{GuardSupport, HostVariation};
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::observer::RunContext;
-use sim_runtime::verdict::{Category, Failure, RunReport};
+use sim_runtime::verdict::{Category, Failure, KILLED_FROM_OUTSIDE, RunReport};
 
 use super::cause::{CauseKind, Evidence, explain};
 use super::divergence::{Difference, Side};
@@ -33,7 +33,7 @@ const CAUSES_IN_A_PROCESS: &str = "a node process uses a value that is not simul
 /// If `report` is a failure, runs `timeline` again. If that run differs, the verdict becomes `nondeterministic`, with both
 /// results, the first difference and its likely cause. The failures of the first run stay in the report.
 ///
-/// A run that is `hung` is not repeated, because real time has ended it.
+/// A run that is `hung` is not repeated, because real time has ended it. Nor is one whose process was killed from outside.
 pub fn confirm<S: Scenario>(
     scenario: &S,
     timeline: &Timeline<S::Config, S::Plan>,
@@ -52,6 +52,11 @@ pub(crate) struct Repeater<'a> {
 impl Repeater<'_> {
     /// See [`confirm`].
     pub(crate) fn confirm(&self, mut report: RunReport) -> RunReport {
+        if let Some(killed) = place_of_outside_kill(&report) {
+            // The checks at the end have judged a run that was cut short.
+            report.findings.failures.truncate(killed + 1);
+            return report;
+        }
         let Some(first) = report.findings.first().filter(|first| first.category.is_failure()) else {
             return report;
         };
@@ -61,6 +66,9 @@ impl Repeater<'_> {
             return report;
         }
         let second = self.isolated(|context| self.try_run(&context));
+        if second.as_ref().and_then(place_of_outside_kill).is_some() {
+            return report;
+        }
         let how = match second.as_ref().map(|second| (second.findings.first(), second.digest())) {
             Some((Some(other), digest)) if other == first && digest == report.digest() => return report,
             Some((Some(other), _)) if other.fingerprint() == first.fingerprint() => {
@@ -153,6 +161,10 @@ impl Repeater<'_> {
             None => isolated(run),
         })
     }
+}
+
+fn place_of_outside_kill(report: &RunReport) -> Option<usize> {
+    report.findings.failures.iter().position(|failure| failure.property == KILLED_FROM_OUTSIDE)
 }
 
 fn in_words(failure: &Failure) -> String {

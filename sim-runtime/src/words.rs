@@ -1,4 +1,5 @@
-//! Text of reports: counts with their nouns, messages of panics, and messages without their numbers.
+//! Text of reports: counts with their nouns, messages of panics, messages without their numbers, and text that is safe on a
+//! terminal.
 
 use std::any::Any;
 
@@ -37,9 +38,40 @@ pub fn without_numbers(message: &str) -> String {
     words.join(" ")
 }
 
+/// Whether a terminal acts on `c` in place of showing it: a control character, a line separator, or a character that sets the
+/// direction of text.
+#[doc(hidden)]
+pub fn is_unprintable(c: char) -> bool {
+    c.is_control()
+        || matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+}
+
+/// `text` in one line, with [unprintable](is_unprintable) characters escaped as in a string literal of Rust.
+#[doc(hidden)]
+pub fn escaped(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for c in text.chars() {
+        if is_unprintable(c) { escaped.extend(c.escape_default()) } else { escaped.push(c) }
+    }
+    escaped
+}
+
+/// The same, but lines stay lines.
+#[doc(hidden)]
+pub fn printable(text: &str) -> String {
+    text.split('\n').map(escaped).collect::<Vec<_>>().join("\n")
+}
+
 #[cfg(test)]
 mod tests {
-    use super::{counted, without_numbers};
+    use super::{counted, escaped, printable, without_numbers};
+
+    #[test]
+    fn characters_that_a_terminal_acts_on_are_escaped() {
+        let text = "é\u{1b}[2J\r\u{7f}\u{9b}\u{202e}\u{2066}\n│";
+        assert_eq!(escaped(text), r"é\u{1b}[2J\r\u{7f}\u{9b}\u{202e}\u{2066}\n│");
+        assert_eq!(printable(text), escaped(text).replace(r"\n", "\n"));
+    }
 
     #[test]
     fn one_is_singular_and_nothing_else_is() {

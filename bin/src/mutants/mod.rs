@@ -26,7 +26,7 @@ use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use raft_async::mutant::{Mutant, Part};
 use sim_cli::app::OwnCommand;
-use sim_cli::files::{create, write_json};
+use sim_cli::files::{Kind, Outputs, write_json};
 use sim_cli::out::{Out, print_error};
 use sim_cli::{Error, ResultFile, Status, Workers, say, signals};
 
@@ -172,7 +172,7 @@ fn measure(
     out: &mut Out,
 ) -> Result<Status, Error> {
     let settings = prepare(workers)?;
-    let file = create(result.json.as_deref())?;
+    let file = Outputs::default().open(result.json.as_deref(), Kind::Result)?;
     let started = Instant::now();
     let Searched { defects, interrupted } = search(measurement, runners, &settings);
     let report = Report::of(measurement, &defects);

@@ -10,6 +10,7 @@ mod documented;
 mod exploring;
 mod help;
 mod output;
+mod replacing;
 mod protocols;
 mod released_commands;
 mod released_digests;

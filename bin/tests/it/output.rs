@@ -10,6 +10,10 @@ use crate::common::{bin, command, folder, stderr, stdout, text};
 
 const HISTORY: &str = "{\"process\": 1, \"type\": \"invoke\", \"f\": \"get\"}\n";
 
+/// The beginning of a page of 97254d4, abridged.
+const FIRST_RELEASED_PAGE: &str =
+    "<!doctype html>\n<html lang=\"en\">\n<head>\n<style>\n.op.culprit rect { fill: #f4a6a0; }\n";
+
 #[test]
 #[cfg(target_os = "linux")]
 fn a_full_disk_behind_standard_output_is_an_error() {
@@ -54,13 +58,16 @@ fn a_full_disk_leaves_the_old_file_and_nothing_else() {
     fs::write(&history, HISTORY).expect("written");
     let new = folder.join("new.json");
     for file in [&old, &new] {
-        for args in [
-            &["campaign", "--seeds", "1", "--quiet", "--json", text(file)][..],
-            &["replay", "1", "--perfetto", text(file)],
-            &["check-history", text(&history), "--html", text(file)],
-            &["shrink", "1", "--mutant", "canary", "--out", text(file)],
+        for (args, earlier) in [
+            (
+                &["campaign", "--seeds", "1", "--quiet", "--json", text(file)][..],
+                r#"{"behaviour_digest": ""}"#,
+            ),
+            (&["replay", "1", "--perfetto", text(file)], r#"{"traceEvents": []}"#),
+            (&["check-history", text(&history), "--html", text(file)], FIRST_RELEASED_PAGE),
+            (&["shrink", "1", "--mutant", "canary", "--out", text(file)], r#"{"config": {}, "plan": {}}"#),
         ] {
-            fs::write(&old, "old").expect("written");
+            fs::write(&old, earlier).expect("written");
             let output = on_a_full_disk(args);
             let error = stderr(&output);
             assert_eq!(output.status.code(), Some(2), "{args:?}: {error}");
@@ -68,7 +75,7 @@ fn a_full_disk_leaves_the_old_file_and_nothing_else() {
                 error.contains("error: cannot write ") && error.contains("File too large"),
                 "{args:?}: {error}"
             );
-            assert_eq!(fs::read_to_string(&old).expect("readable"), "old", "{args:?}");
+            assert_eq!(fs::read_to_string(&old).expect("readable"), earlier, "{args:?}");
             assert_eq!(names(&folder), ["history.jsonl", "old.json"], "{args:?}");
         }
     }
@@ -147,7 +154,7 @@ fn a_page_that_is_drawn_over_a_longer_one_ends_where_it_ends() {
     let folder = folder("page");
     let (history, page) = (folder.join("history.jsonl"), folder.join("page.html"));
     fs::write(&history, HISTORY).expect("written");
-    fs::write(&page, "x".repeat(1_000_000)).expect("written");
+    fs::write(&page, FIRST_RELEASED_PAGE.to_owned() + &"x".repeat(1_000_000)).expect("written");
     assert!(bin(&["check-history", text(&history), "--html", text(&page)]).status.success());
     assert!(fs::read_to_string(&page).expect("readable").trim_end().ends_with("</html>"));
 }

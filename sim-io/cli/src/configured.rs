@@ -8,6 +8,7 @@
 //! Invariant: the flags of a run are part of its timeline file and of the command that reproduces it.
 //! Not here: the typed side (`frozen/program.rs`).
 
+use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use clap::parser::ValueSource;
@@ -15,12 +16,13 @@ use clap::{ArgAction, ArgMatches};
 use sim_io::simulation::Core;
 use sim_runner::scenario::Scenario;
 
+use crate::files::Outputs;
 use crate::files::input::read_text;
 use crate::files::inputs::Inputs;
 use crate::files::timeline::{CoreFile, Origin, arguments_of};
 use crate::out::{escaped, print_error};
 use crate::seed_or_file::SeedOrFile;
-use crate::status::{Error, Unreadable};
+use crate::status::{Error, Status, Unreadable};
 
 /// A [`Program`](crate::Program) of any type.
 #[doc(hidden)]
@@ -53,11 +55,19 @@ pub(crate) struct Configured<'a> {
     pub(crate) recipe: Box<dyn Recipe + 'a>,
     /// The flags that were given and differ from their defaults.
     pub(crate) words: Vec<String>,
+    /// Called with `--quiet` before a campaign, once its files are checked. It can end the command.
+    pub(crate) preparation: Option<&'a dyn Fn(bool) -> ControlFlow<Status>>,
 }
 
 impl Configured<'_> {
-    pub(crate) fn build(&self) -> Result<Core, Error> {
+    /// Builds the simulation, whose inputs none of the `outputs` may replace.
+    pub(crate) fn build(&self, outputs: &mut Outputs) -> Result<Core, Error> {
+        self.spare_inputs(outputs)?;
         self.recipe.build().map_err(Error::Other)
+    }
+
+    pub(crate) fn spare_inputs(&self, outputs: &mut Outputs) -> Result<(), Error> {
+        self.recipe.inputs().iter().try_for_each(|input| outputs.spare(input))
     }
 
     /// The flags, with the inputs as they are now.
@@ -66,10 +76,14 @@ impl Configured<'_> {
     }
 
     /// The timeline of a seed, or of a file, which admits no flags but its own; its simulation, and the inputs as they are now.
-    pub(crate) fn timeline_of(&self, what: &SeedOrFile) -> Result<(Core, CoreFile, Origin), Error> {
+    pub(crate) fn timeline_of(
+        &self,
+        what: &SeedOrFile,
+        outputs: &mut Outputs,
+    ) -> Result<(Core, CoreFile, Origin), Error> {
         match what {
             SeedOrFile::Seed(seed) => {
-                let (simulation, origin) = (self.build()?, self.origin());
+                let (simulation, origin) = (self.build(outputs)?, self.origin());
                 let saved = origin.file(&simulation, simulation.timeline(*seed));
                 Ok((simulation, saved, origin))
             }
@@ -77,7 +91,9 @@ impl Configured<'_> {
                 Err(Error::FlagsWithFile(self.words.join(" ")))
             }
             SeedOrFile::File(path) => {
+                outputs.spare(path)?;
                 let (simulation, saved, program) = self.read(path)?;
+                program.spare_inputs(outputs)?;
                 Ok((simulation, saved, program.origin()))
             }
         }
@@ -119,6 +135,7 @@ impl Configured<'_> {
             definition: self.definition.clone(),
             recipe: self.program.recipe(&matches)?,
             words: given(&self.definition, &matches),
+            preparation: None,
         })
     }
 }

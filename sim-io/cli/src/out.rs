@@ -3,12 +3,16 @@
 //! On a terminal, sentences are broken at spaces. In files and pipes each stays on one line, for `grep`.
 //! `campaign | head -1` ends cleanly and with the right exit status. Any other error of writing is reported at the end of
 //! the command.
+//!
+//! Invariant: no control character of a node, a history or a file name passes through here. Callers use [`escaped`] only to keep
+//! such text in one line.
 
 use std::fmt::{Arguments, Display};
 use std::io::{self, ErrorKind, IsTerminal, Write};
 use std::os::fd::AsFd;
 
 use sim_io::story::Style;
+use sim_runtime::words::{self, is_unprintable, printable};
 use terminal_size::{Width, terminal_size_of};
 use textwrap::{Options, WordSeparator, WordSplitter, WrapAlgorithm};
 
@@ -50,16 +54,20 @@ impl Out {
         Style { colour: self.columns.is_some() && wanted, width: self.columns.unwrap_or(WIDTH) }
     }
 
-    /// Writes a line, broken at spaces where the terminal is narrower.
+    /// Writes a line, broken at spaces where the terminal is narrower. Control characters are escaped.
     pub fn line(&mut self, text: Arguments<'_>) {
-        match self.columns {
-            Some(columns) => self.verbatim(wrapped(&text.to_string(), columns)),
-            None => self.verbatim(text),
-        }
+        self.write(&fitted(&text.to_string(), self.columns));
     }
 
-    /// Writes data, or text that has its line breaks. When it cannot be written, this and all later lines are dropped.
+    /// Writes data, or text that has its line breaks. Control characters are escaped as in JSON, except for tabs, and for
+    /// colours where [`Out::style`] has them.
     pub fn verbatim(&mut self, text: impl Display) {
+        let text = text.to_string();
+        self.write(&if self.style().colour { coloured_data(&text) } else { data(&text) });
+    }
+
+    /// When a line cannot be written, it and all later ones are dropped.
+    fn write(&mut self, text: &str) {
         let Some(to) = &mut self.to else { return };
         if let Err(error) = writeln!(to, "{text}").and_then(|()| to.flush()) {
             self.to = None;
@@ -84,6 +92,40 @@ fn columns(stream: &(impl AsFd + IsTerminal)) -> Option<usize> {
     // Some terminals report a width of 0.
     let reported = terminal_size_of(stream).map(|(Width(columns), _)| usize::from(columns));
     stream.is_terminal().then(|| reported.filter(|columns| *columns > 0).unwrap_or(WIDTH))
+}
+
+/// Sentences for a stream of this width, if it has one.
+fn fitted(text: &str, columns: Option<usize>) -> String {
+    let text = printable(text);
+    columns.map(|columns| wrapped(&text, columns)).unwrap_or(text)
+}
+
+/// `text` without control characters but line feeds and tabs. JSON keeps its value: it has the others only inside strings, where
+/// these escapes mean the same.
+pub(crate) fn data(text: &str) -> String {
+    let (mut data, mut done) = (String::with_capacity(text.len()), 0);
+    // Most bytes are plain ASCII, and traces are large.
+    for (at, byte) in text.bytes().enumerate() {
+        if let ..=8 | 11..=31 | 127 | 0xc2.. = byte
+            && let Some(c) = text[at..].chars().next().filter(|c| is_unprintable(*c))
+        {
+            data += &format!("{}\\u{:04x}", &text[done..at], u32::from(c));
+            done = at + c.len_utf8();
+        }
+    }
+    data + &text[done..]
+}
+
+/// The same, but the sequences that set a colour or a weight stay.
+fn coloured_data(text: &str) -> String {
+    let mut parts = text.split('\x1b');
+    let first = data(parts.next().unwrap_or_default());
+    parts.fold(first, |all, part| {
+        let after_numbers =
+            |rest: &str| rest.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').starts_with('m');
+        let is_colour = part.strip_prefix('[').is_some_and(after_numbers);
+        all + if is_colour { "\x1b" } else { "\\u001b" } + &data(part)
+    })
 }
 
 /// `text` in lines of at most `columns`, unless a word is longer. A command continues after a backslash, so that it can be
@@ -118,15 +160,10 @@ macro_rules! say {
     ($out:expr, $($arg:tt)*) => { $out.line(format_args!($($arg)*)) };
 }
 
-/// `text` with control characters and line separators escaped as in a string literal of Rust: file names, arguments and
+/// `text` with control characters, line separators and changes of direction escaped as in a string literal of Rust: file names, arguments and
 /// evidence may contain anything.
 pub fn escaped(text: &str) -> String {
-    let breaks = |c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}');
-    let mut escaped = String::with_capacity(text.len());
-    for c in text.chars() {
-        if breaks(c) { escaped.extend(c.escape_default()) } else { escaped.push(c) }
-    }
-    escaped
+    words::escaped(text)
 }
 
 /// The same for evidence, which can have several lines. The later ones are indented, so none looks like a line of the report.
@@ -137,19 +174,45 @@ pub(crate) fn escaped_lines(text: &str) -> String {
 /// Writes a line to standard error, and ignores errors.
 pub fn print_error(text: &str) {
     let mut stderr = io::stderr();
-    let text = columns(&stderr).map_or_else(|| text.to_owned(), |columns| wrapped(text, columns));
+    let text = fitted(text, columns(&stderr));
     let _ = writeln!(stderr, "{text}");
 }
 
 /// The same for help that follows an error. It may be a long list, so lines in files are broken, too.
 pub(crate) fn print_help(text: &str) {
     let mut stderr = io::stderr();
-    let _ = writeln!(stderr, "{}", wrapped(text, columns(&stderr).unwrap_or(WIDTH)));
+    let _ = writeln!(stderr, "{}", fitted(text, columns(&stderr).or(Some(WIDTH))));
 }
 
 #[cfg(test)]
 mod tests {
-    use super::wrapped;
+    use sim_runtime::rng::Stream;
+
+    use super::*;
+
+    #[test]
+    fn data_has_no_control_character_and_json_keeps_its_value() {
+        let mut stream = Stream::derive(1, "texts");
+        let pieces =
+            ["\x1b", "[", "31", "m", "\r", "\0", "\x7f", "\u{9b}", "\u{202e}", "\\", "\"", "é", "│", "🙂"];
+        for _ in 0..500 {
+            let text: String = (0..stream.below(8)).map(|_| *stream.pick(&pieces)).collect();
+            let json = data(&serde_json::to_string(&text).expect("it is a string"));
+            assert!(
+                !(data(&text) + &json + &fitted(&text, Some(9)).replace('\n', "")).contains(is_unprintable),
+                "{text:?}"
+            );
+            assert_eq!(serde_json::from_str::<String>(&json).expect(&json), text);
+        }
+    }
+
+    #[test]
+    fn of_all_escape_sequences_only_colours_stay() {
+        assert_eq!(
+            coloured_data("\x1b[1;31ma\x1b[0m\x1b[2J\x1b]0;b\x07"),
+            "\x1b[1;31ma\x1b[0m\\u001b[2J\\u001b]0;b\\u0007"
+        );
+    }
 
     #[test]
     fn sentences_are_broken_at_spaces_and_indented() {

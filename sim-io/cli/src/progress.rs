@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-use crate::out::print_error;
+use crate::out::{escaped, print_error};
 
 const PLAIN_EVERY: Duration = Duration::from_secs(10);
 
@@ -50,7 +50,7 @@ impl Progress {
             Self::Silent => {}
             Self::Live(bar) => {
                 bar.set_position(position);
-                bar.set_message(message());
+                bar.set_message(escaped(&message()));
             }
             Self::Plain(last) => {
                 if last.elapsed() >= PLAIN_EVERY {

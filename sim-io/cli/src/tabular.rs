@@ -2,7 +2,7 @@
 
 use comfy_table::{Cell, CellAlignment, ColumnConstraint, ContentArrangement, Table, presets};
 
-use crate::out::Out;
+use crate::out::{Out, escaped};
 
 /// An empty table.
 pub fn table(header: &[&str]) -> Table {
@@ -60,7 +60,7 @@ fn parts(widths: &[usize], room: usize) -> Vec<std::ops::Range<usize>> {
 /// Without blanks at the ends.
 fn lines(table: &Table, out: &mut Out) {
     for line in table.lines() {
-        out.verbatim(line.trim_end());
+        out.verbatim(escaped(line.trim_end()));
     }
 }
 

@@ -135,20 +135,25 @@ fn with_defaults_for_servers(command: Command) -> Command {
 
 /// The clusters that this process has read. Each is read, noted and measured once.
 #[derive(Clone, Default)]
-struct Subjects(Arc<Mutex<BTreeMap<ClusterFlags, Arc<Subject>>>>);
+struct Subjects(Arc<Mutex<BTreeMap<ClusterFlags, Loaded>>>);
+
+type Loaded = Result<Arc<Subject>, String>;
 
 impl Subjects {
-    fn get(&self, flags: &ClusterFlags) -> Result<Arc<Subject>, String> {
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(subject) = known.get(flags) {
-            return Ok(subject.clone());
-        }
-        let subject = Subject::new(file::load(flags)?)?;
-        for note in &subject.cluster.notes {
-            print_error(&escaped(&format!("note: {}: {note}", flags.file.display())));
-        }
-        known.insert(flags.clone(), subject.clone());
-        Ok(subject)
+    fn get(&self, flags: &ClusterFlags) -> Loaded {
+        let load = || {
+            let subject = Subject::new(file::load(flags)?)?;
+            for note in &subject.cluster.notes {
+                print_error(&escaped(&format!("note: {}: {note}", flags.file.display())));
+            }
+            Ok(subject)
+        };
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .entry(flags.clone())
+            .or_insert_with(load)
+            .clone()
     }
 
     fn program(&self) -> Program<ClusterFlags, ()> {

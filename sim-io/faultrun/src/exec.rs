@@ -1,6 +1,6 @@
 //! `exec`: one program in a node, with its output and its exit status.
 
-use std::io::{self, Read, Write};
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -16,6 +16,7 @@ use sim_process::HOME;
 
 use crate::cluster::CLUSTER_FOLDER;
 use crate::file::{Environment, Place, Programs, assignment};
+use crate::relay::relay;
 use crate::run::{base_process, explained};
 
 /// The statuses of `timeout` and `env` for a time limit, a failure of their own, and a missing program.
@@ -81,8 +82,8 @@ impl ExecArgs {
         let program = move |_| {
             let mut process =
                 base_process(&self.words, &environment, working_dir, &folder, &programs.readable)
-                    .on_stdout(|bytes| pass_on(io::stdout(), bytes))
-                    .on_stderr(|bytes| pass_on(io::stderr(), bytes));
+                    .on_stdout(relay(io::stdout()))
+                    .on_stderr(relay(io::stderr()));
             process.piped_stdin().write(&input);
             let (process, result) =
                 (if self.strace { process.trace_calls() } else { process }, result.clone());
@@ -138,11 +139,4 @@ fn read_input() -> Result<Vec<u8>, Error> {
         return Err(Error::Other(format!("standard input is larger than {} MiB", MAX_INPUT_BYTES >> 20)));
     }
     Ok(input)
-}
-
-/// When the reader is gone, this process ends as by SIGPIPE, and the node with it.
-fn pass_on(mut stream: impl Write, bytes: &[u8]) {
-    if stream.write_all(bytes).and_then(|()| stream.flush()).is_err() {
-        std::process::exit(141);
-    }
 }

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
+use sim_cli::files::resolved;
 use sim_cli::out::{Out, escaped};
 use sim_cli::{Error, Status, say};
 
@@ -52,7 +53,10 @@ impl InitArgs {
     pub(crate) fn run(&self, out: &mut Out) -> Result<Status, Error> {
         let files: Vec<_> =
             self.example.files().iter().map(|(name, text)| (self.folder.join(name), text)).collect();
-        if let Some((taken, _)) = files.iter().find(|(path, _)| path.symlink_metadata().is_ok()) {
+        let folder = resolved(&self.folder);
+        let exists =
+            |path: &Path| folder.join(path.file_name().unwrap_or_default()).symlink_metadata().is_ok();
+        if let Some((taken, _)) = files.iter().find(|(path, _)| exists(path)) {
             return Err(Error::Other(format!(
                 "{} exists already\nhelp: name a new folder: faultrun init example",
                 taken.display()

@@ -13,6 +13,7 @@
 //! | `prepare` | commands that run once, before all runs |
 //! | `pace` | the pilot run, which fits the faults to the system |
 //! | `simulation` | all that as a [`sim_io::Simulation`] |
+//! | `relay` | the output of a program on its way to a terminal |
 //! | `cli`, `init`, `exec` | the commands |
 
 mod file;
@@ -24,6 +25,7 @@ mod prepare;
 mod pace;
 mod simulation;
 mod init;
+mod relay;
 mod exec;
 mod cli;
 

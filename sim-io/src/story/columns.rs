@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::NodeId;
+use sim_runtime::words::{escaped, printable};
 
 use super::causal_slice::{FEW_FAULTS, Limit, select_with};
 use super::description::Program;
@@ -110,7 +111,7 @@ pub(super) fn draw_with(
 fn head(entries: &TimelineEntries, node: NodeId) -> String {
     let is_long =
         |(node, name): (&NodeId, &String)| *node != NodeId::HOST && name.chars().count() > LONGEST_HEAD;
-    if entries.names().iter().any(is_long) { node.to_string() } else { entries.name(node) }
+    if entries.names().iter().any(is_long) { node.to_string() } else { escaped(&entries.name(node)) }
 }
 
 /// The names of those of these nodes whose columns have another head.
@@ -305,6 +306,8 @@ impl Page {
 
 /// Breaks a text into lines at spaces; words that are too long are broken anywhere. Spaces at the beginning stay.
 fn wrap(text: &str, width: usize) -> Vec<String> {
+    // Before anything is painted: later, the escape sequences of a node would look like ours.
+    let text = printable(text);
     let indent = text.len() - text.trim_start_matches(' ').len();
     let begin = " ".repeat(indent + 2);
     let mut lines = vec![" ".repeat(indent)];

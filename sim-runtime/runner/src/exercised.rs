@@ -9,6 +9,7 @@ use sim_runtime::counter::{Counter, Section};
 use sim_runtime::device::Coverage;
 use sim_runtime::verdict::Category;
 use sim_runtime::words::counted;
+use sim_runtime::words::printable;
 
 use crate::campaign::Summary;
 use crate::scenario::Scenario;
@@ -118,7 +119,7 @@ fn list<'a>(counts: impl Iterator<Item = (&'a str, u64)>) -> String {
 /// Prints what a test exercised when the variable `SIM_REPORT` is set to something else than 0.
 pub(crate) fn print_if_asked(test: &str, scenario: &impl Scenario, summary: &Summary) {
     if std::env::var_os("SIM_REPORT").is_some_and(|value| !value.is_empty() && value != "0") {
-        println!("{test}: {}", exercised(scenario, summary).join("\n  "));
+        println!("{test}: {}", printable(&exercised(scenario, summary).join("\n  ")));
         println!("  digest of all runs: {:016x}", summary.digest);
         println!("  digest of what libraries logged: {:016x}", summary.library_events);
     }

@@ -22,21 +22,21 @@ use std::time::Duration;
 
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::observer::RunContext;
+use sim_runtime::words::printable;
 
 use crate::fork_gate::{self, Running};
 pub use crate::fork_gate::{exclusively, outside};
+use crate::variables;
 
 /// The stack of a thread that runs a simulation.
 pub(crate) const STACK_BYTES: usize = 8 << 20;
 
 /// How long a run may go without a step, in real time: `SIM_HUNG_AFTER` in seconds, or 20 s.
-#[expect(clippy::disallowed_methods, reason = "how long to wait is up to whoever runs the program")]
+///
+/// # Panics
+/// If the variable is invalid. Tests and commands have checked it before.
 pub(crate) fn hung_after() -> Duration {
-    let Ok(text) = std::env::var("SIM_HUNG_AFTER") else { return Duration::from_secs(20) };
-    let seconds = text.parse().ok().filter(|seconds| *seconds > 0);
-    let seconds =
-        seconds.unwrap_or_else(|| panic!("invalid SIM_HUNG_AFTER `{text}`: expected seconds, 1 or more"));
-    Duration::from_secs(seconds)
+    variables::hung_after().unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// Calls `run` on a new thread and returns its result. The run makes its world in the context that it is given.
@@ -109,7 +109,7 @@ fn end_process_if_hung(progress: &Arc<RunMonitor>, hung_after: Duration, ended: 
 
 /// Prints past the capture of the test harness, which would lose the text.
 pub(crate) fn print_hang(seed: u64, hang: &str) {
-    let _ = writeln!(std::io::stderr(), "error: seed {seed} hangs: {hang}");
+    let _ = writeln!(std::io::stderr(), "error: seed {seed} hangs: {}", printable(hang));
 }
 
 thread_local! {

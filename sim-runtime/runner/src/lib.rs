@@ -12,6 +12,7 @@
 //! | module | contents |
 //! |---|---|
 //! | [`scenario`] | timelines, and the trait for programs that run them |
+//! | `variables` | the environment variables of tests and commands |
 //! | [`isolation`] | a new thread for each run |
 //! | `fork_gate` | no run is under way while the process forks |
 //! | [`alone`] | tests in processes of their own |
@@ -20,6 +21,7 @@
 //! | [`exercised`] | report of what many runs covered |
 //! | `refused` | a test's warning about refused system calls |
 //! | [`summary`] | a failure as Markdown |
+//! | `page` | recognizes our HTML pages |
 //! | [`testing`] | engine of the attribute [`macro@test`] |
 //! | [`shrink`] | reduction of a failing timeline |
 //! | [`explore`] | guided search |
@@ -29,6 +31,8 @@
 //! Not here: anything that happens within a run.
 
 pub mod scenario;
+#[doc(hidden)]
+pub mod variables;
 pub mod isolation;
 mod fork_gate;
 pub mod alone;
@@ -37,6 +41,8 @@ pub mod campaign;
 pub mod exercised;
 mod refused;
 pub mod summary;
+#[doc(hidden)]
+pub mod page;
 pub mod testing;
 pub mod shrink;
 pub mod explore;

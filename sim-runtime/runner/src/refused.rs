@@ -6,6 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
+use sim_runtime::words::printable;
 
 use crate::isolation::is_repeat;
 
@@ -62,7 +63,7 @@ pub(crate) fn forward(test: &str, line: &str) {
 
 fn print_uncaptured(line: &str) {
     // A closed standard error does not fail a test.
-    let _ = io::stderr().write_all(line.as_bytes());
+    let _ = io::stderr().write_all(printable(line).as_bytes());
 }
 
 #[cfg(test)]

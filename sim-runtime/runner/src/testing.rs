@@ -30,17 +30,19 @@ use futures::future::LocalBoxFuture;
 use sim_runtime::Options;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, RunReport};
-use sim_runtime::words::counted;
+use sim_runtime::words::{counted, printable};
 
 use crate::alone;
 use crate::campaign::{self, by_seed};
 use crate::determinism::{self, Fresh};
 use crate::exercised::{print_if_asked, vacuous};
 use crate::isolation::as_repeat;
+use crate::page::is_page;
 use crate::refused::{self, Collector};
 use crate::scenario::{Scenario, Timeline};
 use crate::shrink;
 use crate::summary::FailureSummary;
+use crate::variables;
 
 /// What is known of a test.
 #[derive(Copy, Clone, Debug)]
@@ -148,6 +150,7 @@ where
 /// # Panics
 /// If it does.
 pub fn run_once(test: &Test, main: fn()) {
+    valid(variables::check_for_runs());
     alone::run(&test.path(), || {
         let _refused = alone::is_alone().then(|| Collector::new(test.path()));
         main();
@@ -161,18 +164,13 @@ enum Wanted {
     Many(u64),
 }
 
-/// A variable that is a number.
-#[expect(clippy::disallowed_methods, reason = "which seeds are run is up to whoever runs the tests")]
-fn number(name: &str, least: u64) -> Option<u64> {
-    let text = std::env::var(name).ok()?;
-    let number = text.parse().ok().filter(|number| *number >= least);
-    Some(
-        number.unwrap_or_else(|| panic!("invalid {name} `{text}`: expected a whole number, {least} or more")),
-    )
+/// The value of a variable; an invalid one ends the test.
+fn valid<T>(value: Result<T, String>) -> T {
+    value.unwrap_or_else(|error| fail(format!("error: {error}")))
 }
 
 fn wanted(test: &Test) -> Wanted {
-    match (number("SIM_SEED", 0), number("SIM_SEEDS", 1)) {
+    match (valid(variables::seed()), valid(variables::seeds())) {
         (Some(seed), _) => Wanted::One(seed),
         (None, Some(seeds)) => Wanted::Many(seeds),
         (None, None) => Wanted::Many(test.seeds),
@@ -188,6 +186,7 @@ where
     S::Config: PartialEq + Send + Sync,
     S::Plan: PartialEq + Send + Sync,
 {
+    valid(variables::check_for_tests());
     let wanted = wanted(test);
     let scenario = Arc::new(scenario);
     if test.check_determinism > 0 {
@@ -238,7 +237,7 @@ where
 
 /// Ends a test as a panic does, without a backtrace of this file.
 fn fail(message: String) -> ! {
-    eprintln!("{message}");
+    eprintln!("{}", printable(&message));
     resume_unwind(Box::new(message))
 }
 
@@ -260,7 +259,7 @@ fn explain<S>(
     S::Config: PartialEq + Send + Sync,
     S::Plan: PartialEq + Send + Sync,
 {
-    let limit = number("SIM_SHRINK", 0).filter(|seconds| *seconds > 0);
+    let limit = valid(variables::shrink()).filter(|seconds| *seconds > 0);
     let (timeline, story) = match limit {
         Some(1) => scenario.explain_shrunk(smallest(scenario, seed, SHRINKING)),
         Some(seconds) => scenario.explain_shrunk(smallest(scenario, seed, Duration::from_secs(seconds))),
@@ -275,14 +274,29 @@ fn explain<S>(
         println!("smallest run found that fails in the same way:");
     }
     for line in &story {
-        println!("{line}");
+        println!("{}", printable(line));
     }
     if let Some((file, page)) = page.zip(scenario.page(&timeline)) {
-        write(&file, &page, OpenOptions::new().write(true).truncate(true));
+        write_page(&file, &page);
     }
     summarise(test, seed, what, story, summary);
     if has_story && limit.is_none() {
         println!("  shrink: SIM_SHRINK=1 {}", test.reproduce(seed));
+    }
+}
+
+/// Writes the file of `SIM_HTML`, unless it has other content than a page.
+#[expect(clippy::disallowed_methods, reason = "the page is a real file")]
+fn write_page(file: &Path, page: &str) {
+    // Of the pages of another `Scenario`, only this one is known.
+    let is_alike =
+        |old: &str| if is_page(page) { is_page(old) } else { old.lines().next() == page.lines().next() };
+    let has_content = file.metadata().is_ok_and(|file| file.is_file() && file.len() > 0);
+    if has_content && !std::fs::read_to_string(file).is_ok_and(|old| is_alike(&old)) {
+        println!("  cannot write {}: it exists, and is not the page of a run", file.display());
+        println!("  help: name a new file in SIM_HTML, or remove this one first");
+    } else {
+        write(file, page, OpenOptions::new().write(true).truncate(true));
     }
 }
 

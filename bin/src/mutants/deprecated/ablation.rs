@@ -3,7 +3,7 @@
 //! A difference is printed if the 95 % intervals of the two catch rates do not overlap.
 
 use serde_json::{Value, json};
-use sim_cli::files::{create, write_json};
+use sim_cli::files::{Kind, Outputs, write_json};
 use sim_cli::out::Out;
 use sim_cli::{Error, Status, say};
 
@@ -15,7 +15,7 @@ use crate::raft::features::{Feature, Without};
 /// A defect counts as missed only in the search with all features. An alarm counts in any search.
 pub(super) fn run(args: &MutantsArgs, out: &mut Out) -> Result<Status, Error> {
     let settings = prepare(args.workers)?;
-    let file = create(args.result.json.as_deref())?;
+    let file = Outputs::default().open(args.result.json.as_deref(), Kind::Result)?;
     let search = |without| search(&args.measurement(without), args.runners(without), &settings);
     let all = search(Without::default());
     say!(out, "seeds per catch with all features:");

@@ -10,7 +10,7 @@ use clap::{Args, value_parser};
 use raft_async::Mutant;
 use serde::Serialize;
 use serde_json::json;
-use sim_cli::files::{create, write_json};
+use sim_cli::files::{Kind, Outputs, write_json};
 use sim_cli::out::Out;
 use sim_cli::searches::explore;
 use sim_cli::seeds::duration;
@@ -75,7 +75,7 @@ impl ExploreReport {
         self.features.check(self.profile)?;
         super::warn("explore-report");
         let stop = prepare(Workers { jobs: None })?.stop;
-        let file = create(self.result.json.as_deref())?;
+        let file = Outputs::default().open(self.result.json.as_deref(), Kind::Result)?;
         let budget_ms = self.budget.as_millis() as u64;
         let (mut table, mut rows) =
             (table(&["defect", "plain", "runs", "CPU ms", "explore", "runs", "CPU ms"]), Vec::new());

@@ -9,7 +9,7 @@ use oracles::Recorder;
 use raft_async::Mutant;
 use serde::Serialize;
 use serde_json::json;
-use sim_cli::files::{create, write_json, write_text};
+use sim_cli::files::{Kind, Outputs, save, write_json};
 use sim_cli::out::Out;
 use sim_cli::searches::{file_text, shrink};
 use sim_cli::tabular::{left, print, right, table};
@@ -80,7 +80,7 @@ impl ShrinkReport {
     pub(super) fn run(&self, out: &mut Out) -> Result<Status, Error> {
         super::warn("shrink-report");
         let settings = prepare(self.workers)?;
-        let file = create(self.result.json.as_deref())?;
+        let file = Outputs::default().open(self.result.json.as_deref(), Kind::Result)?;
         if let Some(folder) = &self.out {
             std::fs::create_dir_all(folder).map_err(|error| Error::Write(folder.clone(), error))?;
         }
@@ -132,7 +132,7 @@ impl ShrinkReport {
         if let Some(path) = path.filter(|path| !path.exists()) {
             let flags =
                 ["--profile", &self.profile.to_string(), "--mutant", mutant.name()].map(str::to_owned);
-            write_text(create(Some(&path))?, &file_text(raft, &flags, timeline.clone()))?;
+            save(&path, Kind::Timeline, &file_text(raft, &flags, timeline.clone()))?;
         }
         let (report, operations) = raft
             .record(&timeline, |again| (again.report, again.run.shared::<Recorder>().history().len() as u64));

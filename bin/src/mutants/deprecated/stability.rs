@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 
 use clap::{Args, value_parser};
 use serde_json::json;
-use sim_cli::files::{create, write_json};
+use sim_cli::files::{Kind, Outputs, write_json};
 use sim_cli::out::Out;
 use sim_cli::searches::shrink;
 use sim_cli::tabular::{left, print, right, table};
@@ -56,7 +56,7 @@ impl Stability {
         }
         let search = prepare(self.workers)?;
         let settings = Settings { most: self.most.unwrap_or(u64::MAX), ..shrinking(&search) };
-        let file = create(self.result.json.as_deref())?;
+        let file = Outputs::default().open(self.result.json.as_deref(), Kind::Result)?;
         let (mut table, mut rows) = (table(&["defect", "edited", "same failure"]), Vec::new());
         for (mutant, raft) in selected(&self.failures.only, Profile::Swarm) {
             let raft = Arc::new(raft.simulation().into_core());

@@ -6,8 +6,9 @@ use std::process::ExitCode;
 
 use clap::ArgMatches;
 use clap::error::ErrorKind;
+use sim_runner::variables;
 
-use crate::files::is_stdout;
+use crate::files::{Outputs, is_stdout};
 use crate::out::Out;
 use crate::status::{Diagnostic, Error};
 
@@ -36,6 +37,10 @@ pub(crate) fn parse(
 /// Runs a command and reports its error. Messages go to standard error where one of its `results` goes to standard output.
 pub(crate) fn finish(results: &[&Path], run: impl FnOnce(&mut Out) -> Result<ExitCode, Error>) -> ExitCode {
     let ended = messages(results).and_then(|mut out| {
+        variables::check_for_runs().map_err(Error::Other)?;
+        // Also for a program's own commands, of which nothing else is known.
+        let mut outputs = Outputs::default();
+        results.iter().try_for_each(|result| outputs.reserve(result))?;
         let status = run(&mut out)?;
         out.finish().map_err(Error::Output)?;
         Ok(status)

@@ -15,7 +15,7 @@ use crate::configured::{AnyProgram, Configured, given};
 use crate::status::Status;
 
 /// Its arguments: those of the command, the program's flags as words, and `--quiet`.
-type Preparation = Box<dyn Fn(&ArgMatches, &[String], bool) -> Result<ControlFlow<Status>, clap::Error>>;
+type Preparation = Box<dyn Fn(&ArgMatches, &[String], bool) -> ControlFlow<Status>>;
 
 /// How a command line chooses a subject.
 pub enum Selector {
@@ -87,8 +87,9 @@ impl Subject {
         self,
         prepare: impl Fn(&F, &[String], bool) -> ControlFlow<Status> + 'static,
     ) -> Self {
-        let preparation: Preparation =
-            Box::new(move |matches, words, quiet| Ok(prepare(&F::from_arg_matches(matches)?, words, quiet)));
+        let preparation: Preparation = Box::new(move |matches, words, quiet| {
+            prepare(&F::from_arg_matches(matches).expect("the program has parsed its flags"), words, quiet)
+        });
         Self { preparation: Some(preparation), ..self }
     }
 
@@ -168,14 +169,14 @@ impl Subject {
             let has_seeds = matches.value_source("seeds") == Some(ValueSource::CommandLine);
             let has_end = has_seeds || options.time.is_some() || options.shard.is_some();
             options.fail_fast |= self.stops_at_first_failure && !has_end;
-            if let Some(prepare) = &self.preparation
-                && let ControlFlow::Break(status) = prepare(matches, &words, options.quiet)?
-            {
-                return Ok(status.into());
-            }
         }
         let (definition, recipe) = (self.flags(choice), self.program.recipe(matches)?);
-        let program = Configured { program: &*self.program, definition, recipe, words };
+        let prepare = |quiet| match &self.preparation {
+            Some(prepare) => prepare(matches, &words, quiet),
+            None => ControlFlow::Continue(()),
+        };
+        let (words, preparation) = (words.clone(), Some(&prepare as _));
+        let program = Configured { program: &*self.program, definition, recipe, words, preparation };
         Ok(finish(&command.results(), |out| command.run(&program, out).map(ExitCode::from)))
     }
 }

@@ -24,7 +24,7 @@ use sim_runtime::words::counted;
 pub use args::{CheckHistoryArgs, Initial, ModelName};
 use judgement::Judgement;
 
-use crate::files::{create, write_json, write_text};
+use crate::files::{Kind, Outputs, write_json, write_text};
 use crate::out::{Out, escaped, escaped_lines};
 use crate::say;
 use crate::status::{Error, Status};
@@ -34,8 +34,12 @@ use crate::status::{Error, Status};
 /// # Errors
 /// When a file cannot be read, is malformed or needs `--model`, or a result cannot be written.
 pub fn run(args: &CheckHistoryArgs, out: &mut Out) -> Result<Status, Error> {
-    let output = create(args.result.json.as_deref())?;
-    let page = create(args.html.as_deref())?;
+    let mut outputs = Outputs::default();
+    for path in &args.files {
+        outputs.spare(if input::is_stdin(path) { Path::new("/dev/stdin") } else { path })?;
+    }
+    let output = outputs.open(args.result.json.as_deref(), Kind::Result)?;
+    let page = outputs.open(args.html.as_deref(), Kind::Page)?;
     if args.files.iter().filter(|path| input::is_stdin(path)).count() > 1 {
         return Err(Error::Other("standard input (`-`) can be read only once".to_owned()));
     }

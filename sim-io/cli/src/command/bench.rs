@@ -17,7 +17,7 @@ use sim_runtime::words::counted;
 
 use super::options::{ResultFile, Workers};
 use crate::configured::Configured;
-use crate::files::{create, write_json};
+use crate::files::{Kind, Outputs, write_json};
 use crate::out::Out;
 use crate::seeds::Seeds;
 use crate::status::{Error, Status};
@@ -63,8 +63,9 @@ impl BenchOptions {
     /// # Errors
     /// When a file cannot be written, or signal handlers cannot be installed.
     pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
-        let file = create(self.result.json.as_deref())?;
-        let scenario = Arc::new(program.build()?);
+        let mut outputs = Outputs::default();
+        let file = outputs.open(self.result.json.as_deref(), Kind::Result)?;
+        let scenario = Arc::new(program.build(&mut outputs)?);
         let settings = Settings { jobs: self.workers.count(), ..Settings::default() };
         signals::install(&settings.stop)?;
         let all = settings.jobs;

@@ -14,7 +14,7 @@ use sim_runtime::words::counted;
 
 use super::options::{ResultFile, Workers, heading};
 use crate::configured::Configured;
-use crate::files::{create, write_json};
+use crate::files::{Kind, Outputs, write_json};
 use crate::invocation::command_line;
 use crate::out::{Out, print_error};
 use crate::seeds::Seeds;
@@ -47,7 +47,8 @@ impl CheckDeterminismOptions {
     /// # Errors
     /// When a file cannot be written, or signal handlers cannot be installed.
     pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
-        let file = create(self.result.json.as_deref())?;
+        let mut outputs = Outputs::default();
+        let file = outputs.open(self.result.json.as_deref(), Kind::Result)?;
         // The fresh process runs this command too; it receives its task through a file.
         let mut words: Vec<OsString> = ["check-determinism", "--seeds", "1"].map(Into::into).to_vec();
         words.extend(program.words.iter().map(Into::into));
@@ -58,7 +59,7 @@ impl CheckDeterminismOptions {
             ..Settings::default()
         };
         signals::install(&settings.stop)?;
-        let (status, value) = check(&program.build()?, self, &program.words, &settings, out);
+        let (status, value) = check(&program.build(&mut outputs)?, self, &program.words, &settings, out);
         write_json(file, &value)?;
         Ok(status)
     }

@@ -23,7 +23,7 @@ use super::options::{ResultFile, heading};
 use super::shrinking;
 use crate::configured::Configured;
 use crate::files::timeline::Origin;
-use crate::files::{check_folder, create, write_json, write_text};
+use crate::files::{Kind, Outputs, save, write_json};
 use crate::invocation::reproduce_file;
 use crate::out::{Out, escaped, print_error};
 use crate::seeds::duration;
@@ -118,11 +118,12 @@ impl ExploreOptions {
     /// # Errors
     /// When a file cannot be written, or signal handlers cannot be installed.
     pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
-        let file = create(self.result.json.as_deref())?;
-        check_folder(&self.out)?;
+        let mut outputs = Outputs::default();
+        let file = outputs.open(self.result.json.as_deref(), Kind::Result)?;
+        outputs.folder(&self.out)?;
         let settings = self.settings();
         signals::install(&settings.stop)?;
-        let scenario = Arc::new(program.build()?);
+        let scenario = Arc::new(program.build(&mut outputs)?);
         let origin = program.origin();
         let explored = searches::explore(&scenario, &settings, &mut |known| {
             const EVERY_ROUNDS: usize = 50;
@@ -157,9 +158,16 @@ impl ExploreOptions {
                 if settings.stop.load(Ordering::Relaxed) {
                     break;
                 }
-                let shrunk = shrinking::beside(&scenario, file);
                 let start = origin.file(&scenario, finding.timeline.clone());
-                shrinking::shrink_to(&scenario, &start, &settings, None, &shrunk, self.quiet, out)?;
+                shrinking::shrink_to(
+                    &scenario,
+                    &start,
+                    &settings,
+                    None,
+                    shrinking::Target::Beside(file),
+                    self.quiet,
+                    out,
+                )?;
             }
         }
         write_json(file, &as_json(&explored, &scenario.asserting(), &files))?;
@@ -186,10 +194,10 @@ fn keep(
     std::fs::create_dir_all(&args.out).map_err(|error| Error::Write(args.out.clone(), error))?;
     let saved = origin.file(simulation, finding.timeline.clone()).surveyed(simulation);
     let path = free_path(&args.out, &format!("{:016x}-{root}", failure.fingerprint()), &saved.to_text());
-    write_text(create(Some(&path))?, &saved.to_text())?;
+    save(&path, Kind::Timeline, &saved.to_text())?;
     let number = at + 1;
     let evidence = escaped(&failure.evidence);
-    say!(out, "finding {number}: {}: {}: {evidence}", failure.category, failure.property);
+    say!(out, "finding {number}: {}: {}: {evidence}", failure.category, escaped(&failure.property));
     let (after, met) = (counted(*runs_before, "run"), counted(*times, "time"));
     say!(out, "  after {after}, found {met}; root {root}");
     if !edits.0.is_empty() {

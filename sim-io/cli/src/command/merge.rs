@@ -14,7 +14,7 @@ use crate::files::kind::{SWEEP, kind_of};
 use crate::files::outcome::Outcome;
 use crate::files::parts::{Builds, Part, Parts};
 use crate::files::sweep_result::SweepResult;
-use crate::files::{Destination, check_folder, corpus_join, create, write_json};
+use crate::files::{Destination, Kind, Outputs, corpus_join, write_json};
 use crate::out::{Out, escaped, print_error};
 use crate::report::summary::print_failures;
 use crate::say;
@@ -82,17 +82,16 @@ impl MergeArgs {
     /// result of a shard is missing or given twice.
     pub fn run(&self, out: &mut Out) -> Result<Status, Error> {
         let (folders, files) = self.folders_and_files()?;
+        let output = self.open_output()?;
         // A pipe can be read only once.
         if files[0].is_file() && read_text(files[0]).is_ok_and(|text| kind_of(&text) == Some(SWEEP)) {
-            return self.merge_sweeps(&files, out);
+            return self.merge_sweeps(&files, output, out);
         }
         let parts = Parts::<Outcome>::read(&files, self.builds())?;
         if self.missing {
             return Ok(print_remaining(&parts, out));
         }
         parts.check_none_is_missing()?;
-        let output = create(self.json.as_deref())?;
-        self.corpus.as_deref().map(check_folder).transpose()?;
 
         parts.print_unfinished();
         let whole = Outcome { shard: None, scheduler: None, ..parts.sum() };
@@ -111,7 +110,12 @@ impl MergeArgs {
         Ok(self.announced(whole.status(self.idle_allowed), out))
     }
 
-    fn merge_sweeps(&self, files: &[&Path], out: &mut Out) -> Result<Status, Error> {
+    fn merge_sweeps(
+        &self,
+        files: &[&Path],
+        output: Option<Destination>,
+        out: &mut Out,
+    ) -> Result<Status, Error> {
         if self.corpus.is_some() || (self.is_idle_given.0 && self.idle_allowed != IDLE_ALLOWED) {
             let why = "it is the result of `sweep`, and `--corpus` and `--idle-allowed` are for campaigns";
             return Err(Error::Parts(files[0].to_owned(), why.to_owned()));
@@ -121,7 +125,6 @@ impl MergeArgs {
             return Ok(print_remaining(&parts, out));
         }
         parts.check_none_is_missing()?;
-        let output = create(self.json.as_deref())?;
         parts.print_unfinished();
         let whole = parts.sum().whole();
         write(output, &serde_json::to_value(&whole).expect("it was read from JSON"), out)?;
@@ -129,6 +132,13 @@ impl MergeArgs {
             whole.print_findings(out);
         }
         Ok(self.announced(whole.status(), out))
+    }
+
+    fn open_output(&self) -> Result<Option<Destination>, Error> {
+        let mut outputs = Outputs::default();
+        self.files.iter().try_for_each(|file| outputs.spare(file))?;
+        self.corpus.iter().try_for_each(|corpus| outputs.folder(corpus))?;
+        outputs.open(self.json.as_deref(), Kind::Result)
     }
 
     fn announced(&self, (status, verdict): (Status, String), out: &mut Out) -> Status {

@@ -10,10 +10,10 @@ use clap::Args;
 use serde_json::json;
 
 use super::options::{ResultFile, Workers, heading};
-use super::shrinking::{Size, USUAL_TIME, settings, shrink_to};
+use super::shrinking::{Size, Target, USUAL_TIME, settings, shrink_to};
 use crate::configured::Configured;
 use crate::files::timeline::free_path;
-use crate::files::{create, write_json, write_text};
+use crate::files::{Kind, Outputs, write_json, write_text};
 use crate::out::{Out, print_error};
 use crate::report::comparison::SIMULATOR_CHANGED;
 use crate::report::run::tell_briefly;
@@ -75,16 +75,19 @@ impl ShrinkOptions {
         // An interrupt keeps the best so far, from the beginning.
         let settings = settings(self.workers.jobs, None);
         signals::install(&settings.stop)?;
-        let json_file = create(self.result.json.as_deref())?;
-        let page = create(self.html.as_deref())?;
-        let (simulation, start, origin) = program.timeline_of(&self.what)?;
+        let mut outputs = Outputs::default();
+        let json_file = outputs.open(self.result.json.as_deref(), Kind::Result)?;
+        let page = outputs.open(self.html.as_deref(), Kind::Page)?;
+        let (simulation, start, origin) = program.timeline_of(&self.what, &mut outputs)?;
         let (simulation, seed) = (Arc::new(simulation), start.timeline().seed);
         let usual = PathBuf::from(format!("shrunk-{seed}.json"));
         let file = self.out.clone().unwrap_or_else(|| free_path(&simulation, &usual, &|old| *old != start));
+        outputs.open(Some(&file), Kind::Timeline)?;
         let began = Instant::now();
         let before = Size::of(&start.timeline());
         let current = origin.file(&simulation, start.timeline());
-        let Some((shrunk, story)) = shrink_to(&simulation, &current, &settings, time, &file, false, out)?
+        let Some((shrunk, story)) =
+            shrink_to(&simulation, &current, &settings, time, Target::File(&file), false, out)?
         else {
             let passes = Error::Passes(self.what.clone());
             if start.is_failure() && start.simulator_changed() {

@@ -22,7 +22,7 @@ use sim_runtime::words::counted;
 use crate::background::Background;
 use crate::files::milestones::Milestones;
 use crate::files::timeline::{CoreFile, Origin, free_path};
-use crate::files::{create, write_text};
+use crate::files::{self, Kind};
 use crate::invocation::{command_line, reproduce_file};
 use crate::out::{Out, escaped, escaped_lines};
 use crate::progress::Progress;
@@ -40,7 +40,27 @@ type ShrunkTimeline = Shrunk<CoreConfig, Plan>;
 /// A result with its story, unless a signal has left no time for that.
 type Explained = (ShrunkTimeline, Option<Story>);
 
-/// Shrinks `start` for at most `time`, saves the result in `file` and prints a summary. `settings.stop` is set by signals. Returns
+/// Where a shrunk timeline is saved.
+#[derive(Copy, Clone)]
+pub(super) enum Target<'a> {
+    File(&'a Path),
+    /// X.json stands for X-shrunk.json. That gets a number if it has another timeline, since it may be part of a corpus.
+    Beside(&'a Path),
+}
+
+impl Target<'_> {
+    fn file(self, simulation: &Core, may_replace: &dyn Fn(&CoreFile) -> bool) -> PathBuf {
+        match self {
+            Self::File(file) => file.to_owned(),
+            Self::Beside(file) => {
+                let name = file.file_stem().unwrap_or_default().to_string_lossy();
+                free_path(simulation, &file.with_file_name(format!("{name}-shrunk.json")), may_replace)
+            }
+        }
+    }
+}
+
+/// Shrinks `start` for at most `time`, saves the result at `target` and prints a summary. `settings.stop` is set by signals. Returns
 /// `None` when `start` passes.
 ///
 /// # Errors
@@ -51,14 +71,14 @@ pub(super) fn shrink_to(
     start: &CoreFile,
     settings: &Settings,
     time: Option<Duration>,
-    file: &Path,
+    target: Target<'_>,
     quiet: bool,
     out: &mut Out,
 ) -> Result<Option<Explained>, Error> {
-    create(Some(file))?;
+    let file = &target.file(simulation, &|_| false);
     let origin = Origin { arguments: start.arguments.clone(), inputs: start.inputs.clone() };
     let (began, watch, stop) = (Instant::now(), Arc::new(Watch::default()), Arc::<AtomicBool>::default());
-    let save = |saved: &CoreFile| write_text(create(Some(file))?, &saved.to_text());
+    let save = |saved: &CoreFile| files::save(file, Kind::Timeline, &saved.to_text());
     let save_best = || {
         let Some((best, report)) = watch.best() else { return Ok(None) };
         save(&origin.file(simulation, best.timeline.clone()).with_report(&report, Milestones::default()))
@@ -118,6 +138,14 @@ pub(super) fn shrink_to(
         shrunk.timeline = saved.timeline();
         shrunk.failure = report.findings.first().cloned().unwrap_or(shrunk.failure);
     }
+    // A command that is repeated adds no second file with the same timeline.
+    let same = target.file(simulation, &|old| old.timeline() == shrunk.timeline);
+    let file = if same != *file && same.exists() {
+        std::fs::rename(file, &same).map_err(|error| Error::Write(same.clone(), error))?;
+        &same
+    } else {
+        file
+    };
     summarise(&start.timeline(), &shrunk, cut_short, file, out);
     if !is_explained {
         say!(out, "  explain: {} --trace", reproduce_file(file));
@@ -126,7 +154,7 @@ pub(super) fn shrink_to(
 }
 
 fn summarise(start: &CoreTimeline, shrunk: &ShrunkTimeline, cut_short: &str, file: &Path, out: &mut Out) {
-    say!(out, "seed {}: {}: {}", start.seed, shrunk.failure.category, shrunk.failure.property);
+    say!(out, "seed {}: {}: {}", start.seed, shrunk.failure.category, escaped(&shrunk.failure.property));
     say!(out, "  {}", escaped_lines(&shrunk.failure.evidence));
     say!(out, "  {}, {}{cut_short}", counted(shrunk.tried, "run"), counted(shrunk.steps, "step"));
     say!(out, "  from {}", Size::of(start));
@@ -135,12 +163,6 @@ fn summarise(start: &CoreTimeline, shrunk: &ShrunkTimeline, cut_short: &str, fil
     if shrunk.interrupted {
         say!(out, "  continue: {}", command_line(&["shrink", &file.display().to_string()], &[]));
     }
-}
-
-/// The default file for the shrunk timeline of `file`: X.json becomes X-shrunk.json.
-pub(super) fn beside(simulation: &Core, file: &Path) -> PathBuf {
-    let name = file.file_stem().unwrap_or_default().to_string_lossy();
-    free_path(simulation, &file.with_file_name(format!("{name}-shrunk.json")), &|_| true)
 }
 
 /// One seed for each reduction means a quick search: few reductions are tried, and only the result is run without its faults.

@@ -22,7 +22,7 @@ use super::shrinking;
 use crate::configured::Configured;
 use crate::files::sweep_result::Setup;
 use crate::files::timeline::{CoreFile, Origin, free_path, program_version};
-use crate::files::{check_folder, create, write_json, write_text};
+use crate::files::{Kind, Outputs, save, write_json, write_text};
 use crate::invocation::{reproduce, reproduce_file};
 use crate::numbers::grouped;
 use crate::out::Out;
@@ -108,9 +108,11 @@ fn start_time(text: &str) -> Result<Duration, String> {
 impl SweepOptions {
     /// Sweeps, saves the failures and prints the result.
     pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
-        let (file, page) = (create(self.result.json.as_deref())?, create(self.html.as_deref())?);
-        check_folder(&self.out)?;
-        let (simulation, saved, origin) = program.timeline_of(&self.what)?;
+        let mut outputs = Outputs::default();
+        let file = outputs.open(self.result.json.as_deref(), Kind::Result)?;
+        let page = outputs.open(self.html.as_deref(), Kind::Page)?;
+        outputs.folder(&self.out)?;
+        let (simulation, saved, origin) = program.timeline_of(&self.what, &mut outputs)?;
         let (simulation, stop) = (Arc::new(simulation), Arc::default());
         signals::install_stop(&stop)?;
 
@@ -236,7 +238,7 @@ impl SweepOptions {
         std::fs::create_dir_all(&self.out).map_err(|error| Error::Write(self.out.clone(), error))?;
         let path =
             free_path(simulation, &self.out.join(format!("{name}.json")), &|old| old.to_text() == text);
-        write_text(create(Some(&path))?, &text)?;
+        save(&path, Kind::Timeline, &text)?;
         Ok(path)
     }
 
@@ -254,8 +256,8 @@ impl SweepOptions {
                 continue;
             }
             let (start, file) =
-                (origin.file(simulation, finding.timeline.clone()), shrinking::beside(simulation, path));
-            let shrunk = shrinking::shrink_to(simulation, &start, &settings, None, &file, self.quiet, out)?;
+                (origin.file(simulation, finding.timeline.clone()), shrinking::Target::Beside(path));
+            let shrunk = shrinking::shrink_to(simulation, &start, &settings, None, file, self.quiet, out)?;
             if let Some((_, Some(story))) = shrunk.filter(|_| !self.quiet) {
                 tell_briefly(&story, out);
             }

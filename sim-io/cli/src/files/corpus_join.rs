@@ -11,9 +11,10 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use super::corpus::{file_name, files_in};
-use super::destination::{create, write_text};
 use super::input::read_text;
+use super::kind::Kind;
 use super::outcome::Outcome;
+use super::outputs::save;
 use crate::out::{escaped, print_error};
 use crate::status::Error;
 
@@ -60,7 +61,7 @@ pub(crate) fn join(sources: &[&Path], target: &Path, campaign: &Outcome) -> Resu
             let numbered = (2_u64..).map(|number| target.join(format!("{stem}-{number}.json")));
             let mut paths = std::iter::once(target.join(&name)).chain(numbered);
             let file = paths.find(|path| !path.exists()).expect("there are more numbers than files");
-            write_text(create(Some(&file))?, &text)?;
+            save(&file, Kind::Timeline, &text)?;
             saved.push(file);
         }
     }

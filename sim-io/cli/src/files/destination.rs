@@ -1,12 +1,18 @@
 //! The path of a result: whether it can be written, and how its content is replaced.
 
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io::{self, IsTerminal, Write};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use super::identity::Identity;
+use super::kind::Kind;
+use crate::out::{data, escaped};
 use crate::status::Error;
+
+/// Names the summary of a job in GitHub Actions and its relatives. Other commands add to that file.
+const WORKFLOW_SUMMARY: &str = "GITHUB_STEP_SUMMARY";
 
 /// Whether a result for `path` goes to standard output.
 pub(crate) fn is_stdout(path: &Path) -> bool {
@@ -19,11 +25,15 @@ pub struct Destination {
     /// As the user wrote it.
     path: PathBuf,
     sink: Sink,
+    /// `None` for a program's own output, which cannot be recognized.
+    kind: Option<Kind>,
+    /// The file that was found replaceable.
+    checked: Option<Identity>,
 }
 
 #[derive(Debug)]
 enum Sink {
-    /// Standard output or error, a device, a pipe.
+    /// Standard output or error, a device, a pipe, the summary of a workflow.
     Stream(File),
     /// The regular file to replace, symbolic links resolved.
     File(PathBuf),
@@ -32,14 +42,43 @@ enum Sink {
 /// Checks that a result can be written to `path`, before the work begins. An existing file keeps its content until the
 /// result is written, and a missing one is not created.
 ///
+/// This is for the commands of a program itself, whose formats this crate does not know: the result replaces any file.
+///
 /// # Errors
 /// [`Error::Write`].
 pub fn create(path: Option<&Path>) -> Result<Option<Destination>, Error> {
-    let open = |path: &Path| match Sink::open(path) {
-        Ok(sink) => Ok(Destination { path: path.to_owned(), sink }),
-        Err(error) => Err(Error::Write(path.to_owned(), error)),
-    };
-    path.map(open).transpose()
+    path.map(|path| Destination::open(path, None)).transpose()
+}
+
+impl Destination {
+    pub(super) fn open(path: &Path, kind: Option<Kind>) -> Result<Self, Error> {
+        let sink = Sink::open(path).map_err(|error| Error::Write(path.to_owned(), error))?;
+        let mut destination = Self { path: path.to_owned(), sink, kind, checked: None };
+        destination.check_replaceable().map(|()| destination)
+    }
+
+    /// Refuses a file that has content, unless it is an earlier output of the same kind.
+    fn check_replaceable(&mut self) -> Result<(), Error> {
+        let (Sink::File(target), Some(kind)) = (&self.sink, self.kind) else { return Ok(()) };
+        let identity = Identity::of(target);
+        if identity == self.checked || !fs::metadata(target).is_ok_and(|file| file.len() > 0) {
+            return Ok(());
+        }
+        let why = match Kind::of_file(target).map_err(|error| Error::Read(self.path.clone(), error))? {
+            Some(found) if found == kind => {
+                self.checked = identity;
+                return Ok(());
+            }
+            Some(found) => format!("it is {found}, not {kind}"),
+            None => format!("it exists, and is not {kind}"),
+        };
+        Err(refusal(&self.path, &why, "name a new file for the output, or remove this one first"))
+    }
+}
+
+/// The error for an output by which something would be lost.
+pub(super) fn refusal(path: &Path, why: &str, help: &str) -> Error {
+    Error::Other(escaped(&format!("cannot write {}: {why}", path.display())) + "\nhelp: " + help)
 }
 
 impl Sink {
@@ -52,7 +91,9 @@ impl Sink {
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
             Err(_) => {}
         }
-        let file = File::options().write(true).open(path)?;
+        let is_summary = |summary: std::ffi::OsString| Identity::of(summary.as_ref()) == Identity::of(path);
+        let is_shared = path.is_file() && std::env::var_os(WORKFLOW_SUMMARY).is_some_and(is_summary);
+        let file = File::options().write(true).append(is_shared).open(path)?;
         let identity = |file: &File| file.metadata().map(|metadata| (metadata.dev(), metadata.ino()));
         // Replacing the file behind /dev/stderr would lose all that is written there later.
         for standard in [io::stdout().as_fd(), io::stderr().as_fd()] {
@@ -61,7 +102,7 @@ impl Sink {
                 return Ok(Self::Stream(standard));
             }
         }
-        if !file.metadata()?.is_file() {
+        if is_shared || !file.metadata()?.is_file() {
             return Ok(Self::Stream(file));
         }
         let target = fs::canonicalize(path)?;
@@ -94,7 +135,7 @@ fn check_folder_of(file: &Path) -> io::Result<()> {
 /// # Errors
 /// [`Error::Write`], except for a closed pipe.
 pub fn write_json(to: Option<Destination>, value: &serde_json::Value) -> Result<(), Error> {
-    write_text(to, &format!("{value:#}\n"))
+    write_text(to, &data(&format!("{value:#}\n")))
 }
 
 /// Writes a result as it is.
@@ -102,8 +143,12 @@ pub fn write_json(to: Option<Destination>, value: &serde_json::Value) -> Result<
 /// # Errors
 /// [`Error::Write`], except for a closed pipe.
 pub fn write_text(to: Option<Destination>, text: &str) -> Result<(), Error> {
-    let Some(Destination { path, sink }) = to else { return Ok(()) };
+    let Some(mut destination) = to else { return Ok(()) };
+    // A campaign takes hours, in which another file may have got the name.
+    destination.check_replaceable()?;
+    let Destination { path, sink, .. } = destination;
     let written = match sink {
+        Sink::Stream(mut terminal) if terminal.is_terminal() => terminal.write_all(data(text).as_bytes()),
         Sink::Stream(mut file) => file.write_all(text.as_bytes()),
         Sink::File(target) => replace(&target, text.as_bytes()),
     };

@@ -3,16 +3,20 @@
 //! ```text
 //!   path ─┬─ `-`, /dev/stdout, the file behind standard output or error ─► written through that descriptor
 //!         ├─ device or pipe ─► opened at once, written at the end
-//!         └─ regular or new file ─► temporary file in its folder ─► sync ─► rename
+//!         ├─ the summary of a workflow ─► appended to
+//!         ├─ new file, empty file, earlier output of this kind ─► temporary file in its folder ─► sync ─► rename
+//!         └─ any other file, an input, the file of another output ─► refused
 //! ```
 //!
 //! Invariant: whatever fails, a regular file holds its old content or the new one, and nothing else is left in its folder.
 //! Every file that a command writes goes through here.
 
 // Writing and reading any file.
-mod destination;
 pub(crate) mod input;
 pub(crate) mod kind;
+mod identity;
+mod destination;
+mod outputs;
 // Timelines: checksums of a program's files, digests along a run, the file, and a folder of them.
 pub(crate) mod inputs;
 pub(crate) mod milestones;
@@ -28,3 +32,9 @@ pub(crate) mod corpus_join;
 
 pub(crate) use destination::is_stdout;
 pub use destination::{Destination, check_folder, create, write_json, write_text};
+#[doc(hidden)]
+pub use {
+    identity::resolved,
+    kind::Kind,
+    outputs::{Outputs, save},
+};

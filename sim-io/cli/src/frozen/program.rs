@@ -131,6 +131,7 @@ impl<F: ProgramFlags, P: Parameters> Program<F, P> {
             definition: definition::<F>(),
             recipe: Box::new(TypedRecipe { program: self, values: flags.values.clone() }),
             words: flags.words.clone(),
+            preparation: None,
         }
     }
 }

@@ -5,7 +5,7 @@ use std::fmt::Write;
 use sim_io::simulation::Core;
 use sim_io::story::{Limit, Style};
 use sim_runner::Scenario;
-use sim_runner::summary::FailureSummary;
+use sim_runner::summary::{FailureSummary, inline};
 use sim_runtime::verdict::Category;
 
 use super::notes;
@@ -17,7 +17,7 @@ const KINDS: usize = 5;
 
 /// The verdict, and the first failure of each kind with what happened in it.
 pub(crate) fn summary(simulation: &Core, outcome: &Outcome, verdict: &str) -> String {
-    let mut text = format!("### {}: {verdict}\n\n", simulation.name());
+    let mut text = format!("### {}: {verdict}\n\n", inline(simulation.name()));
     if let Some(warning) = outcome.coverage.refused_calls_warning() {
         text += &format!("    {}\n\n", escaped(&warning));
     }

@@ -17,12 +17,16 @@ pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
     for failure in &report.findings.failures {
         let at_ms = failure.time_ns / 1_000_000;
         let evidence = escaped_lines(&failure.evidence);
-        say!(out, "  {} at {at_ms} ms, record {}: {evidence}", failure.property, failure.record);
+        say!(out, "  {} at {at_ms} ms, record {}: {evidence}", escaped(&failure.property), failure.record);
     }
     for (property, count) in &report.findings.premise {
         let evidence = report.findings.premise_evidence.get(property).map_or("", String::as_str);
         let times = counted(*count, "time");
-        say!(out, "  protocol rule broken {times} (not a failure by itself): {property}: {evidence}");
+        say!(
+            out,
+            "  protocol rule broken {times} (not a failure by itself): {property}: {}",
+            escaped_lines(evidence)
+        );
     }
     let RunReport { behaviour, draws, .. } = report;
     say!(out, "  digest {:016x} (behaviour {behaviour:016x}, draws {draws:016x})", report.digest());

@@ -30,7 +30,7 @@ pub(crate) fn print_failures(outcome: &Outcome, out: &mut Out) {
     for failed in outcome.corpus.iter().flat_map(|corpus| &corpus.failures) {
         let FailedFile { file, verdict, property, evidence, reproduce } = failed;
         let (file, evidence) = (escaped(&file.display().to_string()), escaped_lines(evidence));
-        say!(out, "{file}: {verdict}: {property}: {evidence}");
+        say!(out, "{file}: {verdict}: {}: {evidence}", escaped(property));
         say!(out, "  reproduce: {reproduce}");
     }
     let kinds = outcome.kinds();
@@ -40,7 +40,7 @@ pub(crate) fn print_failures(outcome: &Outcome, out: &mut Out) {
             0 => String::new(),
             more => format!(" (and {} more)", grouped(more)),
         };
-        say!(out, "seed {seed}{more}: {verdict}: {property}: {}", escaped_lines(evidence));
+        say!(out, "seed {seed}{more}: {verdict}: {}: {}", escaped(property), escaped_lines(evidence));
         say!(out, "  reproduce: {reproduce}");
     }
     let more_kinds = match kinds.len().saturating_sub(KINDS) as u64 {

@@ -14,6 +14,7 @@ use std::pin::pin;
 
 use futures::future::poll_immediate;
 use sim_runner::isolation::is_repeat;
+use sim_runner::variables::{self, Traced};
 use sim_runtime::Handle;
 
 use crate::abi::{Errno, Ptr, Result, Signal};
@@ -23,22 +24,16 @@ use crate::native::seccomp::Answer;
 use crate::syscalls::Context;
 use crate::syscalls::table::{Kind, Row};
 
-const VARIABLE: &str = "SIM_STRACE";
 const SHOWN_BYTES: usize = 64;
 const SHOWN_ITEMS: usize = 32;
 
 /// Whether the calls of the current node are printed, by its own setting or by the environment.
 pub(crate) fn is_wanted(by_setting: bool) -> io::Result<bool> {
-    let list = sim_guard::unwatched(|| std::env::var_os(VARIABLE)).unwrap_or_default();
-    let (list, world) = (list.to_string_lossy(), Handle::current());
-    let mut is_listed = list == "all";
-    for name in list.split(',').filter(|_| !["", "all"].contains(&&*list)) {
-        let Some(number) = name.trim().strip_prefix('n').and_then(|number| number.parse::<u16>().ok()) else {
-            let error = format!("invalid {VARIABLE} `{list}`: expected `all`, or nodes such as `n1,n3`");
-            return Err(io::Error::new(ErrorKind::InvalidInput, error));
-        };
-        is_listed |= number == world.owner().node.0;
-    }
+    let is_listed = match sim_guard::unwatched(variables::traced) {
+        Ok(Traced::All) => true,
+        Ok(Traced::Nodes(nodes)) => nodes.contains(&Handle::current().owner().node),
+        Err(error) => return Err(io::Error::new(ErrorKind::InvalidInput, error)),
+    };
     Ok((by_setting || is_listed) && !is_repeat())
 }
 

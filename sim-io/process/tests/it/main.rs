@@ -36,3 +36,4 @@ mod std_files;
 mod std_programs;
 mod stories;
 mod trees;
+mod variables;

@@ -5,7 +5,7 @@
 use std::fmt;
 
 use sim_ordered::CompactSort;
-use sim_runtime::words::counted;
+use sim_runtime::words::{counted, escaped};
 
 use super::fault::SweepFault;
 use super::report::{ClassRow, StrikeCounts, SweepFinding, SweepReport};
@@ -33,7 +33,7 @@ impl<P: Parameters> SweepReport<P> {
             let cells = faults.iter().map(|fault| cell(row.faults.get(fault)));
             table.push((
                 [grouped(row.moments)].into_iter().chain(cells).collect(),
-                one_line(&row.class.to_string()),
+                escaped(&row.class.to_string()),
             ));
         }
         let width = |column: usize| table.iter().map(|(cells, _)| cells[column].len()).max().unwrap_or(0);
@@ -53,7 +53,7 @@ impl<P: Parameters> SweepReport<P> {
     /// The totals, and everything that was left out. The last line is the result: `3,180 of 3,180 tried, 2 fail`.
     pub fn summary(&self) -> Vec<String> {
         if let Some(pilot) = &self.pilot_failure {
-            let failure = one_line(&format!("{}: {}: {}", pilot.category, pilot.property, pilot.evidence));
+            let failure = escaped(&format!("{}: {}: {}", pilot.category, pilot.property, pilot.evidence));
             return vec![format!("nothing was tried: the run does not pass without a strike: {failure}")];
         }
         let moments: u64 = self.classes.iter().map(|row| row.moments).sum();
@@ -117,7 +117,7 @@ impl<P> SweepFinding<P> {
             format!("  in {}; first with {fault} at {at}, {node} as {class}", counted(*times, "run")),
         ];
         let reproduce = self.reproduce.iter().map(|command| format!("  reproduce: {command}"));
-        lines.into_iter().chain(reproduce).map(|line| one_line(&line)).collect()
+        lines.into_iter().chain(reproduce).map(|line| escaped(&line)).collect()
     }
 }
 
@@ -141,10 +141,4 @@ pub(super) fn cell(counts: Option<&StrikeCounts>) -> String {
 /// With commas between the thousands.
 fn grouped(n: u64) -> String {
     if n < 1_000 { n.to_string() } else { format!("{},{:03}", grouped(n / 1_000), n % 1_000) }
-}
-
-fn one_line(text: &str) -> String {
-    text.chars()
-        .map(|c| if c.is_control() { c.escape_default().to_string() } else { c.to_string() })
-        .collect()
 }

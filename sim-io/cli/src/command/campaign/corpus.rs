@@ -21,7 +21,7 @@ use sim_runtime::verdict::{Category, RunReport};
 use crate::configured::Configured;
 use crate::files::corpus::{CorpusOutcome, FailedFile, UnreadableFile, file_name, files_in};
 use crate::files::timeline::{CoreFile, Origin, free_path};
-use crate::files::{check_folder, create, write_text};
+use crate::files::{Kind, check_folder, save};
 use crate::invocation::reproduce_file;
 use crate::shard::Shard;
 use crate::status::Error;
@@ -129,7 +129,7 @@ pub(super) fn keep_failures(
             let file = folder.join(file_name(kind, &origin.arguments, run.seed));
             let timeline = origin.file(simulation, simulation.timeline(run.seed));
             let file = free_path(simulation, &file, &|old| old.timeline() == timeline.timeline());
-            write_text(create(Some(&file))?, &timeline.surveyed_if_safe(simulation, &run.first).to_text())?;
+            save(&file, Kind::Timeline, &timeline.surveyed_if_safe(simulation, &run.first).to_text())?;
             kept.push(file);
         }
     }

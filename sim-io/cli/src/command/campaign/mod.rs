@@ -9,6 +9,7 @@ mod corpus;
 mod stop;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -27,7 +28,7 @@ use crate::configured::Configured;
 use crate::files::corpus::{CorpusOutcome, UnreadableFile, file_name};
 use crate::files::outcome::{Direction, Outcome, Stopped};
 use crate::files::timeline::{Origin, program_version};
-use crate::files::{check_folder, create, resume, write_json, write_text};
+use crate::files::{Kind, Outputs, check_folder, resume, write_json, write_text};
 use crate::invocation::reproduce_file;
 use crate::numbers::{counted, grouped};
 use crate::out::{Out, escaped, print_error};
@@ -54,15 +55,25 @@ pub(crate) fn run(
     program: &Configured<'_>,
     out: &mut Out,
 ) -> Result<Status, Error> {
-    let file = create(options.result.json.as_deref())?;
-    let summary_file = create(options.summary.as_deref())?;
-    let campaign = Campaign::new(options, program)?;
+    let mut outputs = Outputs::default();
+    // It may be the file of `--resume-from`, since the new result contains the earlier one.
+    let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
+    let summary_file = outputs.open(options.summary.as_deref(), Kind::Summary)?;
+    if options.shrink || options.corpus.is_some() {
+        outputs.reserve(&failure_folder(options))?;
+    }
+    // The preparation may be a whole run.
+    program.spare_inputs(&mut outputs)?;
+    if let Some(ControlFlow::Break(status)) = program.preparation.map(|prepare| prepare(options.quiet)) {
+        return Ok(status);
+    }
+    let campaign = Campaign::new(options, program.build(&mut outputs)?, program);
     let earlier = campaign.earlier()?;
     let done = earlier.as_ref().map_or(0, |earlier| earlier.runs);
     // The corpus comes before the first seed, so an earlier part with runs has all of it.
     let corpus = if done == 0 { campaign.read_corpus(program)? } else { None };
     if options.shrink {
-        check_folder(&campaign.shrink_folder())?;
+        check_folder(&failure_folder(options))?;
     }
     signals::install(&campaign.settings.stop)?;
 
@@ -92,6 +103,11 @@ pub(crate) fn run(
     Ok(status)
 }
 
+/// The folder for the timelines of failures.
+fn failure_folder(options: &CampaignOptions) -> PathBuf {
+    options.corpus.clone().unwrap_or_else(|| PathBuf::from("shrunk"))
+}
+
 /// What all steps of a campaign need.
 struct Campaign<'a> {
     options: &'a CampaignOptions,
@@ -103,11 +119,11 @@ struct Campaign<'a> {
 }
 
 impl<'a> Campaign<'a> {
-    fn new(options: &'a CampaignOptions, program: &Configured<'_>) -> Result<Self, Error> {
+    fn new(options: &'a CampaignOptions, simulation: Core, program: &Configured<'_>) -> Self {
         let has_result_file = options.result.json.is_some() || options.resume_from.is_some();
-        Ok(Self {
+        Self {
             options,
-            simulation: Arc::new(program.build()?),
+            simulation: Arc::new(simulation),
             origin: program.origin(),
             settings: Settings {
                 jobs: options.workers.count(),
@@ -116,7 +132,7 @@ impl<'a> Campaign<'a> {
                 ..Settings::default()
             },
             build: has_result_file.then(|| program_version().to_owned()),
-        })
+        }
     }
 
     fn shard(&self) -> Shard {
@@ -125,11 +141,6 @@ impl<'a> Campaign<'a> {
 
     fn direction(&self) -> Direction {
         if self.options.reverse { Direction::Descending } else { Direction::Ascending }
-    }
-
-    /// The folder for shrunk timelines.
-    fn shrink_folder(&self) -> PathBuf {
-        self.options.corpus.clone().unwrap_or_else(|| PathBuf::from("shrunk"))
     }
 
     fn outcome(
@@ -209,7 +220,7 @@ impl<'a> Campaign<'a> {
     /// Shrinks the failure of the lowest seed of each kind, the gravest first, each for at most `time`.
     fn shrink_failures(&self, summary: &Summary, time: Option<Duration>, out: &mut Out) -> Result<(), Error> {
         let Self { options, simulation, origin, .. } = self;
-        let folder = self.shrink_folder();
+        let folder = failure_folder(options);
         // A signal that ended the campaign ends shrinking, too.
         let settings = sim_runner::shrink::Settings {
             stop: self.settings.stop.clone(),
@@ -227,11 +238,17 @@ impl<'a> Campaign<'a> {
                 continue;
             }
             std::fs::create_dir_all(&folder).map_err(|error| Error::Write(folder.clone(), error))?;
-            let file =
-                shrinking::beside(simulation, &folder.join(file_name(kind, &origin.arguments, run.seed)));
+            let file = folder.join(file_name(kind, &origin.arguments, run.seed));
             let start = origin.file(simulation, simulation.timeline(run.seed));
-            let shrunk =
-                shrinking::shrink_to(simulation, &start, &settings, time, &file, options.quiet, out)?;
+            let shrunk = shrinking::shrink_to(
+                simulation,
+                &start,
+                &settings,
+                time,
+                shrinking::Target::Beside(&file),
+                options.quiet,
+                out,
+            )?;
             if let Some((_, Some(story))) = shrunk.filter(|_| !options.quiet) {
                 tell_briefly(&story, out);
             }

@@ -25,7 +25,7 @@ use sim_runtime::NodeId;
 use sim_runtime::event::{self, Event};
 use sim_runtime::trace::{Down, NodeDown, NodePaused, NodeUp, Record};
 
-use crate::files::{check_folder, create, write_text};
+use crate::files::{Kind, Outputs, resolved, save};
 use crate::out::{Out, escaped, print_error};
 use crate::say;
 use crate::seed_or_file::SeedOrFile;
@@ -62,15 +62,21 @@ fn virtual_time_ns(text: &str) -> Result<u64, String> {
 
 impl ExportArgs {
     /// Checks the folder, before the work begins.
-    pub(crate) fn check(&self) -> Result<(), Error> {
+    pub(crate) fn check(&self, outputs: &mut Outputs) -> Result<(), Error> {
         let Some(folder) = &self.export else { return Ok(()) };
-        match fs::read_dir(folder).map(|mut entries| entries.next().is_some()) {
+        match fs::read_dir(resolved(folder)).map(|mut entries| entries.next().is_some()) {
             Ok(true) => {
-                Err(Error::Other(format!("cannot export to {}: the folder is not empty", folder.display())))
+                let cause = format!("cannot export to {}: the folder is not empty", folder.display());
+                return Err(Error::Other(
+                    escaped(&cause) + "\nhelp: name a new folder, or remove this one first",
+                ));
             }
-            Err(error) if error.kind() != ErrorKind::NotFound => Err(Error::Write(folder.clone(), error)),
-            _ => check_folder(folder),
+            Err(error) if error.kind() != ErrorKind::NotFound => {
+                return Err(Error::Write(folder.clone(), error));
+            }
+            _ => outputs.folder(folder)?,
         }
+        HISTORIES.iter().chain([&README]).try_for_each(|name| outputs.reserve(&folder.join(name)))
     }
 
     /// Runs `timeline` and exports it, if that was asked for. Returns a description as data.
@@ -113,7 +119,7 @@ impl ExportArgs {
                 &of_node,
                 fs::create_dir(&of_node).and_then(|()| disk.write_to(&of_node.join("disk"))),
             )?;
-            write_text(create(Some(&of_node.join("log.txt")))?, &logs.remove(node).unwrap_or_default())?;
+            save(&of_node.join("log.txt"), Kind::Export, &logs.remove(node).unwrap_or_default())?;
             lines.push(format!("{name}: {state}"));
             states.insert(name, state);
         }
@@ -123,7 +129,7 @@ impl ExportArgs {
             has_history.then(|| format!("operations of the whole run, for Elle: {}", HISTORIES.join(", "))),
         );
         let readme = format!("{}, {what}\n{}\n", simulation.name(), lines.join("\n"));
-        write_text(create(Some(&folder.join(README)))?, &readme)?;
+        save(&folder.join(README), Kind::Export, &readme)?;
 
         say!(out, "exported to {}", escaped(&folder.display().to_string()));
         lines.iter().for_each(|line| say!(out, "  {line}"));
@@ -164,7 +170,7 @@ fn write_history(folder: &Path, tape: &Tape) -> Result<bool, Error> {
     });
     if !history.is_empty() {
         for (name, text) in HISTORIES.into_iter().zip([histories::write::edn, histories::write::json]) {
-            write_text(create(Some(&folder.join(name)))?, &text(&history))?;
+            save(&folder.join(name), Kind::Export, &text(&history))?;
         }
     }
     Ok(!history.is_empty())

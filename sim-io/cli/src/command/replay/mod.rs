@@ -23,7 +23,7 @@ pub(crate) use options::{ReplayExtras, ReplayOptions};
 
 use crate::configured::Configured;
 use crate::files::timeline::{CoreFile, program_version};
-use crate::files::{create, write_json, write_text};
+use crate::files::{Destination, Kind, Outputs, write_json, write_text};
 use crate::invocation::{command_line, reproduce, reproduce_file};
 use crate::out::Out;
 use crate::report;
@@ -42,16 +42,20 @@ pub(crate) fn run(
     program: &Configured<'_>,
     out: &mut Out,
 ) -> Result<Status, Error> {
-    let (what, file) = (&options.what, create(options.result.json.as_deref())?);
-    export.check()?;
+    let (what, mut outputs) = (&options.what, Outputs::default());
+    let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
+    let page = outputs.open(options.html.as_deref(), Kind::Page)?;
+    let trace_events = outputs.open(options.perfetto.as_deref(), Kind::Trace)?;
+    export.check(&mut outputs)?;
     nearby.check()?;
-    let (simulation, saved, origin) = program.timeline_of(what)?;
+    let (simulation, saved, origin) = program.timeline_of(what, &mut outputs)?;
     if options.plan {
         out.verbatim(saved.to_text().trim_end());
         return Ok(Status::Clean);
     }
     let (simulation, timeline) = (Arc::new(simulation), saved.timeline());
-    let report = confirm(&*simulation, &timeline, play(options, &simulation, &timeline, out)?);
+    let report =
+        confirm(&*simulation, &timeline, play(options, &simulation, &timeline, page, trace_events, out)?);
     let verdict = report.findings.category();
 
     let mut quiet = Out::none();
@@ -89,9 +93,10 @@ fn play(
     options: &ReplayOptions,
     simulation: &Core,
     timeline: &CoreTimeline,
+    page: Option<Destination>,
+    trace_events: Option<Destination>,
     out: &mut Out,
 ) -> Result<RunReport, Error> {
-    let (page, trace_events) = (create(options.html.as_deref())?, create(options.perfetto.as_deref())?);
     if !options.trace && page.is_none() && trace_events.is_none() {
         return Ok(simulation.replay(timeline));
     }

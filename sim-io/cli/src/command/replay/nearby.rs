@@ -16,7 +16,7 @@ use sim_runtime::verdict::{Category, RunReport};
 
 use crate::command::options::Workers;
 use crate::files::timeline::{Origin, free_path};
-use crate::files::{check_folder, create, write_text};
+use crate::files::{Kind, check_folder, save};
 use crate::invocation::reproduce_file;
 use crate::numbers::grouped;
 use crate::out::{Out, escaped, escaped_lines};
@@ -81,7 +81,7 @@ impl NearbyArgs {
             let nearby = simulation.nearby(timeline, run.seed);
             let path = free_path(simulation, &file_for(what), &|old| old.timeline() == nearby);
             let saved = origin.file(simulation, nearby).surveyed_if_safe(simulation, &run.first);
-            write_text(create(Some(&path))?, &saved.to_text())?;
+            save(&path, Kind::Timeline, &saved.to_text())?;
             let (property, evidence) = (escaped(&run.first.property), escaped_lines(&run.first.evidence));
             say!(out, "  {}: {property}: {evidence}", run.first.category);
             say!(out, "  reproduce: {}", reproduce_file(&path));

@@ -1,0 +1,74 @@
+//! The environment variables that tests and commands read, with one error for each invalid value.
+//!
+//! An empty variable counts as not set. Not here: their meanings ([`crate::testing`]).
+#![expect(clippy::disallowed_methods, reason = "the variables are up to whoever starts the program")]
+
+use std::time::Duration;
+
+use sim_runtime::NodeId;
+use sim_runtime::words::escaped;
+
+/// The nodes whose system calls are printed.
+#[derive(Debug)]
+pub enum Traced {
+    /// Every node.
+    All,
+    /// These, which may be none.
+    Nodes(Vec<NodeId>),
+}
+
+/// Checks the variables that any run reads, before the first one starts.
+///
+/// # Errors
+/// The message for an invalid one.
+pub fn check_for_runs() -> Result<(), String> {
+    hung_after().and(traced()).map(drop)
+}
+
+/// The same with those that only tests read.
+pub(crate) fn check_for_tests() -> Result<(), String> {
+    seed().and(seeds()).and(shrink()).and(check_for_runs())
+}
+
+pub(crate) fn seed() -> Result<Option<u64>, String> {
+    number("SIM_SEED", 0, "a whole number")
+}
+
+pub(crate) fn seeds() -> Result<Option<u64>, String> {
+    number("SIM_SEEDS", 1, "a whole number, 1 or more")
+}
+
+pub(crate) fn shrink() -> Result<Option<u64>, String> {
+    number("SIM_SHRINK", 0, "1, or a number of seconds without a unit")
+}
+
+/// How long a run may go without a step, in real time.
+pub(crate) fn hung_after() -> Result<Duration, String> {
+    let seconds = number("SIM_HUNG_AFTER", 1, "a number of seconds without a unit, 1 or more")?;
+    // More could overflow an instant.
+    Ok(Duration::from_secs(seconds.unwrap_or(20).min(u32::MAX.into())))
+}
+
+/// Reads `SIM_STRACE`.
+///
+/// # Errors
+/// The message for an invalid value.
+pub fn traced() -> Result<Traced, String> {
+    let node = |name: &str| name.trim().strip_prefix('n')?.parse().ok().map(NodeId);
+    let parse = |text: &str| match text {
+        "all" => Some(Traced::All),
+        list => list.split(',').map(node).collect::<Option<_>>().map(Traced::Nodes),
+    };
+    let traced = read("SIM_STRACE", "`all`, or nodes such as `n1,n3`", parse)?;
+    Ok(traced.unwrap_or(Traced::Nodes(Vec::new())))
+}
+
+fn number(name: &str, least: u64, expected: &str) -> Result<Option<u64>, String> {
+    read(name, expected, |text| text.parse().ok().filter(|number| *number >= least))
+}
+
+fn read<T>(name: &str, expected: &str, parse: impl FnOnce(&str) -> Option<T>) -> Result<Option<T>, String> {
+    let Some(text) = std::env::var_os(name).filter(|text| !text.is_empty()) else { return Ok(None) };
+    let text = text.to_string_lossy();
+    parse(&text).map(Some).ok_or_else(|| format!("invalid {name} `{}`: expected {expected}", escaped(&text)))
+}

@@ -10,10 +10,12 @@ use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use sim_cli::out::print_error;
 use sim_io::simulation::{Draws, SimulationConfig};
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{NodeId, Scenario};
 use sim_runtime::Handle;
+use sim_runtime::verdict::KILLED_FROM_OUTSIDE;
 
 use crate::cluster::{Cluster, Test};
 use crate::run::{Context, Mode, Stage, deadlines};
@@ -72,6 +74,11 @@ impl Pace {
             pilot(context, move |pace| *result.lock().expect("no holder panics") = Some(pace))
         });
         let report = pilot.run_seed(1);
+        if report.findings.failures.iter().any(|failure| failure.property == KILLED_FROM_OUTSIDE) {
+            print_error(&format!(
+                "warning: {KILLED_FROM_OUTSIDE} in the pilot run, so seeds may have other faults than usual"
+            ));
+        }
         let pace = *measured.lock().expect("no holder panics");
         pace.ok_or_else(|| {
             report.findings.first().map(|failure| failure.evidence.clone()).unwrap_or_default()

@@ -291,13 +291,13 @@ impl Content {
     /// A sync of the whole pages `range`, which covered the ordinals below `upto`, is done. It stores the length that these
     /// pages need, and no data of other pages.
     pub(super) fn land_range(&mut self, upto: u64, range: &Range<u64>) {
+        self.store_length(upto, range);
         self.store_pages(upto, range);
         self.land_stored();
     }
 
-    /// Notes that the operations below `upto` are durable in the whole pages `range`, with their length.
+    /// Notes that the operations below `upto` are durable in the whole pages `range`.
     pub(super) fn store_pages(&mut self, upto: u64, range: &Range<u64>) {
-        self.store_length(upto, range);
         for (ordinal, op) in (self.first..).zip(&self.ops[..self.pending_below(upto)]) {
             if let Some(written) = op.writes_in(range) {
                 self.synced.add_write(ordinal, written);

@@ -53,6 +53,8 @@ pub(super) struct Entry {
     pub(super) covers: Covers,
     /// The pages that were sent to the disk. The commit stores their blocks, and the length that they need.
     pub(super) pages: Range<u64>,
+    /// The length that the file has on the disk at least, with the blocks that these pages were given.
+    pub(super) len: u64,
     /// When the disk has written these pages.
     pub(super) done_ns: u64,
 }
@@ -196,9 +198,10 @@ impl Disk {
                 continue;
             }
             files.insert(id);
+            self.content_mut(id).store_length(upto, &entry.pages);
+            self.content_mut(id).synced.add_length(upto - 1, entry.len);
             if overtakes_ns.is_some_and(|began_ns| began_ns < entry.done_ns) {
                 // New blocks read zero until a later transaction notes that they were written.
-                self.content_mut(id).store_length(upto, &entry.pages);
                 self.note_layout(id);
                 self.journal.attach(Entry { done_ns: 0, ..entry });
             } else {

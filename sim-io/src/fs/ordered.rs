@@ -52,6 +52,10 @@ impl Blocks {
                 () if bytes.start < length.stored => written_back(page).min(in_journal),
                 () => 0,
             };
+            if has_data && bytes.contains(&length.stored) && length.bytes <= bytes.end {
+                // Writeback changes the length only when it allocates.
+                blocks.len = length.stored;
+            }
             let is_written =
                 |piece: &Piece| piece.op < landed && content.ops[piece.op].change == Change::Write;
             if has_data || of_page.iter().any(is_written) {

@@ -97,12 +97,12 @@ impl Disk {
             return self.note_metadata(id);
         }
         self.note_layout(id);
-        self.attach_pages(id, if writes_last_page { whole_pages(&(len..len)) } else { 0..0 }, 0);
+        self.attach_pages(id, if writes_last_page { whole_pages(&(len..len)) } else { 0..0 }, 0, 0);
     }
 
-    fn attach_pages(&mut self, id: FileId, pages: Range<u64>, done_ns: u64) {
+    fn attach_pages(&mut self, id: FileId, pages: Range<u64>, len: u64, done_ns: u64) {
         let covers = Covers { id, upto: self.content_mut(id).next_ordinal() };
-        self.journal.attach(Entry { covers, pages, done_ns });
+        self.journal.attach(Entry { covers, pages, len, done_ns });
     }
 
     /// Gives blocks to the new ones among `pages`, which are about to be written.
@@ -117,9 +117,11 @@ impl Disk {
     /// Sends `pages` to the disk, whose cache keeps them until the next commit.
     pub(super) fn write_back(&mut self, id: FileId, pages: Range<u64>, waits: bool) {
         if self.journal.is_active && self.content_mut(id).has_pending_writes() {
+            let last_new = self.inode(id).cached.new_pages.overlapping(&pages).next();
+            let len = last_new.map_or(0, |new| new.end.min(pages.end).min(self.content_mut(id).len()));
             self.journal.add();
             self.allocate(id, &pages);
-            self.attach_pages(id, pages, if waits { 0 } else { self.journal.now_ns + IN_FLIGHT_NS });
+            self.attach_pages(id, pages, len, if waits { 0 } else { self.journal.now_ns + IN_FLIGHT_NS });
         }
     }
 

@@ -51,7 +51,7 @@ const SETUP: [Call; 7] = [
 /// A rename whose fate shows whether a later sync has committed.
 const MOVE: Call = Rename("d/e", "e");
 
-const CASES: [&[Call]; 16] = [
+const CASES: [&[Call]; 18] = [
     &[MOVE],
     &[MOVE, Fsync("a")],
     &[MOVE, Fsync("d")],
@@ -65,6 +65,8 @@ const CASES: [&[Call]; 16] = [
     &[Write("b", 0, 9_000, b'x')],
     &[Write("b", 0, 9_000, b'x'), WriteBack("b", 1, 2), COMMIT],
     &[Write("a", 100, 8_900, b'x'), Fsync("a"), SetLen("a", 50)],
+    &[Write("a", 100, 100, b'x'), Write("a", 9_000, 100, b'y')],
+    &[Write("b", 0, 100, b'x'), Write("b", 9_000, 100, b'y'), WriteBack("b", 0, 1), COMMIT],
     &[SetLen("a", 0), Write("a", 0, 50, b'x'), Close("a"), Wait("a"), COMMIT],
     &[Write("b", 0, 5_000, b'x'), Rename("b", "a"), Wait("a"), MOVE, COMMIT],
     &[Reserve("b", 100, false), Write("b", 0, 100, b'x'), Rename("b", "a"), Wait("a"), COMMIT],

@@ -66,5 +66,5 @@ pub fn has_sector(other: &[u8], file: &[u8], sector: usize) -> bool {
     let (start, end) = (sector * SECTOR, ((sector + 1) * SECTOR).min(file.len()));
     let common = end.min(other.len()).max(start);
     other.get(start..common).unwrap_or_default() == &file[start..common]
-        && file[common..end].iter().all(|byte| *byte == 0)
+        && file[common..end] == [0; SECTOR][..end - common]
 }

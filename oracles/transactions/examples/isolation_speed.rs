@@ -46,7 +46,7 @@ fn one_cycle(history: &mut [Transaction]) {
 /// Name, engine, whether the keys are lists, writes per key, a change of the history, and the level to check.
 type Row = (&'static str, Engine, bool, usize, fn(&mut [Transaction]), Level);
 
-const ROWS: [Row; 9] = [
+const ROWS: [Row; 11] = [
     ("lists, serial", Serial, true, 32, |_| {}, StrictSerializable),
     ("lists, snapshots", Snapshot, true, 32, |_| {}, SnapshotIsolation),
     ("lists, stale snapshots", StaleSnapshot, true, 32, |_| {}, StrictSerializable),
@@ -54,6 +54,8 @@ const ROWS: [Row; 9] = [
     ("ten lists that lose every append", Serial, false, usize::MAX, lose_all, StrictSerializable),
     ("registers, serial", Serial, false, 32, |_| {}, StrictSerializable),
     ("ten registers, serial", Serial, false, usize::MAX, |_| {}, StrictSerializable),
+    ("registers, serial", Serial, false, 32, |_| {}, Serializable),
+    ("registers, stale snapshots", StaleSnapshot, false, 32, |_| {}, SnapshotIsolation),
     ("registers, read committed", Committed, false, 32, |_| {}, StrictSerializable),
     ("registers, one cycle through all", Serial, false, 32, one_cycle, Serializable),
 ];
@@ -66,6 +68,7 @@ fn measure((_, engine, lists, writes_per_key, change, level): Row, transactions:
     change(&mut history);
     let start = cpu_seconds();
     let report = check(&history, level).expect("a history that can be judged");
+    assert!(!report.is_undecided(), "{report}");
     print!("{} {}", cpu_seconds() - start, report.anomalies.len());
 }
 

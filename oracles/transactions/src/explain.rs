@@ -2,24 +2,41 @@
 
 use std::collections::BTreeMap;
 
+use crate::cycles::Cycle;
 use crate::graph::{Edge, Reason};
-use crate::history::{History, OpId};
+use crate::history::{History, MicroOp, OpId};
 use crate::key::{Accesses, KeyHistory};
+use crate::level::Isolation;
 use crate::registers::witnesses;
 
-pub(crate) fn cycle(history: History, accesses: &Accesses, cycle: &[Edge]) -> String {
+/// Maximum number of cases that an explanation spells out.
+const CASES: usize = 8;
+
+/// Cycles of which each order of some writes has one.
+pub(crate) fn cases(history: History, accesses: &Accesses, isolation: Isolation, cycles: &[Cycle]) -> String {
+    let mut text = String::new();
+    for (number, edges) in (1..).zip(cycles.iter().take(CASES)) {
+        let lines = cycle(history, accesses, isolation, edges).replace('\n', "\n  ");
+        text += &format!("Case {number} of {}:\n  {lines}\n", cycles.len());
+    }
+    text + "Every order of these writes leads to such a cycle."
+}
+
+pub(crate) fn cycle(history: History, accesses: &Accesses, isolation: Isolation, cycle: &[Edge]) -> String {
     let key_of = |id: OpId| {
         KeyHistory::new(history, accesses.of(history.op(id).key())).expect("the key was valid before")
     };
     let mut longest_reads = BTreeMap::new();
     let mut longest_read = |id: OpId| {
         let read = longest_reads.entry(history.op(id).key());
-        *read.or_insert_with(|| key_of(id).longest_read().expect("a read gave the order").id)
+        *read.or_insert_with(|| key_of(id).longest_read(isolation).expect("a read gave the order").id)
     };
 
     let mut text = String::new();
     for &Edge { from, to, reason } in cycle {
         let (first, second) = (history.name(from.txn), history.name(to.txn));
+        let is_append = history.txn(to.txn).ops.get(to.op as usize).is_some_and(MicroOp::is_on_list);
+        let verb = if is_append { "appended" } else { "wrote" };
         let because = match reason {
             Reason::NextAppend => {
                 let (wrote, next) = (history.clause(from), history.written(to));
@@ -32,8 +49,11 @@ pub(crate) fn cycle(history: History, accesses: &Accesses, cycle: &[Edge]) -> St
                 format!("{wrote}, and {reader} read that without the {next} that {second} appended")
             }
             Reason::ReadFrom => format!("{}, and {}", history.clause(from), history.clause(to)),
+            Reason::AssumedOlder | Reason::AssumedReplaced => {
+                let (older, newer) = (history.clause(from), history.written(to));
+                format!("{older}, and in this case the {newer} that {second} {verb} is newer")
+            }
             Reason::Missed => {
-                let verb = if history.op(to).is_on_list() { "appended" } else { "wrote" };
                 format!(
                     "{}, and so missed the {} that {second} {verb}",
                     history.clause(from),

@@ -30,6 +30,10 @@ pub(crate) enum Reason {
     ReplacedInProcess,
     /// The source read a value that was there before a transaction began that saw the target's.
     ReplacedInRealtime,
+    /// The search has put the source's write before the target's.
+    AssumedOlder,
+    /// The source read a value that the search has put before the target's.
+    AssumedReplaced,
     /// One process ran the source, then the target.
     Process,
     /// The source completed before the target began.
@@ -41,7 +45,8 @@ pub(crate) enum Reason {
 impl Reason {
     /// Whether it is one of Adya's anti-dependencies: a read misses a write.
     pub fn is_rw(self) -> bool {
-        matches!(self, Self::Missed | Self::Replaced | Self::ReplacedInProcess | Self::ReplacedInRealtime)
+        use Reason::*;
+        matches!(self, Missed | Replaced | ReplacedInProcess | ReplacedInRealtime | AssumedReplaced)
     }
 
     /// The order that a level must respect for the edge to exist.

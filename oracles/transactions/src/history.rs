@@ -48,6 +48,18 @@ impl MicroOp {
     }
 }
 
+/// The state of the registers before the first transaction.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Initial {
+    /// They are empty.
+    Nothing,
+    /// All have this value.
+    Value(Value),
+    /// Each is empty, or has a value that no transaction writes to it.
+    Unknown,
+}
+
 /// How a transaction ended, in Jepsen's terms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
@@ -143,11 +155,12 @@ pub(crate) struct OpId {
     pub op: u32,
 }
 
-/// A history with its names.
+/// A history with its names and its initial state.
 #[derive(Clone, Copy)]
 pub(crate) struct History<'a> {
     pub transactions: &'a [Transaction],
     pub names: &'a dyn Names,
+    pub initial: Initial,
 }
 
 impl<'a> History<'a> {

@@ -1,7 +1,7 @@
 //! The reads and writes of one key, and the checks that lists and registers share.
 
 use crate::graph::{Builder, Reason};
-use crate::history::{History, InvalidHistory, Key, OpId, Value};
+use crate::history::{History, Initial, InvalidHistory, Key, OpId, Value};
 use crate::level::Isolation;
 use crate::report::{Kind, Report};
 
@@ -42,6 +42,7 @@ pub(crate) struct Write {
 #[derive(Clone, Copy)]
 pub(crate) struct Read<'a> {
     pub id: OpId,
+    /// Empty for the initial state.
     pub values: &'a [Value],
     /// Whether the transaction has not yet written the key. Only such a read depends on other transactions alone.
     pub is_external: bool,
@@ -55,6 +56,8 @@ pub(crate) struct KeyHistory<'a> {
     pub writes: Vec<Write>,
     /// Positions in `writes`, sorted by value.
     by_value: Vec<(Value, usize)>,
+    /// The read that shows the initial state, where that is [`Initial::Unknown`].
+    initial_read: Option<OpId>,
 }
 
 impl<'a> KeyHistory<'a> {
@@ -93,7 +96,48 @@ impl<'a> KeyHistory<'a> {
             return Err(InvalidHistory::new(&[a.txn, b.txn], message));
         }
         by_value.dedup_by_key(|entry| entry.0);
-        Ok(Self { history, is_list: on_list.is_some(), reads, writes, by_value })
+        let mut key =
+            Self { history, is_list: on_list.is_some(), reads, writes, by_value, initial_read: None };
+        if let Some(initial) = key.initial_value()? {
+            key.reads.iter_mut().filter(|read| read.values == [initial]).for_each(|read| read.values = &[]);
+        }
+        Ok(key)
+    }
+
+    /// The value of a register before its first write.
+    fn initial_value(&mut self) -> Result<Option<Value>, InvalidHistory> {
+        match self.history.initial {
+            _ if self.is_list => Ok(None),
+            Initial::Nothing => Ok(None),
+            Initial::Value(value) => match self.write_of(value).map(|at| self.writes[at]) {
+                Some(write) if !write.failed => {
+                    let wrote = self.history.clause(write.id);
+                    let message = format!("{wrote}, its initial value: the values of a key must be unique");
+                    Err(InvalidHistory::new(&[write.id.txn], message))
+                }
+                _ => Ok(Some(value)),
+            },
+            Initial::Unknown => {
+                let is_unwritten = |read: &&Read| read.values.iter().all(|&v| self.write_of(v).is_none());
+                let read =
+                    self.reads.iter().filter(is_unwritten).min_by_key(|read| read.values.len()).copied();
+                self.initial_read = read.map(|read| read.id);
+                Ok(read.and_then(|read| read.values.first().copied()))
+            }
+        }
+    }
+
+    /// Reports a read that found a register empty although it has an initial value.
+    pub fn check_presence(&self, report: &mut Report) {
+        let history = self.history;
+        if let Initial::Value(initial) = history.initial
+            && let Some(read) = self.reads.iter().find(|read| history.op(read.id).values().is_empty())
+        {
+            report.add(Kind::GarbageRead, || {
+                let (clause, initial) = (history.clause(read.id), history.names.value(initial));
+                (vec![read.id.txn], format!("{clause}, but its initial value is {initial}."))
+            });
+        }
     }
 
     /// The position in `writes` of the write of a value.
@@ -113,7 +157,13 @@ impl<'a> KeyHistory<'a> {
         let Some(at) = self.write_of(value) else {
             report.add(Kind::GarbageRead, || {
                 let (clause, value) = (history.clause(read.id), history.names.value(value));
-                (vec![read.id.txn], format!("{clause}, but no transaction wrote {value} to that key."))
+                let text = format!("{clause}, but no transaction wrote {value} to that key.");
+                let Some(other) = self.initial_read else { return (vec![read.id.txn], text) };
+                let saw = history.clause(other);
+                let text = format!(
+                    "{text}\n{saw}, which no transaction wrote either. Only one can be the initial state."
+                );
+                (vec![read.id.txn, other.txn], text)
             });
             return None;
         };
@@ -203,8 +253,14 @@ impl<'a> KeyHistory<'a> {
         }
     }
 
-    /// The first of the longest reads.
-    pub fn longest_read(&self) -> Option<&Read<'a>> {
-        self.reads.iter().rev().max_by_key(|read| read.values.len())
+    /// The first of the longest reads. Where uncommitted data may be read, only committed elements count.
+    pub fn longest_read(&self, isolation: Isolation) -> Option<&Read<'a>> {
+        let is_committed = |&&value: &&Value| {
+            self.write_of(value).is_some_and(|at| self.history.txn(self.writes[at].id.txn).is_ok())
+        };
+        self.reads.iter().rev().max_by_key(|read| match isolation {
+            Isolation::Uncommitted => read.values.iter().filter(is_committed).count(),
+            _ => read.values.len(),
+        })
     }
 }

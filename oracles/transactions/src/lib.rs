@@ -27,7 +27,7 @@
 //! |---|---|
 //! | `read-uncommitted` | `G0`, `garbage-read`, `duplicate-elements`, `future-read` |
 //! | `read-committed` | those, `G1a`, `G1b`, `G1c`, `incompatible-order`, and `internal` for a read that misses an own write |
-//! | `snapshot-isolation` | those, `G-single`, `G-nonadjacent`, `lost-update`, and `internal` for a read that does not repeat |
+//! | `snapshot-isolation` | those, `G-single`, `G-nonadjacent`, `lost-update`, `no-version-order`, and `internal` for a read that does not repeat |
 //! | `repeatable-read`, `serializable` | those, and `G2-item` |
 //! | `strong-session-snapshot-isolation`, `strong-session-serializable` | also cycles with the order of a process, such as `G-single-process` |
 //! | `strong-snapshot-isolation`, `strict-serializable` | also cycles with the order in real time, such as `G-single-realtime` |
@@ -40,11 +40,9 @@
 //! - **Sound.** An anomaly is reported only if the history violates the level, whichever of the transactions with
 //!   unknown outcome have committed.
 //! - **Repeatable.** A report depends only on the history and the level.
-//! - **Complete for lists** from `read-committed` on. The exception is snapshot isolation where a violation depends on the
-//!   order of appends that nobody read. End a test with a read of each key.
-//! - **Not complete for registers**, for which the problem is NP-complete. A value is known to be older than another if
-//!   it is the initial one, if a transaction read it and wrote the other, or by the order of processes or real time at
-//!   the levels that promise it.
+//! - **Complete** from `read-committed` on: a history is valid only if an execution at the level explains it.
+//! - **Bounded.** Reads do not give the order of the writes to a register, nor that of appends which nobody read. Finding
+//!   one is NP-complete, so the search has a limit, at which the report is [undecided](Report::is_undecided).
 //!
 //! A report has one example of each kind of anomaly. Cycles are searched from the most severe kind on. Each is the
 //! shortest of its kind among the transactions that are in no cycle reported before, unless shorter cycles of a more
@@ -61,6 +59,7 @@
 //! | `key`, `lists`, `registers` | anomalies and dependencies that follow from one key |
 //! | `order` | dependencies from processes and real time |
 //! | `graph`, `components`, `cycles` | the dependency graph, its strongly connected components, its shortest cycles |
+//! | `chains`, `schedule`, `search` | the writes whose order is open, an order of the transactions, the search for one that fits |
 //! | `explain`, `report` | sentences, and the result |
 //!
 //! Not here: reading histories from files.
@@ -69,16 +68,23 @@ mod history;
 mod level;
 mod report;
 mod graph;
+mod chains;
 mod key;
 mod lists;
 mod registers;
 mod order;
 mod components;
 mod cycles;
+mod schedule;
+mod search;
 mod explain;
 mod check;
 
+#[doc(hidden)]
+pub use check::{Settings, check_with_settings};
 pub use check::{check, check_with_names};
+#[doc(hidden)]
+pub use history::Initial;
 pub use history::{InvalidHistory, Key, MicroOp, Names, Outcome, Transaction, Value};
 pub use level::{Level, Order, UnknownLevel};
 pub use report::{Anomaly, CycleKind, Kind, Report};

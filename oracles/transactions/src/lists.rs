@@ -2,16 +2,21 @@
 //!
 //! Every read must be a prefix of the longest, which therefore gives the order of the appends. Appends that it lacks
 //! come after it, in an unknown order. If the reads give no single order, only the dependencies of reads on their
-//! newest element are used.
+//! newest element are used. `read-uncommitted` allows such reads, and there the longest still gives the order.
 
+use crate::chains::Chains;
 use crate::graph::{Builder, Reason, Targets};
 use crate::history::OpId;
 use crate::key::{KeyHistory, Read, Write};
 use crate::level::Isolation;
 use crate::report::{Kind, Report};
 
-pub(crate) fn analyze(key: &KeyHistory, graph: &mut Builder, report: &mut Report) {
-    let Some(longest) = key.longest_read() else { return };
+pub(crate) fn analyze(key: &KeyHistory, graph: &mut Builder, chains: &mut Chains, report: &mut Report) {
+    let isolation = report.level.isolation();
+    let Some(longest) = key.longest_read(isolation) else {
+        let appends = key.writes.iter().filter(|write| !write.failed && !write.has_previous);
+        return add_chains(&appends.map(|write| write.id).collect::<Vec<_>>(), graph, chains, isolation);
+    };
     // For each write, the last read that was found to have it.
     let mut seen_by = vec![None; key.writes.len()];
     let mut is_ordered = true;
@@ -22,6 +27,7 @@ pub(crate) fn analyze(key: &KeyHistory, graph: &mut Builder, report: &mut Report
             (vec![read.id.txn, longest.id.txn], divergence(key, read, longest))
         });
     }
+    seen_by.fill(None);
     is_ordered &= check_elements(key, longest, &mut seen_by, report);
 
     let mut committed_reads = Vec::new();
@@ -31,12 +37,11 @@ pub(crate) fn analyze(key: &KeyHistory, graph: &mut Builder, report: &mut Report
             committed_reads.push(read);
         }
     }
-    if !is_ordered {
+    if !is_ordered && !report.anomalies.is_empty() {
         return;
     }
 
     // Where uncommitted data may be read, a read does not prove that its writer committed.
-    let isolation = report.level.isolation();
     let counts = |write: &Write| match isolation {
         Isolation::Uncommitted => key.history.txn(write.id.txn).is_ok(),
         _ => !write.failed,
@@ -60,6 +65,7 @@ pub(crate) fn analyze(key: &KeyHistory, graph: &mut Builder, report: &mut Report
     if isolation < Isolation::Snapshot {
         return;
     }
+    add_chains(&unread, graph, chains, isolation);
     let mut targets = Targets::new(unread.clone());
     for read in committed_reads {
         match order.get(order.partition_point(|&(position, _)| position < read.values.len())) {
@@ -69,6 +75,13 @@ pub(crate) fn analyze(key: &KeyHistory, graph: &mut Builder, report: &mut Report
                 targets.connect(graph, read.id, 0, [own, None], Reason::Missed);
             }
         }
+    }
+}
+
+/// Appends that nobody read fit any serial order. Under snapshot isolation, their transactions must not overlap.
+fn add_chains(unread: &[OpId], graph: &mut Builder, chains: &mut Chains, isolation: Isolation) {
+    if isolation == Isolation::Snapshot {
+        chains.add_key(graph, unread.iter().map(|&append| (append, append, Vec::new())).collect());
     }
 }
 

@@ -1,9 +1,10 @@
 //! Anomalies and dependencies of one register.
 //!
 //! A *version* is the last value that a transaction writes to the key. A read precedes the writers of all versions that
-//! are known to be newer than the one it saw. There are no edges between writes: where their order is known, other edges
-//! already imply it, or a stale read would be reported as a cycle of writes.
+//! are known to be newer than the one it saw. There are no edges between writes, or a stale read would be reported as a
+//! cycle of writes. The order that remains open is left to `search`.
 
+use crate::chains::Chains;
 use crate::graph::{Builder, Reason, Targets};
 use crate::history::OpId;
 use crate::key::KeyHistory;
@@ -18,7 +19,8 @@ struct Sighting {
     version: usize,
 }
 
-pub(crate) fn analyze(key: &KeyHistory, graph: &mut Builder, report: &mut Report) {
+pub(crate) fn analyze(key: &KeyHistory, graph: &mut Builder, chains: &mut Chains, report: &mut Report) {
+    key.check_presence(report);
     let (mut reads, mut initial_reads) = (Vec::new(), Vec::new());
     for read in &key.reads {
         match read.values.first().map(|&value| key.source(read, value, report)) {
@@ -38,7 +40,11 @@ pub(crate) fn analyze(key: &KeyHistory, graph: &mut Builder, report: &mut Report
 
     reads.sort_by_key(|read| read.version);
     let updates = reads.iter().filter_map(|read| Some((read.version, version_by(key, read.id.txn)?)));
-    connect_pairs(key, graph, &reads, updates.collect(), Reason::Replaced);
+    let updates: Vec<_> = updates.collect();
+    if report.anomalies.is_empty() {
+        chains.add_key(graph, find_chains(key, &reads, &updates));
+    }
+    connect_pairs(key, graph, &reads, updates, Reason::Replaced);
 
     if report.level.order() >= Order::Process {
         let sightings = sightings(key);
@@ -48,6 +54,33 @@ pub(crate) fn analyze(key: &KeyHistory, graph: &mut Builder, report: &mut Report
             connect_in_realtime(key, graph, &reads, &sightings, all);
         }
     }
+}
+
+/// The first and last write of each chain, and the reads of the last. `updates` has pairs of a version and the one that
+/// replaced it. Without `lost-update` and `internal`, they neither branch nor join.
+fn find_chains(
+    key: &KeyHistory,
+    reads: &[Sighting],
+    updates: &[(usize, usize)],
+) -> Vec<(OpId, OpId, Vec<OpId>)> {
+    let (mut next, mut is_first) = (vec![None; key.writes.len()], vec![true; key.writes.len()]);
+    for &(older, newer) in updates {
+        (next[older], is_first[newer]) = (Some(newer), false);
+    }
+    let chain = |first: Sighting| {
+        let mut last = first.version;
+        while let Some(newer) = next[last] {
+            last = newer;
+        }
+        (first.id, key.writes[last].id, reads_of(reads, last))
+    };
+    versions(key).filter(|write| is_first[write.version]).map(chain).collect()
+}
+
+/// `reads` is sorted by version.
+fn reads_of(reads: &[Sighting], version: usize) -> Vec<OpId> {
+    let reads = &reads[reads.partition_point(|read| read.version < version)..];
+    reads.iter().take_while(|read| read.version == version).map(|read| read.id).collect()
 }
 
 fn versions(key: &KeyHistory) -> impl Iterator<Item = Sighting> {
@@ -90,10 +123,7 @@ fn connect_pairs(
     pairs.sort_unstable();
     pairs.dedup();
     for pairs in pairs.chunk_by(|a, b| a.0 == b.0) {
-        let older = pairs[0].0;
-        let reads = &reads[reads.partition_point(|read| read.version < older)..];
-        let reads: Vec<_> =
-            reads.iter().take_while(|read| read.version == older).map(|read| read.id).collect();
+        let reads = reads_of(reads, pairs[0].0);
         connect(key, graph, &reads, &pairs.iter().map(|pair| pair.1).collect::<Vec<_>>(), reason);
     }
 }

@@ -15,12 +15,18 @@ pub struct Report {
     pub committed: usize,
     /// One example of each kind, in the order of [`Kind`].
     pub anomalies: Vec<Anomaly>,
+    pub(crate) is_undecided: bool,
 }
 
 impl Report {
-    /// Returns whether no anomaly was found.
+    /// Returns whether the level allows the history: there is no anomaly, and the check is not undecided.
     pub fn is_valid(&self) -> bool {
-        self.anomalies.is_empty()
+        self.anomalies.is_empty() && !self.is_undecided
+    }
+
+    /// Returns whether the search for an order of the writes has reached its limit. Then there is no anomaly.
+    pub fn is_undecided(&self) -> bool {
+        self.is_undecided
     }
 
     /// Adds an anomaly if the level forbids its kind and the report has none of it. Only then is `describe` called.
@@ -38,6 +44,13 @@ impl Report {
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.is_undecided {
+            return write!(
+                f,
+                "undecided: the search for an order of the writes that {} allows reached its limit",
+                self.level
+            );
+        }
         if self.is_valid() {
             return write!(f, "no anomaly that {} forbids", self.level);
         }
@@ -95,6 +108,8 @@ pub enum Kind {
     LostUpdate,
     /// A cycle of dependencies, and the order that it needs besides reads and writes.
     Cycle(CycleKind, Order),
+    /// The reads leave the order of some writes open, and each order gives a forbidden cycle. The name is not Jepsen's.
+    NoVersionOrder,
 }
 
 /// A cycle by its dependencies. A write follows a write (ww), a read sees a write (wr), or a read misses a write (rw).
@@ -136,6 +151,9 @@ impl Kind {
                 ("G-nonadjacent", Snapshot, "a cycle in which several reads miss a write, never two in a row")
             }
             Self::Cycle(G2Item, _) => ("G2-item", Serial, "a cycle in which two reads in a row miss a write"),
+            Self::NoVersionOrder => {
+                ("no-version-order", Snapshot, "a cycle in every possible order of the writes")
+            }
         }
     }
 

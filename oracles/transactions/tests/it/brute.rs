@@ -1,12 +1,16 @@
 //! Compares the checker with a search through all executions, and with databases whose level is known.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use transactions::{Level, MicroOp, Order, Outcome, Transaction, Value, check};
+use transactions::{Initial, Level, MicroOp, Order, Outcome, Transaction, Value, check};
 
 use crate::database::{Engine, Random, Workload, run};
+use crate::scenes::check_from;
 
 const ENGINES: [Engine; 4] = [Engine::Serial, Engine::Snapshot, Engine::StaleSnapshot, Engine::Committed];
+
+/// The contents of a register that no transaction writes.
+const UNWRITTEN: [Option<Value>; 3] = [None, Some(-1), Some(-2)];
 
 fn written(txn: &Transaction, steps: usize, of: i64) -> impl Iterator<Item = Value> {
     txn.ops[..steps].iter().filter_map(move |op| match *op {
@@ -80,7 +84,7 @@ fn damage(history: &mut [Transaction], random: &mut Random) {
     let values: Vec<Value> = history.iter().flat_map(|txn| written(txn, txn.ops.len(), key)).collect();
     let other = values.get(random.below(values.len() + 1)).copied();
     match &mut history[at].ops[step] {
-        MicroOp::Read { value, .. } => *value = other,
+        MicroOp::Read { value, .. } => *value = other.or(UNWRITTEN[random.below(3)]),
         MicroOp::ReadList { list, .. } => match random.below(4) {
             0 => list.truncate(random.below(list.len() + 1)),
             1 => list.push(other.unwrap_or(-1)),
@@ -91,21 +95,36 @@ fn damage(history: &mut [Transaction], random: &mut Random) {
     }
 }
 
-fn all_appends_are_read(history: &[Transaction]) -> bool {
-    let ops = |skip: fn(Outcome) -> bool| {
-        history.iter().filter(move |txn| !skip(txn.outcome)).flat_map(|txn| &txn.ops)
+/// Whether the registers can begin with values that `initial` allows, so that the history has an execution.
+fn is_legal(level: Level, history: &[Transaction], initial: Initial, keys: i64) -> bool {
+    let Some(key) = (keys > 0).then(|| keys - 1) else {
+        return has_execution(level, &mut Vec::new(), &history.iter().collect::<Vec<_>>());
     };
-    ops(|outcome| outcome == Outcome::Fail).all(|op| match op {
-        MicroOp::Append { value, .. } => ops(|outcome| outcome != Outcome::Ok)
-            .any(|read| matches!(read, MicroOp::ReadList { list, .. } if list.contains(value))),
-        _ => true,
+    let firsts = match initial {
+        Initial::Nothing => vec![None],
+        Initial::Value(value) => vec![Some(value)],
+        Initial::Unknown => UNWRITTEN.to_vec(),
+    };
+    firsts.into_iter().any(|first| {
+        let mut history = history.to_vec();
+        exchange_with_nothing(&mut history, key, first);
+        is_legal(level, &history, initial, key)
     })
+}
+
+/// Reads of `other` become reads of nothing, and the reverse.
+fn exchange_with_nothing(history: &mut [Transaction], of: i64, other: Option<Value>) {
+    for op in history.iter_mut().flat_map(|txn| &mut txn.ops) {
+        match op {
+            MicroOp::Read { key, value } if *key == of && *value == other => *value = None,
+            MicroOp::Read { key, value: value @ None } if *key == of => *value = other,
+            _ => {}
+        }
+    }
 }
 
 fn compare(seeds: u64) {
     let mut names = BTreeSet::new();
-    // For registers at each level: the violations, and those that were found.
-    let mut registers = BTreeMap::<&str, (u32, u32)>::new();
     for seed in 0..seeds {
         let random = &mut Random::new(seed);
         let workload = Workload {
@@ -117,21 +136,24 @@ fn compare(seeds: u64) {
             writes_per_key: 100,
             faults_percent: 10,
         };
-        let mut history = run(workload, random);
+        let (mut history, keys) = (run(workload, random), workload.keys as i64);
+        let initials = [Initial::Nothing, Initial::Value(-1), Initial::Unknown];
+        let initial = if workload.lists { Initial::Nothing } else { initials[random.below(3)] };
+        for key in 0..keys {
+            match initial {
+                Initial::Nothing => {}
+                Initial::Value(value) => exchange_with_nothing(&mut history, key, Some(value)),
+                Initial::Unknown => exchange_with_nothing(&mut history, key, UNWRITTEN[random.below(3)]),
+            }
+        }
         (0..random.below(3)).for_each(|_| damage(&mut history, random));
 
+        let check = |level| check_from(&history, level, initial).unwrap();
         let mut is_committed = false;
         for &level in Level::ALL.iter().skip(1) {
-            let report = check(&history, level).unwrap();
-            let is_valid = has_execution(level, &mut Vec::new(), &history.iter().collect::<Vec<_>>());
-            let is_complete = level == Level::ReadCommitted
-                || workload.lists && (!level.name().contains("snapshot") || all_appends_are_read(&history));
-            if is_valid || is_complete {
-                assert_eq!(report.is_valid(), is_valid, "seed {seed}: {report}\n{history:#?}");
-            } else if !workload.lists {
-                let counts = registers.entry(level.name()).or_default();
-                *counts = (counts.0 + 1, counts.1 + u32::from(!report.is_valid()));
-            }
+            let (report, is_valid) = (check(level), is_legal(level, &history, initial, keys));
+            let verdict = (report.is_valid(), report.anomalies.is_empty());
+            assert_eq!(verdict, (is_valid, is_valid), "seed {seed}, {initial:?}: {report}\n{history:#?}");
             for anomaly in &report.anomalies {
                 let distinct: BTreeSet<_> = anomaly.transactions.iter().collect();
                 assert_eq!(distinct.len(), anomaly.transactions.len(), "seed {seed}: {report}");
@@ -139,11 +161,9 @@ fn compare(seeds: u64) {
             }
             is_committed |= is_valid;
         }
-        assert!(!is_committed || check(&history, Level::ReadUncommitted).unwrap().is_valid(), "seed {seed}");
+        assert!(!is_committed || check(Level::ReadUncommitted).is_valid(), "seed {seed}");
     }
-    println!("{names:?}\nregisters (violations, found): {registers:?}");
-    assert!(names.len() >= 16, "too few kinds occurred: {names:?}");
-    assert!(registers.values().all(|(all, found)| found * 100 >= all * 90), "{registers:?}");
+    assert!(names.len() >= 17 && names.contains("no-version-order"), "too few kinds occurred: {names:?}");
 }
 
 #[test]
@@ -170,11 +190,8 @@ fn a_database_passes_its_own_level_and_fails_stronger_ones() {
             let history = run(workload, &mut Random::new(1));
             for &level in Level::ALL {
                 let report = check(&history, level).unwrap();
-                if passes.contains(&level) || lists {
-                    assert_eq!(report.is_valid(), passes.contains(&level), "{workload:?}: {report}");
-                } else if level == StrictSerializable {
-                    assert!(!report.is_valid(), "{workload:?}");
-                }
+                assert!(!report.is_undecided(), "{workload:?}: {report}");
+                assert_eq!(report.is_valid(), passes.contains(&level), "{workload:?}: {report}");
             }
         }
     }

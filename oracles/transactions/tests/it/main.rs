@@ -3,3 +3,4 @@
 mod database;
 mod scenes;
 mod brute;
+mod version_orders;

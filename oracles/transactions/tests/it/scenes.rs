@@ -1,11 +1,14 @@
 //! Each anomaly at each level, its explanation, and histories that cannot be judged.
 
 use transactions::Level::{self, *};
-use transactions::{MicroOp, Names, Outcome, Transaction, check, check_with_names};
+use transactions::{
+    Initial, InvalidHistory, MicroOp, Names, Outcome, Report, Settings, Transaction, check, check_with_names,
+    check_with_settings,
+};
 
 /// Parses transactions separated by `;`. `x+1` appends, `x:1,2` reads a list, `x=1` writes and `x?1` reads a register.
 /// They are concurrent and committed unless they have `@invoked-completed`, `#process`, `fail` or `info`.
-fn history(text: &str) -> Vec<Transaction> {
+pub fn history(text: &str) -> Vec<Transaction> {
     let transaction = |(process, text): (u64, &str)| {
         let mut txn = Transaction::new(process, Outcome::Ok, 0, 100, Vec::new());
         for word in text.split_whitespace() {
@@ -32,12 +35,16 @@ fn history(text: &str) -> Vec<Transaction> {
     (100..).zip(text.split(';')).map(transaction).collect()
 }
 
-struct Letters;
+pub struct Letters;
 
 impl Names for Letters {
     fn key(&self, key: i64) -> String {
         char::from(key as u8).to_string()
     }
+}
+
+pub fn check_from(history: &[Transaction], level: Level, initial: Initial) -> Result<Report, InvalidHistory> {
+    check_with_settings(history, level, &Letters, Settings { initial, ..Settings::default() })
 }
 
 fn explain(text: &str, level: Level) -> String {
@@ -97,9 +104,17 @@ fn each_anomaly_is_reported_at_exactly_the_levels_that_forbid_it() {
         ("G2-item", RepeatableRead, &[0, 1], "x? y=1; y? x=1"),
         // The read-only anomaly of Fekete, O'Neil and O'Neil.
         ("G2-item", RepeatableRead, &[0, 1, 2], "x: y: x+1; y+1; x: y:1"),
+        // Each order of the writes to x makes one read stale.
+        ("no-version-order", SnapshotIsolation, &[0, 1, 2, 3], "x=1 a=1; x=2 b=1; x?1 b?1; x?2 a?1"),
         ("G0-process", session, &[0, 1], "#1 @0-1 x+1; #1 @2-3 x+2; x:2,1"),
         ("G1c-process", session, &[0, 1], "#1 @0-1 x:1; #1 @2-3 x+1 info"),
         ("G-single-process", session, &[0, 2], "#1 @0-1 x+1; #1 @1-1 y+1; #1 @1-2 x:"),
+        (
+            "no-version-order",
+            session,
+            &[0, 1, 2, 3],
+            "#1 @0-1 x=1 y=2; #2 @0-1 x=2 y=1; #1 @2-3 x?2; #2 @2-3 y?2",
+        ),
         ("G-single-process", session, &[1, 2], "#1 @0-1 x=1; #1 @2-3 x=2; #1 @4-5 x?1"),
         ("G-nonadjacent-process", session, &[0, 1, 2, 3], "#1 @0-3 x+1; #1 @3-5 y:; #2 @0-3 y+1; #2 @3-5 x:"),
         ("G2-item-process", StrongSessionSerializable, &[0, 1, 2], "#1 @0-1 x+1; #1 @2-3 y:; y+1 x:"),
@@ -107,6 +122,7 @@ fn each_anomaly_is_reported_at_exactly_the_levels_that_forbid_it() {
         ("G1c-realtime", strong, &[0, 1], "@0-1 x?1; @2-3 x=1"),
         ("G-single-realtime", strong, &[0, 1], "@0-1 x+1; @2-3 x:"),
         ("G-single-realtime", strong, &[1, 2], "@0-1 x=1; @2-3 x=2; @4-5 x?1"),
+        ("no-version-order", strong, &[0, 1, 2, 3], "@0-1 x=1 y=2; @0-1 x=2 y=1; @2-3 x?2; @2-3 y?2"),
         ("G-nonadjacent-realtime", strong, &[0, 1, 2, 3], "@0-1 x+1; @2-3 y:; y+1; y:1 x:"),
         ("G2-item-realtime", StrictSerializable, &[0, 1, 2], "@0-1 x+1; @2-3 y:; y+1 x:"),
     ];
@@ -192,6 +208,8 @@ fn explanations_and_errors_are_those_in_the_file() {
         ("x+1; x+2; x:1,2; x:2; y+1 y:", ReadCommitted),
         ("x? x=1; x? x=2; y?1 y?2; y=1; y=2", SnapshotIsolation),
         ("x:1,2,3,4,5,6,7,8,9,10,11", ReadUncommitted),
+        ("#1 @0-1 x=1 y=2; #2 @0-1 x=2 y=1; #1 @2-3 x?2; #2 @2-3 y?2", StrongSessionSerializable),
+        ("x+1 a: b+1; x+2 b: a+1", SnapshotIsolation),
         ("x+1; x+1 info", Serializable),
         ("x+1; x=2", Serializable),
         ("@2-1 x+1", StrictSerializable),

@@ -5,6 +5,8 @@
 
 use std::fmt;
 
+use sim_ordered::OrderedSet;
+
 use super::time::{Stamp, nanoseconds};
 use super::{Malformed, malformed};
 
@@ -92,12 +94,32 @@ pub fn word(name: &str) -> String {
 /// The fields of an event.
 pub const KEYS: [&str; 8] = ["process", "type", "f", "key", "value", "time", "node", "final?"];
 
+/// The processes that are named by a keyword and have invoked an operation.
+#[derive(Default)]
+pub struct NamedClients(OrderedSet<String>);
+
+impl NamedClients {
+    /// Whether an event of such a process is a client's. Faults and other actors only report `info`.
+    pub fn admit(&mut self, process: &str, kind: Option<Kind>) -> bool {
+        let name = word(process);
+        match kind {
+            _ if name.contains("nemesis") => false,
+            None | Some(Kind::Info) => self.0.contains(&name),
+            Some(_) => {
+                self.0.insert(name);
+                true
+            }
+        }
+    }
+}
+
 /// The events that the maps of a file stand for.
 #[derive(Default)]
 pub struct Events {
     events: Vec<Event>,
     stamps: Vec<Option<Stamp>>,
     indices: Vec<Option<i64>>,
+    named: NamedClients,
     /// The first line without a process, and the number of such events.
     without_process: Option<(usize, usize)>,
 }
@@ -120,19 +142,25 @@ impl Events {
             Some(other) => malformed(line, format!("expected a name as {field}, found `{other}`")),
             None => malformed(line, format!("expected an event with `{field}`")),
         };
+        let kind = name_of("type", take("type")).and_then(|name| Kind::of(&name, line));
+        let mut is_client = |name: &str| self.named.admit(name, kind.as_ref().ok().copied());
         let process = match take("process") {
             Some(Datum::Int(number)) => number.to_string(),
-            // Faults and other actors that are not clients; a keyword becomes a string on its way from EDN to JSON.
-            Some(Datum::Keyword(_)) => return Ok(()),
-            Some(Datum::Text(name)) if word(&name) == "nemesis" || name.starts_with(':') => return Ok(()),
-            Some(Datum::Text(name)) => name.trim().to_owned(),
+            Some(Datum::Keyword(name)) if !is_client(&name) => return Ok(()),
+            // A keyword becomes a string on its way from EDN to JSON.
+            Some(Datum::Text(name))
+                if word(&name) == "nemesis" || name.starts_with(':') && !is_client(&name) =>
+            {
+                return Ok(());
+            }
+            Some(Datum::Keyword(name) | Datum::Text(name)) => name.trim().to_owned(),
             Some(other) => return malformed(line, format!("expected a number as process, found `{other}`")),
             None => {
                 self.without_process.get_or_insert((line, 0)).1 += 1;
                 "0".to_owned()
             }
         };
-        let kind = Kind::of(&name_of("type", take("type"))?, line)?;
+        let kind = kind?;
         let value = take("value").unwrap_or(Datum::Nil);
         let f = match (take("f"), &value) {
             // Elle needs no name for a transaction.

@@ -2,14 +2,14 @@
 //! whatever stands before `jepsen.util`, and with a colon for the dash in later versions. Jepsen's `history.txt` has the
 //! same lines without the logger.
 //!
-//! Invariants: comments and lines of other loggers are skipped, lines of processes that are not numbers too.
+//! Invariants: comments and lines of other loggers are skipped, lines of the nemesis too.
 //! Not here: the meaning of values such as `:timed-out` (`meaning.rs`).
 
-use super::datum::{Datum, Event, Kind, word};
+use super::datum::{Datum, Event, Kind, NamedClients, word};
 use super::{Malformed, edn, is_comment, malformed};
 
 pub fn events(text: &str) -> Result<Vec<Event>, Malformed> {
-    let mut events = Vec::new();
+    let (mut events, mut named) = (Vec::new(), NamedClients::default());
     for (at, line) in text.lines().enumerate() {
         let number = at + 1;
         if line.trim().is_empty() || is_comment(line.trim_start()) {
@@ -33,7 +33,7 @@ pub fn events(text: &str) -> Result<Vec<Event>, Malformed> {
         if f.is_empty() {
             return malformed(number, "expected process, type, function and value, separated by blanks");
         }
-        if process.starts_with(':') {
+        if process.starts_with(':') && !named.admit(process, Kind::of(kind, number).ok()) {
             continue;
         }
         if !is_process {

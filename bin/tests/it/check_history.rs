@@ -34,7 +34,7 @@ fn expect(output: &Output, status: i32, part: &str) {
 fn saved_histories_get_the_verdicts_in_their_names() {
     let files: Vec<PathBuf> =
         fs::read_dir(case("")).expect("a folder").map(|entry| entry.expect("a file").path()).collect();
-    assert_eq!(files.len(), 8);
+    assert_eq!(files.len(), 10);
     for path in files {
         let status = i32::from(text(&path).contains(".bad."));
         expect(&bin(&["check-history", text(&path)]), status, ", model ");
@@ -50,11 +50,14 @@ fn a_model_is_named_and_never_guessed_into_a_violation() {
     let keyed = "write [1 5]; write [2 6]; read nil -> [1 5]";
     let stale = "txn [[:append 1 5]]; txn [[:r 1 nil]] -> [[:r 1 []]]";
     let unwritten = "txn [[:w 1 5]]; txn [[:r 1 nil]] -> [[:r 1 3]]; txn [[:r 1 nil]] -> [[:r 1 5]]";
+    let read = |value: i64| format!("txn [[:r 1 nil]] -> [[:r 1 {value}]]");
+    let reread = format!("txn [[:w 1 5]]; txn [[:w 1 6]]; {}; {}", read(5), read(6));
     let overdrawn = "transfer {:from 0 :to 1 :amount 2}; read nil -> {0 -1, 1 3}";
     let late = "add 1; read nil -> #{}; read nil -> #{1}";
     for (operations, flags, status, part) in [
         ("add 1; add 1; read nil -> 2", "", 0, "valid (3 operations, model counter"),
         ("add 1; read nil -> 6", "--initial 5", 0, "model counter"),
+        ("add 1; read nil -> 1", "--linearizable", 0, "model counter"),
         ("add 1; add 2", "", 3, "no final read"),
         ("add 1; add 1", "", 0, "nothing was compared"),
         ("read nil -> 0; add 1", "", 3, "no successful read began after"),
@@ -82,6 +85,17 @@ fn a_model_is_named_and_never_guessed_into_a_violation() {
         (stale, "--html -", 2, "`--html` draws only"),
         (unwritten, "", 0, "ignored, as in Elle"),
         (unwritten, "--initial nothing", 1, "garbage-read"),
+        (unwritten, "--consistency-model strict-serializable", 1, "G-single-realtime"),
+        (&unwritten.replace('3', "0"), "", 1, "G-single-realtime"),
+        (&format!("{unwritten}; {}", read(3)), "", 1, "G-single-realtime"),
+        (&format!("txn [[:w 1 5]]; {}", read(3)), "", 1, "G-single-realtime"),
+        (&read(3), "", 0, "is the initial one of its key"),
+        (&read(3), "--initial 3", 0, "model rw-register"),
+        (&read(3), "--initial 0", 1, "garbage-read"),
+        (&format!("{}; {}", read(3), read(4)), "", 1, "Only one can be the initial state"),
+        (&reread, "--level serializable", 0, "model rw-register"),
+        (&reread, "--level serializable --budget 0", 3, "used up its budget"),
+        ("write 1; read nil -> nil", "--initial 0", 0, "are not judged"),
         (overdrawn, "", 1, "negative-value"),
         (overdrawn, "--allow-negative-balances --accounts 2", 0, "model bank"),
         (overdrawn, "--total-amount 3", 1, "wrong-total"),

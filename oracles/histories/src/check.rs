@@ -87,7 +87,7 @@ pub fn blind_spot(
 }
 
 /// The operations with their keys. All have functions of the model.
-fn prepare<'h>(
+pub(crate) fn prepare<'h>(
     model: Model,
     events: &'h [Event],
     options: &Options,

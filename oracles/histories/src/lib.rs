@@ -34,6 +34,8 @@ mod verdict;
 mod check;
 pub mod infer;
 pub mod read;
+#[doc(hidden)]
+pub mod export;
 pub mod write;
 
 #[doc(hidden)]

@@ -112,6 +112,12 @@ impl Model {
         self.functions() == ["txn"]
     }
 
+    /// Whether it has an isolation level.
+    #[doc(hidden)]
+    pub fn has_level(self) -> bool {
+        matches!(self, Model::ListAppend | Model::RwRegister)
+    }
+
     /// Whether its promise is linearizability.
     pub fn is_linearizability(self) -> bool {
         self.sequential().is_some()

@@ -63,6 +63,7 @@ impl Options {
     }
 
     /// Linearizable models, `counter` and `bank`: the number of search steps after which a history is undecided.
+    /// `list-append` and `rw-register` have so many for each 10,000 transactions.
     #[must_use]
     pub fn budget(self, nodes: u64) -> Self {
         Self { budget_nodes: nodes, ..self }
@@ -104,8 +105,9 @@ impl Options {
         Self { level, ..self }
     }
 
-    /// `rw-register`: whether the history may lack writes, such as those of initial values. Then a read of a value that
-    /// no transaction wrote is ignored, as in Elle. By default it is a `garbage-read`.
+    /// `rw-register`: whether the history lacks the writes of the initial values. Then a value that no transaction wrote
+    /// is the first version of its key, and a key has only one. By default it is a `garbage-read`, unless it is
+    /// [`initial`](Self::initial).
     #[must_use]
     pub fn unrecorded_writes(self, are_possible: bool) -> Self {
         Self { unrecorded_writes: are_possible, ..self }

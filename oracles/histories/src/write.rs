@@ -1,10 +1,15 @@
 //! Writes histories for Elle, Knossos and elle-cli, one event a line.
 //!
 //! Those tools expect that a process ends with its first `info`. A process that goes on gets a new number here.
+//! The balances of a bank become a map, and a dequeue that found a `total-queue` empty becomes a `fail`. Keys stay in the
+//! values, as in Jepsen's own files.
+
+use std::borrow::Cow;
 
 use serde_json::{Value, json};
 use sim_ordered::OrderedMap;
 
+use crate::export::Promise;
 use crate::{Event, Kind};
 
 /// The history as EDN, in the form of Jepsen's `history.edn`.
@@ -19,7 +24,7 @@ pub fn edn(events: &[Event]) -> String {
         };
         format!("{{{}}}\n", members.iter().map(member).collect::<Vec<_>>().join(", "))
     };
-    members(events).map(line).collect()
+    members(&in_jepsen_form(events)).map(line).collect()
 }
 
 /// The history as a JSON array, as elle-cli reads it.
@@ -29,7 +34,11 @@ pub fn json(events: &[Event]) -> String {
             members.iter().map(|(name, value)| format!("\"{name}\":{value}")).collect();
         format!("{{{}}}", members.join(","))
     };
-    format!("[{}]\n", members(events).map(line).collect::<Vec<_>>().join(",\n"))
+    format!("[{}]\n", members(&in_jepsen_form(events)).map(line).collect::<Vec<_>>().join(",\n"))
+}
+
+fn in_jepsen_form(events: &[Event]) -> Cow<'_, [Event]> {
+    Promise::infer(events).map_or(Cow::Borrowed(events), |promise| promise.in_jepsen_form(events))
 }
 
 type Members = Vec<(&'static str, Value)>;
@@ -45,8 +54,8 @@ fn members(events: &[Event]) -> impl Iterator<Item = Members> {
         }
         // Jepsen's completions repeat the argument where they have no result.
         let is_result = event.kind == Kind::Ok && !WRITES.contains(&event.f.as_str());
-        let is_replaced =
-            !is_result && (event.value.is_null() || event.kind != Kind::Ok && event.f != "drain");
+        let is_acknowledgement = event.value.is_null() || event.value.is_string() && !argument.is_string();
+        let is_replaced = !is_result && (is_acknowledgement || event.kind != Kind::Ok && event.f != "drain");
         let value = if is_replaced { *argument } else { &event.value };
         let mut members = vec![("index", json!(index))];
         members.extend(event.time_ns.map(|time_ns| ("time", json!(time_ns))));

@@ -1,7 +1,7 @@
 //! `list-append` and `rw-register`: the isolation of transactions. The crate `transactions` checks it.
 
-use sim_ordered::OrderedSet;
-use transactions::{MicroOp, Names, Outcome, Transaction, check_with_names};
+use serde_json::Value;
+use transactions::{Initial, MicroOp, Names, Outcome, Settings, Transaction, check_with_settings};
 
 use super::steps::{Numbers, steps};
 use crate::operation::Operation;
@@ -32,10 +32,15 @@ impl Names for Words<'_> {
 }
 
 pub fn check(model: Model, operations: &[Operation<'_>], options: &Options) -> Result<Verdict, Malformed> {
-    let (mut steps, numbers) = steps(model, operations)?;
-    if options.unrecorded_writes {
-        drop_reads_of_unrecorded_writes(&mut steps);
-    }
+    let initial = options.initial.map(Value::from);
+    let (steps, mut numbers) = steps(model, operations)?;
+    let initial = match &initial {
+        _ if model == Model::ListAppend => Initial::Nothing,
+        Some(value) => Initial::Value(numbers.number(value)),
+        None if options.unrecorded_writes => Initial::Unknown,
+        None => Initial::Nothing,
+    };
+    let settings = Settings { initial, budget: options.budget_nodes };
     let has_reads =
         steps.iter().flatten().any(|step| matches!(step, MicroOp::Read { .. } | MicroOp::ReadList { .. }));
     let transaction = |(operation, steps): (&Operation<'_>, Vec<MicroOp>)| {
@@ -48,8 +53,8 @@ pub fn check(model: Model, operations: &[Operation<'_>], options: &Options) -> R
         Transaction::new(operation.invocation().process, outcome, invoked, completed, steps)
     };
     let history: Vec<Transaction> = operations.iter().zip(steps).map(transaction).collect();
-    let report =
-        check_with_names(&history, options.level, &Words { numbers, operations }).map_err(|error| {
+    let report = check_with_settings(&history, options.level, &Words { numbers, operations }, settings)
+        .map_err(|error| {
             let operation = &operations[error.transactions.last().copied().unwrap_or(0)];
             Malformed::new(operation.invoked, operation.invocation(), &error)
         })?;
@@ -63,22 +68,11 @@ pub fn check(model: Model, operations: &[Operation<'_>], options: &Options) -> R
     });
     Ok(match anomalies.next() {
         Some(first) => Verdict::Invalid(Anomaly { others: anomalies.collect(), ..first }),
+        None if report.is_undecided() => Verdict::Undecided(format!(
+            "the search for an order of the writes that {} allows has used up its budget",
+            options.level
+        )),
         None if has_reads => Verdict::Valid,
         None => Verdict::Undecided("no committed transaction has a read".to_owned()),
     })
-}
-
-fn drop_reads_of_unrecorded_writes(transactions: &mut [Vec<MicroOp>]) {
-    let write =
-        |step: &MicroOp| if let MicroOp::Write { key, value } = step { Some((*key, *value)) } else { None };
-    let written: OrderedSet<(i64, i64)> = transactions.iter().flatten().filter_map(write).collect();
-    for steps in transactions {
-        // After a write of its own, a transaction must read that.
-        let mut own = OrderedSet::new();
-        steps.retain(|step| {
-            own.extend(write(step).map(|(key, _)| key));
-            let MicroOp::Read { key, value: Some(value) } = step else { return true };
-            own.contains(key) || written.contains(&(*key, *value))
-        });
-    }
 }

@@ -3,9 +3,9 @@
 use sim_ordered::OrderedMap;
 use transactions::MicroOp;
 
-use super::steps::steps;
+use super::steps::{Numbers, steps};
 use crate::operation::Operation;
-use crate::{Anomaly, Malformed, Model, Verdict};
+use crate::{Anomaly, Kind, Malformed, Model, Verdict};
 
 /// Maximum number of steps of a transaction. The check looks at all pairs of them.
 const STEPS: usize = 64;
@@ -26,29 +26,72 @@ pub fn check(operations: &[Operation<'_>]) -> Result<Verdict, Malformed> {
             }
         }
     }
+    if let Some(anomaly) = aborted_read(operations, &steps, &numbers) {
+        return Ok(Verdict::Invalid(anomaly));
+    }
     // By two keys: a read that saw the first and missed the second.
     let mut orders: OrderedMap<(i64, i64), &Operation<'_>> = OrderedMap::new();
-    let mut reads = 0;
+    // By two keys: the first read of both.
+    let (mut readers, mut has_compared) = (OrderedMap::new(), false);
     for (read, steps) in operations.iter().zip(&steps) {
-        let keys = |is_seen: bool| {
-            let is_it = move |step: &&MicroOp| matches!(step, MicroOp::Read { value, .. } if value.is_some() == is_seen);
-            steps.iter().filter(is_it).map(MicroOp::key)
-        };
-        reads += usize::from(keys(true).chain(keys(false)).count() > 1);
-        for (seen, missed) in keys(true).flat_map(|seen| keys(false).map(move |missed| (seen, missed))) {
-            if let Some(other) = orders.get(&(missed, seen)).filter(|other| other.invoked != read.invoked) {
-                let (first, second) = (numbers.name(missed), numbers.name(seen));
+        let reads: Vec<_> = reads_of_others(steps).collect();
+        for (&(a, sees_a), &(b, sees_b)) in reads.iter().flat_map(|a| reads.iter().map(move |b| (a, b))) {
+            has_compared =
+                has_compared || a < b && *readers.entry((a, b)).or_insert(read.invoked) != read.invoked;
+            if !sees_a || sees_b {
+                continue;
+            }
+            if let Some(other) = orders.get(&(b, a)).filter(|other| other.invoked != read.invoked) {
+                let (first, second) = (numbers.name(b), numbers.name(a));
                 let explanation = format!(
                     "{other} saw the write of key {first} but not that of key {second}, and {read} saw the opposite"
                 );
                 return Ok(Verdict::Invalid(Anomaly::new("long-fork", explanation, [other, read])));
             }
-            orders.entry((seen, missed)).or_insert(read);
+            orders.entry((a, b)).or_insert(read);
         }
     }
-    Ok(if reads > 1 {
+    Ok(if has_compared {
         Verdict::Valid
     } else {
-        Verdict::Undecided("fewer than two reads of several keys".to_owned())
+        Verdict::Undecided("no two reads have two keys in common".to_owned())
+    })
+}
+
+fn writes(steps: &[MicroOp]) -> impl Iterator<Item = i64> {
+    steps.iter().filter(|step| matches!(step, MicroOp::Write { .. })).map(MicroOp::key)
+}
+
+/// The keys that a transaction read before any write of its own to them, and whether each had a value.
+fn reads_of_others(steps: &[MicroOp]) -> impl Iterator<Item = (i64, bool)> {
+    steps.iter().enumerate().filter_map(|(at, step)| match *step {
+        MicroOp::Read { key, value } if writes(&steps[..at]).all(|own| own != key) => {
+            Some((key, value.is_some()))
+        }
+        _ => None,
+    })
+}
+
+/// A read of a key all of whose writes have failed.
+fn aborted_read(
+    operations: &[Operation<'_>],
+    steps: &[Vec<MicroOp>],
+    numbers: &Numbers<'_>,
+) -> Option<Anomaly> {
+    let mut writers: OrderedMap<i64, &Operation<'_>> = OrderedMap::new();
+    for (write, steps) in operations.iter().zip(steps) {
+        for key in writes(steps) {
+            let writer = writers.entry(key).or_insert(write);
+            if write.outcome != Kind::Fail {
+                *writer = write;
+            }
+        }
+    }
+    operations.iter().zip(steps).find_map(|(read, steps)| {
+        reads_of_others(steps).find_map(|(key, is_seen)| {
+            let write = *writers.get(&key).filter(|write| is_seen && write.outcome == Kind::Fail)?;
+            let explanation = format!("{read} saw the write of key {} by {write}", numbers.name(key));
+            Some(Anomaly::new("aborted-read", explanation, [write, read]))
+        })
     })
 }

@@ -41,7 +41,7 @@ pub struct Numbers<'h> {
 }
 
 impl<'h> Numbers<'h> {
-    fn number(&mut self, value: &'h Value) -> i64 {
+    pub fn number(&mut self, value: &'h Value) -> i64 {
         integer(value).filter(|number| *number < NAMED).unwrap_or_else(|| {
             *self.numbers.entry(datum(value)).or_insert_with(|| {
                 self.values.push(value);

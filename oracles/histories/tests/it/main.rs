@@ -2,8 +2,10 @@
 
 mod common;
 mod brute_force;
+mod exports;
 mod files;
 mod promises;
+mod registers;
 mod replicas;
 mod scenes;
 mod stores;

@@ -209,7 +209,7 @@ fn transactions() {
     );
 
     let unwritten =
-        r#"0 do txn [["w",1,2]]; 0 do txn [["r",1,null]] [["r",1,3]]; 0 do txn [["r",1,null]] [["r",1,2]]"#;
+        r#"0 do txn [["r",1,null]] [["r",1,3]]; 0 do txn [["w",1,2]]; 0 do txn [["r",1,null]] [["r",1,2]]"#;
     expect(Model::RwRegister, Options::default(), &[("garbage-read", unwritten)]);
     expect(Model::RwRegister, Options::default().unrecorded_writes(true), &[("valid", unwritten)]);
 

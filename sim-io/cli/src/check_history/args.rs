@@ -42,11 +42,11 @@ pub struct CheckHistoryArgs {
     /// (as in Porcupine's etcd model) [default: found-another for logs, else did-not-happen]
     #[arg(long, value_parser = failed_cas, help_heading = MODEL)]
     pub failed_cas: Option<FailedCas>,
-    /// Initial value of a register or a counter: a number or `nothing` [default: nothing; for EDN, 0 is tried, too, as in
-    /// Knossos; for rw-register, any value, as in Elle]
+    /// Initial value of a register, a counter or each account: a number or `nothing` [default: nothing; for EDN, 0 is tried,
+    /// too, as in Knossos; for rw-register, a value that no transaction wrote]
     #[arg(long, allow_hyphen_values = true, value_parser = initial, help_heading = MODEL)]
     pub initial: Option<Initial>,
-    /// For set-full: report stale reads.
+    /// For set-full and counter: require one order of all operations that respects real time.
     #[arg(long, help_heading = MODEL)]
     pub linearizable: bool,
     /// For total-queue: report values that are delivered twice.
@@ -64,7 +64,7 @@ pub struct CheckHistoryArgs {
     /// Check every key for linearizability, also after a violation has been found.
     #[arg(long)]
     pub all_keys: bool,
-    /// Maximum number of search steps for each file; keys that need more are undecided.
+    /// Maximum number of search steps for each file, or for each 10,000 transactions; what needs more is undecided.
     #[arg(long, value_name = "NODES", default_value_t = BUDGET)]
     pub budget: u64,
     /// Maximum size of a history in MiB, also after decompression.
@@ -111,14 +111,20 @@ impl CheckHistoryArgs {
     pub(super) fn unused_flag(&self, model: Model) -> Option<&'static str> {
         let (is_bank, is_linearizability) = (model == Model::Bank, model.is_linearizability());
         let takes_initial = match self.initial {
-            Some(Initial(Some(_))) => is_linearizability || model == Model::Counter,
+            Some(Initial(Some(_))) => {
+                is_linearizability || matches!(model, Model::Counter | Model::Bank | Model::RwRegister)
+            }
             _ => true,
         };
         let flags = [
-            ("--consistency-model", self.consistency_model.is_some(), has_level(model)),
+            ("--consistency-model", self.consistency_model.is_some(), model.has_level()),
             ("--failed-cas", self.failed_cas.is_some(), is_linearizability),
             ("--initial", self.initial.is_some(), takes_initial),
-            ("--linearizable", self.linearizable, is_linearizability || model == Model::SetFull),
+            (
+                "--linearizable",
+                self.linearizable,
+                is_linearizability || matches!(model, Model::SetFull | Model::Counter),
+            ),
             ("--exactly-once", self.exactly_once, model == Model::TotalQueue),
             ("--accounts", self.accounts.is_some(), is_bank),
             ("--total-amount", self.total_amount.is_some(), is_bank),
@@ -129,7 +135,7 @@ impl CheckHistoryArgs {
     }
 
     pub(super) fn level(&self, model: Model) -> Option<Level> {
-        has_level(model).then(|| self.consistency_model.unwrap_or(Level::StrictSerializable))
+        model.has_level().then(|| self.consistency_model.unwrap_or(Level::StrictSerializable))
     }
 
     /// The options of the checker. `is_logged`: the history is Jepsen's log, and not its `history.txt`.
@@ -138,6 +144,7 @@ impl CheckHistoryArgs {
         let usual = if is_logged { FailedCas::FoundAnother } else { FailedCas::DidNotHappen };
         let options = Options::default()
             .failed_cas(self.failed_cas.unwrap_or(usual))
+            .budget(self.budget)
             .linearizable(self.linearizable)
             .exactly_once(self.exactly_once)
             .negative_balances(self.allow_negative_balances);
@@ -148,10 +155,6 @@ impl CheckHistoryArgs {
         let options = self.total_amount.into_iter().fold(options, Options::total);
         self.level(model).into_iter().fold(options, Options::level)
     }
-}
-
-fn has_level(model: Model) -> bool {
-    matches!(model, Model::ListAppend | Model::RwRegister)
 }
 
 /// The value of `--model`. Two names depend on the history: `set` is `linearizable-set` if single elements are asked for,

@@ -13,6 +13,7 @@
 mod args;
 mod input;
 mod judgement;
+mod stray_read;
 mod choice;
 
 use std::path::Path;

@@ -1,6 +1,9 @@
 //! The check of a workload's history, with what only faultrun knows of the run: its plan, and how long it has waited for writes.
 
+use std::cell::OnceCell;
+
 use sim_io::checks::histories::Anomaly;
+use sim_io::checks::histories::export::Promise;
 use sim_io::{Findings, Invariant, View, checks};
 
 use super::state::Context;
@@ -9,6 +12,8 @@ use crate::workload::Workload;
 
 pub(crate) fn check(context: Context, workload: Workload) -> impl Invariant {
     let (model, options) = workload.model();
+    // An export names the commands that repeat the check.
+    context.run.shared::<OnceCell<Promise>>().get_or_init(|| Promise { model, options: options.clone() });
     Check { context, history: checks::history(model, options) }
 }
 

@@ -5,6 +5,7 @@ mod project;
 
 mod after_faults;
 mod commands;
+mod exports;
 mod manual;
 mod help;
 mod matrix;

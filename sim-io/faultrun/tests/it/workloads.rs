@@ -5,7 +5,7 @@ use test_needs::needs;
 use crate::project::Project;
 
 /// The client exits when its connection ends, which makes the outcome of its operation unknown.
-fn store() -> Project {
+pub fn store() -> Project {
     let cluster = r#"
 services:
   store:

@@ -3,12 +3,13 @@
 //! ```text
 //!   FOLDER/README.txt                  which moment and which side of the disks, and the state of each node then
 //!   FOLDER/NODE/log.txt, NODE/disk/
-//!   FOLDER/history.edn, history.json
+//!   FOLDER/history.edn, history.json, independent/KEY/history.edn
 //! ```
 //!
 //! Invariants: nothing is replaced, and nothing is written outside the folder, whatever the nodes are called.
-//! Not here: the files of a disk ([`DiskSnapshot`](sim_io::fs::DiskSnapshot)).
+//! Not here: the files of a disk ([`DiskSnapshot`](sim_io::fs::DiskSnapshot)), the history (`export_history`).
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -16,7 +17,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::{Value, json};
-use sim_io::checks::{histories, recorded_history};
+use sim_io::checks::histories::export::Promise;
 use sim_io::fs::Side;
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_io::story::Tape;
@@ -25,15 +26,15 @@ use sim_runtime::NodeId;
 use sim_runtime::event::{self, Event};
 use sim_runtime::trace::{Down, NodeDown, NodePaused, NodeUp, Record};
 
+use super::export_history::{self, write_history};
 use crate::files::{Kind, Outputs, resolved, save};
-use crate::out::{Out, escaped, print_error};
+use crate::out::{Out, escaped};
 use crate::say;
 use crate::seed_or_file::SeedOrFile;
 use crate::status::Error;
 
 const HEADING: &str = "Export";
 const README: &str = "README.txt";
-const HISTORIES: [&str; 2] = ["history.edn", "history.json"];
 
 /// Options of `replay` for an export.
 #[derive(Args, Clone, Default, Debug)]
@@ -76,7 +77,7 @@ impl ExportArgs {
             }
             _ => outputs.folder(folder)?,
         }
-        HISTORIES.iter().chain([&README]).try_for_each(|name| outputs.reserve(&folder.join(name)))
+        export_history::NAMES.iter().chain([&README]).try_for_each(|name| outputs.reserve(&folder.join(name)))
     }
 
     /// Runs `timeline` and exports it, if that was asked for. Returns a description as data.
@@ -94,10 +95,11 @@ impl ExportArgs {
         let side = if self.export_durable { Side::Durable } else { Side::Visible };
         let snapshot = simulation.snapshot(timeline, self.export_at, side);
         let nodes: Vec<NodeId> = snapshot.disks.iter().map(|(node, _)| *node).collect();
-        let (tape, end_ns, names) = as_repeat(|| {
+        let (tape, end_ns, names, promise) = as_repeat(|| {
             simulation.record(timeline, |recorded| {
                 let names = folder_names(nodes.iter().map(|node| recorded.run.node_name(*node)));
-                (recorded.tape, recorded.report.virtual_ns, names)
+                let promise = recorded.run.shared::<OnceCell<Promise>>().get().cloned();
+                (recorded.tape, recorded.report.virtual_ns, names, promise)
             })
         });
         let at_ns = self.export_at.map_or(end_ns, |at_ns| at_ns.min(end_ns));
@@ -123,11 +125,10 @@ impl ExportArgs {
             lines.push(format!("{name}: {state}"));
             states.insert(name, state);
         }
-        let has_history = write_history(folder, &tape)?;
+        let of_history = write_history(folder, &tape, promise.as_ref())?;
+        let has_history = !of_history.is_empty();
         lines.push("logs of the whole run: NODE/log.txt; root of each disk: NODE/disk".to_owned());
-        lines.extend(
-            has_history.then(|| format!("operations of the whole run, for Elle: {}", HISTORIES.join(", "))),
-        );
+        lines.extend(of_history);
         let readme = format!("{}, {what}\n{}\n", simulation.name(), lines.join("\n"));
         save(&folder.join(README), Kind::Export, &readme)?;
 
@@ -143,14 +144,14 @@ impl ExportArgs {
     }
 }
 
-fn in_folder(folder: &Path, written: io::Result<()>) -> Result<(), Error> {
+pub(super) fn in_folder(folder: &Path, written: io::Result<()>) -> Result<(), Error> {
     written.map_err(|error| Error::Write(folder.to_owned(), error))
 }
 
 /// One plain name for each node, all different, also where case does not count.
-fn folder_names(names: impl Iterator<Item = String>) -> Vec<String> {
+pub(super) fn folder_names(names: impl Iterator<Item = String>) -> Vec<String> {
     let mut taken: BTreeSet<String> =
-        HISTORIES.iter().chain([&README]).map(|name| name.to_lowercase()).collect();
+        export_history::NAMES.iter().chain([&README]).map(|name| name.to_lowercase()).collect();
     let free = |name: String| {
         let is_plain = |c: char| c.is_alphanumeric() || "._-".contains(c);
         let plain: String = name.chars().take(60).map(|c| if is_plain(c) { c } else { '_' }).collect();
@@ -160,20 +161,6 @@ fn folder_names(names: impl Iterator<Item = String>) -> Vec<String> {
         names.find(|name| taken.insert(name.to_lowercase())).expect("there are more numbers than nodes")
     };
     names.map(free).collect()
-}
-
-/// Writes the operations that clients have reported for `checks::history`. Returns whether there are any.
-fn write_history(folder: &Path, tape: &Tape) -> Result<bool, Error> {
-    let history = recorded_history(tape).unwrap_or_else(|error| {
-        print_error(&escaped(&format!("warning: the history of operations is not exported: {error}")));
-        Vec::new()
-    });
-    if !history.is_empty() {
-        for (name, text) in HISTORIES.into_iter().zip([histories::write::edn, histories::write::json]) {
-            save(&folder.join(name), Kind::Export, &text(&history))?;
-        }
-    }
-    Ok(!history.is_empty())
 }
 
 /// The state of a node after so many records.

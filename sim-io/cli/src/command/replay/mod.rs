@@ -5,6 +5,7 @@
 //! ```
 
 mod export;
+mod export_history;
 mod nearby;
 mod options;
 

@@ -286,7 +286,6 @@ fn explain<S>(
 }
 
 /// Writes the file of `SIM_HTML`, unless it has other content than a page.
-#[expect(clippy::disallowed_methods, reason = "the page is a real file")]
 fn write_page(file: &Path, page: &str) {
     // Of the pages of another `Scenario`, only this one is known.
     let is_alike =

@@ -1,7 +1,6 @@
 //! The environment variables that tests and commands read, with one error for each invalid value.
 //!
 //! An empty variable counts as not set. Not here: their meanings ([`crate::testing`]).
-#![expect(clippy::disallowed_methods, reason = "the variables are up to whoever starts the program")]
 
 use std::time::Duration;
 

@@ -66,6 +66,7 @@ impl Kind {
     }
 
     /// The same for a regular file. One that begins like no output, such as a large archive, is not read further.
+    #[expect(clippy::disallowed_methods, reason = "the file is a real one")]
     pub(super) fn of_file(path: &Path) -> io::Result<Option<Self>> {
         const BYTE_ORDER_MARKS: [u8; 3] = [0xef, 0xfe, 0xff];
         let (mut file, mut bytes) = (File::open(path)?, vec![0]);

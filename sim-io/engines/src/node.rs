@@ -7,9 +7,10 @@
 
 use std::cell::Cell;
 use std::fmt::Display;
+use std::io;
 use std::time::Duration;
 
-use sim_io::fs::{read_dir, remove_dir_all};
+use sim_io::fs::{read_dir, remove_dir_all, remove_file};
 use sim_io::simulation::{Node, Outcome};
 use sim_process::HOME;
 use sim_runtime::probe::{Moment, point};
@@ -104,6 +105,18 @@ async fn is_empty(folder: &str) -> bool {
     read_dir(folder).await.is_ok_and(|entries| entries.is_empty())
 }
 
+/// Removes what is in `folder`. The folder stays: a node does not get its home a second time.
+async fn empty(folder: &str) -> io::Result<()> {
+    for entry in read_dir(folder).await? {
+        if entry.metadata().is_dir() {
+            remove_dir_all(entry.path()).await?;
+        } else {
+            remove_file(entry.path()).await?;
+        }
+    }
+    Ok(())
+}
+
 async fn run_again_if_new<F>(
     me: &Node<Workload>,
     driver: impl Fn(Lines) -> F,
@@ -135,6 +148,6 @@ where
         return ended;
     }
     // The next process has an empty working folder again.
-    remove_dir_all(HOME).await.map_err(|error| error.to_string())?;
+    empty(HOME).await.map_err(|error| error.to_string())?;
     start().await
 }

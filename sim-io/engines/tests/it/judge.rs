@@ -194,6 +194,23 @@ fn a_correct_store_passes() -> Simulation<Workload> {
     tested(Defect::Nothing)
 }
 
+/// The store takes long to create its database, and refuses one that is half made.
+#[quick(seeds = 6)]
+#[sim_io::test(seeds = 50)]
+fn a_database_that_a_crash_left_half_made_is_made_again_at_home() -> Simulation<Workload> {
+    engine(|| {
+        process(|| {
+            assert_eq!(std::env::current_dir()?.as_os_str(), sim_process::HOME);
+            if !fs::exists("made")? {
+                File::create_new("making")?.sync_all()?;
+                thread::sleep(Duration::from_millis(15));
+                File::create("made")?.sync_all()?;
+            }
+            store(Defect::Nothing, 1)
+        })
+    })
+}
+
 #[sim_io::test(seeds = 100)]
 #[should_panic(expected = "was acknowledged and is missing after a crash")]
 fn a_missing_sync_is_found() -> Simulation<Workload> {

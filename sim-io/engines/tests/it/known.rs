@@ -2,6 +2,7 @@
 
 use sim_engines::drivers::Driver;
 use sim_engines::{Options, Workload, engine_with};
+use sim_io::FaultKind;
 use sim_io::fs::DiskConfig;
 use sim_io::simulation::Simulation;
 use sim_runner::scenario::Scenario;
@@ -48,16 +49,38 @@ fn sqlite_keeps_commits_with_safer_settings() {
     passes(quick_or_full(5, 40), known("sqlite wal full"));
 }
 
+/// LMDB writes the two first pages of a new file in one call, and refuses a file that has only one of them.
+const TORN_LMDB_HEADER: &str = "MDB_INVALID";
+
+#[track_caller]
+fn lmdb_loses_nothing(seeds: u64, clients: u64) {
+    let lmdb = known_with(clients, "lmdb");
+    for seed in 1..=seeds {
+        let failure = lmdb.run_seed(seed).findings.first().cloned();
+        assert_eq!(
+            failure.filter(|failure| !failure.evidence.contains(TORN_LMDB_HEADER)),
+            None,
+            "seed {seed}"
+        );
+    }
+}
+
 #[needs(lmdb)]
 #[sim_io::test]
 fn lmdb_keeps_commits() {
-    passes(quick_or_full(8, 60), known("lmdb"));
+    lmdb_loses_nothing(quick_or_full(8, 60), 1);
+}
+
+#[needs(lmdb)]
+#[sim_io::test]
+fn lmdb_cannot_open_a_new_file_whose_header_is_torn() {
+    fails_with(TORN_LMDB_HEADER, 5..=500, known("lmdb"));
 }
 
 #[needs(lmdb, leveldb)]
 #[sim_io::test]
 fn several_clients_get_their_own_answers() {
-    passes(quick_or_full(3, 20), known_with(3, "lmdb"));
+    lmdb_loses_nothing(quick_or_full(3, 20), 3);
     passes(quick_or_full(3, 20), known_with(3, "leveldb"));
 }
 
@@ -77,19 +100,26 @@ fn leveldb_relies_on_the_order_of_names() {
     fails_with("CURRENT points to a non-existent file", 1..=20, leveldb);
 }
 
-/// facebook/rocksdb#13169
 #[sim_io::test]
 #[ignore = "takes some seconds"]
-fn rocksdb_can_lose_a_write_and_keep_a_later_one() {
-    fails_with("is missing after a crash, although the later", 1..=40, known("rocksdb"));
+fn rocksdb_relies_on_more_than_posix() {
+    fails_with("Corruption", 17..=200, known("rocksdb").disk(DiskConfig::default()));
 }
 
 /// cberner/redb#1276
 #[sim_io::test]
 #[ignore = "compiles two versions of redb"]
 fn redb_could_not_be_opened_after_a_power_loss_that_enlarged_its_file() {
-    fails_with("assertion failed", 1..=40, known("redb@4.1.0"));
-    passes(100, known("redb@4.2.0"));
+    let growing = |driver| {
+        known(driver).draw(|_, config| {
+            config.parameters =
+                Workload { keys: 1_000, keys_per_write: 3, longest_value: 200_000, synced_percent: 100 };
+            config.faults.heal_at_ms = 20;
+            config.faults.kinds = [(FaultKind::PowerOff, 1)].into();
+        })
+    };
+    fails_with("assertion failed", 1..=400, growing("redb@4.1.0"));
+    passes(40, growing("redb@4.2.0"));
 }
 
 /// spacejam/sled#1452

@@ -59,7 +59,7 @@ const CASES: [&[Call]; 18] = [
     &[MOVE, Chmod("a"), Fdatasync("a")],
     &[MOVE, Write("a", 0, 50, b'x'), Fsync("a")],
     &[MOVE, Write("a", 0, 50, b'x'), Fdatasync("a")],
-    &[Reserve("b", 9_000, false), Fsync("b"), MOVE, Write("b", 0, 100, b'x'), Fdatasync("b")],
+    &[Reserve("b", 9_000, false), Fsync("b"), Rename("a", "c"), Write("b", 0, 100, b'x'), Fdatasync("b")],
     &[Create("c"), Fdatasync("c")],
     &[Write("a", 100, 100, b'x'), COMMIT, MOVE, Fdatasync("a")],
     &[Write("b", 0, 9_000, b'x')],

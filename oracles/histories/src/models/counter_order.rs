@@ -32,7 +32,7 @@ pub fn unexplained_read<'a>(
     initial: i128,
     budget: &mut Budget,
 ) -> Result<Option<Valued<'a>>, OutOfBudget> {
-    let history = History::new(adds, reads, budget)?;
+    let history = History::new(adds, reads, initial, budget)?;
     match history.search(Pass::Forgetful, initial, budget)? {
         None => history.search(Pass::Exact, initial, budget),
         found => Ok(found),
@@ -62,6 +62,10 @@ struct Completion<'a> {
     pending: Vec<usize>,
     /// How many unknown adds began before it.
     unknown: usize,
+    /// Of a read: its result less the initial value and the adds that were acknowledged before it began.
+    slack: i128,
+    /// Of the reads that begin after it, the position of the one with the least slack.
+    tightest: Option<usize>,
 }
 
 struct Unknown {
@@ -86,7 +90,12 @@ struct State {
 }
 
 impl<'a> History<'a> {
-    fn new(adds: &[Valued<'a>], reads: &[Valued<'a>], budget: &mut Budget) -> Result<Self, OutOfBudget> {
+    fn new(
+        adds: &[Valued<'a>],
+        reads: &[Valued<'a>],
+        initial: i128,
+        budget: &mut Budget,
+    ) -> Result<Self, OutOfBudget> {
         let adds = || adds.iter().copied().filter(|(_, amount)| *amount != 0);
         let unknown_adds: Vec<_> = adds().filter(|(add, _)| !add.is_ok()).collect();
         let mut amounts: Vec<i128> = unknown_adds.iter().map(|(_, amount)| *amount).collect();
@@ -108,17 +117,37 @@ impl<'a> History<'a> {
         known.compact_sort_by_key(|(operation, _)| operation.completed);
         let mut by_invocation: Vec<usize> = (0..known.len()).collect();
         by_invocation.compact_sort_by_key(|position| known[*position].0.invoked);
-        let mut by_invocation = by_invocation.into_iter().peekable();
+        let mut starting = by_invocation.iter().copied().peekable();
         let (mut completions, mut pending) = (Vec::new(), Vec::new());
-        for &(operation, value) in &known {
+        let (mut certain, mut slacks) = (initial, vec![0; known.len()]);
+        for (at, &(operation, value)) in known.iter().enumerate() {
             let has_begun = |other: &Operation<'_>| other.invoked < operation.last_event();
-            while let Some(position) = by_invocation.next_if(|position| has_begun(known[*position].0)) {
+            while let Some(position) = starting.next_if(|position| has_begun(known[*position].0)) {
                 pending.insert(pending.partition_point(|other| *other < position), position);
+                slacks[position] = known[position].1 - certain;
             }
             budget.spend(pending.len())?;
             let unknown = unknown_adds.partition_point(|(add, _)| has_begun(add));
-            completions.push(Completion { operation, value, pending: pending.clone(), unknown });
+            completions.push(Completion {
+                operation,
+                value,
+                pending: pending.clone(),
+                unknown,
+                slack: slacks[at],
+                tightest: None,
+            });
             pending.remove(0);
+            certain += if operation.is_read() { 0 } else { value };
+        }
+        let mut tightest = None;
+        for completion in completions.iter_mut().rev() {
+            while let Some(later) =
+                by_invocation.pop_if(|at| completion.operation.last_event() < known[*at].0.invoked)
+            {
+                let read = known[later].0.is_read().then_some(later);
+                tightest = read.into_iter().chain(tightest).min_by_key(|read| slacks[*read]);
+            }
+            completion.tightest = tightest;
         }
         Ok(Self { completions, amounts, unknown, only_grows: adds().all(|(_, amount)| amount > 0) })
     }
@@ -136,8 +165,10 @@ impl<'a> History<'a> {
         let (mut stack, mut seen, mut furthest) = (vec![start], OrderedSet::new(), (0, false, 0));
         while let Some(mut state) = stack.pop() {
             self.advance(&mut state);
-            let Some(completion) = self.completions.get(state.position) else { return Ok(None) };
-            let passed = self.waiting(&state).find(|read| self.has_passed(&state, *read));
+            if state.position == self.completions.len() {
+                return Ok(None);
+            }
+            let passed = self.passed_read(&state);
             // An add always has a successor, so the furthest state waits for a read or has passed one.
             furthest = furthest.max((state.position, passed.is_none(), passed.unwrap_or(state.position)));
             if passed.is_some() || seen.contains(&state) {
@@ -148,8 +179,7 @@ impl<'a> History<'a> {
                 Some(goal) => self.unknown_adds(&state, goal),
                 None => [self.goals(&state, pass), self.known_adds(&state)].concat(),
             };
-            let size = STEPS_PER_STATE + state.early.len() + state.used.len();
-            budget.spend(completion.pending.len() + size * (1 + successors.len()))?;
+            budget.spend(STEPS_PER_STATE + state.early.len() + state.used.len() + successors.len())?;
             stack.extend(successors);
             seen.insert(state);
         }
@@ -163,10 +193,13 @@ impl<'a> History<'a> {
         pending.filter(|position| state.early.binary_search(position).is_err())
     }
 
-    /// Whether an operation is a read of a value that the counter cannot return to.
-    fn has_passed(&self, state: &State, position: usize) -> bool {
-        let Completion { operation, value, .. } = self.completions[position];
-        self.only_grows && operation.is_read() && value < state.value
+    /// A read that is not in the order yet, and whose result the counter has passed for good, or must pass before it.
+    fn passed_read(&self, state: &State) -> Option<usize> {
+        let mut later = self.waiting(state).chain(self.completions[state.position].tightest);
+        later.find(|position| {
+            let Completion { operation, value, slack, .. } = self.completions[*position];
+            self.only_grows && operation.is_read() && (value < state.value || slack < state.unknown_sum)
+        })
     }
 
     /// Puts the reads of the present value into the order, and moves past the completions that need nothing more.

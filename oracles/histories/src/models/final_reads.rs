@@ -79,6 +79,9 @@ impl<'a> FinalReads<'a> {
                 server.note_delay(notes, judge);
             }
             worst = worst.and_then(|| verdict);
+            if worst.anomaly().is_some() {
+                break;
+            }
         }
         worst
     }

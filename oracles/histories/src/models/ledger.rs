@@ -42,13 +42,20 @@ impl Ledger<'_> {
             let changes = difference(&self.reads[&read.invoked].1, &expected);
             match unknown.can_make(&changes, &mut Budget(options.budget_nodes)) {
                 Ok(true) => Verdict::Valid,
-                Ok(false) => Verdict::Invalid(self.lost(read, &expected)),
+                Ok(false) => {
+                    Verdict::Invalid(self.lost(read, &expected).affecting(self.least_lost(&changes)))
+                }
                 Err(OutOfBudget) => Verdict::Undecided(format!(
                     "no result on the final {read} after {} search steps",
                     options.budget_nodes
                 )),
             }
         });
+        if unknown.can_make(&difference(&self.initial, &expected), &mut Budget(STEPS_PER_READ)) == Ok(true) {
+            let text =
+                format!("the final reads would also pass if no acknowledged {} had taken effect", self.noun);
+            notes.add(NoteKind::UnreadWrite, self.acknowledged().count(), text);
+        }
         let mut last = finals.last().map(|read| &self.reads[&read.invoked]);
         if let Some((one, balances)) = last.next()
             && let Some((other, _)) = last.find(|(_, others)| others != balances)
@@ -99,9 +106,25 @@ impl Ledger<'_> {
         None
     }
 
+    fn acknowledged(&self) -> impl Iterator<Item = &(&Operation<'_>, Transfer)> {
+        self.writes.iter().filter(|(write, _)| write.is_ok())
+    }
+
+    /// A lower bound for the number of acknowledged writes that are missing, if the balances are off by `changes`.
+    fn least_lost(&self, changes: &[i128]) -> usize {
+        let mut unexplained: Vec<i128> = changes.iter().map(|change| change.abs()).collect();
+        for (_, Transfer { from, to, amount }) in self.writes.iter().filter(|(write, _)| !write.is_ok()) {
+            for (account, change) in [(*from, -amount), (*to, *amount)] {
+                unexplained[account] -= (change * changes[account].signum()).max(0);
+            }
+        }
+        let largest =
+            self.acknowledged().map(|(_, transfer)| transfer.amount.unsigned_abs()).fold(1, u128::max);
+        unexplained.into_iter().fold(1, i128::max).unsigned_abs().div_ceil(largest) as usize
+    }
+
     fn lost(&self, read: &Operation<'_>, expected: &[i128]) -> Anomaly {
-        let acknowledged = || self.writes.iter().map(|(write, _)| *write).filter(|write| write.is_ok());
-        let (noun, count) = (self.noun, acknowledged().count());
+        let (noun, count) = (self.noun, self.acknowledged().count());
         let mut explanation = format!(
             "the final {read} returned {}, but the acknowledged {noun} ({count}) give {}.",
             brief(read.result),
@@ -113,7 +136,7 @@ impl Ledger<'_> {
                 " No subset of the {noun} with unknown outcomes ({unknown}) makes up the difference."
             );
         }
-        let latest = acknowledged().max_by_key(|write| write.completed);
+        let latest = self.acknowledged().map(|(write, _)| *write).max_by_key(|write| write.completed);
         if let Some(latest) = latest {
             explanation += &format!(" The last to be acknowledged was {latest}.");
         }

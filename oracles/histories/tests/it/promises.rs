@@ -1,9 +1,9 @@
 //! Small histories for what the models promise beyond Jepsen's checks, and for what they say about their limits.
 
 use histories::read::{Format, events};
-use histories::{Model, NoteKind, Options, check, report, write};
+use histories::{Model, NoteKind, Options, Verdict, check, report, write};
 
-use crate::common::history;
+use crate::common::{Random, history};
 use crate::scenes::expect;
 
 fn linearizable() -> Options {
@@ -122,6 +122,18 @@ fn balances_follow_from_the_transfers() {
 }
 
 #[test]
+fn a_read_that_is_too_hard_is_noted_and_not_blamed() {
+    let mut random = Random(1);
+    let amounts: Vec<usize> = (0..60).map(|_| 1 + random.below(1 << 50)).collect();
+    let transfers: String = amounts.iter().map(|amount| format!("0 do 0>1:{amount}; ")).collect();
+    let read = |sum: usize| format!("0 do read null [-{sum},{sum}]; ");
+    let notes = transfers + &read(amounts.iter().step_by(2).sum()) + &read(amounts.iter().sum());
+    let options = Options::default().initial(0).negative_balances(true).budget(1_000);
+    let report = report(Model::Bank, &history(&bank(&notes)), &options).unwrap();
+    assert_eq!((report.verdict, report.notes[0].kind), (Verdict::Valid, NoteKind::OutOfBudget));
+}
+
+#[test]
 fn a_history_that_shows_nothing_is_undecided() {
     let timeout = "0 do enqueue 1; 0 do enqueue 2; 1 invoke dequeue; 1 info dequeue";
     let scenes = [
@@ -175,6 +187,20 @@ fn a_valid_history_has_notes_on_what_it_leaves_open() {
             "differ",
         ),
         (Bank, &bank("0 do 0>1:5; 1 do read null [9,0]"), UnreadWrite, 1, "initial balances"),
+        (
+            Bank,
+            &bank("1 do read null [9,0]; 0 do 0>1:5; 0 invoke 1>0:5; 1! do read null [9,0]"),
+            UnreadWrite,
+            1,
+            "would also pass",
+        ),
+        (
+            Counter,
+            "0 do add 3; 0 do add 4; 0 do add 1; 0 invoke add 9; 1! do read null 1; 1! do read null 8",
+            Late,
+            2,
+            "late",
+        ),
         (TotalQueue, undelivered, Undelivered, 1, "1 of 2 acknowledged values never came out"),
         (TotalQueue, "0 do enqueue 1; 0 do drain null [1,1]", Redelivered, 1, "2 times"),
         (FifoQueue, "0 do enqueue 1; 0 do enqueue 2; 0 do dequeue null 1", UnreadWrite, 1, "enqueue 2"),
@@ -182,7 +208,7 @@ fn a_valid_history_has_notes_on_what_it_leaves_open() {
     ] {
         let report = report(model, &history(notes), &Options::default()).unwrap();
         let is_expected = matches!(&report.notes[..], [note] if (note.kind, note.count) == (kind, count) && note.text.contains(part));
-        assert!(is_expected && report.verdict == histories::Verdict::Valid, "{notes}: {report:?}");
+        assert!(is_expected && report.verdict == Verdict::Valid, "{notes}: {report:?}");
     }
     let complete = history("0@a do add 1; 0@a! do read null [1]; 1@b! do read null [1]");
     assert_eq!(report(Set, &complete, &Options::default()).unwrap().notes, []);

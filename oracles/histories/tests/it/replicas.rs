@@ -151,8 +151,8 @@ fn correct_servers_are_valid_with_many_unknown_writes() {
         for seed in 0..12 {
             let events = run(model, behaviour, operations, 2 + seed as usize % 4, seed);
             let report = report(model, &events, &options(behaviour)).unwrap();
-            let is_silent = report.notes.iter().all(|note| note.kind == NoteKind::Late);
-            assert!(report.verdict == Verdict::Valid && is_silent, "{model}, seed {seed}: {report:?}");
+            let has_given_up = report.notes.iter().any(|note| note.kind == NoteKind::OutOfBudget);
+            assert!(report.verdict == Verdict::Valid && !has_given_up, "{model}, seed {seed}: {report:?}");
         }
     }
 }

@@ -60,7 +60,14 @@ impl Judgement {
             judgement.notes.push("the history has 0 operations".to_owned());
         }
         match histories::calls(model, events, options)? {
-            Some(file) => judgement.add_linearizability(file, args),
+            Some(file) => {
+                judgement.add_linearizability(file, args);
+                if judgement.status == Status::Clean
+                    && let Some(reason) = histories::blind_spot(model, events, options)?
+                {
+                    judgement.notes.push(format!("{reason}, so a lost write would not show"));
+                }
+            }
             None => {
                 let report = histories::report(model, events, options)?;
                 judgement.add(report.verdict, args);

@@ -1,12 +1,12 @@
 //! Whether the adds and reads of a counter have one order that respects real time.
 //!
-//! The search goes through the completions, and puts an operation into the order no earlier than some completion needs it
-//! (as in Lowe's just-in-time linearization). Adds commute, and that makes it much smaller than the search of the crate
-//! `linearizability`, in which n adds with unknown outcomes are 2^n states:
+//! The search goes through the completions, and puts an operation into the order no earlier than some completion needs it.
+//! Adds commute, so it is much smaller than a search that tries each subset of the adds with unknown outcomes:
 //!
 //! - A read that returned the present value takes its place at once.
 //! - Of pending adds with the same amount, the one that completes first goes first.
 //! - Unknown adds matter only where they make up the difference to a read, and only their number for each amount does.
+//! - If no add is negative, a state is given up as soon as its value is too high for a read that is still to come.
 //!
 //! A first pass does not remember which unknown adds it has used. It is quick, and finds nearly every violation; the exact
 //! pass would try all ways to explain the earlier reads before it gave up on a later one.
@@ -19,7 +19,7 @@ use crate::operation::Operation;
 
 /// The first pass ignores the gaps between sums that have more ranges than this.
 const RANGES: usize = 64;
-/// A step of the budget stands for about one word of memory.
+/// A state costs this, and a step for each of its numbers, so that the budget also limits memory.
 const STEPS_PER_STATE: usize = 4;
 
 /// An operation with its amount or its result.
@@ -89,6 +89,66 @@ struct State {
     goal: Option<i128>,
 }
 
+impl Unknown {
+    /// For none of the adds, for the first, for the first two, and so on.
+    fn prefixes(
+        adds: &[Valued<'_>],
+        amounts: &[i128],
+        budget: &mut Budget,
+    ) -> Result<Vec<Self>, OutOfBudget> {
+        let mut all = vec![Self { counts: vec![0; amounts.len()], sums: Sums::default() }];
+        for (at, (_, amount)) in adds.iter().enumerate() {
+            budget.spend(amounts.len())?;
+            let counts = all[at].counts.iter().zip(amounts);
+            let counts = counts.map(|(count, other)| count + u32::from(other == amount)).collect();
+            let sums = all[at].sums.with(*amount);
+            let sums = if sums.ranges() > RANGES { sums.without_gaps() } else { sums };
+            all.push(Self { counts, sums });
+        }
+        Ok(all)
+    }
+}
+
+impl<'a> Completion<'a> {
+    /// Of the successful operations, which are `known`.
+    fn all(
+        mut known: Vec<Valued<'a>>,
+        unknown_adds: &[Valued<'a>],
+        initial: i128,
+        budget: &mut Budget,
+    ) -> Result<Vec<Self>, OutOfBudget> {
+        known.compact_sort_by_key(|(operation, _)| operation.completed);
+        let mut by_invocation: Vec<usize> = (0..known.len()).collect();
+        by_invocation.compact_sort_by_key(|position| known[*position].0.invoked);
+        let mut starting = by_invocation.iter().copied().peekable();
+        let (mut all, mut in_progress) = (Vec::new(), Vec::new());
+        let (mut certain, mut slacks) = (initial, vec![0; known.len()]);
+        for (at, &(operation, value)) in known.iter().enumerate() {
+            let has_begun = |other: &Operation<'_>| other.invoked < operation.last_event();
+            while let Some(position) = starting.next_if(|position| has_begun(known[*position].0)) {
+                in_progress.insert(in_progress.partition_point(|other| *other < position), position);
+                slacks[position] = known[position].1 - certain;
+            }
+            budget.spend(in_progress.len())?;
+            let (pending, unknown) =
+                (in_progress.clone(), unknown_adds.partition_point(|(add, _)| has_begun(add)));
+            all.push(Self { operation, value, pending, unknown, slack: slacks[at], tightest: None });
+            in_progress.remove(0);
+            certain += if operation.is_read() { 0 } else { value };
+        }
+        let mut tightest = None;
+        for completion in all.iter_mut().rev() {
+            let end = completion.operation.last_event();
+            while let Some(later) = by_invocation.pop_if(|position| end < known[*position].0.invoked) {
+                let read = known[later].0.is_read().then_some(later);
+                tightest = read.into_iter().chain(tightest).min_by_key(|read| slacks[*read]);
+            }
+            completion.tightest = tightest;
+        }
+        Ok(all)
+    }
+}
+
 impl<'a> History<'a> {
     fn new(
         adds: &[Valued<'a>],
@@ -96,60 +156,18 @@ impl<'a> History<'a> {
         initial: i128,
         budget: &mut Budget,
     ) -> Result<Self, OutOfBudget> {
-        let adds = || adds.iter().copied().filter(|(_, amount)| *amount != 0);
-        let unknown_adds: Vec<_> = adds().filter(|(add, _)| !add.is_ok()).collect();
+        let (mut known, unknown_adds): (Vec<_>, Vec<Valued<'a>>) =
+            adds.iter().filter(|(_, amount)| *amount != 0).partition(|(add, _)| add.is_ok());
+        known.extend(reads);
         let mut amounts: Vec<i128> = unknown_adds.iter().map(|(_, amount)| *amount).collect();
         amounts.compact_sort();
         amounts.dedup();
-        let mut unknown = vec![Unknown { counts: vec![0; amounts.len()], sums: Sums::default() }];
-        for (at, (_, amount)) in unknown_adds.iter().enumerate() {
-            budget.spend(amounts.len())?;
-            let counts = unknown[at].counts.iter().zip(&amounts);
-            let counts = counts.map(|(count, other)| count + u32::from(other == amount)).collect();
-            let sums = unknown[at].sums.with(*amount);
-            unknown.push(Unknown {
-                counts,
-                sums: if sums.ranges() > RANGES { sums.without_gaps() } else { sums },
-            });
-        }
-
-        let mut known: Vec<_> = adds().filter(|(add, _)| add.is_ok()).chain(reads.iter().copied()).collect();
-        known.compact_sort_by_key(|(operation, _)| operation.completed);
-        let mut by_invocation: Vec<usize> = (0..known.len()).collect();
-        by_invocation.compact_sort_by_key(|position| known[*position].0.invoked);
-        let mut starting = by_invocation.iter().copied().peekable();
-        let (mut completions, mut pending) = (Vec::new(), Vec::new());
-        let (mut certain, mut slacks) = (initial, vec![0; known.len()]);
-        for (at, &(operation, value)) in known.iter().enumerate() {
-            let has_begun = |other: &Operation<'_>| other.invoked < operation.last_event();
-            while let Some(position) = starting.next_if(|position| has_begun(known[*position].0)) {
-                pending.insert(pending.partition_point(|other| *other < position), position);
-                slacks[position] = known[position].1 - certain;
-            }
-            budget.spend(pending.len())?;
-            let unknown = unknown_adds.partition_point(|(add, _)| has_begun(add));
-            completions.push(Completion {
-                operation,
-                value,
-                pending: pending.clone(),
-                unknown,
-                slack: slacks[at],
-                tightest: None,
-            });
-            pending.remove(0);
-            certain += if operation.is_read() { 0 } else { value };
-        }
-        let mut tightest = None;
-        for completion in completions.iter_mut().rev() {
-            while let Some(later) =
-                by_invocation.pop_if(|at| completion.operation.last_event() < known[*at].0.invoked)
-            {
-                let read = known[later].0.is_read().then_some(later);
-                tightest = read.into_iter().chain(tightest).min_by_key(|read| slacks[*read]);
-            }
-            completion.tightest = tightest;
-        }
-        Ok(Self { completions, amounts, unknown, only_grows: adds().all(|(_, amount)| amount > 0) })
+        Ok(Self {
+            completions: Completion::all(known, &unknown_adds, initial, budget)?,
+            unknown: Unknown::prefixes(&unknown_adds, &amounts, budget)?,
+            amounts,
+            only_grows: adds.iter().all(|(_, amount)| *amount >= 0),
+        })
     }
 
     /// `None` if there is an order.

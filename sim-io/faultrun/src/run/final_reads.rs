@@ -80,7 +80,7 @@ async fn until_complete(
     let mut missing_after_settle = 0_usize;
     loop {
         let (sent, result) = until_answered(driver, read).await;
-        if !workload.may_lag() {
+        if !workload.awaits_writes() {
             return result;
         }
         let (age, shortfall) =

@@ -174,8 +174,11 @@ impl Workload {
         match self {
             Self::Register => Some(Operation::ReadKey { key: ledger.last_key }),
             Self::ListAppend(_) => Some(Operation::Transaction(vec![(ledger.last_key, None)])),
+            Self::Set { is_linearizable } | Self::Counter { is_linearizable } => {
+                is_linearizable.then_some(Operation::Read)
+            }
             Self::Bank => Some(Operation::Read),
-            _ => (!self.may_lag()).then_some(Operation::Read),
+            Self::Queue { .. } => None,
         }
     }
 
@@ -206,13 +209,9 @@ impl Workload {
         }
     }
 
-    /// Whether a final read may lack acknowledged writes for a while.
-    pub(crate) fn may_lag(self) -> bool {
-        match self {
-            Self::Set { is_linearizable } | Self::Counter { is_linearizable } => !is_linearizable,
-            Self::Queue { .. } | Self::Bank | Self::ListAppend(_) => true,
-            Self::Register => false,
-        }
+    /// Whether a final read that lacks acknowledged writes is repeated. Where the level allows no lag, that tells a stale read from a loss.
+    pub(crate) fn awaits_writes(self) -> bool {
+        !matches!(self, Self::Register | Self::Counter { is_linearizable: true })
     }
 }
 

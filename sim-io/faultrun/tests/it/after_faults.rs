@@ -13,6 +13,11 @@ fn a_lost_write_names_its_server_and_the_time_that_it_had() {
 }
 
 #[test]
+fn a_late_write_is_stale_and_not_lost_where_no_lag_is_allowed() {
+    replay(&store(), "set", "linearizable", "is-late").expect(1, &["stale: ", "late, not lost"]);
+}
+
+#[test]
 fn late_writes_are_counted_in_a_pass() {
     let note = "note: an acknowledged write was late, not lost: it arrived after `settle`";
     let project = store();

@@ -195,7 +195,6 @@ static bool serve(const char *request, int replica) {
     if (is(behaviour, "one-hangs") && replica == UNATTENDED) return false;
     /* Every second request that times out takes effect. */
     if (is_silent && (requests % 2 == 0 || is_drain)) return false;
-    if (is(behaviour, "forgets") && requests == MIDDLE) first = length;
     own = (struct commit){0};
     if (is(behaviour, "invents") && requests == MIDDLE) {
         for (int key = 0; key < 3; key++) put(key, 777770 + key);
@@ -208,6 +207,8 @@ static bool serve(const char *request, int replica) {
     if (refuses || !apply(request)) strcpy(answer, "{\"type\":\"fail\"");
     SAY("}\n");
     if (own.count > 0 && !(is(behaviour, "ignores") && has_begun && is_write(request))) commit();
+    /* After a write, so that a queue has something to lose. */
+    if (is(behaviour, "forgets") && requests >= MIDDLE && first == 0 && is_write(request)) first = length;
     return !is_silent;
 }
 

@@ -28,6 +28,7 @@
 //! | `abi` | the types of Linux's interface |
 //! | `input` | lines that a process reads |
 //! | `output` | printed lines as events |
+//! | `tap` | a listener to files of reports |
 //! | `explanation` | the parts of the error of a program |
 //! | `other_systems` | the same interface for systems on which node processes cannot run |
 //!
@@ -58,6 +59,8 @@ mod abi;
 mod input;
 #[cfg(supported)]
 mod output;
+#[doc(hidden)]
+pub mod tap;
 mod explanation;
 pub use explanation::{Explanation, HiddenFiles};
 #[cfg(supported)]

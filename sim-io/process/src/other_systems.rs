@@ -93,6 +93,20 @@ impl Process {
         self
     }
 
+    /// On Linux with glibc: lets a tap listen to reports.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn tap(self, _tap: impl crate::tap::Tap + 'static) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: passes the crashes of descendants to a function.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_child_crash(self, _receive: impl Fn(&str, &str) + 'static) -> Self {
+        self
+    }
+
     /// On Linux with glibc: sets the host name.
     #[must_use]
     pub fn host_name(self, _name: impl Into<String>) -> Self {

@@ -19,13 +19,14 @@ use sim_io::simulation::Outcome;
 use crate::explanation::Explanation;
 use crate::input::Input;
 use crate::machine::timing::{MAX_PROCESSORS, TimingOptions};
-use crate::machine::{Launch, Machine};
+use crate::machine::{CrashListener, Launch, Machine};
 use crate::native::grants::Program;
 use crate::native::start::Main;
 use crate::objects::pipe::PipeEnd;
 use crate::objects::stdio::Stdin;
 use crate::output::{Sink, Stream};
 use crate::run::{Running, Supervised, call_trace};
+use crate::tap::Tap;
 use crate::vfs::{self, FileSettings, Source};
 
 /// Runs `main` as the program of a node, in a process of its own.
@@ -79,6 +80,8 @@ pub(crate) struct Settings {
     traces_calls: bool,
     output_limit_bytes: Option<u64>,
     sinks: [Option<Sink>; 2],
+    tap: Option<Box<dyn Tap>>,
+    crash_listener: Option<CrashListener>,
     host_name: Option<String>,
     input_pipe: Option<PipeEnd>,
     pub(crate) input: Input,
@@ -223,6 +226,22 @@ impl Process {
     #[must_use]
     pub fn on_file_write(mut self, path: impl Into<PathBuf>, receive: impl Fn(&[u8]) + 'static) -> Self {
         self.settings.files.sinks.push((path.into(), Rc::new(receive)));
+        self
+    }
+
+    /// Lets `tap` listen to the reports of the program and its descendants.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn tap(mut self, tap: impl Tap + 'static) -> Self {
+        self.settings.tap = Some(Box::new(tap));
+        self
+    }
+
+    /// Calls `receive` with the names of the program and the signal whenever a descendant aborts or faults.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_child_crash(mut self, receive: impl Fn(&str, &str) + 'static) -> Self {
+        self.settings.crash_listener = Some(Box::new(receive));
         self
     }
 
@@ -411,6 +430,8 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
         changes_take_time: settings.changes_take_time,
         timing: settings.timing.draw(),
         traces_calls,
+        tap: settings.tap,
+        crash_listener: settings.crash_listener,
         ..Launch::default()
     };
     launch.output.borrow_mut().limit_bytes = settings.output_limit_bytes;

@@ -11,6 +11,10 @@ use super::run_queue::RunQueue;
 use super::timing::Timing;
 use crate::objects::clock::TimerQueues;
 use crate::output::Output;
+use crate::tap::Tap;
+
+/// See [`crate::Process::on_child_crash`].
+pub(crate) type CrashListener = Box<dyn Fn(&str, &str)>;
 
 #[derive(Default)]
 pub(crate) struct Launch {
@@ -28,6 +32,8 @@ pub(crate) struct Launch {
     /// It hangs, or was killed from outside.
     pub(crate) has_ended_run: Cell<bool>,
     pub(crate) output: Rc<RefCell<Output>>,
+    pub(crate) tap: Option<Box<dyn Tap>>,
+    pub(crate) crash_listener: Option<CrashListener>,
     pub(crate) queue: RunQueue,
 }
 

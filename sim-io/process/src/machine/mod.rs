@@ -43,7 +43,7 @@ pub(crate) mod signal_fd;
 pub(crate) mod pid_fd;
 pub(crate) mod io_signal;
 
-pub(crate) use launch::Launch;
+pub(crate) use launch::{CrashListener, Launch};
 pub(crate) use process::{Change, Ended, Image, Process};
 pub(crate) use run_queue::{Task, Work};
 pub(crate) use signals::Pending;

@@ -26,7 +26,7 @@ pub(crate) mod socket;
 mod refusal;
 pub(crate) mod stdio;
 
-pub(crate) use open_file::{Object, OpenFile, anonymous_status};
+pub(crate) use open_file::{Object, OpenFile, Tapping, anonymous_status};
 pub(crate) use readiness::{Events, WaitQueue, Watcher};
 pub(crate) use refusal::{refuse, refuse_with};
 pub(crate) use transfer::Transfer;

@@ -15,6 +15,7 @@ use super::readiness::{Events, WaitQueue};
 use super::transfer::Transfer;
 use crate::abi::{Errno, GROUP, Pid, Result, USER};
 use crate::native::memory::{Memory, zeroed};
+use crate::tap::Channel;
 
 /// A file, socket, pipe or other target of a descriptor. The caller has checked the access mode.
 pub(crate) trait Object: Any {
@@ -82,6 +83,18 @@ pub(crate) fn anonymous_status(mode: libc::mode_t, inode: u64) -> libc::stat {
     status
 }
 
+/// Whether the writes to an open file reach the [`Tap`](crate::tap::Tap) of its program.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(crate) enum Tapping {
+    /// Its first write decides.
+    Unwritten,
+    /// It was opened by a path that the tap names.
+    Named(Channel),
+    /// Its first write began with the mark of the tap.
+    Marked,
+    None,
+}
+
 /// An open file description.
 pub(crate) struct OpenFile {
     pub(crate) object: Rc<dyn Object>,
@@ -89,6 +102,9 @@ pub(crate) struct OpenFile {
     pub(crate) flags: Cell<c_int>,
     /// The state of `O_ASYNC`. Its type refers to processes, and is in `machine`.
     pub(crate) io_signal: OnceCell<Rc<dyn Any>>,
+    pub(crate) tapping: Cell<Tapping>,
+    /// The bytes that the tap has received, and the last write has not stored.
+    pub(crate) tapped_ahead: Cell<Vec<u8>>,
 }
 
 impl OpenFile {
@@ -96,7 +112,13 @@ impl OpenFile {
     pub(crate) fn new(object: Rc<dyn Object>, flags: c_int) -> Rc<Self> {
         const NOT_KEPT: c_int =
             libc::O_CLOEXEC | libc::O_CREAT | libc::O_EXCL | libc::O_NOCTTY | libc::O_TRUNC;
-        Rc::new(Self { object, flags: Cell::new(flags & !NOT_KEPT), io_signal: OnceCell::new() })
+        Rc::new(Self {
+            object,
+            flags: Cell::new(flags & !NOT_KEPT),
+            io_signal: OnceCell::new(),
+            tapping: Cell::new(Tapping::Unwritten),
+            tapped_ahead: Cell::default(),
+        })
     }
 
     pub(crate) fn downcast<T: Object>(&self) -> Option<&T> {

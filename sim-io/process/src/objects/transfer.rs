@@ -151,7 +151,7 @@ impl Transfer {
         self.peek(max_len).inspect(|bytes| self.advance(bytes.len()))
     }
 
-    /// Counts nothing as transferred, so that the call reports its error: a write whose sync has failed.
+    /// Counts nothing as transferred. A write whose sync has failed then reports its error.
     pub(crate) fn rewind(&mut self) {
         self.done = 0;
     }

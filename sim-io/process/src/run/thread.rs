@@ -22,7 +22,7 @@ use crate::native::host_call::HostCall;
 use crate::native::seccomp::Answer;
 use crate::native::tracee::Event;
 use crate::objects::refuse;
-use crate::syscalls::{Context, delay, host, table};
+use crate::syscalls::{Context, delay, host, is_tapped_write, table};
 
 /// Never returns: the scheduler drops it when the thread has ended.
 pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<Parking>) {
@@ -59,7 +59,9 @@ async fn handle(ctx: &Context) -> Result<Answer> {
     let row = table::row(ctx.call.number).filter(|_| message.is_none());
     ctx.thread.may_restart.set(row.is_some_and(|row| row.restarts));
     // Logging must not change the schedule.
-    let is_local = message == Some(HostCall::Exported) || row.is_some_and(|row| row.is_local);
+    let is_local = message == Some(HostCall::Exported)
+        || row.is_some_and(|row| row.is_local)
+        || is_tapped_write(ctx, row);
     if let Some(delay) = delay(ctx, row) {
         sleep(delay).await;
     } else if !is_local && !ctx.process.launch.queue.is_empty() {

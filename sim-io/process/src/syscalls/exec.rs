@@ -6,9 +6,9 @@
 //!
 //! Scripts are resolved here, because they and their interpreters can be on the simulated disk.
 
-use std::ffi::{OsStr, c_int};
+use std::ffi::{OsStr, OsString, c_int};
 use std::os::fd::AsRawFd;
-use std::os::unix::ffi::OsStrExt;
+use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -26,8 +26,9 @@ use crate::objects::refuse_with;
 const WORKING_FOLDER: Fd = Fd(libc::AT_FDCWD);
 /// Linux runs at most so many nested scripts.
 const MAX_SCRIPTS: usize = 5;
-/// More pointers than these exceed `ARG_MAX` under any limit of the stack.
-const MAX_ARGUMENTS: usize = (6 << 20) / size_of::<u64>();
+/// More bytes than these exceed `ARG_MAX` under any limit of the stack.
+const MAX_ARGUMENT_BYTES: usize = 6 << 20;
+const MAX_ARGUMENTS: usize = MAX_ARGUMENT_BYTES / size_of::<u64>();
 
 pub(super) fn execve(ctx: &Context, path: Ptr<u8>, arguments: Ptr<u64>, environment: u64) -> Result<Answer> {
     execveat(ctx, WORKING_FOLDER, path, arguments, environment, 0)
@@ -46,12 +47,21 @@ pub(super) fn execveat(
     let (program, prefix) = resolve(ctx, folder, &path, flags)?;
     // Linux passes the path on as `AT_EXECFN`, by which some programs choose their role.
     let real_path = [&path, &program.path].into_iter().find(|path| leads_to(path, &program));
-    let (path_at, arguments) = match real_path {
-        Some(real_path) if *real_path == path && prefix.is_empty() => {
-            (path_at.address(), arguments.address())
-        }
-        _ => store(ctx, real_path.map_or(Path::new(""), |path| path), &prefix, arguments)?,
+    let mut staged = Staged::default();
+    let new_path = (real_path != Some(&path) || !prefix.is_empty())
+        .then(|| staged.string(real_path.map_or(OsStr::new(""), |path| path.as_os_str())));
+    let new_arguments = if prefix.is_empty() {
+        None
+    } else {
+        Some(staged.array(&prefix, pointers(ctx, arguments)?.get(1..).unwrap_or_default()))
     };
+    let new_environment =
+        changed_environment(ctx, environment).map(|variables| staged.array(&variables, &[]));
+    let start = staged.store(ctx)?;
+    let address = |new: Option<u64>, old| new.map_or(old, |offset| start + offset);
+    let path_at = address(new_path, path_at.address());
+    let arguments = address(new_arguments, arguments.address());
+    let environment = address(new_environment, environment);
 
     // The memory is out of reach afterwards.
     let mutexes: Vec<_> = ctx.process.threads().iter().flat_map(|thread| thread.abandon_mutexes()).collect();
@@ -128,27 +138,68 @@ fn is_same_file(real_path: &Path, program: &Executable) -> bool {
         && unwatched(|| real_path.metadata().map(identity).ok() == program.file.metadata().map(identity).ok())
 }
 
-/// Writes `path` and the changed arguments to the memory of the process, and returns their addresses.
-fn store(ctx: &Context, path: &Path, prefix: &[PathBuf], arguments: Ptr<u64>) -> Result<(u64, u64)> {
-    let mut kept = Vec::new();
-    while !prefix.is_empty()
-        && let Some(argument @ 1..) = ctx.memory.get_optional(arguments.at(kept.len()))?
-    {
-        require(kept.len() < MAX_ARGUMENTS, libc::E2BIG)?;
-        kept.push(argument);
+/// The entries of an array that ends with a null pointer, or is null itself.
+fn pointers(ctx: &Context, array: Ptr<u64>) -> Result<Vec<u64>> {
+    let mut entries = Vec::new();
+    while let Some(entry @ 1..) = ctx.memory.get_optional(array.at(entries.len()))? {
+        require(entries.len() < MAX_ARGUMENTS, libc::E2BIG)?;
+        entries.push(entry);
     }
-    let (mut text, mut offsets) = ([path.as_os_str().as_bytes(), b"\0"].concat(), Vec::new());
-    for word in prefix {
-        offsets.push(text.len() as u64);
-        text.extend(word.as_os_str().as_bytes().iter().chain(b"\0"));
+    Ok(entries)
+}
+
+/// The environment of the new program, if the tap changes it. Linux judges one that cannot be read or is too large.
+fn changed_environment(ctx: &Context, array: u64) -> Option<Vec<OsString>> {
+    let tap = ctx.process.launch.tap.as_ref()?;
+    let (mut given, mut room) = (Vec::new(), MAX_ARGUMENT_BYTES);
+    for address in pointers(ctx, Ptr::new(array)).ok()? {
+        let variable = ctx.memory.string(address, room).ok()?;
+        room = room.checked_sub(variable.len() + 1)?;
+        given.push(OsString::from_vec(variable));
     }
-    let start = scratch(ctx, (text.len() + (prefix.len() + kept.len() + 1) * size_of::<u64>()) as u64)?;
-    let array = start + text.len() as u64;
-    let pointers =
-        offsets.into_iter().map(|offset| start + offset).chain(kept.into_iter().skip(1)).chain([0]);
-    text.extend(pointers.flat_map(u64::to_ne_bytes));
-    ctx.memory.write(start, &text)?;
-    Ok((start, if prefix.is_empty() { arguments.address() } else { array }))
+    let mut changed = given.clone();
+    tap.starts(&mut changed);
+    (changed != given).then_some(changed)
+}
+
+/// Strings and arrays that replace arguments of the call. Their offsets become addresses when they are stored.
+#[derive(Default)]
+struct Staged {
+    bytes: Vec<u8>,
+    /// The positions of pointers in `bytes`, with the offsets that they point to.
+    relocations: Vec<(usize, u64)>,
+}
+
+impl Staged {
+    fn string(&mut self, text: &OsStr) -> u64 {
+        let offset = self.bytes.len() as u64;
+        self.bytes.extend(text.as_bytes().iter().chain(b"\0"));
+        offset
+    }
+
+    /// An array of `words`, and then of strings that the process already has.
+    fn array(&mut self, words: &[impl AsRef<OsStr>], kept: &[u64]) -> u64 {
+        let strings: Vec<_> = words.iter().map(|word| self.string(word.as_ref())).collect();
+        let offset = self.bytes.len() as u64;
+        for string in strings {
+            self.relocations.push((self.bytes.len(), string));
+            self.bytes.extend(0_u64.to_ne_bytes());
+        }
+        self.bytes.extend(kept.iter().chain(&[0]).flat_map(|pointer| pointer.to_ne_bytes()));
+        offset
+    }
+
+    /// Writes everything to the memory of the process, and returns the address of offset 0.
+    fn store(mut self, ctx: &Context) -> Result<u64> {
+        let start = scratch(ctx, self.bytes.len() as u64)?;
+        for (position, offset) in self.relocations {
+            self.bytes[position..][..size_of::<u64>()].copy_from_slice(&(start + offset).to_ne_bytes());
+        }
+        if !self.bytes.is_empty() {
+            ctx.memory.write(start, &self.bytes)?;
+        }
+        Ok(start)
+    }
 }
 
 /// At least `len` unused bytes in the process. They are kept for the next call, since the parent of a `vfork` keeps the mapping.

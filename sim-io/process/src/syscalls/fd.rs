@@ -168,13 +168,15 @@ pub(super) fn ioctl(ctx: &Context, fd: Fd, request: u32, argument: u64) -> Resul
         }
         libc::FIONBIO => switch(libc::O_NONBLOCK),
         libc::FIOASYNC => switch(libc::O_ASYNC),
-        _ => file.object.ioctl(ctx.memory, request, argument).unwrap_or_else(|| {
-            let is_for_terminals = (request >> 8) as u8 == b'T';
-            Err(if is_for_terminals {
-                Errno(libc::ENOTTY)
-            } else {
-                refuse_with(libc::ENOTTY, format!("ioctl({request:#x})"))
-            })
-        }),
+        _ => super::tap::ioctl(ctx, fd, &file, request, argument)
+            .or_else(|| file.object.ioctl(ctx.memory, request, argument))
+            .unwrap_or_else(|| {
+                let is_for_terminals = (request >> 8) as u8 == b'T';
+                Err(if is_for_terminals {
+                    Errno(libc::ENOTTY)
+                } else {
+                    refuse_with(libc::ENOTTY, format!("ioctl({request:#x})"))
+                })
+            }),
     }
 }

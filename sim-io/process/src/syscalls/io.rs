@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use libc::iovec;
 
-use super::Context;
+use super::{Context, tap};
 use crate::abi::{Errno, Fd, Ptr, Result, require};
 use crate::objects::{OpenFile, Transfer, refuse_with};
 
@@ -99,7 +99,9 @@ pub(super) async fn read_into(ctx: &Context, file: &OpenFile, transfer: &mut Tra
 /// The same for `write`, with its signals.
 pub(super) async fn write_from(ctx: &Context, file: &OpenFile, transfer: &mut Transfer) -> Result<usize> {
     prepare(ctx, file, file.is_writable(), transfer)?;
+    tap::before_write(ctx, file, transfer);
     let outcome = complete(ctx, file, file.object.write(transfer)).await;
+    tap::after_write(file, transfer);
     match outcome {
         Err(Errno(libc::EPIPE)) if transfer.raises_sigpipe => ctx.raise(libc::SIGPIPE),
         Err(Errno(libc::EFBIG)) if transfer.done() == 0 && transfer.max_file_bytes != libc::RLIM_INFINITY => {

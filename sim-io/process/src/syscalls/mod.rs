@@ -12,6 +12,7 @@
 //! | `clone`, `exec`, `wait` | the start and end of threads and processes |
 //! | `process`, `credentials`, `prctl` | their attributes |
 //! | `signal`, `futex` | signals and futexes |
+//! | `tap` | the files of reports that a test listens to |
 //!
 //! Invariant: each call, flag and option is modelled, listed as harmless to ignore, or refused.
 
@@ -34,6 +35,8 @@ mod prctl;
 mod signal;
 mod futex;
 mod io;
+mod tap;
 
 pub(crate) use context::Context;
+pub(crate) use tap::is_tapped_write;
 pub(crate) use time::delay;

@@ -38,7 +38,9 @@ pub(crate) fn delay(ctx: &Context, row: Option<&Row>) -> Option<Duration> {
             if !matches!(number, Some(Sysno::nanosleep | Sysno::clock_nanosleep)) {
                 polling.short_sleep.take();
             }
-            let changes_files = launch.changes_take_time && row.is_some_and(|row| row.changes_files);
+            let changes_files = launch.changes_take_time
+                && row.is_some_and(|row| row.changes_files)
+                && !super::is_tapped_write(ctx, row);
             let start = if number == Some(Sysno::execve) { start_delay() } else { None };
             launch.pace.count().or(changes_files.then_some(CHANGE_TAKES)).or(start)
         }

@@ -8,6 +8,7 @@ use std::{env, fs};
 const LAYERS: &[&str] = &[
     "abi",
     "explanation",
+    "tap",
     "native",
     "input",
     "output",

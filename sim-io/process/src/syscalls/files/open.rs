@@ -15,7 +15,7 @@ use crate::native::memory::create_memory_file;
 use crate::objects::fs::{Device, File, Generated, Location, Node, copy_to, initialise};
 use crate::objects::pipe::PipeEnd;
 use crate::objects::{OpenFile, refuse_with};
-use crate::syscalls::Context;
+use crate::syscalls::{Context, tap};
 use crate::vfs::{LastLink, Vfs};
 
 /// The kernel's value. glibc defines it as 0.
@@ -75,9 +75,23 @@ async fn open_path(
         libc::EINVAL,
     )?;
     let path = ctx.memory.path(path)?;
+    let opened = find_and_open(ctx, vfs, folder, &path, flags, mode).await;
+    tap::note_open(ctx, &path, flags, opened);
+    opened
+}
+
+async fn find_and_open(
+    ctx: &Context,
+    vfs: Vfs<'_>,
+    folder: Fd,
+    path: &Path,
+    flags: c_int,
+    mode: u32,
+) -> Result<Fd> {
+    let has = |flag| flags & flag == flag;
     ctx.free_descriptor()?;
     let start = if vfs.restrictions & libc::RESOLVE_IN_ROOT == 0 {
-        start_of(ctx, folder, &path)
+        start_of(ctx, folder, path)
     } else {
         folder_of(ctx, folder)
     }?;
@@ -87,8 +101,8 @@ async fn open_path(
         () if has(libc::O_NOFOLLOW) => LastLink::Keep,
         () => LastLink::Follow,
     };
-    let note = |error: &Errno| note_failure(ctx, *error, folder, &path, true);
-    let place = vfs.place(start, &path, last).inspect_err(note)?;
+    let note = |error: &Errno| note_failure(ctx, *error, folder, path, true);
+    let place = vfs.place(start, path, last).inspect_err(note)?;
     let mode = libc::S_IFREG | mode & !ctx.process.umask.get();
     if has(libc::O_CREAT) {
         require(!(place.has_slash && place.has_plain_name()), libc::EISDIR)?;

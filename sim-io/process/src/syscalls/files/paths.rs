@@ -8,7 +8,7 @@ use crate::HOME;
 use crate::abi::{Errno, Fd, Ptr, Result, require};
 use crate::native::grants::normal;
 use crate::objects::fs::Location;
-use crate::syscalls::Context;
+use crate::syscalls::{Context, tap};
 use crate::vfs::{LastLink, Place, Vfs, location_of};
 
 pub(crate) const HERE: Fd = Fd(libc::AT_FDCWD);
@@ -48,6 +48,7 @@ pub(super) fn find_path(ctx: &Context, folder: Fd, path: &Path, flags: c_int) ->
     if flags & libc::AT_EMPTY_PATH != 0 && path.as_os_str().is_empty() {
         return folder_of(ctx, folder);
     }
+    tap::note_lookup(ctx, path);
     let last = if flags & libc::AT_SYMLINK_NOFOLLOW == 0 { LastLink::Follow } else { LastLink::Keep };
     place(ctx, folder, path, last)
         .and_then(Place::existing)

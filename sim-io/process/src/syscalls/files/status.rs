@@ -2,23 +2,32 @@
 
 use std::ffi::c_int;
 use std::os::unix::ffi::OsStrExt;
+use std::path::PathBuf;
 
 use sim_io::fs::inodes::Space;
 
-use super::paths::{LOOKUP_FLAGS, find, find_path, folder_of, vfs};
+use super::paths::{LOOKUP_FLAGS, find, find_path, vfs};
 use crate::abi::{Fd, Ptr, Result, require};
 use crate::native::memory::zeroed;
 use crate::objects::fs::{BLOCK_BYTES, Entry, File, FileSystem, Location, Status};
-use crate::syscalls::Context;
+use crate::syscalls::{Context, tap};
 
 fn status_at(ctx: &Context, folder: Fd, path: Ptr<u8>, flags: c_int) -> Result<Status> {
     require(flags & !(LOOKUP_FLAGS | libc::AT_NO_AUTOMOUNT | libc::AT_STATX_SYNC_TYPE) == 0, libc::EINVAL)?;
-    let is_of_descriptor = path.is_null() && flags & libc::AT_EMPTY_PATH != 0;
-    if is_of_descriptor { folder_of(ctx, folder) } else { find(ctx, folder, path, flags) }?.status()
+    let may_be_empty = flags & libc::AT_EMPTY_PATH != 0;
+    let path = if may_be_empty && path.is_null() { PathBuf::new() } else { ctx.memory.path(path)? };
+    let mut status = find_path(ctx, folder, &path, flags)?.status()?;
+    if path.as_os_str().is_empty()
+        && let Ok(file) = ctx.file(folder)
+    {
+        status.stat = tap::shown_status(&file, status.stat);
+    }
+    Ok(status)
 }
 
 pub(crate) fn fstat(ctx: &Context, fd: Fd, to: Ptr<libc::stat>) -> Result<()> {
-    ctx.memory.put(to, ctx.process.descriptors.get(fd)?.object.stat()?)
+    let file = ctx.process.descriptors.get(fd)?;
+    ctx.memory.put(to, tap::shown_status(&file, file.object.stat()?))
 }
 
 pub(crate) fn fstatat(

@@ -13,11 +13,13 @@ use sim_io::fs::DiskConfig;
 use sim_io::time::timeout;
 use sim_io::{Scenario, Simulation};
 use sim_process::HOME;
+use sim_runtime::counter::Counter;
+use sim_runtime::device::Coverage;
 
 use crate::cluster::CLUSTER_FOLDER;
 use crate::file::{Environment, Place, Programs, assignment};
 use crate::relay::relay;
-use crate::run::{base_process, explained};
+use crate::run::{antithesis, base_process, explained};
 
 /// The statuses of `timeout` and `env` for a time limit, a failure of their own, and a missing program.
 const TIMED_OUT: u8 = 124;
@@ -80,10 +82,10 @@ impl ExecArgs {
             (self.seed, self.time.min(Duration::from_secs(12 * 3_600)), Arc::new(OnceLock::new()));
         let result = ended.clone();
         let program = move |_| {
-            let mut process =
-                base_process(&self.words, &environment, working_dir, &folder, &programs.readable)
-                    .on_stdout(relay(io::stdout()))
-                    .on_stderr(relay(io::stderr()));
+            let process = base_process(&self.words, &environment, working_dir, &folder, &programs.readable);
+            let mut process = antithesis::listen_passively(process)
+                .on_stdout(relay(io::stdout()))
+                .on_stderr(relay(io::stderr()));
             process.piped_stdin().write(&input);
             let (process, result) =
                 (if self.strace { process.trace_calls() } else { process }, result.clone());
@@ -100,6 +102,7 @@ impl ExecArgs {
             .refused_calls_warning()
             .into_iter()
             .for_each(|warning| print_error(&escaped(&warning)));
+        print_notes(&report.coverage, "");
         let complain = |text: &str| {
             text.lines().filter(|line| !line.is_empty()).for_each(|line| print_error(&escaped(line)))
         };
@@ -126,6 +129,13 @@ impl ExecArgs {
                 TIMED_OUT
             }
         })
+    }
+}
+
+/// Prints the notes of a run that has no summary. `suffix` says which run it is.
+pub(crate) fn print_notes(coverage: &Coverage, suffix: &str) {
+    for (counter, _) in coverage.counters().filter(|(counter, _)| matches!(counter, Counter::Note(_))) {
+        print_error(&format!("{}{suffix}", counter.shown()));
     }
 }
 

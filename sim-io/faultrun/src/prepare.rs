@@ -11,6 +11,7 @@ use sim_io::time::timeout;
 use sim_io::{NodeId, Scenario, Simulation};
 
 use crate::cluster::{Cluster, Words};
+use crate::exec::print_notes;
 use crate::run::{error_text, on_host};
 use crate::simulation::surroundings;
 
@@ -39,6 +40,11 @@ fn one(cluster: &Arc<Cluster>, node: NodeId, command: &Words) -> Result<InitialD
     let simulation =
         surroundings(cluster, Simulation::new("prepare").workloads(1, program).duration(Duration::ZERO));
     let mut snapshot = simulation.snapshot(&simulation.timeline(1), None, Side::Visible);
+    let report = snapshot.report.as_ref().expect("a snapshot has a report");
+    print_notes(&report.coverage, " in `prepare`");
+    if let (Some(failure), Some(_)) = (report.findings.first(), ended.get()) {
+        return Err(format!("fails: {}: {}", failure.property, failure.evidence));
+    }
     match ended.get() {
         Some(Ok(Ok(()))) => {}
         Some(Ok(Err(error))) => return Err(format!("ends with {}", error_text(error))),

@@ -16,7 +16,7 @@ use sim_runtime::NodeId;
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::observer::{RunObserver, StepView};
 use sim_runtime::trace::Kind;
-use sim_runtime::verdict::Findings;
+use sim_runtime::verdict::{Findings, RunReport};
 
 use super::{Core, CoreTimeline, Parameters, Simulation, SimulationTimeline, erase_timeline};
 use crate::fs::{DiskSnapshot, Side};
@@ -29,6 +29,9 @@ pub struct Snapshot {
     pub records: u64,
     /// The disk of each node.
     pub disks: Vec<(NodeId, DiskSnapshot)>,
+    /// The report of the run up to the moment.
+    #[doc(hidden)]
+    pub report: Option<RunReport>,
 }
 
 impl<P: Parameters> Simulation<P> {
@@ -51,7 +54,7 @@ impl Core {
                     let context = context.with_observer(limit.clone());
                     let report =
                         self.play(timeline, &context, false, Box::new(|world| world.attach(copier))).report;
-                    (limit.steps.get(), report.steps, snapshot.take())
+                    (limit.steps.get(), report.steps, Snapshot { report: Some(report), ..snapshot.take() })
                 })
             })
         };
@@ -106,6 +109,6 @@ impl Invariant for Copier {
         let records = first + held.len() as u64;
         let nodes = (1..view.node_count()).map(NodeId);
         let disks = nodes.map(|node| (node, DiskSnapshot::take(view, node, self.side))).collect();
-        self.snapshot.replace(Snapshot { records, disks });
+        self.snapshot.replace(Snapshot { records, disks, report: None });
     }
 }

@@ -75,6 +75,16 @@ impl Site {
         self.judge(Hit { is_so, mark: None, values: None }, evidence);
     }
 
+    /// [`Site::see`] in a run, for a node that its failures call `host`.
+    #[doc(hidden)]
+    pub fn see_on(&'static self, host: &str, is_so: bool, evidence: impl FnOnce() -> String) {
+        let world = Handle::current();
+        world.note_hit(self, Hit { is_so, mark: None, values: None });
+        if !is_so && self.duty == Duty::Always {
+            world.complain_on(&host, self, self.with_evidence(&evidence()));
+        }
+    }
+
     /// Tells the run of an [external](Site::external) site, so that it is listed if it is never reached.
     pub fn declare(&'static self) {
         context::with(|world| world.core.sites.borrow_mut().note(self, |_| {}));
@@ -124,16 +134,17 @@ impl Site {
 
     #[cold]
     fn judge_elsewhere(&'static self, is_in_a_run: bool, hit: Hit<'_>, evidence: Option<String>) {
-        let evidence = evidence.map(|text| {
-            let rest = if text.is_empty() { text } else { format!(": {text}") };
-            format!("{self}{rest}")
-        });
+        let evidence = evidence.map(|text| self.with_evidence(&text));
         match (context::try_current(), evidence) {
             (Some(world), Some(evidence)) if is_in_a_run => world.complain(self, evidence),
             (_, evidence) if is_exporting() => export(|| Exported::Hit(self.exported(hit, evidence))),
             (_, Some(evidence)) => assert!(is_in_a_run, "{evidence}"),
             (_, None) => {}
         }
+    }
+
+    fn with_evidence(&self, text: &str) -> String {
+        if text.is_empty() { self.to_string() } else { format!("{self}: {text}") }
     }
 
     fn exported(&self, hit: Hit<'_>, evidence: Option<String>) -> ExportedHit {
@@ -178,7 +189,10 @@ impl Handle {
 
     /// An assertion does not hold.
     fn complain(&self, site: &'static Site, evidence: String) {
-        let who = self.owner().node;
+        self.complain_on(&self.owner().node, site, evidence);
+    }
+
+    fn complain_on(&self, who: &dyn std::fmt::Display, site: &'static Site, evidence: String) {
         let evidence = format!("on {who}: {evidence}");
         let record = self.core.trace.borrow().len();
         match self.core.findings.try_borrow_mut() {

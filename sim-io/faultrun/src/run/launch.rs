@@ -9,7 +9,7 @@ use sim_process::{Explanation, HOME, Process, ProcessError};
 use sim_runtime::Handle;
 use sim_runtime::rng::Stream;
 
-use super::antithesis;
+use super::{antithesis, child_crashes};
 use crate::cluster::{CLUSTER_FOLDER, Cluster, Host, SERVER};
 use crate::file::Environment;
 
@@ -29,7 +29,7 @@ pub(crate) fn base_process(
         .envs(environment)
         .current_dir(working_dir);
     let process = sim_process::exec(&mut command).reads_at(CLUSTER_FOLDER, folder);
-    antithesis::listen(readable.iter().fold(process, Process::reads))
+    readable.iter().fold(process, Process::reads)
 }
 
 fn process(
@@ -47,6 +47,8 @@ fn process(
     let process = base_process(&words, &environment, working_dir, &cluster.folder, &cluster.readable)
         .host_name(hostname)
         .initial_file("/etc/hosts", cluster.hosts_file());
+    let process =
+        child_crashes::count(antithesis::listen(process, cluster.name_of(node)), cluster.name_of(node));
     if cluster.test.is_fast { process.fast() } else { process }
 }
 

@@ -22,6 +22,7 @@
 //! | `devices` | links and disks, which are slow only while faults occur |
 //! | `deadlines` | ends runs that do not start or recover |
 //! | `antithesis` | assertions of the Antithesis SDKs |
+//! | `child_crashes` | notes on the child processes that crash |
 
 mod state;
 mod launch;
@@ -38,6 +39,7 @@ pub(crate) mod operator;
 pub(crate) mod devices;
 pub(crate) mod deadlines;
 pub(crate) mod antithesis;
+mod child_crashes;
 
 pub(crate) use launch::{base_process, error_text, explained, on_host};
 pub(crate) use state::{Context, LastLines, Mode, Stage};

@@ -25,7 +25,7 @@ const MAX_LINE_BYTES: usize = 16 << 20;
 const MAX_OTHER_LINES: u32 = 100_000;
 
 /// Splits the bytes that a program writes into lines.
-pub(super) fn by_line(receive: impl Fn(&str) + 'static) -> impl Fn(&[u8]) + 'static {
+fn by_line(receive: impl Fn(&str) + 'static) -> impl Fn(&[u8]) + 'static {
     let unfinished = RefCell::new(Vec::new());
     move |bytes| {
         for part in bytes.split_inclusive(|byte| *byte == b'\n') {

@@ -4,6 +4,8 @@
 mod project;
 
 mod after_faults;
+mod assertions;
+mod child_crashes;
 mod commands;
 mod exports;
 mod manual;

@@ -1,0 +1,40 @@
+//! Child processes that crash are shown in a run that passes.
+
+use crate::project::Project;
+
+fn with_workers(signals: &str, faults: &str) -> Project {
+    let cluster = format!(
+        "services:\n  db: {{command: sh /cluster/db.sh}}\nx-faultrun: {{client: sleep 5, faults: {faults}}}"
+    );
+    let script =
+        format!("for signal in {signals}; do sleep 9 & sleep 0.1; kill -$signal $!; done; sleep 1000 & wait");
+    Project::new(&cluster).with("db.sh", &script)
+}
+
+#[test]
+fn each_crash_is_counted_with_its_host_program_and_signal() {
+    let project = with_workers("SEGV SEGV ABRT BUS ILL FPE TRAP SYS", "none");
+    let note = |signal| format!("note: the child process `sleep` on db-1 died of SIG{signal}");
+    let notes = [
+        "SEGV 2 times",
+        "ABRT 1 time",
+        "BUS 1 time",
+        "ILL 1 time",
+        "FPE 1 time",
+        "TRAP 1 time",
+        "SYS 1 time",
+    ]
+    .map(note);
+    for command in ["campaign --seeds 1", "replay 1"] {
+        project.run(command).expect(0, &notes.each_ref().map(String::as_str));
+    }
+    let result = project.run("campaign --seeds 2 --json -").expect(0, &[]);
+    let result: serde_json::Value = serde_json::from_str(&result.stdout).unwrap();
+    assert_eq!(result["coverage"][note("SEGV")], 4);
+}
+
+#[test]
+fn other_signals_and_our_own_kills_are_no_crashes() {
+    let ended = with_workers("TERM KILL", "[kill]").run("campaign --seeds 2").expect(0, &["faults: crashes"]);
+    assert!(!ended.stdout.contains("child process"), "{}", ended.stdout);
+}

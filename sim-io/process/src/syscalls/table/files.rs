@@ -119,7 +119,7 @@ pub(super) const ROWS: &[Row] = &[
     call!(sync() => async data::sync),
     call!(syncfs(Fd) => async data::syncfs),
     call!(sync_file_range(Fd, Long, Long, Hex) => data::sync_file_range)
-        .stub("makes nothing durable: Linux flushes neither metadata nor the disk's cache"),
+        .stub("makes nothing durable by itself; on ext4, the next commit stores the pages"),
     call!(fadvise64(Fd, Long, Long, Int) => data::fadvise).stub("reads take no time"),
     call!(readahead(Fd) => data::readahead).stub("reads take no time"),
     call!(flock(Fd, Hex) => async locks::flock)

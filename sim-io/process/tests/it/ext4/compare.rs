@@ -41,10 +41,17 @@ struct Schedule {
     commit: Option<usize>,
     /// By place: so many pages of each file are written back, before a commit at this place.
     writebacks: BTreeMap<usize, u64>,
+    extra: Option<Extra>,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum Extra {
     /// All pages are written back right after the commit, or else after the last sync.
-    writes_after_commit: bool,
+    WritesAfterCommit,
     /// The power fails at that point. Later writebacks of the calls are lost with the cache of the disk, which an image lacks.
-    ends_early: bool,
+    EndsEarly,
+    /// Each earlier cut has a commit of its own, which writes the last block before later calls change it.
+    CommitsCuts,
 }
 
 /// The names of the files after `calls`.
@@ -78,11 +85,15 @@ impl Schedule {
             let write_back =
                 |pages| files(&calls[..place]).into_iter().map(move |name| WriteBack(name, 0, pages));
             all.extend(self.writebacks.get(&place).into_iter().flat_map(|pages| write_back(*pages)));
-            all.extend((self.commit == Some(place)).then_some(COMMIT));
-            if self.writes_after_commit && place == self.commit.unwrap_or(last_commit) {
+            let is_earlier_cut =
+                place < last_commit && matches!(calls[place - 1], SetLen(_, len) if len % PAGE > 0);
+            if self.commit == Some(place) || self.extra == Some(Extra::CommitsCuts) && is_earlier_cut {
+                all.push(COMMIT);
+            }
+            if self.extra == Some(Extra::WritesAfterCommit) && place == self.commit.unwrap_or(last_commit) {
                 all.extend(write_back(ALL_PAGES));
             }
-            if self.ends_early && place == last_commit {
+            if self.extra == Some(Extra::EndsEarly) && place == last_commit {
                 break;
             }
         }
@@ -90,7 +101,7 @@ impl Schedule {
     }
 
     fn events(&self) -> usize {
-        self.writebacks.len() + usize::from(self.writes_after_commit) + usize::from(self.ends_early)
+        self.writebacks.len() + usize::from(self.extra.is_some())
     }
 }
 
@@ -114,9 +125,10 @@ fn schedules(calls: &[Call], partial: &BTreeSet<u64>) -> Vec<Schedule> {
     let mut schedules = Vec::new();
     for commit in [None].into_iter().chain(commits) {
         for writebacks in &all_writebacks {
-            for (writes_after_commit, ends_early) in [(false, false), (true, false), (false, true)] {
-                let writebacks = writebacks.clone();
-                schedules.push(Schedule { commit, writebacks, writes_after_commit, ends_early });
+            for extra in
+                [None, Some(Extra::WritesAfterCommit), Some(Extra::EndsEarly), Some(Extra::CommitsCuts)]
+            {
+                schedules.push(Schedule { commit, writebacks: writebacks.clone(), extra });
             }
         }
     }

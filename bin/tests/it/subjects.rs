@@ -24,8 +24,10 @@ fn the_protocol_is_that_of_the_flag_or_of_the_file_to_run() {
     fs::write(folder.join("paxos.json"), paxos.to_string()).expect("written");
     assert_eq!(result(&folder, "replay --plan paxos.json"), paxos);
     assert_eq!(result(&folder, "replay 1 --plan")["simulation"], "raft");
-    // A file that is only written to has no say.
-    assert_eq!(result(&folder, "campaign --seeds 1 --summary paxos.json --json -")["simulation"], "raft");
+    // A file that is only written to has no say: the defect of the Raft is accepted, and the output is refused.
+    let line = ["campaign", "--mutant", "canary", "--summary", "paxos.json"];
+    let refusal = command(&line).current_dir(&folder).output().expect("it starts");
+    assert!(stderr(&refusal).contains("cannot write paxos.json"), "{refusal:?}");
 }
 
 #[test]

@@ -73,7 +73,7 @@ fn checks_see_the_crashes_of_children() -> Simulation {
 }
 
 #[sim_io::test]
-fn a_parent_learns_that_linux_has_killed_its_sleeping_child() {
+fn a_sleeping_child_that_linux_has_killed_is_noticed() {
     let kill_sleeper = |_: &str| {
         let read = |path: &str| fs::read_to_string(path).unwrap_or_default();
         let children = read("/proc/thread-self/children");
@@ -92,7 +92,7 @@ fn a_parent_learns_that_linux_has_killed_its_sleeping_child() {
             OnLine(move |line: &str| sim_guard::unwatched(|| kill_sleeper(line)), Cursor::default())
         });
     let (_, failures) = run(simulation, 1);
-    assert!(failures[0].contains("exit status 137"), "{failures:?}");
+    assert!(failures[0].contains("a SIGKILL that the simulation has not sent"), "{failures:?}");
 }
 
 #[sim_io::test]

@@ -1,6 +1,6 @@
 //! Each workload and consistency against servers with blatant defects, and against correct ones that are slow or unreliable.
 //!
-//! `store.c` is the server and its client. Of three servers, the last has no client. The quick size runs every sixth cell.
+//! `store.c` is the server and its client. Of three servers, the last has no client. The quick size runs a diagonal, with a cell of each row and column.
 
 use std::process::Command;
 use std::sync::OnceLock;
@@ -128,7 +128,9 @@ fn check(workloads: &[&str]) {
     let (project, rows, mut wrong) = (store(), rows(), String::new());
     for (number, row) in rows.iter().enumerate().filter(|(_, row)| workloads.contains(&row[0])) {
         assert_eq!(row.len(), rows[0].len(), "{row:?}");
-        for column in (2..row.len()).filter(|column| (number + column) % quick_or_full(6, 1) == 0) {
+        for column in
+            (2..row.len()).filter(|column| (number + column) % quick_or_full(rows[0].len() - 2, 1) == 0)
+        {
             let (behaviour, expected) = (rows[0][column], row[column].split(':').next().unwrap());
             let ended = replay(&project, row[0], row[1], behaviour);
             if cell(&ended.stdout) != expected {

@@ -311,3 +311,6 @@ impl Segments {
         self.remover.remove(number).await
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -10,7 +10,6 @@ use sim_io::checks::histories::{Event, Kind, Malformed, Model, Options, infer};
 use super::CheckHistoryArgs;
 use super::input::{Source, name};
 use super::judgement::Judgement;
-use super::stray_read::without_stray_read;
 use crate::status::{Error, Status};
 
 /// Why a history has no verdict.
@@ -128,7 +127,9 @@ impl History<'_> {
             return Ok(judgement);
         }
         if model == Model::RwRegister && judgement.anomalies.iter().any(|name| name == "garbage-read") {
-            return self.with_unwritten_values(options);
+            return Ok(judge(&options.clone().unrecorded_writes(true))?.noting(
+                "assuming that a value which no transaction wrote is the initial one of its key; use --initial to set it",
+            ));
         }
         if is_register && self.source == Source::Edn && !self.has_found_nothing() {
             let zero = judge(&options.clone().initial(0))?;
@@ -137,21 +138,6 @@ impl History<'_> {
             }
         }
         Ok(judgement)
-    }
-
-    /// Judges transactions on registers that have read values which no transaction wrote.
-    fn with_unwritten_values(&self, options: &Options) -> Result<Judgement, Malformed> {
-        let judge = |events, options| Judgement::new(Model::RwRegister, events, options, self.args);
-        let with_initial_values = options.clone().unrecorded_writes(true);
-        let judgement = judge(self.events, &with_initial_values)?;
-        let may_follow_elle = judgement.status == Status::Failed && self.args.consistency_model.is_none();
-        let rest = may_follow_elle.then(|| without_stray_read(self.events, options)).flatten();
-        if let Some((events, note)) = &rest
-            && let Ok(lenient @ Judgement { status: Status::Clean, .. }) = judge(events, options)
-        {
-            return Ok(Judgement { operations: judgement.operations, ..lenient }.noting(note));
-        }
-        Ok(judgement.noting("assuming that a value which no transaction wrote is the initial one of its key; use --initial to set it"))
     }
 
     /// Whether a read found a register empty.

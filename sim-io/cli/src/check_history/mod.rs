@@ -13,7 +13,6 @@
 mod args;
 mod input;
 mod judgement;
-mod stray_read;
 mod choice;
 
 use std::path::Path;

@@ -24,7 +24,7 @@ fn a_campaign_ends_with_its_verdict() {
         "{text}"
     );
     assert!(text.contains("\ndigest ") && text.contains("(seeds 1 to 20)"), "{text}");
-    let failed = bin(&["campaign", "--seeds", "20", "--mutant", "canary"]);
+    let failed = bin(&["campaign", "--profile", "reference", "--seeds", "20", "--mutant", "canary"]);
     let text = stdout(&failed);
     let verdict = "20 of 20 runs failed: 1 kind";
     assert_eq!((failed.status.code(), text.lines().last()), (Some(1), Some(verdict)), "{text}");

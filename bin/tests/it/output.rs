@@ -65,7 +65,10 @@ fn a_full_disk_leaves_the_old_file_and_nothing_else() {
             ),
             (&["replay", "1", "--perfetto", text(file)], r#"{"traceEvents": []}"#),
             (&["check-history", text(&history), "--html", text(file)], FIRST_RELEASED_PAGE),
-            (&["shrink", "1", "--mutant", "canary", "--out", text(file)], r#"{"config": {}, "plan": {}}"#),
+            (
+                &["shrink", "1", "--mutant", "canary", "--profile", "reference", "--out", text(file)],
+                r#"{"config": {}, "plan": {}}"#,
+            ),
         ] {
             fs::write(&old, earlier).expect("written");
             let output = on_a_full_disk(args);

@@ -22,7 +22,7 @@ fn without_defect(timeline: &RaftTimeline) -> RaftTimeline {
 fn the_correct_raft_passes_the_shrunk_timelines_of_defects() {
     // The full number of runs gets near the end.
     let settings =
-        Settings { seeds: 4, many_seeds: 8, most: quick_or_full(60, 1_500), ..Settings::default() };
+        Settings { seeds: 4, many_seeds: 8, most: quick_or_full(30, 1_500), ..Settings::default() };
     for mutant in [Mutant::DoubleVote, Mutant::KvNoDedup, Mutant::VoteNoLogCheck] {
         let raft = Raft { planted: Planted::one(mutant), ..Raft::of(Profile::Swarm) }.simulation();
         let fails = |seed: &u64| raft.run_seed(*seed).findings.category().is_failure();

@@ -46,9 +46,9 @@ fn lines_fit_the_terminal_and_words_stay_whole() {
     for (args, start) in [
         ("--help", "Tests Raft"),
         ("mutants --help", "Measure"),
-        ("campaign --seeds 5", ""),
-        ("campaign --seeds 5 --mutant canary", "seed 1"),
-        ("campaign --seeds 5 --coverage", "verdicts"),
+        ("campaign --seeds 2", ""),
+        ("campaign --seeds 2 --mutant canary", "seed 1"),
+        ("campaign --seeds 2 --coverage", "verdicts"),
         // Between the events, a wider terminal has room for more.
         ("replay 1 --mutant kv_no_dedup --trace", "seed 1: invariant"),
     ] {

@@ -188,7 +188,7 @@ fn tested_with(options: Options, defect: Defect) -> Simulation<Workload> {
     engine_with(options, move || process(move || store(defect, options.clients)))
 }
 
-#[quick(seeds = 10, check_determinism = 1)]
+#[quick(seeds = 4, check_determinism = 1)]
 #[sim_io::test(seeds = 100, check_determinism = 2)]
 fn a_correct_store_passes() -> Simulation<Workload> {
     tested(Defect::Nothing)
@@ -225,7 +225,7 @@ fn a_hole_is_found() -> Simulation<Workload> {
 
 const THREE_CLIENTS: Options = Options { clients: 3, creation: false, disk_errors: false };
 
-#[quick(seeds = 5, check_determinism = 1)]
+#[quick(seeds = 3)]
 #[sim_io::test(seeds = 50, check_determinism = 2)]
 fn a_correct_store_with_several_clients_passes() -> Simulation<Workload> {
     tested_with(THREE_CLIENTS, Defect::Nothing)

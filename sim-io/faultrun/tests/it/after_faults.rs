@@ -93,7 +93,7 @@ fn with_worker(script: &str) -> Project {
 services:
   worker:
     command: sh -c 'touch well; sleep 1; {script}; exec sleep 1d'
-    healthcheck: {{test: test -e well}}
+    healthcheck: {{test: test -e well, interval: 500ms}}
 x-faultrun: {{client: sleep 2, faults: none, recovery_timeout: 5s}}
 "
     ))

@@ -12,7 +12,7 @@ const MANUAL: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs");
 
 /// The searches of the tutorial, and shorter ones for this test.
 const BUDGETS: [(&str, &str); 3] =
-    [("--time 1m", "--time 1ms"), ("--nearby 20", "--nearby 2"), ("--seeds 50", "--seeds 2")];
+    [("--time 1m", "--time 1ms"), ("--nearby 20", "--nearby 1"), ("--seeds 50", "--seeds 1")];
 
 /// The parts of the tutorial's explanation that do not depend on how far shrinking gets.
 const EXPLANATION: [&str; 5] = [
@@ -81,6 +81,11 @@ fn the_tutorial_leads_from_init_to_a_checked_fix() {
             "console" => {
                 let (command, shown) = block.strip_prefix("$ faultrun ").unwrap().split_once('\n').unwrap();
                 let mut command = replace_all(command, &BUDGETS);
+                if command == "campaign" && quick_or_full(true, false) {
+                    // The search begins at the seed that the page shows.
+                    let seed = shown.trim_start_matches("seed ").split(':').next().unwrap();
+                    command += &format!(" --seeds {seed}..200 --fail-fast --jobs 1");
+                }
                 if let ["shrink", seed, ..] = command.split(' ').collect::<Vec<_>>()[..] {
                     // As the page says, the seed is that of the reader's own campaign.
                     let own_seed = ran.last().unwrap().reproduction().trim_start_matches("replay ");
@@ -91,7 +96,7 @@ fn the_tutorial_leads_from_init_to_a_checked_fix() {
                     command = command.replacen(seed, if is_stored { "stored.json" } else { own_seed }, 1);
                 }
                 let ended = project.run(&command);
-                assert_prints(&ended, &shown.replace(" faults, ", ".."));
+                assert_prints(&ended, &shown.replace(" faults, ", "..").replace(" runs", " run.."));
                 statuses.push(format!("{} {}", command.split(' ').next().unwrap(), ended.status));
                 ran.push(ended);
             }

@@ -38,7 +38,7 @@ impl ByteQueue {
     #[inline]
     pub(super) fn consume(&mut self, count: usize) {
         self.consumed += count;
-        debug_assert!(self.consumed <= self.bytes.len(), "{count} bytes were not there");
+        assert!(self.consumed <= self.bytes.len(), "{count} bytes were not there");
         if self.consumed == self.bytes.len() {
             self.bytes.clear();
             self.consumed = 0;

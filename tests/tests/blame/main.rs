@@ -36,7 +36,7 @@ fn blamed_lines(program: &str) -> Vec<String> {
         }
         let Some((_, programs)) = line.split_once("// blamed") else { continue };
         if programs.is_empty() && function == program || programs.contains(program) {
-            blamed.push(format!("sim-io/tests/blame/causes.rs:{}", number + 1));
+            blamed.push(format!("tests/tests/blame/causes.rs:{}", number + 1));
         }
     }
     blamed
@@ -107,6 +107,6 @@ fn returned_count() {
     let checked = check(causes::returned_count);
     let cause = &checked.divergences[0].cause;
     let is_named =
-        cause.place.starts_with("task main of n2 (incarnation 1), spawned at sim-io/tests/blame/main.rs:");
+        cause.place.starts_with("task main of n2 (incarnation 1), spawned at tests/tests/blame/main.rs:");
     assert!(is_named && cause.kind == CauseKind::SurvivingState, "{checked}");
 }

@@ -14,7 +14,7 @@ use sim_runtime::{NodeId, Options, World, node, spawn};
 use super::{PORT, ms};
 
 const NODES: u16 = 4;
-const SEEDS: u64 = test_support::quick_or_full(25, 60);
+const SEEDS: u64 = 60;
 
 /// The byte at a place of the stream that `tag` names.
 fn byte(tag: u64, at: u64) -> u8 {

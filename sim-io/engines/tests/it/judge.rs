@@ -225,7 +225,7 @@ fn a_hole_is_found() -> Simulation<Workload> {
 
 const THREE_CLIENTS: Options = Options { clients: 3, creation: false, disk_errors: false };
 
-#[quick(seeds = 3)]
+#[quick(seeds = 3, check_determinism = 1)]
 #[sim_io::test(seeds = 50, check_determinism = 2)]
 fn a_correct_store_with_several_clients_passes() -> Simulation<Workload> {
     tested_with(THREE_CLIENTS, Defect::Nothing)

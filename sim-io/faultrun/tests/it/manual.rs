@@ -12,7 +12,7 @@ const MANUAL: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs");
 
 /// The searches of the tutorial, and shorter ones for this test.
 const BUDGETS: [(&str, &str); 3] =
-    [("--time 1m", "--time 1ms"), ("--nearby 20", "--nearby 1"), ("--seeds 50", "--seeds 1")];
+    [("--time 1m", "--time 1ms"), ("--nearby 20", "--nearby 2"), ("--seeds 50", "--seeds 2")];
 
 /// The parts of the tutorial's explanation that do not depend on how far shrinking gets.
 const EXPLANATION: [&str; 5] = [

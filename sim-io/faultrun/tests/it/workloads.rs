@@ -1,7 +1,6 @@
 //! Each workload on a correct server and on one that forgets writes, and clients that break the protocol.
 
 use test_needs::needs;
-use test_support::quick_or_full;
 
 use crate::project::Project;
 
@@ -21,15 +20,12 @@ x-faultrun:
     Project::new(cluster).with("store.py", include_str!("store.py"))
 }
 
-/// The quick size takes every third workload, since the matrix has all of them.
-const STEP: usize = quick_or_full(3, 1);
-
 /// Every fourth seed has probes.
 #[needs(python3, socat)]
 #[test]
 fn a_correct_server_passes_each_workload_under_faults() {
     for (seed, workload) in
-        (4..).step_by(4).zip(["register", "set", "counter", "queue", "bank", "list-append"]).step_by(STEP)
+        (4..).step_by(4).zip(["register", "set", "counter", "queue", "bank", "list-append"])
     {
         let line = format!("campaign --seeds {seed}..{} --set WORKLOAD={workload}", seed + 1);
         store()
@@ -41,15 +37,14 @@ fn a_correct_server_passes_each_workload_under_faults() {
 #[needs(python3, socat)]
 #[test]
 fn each_workload_notices_forgotten_writes() {
-    let failures = [
+    for (workload, failure) in [
         ("register", "cas-register: not-linearizable"),
         ("set", "set: lost"),
         ("counter", "counter: "),
         ("queue", "total-queue: lost"),
         ("bank", "bank: wrong-total"),
         ("list-append", "durability: lost"),
-    ];
-    for (workload, failure) in failures.into_iter().rev().step_by(STEP) {
+    ] {
         store()
             .run(&format!("campaign --seeds 1 --faults none --set MODE=lossy --set WORKLOAD={workload}"))
             .expect(1, &[failure]);

@@ -38,6 +38,10 @@ pub trait Tap {
     /// Whether reports are written to `path`. Asked for the path as a program gives it, and then as it is resolved.
     fn is_output(&self, path: &Path) -> bool;
 
+    /// A path is an output, too, if a program passes it to `open` as `getenv` has returned it for this variable. So a program may set
+    /// the variable while it runs.
+    fn variable(&self) -> &str;
+
     /// A program has tried to open such a path for writing.
     fn opens(&self, caller: Caller, path: &Path, result: io::Result<()>);
 

@@ -52,7 +52,16 @@ fn passes_without_a_note(ended: Ended) {
 
 #[test]
 fn each_way_of_writing_gives_the_verdict_of_its_condition() {
-    let behaviours = ["buffered", "musl", "threads", "parts", "truncates", "sets_variable", "killed"];
+    let behaviours = [
+        "buffered",
+        "musl",
+        "threads",
+        "parts",
+        "truncates",
+        "sets_variable",
+        "sets_variable_and_buffers",
+        "killed",
+    ];
     for behaviour in behaviours {
         run(&format!("/cluster/sdk {behaviour} false")).expect(1, &[FAILURE, r#"{"mean":-nan}"#]);
     }

@@ -69,8 +69,14 @@ static void truncates(void) {
 // Python and Rust read the variable late, so a program can set or remove it before.
 static void sets_variable(void) {
     setenv("ANTITHESIS_SDK_LOCAL_OUTPUT", "/tmp/late", 1);
-    file = creat(output(), 0644);
+    file = creat(strdup(output()), 0644);
     two_writes(NULL);
+}
+
+static void sets_variable_and_buffers(void) {
+    setenv("ANTITHESIS_SDK_LOCAL_OUTPUT", "/tmp/late-and-buffered", 1);
+    sprintf(strstr(line, "\"id\""), "\"message\":\"it holds\",\"must_hit\":true}}");
+    buffered();
 }
 
 static void clears_variables(void) {
@@ -103,7 +109,7 @@ int main(int count, char **arguments) {
     } behaviours[] = {
         BEHAVIOUR(buffered),  BEHAVIOUR(musl),          BEHAVIOUR(threads),          BEHAVIOUR(parts),
         BEHAVIOUR(truncates), BEHAVIOUR(sets_variable), BEHAVIOUR(clears_variables), BEHAVIOUR(killed),
-        BEHAVIOUR(takes_no_time),
+        BEHAVIOUR(takes_no_time), BEHAVIOUR(sets_variable_and_buffers),
     };
     if (count != 3) return 2;
     sprintf(line,

@@ -7,7 +7,7 @@ use ::syscalls::Sysno;
 
 use super::Context;
 use super::table::Row;
-use crate::abi::{Fd, Result};
+use crate::abi::{Fd, Ptr, Result};
 use crate::native::memory::MAX_COPY_BYTES;
 use crate::objects::fs::File;
 use crate::objects::{OpenFile, Tapping, Transfer};
@@ -27,21 +27,29 @@ pub(super) fn note_lookup(ctx: &Context, path: &Path) {
     }
 }
 
-/// Taps the result of an `open` with these arguments, if it is an output.
-pub(super) fn note_open(ctx: &Context, path: &Path, flags: c_int, opened: Result<Fd>) {
+/// Whether the string at `address` is the value in an entry `name=value`, which is where `getenv` points.
+fn is_value_of(ctx: &Context, name: &str, address: Ptr<u8>) -> bool {
+    let len = name.len() + 1;
+    let before = ctx.memory.bytes(address.address().wrapping_sub(len as u64), len);
+    before.is_ok_and(|before| before.strip_suffix(b"=") == Some(name.as_bytes()))
+}
+
+/// Taps the result of an `open` with these arguments, if it is an output. `path` was read from `address`.
+pub(super) fn note_open(ctx: &Context, path: &Path, address: Ptr<u8>, flags: c_int, opened: Result<Fd>) {
     note_lookup(ctx, path);
     let Some(tap) = tap(ctx).filter(|_| flags & libc::O_ACCMODE != libc::O_RDONLY) else { return };
+    let is_output = tap.is_output(path) || is_value_of(ctx, tap.variable(), address);
     match opened.and_then(|fd| ctx.file(fd)) {
         Ok(open) => {
             let location = open.downcast::<File>().map(|file| &file.location);
-            if tap.is_output(path) || location.is_some_and(|location| tap.is_output(&location.path)) {
+            if is_output || location.is_some_and(|location| tap.is_output(&location.path)) {
                 let is_regular = location.is_some_and(|location| location.kind() == libc::S_IFREG);
                 let channel = if is_regular { Channel::Dedicated } else { Channel::Shared };
                 open.tapping.set(Tapping::Named(channel));
                 tap.opens(caller(ctx), path, Ok(()));
             }
         }
-        Err(error) if flags & (libc::O_CREAT | libc::O_EXCL) == libc::O_CREAT && tap.is_output(path) => {
+        Err(error) if flags & (libc::O_CREAT | libc::O_EXCL) == libc::O_CREAT && is_output => {
             tap.opens(caller(ctx), path, Err(error.into()));
         }
         Err(_) => {}

@@ -142,6 +142,10 @@ impl Tap for Listener {
         self.with_outputs(|outputs| outputs.paths.contains(path))
     }
 
+    fn variable(&self) -> &str {
+        OUTPUT
+    }
+
     fn opens(&self, caller: Caller, path: &Path, result: io::Result<()>) {
         use ErrorKind::{IsADirectory, NotADirectory, NotFound, PermissionDenied, ReadOnlyFilesystem};
         let is_first =

@@ -74,9 +74,9 @@ async fn open_path(
         !has(UNNAMED) || has(libc::O_TMPFILE) && flags & libc::O_ACCMODE != libc::O_RDONLY,
         libc::EINVAL,
     )?;
-    let path = ctx.memory.path(path)?;
+    let (address, path) = (path, ctx.memory.path(path)?);
     let opened = find_and_open(ctx, vfs, folder, &path, flags, mode).await;
-    tap::note_open(ctx, &path, flags, opened);
+    tap::note_open(ctx, &path, address, flags, opened);
     opened
 }
 

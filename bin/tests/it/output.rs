@@ -53,6 +53,8 @@ fn on_a_full_disk(args: &[&str]) -> Output {
 
 #[test]
 fn a_full_disk_leaves_the_old_file_and_nothing_else() {
+    const TRACE: &str = r#"{"displayTimeUnit": "ns", "traceEvents": [
+        {"ph": "M", "name": "process_name", "pid": 1, "tid": 0, "args": {"name": "n1"}}]}"#;
     let folder = folder("full-files");
     let (history, old) = (folder.join("history.jsonl"), folder.join("old.json"));
     fs::write(&history, HISTORY).expect("written");
@@ -63,11 +65,11 @@ fn a_full_disk_leaves_the_old_file_and_nothing_else() {
                 &["campaign", "--seeds", "1", "--quiet", "--json", text(file)][..],
                 r#"{"behaviour_digest": ""}"#,
             ),
-            (&["replay", "1", "--perfetto", text(file)], r#"{"traceEvents": []}"#),
+            (&["replay", "1", "--perfetto", text(file)], TRACE),
             (&["check-history", text(&history), "--html", text(file)], FIRST_RELEASED_PAGE),
             (
                 &["shrink", "1", "--mutant", "canary", "--profile", "reference", "--out", text(file)],
-                r#"{"config": {}, "plan": {}}"#,
+                r#"{"seed": 1, "config": {}, "plan": {"faults": []}}"#,
             ),
         ] {
             fs::write(&old, earlier).expect("written");

@@ -102,7 +102,7 @@ fn an_output_replaces_an_empty_file_and_its_like_but_no_other_file() {
 }
 
 #[test]
-fn results_of_all_releases_are_replaced() {
+fn results_and_timelines_of_all_releases_are_replaced() {
     let folder = folder("replacing released");
     fs::write(folder.join("history"), HISTORY).expect("written");
     for name in
@@ -110,6 +110,10 @@ fn results_of_all_releases_are_replaced() {
     {
         fs::copy(released(name), folder.join("old.json")).expect("copied");
         assert_works(&folder, "check-history history --json old.json");
+    }
+    for name in ["97254d4/raft-shrunk.json", "0502f30/raft-shrunk.json"] {
+        fs::copy(released(name), folder.join("old.json")).expect("copied");
+        assert_works(&folder, "shrink 1 --mutant canary SMALL --time 1ms --out old.json");
     }
 }
 

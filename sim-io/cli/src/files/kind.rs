@@ -61,7 +61,27 @@ impl Kind {
         } else if is_summary(text) {
             Some(Self::Summary)
         } else {
-            json_file(text).map(|(kind, _)| kind)
+            let value = serde_json::from_str(text).ok()?;
+            json_file(&value).map(|(kind, _)| kind).filter(|kind| kind.has_details(&value))
+        }
+    }
+
+    /// Other programs also write traces, and files with a `config` and a `plan`.
+    fn has_details(self, value: &Value) -> bool {
+        match self {
+            Self::Timeline => value["seed"].is_u64() && value["plan"]["faults"].is_array(),
+            Self::Trace => {
+                let last = value["traceEvents"].as_array().and_then(|events| events.last());
+                let names_a_node = |event: &Value| {
+                    event["name"] == "process_name"
+                        && event["tid"] == 0
+                        && event.as_object().is_some_and(|members| members.len() == 5)
+                };
+                value.as_object().is_some_and(|members| members.len() == 2)
+                    && value["displayTimeUnit"] == "ns"
+                    && last.is_some_and(names_a_node)
+            }
+            Self::Result | Self::Page | Self::Summary | Self::Export => true,
         }
     }
 
@@ -99,11 +119,10 @@ pub(crate) fn other_kind(text: &str, expected: &str) -> Option<&'static str> {
 
 /// What the JSON file with this text is; `None` if no command writes such files.
 pub(crate) fn kind_of(text: &str) -> Option<&'static str> {
-    json_file(text).map(|(_, name)| name)
+    json_file(&serde_json::from_str(text).ok()?).map(|(_, name)| name)
 }
 
-fn json_file(text: &str) -> Option<(Kind, &'static str)> {
-    let value: Value = serde_json::from_str(text).ok()?;
+fn json_file(value: &Value) -> Option<(Kind, &'static str)> {
     let has_all = |fields: &[&str]| fields.iter().all(|field| value.pointer(field).is_some());
     JSON_FILES.iter().find(|(_, _, fields)| has_all(fields)).map(|(kind, name, _)| (*kind, *name))
 }
@@ -149,6 +168,18 @@ mod tests {
         assert_eq!(other_kind(timeline, CAMPAIGN), Some("a timeline"));
         for text in [timeline, r#"{"config": {}}"#, r#"{"files": ["index.ts"]}"#, "[1]", "text"] {
             assert_eq!(other_kind(text, TIMELINE), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn similar_files_of_other_programs_are_no_outputs() {
+        let event = r#"{"ph": "X", "name": "compile", "pid": 1, "tid": 0, "ts": 0}"#;
+        for text in [
+            &format!(r#"{{"traceEvents": [{event}]}}"#),
+            &format!(r#"{{"displayTimeUnit": "ns", "traceEvents": [{event}]}}"#),
+            r#"{"config": {"region": "north"}, "plan": {"steps": []}}"#,
+        ] {
+            assert_eq!(Kind::of(text), None, "{text}");
         }
     }
 

@@ -39,7 +39,7 @@ pub fn report(model: Model, events: &[Event], options: &Options) -> Result<Repor
         Model::TotalQueue => by_key(&|operations, notes| queue::check(operations, options, notes))?,
         Model::Bank => by_key(&|operations, notes| bank::check(operations, options, notes))?,
         Model::ListAppend | Model::RwRegister => {
-            by_key(&|operations, _| isolation::check(model, operations, options))?
+            by_key(&|operations, notes| isolation::check(model, operations, options, notes))?
         }
         Model::LongFork => by_key(&|operations, _| long_fork::check(operations))?,
         Model::Register

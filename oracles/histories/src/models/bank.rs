@@ -101,6 +101,9 @@ pub fn check(
     if let Some(anomaly) = reads.iter().find_map(|read| anomaly(read, operations, total, options)) {
         return Ok(Verdict::Invalid(anomaly));
     }
+    if reads.iter().all(|read| read.balances.is_empty()) {
+        return Ok(Verdict::Undecided("no read shows an account".to_owned()));
+    }
     let all_transfers = || operations.iter().filter(|operation| !operation.is_read());
     let acknowledged = all_transfers().filter(|transfer| transfer.is_ok()).count();
     let compared = is_compared.then(|| compare(&transfers, &reads, &finals, options, notes)).flatten();

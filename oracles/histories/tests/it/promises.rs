@@ -205,6 +205,13 @@ fn a_valid_history_has_notes_on_what_it_leaves_open() {
         (TotalQueue, "0 do enqueue 1; 0 do drain null [1,1]", Redelivered, 1, "2 times"),
         (FifoQueue, "0 do enqueue 1; 0 do enqueue 2; 0 do dequeue null 1", UnreadWrite, 1, "enqueue 2"),
         (Register, "0 do write [1,5]; 0 do write [2,6]; 0 do read [1,null] [1,5]", UnreadWrite, 1, "write 6"),
+        (
+            Model::RwRegister,
+            r#"0 do txn [["w",1,5]] [["w",1,5]]; 0 do txn [["r",1,null],["w",1,6]] [["r",1,5],["w",1,6]]"#,
+            UnreadWrite,
+            1,
+            "1 of the committed transactions",
+        ),
     ] {
         let report = report(model, &history(notes), &Options::default()).unwrap();
         let is_expected = matches!(&report.notes[..], [note] if (note.kind, note.count) == (kind, count) && note.text.contains(part));
@@ -212,4 +219,24 @@ fn a_valid_history_has_notes_on_what_it_leaves_open() {
     }
     let complete = history("0@a do add 1; 0@a! do read null [1]; 1@b! do read null [1]");
     assert_eq!(report(Set, &complete, &Options::default()).unwrap().notes, []);
+}
+
+#[test]
+fn transactions_and_banks_that_show_no_write_are_undecided() {
+    for (model, write, nothing, value) in
+        [(Model::RwRegister, "w", "null", "5"), (Model::ListAppend, "append", "[]", "[5]")]
+    {
+        let notes = |end, result| {
+            format!(
+                r#"0 invoke txn [["{write}",1,5]]; 0 {end} txn; 1 do txn [["r",1,null]] [["r",1,{result}]]"#
+            )
+        };
+        let (failed, unknown, read) = (notes("fail", nothing), notes("info", nothing), notes("info", value));
+        expect(
+            model,
+            Options::default(),
+            &[("undecided", &failed), ("undecided", &unknown), ("valid", &read)],
+        );
+    }
+    expect(Model::Bank, Options::default(), &[("undecided", &bank("0 do 0>1:5; 1 do read null []"))]);
 }

@@ -30,7 +30,9 @@ const LONGEST_FAILOVER: Duration = Duration::from_secs(10);
 /// The pilot freezes the first hosts only.
 const FROZEN_HOSTS: usize = 3;
 /// Faults accompany a client without a workload for at most this time.
-pub(crate) const LONGEST_CLIENT: Duration = Duration::from_secs(60);
+const LONGEST_CLIENT: Duration = Duration::from_secs(60);
+/// After the faults, a client that is known to take longer than that has this time.
+const OUTLASTING_CLIENT: Duration = Duration::from_secs(600);
 
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Pace {
@@ -48,6 +50,17 @@ pub(crate) fn duration(test: &Test, recovery: Duration) -> Duration {
 /// The time between readiness and the first fault, in which a workload stores something to lose.
 pub(crate) fn calm(test: &Test, recovery: Duration) -> Duration {
     if test.workload.is_some() { (recovery / 2).min(duration(test, recovery) / 8) } else { Duration::ZERO }
+}
+
+/// The time of a client without a workload, after faults that ended at `healed`. They can have delayed it by all that time.
+pub(crate) fn client_allowance(test: &Test, healed: Duration) -> Duration {
+    if test.workload.is_some() {
+        Duration::ZERO
+    } else if test.duration.is_none() && healed >= LONGEST_CLIENT {
+        healed.max(OUTLASTING_CLIENT)
+    } else {
+        healed.max(LONGEST_CLIENT)
+    }
 }
 
 pub(crate) fn settle(test: &Test, recovery: Duration) -> Duration {

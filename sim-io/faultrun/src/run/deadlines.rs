@@ -62,9 +62,8 @@ pub(crate) fn at_phase(context: Context, phase: Phase) {
 async fn watch_recovery(context: Context) {
     let test = &context.cluster.test;
     let limit = test.recovery_timeout;
-    // Faults can delay a client without a workload by all the time that they last.
-    let planned = Duration::from_nanos(Handle::current().now_ns());
-    context.allow(if test.workload.is_none() { planned.max(pace::LONGEST_CLIENT) } else { Duration::ZERO });
+    let allowance = pace::client_allowance(test, Duration::from_nanos(Handle::current().now_ns()));
+    context.allow(allowance);
     let deadline = || Duration::from_nanos(context.read(|state| state.waits_from_ns)) + limit;
     while let left = deadline().saturating_sub(Duration::from_nanos(Handle::current().now_ns()))
         && !left.is_zero()
@@ -72,12 +71,17 @@ async fn watch_recovery(context: Context) {
         sleep(left).await;
     }
     let (shape, cause) = context.read(|state| obstacle(&context, state));
+    let for_client = if allowance.is_zero() {
+        String::new()
+    } else {
+        format!(", and {} s for the client", allowance.as_secs())
+    };
     give_up(
         Category::Stuck,
         "recovery",
         &shape,
         format!(
-            "{limit:?} after the faults (`recovery_timeout`), {cause}{}",
+            "{limit:?} after the faults (`recovery_timeout`{for_client}), {cause}{}",
             devices::slow_settings(&context)
         ),
     );
@@ -115,7 +119,8 @@ fn obstacle(context: &Context, state: &State) -> (String, String) {
     let further_server = state.clients.get(&client).and_then(|client| client.further_server);
     let (name, server) = (cluster.name_of(client), further_server.unwrap_or(cluster.server_of(client)));
     if cluster.test.workload.is_none() {
-        return ("client".to_owned(), format!("{name} does not end{}", context.last_lines(client)));
+        let help = format!("{NOTE}if it only needs more time, raise `recovery_timeout`");
+        return ("client".to_owned(), format!("{name} does not end{}{help}", context.last_lines(client)));
     }
     let what =
         if stage == Stage::Reading { "no write is acknowledged" } else { "a server does not answer reads" };

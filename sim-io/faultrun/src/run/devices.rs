@@ -78,7 +78,10 @@ pub(super) fn slow_settings(context: &Context) -> String {
     if settings.is_empty() {
         return String::new();
     }
-    format!("{NOTE}during its faults, this seed has {}. That may be the cause", settings.join("; "))
+    format!(
+        "{NOTE}during its faults, this seed has {}. That matters if slowness can cause this failure",
+        settings.join("; ")
+    )
 }
 
 fn notable(network: &NetConfig, disk: &DiskConfig) -> Vec<String> {

@@ -8,11 +8,12 @@ use std::time::Duration;
 use sim_io::net::Tcp;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{Category, NodeId, select};
-use sim_process::Explanation;
+use sim_process::{Explanation, ProcessError};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 use sim_runtime::verdict::NOTE;
 
+use super::child_crashes;
 use super::launch::{error_text, exit_without_error, on_host};
 use super::state::{Context, HostState, State};
 use crate::cluster::{Condition, HealthCheck, Host, Restart, Service};
@@ -47,9 +48,10 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
             cluster.test.upgrades.iter().find(|(upgraded, _)| is_upgraded && *upgraded == host.service);
         let (command, began) = (upgrade.map_or(&service.command, |(_, command)| command), Instant::now());
         let error = select! {
-            ended = on_host(&cluster, host, command) => ended.err().as_ref().map(error_text),
+            ended = on_host(&cluster, host, command) => ended.err(),
             never = watch_health(&context, host) => match never {},
         };
+        let (status, error) = (error.as_ref().and_then(ProcessError::status), error.as_ref().map(error_text));
         let was_healthy = context.change_host(node, |state| state.healthy.take().is_some());
         let restarts_it = match service.restart {
             Restart::Always => true,
@@ -70,6 +72,7 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
                 let error = error.unwrap_or_else(exit_without_error);
                 tracing::warn!(status = error.summary.as_str(), "exits by itself, and is restarted");
                 Handle::current().count(exits, 1);
+                child_crashes::count_restart(&host.name, status);
                 context.change_host(node, |state| state.trouble = Some(format!("it exits with {error}")));
             }
         }

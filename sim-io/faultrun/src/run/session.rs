@@ -59,7 +59,8 @@ impl Silence {
     pub(super) fn in_full(&self) -> String {
         match self {
             Self::Ended(error) => format!("the client ended with {error}"),
-            _ => self.in_brief(),
+            Self::TimedOut(_) => format!("{} (`operation_timeout`)", self.in_brief()),
+            Self::Closed => self.in_brief(),
         }
     }
 

@@ -6,7 +6,7 @@
 //! | `ledger` | the writes of a run, and which of them a final read lacks |
 //!
 //! Invariant: an operation depends on its seed, client and number, not on other operations, so shrinking can leave any out. Only the
-//! old value of a `cas` is the one that was acknowledged last.
+//! old value of most `cas` operations is the one that was acknowledged last.
 //! Not here: talking to the client (`run::session`), the checkers (`sim_io::checks::histories`).
 
 mod operation;
@@ -21,6 +21,8 @@ pub(crate) use ledger::Ledger;
 pub(crate) use operation::Operation;
 
 const REGISTERS: u64 = 3;
+/// No register gets this value, so a `cas` that expects it must fail.
+const UNWRITTEN: i64 = 1;
 const ACCOUNTS: u64 = 5;
 const FIRST_BALANCE: i64 = 20;
 /// Transactions use so many keys at a time, and move on by one key after so many operations of each client, by seed. The first append
@@ -130,6 +132,7 @@ impl Workload {
             Self::Register if percent < 60 => {
                 let key = stream.below(REGISTERS);
                 match ledger.registers.get(&key) {
+                    Some(_) if percent < 48 => Operation::Cas { key, old: UNWRITTEN, new: slot.unique },
                     Some(old) => Operation::Cas { key, old: *old, new: slot.unique },
                     None => Operation::Write { key, value: slot.unique },
                 }

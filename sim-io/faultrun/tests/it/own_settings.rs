@@ -58,3 +58,14 @@ fn a_failure_that_small_buffers_may_have_caused_names_them() {
         .run(&format!("replay {}", seed_with_small_buffers(&project)))
         .expect(1, &["exit status 124", "TCP send buffers of 1966 bytes (usually 65536)"]);
 }
+
+#[test]
+fn a_client_that_outlasts_the_faults_has_time_to_end() {
+    let with_client = |seconds| {
+        Project::new(&format!(
+            "services:\n  idle: {{command: sleep 9000}}\nx-faultrun: {{client: sleep {seconds}}}"
+        ))
+    };
+    with_client(500).run("replay 1").expect(0, &[]);
+    with_client(900).run("replay 1").expect(1, &["and 600 s for the client", "raise `recovery_timeout`"]);
+}

@@ -82,7 +82,7 @@ fn a_client_that_breaks_the_protocol_is_told_how() {
         ),
         (r#"echo '{"type":"ok","value":["7"]}'"#, "a list of integers"),
         (r#"echo "{'type': 'ok'}""#, "key must be a string"),
-        ("echo working on it", "no answer within 5s"),
+        ("echo working on it", "no answer within 5s (`operation_timeout`)"),
         ("echo no such module >&2; exit 7", "exit status 7; it printed:\nno such module"),
     ] {
         scripted(answer)

@@ -167,3 +167,15 @@ fn each_isolation_level_has_a_row() {
         assert!(rows().iter().any(|row| row[..2] == ["list-append", level.name()]), "{}", level.name());
     }
 }
+
+/// With one client and no faults, the value that was acknowledged last is always the current one.
+#[test]
+fn a_cas_that_never_compares_is_found_without_concurrency() {
+    let project = store().with(
+        "cluster.yaml",
+        &CLUSTER.replace("clients: 2", "clients: 1").replace("operations: 30", "operations: 150"),
+    );
+    project
+        .run(&format!("campaign {}", flags("register", "linearizable", "never-compares")))
+        .expect(1, &["linearizability"]);
+}

@@ -151,7 +151,7 @@ static bool apply(const char *request) {
         for (int account = 0; account < ACCOUNTS; account++) SAY("%c%ld", account ? ',' : '[', FIRST_BALANCE + sum(account));
         SAY("]");
     } else {
-        if (is(f, "cas") && last(n[0]) != n[1]) return false;
+        if (is(f, "cas") && last(n[0]) != n[1] && !is(behaviour, "never-compares")) return false;
         if (is(f, "transfer") && FIRST_BALANCE + sum(n[1]) < n[0] * (is(behaviour, "duplicates") ? 2 : 1)) return false;
         if (is(f, "transfer")) put(n[1], -n[0]), put(n[2], n[0]);
         else if (is(f, "write") || is(f, "cas")) put(n[0], is(f, "cas") ? n[2] : n[1]);

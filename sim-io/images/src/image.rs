@@ -1,0 +1,97 @@
+//! An image: a configuration and a root folder.
+
+use std::fmt;
+use std::path::Path;
+use std::sync::Arc;
+
+use serde_json::Value;
+use sim_guard::unwatched;
+
+use crate::cache::Cache;
+use crate::config::Config;
+use crate::digest::Digest;
+use crate::error::{Cause, Error};
+use crate::name::ImageName;
+use crate::tree::{Entry, Tree};
+
+/// A container image in the cache. Clones share their data, and pruning leaves the cache alone while one exists.
+#[derive(Clone)]
+pub struct Image {
+    digest: Digest,
+    config: Arc<Config>,
+    tree: Tree,
+}
+
+impl Image {
+    /// Opens the image `name` in the user's cache, `$XDG_CACHE_HOME/faultrun` or `~/.cache/faultrun`.
+    ///
+    /// The name is written as for Docker, such as `redis:7`, or is the [`digest`](Self::digest) of the image.
+    ///
+    /// # Errors
+    ///
+    /// The name is invalid, the image [is missing](Error::is_missing), or the cache cannot be read.
+    pub fn find(name: &str) -> Result<Self, Error> {
+        unwatched(|| Self::search(Cache::user_folder().ok().as_deref(), name))
+    }
+
+    /// Like [`find`](Self::find), for the cache in the folder `cache`.
+    pub fn find_in(cache: &Path, name: &str) -> Result<Self, Error> {
+        unwatched(|| Self::search(Some(cache), name))
+    }
+
+    /// A search does not create the cache.
+    fn search(cache: Option<&Path>, text: &str) -> Result<Self, Error> {
+        let name: ImageName = text.parse()?;
+        let Some(cache) = cache.filter(|folder| Cache::exists(folder)) else {
+            return Err(Error(Cause::Missing { name: name.to_string() }));
+        };
+        match text.parse() {
+            Ok(digest) => Cache::open(cache)?.image_by_digest(digest),
+            Err(_) => Cache::open(cache)?.image(&name),
+        }
+    }
+
+    /// `json` is the configuration as a registry stores it.
+    pub(crate) fn new(json: &str, tree: Tree) -> Result<Self, Error> {
+        let config = serde_json::from_str::<Value>(json)
+            .map_err(|error| error.to_string())
+            .and_then(|json| Config::read(&json["config"]))
+            .map_err(|reason| Error(Cause::InvalidConfig(reason)))?;
+        Ok(Self { digest: Digest::of(json.as_bytes()), config: Arc::new(config), tree })
+    }
+
+    /// The digest of the image's configuration, which covers its files. It does not depend on the way in which the
+    /// image reached the cache.
+    pub fn digest(&self) -> Digest {
+        self.digest
+    }
+
+    /// How the image is run.
+    pub fn config(&self) -> &Config {
+        &self.config
+    }
+
+    #[doc(hidden)]
+    pub fn tree(&self) -> &Tree {
+        &self.tree
+    }
+
+    #[doc(hidden)]
+    pub fn root(&self) -> Entry {
+        self.tree.root()
+    }
+}
+
+impl PartialEq for Image {
+    fn eq(&self, other: &Self) -> bool {
+        self.digest == other.digest
+    }
+}
+
+impl Eq for Image {}
+
+impl fmt::Debug for Image {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Image({})", self.digest)
+    }
+}

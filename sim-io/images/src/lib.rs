@@ -1,0 +1,49 @@
+//! Container images as the simulator reads them.
+//!
+//! `faultrun pull` and `faultrun load` put images into a cache, and [`Image::find`] opens them. This crate reads no
+//! archive and uses no network. The manual describes the cache in `sim-io/docs/reference/images.md`.
+//!
+//! ```no_run
+//! let image = sim_images::Image::find("redis:7")?;
+//! println!("{} runs {:?}", image.digest(), image.config().cmd);
+//! # Ok::<(), sim_images::Error>(())
+//! ```
+//!
+//! # Modules
+//!
+//! | module | contents |
+//! |---|---|
+//! | `digest` | SHA-256 digests |
+//! | `name` | names of images |
+//! | `config` | the command, environment and user of an image |
+//! | `tree` | a file tree as an index, with the contents elsewhere |
+//! | `builder` | makes trees |
+//! | `image` | a configuration with a tree |
+//! | `cache` | the folder that stores all of these |
+//! | `prune` | lists the cache and removes what is unused |
+
+#![expect(clippy::disallowed_methods, reason = "the cache is a real folder")]
+
+mod error;
+mod digest;
+mod name;
+mod config;
+mod tree;
+mod builder;
+mod image;
+mod cache;
+mod prune;
+
+pub use config::{Config, Healthcheck};
+pub use digest::Digest;
+pub use error::Error;
+pub use image::Image;
+#[doc(hidden)]
+pub use {
+    builder::TreeBuilder,
+    cache::{Cache, Saved, Temporary},
+    digest::Hasher,
+    name::ImageName,
+    prune::Usage,
+    tree::{Contents, Entry, Kind, Metadata, Tree},
+};

@@ -17,6 +17,7 @@ use std::ops::Range;
 
 use super::disk::Side;
 use super::ranges::Ranges;
+use super::shared::SharedBytes;
 use super::sparse::SparseBytes;
 use super::synced_pages::SyncedPages;
 
@@ -117,6 +118,13 @@ impl Default for Content {
             reserved: Ranges::default(),
             synced: SyncedPages::default(),
         }
+    }
+}
+
+impl From<SharedBytes> for Content {
+    /// They are durable.
+    fn from(bytes: SharedBytes) -> Self {
+        Self { visible: bytes.clone().into(), durable: bytes.into(), ..Self::default() }
     }
 }
 

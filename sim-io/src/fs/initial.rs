@@ -4,6 +4,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use super::export::{DiskSnapshot, TYPE};
 use super::inodes::Inode;
+use super::sparse::SparseBytes;
 
 const SOCKET: u32 = 0o140_000;
 
@@ -15,6 +16,7 @@ impl From<DiskSnapshot> for InitialDisk {
     /// Leaves out sockets, as an image of a container does: nobody listens on them, and their names cannot be bound.
     fn from(mut snapshot: DiskSnapshot) -> Self {
         snapshot.0.entries.retain(|entry| entry.attributes.mode & TYPE != SOCKET);
+        snapshot.0.entries.iter_mut().filter_map(|entry| entry.bytes.as_mut()).for_each(SparseBytes::share);
         Self(Arc::new(Mutex::new(snapshot)))
     }
 }

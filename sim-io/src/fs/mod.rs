@@ -20,6 +20,7 @@
 //! | `content` | bytes of a file that are visible and not durable |
 //! | `synced_pages` | pending writes that a sync of a range has made durable |
 //! | `sparse`, `ranges` | the bytes of one version of a file, without its holes |
+//! | `head`, `shared` | bytes that files of many disks and runs start with, and the pages written over them |
 //! | `names` | names that are visible and not durable |
 //! | `journal`, `writeback` | a file system like ext4: its transactions, and what changes of files add to them |
 //! | `details` | paths, threads and losses, for stories |
@@ -57,6 +58,8 @@ mod disk;
 mod content;
 mod synced_pages;
 mod sparse;
+mod head;
+mod shared;
 mod ranges;
 mod names;
 mod journal;

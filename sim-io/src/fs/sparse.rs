@@ -1,7 +1,7 @@
 //! One version of a file's bytes. What was written takes memory, large holes do not.
 //!
 //! ```text
-//!   0 ──── head: one vector ────┬── hole ──┬─ page ─┬── hole ──► len
+//!   0 ────────── head ──────────┬── hole ──┬─ page ─┬── hole ──► len
 //! ```
 //!
 //! Most files are written from the beginning on: the head is all of them, and can be read as a slice. A write far behind
@@ -9,24 +9,23 @@
 //!
 //! Invariants: the head ends at or before `len`; no page begins before the end of the head; page bytes at or behind `len`
 //! are zero; what neither head nor page has reads zero.
-//! Not here: which versions a file has (`content.rs`).
+//! Not here: which versions a file has (`content.rs`), how the head is held (`head.rs`).
 
 use std::cell::OnceCell;
 use std::ops::Range;
 
-use sim_ordered::OrderedMap;
 use sim_runtime::rng::{hash_bytes, mix};
 
 use super::crash::SECTOR;
+use super::head::{Head, Pages, cut_pages, read_pages, write_pages};
 use super::ranges::Ranges;
+use super::shared::SharedBytes;
 
-const PAGE_BYTES: usize = 4_096;
+pub(super) const PAGE_BYTES: usize = 4_096;
 pub(super) const PAGE: u64 = PAGE_BYTES as u64;
 
 /// A hole up to this long behind the head is held as zeros, so that the head stays the whole file.
 const HELD_HOLE: u64 = 4 * PAGE;
-
-const LARGE_HEAD_BYTES: usize = 32 << 20;
 
 /// Longer files are not copied or shown as a whole.
 pub(super) const LARGEST_WHOLE: u64 = 1 << 32;
@@ -44,14 +43,19 @@ pub(super) fn inner_pages(bytes: &Range<u64>) -> Range<u64> {
 /// See the head of the file.
 #[derive(Debug, Default)]
 pub(super) struct SparseBytes {
-    head: Vec<u8>,
+    head: Head,
     len: u64,
-    /// By number: page n begins at byte n × 4,096.
-    pages: OrderedMap<u64, Box<[u8; PAGE_BYTES]>>,
+    pages: Pages,
     /// Bytes that were never written. They take no room on the disk, whether or not the head has zeros for them.
     holes: Ranges,
     /// The file as one slice, if it was asked for; the head when that is the whole file.
     whole: OnceCell<Vec<u8>>,
+}
+
+impl From<SharedBytes> for SparseBytes {
+    fn from(bytes: SharedBytes) -> Self {
+        Self { len: bytes.len(), head: bytes.into(), ..Self::default() }
+    }
 }
 
 impl SparseBytes {
@@ -62,7 +66,17 @@ impl SparseBytes {
 
     #[inline]
     fn is_head(&self) -> bool {
-        self.head.len() as u64 == self.len
+        self.head.len() == self.len
+    }
+
+    /// The shared bytes that it began with, if it still equals them.
+    pub(super) fn unchanged(&self) -> Option<&SharedBytes> {
+        self.head.unchanged().filter(|_| self.is_head())
+    }
+
+    /// Makes copies of its head cheap.
+    pub(super) fn share(&mut self) {
+        self.head.share();
     }
 
     /// All bytes, holes filled with zeros.
@@ -71,7 +85,10 @@ impl SparseBytes {
     /// If there are more than 4 GiB.
     #[inline]
     pub(super) fn whole(&self) -> &[u8] {
-        if self.is_head() { &self.head } else { self.whole.get_or_init(|| self.to_vec()) }
+        self.head
+            .as_slice()
+            .filter(|_| self.is_head())
+            .unwrap_or_else(|| self.whole.get_or_init(|| self.to_vec()))
     }
 
     /// The same, copied.
@@ -83,7 +100,7 @@ impl SparseBytes {
         );
         // Zeroed by the allocator: a hole stays untouched memory.
         let mut all = vec![0; self.len as usize];
-        all[..self.head.len()].copy_from_slice(&self.head);
+        self.head.read(0, &mut all[..self.head.len() as usize]);
         for (start, bytes) in self.pages() {
             all[start as usize..start as usize + bytes.len()].copy_from_slice(bytes);
         }
@@ -98,7 +115,7 @@ impl SparseBytes {
 
     /// A hash of the bytes; of a file with large holes, of what is between them.
     pub(super) fn digest(&self) -> u64 {
-        let head = hash_bytes(0, &self.head);
+        let head = hash_bytes(0, &self.head.bytes());
         if self.is_head() {
             return head;
         }
@@ -109,7 +126,7 @@ impl SparseBytes {
     pub(super) fn sectors(&self) -> impl Iterator<Item = u64> {
         let of = |bytes: Range<u64>| bytes.start / SECTOR..bytes.end.div_ceil(SECTOR);
         let pages = self.pages().flat_map(move |(start, page)| of(start..start + page.len() as u64));
-        of(0..self.head.len() as u64).chain(pages)
+        of(0..self.head.len()).chain(pages)
     }
 
     /// How many bytes of `range` a write would take new room for.
@@ -147,65 +164,44 @@ impl SparseBytes {
         self.holes.insert(range);
     }
 
-    /// The memory that the bytes take.
+    /// The memory that the bytes take. Shared ones take none.
     pub(super) fn memory_bytes(&self) -> u64 {
-        self.head.len() as u64 + self.pages.len() as u64 * PAGE
+        self.head.memory_bytes() + self.pages.len() as u64 * PAGE
     }
 
     /// Frees the memory that a cut has left unused.
     pub(super) fn shrink(&mut self) {
-        self.head.shrink_to(2 * self.head.len());
-    }
-
-    /// Makes room for a head of `len` bytes. A large head grows by an eighth, where a vector would double.
-    #[cold]
-    fn grow_head(&mut self, len: usize) {
-        if len > LARGE_HEAD_BYTES && len > self.head.capacity() {
-            self.head.reserve_exact(len + len / 8 - self.head.len());
-        }
+        self.head.shrink();
     }
 
     /// Copies what there is from `offset` on; returns how much.
     #[inline]
     pub(super) fn read(&self, offset: u64, into: &mut [u8]) -> usize {
-        let start = usize::try_from(offset).unwrap_or(usize::MAX);
-        if let Some(there) = start.checked_add(into.len()).and_then(|end| self.head.get(start..end)) {
-            into.copy_from_slice(there);
+        if offset.checked_add(into.len() as u64).is_some_and(|end| end <= self.head.len()) {
+            self.head.read(offset, into);
             return into.len();
         }
         self.read_behind_head(offset, into)
     }
 
     fn read_behind_head(&self, offset: u64, into: &mut [u8]) -> usize {
-        let count = self.len.saturating_sub(offset).min(into.len() as u64);
-        let into = &mut into[..count as usize];
-        let end = offset + count;
-        into.fill(0);
-        let mut copy = |start: u64, bytes: &[u8]| {
-            let (from, to) = (start.max(offset), (start + bytes.len() as u64).min(end));
-            if from < to {
-                let there = &bytes[(from - start) as usize..(to - start) as usize];
-                into[(from - offset) as usize..(to - offset) as usize].copy_from_slice(there);
-            }
-        };
-        copy(0, &self.head);
+        let count = self.len.saturating_sub(offset).min(into.len() as u64) as usize;
         if count > 0 {
-            let pages = self.pages.range(offset / PAGE..=(end - 1) / PAGE);
-            pages.for_each(|(number, page)| copy(number * PAGE, &page[..]));
+            let (in_head, behind) =
+                into[..count].split_at_mut(self.head.len().saturating_sub(offset) as usize);
+            self.head.read(offset.min(self.head.len()), in_head);
+            behind.fill(0);
+            read_pages(&self.pages, offset, &mut into[..count]);
         }
-        count as usize
+        count
     }
 
     /// Writes `bytes` at `offset`, most often at the end.
     #[inline]
     pub(super) fn write(&mut self, offset: u64, bytes: &[u8]) {
-        let start = offset as usize;
-        if start == self.head.len() && self.is_head() {
-            if start > LARGE_HEAD_BYTES {
-                self.grow_head(start + bytes.len());
-            }
-            self.head.extend_from_slice(bytes);
-            self.len = self.head.len() as u64;
+        if offset == self.len && self.head.as_slice().is_some_and(|head| head.len() as u64 == offset) {
+            self.head.write(offset, bytes);
+            self.len += bytes.len() as u64;
         } else {
             self.write_elsewhere(offset, bytes);
         }
@@ -220,38 +216,22 @@ impl SparseBytes {
         self.holes.insert(self.len..offset.max(self.len));
         self.holes.remove(&(offset..end));
         self.len = self.len.max(end);
-        if offset > self.head.len() as u64 + HELD_HOLE {
-            return self.write_to_pages(offset, bytes);
+        if offset > self.head.len() + HELD_HOLE {
+            return write_pages(&mut self.pages, (offset, bytes), &|_, _| {});
         }
         self.join_pages_before(end);
-        let (start, end) = (offset as usize, end as usize);
-        if self.head.len() < end {
-            self.grow_head(end);
-            self.head.resize(end, 0);
-        }
-        self.head[start..end].copy_from_slice(bytes);
-    }
-
-    fn write_to_pages(&mut self, offset: u64, mut bytes: &[u8]) {
-        let mut at = offset;
-        while !bytes.is_empty() {
-            let from = (at % PAGE) as usize;
-            let (now, rest) = bytes.split_at(bytes.len().min(PAGE_BYTES - from));
-            let page = self.pages.entry(at / PAGE).or_insert_with(|| Box::new([0; PAGE_BYTES]));
-            page[from..from + now.len()].copy_from_slice(now);
-            (at, bytes) = (at + now.len() as u64, rest);
-        }
+        self.head.write(offset, bytes);
     }
 
     /// The head grows to `end`, or beyond, where pages are on its way.
     fn join_pages_before(&mut self, end: u64) {
         while let Some((number, _)) = self.pages.first_key_value()
-            && number * PAGE <= end.max(self.head.len() as u64)
+            && number * PAGE <= end.max(self.head.len())
             && let Some((number, page)) = self.pages.pop_first()
         {
             let start = number * PAGE;
-            self.head.resize(start as usize, 0);
-            self.head.extend_from_slice(&page[..(self.len - start).min(PAGE) as usize]);
+            self.head.set_len(start);
+            self.head.write(start, &page[..(self.len - start).min(PAGE) as usize]);
         }
     }
 
@@ -261,15 +241,12 @@ impl SparseBytes {
         if len > self.len {
             self.holes.insert(self.len..len);
             if self.is_head() && len - self.len <= HELD_HOLE {
-                self.head.resize(len as usize, 0);
+                self.head.set_len(len);
             }
         } else {
             self.holes.remove(&(len..u64::MAX));
-            self.head.truncate(usize::try_from(len).unwrap_or(usize::MAX));
-            drop(self.pages.split_off(&len.div_ceil(PAGE)));
-            if let Some(last) = self.pages.get_mut(&(len / PAGE)) {
-                last[(len % PAGE) as usize..].fill(0);
-            }
+            self.head.set_len(self.head.len().min(len));
+            cut_pages(&mut self.pages, len);
         }
         self.len = len;
     }
@@ -277,7 +254,7 @@ impl SparseBytes {
     /// Becomes a copy of `other`, in the memory that it has.
     pub(super) fn copy_from(&mut self, other: &Self) {
         self.whole.take();
-        self.head.clone_from(&other.head);
+        self.head.copy_from(&other.head);
         self.pages.clone_from(&other.pages);
         self.holes.clone_from(&other.holes);
         self.len = other.len;
@@ -339,6 +316,48 @@ mod tests {
             copy.copy_from(&bytes);
             compare(&copy, &plain, &written, &mut stream);
         }
+    }
+
+    #[test]
+    #[expect(clippy::disallowed_methods, reason = "the shared file is a real one")]
+    fn shared_bytes_cannot_be_told_from_written_ones() {
+        let folder = tempfile::tempdir().expect("a folder");
+        for seed in 0..test_support::quick_or_full(10, 100) {
+            let mut stream = Stream::derive(seed, "shared bytes");
+            let first: Vec<u8> = (0..stream.below(30_000)).map(|at| (at % 251) as u8 + 1).collect();
+            let path = folder.path().join(seed.to_string());
+            std::fs::write(&path, &first).expect("written");
+            let mut shared = SparseBytes::from(SharedBytes::of_file(path.clone(), first.len() as u64));
+            let mut own = SparseBytes::default();
+            own.write(0, &first);
+            assert_eq!(
+                (shared.memory_bytes(), shared.unchanged().and_then(SharedBytes::path)),
+                (0, Some(&*path))
+            );
+            for _ in 0..20 {
+                let at = stream.below(own.len() + 20_000);
+                let (cuts, new) = (stream.chance(200_000), vec![252; stream.below(9_000) as usize]);
+                for bytes in [&mut shared, &mut own] {
+                    if cuts { bytes.set_len(at) } else { bytes.write(at, &new) }
+                }
+                let from = stream.below(own.len() + 10);
+                let observe = |bytes: &SparseBytes| {
+                    let mut part = vec![7; 5_000];
+                    let count = bytes.read(from, &mut part);
+                    (bytes.digest(), bytes.sectors().count(), bytes.written(), count, part)
+                };
+                assert!(observe(&shared) == observe(&own) && shared.whole() == own.whole(), "seed {seed}");
+                assert!(shared.unchanged().is_none() || own.whole() == first);
+            }
+            assert!(std::fs::read(path).expect("read") == first);
+        }
+    }
+
+    #[test]
+    fn a_write_to_shared_bytes_takes_the_memory_of_its_page() {
+        let mut bytes = SparseBytes::from(SharedBytes::of(vec![1; 1 << 20]));
+        bytes.write(500_000, b"x");
+        assert_eq!(bytes.memory_bytes(), PAGE);
     }
 
     #[test]

@@ -144,6 +144,9 @@ impl Process {
     /// Folders and executable files get the mode 0700, and other files 0600. Symbolic links inside a folder are copied as links. A
     /// later initial file replaces an earlier one with the same path. The node fails if `source` cannot be read.
     ///
+    /// The bytes of a file stay in the real one, which must not change during a run. Only the pages that the program writes take
+    /// memory, and count against [`Process::disk_limit`].
+    ///
     /// ```no_run
     /// # fn main_of_service() {}
     /// let service = sim_process::process(main_of_service).initial_copy("/var/lib/service", "fixtures/version-1");

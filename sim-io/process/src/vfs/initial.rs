@@ -3,6 +3,7 @@
 //! Invariant: a disk receives each of them once, durably. A restart does not bring back what a program has changed or removed.
 #![expect(clippy::disallowed_methods, reason = "initial files are copied from real ones")]
 
+use std::ffi::OsStr;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -10,7 +11,7 @@ use std::{fs, io};
 
 use sim_guard::unwatched;
 use sim_io::fs::InitialDisk;
-use sim_io::fs::inodes::{DEFAULT_LIMIT_BYTES, Inode};
+use sim_io::fs::inodes::{DEFAULT_LIMIT_BYTES, Inode, SharedBytes};
 use sim_ordered::CompactSort;
 
 use super::{LastLink, Vfs};
@@ -18,7 +19,7 @@ use crate::HOME;
 use crate::abi::{Errno, Pid, Result, Tid, require};
 use crate::machine::Machine;
 use crate::native::grants::{Program, normal};
-use crate::objects::fs::{Files, Location, Node, initialise};
+use crate::objects::fs::{BLOCK_BYTES, Files, Location, Node, initialise};
 use crate::output::Sink;
 
 const FOLDER: u32 = libc::S_IFDIR | 0o755;
@@ -100,7 +101,7 @@ pub(crate) fn prepare(machine: &Rc<Machine>, settings: &FileSettings) -> io::Res
             Source::Folder => {
                 vfs.install(&path, libc::S_IFDIR | 0o700, &[]).map(drop).map_err(io::Error::from)
             }
-            Source::Real(real) => vfs.install_copy(&path, real, LastLink::Follow, limit_bytes),
+            Source::Real(real) => vfs.install_copy(&path, real, LastLink::Follow),
         }
         .map_err(|error| io::Error::other(format!("initial file {}: {error}", path.display())))?;
     }
@@ -119,6 +120,17 @@ fn install_standard_folder(root: &Inode, path: &Path, mode: u32) -> io::Result<(
 impl Vfs<'_> {
     /// Creates an entry and the missing folders above it. It replaces a file, and joins a folder.
     fn install(self, path: &Path, mode: u32, bytes: &[u8]) -> Result<Inode> {
+        let bytes = (mode & libc::S_IFMT != libc::S_IFDIR).then_some(bytes);
+        self.install_with(path, mode, &|folder, name| folder.install(name, bytes))
+    }
+
+    /// The same, where `create` makes the entry in its folder.
+    fn install_with(
+        self,
+        path: &Path,
+        mode: u32,
+        create: &dyn Fn(&Inode, &OsStr) -> io::Result<Inode>,
+    ) -> Result<Inode> {
         let is_folder = mode & libc::S_IFMT == libc::S_IFDIR;
         let last = if is_folder { LastLink::Follow } else { LastLink::Name };
         let find = || self.place(self.machine.files.root(), path, last);
@@ -138,13 +150,13 @@ impl Vfs<'_> {
             }
             _ => {}
         }
-        let inode = self.store_folder(&place.folder)?.install(&place.name, (!is_folder).then_some(bytes))?;
+        let inode = create(&self.store_folder(&place.folder)?, &place.name)?;
         initialise(&inode, mode);
         Ok(inode)
     }
 
     /// Copies only the owner's permissions, since the others depend on the real umask.
-    fn install_copy(self, path: &Path, real: &Path, last: LastLink, limit_bytes: u64) -> io::Result<()> {
+    fn install_copy(self, path: &Path, real: &Path, last: LastLink) -> io::Result<()> {
         let named = |error: io::Error| io::Error::other(format!("cannot copy {}: {error}", real.display()));
         let found =
             unwatched(|| if last == LastLink::Follow { real.metadata() } else { real.symlink_metadata() })
@@ -156,15 +168,19 @@ impl Vfs<'_> {
             let mut names: Vec<_> = io::Result::map_err(names, named)?;
             names.compact_sort();
             for name in names {
-                self.install_copy(&path.join(&name), &real.join(&name), LastLink::Keep, limit_bytes)?;
+                self.install_copy(&path.join(&name), &real.join(&name), LastLink::Keep)?;
             }
         } else if found.is_symlink() {
             let target = unwatched(|| fs::read_link(real)).map_err(named)?;
             self.install(path, mode | 0o777, &[])?.metadata(|_, extras| extras.target = Some(target));
         } else if !found.is_file() {
             return Err(named(io::Error::other("it is not a file, folder or symbolic link")));
-        } else if found.len() > limit_bytes {
-            return Err(named(io::Error::other("it is larger than `Process::disk_limit`")));
+        } else if found.len() > BLOCK_BYTES {
+            // A smaller file costs no more than its inode, and those of `/proc` and `/sys` do not know their lengths.
+            let real =
+                unwatched(|| fs::File::open(real).and_then(|_| std::path::absolute(real))).map_err(named)?;
+            let bytes = SharedBytes::of_file(real, found.len());
+            self.install_with(path, mode, &|folder, name| folder.install_shared(name, &bytes))?;
         } else {
             self.install(path, mode, &unwatched(|| fs::read(real)).map_err(named)?)?;
         }

@@ -113,6 +113,30 @@ fn initial_files_are_durable_and_come_once_for_each_disk() {
 }
 
 #[sim_io::test]
+fn a_large_initial_file_takes_only_the_memory_of_its_written_pages() {
+    const LEN: u64 = 64 << 30;
+    let _project = enter_project();
+    open("large").write_all_at(b"end", LEN - 3).unwrap();
+    let end = || {
+        let mut bytes = [0; 3];
+        open("/large").read_exact_at(&mut bytes, LEN - 3).map(|()| bytes).unwrap()
+    };
+    let change = move || {
+        assert_eq!(&end(), b"end");
+        open("/large").write_all_at(b"E", LEN - 3)?;
+        open("/large").sync_all()
+    };
+    play(async move |world| {
+        start(&world, process(change).initial_copy("/large", "large").disk_limit(1 << 20)).await;
+        cut_power(&world);
+        start(&world, process(move || assert_eq!(&end(), b"End"))).await;
+    });
+    let mut real = [0; 3];
+    open("large").read_exact_at(&mut real, LEN - 3).unwrap();
+    assert_eq!(&real, b"end");
+}
+
+#[sim_io::test]
 fn an_impossible_initial_file_is_named() {
     let report = run(|| process(|| ()).initial_copy("data", "no/such/folder"));
     assert!(failure(&report).contains("/home/user/data: cannot copy no/such/folder"), "{}", failure(&report));

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use sim_runtime::rng::hash_bytes;
 
-use super::{Inode, Medium};
+use super::{Inode, Medium, SharedBytes};
 use crate::fs::content::{Content, Op};
 use crate::fs::disk::Disk;
 use crate::fs::errors;
@@ -55,6 +55,11 @@ impl Inode {
     /// The length; 0 for a folder.
     pub fn size(&self) -> u64 {
         self.content(Content::len)
+    }
+
+    /// The shared bytes that it was installed with, while it is unchanged.
+    pub fn shared_bytes(&self) -> Option<SharedBytes> {
+        self.content(|content| content.visible().unchanged().cloned())
     }
 
     /// The room that it takes: written and reserved bytes.

@@ -8,7 +8,7 @@ use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::mix;
 
 use super::space::ENTRY_BYTES;
-use super::{Inode, Medium, exists};
+use super::{Inode, Medium, SharedBytes, exists};
 use crate::fs::config::LISTING;
 use crate::fs::disk::{Body, Disk, Place, ROOT, checked};
 use crate::fs::errors;
@@ -143,17 +143,31 @@ impl Inode {
     /// Creates a file with `bytes`, or a folder without. It is durable at once, no fault strikes, and no record is written.
     pub fn install(&self, name: &OsStr, bytes: Option<&[u8]>) -> io::Result<Self> {
         self.charge(bytes.map_or(0, |bytes| bytes.len() as u64))?;
+        let created = self.install_empty(name, bytes.is_none())?;
+        if let Some(bytes) = bytes {
+            self.or_default(|disk| {
+                let content = disk.content_mut(created.id);
+                content.visible_mut().write(0, bytes);
+                content.durable.write(0, bytes);
+            });
+        }
+        Ok(created)
+    }
+
+    /// As [`Inode::install`]. Only the pages that are written later take memory, and count against the limit.
+    pub fn install_shared(&self, name: &OsStr, bytes: &SharedBytes) -> io::Result<Self> {
+        let created = self.install_empty(name, false)?;
+        self.or_default(|disk| *disk.content_mut(created.id) = bytes.clone().into());
+        Ok(created)
+    }
+
+    fn install_empty(&self, name: &OsStr, is_folder: bool) -> io::Result<Self> {
         let place = self.free_place(name)?;
-        let created = self.create_at(&place, bytes.is_none())?;
+        let created = self.create_at(&place, is_folder)?;
         self.or_default(|disk| {
             note_found(disk, created.id, self.id, name);
             disk.pending.take_latest().into_iter().for_each(|change| disk.make_durable(change));
             disk.inode_mut(created.id).syncs = Default::default();
-            if let Some(bytes) = bytes {
-                let content = disk.content_mut(created.id);
-                content.visible_mut().write(0, bytes);
-                content.durable.write(0, bytes);
-            }
         });
         if self.medium == Medium::Disk {
             self.process.note_initial(&place, created.id);

@@ -29,6 +29,7 @@ use super::disk::{Disk, ROOT};
 use super::errors;
 use super::names::FileId;
 use super::process::{NAMES, Process};
+pub use super::shared::SharedBytes;
 pub use cache::Cache;
 pub(super) use cache::Caches;
 pub use data::{LARGEST_FILE_BYTES, SyncScope};

@@ -18,7 +18,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `program` | [`Process`], the main future of a node |
+//! | `program` | [`Process`], the main future of a node, and [`Container`] |
 //! | `run` | the loop that runs one thread at a time |
 //! | `syscalls` | the table of system calls, and their handlers |
 //! | `vfs` | path lookup over the disk, `/dev`, `/proc` and readable real files |
@@ -66,7 +66,8 @@ pub use explanation::{Explanation, HiddenFiles};
 #[cfg(supported)]
 pub use objects::stdio::Stdin;
 #[cfg(supported)]
-pub use program::{Process, ProcessError, exec, process};
+pub use program::{Container, Process, ProcessError, exec, process};
+pub use sim_images::{Error as ImageError, Image};
 #[cfg(not(supported))]
 mod other_systems;
 #[cfg(not(supported))]

@@ -167,6 +167,72 @@ impl Process {
     }
 }
 
+impl Process {
+    /// On Linux with glibc: hides a folder of an image.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn initial_empty_folder(self, _path: impl Into<PathBuf>) -> Self {
+        self
+    }
+}
+
+/// On Linux with glibc: an image, with the settings that override its own.
+#[derive(Clone, Debug)]
+pub struct Container(());
+
+impl Container {
+    /// On Linux with glibc: takes all settings from an image.
+    pub fn new(_image: &crate::Image) -> Self {
+        Self(())
+    }
+
+    /// On Linux with glibc: replaces the entrypoint.
+    #[must_use]
+    pub fn entrypoint(self, _words: impl IntoIterator<Item: Into<String>>) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: replaces the command.
+    #[must_use]
+    pub fn command(self, _words: impl IntoIterator<Item: Into<String>>) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: sets an environment variable.
+    #[must_use]
+    pub fn env(self, _name: impl Into<String>, _value: impl Into<String>) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: removes an environment variable.
+    #[must_use]
+    pub fn env_remove(self, _name: &str) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: sets the working directory.
+    #[must_use]
+    pub fn current_dir(self, _path: impl Into<String>) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: the program and its arguments.
+    #[doc(hidden)]
+    pub fn words(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// On Linux with glibc: runs the entrypoint with the command. Here it fails.
+    pub fn run(&self) -> Process {
+        Process
+    }
+
+    /// On Linux with glibc: runs another program of the image. Here it fails.
+    pub fn exec(&self, _words: impl IntoIterator<Item: Into<String>>) -> Process {
+        Process
+    }
+}
+
 /// The writing end of a program's standard input, on Linux.
 #[derive(Debug)]
 pub struct Stdin(());

@@ -18,6 +18,8 @@ pub(crate) struct Backup {
     pub(super) entries: Vec<Entry>,
     /// Initial files that a node process must not receive again.
     pub(super) installed: OrderedSet<PathBuf>,
+    /// The metadata of the root folder, if that has an origin.
+    inheriting_root: Option<(Attributes, InodeExtras)>,
 }
 
 pub(super) struct Entry {
@@ -62,7 +64,9 @@ impl Disks {
                 });
             }
         }
-        Backup { entries, installed: disk.extras.installed.clone() }
+        let root = disk.inode(ROOT);
+        let inheriting_root = root.extras.inherited.is_some().then(|| (root.attributes, root.extras.clone()));
+        Backup { entries, installed: disk.extras.installed.clone(), inheriting_root }
     }
 
     /// Replaces the disk of a node that has no power. Everything on it is durable.
@@ -78,6 +82,10 @@ impl Disk {
     /// Puts the files of `backup` on an empty disk, durably.
     pub(super) fn fill(&mut self, backup: &Backup) {
         self.extras.installed.clone_from(&backup.installed);
+        if let Some(metadata) = &backup.inheriting_root {
+            let root = self.inode_mut(ROOT);
+            (root.attributes, root.extras) = metadata.clone();
+        }
         let mut restored = OrderedMap::new();
         for Entry { path, id, attributes, extras, bytes } in &backup.entries {
             let place = self.place(path).expect("its folder is restored");
@@ -94,6 +102,7 @@ impl Disk {
             let file = self.create_at(&place, body);
             self.inode_mut(file).attributes = *attributes;
             self.inode_mut(file).extras = extras.clone();
+            self.count_unseen_links(file);
             restored.insert(*id, file);
         }
         self.commit_now();

@@ -66,7 +66,7 @@ pub(super) struct Inode {
     /// Open handles, and fsyncs in flight.
     pub(super) held: u32,
     /// How many names it has, as programs see it.
-    links: u32,
+    pub(super) links: u32,
     /// The folders that have its names on the platter, one entry a name.
     durable_in: Vec<FileId>,
     /// How many pending changes take a name away.
@@ -198,7 +198,7 @@ impl Disk {
         }
     }
 
-    fn create(&mut self, body: Body, key: u64) -> FileId {
+    pub(super) fn create(&mut self, body: Body, key: u64) -> FileId {
         let inode = Inode {
             body,
             key,
@@ -249,6 +249,14 @@ impl Disk {
         self.orphans.retain(|orphan| *orphan != id);
         let link = Link { dir: place.dir, name: place.name.clone(), before: None, after: Some(id) };
         self.change(vec![link]);
+    }
+
+    /// Adds a free name that the link count of `id` includes already. It has always been durable.
+    pub(super) fn add_counted_name(&mut self, dir: FileId, name: &OsStr, id: FileId) {
+        let folder = self.folder_mut(dir);
+        folder.visible.insert(name.to_owned(), id);
+        folder.durable.insert(name.to_owned(), id);
+        self.inode_mut(id).durable_in.push(dir);
     }
 
     /// How many names it has.
@@ -483,7 +491,7 @@ impl Disk {
     /// Frees what a power loss has left without a path from the root. Handles of before it do not count: they are dead.
     pub(super) fn free_unreachable(&mut self) {
         let mut reached = vec![false; self.inodes.len()];
-        let mut todo = vec![ROOT];
+        let mut todo: Vec<FileId> = self.extras.linked.values().copied().chain([ROOT]).collect();
         while let Some(id) = todo.pop() {
             reached[id.0 as usize - 1] = true;
             if let Body::Folder(folder) = &self.inode(id).body {
@@ -495,7 +503,7 @@ impl Disk {
                 Some(inode) if *is_reached => {
                     // A hard link may have been in a folder that is lost.
                     inode.durable_in.retain(|dir| reached[dir.0 as usize - 1]);
-                    (inode.held, inode.links) = (0, inode.durable_in.len() as u32);
+                    (inode.held, inode.links) = (0, inode.durable_in.len() as u32 + inode.unseen_links());
                 }
                 inode => *inode = None,
             }
@@ -506,7 +514,7 @@ impl Disk {
     /// The room that files take: bytes that were written, not holes. A removed file takes none once it is closed, whether
     /// or not its removal is durable.
     pub(super) fn used_bytes(&self) -> u64 {
-        let kept = self.inodes.iter().flatten().filter(|inode| inode.is_live());
+        let kept = self.inodes.iter().flatten().filter(|inode| inode.is_live() && !inode.is_original());
         let files = kept.map(|inode| match &inode.body {
             Body::File(content) => content.used_bytes(),
             Body::Folder(_) => 0,

@@ -2,7 +2,7 @@
 //!
 //! Invariant: nothing is written outside the folder. Every name is created anew, inside a folder that this export has created,
 //! so no path leads through a symbolic link.
-//! Not exported: the memory file system, sockets, pipes, extended attributes, and the set-user-ID and set-group-ID bits.
+//! Not exported: the unchanged files of an image, the memory file system, sockets, pipes, extended attributes, and the set-user-ID and set-group-ID bits.
 
 use std::fmt;
 use std::fs::{self, File, Permissions};
@@ -62,6 +62,7 @@ impl DiskSnapshot {
             let real = place.map(|(parent, name)| parent.join(name));
             let real = real.ok_or_else(|| named(ErrorKind::InvalidFilename.into()))?;
             match (&extras.target, bytes) {
+                (_, Some(bytes)) if extras.inherited.is_some() && bytes.unchanged().is_some() => {}
                 (Some(target), _) => symlink(link_target(path, target, &on_disk), real).map_err(named)?,
                 (None, None) => {
                     fs::create_dir(&real).map_err(named)?;

@@ -85,8 +85,8 @@ impl Disk {
                 let payload = content.visible().digest();
                 losses.files.push(FileFate { id, counts, durable_len, len: content.len(), payload });
             }
-            if rot.per_million > 0 {
-                rot.strike(world, key, content, |bit| losses.rotten.push((id, bit)));
+            if rot.per_million > 0 && !self.inode(id).is_original() {
+                rot.strike(world, key, self.content_mut(id), |bit| losses.rotten.push((id, bit)));
             }
         }
         counters.sectors_rotten += losses.rotten.len() as u64;
@@ -100,6 +100,7 @@ impl Disk {
         if let Body::Folder(root) = &mut self.inode_mut(ROOT).body {
             (root.visible, root.durable) = Default::default();
         }
+        self.inode_mut(ROOT).extras.inherited = None;
         self.extras = Default::default();
         self.free_unreachable();
     }

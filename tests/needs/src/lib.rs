@@ -36,6 +36,7 @@ const REQUIREMENTS: &[Requirement] = &[
         is_met: || has_header("c++", "leveldb/c.h"),
     },
     Requirement { name: "lmdb", description: "liblmdb-dev", is_met: || has_header("cc", "lmdb.h") },
+    Requirement { name: "musl", description: "musl-tools", is_met: || succeeds("musl-gcc", &["--version"]) },
     Requirement { name: "nginx", description: "nginx", is_met: || succeeds("/usr/sbin/nginx", &["-v"]) },
     Requirement {
         name: "postgres",

@@ -6,7 +6,8 @@
 //! | the program given to `exec` with its interpreters, or else the test's executable | the file |
 //! | a folder in the program's `PATH` | its executable files |
 //!
-//! The folders and links on the way to a grant are visible too, without their other entries.
+//! The folders and links on the way to a grant are visible too, without their other entries. A node with an image has only the
+//! grants that the test has named.
 #![expect(clippy::disallowed_methods, reason = "these files are real")]
 
 use std::ffi::{OsStr, OsString};
@@ -139,6 +140,11 @@ impl Grants {
             self.insert(&target, Grant::Tree(target.clone()), false);
             self.insert(path, Grant::Tree(target), true);
         }
+    }
+
+    /// As [`Grants::mount`], without showing `real` under its own path. Returns whether it exists.
+    pub(crate) fn bind(&mut self, path: &Path, real: &Path) -> bool {
+        resolve(real).map(|found| self.insert(path, Grant::Tree(found.target), true)).is_some()
     }
 
     /// Shows the target of a visible link, as the certificates in `/etc/ssl` require.

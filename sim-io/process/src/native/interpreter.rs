@@ -67,23 +67,29 @@ impl Format {
     }
 }
 
-fn dynamic_linker(file: &File, head: &[u8]) -> Option<Vec<u8>> {
-    const ENTRY_BYTES: usize = size_of::<Elf64_Phdr>();
+const ENTRY_BYTES: usize = size_of::<Elf64_Phdr>();
+
+/// The table of segments of an ELF file that begins with `head`.
+pub(super) fn program_headers(file: &File, head: &[u8]) -> Option<Vec<u8>> {
     let table_at = u64::from_ne_bytes(field(head, offset_of!(Elf64_Ehdr, e_phoff))?);
     let count = u16::from_ne_bytes(field(head, offset_of!(Elf64_Ehdr, e_phnum))?);
-    let table = read(file, table_at, usize::from(count) * ENTRY_BYTES)?;
+    read(file, table_at, usize::from(count) * ENTRY_BYTES)
+}
+
+fn dynamic_linker(file: &File, head: &[u8]) -> Option<Vec<u8>> {
+    let table = program_headers(file, head)?;
     let entry = table.chunks(ENTRY_BYTES).find(|entry| entry.starts_with(&libc::PT_INTERP.to_ne_bytes()))?;
     let name_at = u64::from_ne_bytes(field(entry, offset_of!(Elf64_Phdr, p_offset))?);
     let name = read(file, name_at, libc::PATH_MAX as usize)?;
     name.split(|byte| *byte == 0).next().filter(|name| !name.is_empty()).map(Vec::from)
 }
 
-fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
+pub(super) fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
     bytes.get(offset..)?.first_chunk().copied()
 }
 
 /// At most `len` bytes.
-fn read(file: &File, offset: u64, len: usize) -> Option<Vec<u8>> {
+pub(super) fn read(file: &File, offset: u64, len: usize) -> Option<Vec<u8>> {
     let mut bytes = vec![0; len];
     let count = file.read_at(&mut bytes, offset).ok()?;
     bytes.truncate(count);

@@ -19,6 +19,7 @@
 //! | `memory` | memory of another process |
 //! | `sharing` | finds the object behind shared memory |
 //! | `exec` | the auxiliary vector of a new program |
+//! | `loader` | maps a program for a dynamic linker that Linux cannot find |
 //! | `vdso`, `tsc` | clocks without a system call |
 //! | `tsc_switch` | cheaper switches between the simulator and a node |
 //! | `spin` | threads that wait without a system call |
@@ -45,6 +46,7 @@ pub(crate) mod registers;
 pub(crate) mod memory;
 pub(crate) mod sharing;
 pub(crate) mod exec;
+pub(crate) mod loader;
 pub(crate) mod vdso;
 pub(crate) mod tsc;
 pub(crate) mod tsc_switch;

@@ -62,6 +62,11 @@ impl Registers {
         self.0[layout::STACK]
     }
 
+    pub(super) fn with_stack_pointer(mut self, address: u64) -> Self {
+        self.0[layout::STACK] = address;
+        self
+    }
+
     /// Whether the thread has stopped in a system call, which Linux may restart.
     pub(super) fn is_in_call(&self) -> bool {
         layout::CURRENT_CALL.is_some_and(|number| self.0[number] as i64 >= 0)

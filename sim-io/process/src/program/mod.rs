@@ -2,6 +2,8 @@
 //!
 //! Not here: how its threads run (`run`).
 
+mod container;
+
 use std::fmt;
 use std::io;
 use std::mem;
@@ -28,6 +30,7 @@ use crate::output::{Sink, Stream};
 use crate::run::{Running, Supervised, call_trace};
 use crate::tap::Tap;
 use crate::vfs::{self, FileSettings, Source};
+pub use container::Container;
 
 /// Runs `main` as the program of a node, in a process of its own.
 ///

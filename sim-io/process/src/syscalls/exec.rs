@@ -1,10 +1,11 @@
 //! `execve` and `execveat`.
 //!
 //! ```text
-//!   path ──lookup in the node──► script ──► its interpreter ──► .. ──► ELF file ──► Linux loads it
+//!   path ──lookup in the node──► script ──► its interpreter ──► .. ──► ELF file ──► Linux loads it, or only its dynamic linker
 //! ```
 //!
-//! Scripts are resolved here, because they and their interpreters can be on the simulated disk.
+//! Scripts are resolved here, because they and their interpreters can be on the simulated disk. So can the dynamic linker, which
+//! Linux would look for on the real machine: then `native::loader` maps the program.
 
 use std::ffi::{OsStr, OsString, c_int};
 use std::os::fd::AsRawFd;
@@ -18,8 +19,9 @@ use super::Context;
 use super::files::open::{Executable, open_executable};
 use crate::abi::{Errno, Fd, Ptr, Result, Signal, require};
 use crate::machine::Image;
-use crate::native::exec::prepare_program;
+use crate::native::exec::{Start, pin_glibc_level, prepare_program};
 use crate::native::interpreter::Format;
+use crate::native::loader::LinkedProgram;
 use crate::native::seccomp::Answer;
 use crate::objects::refuse_with;
 
@@ -44,9 +46,15 @@ pub(super) fn execveat(
 ) -> Result<Answer> {
     let path = ctx.memory.path(path_at)?;
     require(flags & !(libc::AT_EMPTY_PATH | libc::AT_SYMLINK_NOFOLLOW) == 0, libc::EINVAL)?;
-    let (program, prefix) = resolve(ctx, folder, &path, flags)?;
+    let Resolved { program, linker, prefix } = resolve(ctx, folder, &path, flags)?;
+    let linked = linker
+        .as_ref()
+        .map(|linker| unwatched(|| LinkedProgram::new(&program.file, &linker.file)))
+        .transpose()?;
+    let is_in_image = ctx.machine.files.has_image();
     // Linux passes the path on as `AT_EXECFN`, by which some programs choose their role.
-    let real_path = [&path, &program.path].into_iter().find(|path| leads_to(path, &program));
+    let real_path =
+        [&path, &program.path].into_iter().find(|path| linker.is_none() && leads_to(path, &program));
     let mut staged = Staged::default();
     let new_path = (real_path != Some(&path) || !prefix.is_empty())
         .then(|| staged.string(real_path.map_or(OsStr::new(""), |path| path.as_os_str())));
@@ -56,7 +64,8 @@ pub(super) fn execveat(
         Some(staged.array(&prefix, pointers(ctx, arguments)?.get(1..).unwrap_or_default()))
     };
     let new_environment =
-        changed_environment(ctx, environment).map(|variables| staged.array(&variables, &[]));
+        changed_environment(ctx, environment, is_in_image && linker.as_ref().is_some_and(is_of_glibc))
+            .map(|variables| staged.array(&variables, &[]));
     let start = staged.store(ctx)?;
     let address = |new: Option<u64>, old| new.map_or(old, |offset| start + offset);
     let path_at = address(new_path, path_at.address());
@@ -71,7 +80,8 @@ pub(super) fn execveat(
         }
         None => {
             let arguments = [0, path_at, arguments, environment, libc::AT_EMPTY_PATH as u64, 0];
-            ctx.thread.real.execute(libc::SYS_execveat, arguments, Some((0, program.file.as_raw_fd())))
+            let file = &linker.as_ref().unwrap_or(&program).file;
+            ctx.thread.real.execute(libc::SYS_execveat, arguments, Some((0, file.as_raw_fd())))
         }
     };
     if let Err(denial) = executed {
@@ -80,18 +90,30 @@ pub(super) fn execveat(
     }
     mutexes.iter().for_each(|mutex| mutex.wake_waiter());
     ctx.thread.set_name(path.file_name().or(program.path.file_name()).unwrap_or_default().as_bytes());
-    ctx.process.executed(&ctx.thread, Image { executable: Some(program.path) });
+    ctx.process.executed(&ctx.thread, Image { executable: Some(program.path.clone()) });
     let mut random = [0; 16];
     rand_core::Rng::fill_bytes(&mut sim_runtime::rng(), &mut random);
+    let name = if path.as_os_str().is_empty() { &program.path } else { &path };
+    let name = (is_in_image || linked.is_some()).then_some(name.as_os_str());
+    let start = Start { random, linked, name, hides_processor: is_in_image };
     // Linux does the same when it cannot finish loading a program.
-    if prepare_program(&ctx.thread.real, random).is_err() {
+    if prepare_program(&ctx.thread.real, &start).is_err() {
         ctx.thread.give_up(Signal(libc::SIGSEGV));
     }
     Ok(Answer::NoReturn)
 }
 
-/// The ELF file that runs for `path`. For a script, also the words that replace its first argument.
-fn resolve(ctx: &Context, folder: Fd, path: &Path, flags: c_int) -> Result<(Executable, Vec<PathBuf>)> {
+/// The files that run for a path.
+struct Resolved {
+    /// An ELF file.
+    program: Executable,
+    /// Its dynamic linker, unless Linux finds the same one.
+    linker: Option<Executable>,
+    /// For a script, the words that replace its first argument.
+    prefix: Vec<PathBuf>,
+}
+
+fn resolve(ctx: &Context, folder: Fd, path: &Path, flags: c_int) -> Result<Resolved> {
     let mut program = open_executable(ctx, folder, path, flags)?;
     let mut prefix = Vec::new();
     for _ in 0..=MAX_SCRIPTS {
@@ -103,18 +125,30 @@ fn resolve(ctx: &Context, folder: Fd, path: &Path, flags: c_int) -> Result<(Exec
                 program = open_executable(ctx, WORKING_FOLDER, &interpreter, 0)?;
                 prefix.splice(..0, [interpreter].into_iter().chain(argument.map(PathBuf::from)));
             }
-            Format::Elf { linker: Some(linker) }
-                if !is_same_file(&linker, &open_executable(ctx, WORKING_FOLDER, &linker, 0)?) =>
-            {
-                return Err(refuse_with(libc::ELIBBAD, "execve with a dynamic linker on the simulated disk"));
+            Format::Elf { linker: None } => return Ok(Resolved { program, linker: None, prefix }),
+            Format::Elf { linker: Some(name) } => {
+                let linker = open_executable(ctx, WORKING_FOLDER, &name, 0)?;
+                if is_same_file(&name, &linker) {
+                    return Ok(Resolved { program, linker: None, prefix });
+                }
+                require(
+                    unwatched(|| Format::of(&linker.file)) == Some(Format::Elf { linker: None }),
+                    libc::ELIBBAD,
+                )?;
+                return Ok(Resolved { program, linker: Some(linker), prefix });
             }
-            Format::Elf { .. } => return Ok((program, prefix)),
             Format::ForeignElf => {
                 return Err(refuse_with(libc::ENOEXEC, "execve of a program for another architecture"));
             }
         }
     }
     Err(Errno(libc::ELOOP))
+}
+
+/// musl's is named `ld-musl-ARCHITECTURE.so.1`, or is a link to `libc.so`.
+fn is_of_glibc(linker: &Executable) -> bool {
+    let name = linker.path.file_name().unwrap_or_default().as_bytes();
+    name.starts_with(b"ld-") && !name.starts_with(b"ld-musl")
 }
 
 /// The path by which an interpreter opens its script.
@@ -148,9 +182,12 @@ fn pointers(ctx: &Context, array: Ptr<u64>) -> Result<Vec<u64>> {
     Ok(entries)
 }
 
-/// The environment of the new program, if the tap changes it. Linux judges one that cannot be read or is too large.
-fn changed_environment(ctx: &Context, array: u64) -> Option<Vec<OsString>> {
-    let tap = ctx.process.launch.tap.as_ref()?;
+/// The environment of the new program, if it differs from the given one. Linux judges one that cannot be read or is too large.
+fn changed_environment(ctx: &Context, array: u64, pins_level: bool) -> Option<Vec<OsString>> {
+    let tap = ctx.process.launch.tap.as_ref();
+    if tap.is_none() && !pins_level {
+        return None;
+    }
     let (mut given, mut room) = (Vec::new(), MAX_ARGUMENT_BYTES);
     for address in pointers(ctx, Ptr::new(array)).ok()? {
         let variable = ctx.memory.string(address, room).ok()?;
@@ -158,7 +195,12 @@ fn changed_environment(ctx: &Context, array: u64) -> Option<Vec<OsString>> {
         given.push(OsString::from_vec(variable));
     }
     let mut changed = given.clone();
-    tap.starts(&mut changed);
+    if let Some(tap) = tap {
+        tap.starts(&mut changed);
+    }
+    if pins_level {
+        pin_glibc_level(&mut changed);
+    }
     (changed != given).then_some(changed)
 }
 

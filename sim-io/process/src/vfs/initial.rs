@@ -10,6 +10,7 @@ use std::rc::Rc;
 use std::{fs, io};
 
 use sim_guard::unwatched;
+use sim_images::Image;
 use sim_io::fs::InitialDisk;
 use sim_io::fs::inodes::{DEFAULT_LIMIT_BYTES, Inode, SharedBytes};
 use sim_ordered::CompactSort;
@@ -22,7 +23,7 @@ use crate::native::grants::{Program, normal};
 use crate::objects::fs::{BLOCK_BYTES, Files, Location, Node, initialise};
 use crate::output::Sink;
 
-const FOLDER: u32 = libc::S_IFDIR | 0o755;
+pub(super) const FOLDER: u32 = libc::S_IFDIR | 0o755;
 const SHARED_FOLDER: u32 = libc::S_IFDIR | 0o1777;
 
 const DISK_FOLDERS: [(&str, u32); 8] = [
@@ -44,6 +45,8 @@ pub(crate) enum Source {
     /// A real file or folder.
     Real(PathBuf),
     Folder,
+    /// A folder without the files that an image has there.
+    EmptyFolder,
 }
 
 /// The files that a test gives to a program.
@@ -55,6 +58,9 @@ pub(crate) struct FileSettings {
     pub(crate) sinks: Vec<(PathBuf, Sink)>,
     /// The executable, if the node runs one.
     pub(crate) program: Option<Program>,
+    pub(crate) image: Option<Image>,
+    /// Folders that are created if the image lacks them.
+    pub(crate) image_folders: Vec<PathBuf>,
     pub(crate) disk: Option<InitialDisk>,
     pub(crate) initial: Vec<(PathBuf, Source)>,
     pub(crate) limit_bytes: Option<u64>,
@@ -71,6 +77,8 @@ pub(crate) fn prepare(machine: &Rc<Machine>, settings: &FileSettings) -> io::Res
         disk.install(&files.disk);
         initialise(&files.disk, FOLDER);
     }
+    files.note_image();
+    settings.image.iter().try_for_each(|image| vfs.install_image(image))?;
     for (root, folders) in [(&files.disk, &DISK_FOLDERS[..]), (&files.memory, &MEMORY_FOLDERS)] {
         if root.begin_install(Path::new("")) {
             initialise(root, FOLDER);
@@ -80,31 +88,13 @@ pub(crate) fn prepare(machine: &Rc<Machine>, settings: &FileSettings) -> io::Res
         }
         root.set_limit(limit_bytes);
     }
-    unwatched(|| files.real.grants.borrow_mut().extend(&settings.readable, settings.program.as_ref()));
     let folder = Program::folder(settings.program.as_ref());
-    for (path, real) in &settings.mounted {
-        unwatched(|| files.real.grants.borrow_mut().mount(&normal(&folder.join(path)), real));
-    }
     for (path, sink) in &settings.sinks {
         let (path, mut sinks) = (normal(&folder.join(path)), files.sinks.borrow_mut());
         sinks.retain(|(known, _)| *known != path);
         sinks.push((path, sink.clone()));
     }
-    let paths = settings.initial.iter().map(|(path, _)| normal(&folder.join(path)));
-    let new: Vec<_> = paths.clone().filter(|path| files.disk.begin_install(path)).collect();
-    for (path, (_, source)) in paths.zip(&settings.initial).filter(|(path, _)| new.contains(path)) {
-        match source {
-            Source::Bytes(bytes) => {
-                let permissions = if bytes.starts_with(b"#!") { 0o700 } else { 0o600 };
-                vfs.install(&path, libc::S_IFREG | permissions, bytes).map(drop).map_err(io::Error::from)
-            }
-            Source::Folder => {
-                vfs.install(&path, libc::S_IFDIR | 0o700, &[]).map(drop).map_err(io::Error::from)
-            }
-            Source::Real(real) => vfs.install_copy(&path, real, LastLink::Follow),
-        }
-        .map_err(|error| io::Error::other(format!("initial file {}: {error}", path.display())))?;
-    }
+    if files.has_image() { vfs.mount_over_image(settings, folder) } else { vfs.add_files(settings, folder) }?;
     Ok(vfs.entry_at(Path::new(HOME)).filter(Location::is_folder).unwrap_or_else(|| files.root()))
 }
 
@@ -118,8 +108,37 @@ fn install_standard_folder(root: &Inode, path: &Path, mode: u32) -> io::Result<(
 }
 
 impl Vfs<'_> {
+    /// Adds the readable and the initial files of a program, whose relative paths start at `folder`.
+    fn add_files(self, settings: &FileSettings, folder: &Path) -> io::Result<()> {
+        let files = &self.machine.files;
+        unwatched(|| files.real.grants.borrow_mut().extend(&settings.readable, settings.program.as_ref()));
+        for (path, real) in &settings.mounted {
+            unwatched(|| files.real.grants.borrow_mut().mount(&normal(&folder.join(path)), real));
+        }
+        let paths = settings.initial.iter().map(|(path, _)| normal(&folder.join(path)));
+        let new: Vec<_> = paths.clone().filter(|path| files.disk.begin_install(path)).collect();
+        for (path, (_, source)) in paths.zip(&settings.initial).filter(|(path, _)| new.contains(path)) {
+            self.install_source(&path, source)
+                .map_err(|error| io::Error::other(format!("initial file {}: {error}", path.display())))?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn install_source(self, path: &Path, source: &Source) -> io::Result<()> {
+        match source {
+            Source::Bytes(bytes) => {
+                let permissions = if bytes.starts_with(b"#!") { 0o700 } else { 0o600 };
+                self.install(path, libc::S_IFREG | permissions, bytes).map(drop).map_err(io::Error::from)
+            }
+            Source::Folder | Source::EmptyFolder => {
+                self.install(path, libc::S_IFDIR | 0o700, &[]).map(drop).map_err(io::Error::from)
+            }
+            Source::Real(real) => self.install_copy(path, real, LastLink::Follow),
+        }
+    }
+
     /// Creates an entry and the missing folders above it. It replaces a file, and joins a folder.
-    fn install(self, path: &Path, mode: u32, bytes: &[u8]) -> Result<Inode> {
+    pub(super) fn install(self, path: &Path, mode: u32, bytes: &[u8]) -> Result<Inode> {
         let bytes = (mode & libc::S_IFMT != libc::S_IFDIR).then_some(bytes);
         self.install_with(path, mode, &|folder, name| folder.install(name, bytes))
     }

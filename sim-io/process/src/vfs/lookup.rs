@@ -121,10 +121,11 @@ impl Vfs<'_> {
                 inode.metadata(|_, extras| extras.target.clone()).ok_or(Errno(libc::EINVAL))
             }
             Node::Real(file) if link.kind() == libc::S_IFLNK => {
-                let target = self.machine.files.real.read_link(file)?;
+                let is_followed_for_real = !self.machine.files.has_image();
+                let target = self.machine.files.real.read_link(file, is_followed_for_real)?;
                 // The link appears in another folder than its real one, where `..` has another meaning.
                 let is_moved = file.path != link.path && (target.iter().any(|name| name == ".."));
-                Ok(if is_moved { file.path.with_file_name(target) } else { target })
+                Ok(if is_moved && is_followed_for_real { file.path.with_file_name(target) } else { target })
             }
             Node::Generated(Generated::Link(target)) => Ok(target.clone()),
             Node::Generated(Generated::Shortcut(target)) => Ok(target.shown_path()),

@@ -8,6 +8,7 @@
 //! | `processes` | `/proc/PID` |
 //! | `missing` | reports files of `/proc` that are not simulated |
 //! | `initial` | the folders and files that a disk starts with |
+//! | `image` | an image as the root folder, and the mounts over it |
 //!
 //! Invariant: whether a hidden real file exists has no effect on a run.
 
@@ -17,6 +18,7 @@ mod system;
 mod processes;
 mod missing;
 mod initial;
+mod image;
 
 use std::rc::Rc;
 

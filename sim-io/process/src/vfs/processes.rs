@@ -287,6 +287,7 @@ impl Subject {
                 .cache
                 .file_of(&mapping)
                 .map(|inode| Location { node: Node::Stored(inode), path: "/memfd:".into() });
+            let of_image = files.image_file_of(&mapping);
             let Mapping { addresses, permissions, offset, name } = mapping;
             let real = || {
                 Some(Location {
@@ -294,9 +295,9 @@ impl Subject {
                     path: name.clone().into(),
                 })
             };
-            let file = stored.or_else(real);
-            let (device, inode) = file.as_ref().map_or((0, 0), |file| (file.key().0 as u64, file.key().1));
-            let name = file.map_or(name, |file| file.shown_path().to_string_lossy().into_owned());
+            let file = of_image.or_else(|| stored.or_else(real).map(|file| (file.key(), file.shown_path())));
+            let (device, inode) = file.as_ref().map_or((0, 0), |(key, _)| (key.0 as u64, key.1));
+            let name = file.map_or(name, |(_, path)| path.to_string_lossy().into_owned());
             let (start, end, major, minor) =
                 (addresses.start, addresses.end, libc::major(device), libc::minor(device));
             let head =

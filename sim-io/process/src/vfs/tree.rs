@@ -1,6 +1,6 @@
 //! The entries of a folder. Of several sources with one name, the first counts:
 //!
-//! 1. the disk, or the memory behind `/dev/shm`
+//! 1. the disk with its image, or the memory behind `/dev/shm`
 //! 2. a real file that the test has named
 //! 3. a generated entry
 //! 4. a real file in a readable folder
@@ -40,7 +40,7 @@ impl Vfs<'_> {
         let real = &self.machine.files.real;
         let grants = real.grants.borrow();
         let named = || real.find(grants.exact(path)?).map(Node::Real);
-        match self.system_entry(path) {
+        match self.system_entry(path).filter(|_| !self.is_left_to_image(path)) {
             Some(text @ Node::Generated(Generated::Text(_))) => named().or(Some(text)),
             Some(entry) if path.starts_with("/etc") => named().or(Some(entry)),
             Some(generated) => Some(generated),
@@ -77,7 +77,7 @@ impl Vfs<'_> {
             vec![entry(".".into(), &folder), entry("..".into(), parent.as_ref().unwrap_or(&folder))];
         let mut others = self.unstored_names(&folder);
         if let Some(inode) = folder.stored() {
-            inode.check_faults()?;
+            inode.check_read_faults()?;
             for (name, child) in inode.entries() {
                 others.remove(&name);
                 entries.push(entry(name, &Location { node: Node::Stored(child), path: Default::default() }));

@@ -11,6 +11,7 @@ mod exec;
 mod ext4;
 mod growth;
 mod hangs;
+mod images;
 mod isolation;
 mod layers;
 mod limits;

@@ -20,10 +20,10 @@ use sim_process::{Process, exec, process};
 use sim_runtime::verdict::RunReport;
 use sim_runtime::{Handle, NodeId, Options, Owner, World, time};
 
-const NODE: NodeId = NodeId(1);
+pub(crate) const NODE: NodeId = NodeId(1);
 
 /// Runs `scene` beside a node that is up.
-fn play<F: Future<Output = ()> + 'static>(scene: impl FnOnce(Handle) -> F) {
+pub(crate) fn play<F: Future<Output = ()> + 'static>(scene: impl FnOnce(Handle) -> F) {
     let mut world = World::new(1, Options::default());
     let handle = world.handle();
     handle.add_node("n1", std::future::pending::<()>);
@@ -34,7 +34,7 @@ fn play<F: Future<Output = ()> + 'static>(scene: impl FnOnce(Handle) -> F) {
 }
 
 /// Starts `program` on the node. It must succeed.
-fn start(world: &Handle, program: Process) -> impl Future<Output = ()> + use<> {
+pub(crate) fn start(world: &Handle, program: Process) -> impl Future<Output = ()> + use<> {
     let owner = Owner { node: NODE, incarnation: world.incarnation(NODE) };
     let task = world.spawn_on(owner, "program", 0, async { program.await.unwrap() });
     async { task.await.unwrap() }
@@ -52,12 +52,12 @@ async fn hold<T: 'static>(world: &Handle, main: fn() -> T) {
     time::sleep(Duration::from_secs(1)).await;
 }
 
-fn kill(world: &Handle) {
+pub(crate) fn kill(world: &Handle) {
     world.kill(NODE, 1);
     world.boot(NODE);
 }
 
-fn cut_power(world: &Handle) {
+pub(crate) fn cut_power(world: &Handle) {
     world.power_off(&[NODE], 2);
     world.boot(NODE);
 }
@@ -79,7 +79,7 @@ fn open(path: &str) -> File {
 }
 
 /// Enters a new real folder with `fixtures/{a, inner/b, link}` and `hidden`.
-fn enter_project() -> tempfile::TempDir {
+pub(crate) fn enter_project() -> tempfile::TempDir {
     let project = tempfile::tempdir().unwrap();
     env::set_current_dir(&project).unwrap();
     fs::create_dir_all("fixtures/inner").unwrap();

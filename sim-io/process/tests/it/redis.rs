@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use sim_io::simulation::Simulation;
 use sim_io::{FaultKind, PlanConfig};
-use sim_process::{Process, exec, process};
+use sim_process::{Container, Process, exec, process};
 use sim_runner::scenario::Scenario;
 use test_needs::needs;
 use test_support::quick_or_full;
@@ -98,4 +98,27 @@ fn acknowledged_values_survive_kills() {
 #[should_panic(expected = "an acknowledged value")]
 fn a_power_loss_can_take_acknowledged_values() -> Simulation {
     cache(PlanConfig::all())
+}
+
+/// Here the folder comes with the image, so no power loss takes it.
+#[needs(redis)]
+#[cfg(supported)]
+#[sim_io::test]
+fn a_redis_from_an_image_keeps_acknowledged_values() {
+    let mut draft = crate::images::Draft::new();
+    draft.add_programs(&["/usr/bin/redis-server"]);
+    for folder in ["/data", "/data/appendonlydir"] {
+        draft.tree.folder(folder, sim_images::Metadata::new(0o777)).unwrap();
+    }
+    let (image, _cache) =
+        draft.finish(&serde_json::json!({"Entrypoint": ["redis-server"], "WorkingDir": "/data"}));
+    let redis = Container::new(&image)
+        .command("--protected-mode no --appendonly yes --appendfsync always".split(' '));
+    let simulation = Simulation::new("redis")
+        .processes(1, move |_| redis.run())
+        .workloads(1, |me| process(move || client(me.id.0)))
+        .faults(PlanConfig::all());
+    for seed in 1..=quick_or_full(2, 40) {
+        assert_eq!(simulation.run_seed(seed).findings.first(), None, "seed {seed}");
+    }
 }

@@ -26,6 +26,7 @@ impl Inode {
     /// The entry `name` of this folder.
     pub fn child(&self, name: &OsStr) -> Option<Self> {
         self.or_default(|disk| {
+            disk.reveal(self.id, name);
             let id = *disk.folder(self.id)?.visible.get(name)?;
             note_found(disk, id, self.id, name);
             Some(self.hold(disk, id))
@@ -56,9 +57,13 @@ impl Inode {
         !self.is_removed() || self.or_default(|disk| disk.inode(self.id).held) > 1
     }
 
-    /// Its `st_nlink`. That of a folder counts `.`, and the `..` of each folder in it.
+    /// Its `st_nlink`. That of a folder counts `.`, and the `..` of each folder in it. A folder with an origin has 1, as
+    /// in overlayfs.
     pub fn links(&self) -> u32 {
         self.or_default(|disk| match disk.folder(self.id) {
+            Some(_) if disk.inode(self.id).extras.inherited.is_some() => {
+                disk.links(self.id).max((self.id == ROOT).into())
+            }
             Some(folder) if self.id == ROOT || disk.links(self.id) > 0 => {
                 2 + folder.visible.values().filter(|id| disk.folder(**id).is_some()).count() as u32
             }
@@ -68,12 +73,16 @@ impl Inode {
 
     /// Whether it is a folder with entries.
     pub fn has_entries(&self) -> bool {
-        self.or_default(|disk| disk.folder(self.id).is_some_and(|folder| !folder.visible.is_empty()))
+        self.or_default(|disk| {
+            disk.reveal_all(self.id);
+            disk.folder(self.id).is_some_and(|folder| !folder.visible.is_empty())
+        })
     }
 
     /// The entries of this folder, in the order of [`read_dir`](crate::fs::read_dir).
     pub fn entries(&self) -> Vec<(OsString, Self)> {
         let mut entries: Vec<_> = self.or_default(|disk| {
+            disk.reveal_all(self.id);
             let names = disk.folder(self.id).map(|folder| folder.visible.clone()).unwrap_or_default();
             names.into_iter().map(|(name, id)| (name, self.hold(disk, id))).collect()
         });
@@ -86,6 +95,7 @@ impl Inode {
         let path = self.path().filter(|_| !self.is_removed()).ok_or_else(errors::not_found)?;
         let key = name_key(path.iter().fold(0, name_key), checked(name)?);
         self.with(|disk| {
+            disk.reveal(self.id, name);
             let id = disk.folder(self.id).ok_or_else(errors::not_a_folder)?.visible.get(name).copied();
             Ok(Place { dir: self.id, name: name.to_owned(), id, key, is_folder: false })
         })
@@ -173,6 +183,16 @@ impl Inode {
             self.process.note_initial(&place, created.id);
         }
         Ok(created)
+    }
+
+    /// Removes a name with everything below it, under the rules of [`Inode::install`].
+    pub fn uninstall(&self, name: &OsStr) -> io::Result<()> {
+        let place = self.taken_place(name)?;
+        self.or_default(|disk| {
+            disk.remove_at(&place);
+            disk.pending.take_latest().into_iter().for_each(|change| disk.make_durable(change));
+        });
+        Ok(())
     }
 
     /// Creates a file without a name in the file system of this folder.

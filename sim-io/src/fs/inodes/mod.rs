@@ -3,6 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `entries` | names in folders |
+//! | `origin` | entries that come from a read-only tree at their first lookup |
 //! | `data` | bytes of files, and syncs |
 //! | `space` | free space, and the bound on the simulator's memory |
 //! | `cache` | data that is written back before a node goes down |
@@ -11,6 +12,7 @@
 //! Not here: paths, permissions, and the meaning of modes and times, which are the kernel's.
 
 mod entries;
+mod origin;
 mod data;
 mod space;
 mod cache;
@@ -33,6 +35,7 @@ pub use super::shared::SharedBytes;
 pub use cache::Cache;
 pub(super) use cache::Caches;
 pub use data::{LARGEST_FILE_BYTES, SyncScope};
+pub use origin::{Inherited, Origin};
 pub use space::{DEFAULT_LIMIT_BYTES, Space};
 
 /// One of the two file systems of a node.
@@ -49,6 +52,8 @@ pub enum Medium {
 pub struct InodeExtras {
     /// The time of the last change of data or metadata.
     pub changed: Duration,
+    /// Its entry in a read-only tree, if it began as one.
+    pub inherited: Option<Box<Inherited>>,
     /// The target of a symbolic link.
     pub target: Option<PathBuf>,
     /// Extended attributes.
@@ -71,6 +76,8 @@ pub(super) struct DiskExtras {
     memory: Option<Box<Disk>>,
     /// The paths of initial files that the disk has received.
     pub(super) installed: OrderedSet<PathBuf>,
+    /// By the number of their origin, the files with names that were not looked up yet.
+    pub(super) linked: OrderedMap<u64, FileId>,
     budget: space::Budget,
 }
 

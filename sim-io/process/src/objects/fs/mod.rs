@@ -7,6 +7,7 @@
 //! | `stored` | changes of files on the disk and in `/dev/shm` |
 //! | `page_cache` | the real memory of mapped files |
 //! | `real` | readable files of the real machine |
+//! | `image` | the files of an image |
 //! | `locks` | `flock`, record locks and locks of open files |
 //! | `inotify` | watches |
 //!
@@ -18,6 +19,7 @@ mod file;
 mod stored;
 mod page_cache;
 mod real;
+mod image;
 mod locks;
 mod inotify;
 
@@ -29,6 +31,7 @@ use sim_io::fs::inodes::{Inode, Medium};
 
 use crate::output::Sink;
 pub(crate) use file::{Entry, File};
+pub(crate) use image::origin_of;
 pub(crate) use inotify::Inotify;
 pub(crate) use locks::{Lock, LockOwner};
 pub(crate) use node::{BLOCK_BYTES, Device, FileSystem, Generated, Key, Location, Node, Status};
@@ -42,6 +45,7 @@ pub(crate) struct Files {
     /// The root of the file system in memory. It has `dev/shm`, and a folder of System V segments.
     pub(crate) memory: Inode,
     pub(crate) real: real::RealFiles,
+    image: image::ImageFiles,
     pub(crate) cache: Rc<page_cache::PageCache>,
     pub(crate) locks: locks::Locks,
     pub(crate) watches: inotify::Watches,
@@ -58,6 +62,7 @@ impl Default for Files {
             disk,
             memory: Inode::root(Medium::Memory),
             real: real::RealFiles::new(),
+            image: image::ImageFiles::default(),
             cache,
             locks: locks::Locks::default(),
             watches: inotify::Watches::default(),

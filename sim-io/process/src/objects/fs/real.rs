@@ -51,7 +51,7 @@ pub(crate) struct RealFiles {
     numbers: RefCell<OrderedSet<u64>>,
     /// The targets of links, by inode number.
     targets: RefCell<OrderedMap<u64, PathBuf>>,
-    open: RefCell<VecDeque<(u64, Rc<File>)>>,
+    open: RefCell<VecDeque<(OsString, Rc<File>)>>,
     hidden: RefCell<Vec<HiddenFile>>,
 }
 
@@ -88,13 +88,15 @@ impl RealFiles {
         })
     }
 
-    /// Reads a link, and makes its target visible.
-    pub(crate) fn read_link(&self, link: &RealFile) -> Result<PathBuf> {
+    /// Reads a link, and makes its real target visible if `shows_target`.
+    pub(crate) fn read_link(&self, link: &RealFile, shows_target: bool) -> Result<PathBuf> {
         if let Some(target) = self.targets.borrow().get(&link.number) {
             return Ok(target.clone());
         }
         let target = unwatched(|| fs::read_link(&link.path))?;
-        unwatched(|| self.grants.borrow_mut().add_target_of(&link.path));
+        if shows_target {
+            unwatched(|| self.grants.borrow_mut().add_target_of(&link.path));
+        }
         self.targets.borrow_mut().insert(link.number, target.clone());
         Ok(target)
     }
@@ -109,15 +111,19 @@ impl RealFiles {
     pub(crate) fn open(&self, file: &RealFile) -> Result<Rc<File>> {
         // Pipes, sockets and devices lead to other processes and to hardware.
         require(file.mode & libc::S_IFMT == libc::S_IFREG, libc::EACCES)?;
+        self.open_path(&file.path)
+    }
+
+    /// `path` is that of a regular file.
+    pub(super) fn open_path(&self, path: &Path) -> Result<Rc<File>> {
         let mut open = self.open.borrow_mut();
-        if let Some((_, known)) = open.iter().find(|(number, _)| *number == file.number) {
+        if let Some((_, known)) = open.iter().find(|(known, _)| known == path) {
             return Ok(known.clone());
         }
-        let opened = Rc::new(unwatched(|| {
-            File::options().read(true).custom_flags(libc::O_NONBLOCK).open(&file.path)
-        })?);
+        let opened =
+            Rc::new(unwatched(|| File::options().read(true).custom_flags(libc::O_NONBLOCK).open(path))?);
         open.truncate(MAX_OPEN - 1);
-        open.push_front((file.number, opened.clone()));
+        open.push_front((path.into(), opened.clone()));
         Ok(opened)
     }
 

@@ -74,7 +74,7 @@ impl Files {
     }
 
     pub(crate) fn read(&self, inode: &Inode, into: &mut [u8], offset: u64) -> Result<usize> {
-        inode.check_faults()?;
+        inode.check_read_faults()?;
         match self.cache.get(inode) {
             Some(mirror) => Ok(mirror.memory.read_at(into, offset)?),
             None => Ok(inode.read_at(into, offset)),
@@ -117,6 +117,7 @@ impl Files {
 
     pub(super) fn modified(&self, inode: &Inode) {
         mark_modified(inode);
+        self.note_change_of_shared(inode);
         inode.metadata(|file, _| {
             file.mode &= !(libc::S_ISUID | if file.mode & libc::S_IXGRP == 0 { 0 } else { libc::S_ISGID });
         });

@@ -18,6 +18,9 @@ pub(super) fn mirror_of(ctx: &Context, inode: &Inode, expects_stores: bool) -> R
     cache.processes.get_or_init(|| {
         Box::new(move || machine.upgrade().map(|machine| machine.memories()).unwrap_or_default())
     });
+    if expects_stores {
+        ctx.machine.files.note_change_of_shared(inode);
+    }
     cache.map(inode, expects_stores)
 }
 
@@ -44,8 +47,17 @@ pub(crate) fn mmap(
     require(open.is_readable() && (!stores || open.is_writable()), libc::EACCES)?;
     let file =
         open.downcast::<File>().filter(|file| !file.location.is_folder()).ok_or(Errno(libc::ENODEV))?;
+    let files = &ctx.machine.files;
+    let cached = match () {
+        () if !is_shared => files.cached_file(&file.location),
+        () if !open.is_writable() => files.cached_file_to_share(&file.location),
+        () => None,
+    };
+    if let Some(cached) = cached {
+        return Ok(Answer::NativeWith { descriptor: cached.as_raw_fd(), number: fd.0 });
+    }
     let descriptor = match &file.location.node {
-        Node::Real(real) => ctx.machine.files.real.open(real)?.as_raw_fd(),
+        Node::Real(real) => files.real.open(real)?.as_raw_fd(),
         Node::Stored(inode) => {
             let is_sealed = seals(inode) & (libc::F_SEAL_WRITE | libc::F_SEAL_FUTURE_WRITE) != 0;
             require(!(stores && is_sealed), libc::EPERM)?;

@@ -154,7 +154,9 @@ async fn open_existing(ctx: &Context, found: Location, flags: c_int) -> Result<F
         }
         (Node::Stored(_), libc::S_IFIFO) => return open_fifo(ctx, found, flags).await,
         (Node::Stored(inode), libc::S_IFREG) if truncates => files.set_len(inode, 0)?,
-        (Node::Stored(inode), _) => inode.check_faults()?,
+        // The devices of an image are those of a file system with `nodev`.
+        (Node::Stored(_), libc::S_IFCHR | libc::S_IFBLK) => return Err(Errno(libc::EACCES)),
+        (Node::Stored(inode), _) => inode.check_read_faults()?,
         _ => {}
     }
     require(flags & libc::O_DIRECT == 0 || kind == libc::S_IFREG, libc::EINVAL)?;
@@ -209,8 +211,8 @@ pub(crate) fn memfd_create(ctx: &Context, name: Ptr<u8>, flags: u32) -> Result<F
 pub(crate) struct Executable {
     /// Its absolute path in the node, without links.
     pub(crate) path: PathBuf,
-    /// The real file, or a memory file with the contents of a simulated one.
-    pub(crate) file: fs::File,
+    /// The real file, the one in the cache of images, or a memory file with the contents of a simulated one.
+    pub(crate) file: Rc<fs::File>,
     /// Whether `path` is also its path on the real machine.
     pub(crate) is_real: bool,
 }
@@ -222,23 +224,26 @@ pub(crate) fn open_executable(ctx: &Context, folder: Fd, path: &Path, flags: c_i
     require(found.kind() != libc::S_IFLNK, libc::ELOOP)?;
     require(found.kind() == libc::S_IFREG, libc::EACCES)?;
     found.permit(libc::X_OK)?;
+    let files = &ctx.machine.files;
     let (file, is_real) = match &found.node {
-        Node::Real(real) => (ctx.machine.files.real.open(real)?.try_clone()?, true),
-        Node::Stored(inode) => (copy_to_memory(ctx, inode)?, false),
+        Node::Real(real) => (files.real.open(real)?, !files.has_image()),
+        Node::Stored(inode) => {
+            (files.cached_file(&found).map_or_else(|| copy_to_memory(ctx, inode), Ok)?, false)
+        }
         Node::Generated(_) | Node::Open(_) => return Err(Errno(libc::EACCES)),
     };
     let path = match &found.node {
         // A program that was named by a relative path looks for its libraries beside its real one.
-        Node::Real(real) if !real.path.starts_with("/proc") => real.path.clone(),
+        Node::Real(real) if is_real && !real.path.starts_with("/proc") => real.path.clone(),
         _ => found.current_path(),
     };
     Ok(Executable { path, file, is_real })
 }
 
-fn copy_to_memory(ctx: &Context, inode: &Inode) -> Result<fs::File> {
+fn copy_to_memory(ctx: &Context, inode: &Inode) -> Result<Rc<fs::File>> {
     ctx.machine.files.cache.write_back_range(inode, &(0..u64::MAX))?;
-    inode.check_faults()?;
+    inode.check_read_faults()?;
     let file = create_memory_file("program")?;
     copy_to(inode, &file)?;
-    Ok(file)
+    Ok(Rc::new(file))
 }

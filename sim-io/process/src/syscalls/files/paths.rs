@@ -62,6 +62,7 @@ pub(crate) fn find(ctx: &Context, folder: Fd, path: Ptr<u8>, flags: c_int) -> Re
 /// Keeps the path of a failed lookup for the error text, if `Process::reads` would have helped.
 pub(super) fn note_failure(ctx: &Context, error: Errno, folder: Fd, path: &Path, was_opened: bool) {
     if error == Errno(libc::ENOENT)
+        && !ctx.machine.files.has_image()
         && let Ok(start) = start_of(ctx, folder, path)
     {
         let start = start.current_path();

@@ -7,7 +7,7 @@ use crate::syscalls::{Context, clone, credentials, exec, fd, futex, io, prctl, p
 
 const CLONE: &str =
     "user namespaces are refused, as are processes that share descriptors, folders or handlers";
-const EXECUTE: &str = "other architectures and dynamic linkers on the simulated disk are refused";
+const EXECUTE: &str = "other architectures are refused";
 const LIMITS: &str = "`RLIMIT_MEMLOCK` is not enforced";
 const PRIVILEGED: &str = "fails with EPERM, since the user is not root";
 const VECTORED: &str = "flags newer than `RWF_APPEND` are refused";

@@ -1,0 +1,197 @@
+//! Maps a program for a dynamic linker that Linux cannot find, such as the one of an image.
+//!
+//! ```text
+//!   execveat(linker) ──► stopped at the linker's first instruction ──► mmap of each segment of the program
+//!                                                                  ──► AT_PHDR, AT_PHNUM, AT_ENTRY, AT_BASE
+//! ```
+//!
+//! The linker then finds what it finds after an `execve` of the program. Naming the program as the linker's argument would
+//! change its arguments, and needs a file that the node may read.
+
+use std::ffi::c_int;
+use std::fs::File;
+use std::mem::offset_of;
+use std::os::fd::AsRawFd;
+
+use libc::{Elf64_Ehdr, Elf64_Phdr};
+
+use super::interpreter::{field, program_headers, read};
+use super::memory::page_bytes;
+use super::tracee::Tracee;
+use crate::abi::{Errno, Result};
+
+/// The address of a position-independent program. It is below the heap that Linux gives to the linker.
+const BASE: u64 = if cfg!(target_arch = "x86_64") { 0x5500_0000_0000 } else { 0x48_0000_0000 };
+/// No address or size of a valid program is larger, so sums of a few cannot overflow.
+const MAX_ADDRESS: u64 = 1 << 48;
+
+#[derive(Debug)]
+struct Segment {
+    kind: u32,
+    flags: u32,
+    offset: u64,
+    address: u64,
+    file_bytes: u64,
+    memory_bytes: u64,
+}
+
+impl Segment {
+    fn parse(header: &[u8]) -> Option<Self> {
+        let word = |at| field(header, at).map(u64::from_ne_bytes).filter(|value| *value < MAX_ADDRESS);
+        Some(Self {
+            kind: u32::from_ne_bytes(field(header, offset_of!(Elf64_Phdr, p_type))?),
+            flags: u32::from_ne_bytes(field(header, offset_of!(Elf64_Phdr, p_flags))?),
+            offset: word(offset_of!(Elf64_Phdr, p_offset))?,
+            address: word(offset_of!(Elf64_Phdr, p_vaddr))?,
+            file_bytes: word(offset_of!(Elf64_Phdr, p_filesz))?,
+            memory_bytes: word(offset_of!(Elf64_Phdr, p_memsz))?,
+        })
+    }
+
+    fn protection(&self) -> c_int {
+        let bit = |flag, protection| if self.flags & flag == 0 { 0 } else { protection };
+        bit(libc::PF_R, libc::PROT_READ)
+            | bit(libc::PF_W, libc::PROT_WRITE)
+            | bit(libc::PF_X, libc::PROT_EXEC)
+    }
+
+    fn map(&self, thread: &Tracee, file: &File, base: u64) -> Result<()> {
+        let (page, address) = (page_bytes(), base + self.address);
+        let (start, data_end) = (address - address % page, address + self.file_bytes);
+        let (protection, flags) = (self.protection(), libc::MAP_PRIVATE | libc::MAP_FIXED);
+        let mut mapped_end = start;
+        if self.file_bytes > 0 {
+            mapped_end = data_end.next_multiple_of(page);
+            let offset = self.offset.wrapping_sub(address % page);
+            let arguments = [start, mapped_end - start, protection as u64, flags as u64, 0, offset];
+            thread.call(libc::SYS_mmap, arguments, Some((4, file.as_raw_fd()))).map_err(|no| no.errno())?;
+            if self.memory_bytes > self.file_bytes && self.flags & libc::PF_W != 0 {
+                thread.memory().write(data_end, &vec![0; (mapped_end - data_end) as usize])?;
+            }
+        }
+        match (address + self.memory_bytes).next_multiple_of(page).saturating_sub(mapped_end) {
+            0 => Ok(()),
+            len => map_zeros(thread, mapped_end, len, protection, flags),
+        }
+    }
+}
+
+fn map_zeros(thread: &Tracee, start: u64, len: u64, protection: c_int, flags: c_int) -> Result<()> {
+    let arguments = [start, len, protection as u64, (flags | libc::MAP_ANONYMOUS) as u64, u64::MAX, 0];
+    thread.call(libc::SYS_mmap, arguments, None).map(drop).map_err(|denial| denial.errno())
+}
+
+/// The headers of an ELF file.
+#[derive(Debug)]
+struct Layout {
+    is_position_independent: bool,
+    entry: u64,
+    table_offset: u64,
+    segments: Vec<Segment>,
+}
+
+impl Layout {
+    fn of(file: &File) -> Option<Self> {
+        let head = read(file, 0, size_of::<Elf64_Ehdr>())?;
+        let word = |at| field(&head, at).map(u64::from_ne_bytes).filter(|value| *value < MAX_ADDRESS);
+        let kind = u16::from_ne_bytes(field(&head, offset_of!(Elf64_Ehdr, e_type))?);
+        let table = program_headers(file, &head)?;
+        let layout = Self {
+            is_position_independent: kind == libc::ET_DYN,
+            entry: word(offset_of!(Elf64_Ehdr, e_entry))?,
+            table_offset: word(offset_of!(Elf64_Ehdr, e_phoff))?,
+            segments: table.chunks(size_of::<Elf64_Phdr>()).map(Segment::parse).collect::<Option<_>>()?,
+        };
+        (matches!(kind, libc::ET_EXEC | libc::ET_DYN) && layout.loaded().next().is_some()).then_some(layout)
+    }
+
+    fn loaded(&self) -> impl Iterator<Item = &Segment> {
+        self.segments.iter().filter(|segment| segment.kind == libc::PT_LOAD)
+    }
+
+    /// The address of the program headers, before the base is added.
+    fn table_address(&self) -> u64 {
+        let within = |segment: &Segment| {
+            let offset = self.table_offset.checked_sub(segment.offset)?;
+            (offset < segment.file_bytes).then_some(segment.address + offset)
+        };
+        self.loaded().find_map(within).unwrap_or(0)
+    }
+}
+
+/// A program that is mapped after Linux has started its linker.
+pub(crate) struct LinkedProgram<'a> {
+    file: &'a File,
+    layout: Layout,
+    linker_entry: u64,
+}
+
+impl<'a> LinkedProgram<'a> {
+    /// Fails with ENOEXEC for a damaged program, and with ELIBBAD for a damaged linker.
+    pub(crate) fn new(file: &'a File, linker: &File) -> Result<Self> {
+        let layout = Layout::of(file).ok_or(Errno(libc::ENOEXEC))?;
+        Ok(Self { file, layout, linker_entry: Layout::of(linker).ok_or(Errno(libc::ELIBBAD))?.entry })
+    }
+
+    /// For a thread that is stopped at the first instruction of the linker. `vector` is its auxiliary vector.
+    pub(super) fn map(&self, thread: &Tracee, vector: &mut [[u64; 2]]) -> Result<()> {
+        let layout = &self.layout;
+        let base = if layout.is_position_independent { BASE } else { 0 };
+        layout.loaded().try_for_each(|segment| segment.map(thread, self.file, base))?;
+        let registers = thread.registers()?;
+        for [key, value] in vector {
+            match *key {
+                libc::AT_PHDR => *value = base + layout.table_address(),
+                libc::AT_PHNUM => *value = layout.segments.len() as u64,
+                libc::AT_ENTRY => *value = base + layout.entry,
+                libc::AT_BASE => *value = registers.instruction_pointer().wrapping_sub(self.linker_entry),
+                _ => {}
+            }
+        }
+        let page = page_bytes();
+        let stack = layout.segments.iter().find(|segment| segment.kind == libc::PT_GNU_STACK);
+        if let Some(stack) = stack.filter(|stack| stack.flags & libc::PF_X != 0) {
+            let (top, protection) = (registers.stack_pointer() / page * page, stack.protection());
+            let arguments = [top, page, (protection | libc::PROT_GROWSDOWN) as u64, 0, 0, 0];
+            thread.call(libc::SYS_mprotect, arguments, None).map_err(|denial| denial.errno())?;
+        }
+        // Some kernels begin the heap behind the linker, where it would take the room of the stack. If `brk` fails, allocators use
+        // `mmap`.
+        let heap = thread.call(libc::SYS_brk, [0; 6], None).map_err(|denial| denial.errno())? as u64;
+        if (registers.instruction_pointer()..registers.stack_pointer()).contains(&heap) {
+            let flags = libc::MAP_PRIVATE | libc::MAP_FIXED_NOREPLACE;
+            // It fails if the page is taken, which has the same effect.
+            _ = map_zeros(thread, heap.next_multiple_of(page), page, libc::PROT_NONE, flags);
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::FileExt;
+
+    use sim_runtime::rng::hash_bytes;
+
+    use super::*;
+    use crate::native::memory::create_memory_file;
+
+    #[test]
+    #[expect(clippy::disallowed_methods, reason = "programs are real files")]
+    fn a_damaged_executable_gives_bounded_addresses_or_none() {
+        let intact = read(&File::open("/proc/self/exe").unwrap(), 0, 1_024).unwrap();
+        let (file, mut accepted) = (create_memory_file("program").unwrap(), 0);
+        for seed in 0..1_000 {
+            let random = |draw: u8| hash_bytes(seed, &[draw]) as usize;
+            let mut bytes = intact.clone();
+            (0..4).for_each(|draw| bytes[random(draw) % intact.len()] = random(draw + 4) as u8);
+            file.write_all_at(&bytes, 0).unwrap();
+            if let Some(layout) = Layout::of(&file) {
+                let ends = layout.loaded().map(|segment| segment.address + segment.memory_bytes);
+                assert!(ends.chain([layout.table_address()]).all(|end| end < 2 * MAX_ADDRESS), "seed {seed}");
+                accepted += 1;
+            }
+        }
+        assert!((100..900).contains(&accepted), "{accepted}");
+    }
+}

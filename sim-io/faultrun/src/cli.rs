@@ -144,7 +144,7 @@ impl Subjects {
         let load = || {
             let subject = Subject::new(file::load(flags)?)?;
             for note in &subject.cluster.notes {
-                print_error(&escaped(&format!("note: {}: {note}", flags.file.display())));
+                print_error(&escaped(&format!("note: {}: {note}", subject.cluster.file.display())));
             }
             Ok(subject)
         };

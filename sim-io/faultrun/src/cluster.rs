@@ -23,7 +23,9 @@ pub(crate) const SERVER: &str = "{server}";
 
 #[derive(Debug)]
 pub(crate) struct Cluster {
-    /// The real folder of the file.
+    /// The first of its files, which notes refer to.
+    pub(crate) file: PathBuf,
+    /// The real folder of that file.
     pub(crate) folder: PathBuf,
     pub(crate) services: Vec<Service>,
     /// Nodes 1 to n.
@@ -55,7 +57,7 @@ pub(crate) struct Service {
     pub(crate) hostname: Option<String>,
     /// Further names of all its hosts.
     pub(crate) aliases: Vec<String>,
-    /// It has `profiles`, so only an operator command starts it.
+    /// Its `profiles` are off, so only an operator command starts it.
     pub(crate) is_spare: bool,
 }
 
@@ -64,9 +66,19 @@ pub(crate) type Words = Vec<String>;
 
 #[derive(Debug)]
 pub(crate) struct Volume {
-    /// A real file or folder; `None` for an empty folder.
-    pub(crate) source: Option<PathBuf>,
+    pub(crate) contents: Contents,
     pub(crate) target: PathBuf,
+}
+
+/// What a volume, secret or config holds at the first start.
+#[derive(PartialEq, Eq, Debug)]
+pub(crate) enum Contents {
+    /// An empty folder.
+    Empty,
+    /// A copy of a real file or folder.
+    Real(PathBuf),
+    /// A file with this text.
+    Text(String),
 }
 
 #[derive(Debug)]
@@ -127,6 +139,8 @@ pub(crate) struct Test {
     pub(crate) upgrades: Vec<(ServiceId, Words)>,
     pub(crate) is_journalled: bool,
     pub(crate) is_fast: bool,
+    /// Whether placeholders are replaced on hosts. On clients, they always are.
+    pub(crate) fills_on_hosts: bool,
     pub(crate) date: Option<(i32, u32, u32)>,
     pub(crate) duration: Option<Duration>,
     pub(crate) settle: Option<Duration>,
@@ -179,11 +193,19 @@ impl Cluster {
 
     /// Whether the program `client` learns which host it is given.
     pub(crate) fn gives_servers(&self) -> bool {
-        self.test.client.iter().chain(self.test.environment.values()).any(|text| text.contains(SERVER))
+        self.test
+            .client
+            .iter()
+            .chain(self.test.environment.values())
+            .flat_map(|text| braced_words(text))
+            .any(|(_, word)| word == SERVER)
     }
 
     /// Replaces the placeholders in `text`, for `node`. Other braces stay, since commands contain JSON and shell code.
     pub(crate) fn fill(&self, text: &str, node: NodeId) -> String {
+        if !self.test.fills_on_hosts && self.host(node).is_some() {
+            return text.to_owned();
+        }
         let list = |nodes: &mut dyn Iterator<Item = NodeId>| {
             nodes.map(|node| self.name_of(node)).collect::<Vec<_>>().join(",")
         };
@@ -202,7 +224,7 @@ impl Cluster {
                 (SERVER, self.name_of(self.server_of(node))),
             ],
         });
-        values.iter().fold(text.to_owned(), |text, (placeholder, value)| text.replace(placeholder, value))
+        replace_placeholders(text, &values)
     }
 
     /// The contents of `/etc/hosts`. As in Compose, the name of a service has the addresses of all its hosts.
@@ -219,4 +241,24 @@ impl Cluster {
         }
         text
     }
+}
+
+/// The words in braces that can be placeholders, with their positions. `${word}` is a variable of a shell, but `$$` is its process id.
+pub(crate) fn braced_words(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    text.match_indices('{').filter_map(|(start, _)| {
+        let dollars = text[..start].bytes().rev().take_while(|byte| *byte == b'$').count();
+        let end = start + 1 + text[start + 1..].find(['{', '}'])?;
+        (dollars % 2 == 0 && text[end..].starts_with('}')).then(|| (start, &text[start..=end]))
+    })
+}
+
+pub(crate) fn replace_placeholders(text: &str, values: &[(&str, String)]) -> String {
+    let (mut filled, mut copied) = (String::new(), 0);
+    for (start, braced) in braced_words(text) {
+        if let Some((_, value)) = values.iter().find(|(placeholder, _)| *placeholder == braced) {
+            filled.extend([&text[copied..start], value]);
+            copied = start + braced.len();
+        }
+    }
+    filled + &text[copied..]
 }

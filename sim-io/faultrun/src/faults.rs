@@ -31,7 +31,7 @@ const GROUPS: [(&str, &[&[FaultKind]]); 6] = [
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Faults {
     kinds: BTreeSet<FaultKind>,
-    has_rolling_deploy: bool,
+    pub(crate) has_rolling_deploy: bool,
     /// Operator commands, and the upgrade.
     pub(crate) own: BTreeSet<String>,
 }

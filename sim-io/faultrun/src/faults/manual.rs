@@ -275,11 +275,11 @@ fn the_manual_lists_the_faults() {
 fn each_example_enables_its_fault_in_a_cluster_file() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("cluster.yaml");
-    let flags = ClusterFlags { file, faults: Vec::new(), set: Vec::new(), path: Vec::new() };
+    let flags = ClusterFlags::of(&[&file]);
     let plan_of = |entry: String| {
         let line = entry.split('`').find(|code| code.starts_with("faults: "))?;
         let cluster = format!("services:\n  s: {{command: sh}}\nx-faultrun:\n  client: sh\n  {line}\n");
-        fs::write(&flags.file, cluster).unwrap();
+        fs::write(&file, cluster).unwrap();
         Some(file::load(&flags).unwrap().test.faults.plan())
     };
     for kind in FaultKind::ALL {

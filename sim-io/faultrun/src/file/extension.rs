@@ -5,15 +5,16 @@ use std::time::Duration;
 
 use sim_io::NodeId;
 
-use super::Reader;
 use super::problem::{Problem, Result};
 use super::programs::Place;
-use super::value::{Fields, Value};
+use super::scalar::is_day;
+use super::value::{Dialect, Fields, Value};
+use super::{Environment, Reader};
 use crate::cluster::{CLUSTER_FOLDER, Host, OperatorCommand, Service, ServiceId, Test, Words};
 use crate::faults::{Faults, UPGRADE};
 use crate::workload::{Kind, Workload};
 
-pub(super) const KEYS: [&str; 22] = [
+pub(super) const KEYS: [&str; 23] = [
     "check",
     "client",
     "clients",
@@ -27,6 +28,7 @@ pub(super) const KEYS: [&str; 22] = [
     "operation_timeout",
     "operations",
     "operator",
+    "placeholders",
     "prepare",
     "reads",
     "recovery_timeout",
@@ -44,10 +46,15 @@ const OF_WORKLOADS: [&str; 3] = ["consistency", "operations", "operation_timeout
 impl Reader<'_> {
     pub(super) fn test(&mut self, value: Value<'_>, services: &[Service], hosts: &[Host]) -> Result<Test> {
         let fields = value.fields(&KEYS)?;
-        let mut environment = fields.read("environment", Value::environment)?.unwrap_or_default();
-        self.programs.set_path(&mut environment);
+        let given =
+            fields.read("environment", |given| given.environment(Dialect::Faultrun, self.variables))?;
+        let mut environment: Environment =
+            given.into_iter().flatten().filter_map(|(name, value)| Some((name, value?))).collect();
+        self.set_path(&mut environment, value)?;
         let place = Place { environment: &environment, working_dir: Path::new(CLUSTER_FOLDER), volumes: &[] };
-        let mut command = |key| fields.read(key, |command| self.resolved(command.words()?, command, &place));
+        let mut command = |key| {
+            fields.read(key, |command| self.resolved(command.words(Dialect::Faultrun)?, command, &place))
+        };
         let (client, setup, check) = (command("client")?, command("setup")?, command("check")?);
         let missing = || {
             Problem::new(
@@ -57,7 +64,7 @@ impl Reader<'_> {
             )
         };
         for path in fields.get("reads").map(Value::items).unwrap_or_default() {
-            let real = self.real_path(&path.text()?);
+            let real = path.real_path(&path.text()?);
             real.metadata().map_err(|error| {
                 path.invalid(format!("expected a file or folder of this machine: {error}"))
             })?;
@@ -90,6 +97,7 @@ impl Reader<'_> {
                 .read("disk", |disk| disk.choice(&[("ext4", true), ("posix", false)]))?
                 .unwrap_or(true),
             is_fast: fields.read("fast", Value::flag)?.unwrap_or(true),
+            fills_on_hosts: fields.read("placeholders", Value::flag)?.unwrap_or(true),
             date: fields.read("date", date)?,
             duration: fields.read("duration", Value::positive_duration)?,
             settle: fields.read("settle", Value::duration)?,
@@ -109,7 +117,10 @@ impl Reader<'_> {
     ) -> Result<Vec<(ServiceId, Words)>> {
         let command = |entry: Value<'_>| {
             let service = self.service_id(entry.key, entry.line)?;
-            Ok((service, self.resolved(entry.words()?, entry, &place_of(&services[service]))?))
+            Ok((
+                service,
+                self.resolved(entry.words(Dialect::Faultrun)?, entry, &place_of(&services[service]))?,
+            ))
         };
         map.map_or(Ok(Vec::new()), Value::entries)?.into_iter().map(command).collect()
     }
@@ -164,13 +175,15 @@ impl Reader<'_> {
             service = fields.read("service", |name| self.service_named(name))?;
             starts = fields.read("starts", |name| match self.service_named(name)? {
                 id if services[id].is_spare => Ok(id),
-                _ => Err(name.invalid("it runs from the start; give it `profiles: [spare]`")),
+                _ => Err(name.invalid(
+                    "it runs from the start; give it `profiles: [spare]`, and leave that profile off",
+                )),
             })?;
         }
         let place = place_of(&services[service.unwrap_or(0)]);
         Ok(OperatorCommand {
             name: name.to_owned(),
-            command: self.resolved(command.words()?, command, &place)?,
+            command: self.resolved(command.words(Dialect::Faultrun)?, command, &place)?,
             service,
             starts,
         })
@@ -225,11 +238,10 @@ fn workload(fields: &Fields<'_>) -> Result<Option<Workload>> {
 fn date(value: Value<'_>) -> Result<(i32, u32, u32)> {
     let text = value.text()?;
     let numbers: Option<Vec<u32>> = text.split('-').map(|part| part.parse().ok()).collect();
-    if let Some(&[year @ 1970..=2261, month @ 1..=12, day @ 1..=31]) = numbers.as_deref() {
-        let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-        if day <= [31, 28 + u32::from(is_leap), 31, 30, 31, 30, 31, 31, 30, 31, 30, 31][month as usize - 1] {
-            return Ok((year as i32, month, day));
-        }
+    if let Some(&[year @ 1970..=2261, month, day]) = numbers.as_deref()
+        && is_day(year, month, day)
+    {
+        return Ok((year as i32, month, day));
     }
     Err(value.invalid("expected a day in the years 1970 to 2261, such as 2026-06-01"))
 }

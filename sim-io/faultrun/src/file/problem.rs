@@ -1,31 +1,47 @@
-//! A mistake in a cluster file: its line, its cause, and a suggestion.
+//! A mistake in a cluster file: its place, its cause, and a suggestion.
 
-use std::fmt::Display;
+use std::fmt::{self, Display};
+
+/// Longer words are not compared, since that takes the product of their lengths in time and memory.
+const LONGEST_NAME: usize = 100;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Problem {
-    pub(crate) line: usize,
+    /// `FILE:LINE`. A mistake in a flag has none.
+    place: Option<String>,
     pub(crate) cause: String,
-    pub(crate) help: String,
+    help: String,
 }
 
 pub(crate) type Result<T> = std::result::Result<T, Problem>;
 
 impl Problem {
-    pub(crate) fn new(line: usize, cause: impl Display, help: impl Display) -> Self {
-        Self { line, cause: cause.to_string(), help: help.to_string() }
+    pub(crate) fn new(place: &dyn Display, cause: impl Display, help: impl Display) -> Self {
+        Self { place: Some(place.to_string()), ..Self::without_place(cause, help) }
     }
 
-    /// As compilers print it.
-    pub(crate) fn in_file(&self, file: impl Display) -> String {
-        format!("{file}:{}: {}\nhelp: {}", self.line, self.cause, self.help)
+    pub(crate) fn without_place(cause: impl Display, help: impl Display) -> Self {
+        Self { place: None, cause: cause.to_string(), help: help.to_string() }
+    }
+}
+
+/// As compilers print it.
+impl Display for Problem {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(place) = &self.place {
+            write!(out, "{place}: ")?;
+        }
+        write!(out, "{}\nhelp: {}", self.cause, self.help)
     }
 }
 
 /// Proposes the known word that is closest to `word`, or else lists all.
 pub(crate) fn suggestion<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> String {
     let known: Vec<_> = known.into_iter().collect();
-    let distance = |other: &&str| strsim::damerau_levenshtein(&word.to_lowercase(), other);
+    let distance = |other: &&str| match word.len().max(other.len()) {
+        ..=LONGEST_NAME => strsim::damerau_levenshtein(&word.to_lowercase(), other),
+        _ => usize::MAX,
+    };
     match known.iter().copied().min_by_key(distance) {
         Some(closest) if distance(&closest) <= closest.len().div_ceil(4) => {
             format!("did you mean `{closest}`?")

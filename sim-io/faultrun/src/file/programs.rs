@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::Environment;
-use crate::cluster::{CLUSTER_FOLDER, Volume, Words};
+use crate::cluster::{CLUSTER_FOLDER, Contents, Volume, Words};
 
 /// The `PATH` of a node is that of a container. The user's would make runs differ between shells.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -26,7 +26,7 @@ pub(crate) struct Place<'a> {
 }
 
 pub(crate) struct Programs {
-    folder: PathBuf,
+    pub(super) folder: PathBuf,
     /// From `--path`.
     first: Vec<PathBuf>,
     user_path: Vec<PathBuf>,
@@ -79,7 +79,10 @@ impl Programs {
         let name = words[0].as_str();
         let is_in_volume = |path: &Path| {
             let path = place.working_dir.join(path);
-            place.volumes.iter().any(|volume| volume.source.is_some() && path.starts_with(&volume.target))
+            place
+                .volumes
+                .iter()
+                .any(|volume| volume.contents != Contents::Empty && path.starts_with(&volume.target))
         };
         let real = if name.contains('{') {
             return true;

@@ -5,77 +5,88 @@ use std::time::Duration;
 
 use super::problem::{Problem, Result};
 use super::programs::Place;
-use super::value::{Fields, Value};
-use super::{Environment, Reader};
-use crate::cluster::{Condition, HealthCheck, Restart, Service, ServiceId, Volume, Words};
+use super::tree::Line;
+use super::value::{Dialect, Fields, Value};
+use super::{Environment, Reader, env_file};
+use crate::cluster::{HealthCheck, Restart, Service, Words};
 
-const KEYS: [&str; 17] = [
+const KEYS: [&str; 24] = [
     "command",
+    "configs",
     "container_name",
     "depends_on",
     "deploy",
     "entrypoint",
     "env_file",
     "environment",
+    "extends",
     "healthcheck",
     "hostname",
     "image",
+    "ipc",
+    "links",
+    "network_mode",
     "networks",
     "profiles",
     "restart",
     "scale",
+    "secrets",
     "stop_grace_period",
+    "stop_signal",
     "volumes",
     "working_dir",
 ];
 
 /// Keys about the container engine. They get a note.
 const WITHOUT_EFFECT: &str = "annotations attach blkio_config build cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent \
-    cpu_period cpu_quota cpu_shares cpus cpuset develop dns dns_opt dns_search domainname expose group_add init isolation label_file \
-    labels logging mac_address mem_limit mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit \
-    platform ports privileged pull_policy read_only runtime security_opt shm_size stdin_open storage_opt sysctls tty ulimits user \
-    userns_mode";
+    cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset credential_spec develop device_cgroup_rules dns dns_opt \
+    dns_search domainname expose group_add init isolation label_file labels logging mac_address mem_limit mem_reservation \
+    mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit platform ports privileged pull_policy pull_refresh_after \
+    read_only runtime security_opt shm_size stdin_open storage_opt sysctls tty ulimits user userns_mode";
 
 /// Keys that would change what a program sees, with the alternative.
-const UNSUPPORTED: [(&str, &str); 16] = [
-    ("configs", "copy the file with `volumes`"),
+const UNSUPPORTED: [(&str, &str); 14] = [
     ("devices", "a node has only the usual files of /dev"),
-    ("extends", "share keys with a YAML anchor and `<<`"),
     ("external_links", "add the other server as a service"),
     ("extra_hosts", "give a service that name with `hostname`"),
     ("gpus", "a node has only the usual files of /dev"),
-    ("ipc", "start programs that share memory from one command"),
-    ("links", "use `depends_on`; all services can reach each other by name"),
-    ("network_mode", "remove it; each host has its own address"),
+    ("models", NO_ENGINE),
     ("pid", "start programs that signal each other from one command"),
     ("post_start", "use `x-faultrun.setup`"),
+    ("pre_start", "use `x-faultrun.prepare`"),
     ("pre_stop", "handle SIGTERM in the command"),
-    ("secrets", "copy the file with `volumes`"),
-    ("stop_signal", "a host is always stopped with SIGTERM; translate it with `trap` in a shell"),
+    ("provider", NO_ENGINE),
     ("tmpfs", "use a folder in /dev/shm"),
+    ("use_api_socket", NO_ENGINE),
+    ("uts", "set `hostname`"),
     ("volumes_from", "repeat the volumes; each host gets its own copy"),
 ];
 
+pub(super) const NO_ENGINE: &str = "no container engine runs in the simulation";
+
 pub(super) const MAX_HOSTS: u16 = 63;
 
+/// The limit of the simulation.
+const LONGEST_GRACE: Duration = Duration::from_secs(24 * 3_600);
+
+/// Docker's first check would come after 30 s, which every run would have to simulate.
+pub(super) const DEFAULT_POLL: Duration = Duration::from_millis(250);
+
 impl Reader<'_> {
-    pub(super) fn service(&mut self, value: Value<'_>) -> Result<Service> {
-        check_host_name(value.key, value.line)?;
-        let fields = self.service_fields(value)?;
-        let mut environment = Environment::new();
-        for file in fields.get("env_file").map(Value::items).unwrap_or_default() {
-            environment.extend(self.env_file(file)?);
+    /// Without its dependencies, which need all services. `None` if it has no replicas.
+    pub(super) fn service(&mut self, value: Value<'_>, is_spare: bool) -> Result<Option<Service>> {
+        let fields = Fields(value.entries()?);
+        let (replicas, deploy_restart) = self.deploy(&fields)?;
+        if replicas == 0 {
+            return Ok(None);
         }
-        environment.extend(fields.read("environment", Value::environment)?.unwrap_or_default());
-        self.programs.set_path(&mut environment);
+        self.check_support(value.key, &fields)?;
+        let mut environment = self.environment(&fields)?;
+        self.set_path(&mut environment, value)?;
         let working_dir = fields.read("working_dir", |folder| path_in_node(&folder.text()?, folder))?;
         let working_dir = working_dir.unwrap_or(sim_process::HOME.into());
-        let volumes = fields.get("volumes").map(Value::items).unwrap_or_default();
-        let mut volumes =
-            volumes.into_iter().map(|volume| self.volume(volume)).collect::<Result<Vec<_>>>()?;
-        volumes.sort_by(|one, other| one.target.cmp(&other.target));
+        let volumes = self.mounts(value.key, &fields)?;
         let place = Place { environment: &environment, working_dir: &working_dir, volumes: &volumes };
-        let (replicas, deploy_restart) = self.deploy(&fields)?;
         let name =
             |name: Value<'_>| name.text().and_then(|text| check_host_name(&text, name.line).map(|()| text));
         let mut aliases = Vec::from_iter(fields.read("container_name", name)?);
@@ -90,41 +101,59 @@ impl Reader<'_> {
                         aliases.extend(entry.items().into_iter().map(name).collect::<Result<Vec<_>>>()?)
                     }
                     "ipv4_address" | "ipv6_address" => {
-                        return Err(unsupported(entry, "use host names, or `{ip}`"));
+                        return Err(unsupported(value.key, entry, "use host names, or `{ip}`"));
                     }
                     _ => self.note_no_effect(entry),
                 }
             }
         }
-        Ok(Service {
+        Ok(Some(Service {
             name: value.key.to_owned(),
             command: self.service_command(value, &fields, &place)?,
             health: fields.read("healthcheck", |check| self.health_check(check, &place))?.flatten(),
-            depends_on: fields.read("depends_on", |others| self.dependencies(others))?.unwrap_or_default(),
+            depends_on: Vec::new(),
             replicas,
             restart: deploy_restart.or(fields.read("restart", restart)?).unwrap_or(Restart::Never),
-            stop_grace: fields.read("stop_grace_period", Value::duration)?,
+            stop_grace: fields.read("stop_grace_period", stop_grace)?,
             hostname: fields.read("hostname", name)?,
             aliases,
-            is_spare: !fields.read("profiles", Value::texts)?.unwrap_or_default().is_empty(),
+            is_spare,
             environment,
             working_dir,
             volumes,
-        })
+        }))
     }
 
-    fn service_fields<'a>(&mut self, service: Value<'a>) -> Result<Fields<'a>> {
-        let entries = service.entries()?;
-        for entry in &entries {
-            if let Some((_, help)) = UNSUPPORTED.iter().find(|(key, _)| *key == entry.key) {
-                return Err(unsupported(*entry, help));
-            } else if WITHOUT_EFFECT.split(' ').chain(["image", "networks"]).any(|key| key == entry.key) {
-                self.note_no_effect(*entry);
-            } else if !KEYS.contains(&entry.key) && !entry.key.starts_with("x-") {
-                return Err(service.unknown_key(*entry, &KEYS));
+    fn check_support(&mut self, service: &str, fields: &Fields<'_>) -> Result<()> {
+        for entry in fields.0.iter().copied() {
+            // With these values, a container has its own addresses and its own shared memory, as a host has.
+            let only = |harmless: &[&str], help: &str| {
+                if entry.is_null() || harmless.contains(&entry.text()?.as_str()) {
+                    return Ok(());
+                }
+                let cause = format!("`{}: {}` is not supported", entry.key, entry.text()?);
+                Err(Problem::new(entry.line, cause, or_leave_out(help, service)))
+            };
+            match entry.key {
+                "ipc" => {
+                    only(&["private", "shareable"], "start programs that share memory from one command")?
+                }
+                "network_mode" => only(&["bridge", "default"], "remove it; each host has its own address")?,
+                key => {
+                    if let Some((_, help)) = UNSUPPORTED.iter().find(|(unsupported, _)| *unsupported == key) {
+                        return Err(unsupported(service, entry, help));
+                    }
+                }
+            }
+            if WITHOUT_EFFECT
+                .split(' ')
+                .chain(["image", "network_mode", "networks"])
+                .any(|key| key == entry.key)
+            {
+                self.note_no_effect(entry);
             }
         }
-        Ok(Fields(entries))
+        Ok(())
     }
 
     fn service_command(
@@ -134,7 +163,8 @@ impl Reader<'_> {
         place: &Place<'_>,
     ) -> Result<Words> {
         let parts: Vec<_> = ["entrypoint", "command"].into_iter().filter_map(|key| fields.get(key)).collect();
-        let words = parts.iter().map(|part| part.words()).collect::<Result<Vec<_>>>()?.concat();
+        let words =
+            parts.iter().map(|part| part.words(Dialect::Compose)).collect::<Result<Vec<_>>>()?.concat();
         let has_image = fields.get("image").or(fields.get("build")).is_some();
         if words.first().is_none_or(|first| first.starts_with('-')) {
             let name = service.key;
@@ -150,68 +180,34 @@ impl Reader<'_> {
         self.resolved(words, parts[0], place)
     }
 
-    fn env_file(&mut self, value: Value<'_>) -> Result<Environment> {
-        let (mut path, mut is_required) = (value, true);
-        if value.is_map() {
-            let fields = value.fields(&["path", "required"])?;
-            path = fields.get("path").ok_or_else(|| value.invalid("add `path`"))?;
-            is_required = fields.read("required", Value::flag)?.unwrap_or(true);
-        }
-        let name = path.text()?;
-        let file = self.real_path(&name);
-        if !is_required && !file.exists() {
-            return Ok(Environment::new());
-        }
-        let text = super::read_text(&file).map_err(|why| Problem::new(path.line, why, RELATIVE))?;
-        self.programs.inputs.insert(file);
-        let in_file = |problem: Problem| {
-            Problem::new(path.line, format!("{name}:{}: {}", problem.line, problem.cause), problem.help)
-        };
-        self.variables.read_file(&text).map_err(in_file)
-    }
-
-    fn volume(&mut self, value: Value<'_>) -> Result<Volume> {
-        let (source, target, is_real) = if value.is_map() {
-            let fields =
-                value.fields(&["type", "source", "target", "read_only", "bind", "volume", "consistency"])?;
-            let is_real = fields.read("type", |kind| kind.choice(&[("bind", true), ("volume", false)]))?;
-            let target = fields.read("target", Value::text)?.ok_or_else(|| value.invalid("add `target`"))?;
-            (fields.read("source", Value::text)?, target, is_real)
-        } else {
-            match value.text()?.split(':').collect::<Vec<_>>()[..] {
-                [target] => (None, target.to_owned(), None),
-                [source, target] | [source, target, _] => (Some(source.to_owned()), target.to_owned(), None),
-                _ => return Err(value.invalid("write SOURCE:TARGET")),
+    fn environment(&self, service: &Fields<'_>) -> Result<Environment> {
+        let given = service
+            .read("environment", |given| given.environment(Dialect::Compose, self.variables))?
+            .unwrap_or_default();
+        let set: Environment =
+            given.iter().filter_map(|(name, value)| Some((name.clone(), value.clone()?))).collect();
+        let mut files: Vec<EnvFile<'_>> = Vec::new();
+        for value in service.get("env_file").map(Value::items).unwrap_or_default() {
+            let file = EnvFile::of(value)?;
+            self.reading.spend(files.len(), value.line)?;
+            match files.iter_mut().find(|earlier| earlier.path == file.path) {
+                Some(earlier) => *earlier = file,
+                None => files.push(file),
             }
-        };
-        let target = path_in_node(&target, value)?;
-        let Some(source) = source else { return Ok(Volume { source: None, target }) };
-        if !is_real.unwrap_or(source.starts_with(['.', '/', '~'])) {
-            if source.contains('/') || self.real_path(&source).is_file() {
-                return Err(value.invalid(format!(
-                    "`{source}` would name an empty volume; for the file, write `./{source}`"
-                )));
-            }
-            if !self.named_volumes.insert(source.clone()) {
-                self.notes.push(format!(
-                    "line {}: the volume `{source}` is not shared; each host has its own",
-                    value.line
-                ));
-            }
-            return Ok(Volume { source: None, target });
         }
-        let real = self.real_path(&source).canonicalize();
-        let real = real.map_err(|error| {
-            Problem::new(value.line, format!("cannot read `{source}`: {error}"), RELATIVE)
-        })?;
-        self.programs.inputs.insert(real.clone());
-        Ok(Volume { source: Some(real), target })
+        let mut environment = Environment::new();
+        for file in files.iter().filter(|file| file.is_required || file.path.exists()) {
+            // Also for an included service, Compose takes the variables of the whole project here.
+            let reader = env_file::Reader { variables: self.variables, others: &set };
+            reader.read(&file.path, file.format, Some(file.value.line), &mut environment)?;
+        }
+        environment.retain(|name, _| !given.contains_key(name));
+        environment.extend(set);
+        Ok(environment)
     }
 
     fn health_check(&mut self, value: Value<'_>, place: &Place<'_>) -> Result<Option<HealthCheck>> {
         const DEFAULT: Duration = Duration::from_secs(30);
-        /// Docker's first check would come after 30 s, which every run would have to simulate.
-        const DEFAULT_POLL: Duration = Duration::from_millis(250);
         let fields = value.fields(&[
             "test",
             "interval",
@@ -226,53 +222,36 @@ impl Reader<'_> {
         }
         let test =
             fields.get("test").ok_or_else(|| value.invalid("add `test`; that of an image is not known"))?;
-        let shell = |script: &[String]| vec!["sh".to_owned(), "-c".to_owned(), script.join(" ")];
+        // As in Docker, further items are arguments of the shell, and no part of the script.
+        let shell = |script: &[String]| [&["sh".to_owned(), "-c".to_owned()], script].concat();
         let words = match test.texts()?.as_slice() {
             script if !test.is_list() => shell(script),
-            [kind] if kind == "NONE" => return Ok(None),
+            [kind, ..] if kind == "NONE" => return Ok(None),
             [kind, words @ ..] if kind == "CMD" => words.to_vec(),
+            [kind] if kind == "CMD-SHELL" => shell(&[String::new()]),
             [kind, script @ ..] if kind == "CMD-SHELL" => shell(script),
             _ => return Err(test.invalid("begin the list with CMD, CMD-SHELL or NONE")),
         };
-        let interval = fields.read("interval", Value::positive_duration)?;
-        let retries = fields.read("retries", |retries| retries.number(1..=u16::MAX))?.unwrap_or(3);
+        // Zero stands for the default.
+        let time = |key| {
+            let time = fields.read(key, |time| match time.any_duration()? {
+                Duration::ZERO => Ok(None),
+                short if short.as_millis() == 0 => Err(time.invalid("expected 1ms or more")),
+                time => Ok(Some(time)),
+            });
+            time.map(Option::flatten)
+        };
+        let interval = time("interval")?;
+        let retries =
+            fields.read("retries", |retries| retries.count(u32::MAX))?.filter(|retries| *retries > 0);
+        let start_period = fields.read("start_period", Value::any_duration)?.unwrap_or_default();
         Ok(Some(HealthCheck {
             test: self.resolved(words, test, place)?,
-            interval: fields
-                .read("start_interval", Value::positive_duration)?
-                .or(interval)
-                .unwrap_or(DEFAULT_POLL),
-            timeout: fields.read("timeout", Value::positive_duration)?.unwrap_or(DEFAULT),
-            allowance: fields.read("start_period", Value::duration)?.unwrap_or_default()
-                + interval.unwrap_or(DEFAULT) * u32::from(retries),
+            interval: time("start_interval")?.or(interval).unwrap_or(DEFAULT_POLL),
+            timeout: time("timeout")?.unwrap_or(DEFAULT),
+            allowance: start_period
+                .saturating_add(interval.unwrap_or(DEFAULT).saturating_mul(retries.unwrap_or(3))),
         }))
-    }
-
-    fn dependencies(&mut self, value: Value<'_>) -> Result<Vec<(ServiceId, Condition)>> {
-        const CONDITIONS: [(&str, Condition); 3] = [
-            ("service_started", Condition::Started),
-            ("service_healthy", Condition::Healthy),
-            ("service_completed_successfully", Condition::Completed),
-        ];
-        if !value.is_map() {
-            return value
-                .items()
-                .into_iter()
-                .map(|name| Ok((self.service_named(name)?, Condition::Started)))
-                .collect();
-        }
-        let mut dependencies = Vec::new();
-        for entry in value.entries()? {
-            let fields = entry.fields(&["condition", "restart", "required"])?;
-            ["restart", "required"]
-                .into_iter()
-                .filter_map(|key| fields.get(key))
-                .for_each(|key| self.note_no_effect(key));
-            let condition = fields.read("condition", |condition| condition.choice(&CONDITIONS))?;
-            dependencies
-                .push((self.service_id(entry.key, entry.line)?, condition.unwrap_or(Condition::Started)));
-        }
-        Ok(dependencies)
     }
 
     /// The number of replicas, and the restart policy if `deploy` has one.
@@ -291,7 +270,7 @@ impl Reader<'_> {
         let deploy = service.read("deploy", |deploy| deploy.fields(&KEYS))?.unwrap_or(Fields(Vec::new()));
         KEYS[2..].iter().filter_map(|key| deploy.get(key)).for_each(|key| self.note_no_effect(key));
         let replicas =
-            deploy.get("replicas").or(service.get("scale")).map(|count| count.number(1..=MAX_HOSTS));
+            deploy.get("replicas").or(service.get("scale")).map(|count| count.count(MAX_HOSTS.into()));
         let policy = deploy.read("restart_policy", |policy| {
             let fields = policy.fields(&["condition", "max_attempts", "delay", "window"])?;
             ["delay", "window"]
@@ -299,20 +278,85 @@ impl Reader<'_> {
                 .filter_map(|key| fields.get(key))
                 .for_each(|key| self.note_no_effect(key));
             let on_failure =
-                Restart::OnFailure(fields.read("max_attempts", |most| most.number(1..=u16::MAX))?);
+                on_failure(fields.read("max_attempts", |most| most.count(u32::MAX))?.unwrap_or(0));
             let conditions = [("none", Restart::Never), ("on-failure", on_failure), ("any", Restart::Always)];
             Ok(fields
                 .read("condition", |condition| condition.choice(&conditions))?
                 .unwrap_or(Restart::Always))
         })?;
-        Ok((replicas.transpose()?.unwrap_or(1), policy))
+        Ok((replicas.transpose()?.unwrap_or(1) as u16, policy))
     }
 }
 
-const RELATIVE: &str = "a relative path starts at the folder of the cluster file";
+/// An item of `env_file`.
+struct EnvFile<'a> {
+    value: Value<'a>,
+    path: PathBuf,
+    format: env_file::Format,
+    is_required: bool,
+}
 
-pub(super) fn unsupported(entry: Value<'_>, help: &str) -> Problem {
-    Problem::new(entry.line, format!("`{}` is not supported", entry.key), help)
+impl<'a> EnvFile<'a> {
+    fn of(value: Value<'a>) -> Result<Self> {
+        let (mut path, mut format, mut is_required) = (value, None, None);
+        if value.is_map() {
+            let fields = value.fields(&["path", "required", "format"])?;
+            path = fields.get("path").ok_or_else(|| value.invalid("add `path`"))?;
+            format = fields.read("format", |format| format.choice(&[("raw", env_file::Format::Raw)]))?;
+            is_required = fields.read("required", Value::flag)?;
+        }
+        Ok(Self {
+            value: path,
+            path: path.real_path(&path.text()?),
+            format: format.unwrap_or(env_file::Format::Dotenv),
+            is_required: is_required.unwrap_or(true),
+        })
+    }
+}
+
+/// Checks what must hold even for a service that is left out, and returns its profiles.
+pub(super) fn profiles(service: Value<'_>) -> Result<Vec<String>> {
+    check_host_name(service.key, service.line)?;
+    let fields = Fields(service.entries()?);
+    let is_known = |key: &str| {
+        let mut known =
+            KEYS.into_iter().chain(UNSUPPORTED.map(|(key, _)| key)).chain(WITHOUT_EFFECT.split(' '));
+        key.starts_with("x-") || known.any(|known| known == key)
+    };
+    match fields.0.iter().find(|entry| !is_known(entry.key)) {
+        Some(unknown) => Err(service.unknown_key(*unknown, &KEYS)),
+        None => Ok(fields.read("profiles", Value::texts)?.unwrap_or_default()),
+    }
+}
+
+/// The `stop_signal` of a service, unless it is the one that hosts get.
+pub(super) fn other_stop_signal(service: Value<'_>) -> Result<Option<Value<'_>>> {
+    let Some(signal) = Fields(service.entries()?).get("stop_signal") else { return Ok(None) };
+    Ok((!["SIGTERM", "TERM", "15"].contains(&signal.text()?.to_uppercase().as_str())).then_some(signal))
+}
+
+fn unsupported(service: &str, entry: Value<'_>, help: &str) -> Problem {
+    Problem::new(entry.line, format!("`{}` is not supported", entry.key), or_leave_out(help, service))
+}
+
+/// Adds the way to test the other services.
+pub(super) fn or_leave_out(help: &str, service: &str) -> String {
+    format!(
+        "{help}\nhelp: to leave `{service}` out, give it `deploy: {{replicas: 0}}`, for example in an override file"
+    )
+}
+
+fn stop_grace(value: Value<'_>) -> Result<Duration> {
+    let grace = value.any_duration()?;
+    if grace > LONGEST_GRACE {
+        value.note("`stop_grace_period` is shortened to 24h");
+    }
+    Ok(grace.min(LONGEST_GRACE))
+}
+
+/// Zero sets no limit. Neither does a number of restarts that no run reaches.
+fn on_failure(most: u32) -> Restart {
+    Restart::OnFailure(u16::try_from(most).ok().filter(|most| *most > 0))
 }
 
 fn restart(value: Value<'_>) -> Result<Restart> {
@@ -323,12 +367,12 @@ fn restart(value: Value<'_>) -> Result<Restart> {
         ("on-failure", Restart::OnFailure(None)),
     ];
     match value.text()?.strip_prefix("on-failure:").map(str::parse) {
-        Some(Ok(most)) => Ok(Restart::OnFailure(Some(most))),
+        Some(Ok(most)) => Ok(on_failure(most)),
         _ => value.choice(&POLICIES),
     }
 }
 
-fn path_in_node(text: &str, value: Value<'_>) -> Result<PathBuf> {
+pub(super) fn path_in_node(text: &str, value: Value<'_>) -> Result<PathBuf> {
     let path = Path::new(text);
     if !path.is_absolute() || path.components().any(|part| part == Component::ParentDir) {
         return Err(
@@ -338,9 +382,9 @@ fn path_in_node(text: &str, value: Value<'_>) -> Result<PathBuf> {
     Ok(path.components().collect())
 }
 
-fn check_host_name(name: &str, line: usize) -> Result<()> {
+pub(super) fn check_host_name(name: &str, line: &Line) -> Result<()> {
     let is_valid = (1..=60).contains(&name.len())
-        && name.starts_with(|first: char| first.is_ascii_alphanumeric())
+        && name.starts_with(|first: char| first.is_ascii_alphanumeric() || first == '_')
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
     let help = "use at most 60 letters, digits, `.`, `_` and `-`";
     if is_valid { Ok(()) } else { Err(Problem::new(line, format!("invalid host name `{name}`"), help)) }

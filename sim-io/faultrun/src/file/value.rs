@@ -1,25 +1,34 @@
 //! Typed access to the values of a cluster file. Variables are expanded here.
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::problem::{Problem, Result, suggestion};
-use super::variables::{Environment, Variables};
-use super::yaml::{Content, Node};
+use super::tree::{Content, Entry, Line, Node, Source};
+use super::variables::Variables;
+use super::{scalar, words};
 
 /// The key of the whole file in messages.
 const ROOT: &str = "the file";
 
 const LONGEST: Duration = Duration::from_secs(3_600);
 
+/// Who defines a key. A key of `x-faultrun` takes its text as it is written, and splits commands as a shell does.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Dialect {
+    Compose,
+    Faultrun,
+}
+
 /// A value with the key that it stands under.
 #[derive(Copy, Clone)]
 pub(super) struct Value<'a> {
     pub(super) key: &'a str,
     /// The line of the key.
-    pub(super) line: usize,
+    pub(super) line: &'a Line,
     node: &'a Node,
-    variables: &'a Variables,
 }
 
 /// The entries of a mapping whose keys were checked.
@@ -37,8 +46,30 @@ impl<'a> Fields<'a> {
 }
 
 impl<'a> Value<'a> {
-    pub(super) fn root(node: &'a Node, variables: &'a Variables) -> Self {
-        Self { key: ROOT, line: node.line, node, variables }
+    pub(super) fn root(node: &'a Node) -> Self {
+        Self { key: ROOT, line: &node.line, node }
+    }
+
+    pub(super) fn of(entry: &'a Entry) -> Self {
+        Self { key: &entry.key, line: &entry.line, node: &entry.value }
+    }
+
+    /// The file in which it is written.
+    pub(super) fn source(self) -> &'a Source {
+        &self.node.line.source
+    }
+
+    pub(super) fn note(self, text: impl std::fmt::Display) {
+        self.source().variables.reading.note(format!("{}: {text}", self.line.in_note()));
+    }
+
+    /// The real path that `text` means in this value.
+    pub(super) fn real_path(self, text: &str) -> PathBuf {
+        let source = self.source();
+        match (Path::new(text).strip_prefix("~"), source.variables.reading.process.get("HOME")) {
+            (Ok(rest), Some(home)) => Path::new(home).join(rest),
+            _ => source.folder.join(text),
+        }
     }
 
     pub(super) fn is_null(self) -> bool {
@@ -56,25 +87,40 @@ impl<'a> Value<'a> {
     pub(super) fn invalid(self, help: impl std::fmt::Display) -> Problem {
         let found = match &*self.node.content {
             Content::Null => "nothing".to_owned(),
-            Content::Text(text) => format!("`{text}`"),
+            Content::Text(text) | Content::Plain(text) => format!("`{text}`"),
             Content::List(_) => "a list".to_owned(),
-            Content::Map(_) => "a mapping".to_owned(),
+            Content::Map(_) | Content::Pair(_) => "a mapping".to_owned(),
         };
         Problem::new(self.line, format!("invalid value of `{}`: {found}", self.key), help)
     }
 
     pub(super) fn text(self) -> Result<String> {
-        match &*self.node.content {
-            Content::Text(text) if text.contains('\0') => Err(self.invalid("remove the null character")),
-            Content::Text(text) => self.variables.expand(text, self.line),
-            _ => Err(self.invalid("expected text; quote it if it begins with `{` or `[` or contains `: `")),
+        match self.node.text() {
+            Some(text) if text.contains('\0') => Err(self.invalid("remove the null character")),
+            Some(text) => self.source().variables.expand(text, &[], self.line),
+            None => {
+                Err(self.invalid("expected text; quote it if it begins with `{` or `[` or contains `: `"))
+            }
         }
+    }
+
+    /// The text, after Compose has read an unquoted number, boolean or date and printed it again.
+    fn scalar(self) -> Result<String> {
+        if let Content::Plain(written) = &*self.node.content
+            && let Some(read) = scalar::reprinted(written).filter(|read| read != written)
+        {
+            self.note(format!("`{written}` is read as `{read}`, as in Compose; quote it to keep it"));
+            return Ok(read);
+        }
+        self.text()
     }
 
     /// The items of a list, or else the value itself.
     pub(super) fn items(self) -> Vec<Self> {
         match &*self.node.content {
-            Content::List(items) => items.iter().map(|node| Self { line: node.line, node, ..self }).collect(),
+            Content::List(items) => {
+                items.iter().map(|node| Self { line: &node.line, node, ..self }).collect()
+            }
             _ => vec![self],
         }
     }
@@ -86,10 +132,7 @@ impl<'a> Value<'a> {
     pub(super) fn entries(self) -> Result<Vec<Self>> {
         match &*self.node.content {
             Content::Null => Ok(Vec::new()),
-            Content::Map(entries) => Ok(entries
-                .iter()
-                .map(|entry| Self { key: &entry.key, line: entry.line, node: &entry.value, ..self })
-                .collect()),
+            Content::Map(entries) => Ok(entries.iter().map(Self::of).collect()),
             _ => Err(self.invalid("expected lines of `key: value`")),
         }
     }
@@ -117,8 +160,8 @@ impl<'a> Value<'a> {
 
     pub(super) fn flag(self) -> Result<bool> {
         match self.text()?.to_lowercase().as_str() {
-            "true" | "yes" | "on" => Ok(true),
-            "false" | "no" | "off" => Ok(false),
+            "true" | "yes" | "y" | "on" => Ok(true),
+            "false" | "no" | "n" | "off" => Ok(false),
             _ => Err(self.invalid("expected true or false")),
         }
     }
@@ -128,6 +171,18 @@ impl<'a> Value<'a> {
         number.ok_or_else(|| {
             self.invalid(format!("expected a number from {} to {}", range.start(), range.end()))
         })
+    }
+
+    /// A number of one of Compose's keys.
+    pub(super) fn count(self, most: u32) -> Result<u32> {
+        let count = self.scalar()?.parse().ok().filter(|count| *count <= most);
+        count.ok_or_else(|| self.invalid(format!("expected a number from 0 to {most}")))
+    }
+
+    /// A duration of one of Compose's keys.
+    pub(super) fn any_duration(self) -> Result<Duration> {
+        parse_duration(&self.text()?)
+            .ok_or_else(|| self.invalid("expected a duration such as 500ms, 2.5s or 1m30s"))
     }
 
     /// At most an hour.
@@ -143,16 +198,29 @@ impl<'a> Value<'a> {
         duration.ok_or_else(|| self.invalid("expected 1ms or more"))
     }
 
-    /// A mapping, or a list of `NAME=value`. A name without a value takes that of the variable, if there is one.
-    pub(super) fn environment(self) -> Result<Environment> {
-        let mut environment = Environment::new();
+    /// A mapping, or a list of `NAME=value`. A name alone takes the value of the variable, and is `None` if there is none.
+    pub(super) fn environment(
+        self,
+        dialect: Dialect,
+        project: &Variables,
+    ) -> Result<BTreeMap<String, Option<String>>> {
+        let pair = |entry: Self| {
+            let value = (!entry.is_null()).then(|| match dialect {
+                Dialect::Compose => entry.scalar(),
+                Dialect::Faultrun => entry.text(),
+            });
+            Ok((entry.key.to_owned(), value.transpose()?))
+        };
+        let mut environment = BTreeMap::new();
         for entry in if self.is_list() { self.items() } else { self.entries()? } {
-            let (name, value) = if self.is_list() {
-                let text = entry.text()?;
-                text.split_once('=')
-                    .map_or((text.clone(), None), |(name, value)| (name.into(), Some(value.into())))
-            } else {
-                (entry.key.to_owned(), (!entry.is_null()).then(|| entry.text()).transpose()?)
+            let (name, value) = match &*entry.node.content {
+                Content::Pair(entry) => pair(Self::of(entry))?,
+                _ if self.is_list() => {
+                    let text = entry.text()?;
+                    text.split_once('=')
+                        .map_or((text.clone(), None), |(name, value)| (name.into(), Some(value.into())))
+                }
+                _ => pair(entry)?,
             };
             if name.is_empty() || name.contains(['=', '\0']) {
                 return Err(Problem::new(
@@ -161,18 +229,35 @@ impl<'a> Value<'a> {
                     "write `NAME: value`",
                 ));
             }
-            let value = value.or_else(|| self.variables.get(&name).map(str::to_owned));
-            environment.extend(value.map(|value| (name, value)));
+            let value = match value {
+                // Only in a list does Compose give a name the variables of an included project.
+                None if self.is_list() => entry.source().variables.inherit(&name, entry.line)?,
+                None => project.inherit(&name, entry.line)?,
+                given => given,
+            };
+            environment.insert(name, value);
         }
         Ok(environment)
     }
 
-    /// A list of words, or a text that is split as by a shell.
-    pub(super) fn words(self) -> Result<Vec<String>> {
+    /// A list of words, or a text that is split into words.
+    pub(super) fn words(self, dialect: Dialect) -> Result<Vec<String>> {
         if self.is_list() {
             return self.texts();
         }
         let text = self.text()?;
+        // A text that Compose refuses, such as `print(1)` without quotes, is left to the rules of a shell.
+        if dialect == Dialect::Compose
+            && let Some((words, operator)) = words::split(&text)
+        {
+            if let Some(operator) = operator {
+                let key = self.key;
+                self.note(format!(
+                    "`{key}` ends at `{operator}`, as in Compose; quote it, or write `sh -c '...'`"
+                ));
+            }
+            return Ok(words);
+        }
         let words = shlex::split(&text).ok_or_else(|| self.invalid("close the quote"))?;
         let is_operator = |word: &&str| {
             ["&&", "||", "|", ";", "&", ">", ">>", "<", "2>&1"].contains(word)
@@ -191,15 +276,19 @@ impl<'a> Value<'a> {
 
 /// In Go's notation, as Compose reads it.
 fn parse_duration(text: &str) -> Option<Duration> {
-    const UNITS: [(&str, u64); 6] = [
+    const UNITS: [(&str, u64); 10] = [
         ("ns", 1),
         ("us", 1_000),
+        ("\u{b5}s", 1_000),
+        ("\u{3bc}s", 1_000),
         ("ms", 1_000_000),
         ("s", 1_000_000_000),
         ("m", 60_000_000_000),
         ("h", 3_600_000_000_000),
+        ("d", 86_400_000_000_000),
+        ("w", 604_800_000_000_000),
     ];
-    let (mut total_ns, mut rest) = (0_u64, if text == "0" { "0s" } else { text });
+    let (mut total_ns, mut rest) = (0_i64, if text == "0" { "0s" } else { text });
     loop {
         let (number, after) = rest.split_at(rest.find(|next: char| !next.is_ascii_digit() && next != '.')?);
         let (unit, unit_ns) = UNITS.into_iter().find(|(unit, _)| after.starts_with(unit))?;
@@ -210,7 +299,7 @@ fn parse_duration(text: &str) -> Option<Duration> {
         total_ns = total_ns.checked_add(ns.try_into().ok()?)?;
         rest = &after[unit.len()..];
         if rest.is_empty() {
-            return Some(Duration::from_nanos(total_ns));
+            return Some(Duration::from_nanos(total_ns.unsigned_abs()));
         }
     }
 }
@@ -221,12 +310,17 @@ mod tests {
 
     #[test]
     fn durations_are_those_of_compose() {
-        for (text, ms) in
-            [("0", 0), ("10ms", 10), ("2.5s", 2_500), ("1m30s", 90_000), ("1h", 3_600_000), (".5s", 500)]
-        {
+        for (text, ms) in [
+            ("0", 0),
+            ("10ms", 10),
+            ("2.5s", 2_500),
+            ("1m30s", 90_000),
+            ("1w1d1h", 694_800_000),
+            (".5s", 500),
+        ] {
             assert_eq!(parse_duration(text), Some(Duration::from_millis(ms)), "{text}");
         }
-        for text in ["", "5", "s", "1.2.3s", "-1s", "1 s", "1d", "99999999999999999999h", "1s5"] {
+        for text in ["", "5", "s", "1.2.3s", "-1s", "1 s", "1y", "99999999999999999999h", "1s5"] {
             assert_eq!(parse_duration(text), None, "{text}");
         }
     }

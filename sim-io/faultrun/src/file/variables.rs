@@ -1,43 +1,71 @@
-//! Compose's variables: `$NAME`, `${NAME:-default}` and their relatives, and files of `NAME=value` lines.
+//! Compose's variables: where their values come from, and `$NAME`, `${NAME:-default}` and their relatives.
 
-use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::rc::Rc;
 
 use super::problem::{Problem, Result};
+use super::reading::{MAX_FILE_BYTES, Reading};
 
 const MAX_DEPTH: usize = 32;
 
+const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
+
 pub(crate) type Environment = BTreeMap<String, String>;
 
-/// The sources of values, the strongest first.
-#[derive(Default)]
+/// The variables of a project: `--set`, then the environment, then the env files of the project.
+#[derive(Clone)]
 pub(super) struct Variables {
-    pub(super) flags: Environment,
-    pub(super) process: Environment,
-    pub(super) file: Environment,
-    /// All names that were looked up.
-    pub(super) asked: RefCell<BTreeSet<String>>,
-    /// Those that had no value and no default.
-    pub(super) unset: RefCell<BTreeSet<String>>,
+    pub(super) reading: Rc<Reading>,
+    /// The strongest first. The files of an included project follow those of the project that includes it.
+    files: Vec<Rc<Environment>>,
 }
 
 impl Variables {
+    pub(super) fn new(reading: Rc<Reading>) -> Self {
+        Self { reading, files: Vec::new() }
+    }
+
+    /// With further values, for the names that have none.
+    pub(super) fn with_defaults(&self, defaults: Environment) -> Self {
+        let mut variables = self.clone();
+        variables.files.push(defaults.into());
+        variables
+    }
+
     pub(super) fn get(&self, name: &str) -> Option<&str> {
-        self.asked.borrow_mut().insert(name.to_owned());
-        [&self.flags, &self.process, &self.file]
-            .into_iter()
-            .find_map(|source| source.get(name))
-            .map(String::as_str)
+        let reading = &*self.reading;
+        reading.asked.borrow_mut().insert(name.to_owned());
+        let mut sources =
+            [&reading.set, &reading.process].into_iter().chain(self.files.iter().map(|file| &**file));
+        if name == PROJECT_NAME {
+            let given = sources.find_map(|source| source.get(name)).filter(|name| !name.is_empty());
+            return given.map(String::as_str).or_else(|| reading.project_name());
+        }
+        sources.find_map(|source| source.get(name)).map(String::as_str)
     }
 
-    /// Replaces the variables in `text`, which stands on `line`.
-    pub(super) fn expand(&self, text: &str, line: usize) -> Result<String> {
-        self.expand_nested(text, line, &Environment::new(), 0)
+    /// The value of a variable that is passed on by its name alone.
+    pub(super) fn inherit(&self, name: &str, place: &dyn Display) -> Result<Option<String>> {
+        let value = self.get(name);
+        self.reading.spend(value.map_or(0, str::len), place)?;
+        Ok(value.map(str::to_owned))
     }
 
-    fn expand_nested(&self, text: &str, line: usize, earlier: &Environment, depth: usize) -> Result<String> {
+    /// Replaces the variables in `text`. Those without a value are looked up in `others`.
+    pub(super) fn expand(&self, text: &str, others: &[&Environment], place: &dyn Display) -> Result<String> {
+        self.expand_nested(text, others, place, 0)
+    }
+
+    fn expand_nested(
+        &self,
+        text: &str,
+        others: &[&Environment],
+        place: &dyn Display,
+        depth: usize,
+    ) -> Result<String> {
         let invalid = || {
-            Problem::new(line, format!("invalid variable in `{text}`"), "write `${NAME}`, or `$$` for a `$`")
+            Problem::new(place, format!("invalid variable in `{text}`"), "write `${NAME}`, or `$$` for a `$`")
         };
         let (mut expanded, mut rest) = (String::new(), text);
         while let Some((before, after)) = rest.split_once('$') {
@@ -57,57 +85,37 @@ impl Variables {
                     continue;
                 }
             }
-            let value = self.get(name).or_else(|| earlier.get(name).map(String::as_str));
+            let value = self
+                .get(name)
+                .or_else(|| others.iter().find_map(|other| other.get(name)).map(String::as_str));
             let (value, operation) = match modifier.strip_prefix(':') {
                 Some("") => return Err(invalid()),
                 Some(operation) => (value.filter(|value| !value.is_empty()), operation),
                 None => (value, modifier),
             };
-            let argument = || self.expand_nested(&operation[1..], line, earlier, depth + 1);
+            let argument = || self.expand_nested(&operation[1..], others, place, depth + 1);
             match (operation.chars().next(), value) {
                 (None | Some('-' | '?'), Some(value)) => expanded += value,
                 (Some('-'), None) | (Some('+'), Some(_)) => expanded += &argument()?,
                 (Some('+'), None) => {}
-                (None, None) => drop(self.unset.borrow_mut().insert(name.to_owned())),
+                (None, None) => drop(self.reading.unset.borrow_mut().insert(name.to_owned())),
                 (Some('?'), None) => {
                     let cause = format!("the variable `{name}` is required: {}", argument()?);
-                    return Err(Problem::new(line, cause, format!("add `--set {name}=VALUE`")));
+                    return Err(Problem::new(place, cause, format!("add `--set {name}=VALUE`")));
                 }
                 (Some(_), _) => return Err(invalid()),
             }
+            if expanded.len() > MAX_FILE_BYTES {
+                let cause = format!("`${name}` makes a value longer than {} KiB", MAX_FILE_BYTES >> 10);
+                return Err(Problem::new(
+                    place,
+                    cause,
+                    "put long texts into files, and name them in `volumes`",
+                ));
+            }
         }
+        self.reading.spend(expanded.len() + rest.len(), place)?;
         Ok(expanded + rest)
-    }
-
-    /// Reads a file such as `.env`. The lines of its problems are its own.
-    pub(super) fn read_file(&self, text: &str) -> Result<Environment> {
-        let mut values = Environment::new();
-        for (line, text) in (1..).zip(text.lines().map(str::trim)) {
-            if text.is_empty() || text.starts_with('#') {
-                continue;
-            }
-            let invalid =
-                || Problem::new(line, format!("invalid line `{text}`"), "write NAME=value on one line");
-            let text = text.strip_prefix("export ").unwrap_or(text);
-            let (name, value) = match text.split_once('=') {
-                Some((name, value)) => (name.trim(), Some(value.trim_start())),
-                None => (text, None),
-            };
-            if name.is_empty() || name.contains(char::is_whitespace) {
-                return Err(invalid());
-            }
-            let expand = |text: &str| self.expand_nested(text, line, &values, 0);
-            let value = match value.map(|value| (value.chars().next(), value)) {
-                None => self.get(name).map(str::to_owned),
-                Some((Some('\''), value)) => {
-                    Some(value[1..].split_once('\'').ok_or_else(invalid)?.0.to_owned())
-                }
-                Some((Some('"'), value)) => Some(expand(&unescape(&value[1..]).ok_or_else(invalid)?)?),
-                Some((_, value)) => Some(expand(value.split(" #").next().unwrap_or(value).trim_end())?),
-            };
-            values.extend(value.map(|value| (name.to_owned(), value)));
-        }
-        Ok(values)
     }
 }
 
@@ -119,47 +127,27 @@ fn split_name(text: &str) -> (&str, &str) {
     text.split_at(text.find(|next: char| !next.is_ascii_alphanumeric() && next != '_').unwrap_or(text.len()))
 }
 
+/// Without a matching brace, Compose takes the last one.
 fn closing_brace(text: &str) -> Option<usize> {
     let mut open = 1;
-    text.bytes().position(|byte| {
+    let matching = text.bytes().position(|byte| {
         open += i32::from(byte == b'{') - i32::from(byte == b'}');
         open == 0
-    })
-}
-
-/// The text up to its closing double quote.
-fn unescape(text: &str) -> Option<String> {
-    let (mut plain, mut characters) = (String::new(), text.chars());
-    loop {
-        match characters.next()? {
-            '"' => return Some(plain),
-            '\\' => match characters.next()? {
-                'n' => plain.push('\n'),
-                'r' => plain.push('\r'),
-                't' => plain.push('\t'),
-                '$' => plain += "$$",
-                same @ ('"' | '\\') => plain.push(same),
-                other => plain.extend(['\\', other]),
-            },
-            other => plain.push(other),
-        }
-    }
+    });
+    matching.or_else(|| text.rfind('}'))
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
 
-    fn variables() -> Variables {
+    pub(in crate::file) fn variables() -> Variables {
         let of = |pairs: &[(&str, &str)]| {
             pairs.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
         };
-        Variables {
-            flags: of(&[("A", "flag")]),
-            process: of(&[("A", "process"), ("B", "process"), ("EMPTY", "")]),
-            file: of(&[("B", "file"), ("C", "file")]),
-            ..Variables::default()
-        }
+        let reading =
+            Reading::new(of(&[("A", "flag")]), of(&[("A", "process"), ("B", "process"), ("EMPTY", "")]));
+        Variables::new(reading.into()).with_defaults(of(&[("B", "file"), ("C", "file")]))
     }
 
     #[test]
@@ -169,22 +157,13 @@ mod tests {
             ("$$A $$$A 5$ $1 $(x)", "$A $flag 5$ $1 $(x)"),
             ("${X:-d} ${EMPTY:-d} ${EMPTY-d} ${X-d}", "d d  d"),
             ("${A:+r} ${EMPTY:+r} ${EMPTY+r} ${X+r}", "r  r "),
-            ("${X:-${Y:-${A}}} ${X:-{host}}", "flag {host}"),
+            ("${X:-${Y:-${A}}} ${X:-{host}} ${X:-{a}", "flag {host} {a"),
             ("${A:?needed} ${EMPTY?needed}$X", "flag "),
         ] {
-            assert_eq!(variables().expand(text, 1).as_deref(), Ok(expanded), "{text}");
+            assert_eq!(variables().expand(text, &[], &"f:1").as_deref(), Ok(expanded), "{text}");
         }
-        for text in ["${A", "${}", "${A:}", "${A/b}", "${1}", "${EMPTY:?needed}", "${X?}"] {
-            assert_eq!(variables().expand(text, 7).map_err(|problem| problem.line), Err(7), "{text}");
+        for text in ["${A", "${}", "${A:}", "${A/b}", "${1}", "${EMPTY:?needed}", "${X?}", "${X:-${A}"] {
+            assert!(variables().expand(text, &[], &"f:7").expect_err(text).to_string().starts_with("f:7: "));
         }
-    }
-
-    #[test]
-    fn files_have_quotes_comments_and_earlier_values() {
-        let text = "# all\r\nexport X = a b # c\nY='$X # d'\nZ=\"$X\\n\\$X\" # e\nA\nMISSING\nW=";
-        let values = variables().read_file(text).unwrap();
-        let values: Vec<_> = values.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        assert_eq!(values, ["A=flag", "W=", "X=a b", "Y=$X # d", "Z=a b\n$X"]);
-        assert_eq!(variables().read_file("A=1\nB=\"open").unwrap_err().line, 2);
     }
 }

@@ -1,102 +1,95 @@
-//! YAML as a tree with line numbers. Aliases and merge keys (`<<`) are resolved.
+//! The text of a file as trees, one for each YAML document. Aliases and merge keys (`<<`) are resolved.
 //!
-//! Scalars stay text, so `0700` and `no` reach a program as they were written.
-//! Invariant: an alias shares its target, so the tree is no larger than the file.
+//! Invariant: an alias shares its target, so only merge keys make a tree larger than its text.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use saphyr_parser::{Event, Parser, ScalarStyle, StrInput};
+use saphyr_parser::{Event, Parser, ScalarStyle, ScanError, StrInput};
 
+use super::indentation;
 use super::problem::{Problem, Result};
+use super::reading::VALUE_BYTES;
+use super::tree::{Content, Entry, Line, Node, Source, Tag};
 
+/// Of the text. Reading it takes several frames of the stack for each level.
 const MAX_DEPTH: usize = 32;
+/// With the levels that aliases add. Merging and dropping a tree are recursive, too.
+const MAX_HEIGHT: usize = 256;
 
-#[derive(Clone, Debug)]
-pub(super) struct Node {
-    pub(super) line: usize,
-    pub(super) content: Rc<Content>,
-}
-
-#[derive(Debug)]
-pub(super) enum Content {
-    Null,
-    Text(String),
-    List(Vec<Node>),
-    Map(Vec<Entry>),
-}
-
-#[derive(Clone, Debug)]
-pub(super) struct Entry {
-    pub(super) key: Rc<str>,
-    pub(super) line: usize,
-    pub(super) value: Node,
-}
-
-pub(super) fn parse(text: &str) -> Result<Node> {
-    let mut reader = Reader { text, parser: Parser::new_from_str(text), anchors: BTreeMap::new() };
-    let mut root = None;
+/// The documents that are not empty.
+pub(super) fn parse(text: &str, source: &Rc<Source>) -> Result<Vec<Node>> {
+    let text = well_indented(text.replace("\r\n", "\n").replace('\r', "\n"), source)?;
+    let mut reader =
+        Reader { text: &text, source, parser: Parser::new_from_str(&text), anchors: BTreeMap::new() };
+    let mut documents = Vec::new();
     loop {
         match reader.next()? {
-            (Event::StreamEnd, _) => {
-                return Ok(root.unwrap_or(Node { line: 1, content: Content::Null.into() }));
-            }
+            (Event::StreamEnd, _) => return Ok(documents),
             (Event::StreamStart | Event::DocumentStart(_) | Event::DocumentEnd, _) => {}
-            (event, line) => match (reader.node(event, line, 0)?, &root) {
-                (node, None) => root = Some(node),
-                (node, _) if matches!(*node.content, Content::Null) => {}
-                _ => {
-                    return Err(Problem::new(
-                        line,
-                        "a second YAML document",
-                        "remove the line `---` above it",
-                    ));
-                }
-            },
+            (event, line) => {
+                documents.extend(Some(reader.node(event, line, 0)?).filter(|node| !node.is_null()))
+            }
         }
     }
 }
 
+fn well_indented(mut text: String, source: &Rc<Source>) -> Result<String> {
+    let mut repairs = indentation::Repairs::new(&text);
+    while let Some(error) = Parser::new_from_str(&text).find_map(|event| event.err())
+        && let Some(repaired) = repairs.repair(&text, &error)
+    {
+        // Each repair parses the text again.
+        source.variables.reading.spend(repaired.len(), &source.line(error.marker().line()))?;
+        text = repaired;
+    }
+    Ok(text)
+}
+
 struct Reader<'a> {
     text: &'a str,
+    source: &'a Rc<Source>,
     parser: Parser<'a, StrInput<'a>>,
     anchors: BTreeMap<usize, Node>,
 }
 
 impl<'a> Reader<'a> {
-    fn next(&mut self) -> Result<(Event<'a>, usize)> {
+    fn next(&mut self) -> Result<(Event<'a>, Line)> {
         match self.parser.next_event() {
-            Some(Ok((event, span))) => Ok((event, span.start.line())),
-            Some(Err(error)) if error.info().contains("tab") => {
-                // The parser names the line of the value before it.
-                let from = error.marker().line();
-                let mut lines = (1..).zip(self.text.lines()).skip(from.saturating_sub(1));
-                let line = lines
-                    .find(|(_, text)| text.trim_start_matches(' ').starts_with('\t'))
-                    .map_or(from, |(line, _)| line);
-                Err(Problem::new(line, "invalid YAML: a tab", "indent with spaces"))
-            }
-            Some(Err(error)) => Err(Problem::new(
-                error.marker().line(),
-                format!("invalid YAML: {}", error.info()),
-                "indent with spaces, and quote values that begin with `{` or `*` or contain `: `",
-            )),
-            None => Ok((Event::StreamEnd, 1)),
+            Some(Ok((event, span))) => Ok((event, self.source.line(span.start.line()))),
+            Some(Err(error)) => Err(self.invalid(&error)),
+            None => Ok((Event::StreamEnd, self.source.line(1))),
         }
     }
 
-    fn node(&mut self, event: Event<'a>, line: usize, depth: usize) -> Result<Node> {
+    fn invalid(&self, error: &ScanError) -> Problem {
+        let from = error.marker().line();
+        if error.info().contains("tab") {
+            // The parser names the line of the value before it.
+            let mut lines = (1..).zip(self.text.lines()).skip(from.saturating_sub(1));
+            let line = lines
+                .find(|(_, text)| text.trim_start_matches(' ').starts_with('\t'))
+                .map_or(from, |(line, _)| line);
+            return Problem::new(&self.source.line(line), "invalid YAML: a tab", "indent with spaces");
+        }
+        Problem::new(
+            &self.source.line(from),
+            format!("invalid YAML: {}", error.info()),
+            "close all brackets and quotes, indent with spaces, and quote values that begin with `{` or `*` or contain `: `",
+        )
+    }
+
+    fn node(&mut self, event: Event<'a>, line: Line, depth: usize) -> Result<Node> {
+        let too_deep = |line: &Line, most| {
+            Problem::new(line, "values are nested too deeply", format!("use at most {most} levels"))
+        };
         if depth > MAX_DEPTH {
-            return Err(Problem::new(
-                line,
-                "values are nested too deeply",
-                format!("use at most {MAX_DEPTH} levels"),
-            ));
+            return Err(too_deep(&line, MAX_DEPTH));
         }
         let (content, anchor, tag) = match event {
             Event::Alias(anchor) => {
                 let error = || {
-                    Problem::new(line, "an alias refers to a value that contains it", "move the alias out")
+                    Problem::new(&line, "an alias refers to a value that contains it", "move the alias out")
                 };
                 return self.anchors.get(&anchor).cloned().ok_or_else(error);
             }
@@ -105,19 +98,32 @@ impl<'a> Reader<'a> {
             {
                 (Content::Null, anchor, None)
             }
-            Event::Scalar(text, _, anchor, tag) => (Content::Text(text.into_owned()), anchor, tag),
+            Event::Scalar(text, style, anchor, tag) => {
+                let content = match tag.as_ref().map(|tag| tag.suffix.as_str()) {
+                    None if style == ScalarStyle::Plain => Content::Plain(text.into_owned()),
+                    Some("int" | "float" | "bool" | "timestamp") => Content::Plain(text.into_owned()),
+                    Some("null") => Content::Null,
+                    _ => Content::Text(text.into_owned()),
+                };
+                (content, anchor, tag)
+            }
             Event::SequenceStart(anchor, tag) => (Content::List(self.list(depth)?), anchor, tag),
             Event::MappingStart(anchor, tag) => (Content::Map(self.map(depth)?), anchor, tag),
-            _ => return Err(Problem::new(line, "invalid YAML: a value is missing", "close all brackets")),
+            _ => return Err(Problem::new(&line, "invalid YAML: a value is missing", "close all brackets")),
         };
-        if let Some(tag) = tag.filter(|tag| !tag.is_yaml_core_schema()) {
-            return Err(Problem::new(
-                line,
-                format!("the tag `!{}` is not supported", tag.suffix),
-                "remove it",
-            ));
+        let tag = tag.filter(|tag| !tag.is_yaml_core_schema() || tag.suffix == "binary");
+        let tag = match tag.as_ref().map(|tag| tag.suffix.as_str()) {
+            None => None,
+            Some("reset") => Some(Tag::Reset),
+            Some("override") => Some(Tag::Override),
+            Some(other) => {
+                return Err(Problem::new(&line, format!("the tag `!{other}` is not supported"), "remove it"));
+            }
+        };
+        let node = Node::new(line, content).tagged(tag);
+        if node.height > MAX_HEIGHT {
+            return Err(too_deep(&node.line, MAX_HEIGHT));
         }
-        let node = Node { line, content: content.into() };
         self.anchors.insert(anchor, node.clone());
         Ok(node)
     }
@@ -133,50 +139,69 @@ impl<'a> Reader<'a> {
     }
 
     fn map(&mut self, depth: usize) -> Result<Vec<Entry>> {
-        let (mut own, mut merged) = (Vec::<Entry>::new(), Vec::new());
+        let (mut entries, mut merged) = (Vec::<Entry>::new(), Vec::new());
+        let mut positions = BTreeMap::<Rc<str>, usize>::new();
         loop {
             let (key, line) = match self.next()? {
                 (Event::MappingEnd, _) => break,
-                (event, line) => (self.node(event, line, depth + 1)?, line),
+                (event, line) => (self.node(event, line.clone(), depth + 1)?, line),
             };
-            let Content::Text(key) = &*key.content else {
-                return Err(Problem::new(line, "a key must be text", "quote values that contain `{` or `[`"));
+            let Some(key) = key.text() else {
+                return Err(Problem::new(
+                    &line,
+                    "a key must be text",
+                    "quote values that contain `{` or `[`",
+                ));
             };
+            self.source.variables.reading.spend(key.len(), &line)?;
             let (event, _) = self.next()?;
-            let value = self.node(event, line, depth + 1)?;
+            let value = self.node(event, line.clone(), depth + 1)?;
             if key == "<<" {
-                merged.push(value);
-            } else if let Some(first) = own.iter().find(|entry| *entry.key == **key) {
-                let help = format!("it is on line {} already; remove one", first.line);
-                return Err(Problem::new(line, format!("duplicate key `{key}`"), help));
+                merged.push((line, value));
+            } else if let Some(first) = positions.insert(key.into(), entries.len()) {
+                let help = format!("it is on line {} already; remove one", entries[first].line.number);
+                return Err(Problem::new(&line, format!("duplicate key `{key}`"), help));
             } else {
-                own.push(Entry { key: key.as_str().into(), line, value });
+                entries.push(Entry { key: key.into(), line, value });
             }
         }
-        merged.iter().try_for_each(|source| merge(&mut own, source))?;
-        Ok(own)
+        let mut seen = BTreeSet::new();
+        for (line, source) in &merged {
+            for entry in
+                self.merged_entries(source, line)?.into_iter().filter(|entry| seen.insert(&entry.key))
+            {
+                match positions.get(&entry.key).map(|own| &mut entries[*own].value) {
+                    None => entries.push(entry.clone()),
+                    // Compose removes the key before it resolves `<<`, which brings the key back.
+                    Some(own) if own.tag == Some(Tag::Reset) && entry.value.tag != own.tag => {
+                        *own = entry.value.clone().tagged(Some(Tag::Override));
+                    }
+                    Some(_) => {}
+                }
+            }
+        }
+        Ok(entries)
     }
-}
 
-/// Adds the entries whose keys are new.
-fn merge(into: &mut Vec<Entry>, source: &Node) -> Result<()> {
-    let maps = match &*source.content {
-        Content::List(maps) => maps,
-        _ => std::slice::from_ref(source),
-    };
-    for map in maps {
-        let Content::Map(entries) = &*map.content else {
-            return Err(Problem::new(
-                map.line,
-                "only mappings can be merged with `<<`",
-                "write `<<: *anchor`",
-            ));
+    /// The entries of the value of a `<<` on `line`, the strongest first.
+    fn merged_entries<'n>(&self, source: &'n Node, line: &Line) -> Result<Vec<&'n Entry>> {
+        let maps = match &*source.content {
+            Content::List(maps) => maps,
+            _ => std::slice::from_ref(source),
         };
-        for entry in entries {
-            if into.iter().all(|known| known.key != entry.key) {
-                into.push(entry.clone());
-            }
+        let mut all = Vec::new();
+        for map in maps {
+            let Content::Map(entries) = &*map.content else {
+                return Err(Problem::new(
+                    &map.line,
+                    "only mappings can be merged with `<<`",
+                    "write `<<: *anchor`",
+                ));
+            };
+            let bytes: usize = entries.iter().map(|entry| VALUE_BYTES + entry.key.len()).sum();
+            self.source.variables.reading.spend(VALUE_BYTES + bytes, line)?;
+            all.extend(entries);
         }
+        Ok(all)
     }
-    Ok(())
 }

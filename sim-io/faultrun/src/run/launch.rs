@@ -10,7 +10,7 @@ use sim_runtime::Handle;
 use sim_runtime::rng::Stream;
 
 use super::{antithesis, child_crashes};
-use crate::cluster::{CLUSTER_FOLDER, Cluster, Host, SERVER};
+use crate::cluster::{CLUSTER_FOLDER, Cluster, Contents, Host, SERVER, replace_placeholders};
 use crate::file::Environment;
 
 /// A process that sees the real `folder` as `/cluster`, and the `readable` paths under their own names.
@@ -68,9 +68,10 @@ pub(crate) fn on_host(cluster: &Cluster, host: &Host, words: &[String]) -> Proce
     if !service.working_dir.starts_with(CLUSTER_FOLDER) {
         process = process.initial_folder(&service.working_dir);
     }
-    service.volumes.iter().fold(process, |process, volume| match &volume.source {
-        Some(source) => process.initial_copy(&volume.target, source),
-        None => process.initial_folder(&volume.target),
+    service.volumes.iter().fold(process, |process, volume| match &volume.contents {
+        Contents::Empty => process.initial_folder(&volume.target),
+        Contents::Real(source) => process.initial_copy(&volume.target, source),
+        Contents::Text(text) => process.initial_file(&volume.target, text.as_str()),
     })
 }
 
@@ -81,7 +82,7 @@ pub(super) fn on_client(cluster: &Cluster, client: NodeId, words: &[String]) -> 
 
 /// The program `client`, with `server` in place of `{server}`.
 pub(super) fn client_of(cluster: &Cluster, client: NodeId, server: NodeId) -> Process {
-    let given = |text: &String| text.replace(SERVER, &cluster.name_of(server));
+    let given = |text: &String| replace_placeholders(text, &[(SERVER, cluster.name_of(server))]);
     let words: Vec<_> = cluster.test.client.iter().map(given).collect();
     let environment = cluster.test.environment.iter().map(|(name, value)| (name.clone(), given(value)));
     process(cluster, client, &words, &environment.collect(), Path::new(CLUSTER_FOLDER))

@@ -8,6 +8,7 @@ mod assertions;
 mod child_crashes;
 mod commands;
 mod exports;
+mod compose_files;
 mod manual;
 mod help;
 mod matrix;

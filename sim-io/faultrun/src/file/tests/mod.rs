@@ -1,24 +1,75 @@
 //! Cluster files and their mistakes.
 
+mod meaning;
+mod several_files;
+mod limits;
+mod random;
+mod fuzz;
+mod differential;
+
+use std::fs;
 use std::time::Duration;
 
 use sim_io::{FaultKind, NodeId};
-use sim_runtime::rng::Stream;
+use tempfile::TempDir;
 
 use super::*;
-use crate::cluster::Restart;
+use crate::cluster::{Condition, Contents, Restart};
 
 const CLIENT: &str = "x-faultrun:\n  client: sh\n";
 
-fn flags() -> ClusterFlags {
-    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/store/cluster.yaml").into();
-    ClusterFlags { file, faults: Vec::new(), set: Vec::new(), path: Vec::new() }
+/// A temporary folder with the files of a cluster.
+struct Folder {
+    path: PathBuf,
+    _folder: TempDir,
+}
+
+impl Folder {
+    fn new(files: &[(&str, &str)]) -> Self {
+        let temporary = tempfile::tempdir().unwrap();
+        let folder =
+            Self { path: temporary.path().canonicalize().unwrap().join("My.Project"), _folder: temporary };
+        files.iter().for_each(|(name, text)| folder.write(name, text.as_bytes()));
+        folder
+    }
+
+    fn write(&self, name: &str, bytes: &[u8]) {
+        let file = self.path.join(name);
+        fs::create_dir_all(file.parent().unwrap()).unwrap();
+        fs::write(file, bytes).unwrap();
+    }
+
+    fn flags(&self, names: &[&str]) -> ClusterFlags {
+        let files: Vec<_> = names.iter().map(|name| self.path.join(name)).collect();
+        ClusterFlags::of(&files.iter().map(PathBuf::as_path).collect::<Vec<_>>())
+    }
+
+    /// Messages name files without the folder.
+    fn read_with(&self, flags: &ClusterFlags) -> std::result::Result<Cluster, String> {
+        let short = |text: &String| text.replace(&format!("{}/", self.path.display()), "");
+        let process = Environment::from([("LEVEL".into(), "debug".into())]);
+        let cluster = read(flags, process).map_err(|error| short(&error))?;
+        Ok(Cluster { notes: cluster.notes.iter().map(short).collect(), ..cluster })
+    }
+
+    fn read(&self, names: &[&str]) -> std::result::Result<Cluster, String> {
+        self.read_with(&self.flags(names))
+    }
 }
 
 fn cluster(text: &str) -> std::result::Result<Cluster, String> {
-    let folder = flags().file.with_file_name("").display().to_string();
-    read(text, &flags(), Environment::from([("LEVEL".into(), "debug".into())]))
-        .map_err(|error| error.replace(&folder, ""))
+    Folder::new(&[("cluster.yaml", text), ("server.py", ""), ("client.py", "")]).read(&["cluster.yaml"])
+}
+
+/// Without `PATH`.
+fn variables_of(service: &Service) -> Vec<String> {
+    let own = service.environment.iter().filter(|(name, _)| *name != "PATH");
+    own.map(|(name, value)| format!("{name}={value}")).collect()
+}
+
+#[track_caller]
+fn assert_noted(cluster: &Cluster, part: &str) {
+    assert!(cluster.notes.iter().any(|note| note.contains(part)), "no `{part}` in {:?}", cluster.notes);
 }
 
 const COMPOSE: &str = r#"
@@ -28,7 +79,7 @@ x-common: &common
   restart: on-failure:2
   environment: &variables
     LEVEL:
-    PORT: 0080
+    PORT: "0080"
     SELF: "{host} {index} {ip} {hosts} {other}"
 services:
   db:
@@ -53,6 +104,7 @@ x-faultrun:
   consistency: Read Committed
   faults: [no_power_off, clock]
   date: 2024-02-29
+  start_timeout: 2m
 "#;
 
 #[test]
@@ -67,8 +119,11 @@ fn keys_have_the_meaning_of_compose() {
     assert_eq!((&health.test[2][..], health.allowance), ("true", Duration::from_secs(185)));
     assert_eq!(web.environment.keys().collect::<Vec<_>>(), ["A", "LEVEL", "PATH"]);
     assert_eq!((&web.environment["A"][..], &web.depends_on[..]), ("b=c", &[(0, Condition::Healthy)][..]));
-    let volumes: Vec<_> =
-        web.volumes.iter().map(|volume| (volume.target.to_str().unwrap(), volume.source.is_some())).collect();
+    let volumes: Vec<_> = web
+        .volumes
+        .iter()
+        .map(|volume| (volume.target.to_str().unwrap(), volume.contents != Contents::Empty))
+        .collect();
     assert_eq!(volumes, [("/app", false), ("/app/s.py", true), ("/src", true)]);
     let hosts = cluster.hosts_file();
     assert!(
@@ -83,7 +138,7 @@ fn keys_have_the_meaning_of_compose() {
         [FaultKind::Kill, FaultKind::PowerOff, FaultKind::Drift].map(|kind| kinds.contains_key(&kind)),
         [true, false, true]
     );
-    assert!(cluster.inputs.iter().any(|input| input.ends_with("store/client.py")), "{:?}", cluster.inputs);
+    assert!(cluster.inputs.iter().any(|input| input.ends_with("client.py")), "{:?}", cluster.inputs);
 }
 
 #[test]
@@ -96,29 +151,49 @@ fn a_mistake_has_its_line_its_cause_and_a_suggestion() {
         ("command: server.py", 3, "cannot find the program", "`./server.py`"),
         ("command: ./server.py", 3, "cannot find the program", "chmod +x"),
         ("command: A=1 sh", 3, "cannot find the program", "under `environment`"),
-        ("command: sh a && sh b", 3, "no shell runs it", "sh -c"),
+        ("command: (sh a) && sh b", 3, "no shell runs it", "sh -c"),
         ("command: sh 'a", 3, "invalid value of `command`", "close the quote"),
         ("command: [sh, {host}]", 3, "invalid value of `command`: a mapping", "quote it"),
         ("command: sh\n    command: sh", 4, "duplicate key `command`", "line 3"),
         ("command: sh\n\tuser: a", 4, "invalid YAML", "indent with spaces"),
-        ("command: !reset sh", 3, "the tag `!reset`", "remove it"),
+        ("command: !rest sh", 3, "the tag `!rest`", "remove it"),
         ("command: sh ${A:?name it}", 3, "`A` is required: name it", "--set A="),
-        ("command: sh\n    deploy: {replicas: 0}", 4, "invalid value of `replicas`: `0`", "from 1 to 63"),
+        ("command: sh\n    deploy: {replicas: 64}", 4, "invalid value of `replicas`: `64`", "from 0 to 63"),
         ("command: sh\n    restart: allways", 4, "invalid value of `restart`", "did you mean `always`?"),
         ("command: sh\n    working_dir: app", 4, "invalid value of `working_dir`", "begin it with `/`"),
         (
-            "command: sh\n    volumes: [./missing:/a]",
+            "command: sh\n    volumes: [{type: bind, source: missing, target: /a, bind: {create_host_path: false}}]",
             4,
-            "cannot read `./missing`",
+            "cannot read missing",
             "folder of the cluster file",
         ),
         ("command: sh\n    volumes: [server.py:/a]", 4, "invalid value of `volumes`", "`./server.py`"),
         ("command: sh\n    tmpfs: /run", 4, "`tmpfs` is not supported", "/dev/shm"),
         ("command: sh\n    depends_on: [aa]", 4, "unknown service `aa`", "did you mean `a`?"),
         ("command: sh\n    depends_on: [a]", 2, "has a cycle", "remove one"),
+        ("command: sh\n    scale: 0", 2, "no service starts", "--profile"),
+        (
+            "command: sh\n    network_mode: host",
+            4,
+            "`network_mode: host` is not supported",
+            "to leave `a` out",
+        ),
+        ("command: sh\n    use_api_socket: true", 4, "`use_api_socket` is not supported", "replicas: 0"),
+        (
+            "command: sh\n    volumes: [./engine/docker.sock:/s]",
+            4,
+            "socket of a container engine",
+            "replicas: 0",
+        ),
+        ("command: sh\n    secrets: [word]", 4, "`word` is not among the `secrets`", "none to choose"),
+        ("command: sh\n    env_file: missing.env", 4, "cannot read missing.env", "relative path"),
+        ("command: [sh,\n  b: {command: sh}", 5, "invalid YAML", "close all brackets"),
+        ("extends: a", 3, "`extends` has a cycle", "remove one"),
+        ("extends: {service: a, file: cluster.yaml}", 3, "`extends` has a cycle", "remove one"),
+        ("extends: aa", 3, "unknown service `aa`", "did you mean `a`?"),
         (
             "command: sh\n    depends_on: {a: {condition: service_healthy}}",
-            2,
+            4,
             "has no `healthcheck`",
             "add one",
         ),
@@ -133,6 +208,7 @@ fn a_mistake_has_its_line_its_cause_and_a_suggestion() {
         ("consistency: eventual", "`consistency` needs a workload", "add `workload`"),
         ("faults: [kil]", "invalid value of `faults`", "did you mean `kill`?"),
         ("date: 2023-02-29", "invalid value of `date`", "2026-06-01"),
+        ("setup: sh a && sh b", "no shell runs it", "sh -c"),
         ("servers: [b]", "unknown service `b`", "`a`"),
         ("operator: {kill: sh}", "invalid name `kill`", "built-in"),
         ("operator: {add: {command: sh, starts: a}}", "invalid value of `starts`", "profiles"),
@@ -142,6 +218,7 @@ fn a_mistake_has_its_line_its_cause_and_a_suggestion() {
     }
     expect_mistake("", 1, "no `services`", "faultrun init");
     expect_mistake("services:\n  a: {command: sh}\nx-faultrum: {}", 3, "no `x-faultrun`", "add");
+    expect_mistake("include: [cluster.yaml]", 1, "`include` has a cycle", "remove one");
     expect_mistake("services: &a [*a]", 1, "alias", "move");
 }
 
@@ -160,7 +237,11 @@ fn expect_mistake(text: &str, line: usize, cause: &str, help: &str) {
 #[test]
 fn flags_that_would_have_no_effect_are_errors() {
     let text = format!("services:\n  a:\n    command: sh ${{LEVEL:-1}}\n{CLIENT}");
-    let error = |flags| read(&text, &flags, Environment::new()).unwrap_err();
+    let folder = Folder::new(&[("cluster.yaml", &text)]);
+    let (flags, error) = (|| folder.flags(&["cluster.yaml"]), |flags| folder.read_with(&flags).unwrap_err());
+    assert!(
+        error(ClusterFlags { profile: vec!["debug".into()], ..flags() }).contains("unknown profile `debug`")
+    );
     assert!(
         error(ClusterFlags { set: vec![("LEVL".into(), "2".into())], ..flags() })
             .contains("names no variable")
@@ -174,52 +255,9 @@ fn flags_that_would_have_no_effect_are_errors() {
 
 #[test]
 fn a_misspelt_placeholder_gets_a_note() {
-    let notes = cluster(&format!("services:\n  a:\n    command: sh {{hots}} {{hosts}} {{id}}\n{CLIENT}"))
-        .unwrap()
-        .notes;
+    let notes =
+        cluster(&format!("services:\n  a:\n    command: sh {{hots}} {{hosts}} {{id}} $${{hostz}}\n{CLIENT}"))
+            .unwrap()
+            .notes;
     assert_eq!(notes, ["line 3: `{hots}` is not replaced; did you mean `{host}`?"]);
-}
-
-#[test]
-fn aliases_do_not_multiply_the_file() {
-    let mut text = "x-0: &a0 [a, a]\n".to_owned();
-    (1..200).for_each(|level| text += &format!("x-{level}: &a{level} [*a{0}, *a{0}]\n", level - 1));
-    expect_mistake(
-        &format!("services:\n  a: {{command: {}}}", "[".repeat(100)),
-        2,
-        "nested too deeply",
-        "levels",
-    );
-    expect_mistake(
-        &format!("{text}services:\n  a: {{command: *a199}}\n{CLIENT}"),
-        199,
-        "a list",
-        "expected text",
-    );
-}
-
-/// Edits a valid file at random places.
-#[test]
-fn no_text_panics_or_lacks_a_line() {
-    const PIECES: [&str; 20] = [
-        "\n", " ", ":", "- ", "{", "}", "[", "]", "'", "\"", "$", "${", "&a ", "*common", "<<: ", "é", "\\0",
-        "~", "99999", "\n---\n",
-    ];
-    let (mut stream, mut accepted) = (Stream::derive(1, "cluster files"), 0);
-    for _ in 0..1_000 {
-        let mut text: Vec<String> = COMPOSE.chars().map(String::from).collect();
-        for _ in 0..stream.range(1, 3) {
-            let at = stream.below(text.len() as u64 - 8) as usize;
-            let piece = stream.chance(700_000).then(|| (*stream.pick(&PIECES)).to_owned());
-            text.splice(at..at + stream.below(8) as usize, piece);
-        }
-        let text = text.concat();
-        match cluster(&text) {
-            Ok(_) => accepted += 1,
-            Err(error) => {
-                assert!(error.starts_with("cluster.yaml:") && error.contains("\nhelp: "), "{error}\n{text}")
-            }
-        }
-    }
-    assert!((20..900).contains(&accepted), "{accepted}");
 }

@@ -1,0 +1,89 @@
+//! The flags that choose the files of a cluster, and change it.
+
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
+
+use clap::builder::{PathBufValueParser, TypedValueParser};
+use clap::parser::ValueSource;
+use clap::{Arg, Args, Command};
+
+pub(super) const DEFAULT_FILE: &str = "cluster.yaml";
+
+/// The files, and changes to them. They are part of every timeline.
+#[derive(Args, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
+pub(crate) struct ClusterFlags {
+    /// The cluster file; further ones are merged into it. Without `cluster.yaml`, the default is Compose's: `compose.yaml` and its
+    /// override file.
+    #[arg(short, long, value_name = "FILE", default_value = DEFAULT_FILE, value_parser = FileNameParser)]
+    pub(super) file: Vec<FileName>,
+    /// Faults in place of those in the file, for example `kill,partitions`, `no_power_off` or `none`.
+    #[arg(long, value_name = "NAMES", value_delimiter = ',')]
+    pub(super) faults: Vec<String>,
+    /// Set a variable of the file.
+    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
+    pub(super) set: Vec<(String, String)>,
+    /// Look for programs in FOLDER first, for example to test another version of a server.
+    #[arg(long, value_name = "FOLDER")]
+    pub(super) path: Vec<PathBuf>,
+    /// Also start the services that have NAME in their `profiles`; `*` starts all.
+    #[arg(long, value_name = "NAME")]
+    pub(super) profile: Vec<String>,
+}
+
+#[cfg(test)]
+impl ClusterFlags {
+    pub(crate) fn of(files: &[&Path]) -> Self {
+        Self { file: files.iter().map(|file| FileName::Named(file.into())).collect(), ..Self::default() }
+    }
+}
+
+/// A file that is named must exist, even if it has the default name.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum FileName {
+    Default,
+    Named(PathBuf),
+}
+
+impl FileName {
+    pub(super) fn named(&self) -> Option<&Path> {
+        match self {
+            Self::Default => None,
+            Self::Named(path) => Some(path),
+        }
+    }
+}
+
+#[derive(Clone)]
+struct FileNameParser;
+
+impl TypedValueParser for FileNameParser {
+    type Value = FileName;
+
+    fn parse_ref(
+        &self,
+        command: &Command,
+        arg: Option<&Arg>,
+        value: &OsStr,
+    ) -> Result<FileName, clap::Error> {
+        PathBufValueParser::new().parse_ref(command, arg, value).map(FileName::Named)
+    }
+
+    fn parse_ref_(
+        &self,
+        command: &Command,
+        arg: Option<&Arg>,
+        value: &OsStr,
+        source: ValueSource,
+    ) -> Result<FileName, clap::Error> {
+        if source == ValueSource::DefaultValue {
+            Ok(FileName::Default)
+        } else {
+            self.parse_ref(command, arg, value)
+        }
+    }
+}
+
+pub(crate) fn assignment(text: &str) -> Result<(String, String), &'static str> {
+    let pair = text.split_once('=').filter(|(name, _)| !name.is_empty());
+    pair.map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or("expected NAME=VALUE")
+}

@@ -1,0 +1,240 @@
+//! The services as a whole: which of them run, what they wait for, and the names of their hosts.
+
+use std::collections::BTreeSet;
+
+use sim_io::NodeId;
+
+use super::Reader;
+use super::problem::{Problem, Result, suggestion};
+use super::service::{self, MAX_HOSTS, check_host_name};
+use super::value::{Fields, Value};
+use crate::cluster::{Condition, Host, Service, ServiceId};
+
+/// Why a service of the file has no hosts.
+pub(super) enum Absence {
+    NoReplicas,
+    /// Its profiles are off, and it could not run as a spare.
+    Unusable(Problem),
+}
+
+struct Dependency<'a> {
+    name: String,
+    value: Value<'a>,
+    condition: Condition,
+    is_required: bool,
+    /// From `links`.
+    alias: Option<String>,
+}
+
+impl Reader<'_> {
+    /// The services that have hosts, and their entries. `chosen` are the values of `--profile`.
+    pub(super) fn services<'a>(
+        &mut self,
+        all: &[Value<'a>],
+        chosen: &[String],
+    ) -> Result<(Vec<Service>, Vec<Value<'a>>)> {
+        let profiles = all.iter().map(|entry| service::profiles(*entry)).collect::<Result<Vec<_>>>()?;
+        let active = self.active_profiles(chosen, &profiles)?;
+        let (mut services, mut entries, mut hosts) = (Vec::new(), Vec::new(), 0);
+        for (entry, profiles) in all.iter().zip(profiles) {
+            let is_on = |profile: &String| active.contains(profile) || active.contains("*");
+            let is_spare = !profiles.is_empty() && !profiles.iter().any(is_on);
+            match self.service(*entry, is_spare) {
+                Ok(Some(service)) => {
+                    hosts += service.replicas;
+                    services.push(service);
+                    entries.push(*entry);
+                }
+                Ok(None) => drop(self.absent.insert(entry.key.to_owned(), Absence::NoReplicas)),
+                Err(problem) if is_spare && !self.reading.is_exhausted() => {
+                    entry.note(format!(
+                        "`{}` is left out, since its `profiles` are off and {}",
+                        entry.key, problem.cause
+                    ));
+                    self.absent.insert(entry.key.to_owned(), Absence::Unusable(problem));
+                }
+                Err(problem) => return Err(problem),
+            }
+            if hosts > MAX_HOSTS {
+                return Err(Problem::new(
+                    entry.line,
+                    "too many hosts",
+                    format!("use at most {MAX_HOSTS} in all"),
+                ));
+            }
+        }
+        if services.iter().all(|service| service.is_spare) {
+            let cause = "no service starts: each has no replicas, or `profiles` that are off";
+            return Err(Problem::new(all[0].line, cause, "turn a profile on with `--profile`"));
+        }
+        self.names = services.iter().map(|service| service.name.clone()).collect();
+        for (id, entry) in entries.iter().enumerate() {
+            for dependency in self.dependencies(*entry)? {
+                self.add_dependency(&mut services, id, dependency)?;
+            }
+        }
+        check_cycles(&services, &entries)?;
+        Ok((services, entries))
+    }
+
+    fn active_profiles(&self, chosen: &[String], of_services: &[Vec<String>]) -> Result<BTreeSet<String>> {
+        let known: BTreeSet<_> = of_services.iter().flatten().map(String::as_str).collect();
+        if let Some(unknown) = chosen.iter().find(|name| *name != "*" && !known.contains(name.as_str())) {
+            let cause = format!("unknown profile `{unknown}` in `--profile`");
+            return Err(Problem::without_place(cause, suggestion(unknown, known)));
+        }
+        if !chosen.is_empty() || known.is_empty() {
+            return Ok(chosen.iter().cloned().collect());
+        }
+        let list = self.variables.get("COMPOSE_PROFILES").unwrap_or_default();
+        Ok(list.split(',').map(|name| name.trim().to_owned()).collect())
+    }
+
+    /// Those of `depends_on`, and then those of `links`.
+    fn dependencies<'a>(&mut self, service: Value<'a>) -> Result<Vec<Dependency<'a>>> {
+        const CONDITIONS: [(&str, Condition); 3] = [
+            ("service_started", Condition::Started),
+            ("service_healthy", Condition::Healthy),
+            ("service_completed_successfully", Condition::Completed),
+        ];
+        let plain = |name: &str, value| Dependency {
+            name: name.to_owned(),
+            value,
+            condition: Condition::Started,
+            is_required: true,
+            alias: None,
+        };
+        let (service, mut dependencies) = (Fields(service.entries()?), Vec::new());
+        match service.get("depends_on") {
+            Some(others) if others.is_map() => {
+                for entry in others.entries()? {
+                    let fields = entry.fields(&["condition", "restart", "required"])?;
+                    fields.get("restart").into_iter().for_each(|key| self.note_no_effect(key));
+                    let condition = fields.read("condition", |condition| condition.choice(&CONDITIONS))?;
+                    dependencies.push(Dependency {
+                        condition: condition.unwrap_or(Condition::Started),
+                        is_required: fields.read("required", Value::flag)?.unwrap_or(true),
+                        ..plain(entry.key, entry)
+                    });
+                }
+            }
+            others => {
+                for name in others.map(Value::items).unwrap_or_default() {
+                    dependencies.push(plain(&name.text()?, name));
+                }
+            }
+        }
+        let optional: BTreeSet<_> =
+            dependencies.iter().filter(|known| !known.is_required).map(|known| known.name.clone()).collect();
+        for link in service.get("links").map(Value::items).unwrap_or_default() {
+            let text = link.text()?;
+            let (name, alias) = text.split_once(':').unwrap_or((&text, &text));
+            check_host_name(alias, link.line)?;
+            let alias = (alias != name).then(|| alias.to_owned());
+            dependencies.push(Dependency {
+                alias,
+                is_required: !optional.contains(name),
+                ..plain(name, link)
+            });
+        }
+        Ok(dependencies)
+    }
+
+    fn add_dependency(
+        &mut self,
+        services: &mut [Service],
+        id: ServiceId,
+        dependency: Dependency<'_>,
+    ) -> Result<()> {
+        let Dependency { name, value, condition, is_required, alias } = dependency;
+        let (own_name, is_spare) = (services[id].name.clone(), services[id].is_spare);
+        let problem = |why, help| {
+            Problem::new(value.line, format!("`{own_name}` depends on `{name}`, which {why}"), help)
+        };
+        let is_off = || {
+            problem("has `profiles` that are off", "turn one on with `--profile`, or add `required: false`")
+        };
+        let other = match self.absent.get(&name) {
+            None => self.service_id(&name, value.line)?,
+            Some(Absence::Unusable(_)) if is_required && !is_spare => return Err(is_off()),
+            Some(Absence::Unusable(problem)) if is_required => {
+                self.unstartable.push((id, problem.clone()));
+                return Ok(());
+            }
+            // Compose does not wait for a service without containers.
+            Some(_) => return Ok(()),
+        };
+        if services[other].is_spare && !is_spare {
+            return if is_required { Err(is_off()) } else { Ok(()) };
+        } else if condition == Condition::Healthy && services[other].health.is_none() {
+            return Err(problem("has no `healthcheck`", "add one, or use `service_started`"));
+        } else if !is_required {
+            // Compose goes on if the other service fails. Here, that fails the run.
+            self.without_effect.insert("required".to_owned());
+        }
+        if let Some(alias) = alias.filter(|alias| !services[other].aliases.contains(alias)) {
+            self.reading.spend(services.iter().map(|service| service.aliases.len()).sum(), value.line)?;
+            if let Some(owner) =
+                services.iter().find(|service| service.name == alias || service.aliases.contains(&alias))
+            {
+                let cause = format!("`{alias}` is a name of `{}` already", owner.name);
+                return Err(Problem::new(
+                    value.line,
+                    cause,
+                    "choose another; all hosts resolve the same names",
+                ));
+            }
+            services[other].aliases.push(alias);
+        }
+        if services[id].depends_on.iter().all(|(known, _)| *known != other) {
+            services[id].depends_on.push((other, condition));
+        }
+        Ok(())
+    }
+}
+
+/// The hosts of `db` are `db-1`, `db-2`, and so on. If a client or a service has such a name, they are `db-host-1`, `db-host-2`.
+pub(super) fn hosts(services: &[Service], entries: &[Value<'_>]) -> Result<Vec<Host>> {
+    const LONGEST_NAME: usize = 64;
+    let mut hosts = Vec::new();
+    for (id, service) in services.iter().enumerate() {
+        let is_service = |name: &str| services.iter().any(|other| other.name == name);
+        let is_taken = |stem: &str| {
+            stem == "client" || (1..=service.replicas).any(|index| is_service(&format!("{stem}-{index}")))
+        };
+        let mut stem = service.name.clone();
+        while is_taken(&stem)
+            || stem != service.name && is_service(&stem)
+            || hosts.iter().any(|host: &Host| host.name == format!("{stem}-1"))
+        {
+            stem += "-host";
+        }
+        for index in 1..=service.replicas {
+            let (node, name) = (NodeId(hosts.len() as u16 + 1), format!("{stem}-{index}"));
+            if name.len() > LONGEST_NAME {
+                return Err(Problem::new(
+                    entries[id].line,
+                    format!("the host name `{name}` is too long"),
+                    "rename the service",
+                ));
+            }
+            hosts.push(Host { node, name, service: id, index, prepared: Default::default() });
+        }
+    }
+    Ok(hosts)
+}
+
+fn check_cycles(services: &[Service], entries: &[Value<'_>]) -> Result<()> {
+    let mut started = BTreeSet::new();
+    while let Some(waiting) = (0..services.len()).find(|id| !started.contains(id)) {
+        let can_start = |id: &usize| {
+            !started.contains(id) && services[*id].depends_on.iter().all(|(on, _)| started.contains(on))
+        };
+        let Some(next) = (0..services.len()).find(can_start) else {
+            let cause = format!("`{}` can never start: `depends_on` has a cycle", services[waiting].name);
+            return Err(Problem::new(entries[waiting].line, cause, "remove one dependency"));
+        };
+        started.insert(next);
+    }
+    Ok(())
+}

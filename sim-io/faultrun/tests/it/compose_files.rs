@@ -1,0 +1,76 @@
+//! A project's own Compose files, from the command line.
+
+use std::fs;
+
+use crate::project::Project;
+
+/// Its one service starts if `condition` holds in a shell.
+fn requiring(condition: &str, keys: &str) -> String {
+    format!("services:\n  app:\n    command: [sh, -c, '{condition} && exec sleep 1000']\n    {keys}\n")
+}
+
+const TEST: &str = "x-faultrun: {client: 'true', faults: none}\n";
+
+#[test]
+fn default_names_are_those_of_compose_after_our_own() {
+    let compose = requiring("test $$MODE = override", "environment: {MODE: base}") + TEST;
+    let project = Project::empty()
+        .with("compose.yaml", &compose)
+        .with("docker-compose.yml", "not read")
+        .with("compose.override.yaml", "services: {app: {environment: [MODE=override]}}");
+    project.run("replay 1").expect(0, &["note: compose.yaml: docker-compose.yml is not read"]);
+    project.run("replay 1 -f compose.yaml").expect(1, &["compose.override.yaml is read only without `-f`"]);
+    project.run("replay 1 -f cluster.yaml").expect(2, &["cannot read cluster.yaml"]);
+
+    let project =
+        project.with(".env", "COMPOSE_FILE=compose.yaml:other.yaml").with("other.yaml", "servics: {}");
+    project.run("replay 1").expect(2, &["other.yaml:1: unknown key `servics`"]);
+    project.with("cluster.yaml", &(requiring("true", "") + TEST)).run("replay 1").expect(0, &[]);
+}
+
+#[test]
+fn the_test_can_stand_alone_beside_the_compose_files() {
+    let project = Project::new(TEST)
+        .with("docker-compose.yml", &requiring("test $$MODE = override", ""))
+        .with("docker-compose.override.yml", "services: {app: {environment: [MODE=override]}}");
+    project.run("replay 1").expect(0, &[]);
+    let plan = project.run("replay 1 --plan");
+    plan.expect(0, &["./cluster.yaml", "./docker-compose.yml", "./docker-compose.override.yml"]);
+}
+
+#[test]
+fn reproductions_and_timelines_carry_files_and_profiles() {
+    let project = Project::new(&(requiring("true", "") + TEST))
+        .with("more.yaml", "services: {broken: {extends: {file: base.yaml, service: base}, profiles: [p]}}")
+        .with("base.yaml", "services: {base: {command: 'false'}}");
+    project.run("replay 1 -f cluster.yaml -f more.yaml").expect(0, &[]);
+    let flags = "--file cluster.yaml --file more.yaml --profile p";
+    let failed = project.run(&format!("replay 1 {flags}")).expect(1, &["broken-1 cannot start"]);
+    assert!(failed.reproduction().ends_with(flags), "{failed:?}");
+
+    project.run(&format!("replay 1 --json base.yaml {flags}")).expect(2, &["base.yaml"]);
+    assert!(project.read("base.yaml").starts_with("services"));
+
+    let timeline = project.run(&format!("replay 1 --plan {flags}")).stdout;
+    let project = project.with("timeline.json", &timeline);
+    project.run("replay timeline.json").expect(1, &["broken-1 cannot start"]);
+    let project = project.with("base.yaml", "services: {base: {command: sleep 1000}}");
+    project.run("replay timeline.json").expect(0, &["./base.yaml has changed"]);
+}
+
+#[test]
+fn a_host_sees_secrets_configs_and_an_empty_folder_for_a_missing_one() {
+    let condition = r#"host=db; test "$${host} $$(cat /run/secrets/word /settings; ls -A /data)" = "db ab" && test -d /data"#;
+    let keys = "secrets: [word]\n    configs: [settings]\n    volumes: [./new:/data]";
+    let definitions = "secrets: {word: {file: word.txt}}\nconfigs: {settings: {content: b}}\n";
+    let project = Project::new(&(requiring(condition, keys) + definitions + TEST)).with("word.txt", "a");
+    project.run("replay 1").expect(0, &[]);
+    assert!(!fs::exists(project.path("new")).unwrap());
+}
+
+#[test]
+fn a_client_keeps_the_variables_of_its_shell() {
+    let test =
+        r#"x-faultrun: {client: [sh, -c, 'server=own; test $${server}-{server} = own-app-1'], faults: none}"#;
+    Project::new(&(requiring("true", "") + test)).run("replay 1").expect(0, &[]);
+}

@@ -9,7 +9,7 @@ jobs:
         command:
           - .ci/run
           - .ci/long packaged instructions
-          - .ci/long tokio peers schedulers sdks
+          - .ci/long tokio peers schedulers sdks compose
           - .ci/long engines services
           - .ci/long full
           - .ci/long models

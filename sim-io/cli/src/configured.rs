@@ -45,6 +45,9 @@ pub trait Recipe {
 
     /// The files that the simulation depends on.
     fn inputs(&self) -> Vec<PathBuf>;
+
+    /// The names of the inputs whose contents no timeline may reveal.
+    fn secrets(&self) -> Vec<PathBuf>;
 }
 
 /// A program with the flags of the command line.
@@ -72,7 +75,10 @@ impl Configured<'_> {
 
     /// The flags, with the inputs as they are now.
     pub(crate) fn origin(&self) -> Origin {
-        Origin { arguments: self.words.clone(), inputs: Inputs::read(&self.recipe.inputs()) }
+        Origin {
+            arguments: self.words.clone(),
+            inputs: Inputs::read(&self.recipe.inputs(), &self.recipe.secrets()),
+        }
     }
 
     /// The timeline of a seed, or of a file, which admits no flags but its own; its simulation, and the inputs as they are now.

@@ -1,9 +1,9 @@
 //! The command line: the commands of every simulation for a cluster file or a storage engine, and those of `faultrun` alone.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::ops::ControlFlow;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -13,6 +13,7 @@ use sim_cli::out::{escaped, print_error};
 use sim_cli::{Program, Status};
 use sim_engines::EngineFlags;
 
+use crate::cluster::Cluster;
 use crate::exec::ExecArgs;
 use crate::file::{self, ClusterFlags};
 use crate::init::InitArgs;
@@ -157,13 +158,24 @@ impl Subjects {
     }
 
     fn program(&self) -> Program<ClusterFlags, ()> {
-        let (subjects, inputs) = (self.clone(), self.clone());
-        Program::try_new(move |flags| Ok(subjects.get(flags)?.simulation())).with_inputs(move |flags| {
-            // Relative paths stay the same when a project is moved.
-            let here = std::env::current_dir().unwrap_or_default();
-            let all = inputs.get(flags).map(|subject| subject.cluster.inputs.clone()).unwrap_or_default();
-            all.iter().map(|path| Path::new(".").join(path.strip_prefix(&here).unwrap_or(path))).collect()
-        })
+        let paths = |of: fn(&Cluster) -> &BTreeSet<PathBuf>| {
+            let subjects = self.clone();
+            move |flags: &ClusterFlags| {
+                // Relative paths stay the same when a project is moved.
+                let here = std::env::current_dir().unwrap_or_default();
+                let relative = |path: &PathBuf| match path.to_str() {
+                    Some(variable) if variable.starts_with('$') => path.clone(),
+                    _ => Path::new(".").join(path.strip_prefix(&here).unwrap_or(path)),
+                };
+                subjects
+                    .get(flags)
+                    .map_or(Vec::new(), |subject| of(&subject.cluster).iter().map(relative).collect())
+            }
+        };
+        let subjects = self.clone();
+        Program::try_new(move |flags| Ok(subjects.get(flags)?.simulation()))
+            .with_inputs(paths(|cluster| &cluster.inputs))
+            .with_secrets(paths(|cluster| &cluster.secrets))
     }
 
     /// Runs the cluster without faults. A campaign ends if it does not serve then.

@@ -35,6 +35,8 @@ pub(crate) struct Cluster {
     pub(crate) readable: BTreeSet<PathBuf>,
     /// The real files that runs are known to depend on.
     pub(crate) inputs: BTreeSet<PathBuf>,
+    /// The inputs that may hold secrets: env files, the files of `secrets`, and variables of the environment as `$NAME`.
+    pub(crate) secrets: BTreeSet<PathBuf>,
     /// Remarks on keys and variables, for the user.
     pub(crate) notes: Vec<String>,
 }
@@ -42,7 +44,7 @@ pub(crate) struct Cluster {
 /// The index of a service.
 pub(crate) type ServiceId = usize;
 
-#[derive(Debug)]
+#[derive(Default, Debug)]
 pub(crate) struct Service {
     pub(crate) name: String,
     pub(crate) command: Words,
@@ -99,8 +101,9 @@ pub(crate) enum Condition {
 }
 
 /// What follows a program's own exit.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub(crate) enum Restart {
+    #[default]
     Never,
     /// After a status other than 0, at most so many times.
     OnFailure(Option<u16>),

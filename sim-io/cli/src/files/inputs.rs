@@ -1,6 +1,7 @@
 //! Checksums of the files that runs depend on: configuration, executables, files that are copied into nodes.
 //!
 //! A checksum tells that a file has changed. It is no protection against a file that was made to have the same one.
+//! A short secret can be guessed from its checksum, so secrets are recorded by their names alone.
 //! Not here: the checksum of the running executable (`timeline::program_version`).
 
 use std::collections::BTreeMap;
@@ -11,6 +12,9 @@ use std::path::{Path, PathBuf};
 use crc32fast::Hasher;
 use serde::{Deserialize, Serialize};
 
+/// Stands in place of the checksum of a secret.
+const SECRET: &str = "secret";
+
 /// The checksum of each input, by its path as the program names it.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -18,8 +22,16 @@ pub(crate) struct Inputs(BTreeMap<String, String>);
 
 impl Inputs {
     /// Reads files and folders. One that cannot be read is recorded as such: whether it is needed is up to the program.
-    pub(crate) fn read(paths: &[PathBuf]) -> Self {
-        Self(paths.iter().map(|path| (path.display().to_string(), checksum(path))).collect())
+    /// The `secrets` count for no checksum, not even that of a folder.
+    pub(crate) fn read(paths: &[PathBuf], secrets: &[PathBuf]) -> Self {
+        let unread: Vec<_> = secrets.iter().filter_map(|secret| secret.canonicalize().ok()).collect();
+        let checksums = paths.iter().map(|path| (path, checksum(path, &unread)));
+        let all = checksums.chain(secrets.iter().map(|secret| (secret, SECRET.to_owned())));
+        Self(all.map(|(path, checksum)| (path.display().to_string(), checksum)).collect())
+    }
+
+    pub(crate) fn has_secrets(&self) -> bool {
+        self.0.values().any(|checksum| checksum == SECRET)
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -29,7 +41,8 @@ impl Inputs {
     /// How these differ from the `recorded` ones, a phrase for each path.
     pub(crate) fn changes_since(&self, recorded: &Self) -> Vec<String> {
         let changed = self.0.iter().filter_map(|(path, now)| match recorded.0.get(path) {
-            Some(was) if was == now => None,
+            _ if now == SECRET => None,
+            Some(was) if was == now || was == SECRET => None,
             Some(was) => Some(format!("{path} has changed (was {was}, is {now})")),
             None => Some(format!("{path} is a new input")),
         });
@@ -38,9 +51,9 @@ impl Inputs {
     }
 }
 
-fn checksum(path: &Path) -> String {
+fn checksum(path: &Path, unread: &[PathBuf]) -> String {
     let mut hasher = Hasher::new();
-    match add(path, &mut hasher) {
+    match add(&path.canonicalize().unwrap_or_else(|_| path.to_owned()), unread, &mut hasher) {
         Ok(()) => format!("{:08x}", hasher.finalize()),
         Err(error) if error.kind() == ErrorKind::NotFound => "missing".to_owned(),
         Err(_) => "unreadable".to_owned(),
@@ -50,7 +63,10 @@ fn checksum(path: &Path) -> String {
 /// Adds the bytes of a file, or the names and contents of a folder. Links inside a folder count by their text, since they may
 /// form a cycle. Devices and pipes are not read, since they may never end.
 #[expect(clippy::disallowed_methods, reason = "inputs are real files")]
-fn add(path: &Path, hasher: &mut Hasher) -> io::Result<()> {
+fn add(path: &Path, unread: &[PathBuf], hasher: &mut Hasher) -> io::Result<()> {
+    if unread.iter().any(|secret| path.starts_with(secret)) {
+        return Ok(());
+    }
     let kind = fs::metadata(path)?.file_type();
     if kind.is_file() {
         let mut file = BufReader::with_capacity(1 << 16, File::open(path)?);
@@ -67,7 +83,7 @@ fn add(path: &Path, hasher: &mut Hasher) -> io::Result<()> {
             if entry.file_type()?.is_symlink() {
                 contents.update(fs::read_link(entry.path())?.as_os_str().as_encoded_bytes());
             } else {
-                add(&entry.path(), &mut contents)?;
+                add(&entry.path(), unread, &mut contents)?;
             }
             hasher.update(entry.file_name().as_encoded_bytes());
             hasher.update(format!("/{:08x}/", contents.finalize()).as_bytes());
@@ -90,13 +106,13 @@ mod tests {
         fs::write(paths[1].join("deep/a"), "a").expect("written");
         #[cfg(unix)]
         std::os::unix::fs::symlink("..", paths[1].join("deep/cycle")).expect("a link");
-        let before = Inputs::read(&paths);
+        let before = Inputs::read(&paths, &[]);
         assert_eq!(before.0[&paths[0].display().to_string()], "cbf43926", "the check value of CRC-32");
-        assert_eq!(Inputs::read(&paths).changes_since(&before), [""; 0]);
+        assert_eq!(Inputs::read(&paths, &[]).changes_since(&before), [""; 0]);
 
         fs::rename(paths[1].join("deep/a"), paths[1].join("deep/b")).expect("renamed");
         fs::write(&paths[2], "").expect("written");
-        let changes = Inputs::read(&paths[1..]).changes_since(&before);
+        let changes = Inputs::read(&paths[1..], &[]).changes_since(&before);
         let expected =
             ["folder has changed", "later has changed (was missing, is 00000000)", "file is no longer"];
         assert_eq!(changes.len(), expected.len(), "{changes:?}");

@@ -151,11 +151,11 @@ impl<P: Parameters> TimelineFile<P> {
 
     /// The same with the result of a run by this version of the simulator.
     pub(crate) fn with_report(self, report: &RunReport, milestones: Milestones) -> Self {
-        Self {
-            expected: Some(Expected::of(report, milestones)),
-            simulator: Some(SIMULATOR.to_owned()),
-            ..self
+        let mut expected = Expected::of(report, milestones);
+        if self.inputs.has_secrets() && !expected.evidence.is_empty() {
+            "not recorded, since it may quote a secret".clone_into(&mut expected.evidence);
         }
+        Self { expected: Some(expected), simulator: Some(SIMULATOR.to_owned()), ..self }
     }
 
     /// The same file with another type of parameters.

@@ -73,6 +73,7 @@ type Migration<P> = fn(&str) -> Result<TimelineFile<P>, Unreadable>;
 pub struct Program<F, P> {
     build: Build<F, P>,
     inputs: InputPaths<F>,
+    secrets: InputPaths<F>,
     migration: Option<Migration<P>>,
 }
 
@@ -92,7 +93,12 @@ impl<F: ProgramFlags, P: Parameters> Program<F, P> {
     /// prints the message after `error: ` and exits with status 2. The message is one line, optionally followed by lines
     /// that begin with `help: `.
     pub fn try_new(simulation: impl Fn(&F) -> Result<Simulation<P>, String> + Send + Sync + 'static) -> Self {
-        Self { build: Box::new(simulation), inputs: Box::new(|_| Vec::new()), migration: None }
+        Self {
+            build: Box::new(simulation),
+            inputs: Box::new(|_| Vec::new()),
+            secrets: Box::new(|_| Vec::new()),
+            migration: None,
+        }
     }
 
     /// Names the files and folders that runs depend on, besides the running executable. Timeline files record their
@@ -100,6 +106,14 @@ impl<F: ProgramFlags, P: Parameters> Program<F, P> {
     #[must_use]
     pub fn with_inputs(self, paths: impl Fn(&F) -> Vec<PathBuf> + Send + Sync + 'static) -> Self {
         Self { inputs: Box::new(paths), ..self }
+    }
+
+    /// Names the inputs that may hold secrets: files, or anything else by a name such as `$PASSWORD`. Timeline files then record
+    /// neither their checksums nor the evidence of a failure, which can quote them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_secrets(self, names: impl Fn(&F) -> Vec<PathBuf> + Send + Sync + 'static) -> Self {
+        Self { secrets: Box::new(names), ..self }
     }
 
     /// Reads timeline files of format 1, whose configuration belongs to one program, with `migration`.
@@ -165,6 +179,10 @@ impl<F, P: Parameters> Recipe for TypedRecipe<'_, F, P> {
 
     fn inputs(&self) -> Vec<PathBuf> {
         (self.program.inputs)(&self.values)
+    }
+
+    fn secrets(&self) -> Vec<PathBuf> {
+        (self.program.secrets)(&self.values)
     }
 }
 

@@ -122,6 +122,8 @@ fn by_program(saved: &CoreFile, origin: &Origin) -> String {
         ", whose inputs the file does not record".to_owned()
     } else if saved.program == here && saved.inputs != origin.inputs {
         ", which had other inputs".to_owned()
+    } else if saved.program == here && saved.inputs.has_secrets() {
+        ", whose secret inputs the file does not record".to_owned()
     } else if saved.program == here {
         ", although the program is the same: the file was edited, or the run depends on something outside the timeline"
             .to_owned()

@@ -31,6 +31,7 @@ impl Reader<'_> {
         values: &mut Environment,
     ) -> Result<()> {
         let bytes = self.variables.reading.open(file, named_at)?;
+        self.variables.reading.secrets.borrow_mut().insert(file.to_owned());
         self.parse(&String::from_utf8_lossy(&bytes), &shown(file).display().to_string(), format, values)
     }
 

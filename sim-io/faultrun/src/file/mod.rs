@@ -10,6 +10,7 @@
 //! | `value`, `scalar`, `words` | typed values |
 //! | `service`, `mounts` | Compose's keys of one service |
 //! | `topology` | profiles, dependencies and hosts |
+//! | `released` | whether a file may be meant for programs of this machine |
 //! | `extension` | the keys of `x-faultrun` |
 //! | `programs` | where the programs of commands are |
 //! | `problem` | mistakes, with line and suggestion |
@@ -32,6 +33,7 @@ mod words;
 mod service;
 mod mounts;
 mod topology;
+mod released;
 mod extension;
 mod programs;
 mod problem;
@@ -79,7 +81,7 @@ fn read(flags: &ClusterFlags, process: Environment) -> std::result::Result<Clust
             programs,
             names: Vec::new(),
             absent: BTreeMap::new(),
-            unstartable: Vec::new(),
+            has_released_form: released::has_released_form(&project),
             named_volumes: BTreeSet::new(),
             bound_folders: BTreeMap::new(),
             without_effect: BTreeSet::new(),
@@ -98,8 +100,7 @@ struct Reader<'a> {
     /// Of the services that have hosts.
     names: Vec<String>,
     absent: BTreeMap<String, Absence>,
-    /// Spares that depend on a service that cannot run, with its problem.
-    unstartable: Vec<(ServiceId, Problem)>,
+    has_released_form: bool,
     named_volumes: BTreeSet<String>,
     /// Real folders in `volumes`, with the first service that has each, and whether any can write to it.
     bound_folders: BTreeMap<PathBuf, (String, bool)>,
@@ -147,7 +148,8 @@ impl Reader<'_> {
         let Programs { readable, mut inputs, .. } = self.programs;
         inputs.extend(self.reading.inputs.take());
         let (file, folder, notes) = (project.file.clone(), project.folder.clone(), self.reading.take_notes());
-        Ok(Cluster { file, folder, services, hosts, test, readable, inputs, notes })
+        let secrets = self.reading.secrets.take();
+        Ok(Cluster { file, folder, services, hosts, test, readable, inputs, secrets, notes })
     }
 
     /// Settles what depends on both a service and `x-faultrun`.
@@ -162,9 +164,6 @@ impl Reader<'_> {
         if service.is_spare && test.operator.iter().all(|command| command.starts != Some(id)) {
             self.reading.note(format!("`{name}` has `profiles`, and no operator command starts it"));
             return Ok(());
-        }
-        if let Some((_, problem)) = self.unstartable.iter().find(|(spare, _)| *spare == id) {
-            return Err(problem.clone());
         }
         if let Some(health) = service.health.as_mut().filter(|health| health.interval > test.start_timeout) {
             health.interval = service::DEFAULT_POLL;
@@ -193,7 +192,11 @@ impl Reader<'_> {
 
     fn service_id(&self, name: &str, line: &Line) -> Result<ServiceId> {
         let unknown = || match self.absent.get(name) {
-            Some(Absence::Unusable(problem)) => problem.clone(),
+            Some(Absence::ProfilesOff) => Problem::new(
+                line,
+                format!("the service `{name}` has `profiles` that are off"),
+                "turn one on with `--profile`",
+            ),
             Some(Absence::NoReplicas) => Problem::new(
                 line,
                 format!("the service `{name}` has no replicas"),
@@ -272,6 +275,7 @@ fn check_variables(reading: &Reading, project: &Project) -> Result<()> {
     for name in
         asked.iter().filter(|name| reading.process.contains_key(*name) && !reading.set.contains_key(*name))
     {
+        reading.secrets.borrow_mut().insert(format!("${name}").into());
         reading
             .note(format!("${name} comes from the environment; timelines record only the values of `--set`"));
     }

@@ -140,6 +140,7 @@ impl Reader<'_> {
             ));
         };
         let fields = definition.fields(&KEYS)?;
+        let is_secret = key == "secrets";
         let is_external =
             fields.read("external", |external| Ok(external.is_map() || external.flag()?))? == Some(true);
         let is_of_engine = is_external || fields.get("driver").or(fields.get("template_driver")).is_some();
@@ -152,15 +153,21 @@ impl Reader<'_> {
                 let path = file.real_path(&file.text()?);
                 let real = path.canonicalize().map_err(|error| unreadable(&path, &error, Some(file.line)))?;
                 self.programs.inputs.insert(real.clone());
+                self.reading.secrets.borrow_mut().extend(is_secret.then(|| real.clone()));
                 Ok(Contents::Real(real))
             }
             (None, Some(content), None) => content.text().map(Contents::Text),
             (None, None, Some(variable)) => {
                 let name = variable.text()?;
+                let help = format!("set `{name}` in your environment, or in `.env`");
+                if is_secret && self.reading.set.contains_key(&name) {
+                    let cause = format!("timelines would record the secret `{text}`, since `--set` gives it");
+                    return Err(Problem::new(variable.line, cause, help));
+                }
                 let value = variable.source().variables.inherit(&name, variable.line)?;
                 value.map(Contents::Text).ok_or_else(|| {
                     let cause = format!("the variable `{name}` is required for `{text}`");
-                    Problem::new(variable.line, cause, format!("add `--set {name}=VALUE`"))
+                    Problem::new(variable.line, cause, help)
                 })
             }
             _ => Err(definition.invalid("give it one of `file`, `content` and `environment`")),

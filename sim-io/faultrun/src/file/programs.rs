@@ -66,7 +66,7 @@ impl Programs {
 
     /// Gives the program of `words` a name by which the node finds it. Returns false if there is no such program.
     pub(crate) fn resolve(&mut self, words: &mut Words, place: &Place<'_>) -> bool {
-        let path: Vec<_> = split_paths(&place.environment["PATH"]).collect();
+        let path: Vec<_> = split_paths(place.environment.get("PATH").map_or(PATH, String::as_str)).collect();
         let on_path = |name: &str| path.iter().map(|folder| folder.join(name)).find(|file| is_program(file));
         // Scripts name further programs and files.
         for word in

@@ -44,6 +44,8 @@ pub(super) struct Project {
     pub(super) folder: PathBuf,
     pub(super) variables: Variables,
     pub(super) root: Node,
+    /// Whether nothing was merged, extended or included.
+    pub(super) is_one_document: bool,
 }
 
 pub(super) fn load(names: &[FileName], reading: Rc<Reading>) -> Result<Project> {
@@ -89,7 +91,15 @@ pub(super) fn load(names: &[FileName], reading: Rc<Reading>) -> Result<Project> 
     let documents: Vec<_> = files.into_iter().flat_map(|file| file.documents).collect();
     name_project(&documents, &loader);
     let root = loader.merged(&documents)?.unwrap_or_else(|| Node::new(source.line(1), Content::Null));
-    Ok(Project { file: source.name.clone(), folder: loader.folder, variables: loader.variables, root })
+    let is_one_document =
+        matches!(&documents[..], [document] if document.get("include").is_none() && !has_extends(document));
+    let Loader { folder, variables, .. } = loader;
+    Ok(Project { file: source.name.clone(), folder, variables, root, is_one_document })
+}
+
+fn has_extends(document: &Node) -> bool {
+    let services = document.get("services").map_or(&[][..], |services| services.value.entries());
+    services.iter().any(|service| service.value.get("extends").is_some())
 }
 
 /// The files that Compose reads in `folder` if none is named.

@@ -31,6 +31,8 @@ pub(super) struct Reading {
     /// Those that had no value and no default.
     pub(super) unset: RefCell<BTreeSet<String>>,
     pub(super) inputs: RefCell<BTreeSet<PathBuf>>,
+    /// See [`Cluster::secrets`](crate::cluster::Cluster::secrets).
+    pub(super) secrets: RefCell<BTreeSet<PathBuf>>,
     /// Known once the files are parsed.
     pub(super) project_name: OnceCell<ProjectName>,
     notes: RefCell<Vec<String>>,

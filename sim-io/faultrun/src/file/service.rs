@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::problem::{Problem, Result};
 use super::programs::Place;
+use super::topology::Role;
 use super::tree::Line;
 use super::value::{Dialect, Fields, Value};
 use super::{Environment, Reader, env_file};
@@ -73,13 +74,10 @@ const LONGEST_GRACE: Duration = Duration::from_secs(24 * 3_600);
 pub(super) const DEFAULT_POLL: Duration = Duration::from_millis(250);
 
 impl Reader<'_> {
-    /// Without its dependencies, which need all services. `None` if it has no replicas.
-    pub(super) fn service(&mut self, value: Value<'_>, is_spare: bool) -> Result<Option<Service>> {
+    /// Without what concerns other services, and without its replicas.
+    pub(super) fn service(&mut self, value: Value<'_>, _role: Role) -> Result<Service> {
         let fields = Fields(value.entries()?);
-        let (replicas, deploy_restart) = self.deploy(&fields)?;
-        if replicas == 0 {
-            return Ok(None);
-        }
+        let deploy_restart = self.deploy(&fields)?;
         self.check_support(value.key, &fields)?;
         let mut environment = self.environment(&fields)?;
         self.set_path(&mut environment, value)?;
@@ -107,21 +105,18 @@ impl Reader<'_> {
                 }
             }
         }
-        Ok(Some(Service {
-            name: value.key.to_owned(),
+        Ok(Service {
             command: self.service_command(value, &fields, &place)?,
             health: fields.read("healthcheck", |check| self.health_check(check, &place))?.flatten(),
-            depends_on: Vec::new(),
-            replicas,
             restart: deploy_restart.or(fields.read("restart", restart)?).unwrap_or(Restart::Never),
             stop_grace: fields.read("stop_grace_period", stop_grace)?,
             hostname: fields.read("hostname", name)?,
             aliases,
-            is_spare,
             environment,
             working_dir,
             volumes,
-        }))
+            ..Service::default()
+        })
     }
 
     fn check_support(&mut self, service: &str, fields: &Fields<'_>) -> Result<()> {
@@ -254,8 +249,8 @@ impl Reader<'_> {
         }))
     }
 
-    /// The number of replicas, and the restart policy if `deploy` has one.
-    fn deploy(&mut self, service: &Fields<'_>) -> Result<(u16, Option<Restart>)> {
+    /// The restart policy, if `deploy` has one.
+    fn deploy(&mut self, service: &Fields<'_>) -> Result<Option<Restart>> {
         const KEYS: [&str; 9] = [
             "replicas",
             "restart_policy",
@@ -269,9 +264,7 @@ impl Reader<'_> {
         ];
         let deploy = service.read("deploy", |deploy| deploy.fields(&KEYS))?.unwrap_or(Fields(Vec::new()));
         KEYS[2..].iter().filter_map(|key| deploy.get(key)).for_each(|key| self.note_no_effect(key));
-        let replicas =
-            deploy.get("replicas").or(service.get("scale")).map(|count| count.count(MAX_HOSTS.into()));
-        let policy = deploy.read("restart_policy", |policy| {
+        deploy.read("restart_policy", |policy| {
             let fields = policy.fields(&["condition", "max_attempts", "delay", "window"])?;
             ["delay", "window"]
                 .into_iter()
@@ -283,8 +276,7 @@ impl Reader<'_> {
             Ok(fields
                 .read("condition", |condition| condition.choice(&conditions))?
                 .unwrap_or(Restart::Always))
-        })?;
-        Ok((replicas.transpose()?.unwrap_or(1) as u16, policy))
+        })
     }
 }
 
@@ -327,6 +319,11 @@ pub(super) fn profiles(service: Value<'_>) -> Result<Vec<String>> {
         Some(unknown) => Err(service.unknown_key(*unknown, &KEYS)),
         None => Ok(fields.read("profiles", Value::texts)?.unwrap_or_default()),
     }
+}
+
+pub(super) fn replicas(service: Value<'_>) -> Result<u16> {
+    let count = service.get("deploy").and_then(|deploy| deploy.get("replicas")).or(service.get("scale"));
+    Ok(count.map_or(Ok(1), |count| count.count(MAX_HOSTS.into()))? as u16)
 }
 
 /// The `stop_signal` of a service, unless it is the one that hosts get.

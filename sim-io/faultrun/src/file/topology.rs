@@ -6,15 +6,27 @@ use sim_io::NodeId;
 
 use super::Reader;
 use super::problem::{Problem, Result, suggestion};
+use super::project::EXTENSION;
 use super::service::{self, MAX_HOSTS, check_host_name};
 use super::value::{Fields, Value};
+use super::variables::Variables;
 use crate::cluster::{Condition, Host, Service, ServiceId};
 
 /// Why a service of the file has no hosts.
 pub(super) enum Absence {
     NoReplicas,
-    /// Its profiles are off, and it could not run as a spare.
-    Unusable(Problem),
+    /// And no operator command starts it.
+    ProfilesOff,
+}
+
+/// What its `profiles` make of a service.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Role {
+    On,
+    /// Its profiles are off, and an operator command starts it.
+    Spare,
+    /// It never starts.
+    Off,
 }
 
 struct Dependency<'a> {
@@ -33,28 +45,31 @@ impl Reader<'_> {
         all: &[Value<'a>],
         chosen: &[String],
     ) -> Result<(Vec<Service>, Vec<Value<'a>>)> {
-        let profiles = all.iter().map(|entry| service::profiles(*entry)).collect::<Result<Vec<_>>>()?;
-        let active = self.active_profiles(chosen, &profiles)?;
         let (mut services, mut entries, mut hosts) = (Vec::new(), Vec::new(), 0);
-        for (entry, profiles) in all.iter().zip(profiles) {
-            let is_on = |profile: &String| active.contains(profile) || active.contains("*");
-            let is_spare = !profiles.is_empty() && !profiles.iter().any(is_on);
-            match self.service(*entry, is_spare) {
-                Ok(Some(service)) => {
-                    hosts += service.replicas;
-                    services.push(service);
-                    entries.push(*entry);
-                }
-                Ok(None) => drop(self.absent.insert(entry.key.to_owned(), Absence::NoReplicas)),
-                Err(problem) if is_spare && !self.reading.is_exhausted() => {
-                    entry.note(format!(
-                        "`{}` is left out, since its `profiles` are off and {}",
-                        entry.key, problem.cause
-                    ));
-                    self.absent.insert(entry.key.to_owned(), Absence::Unusable(problem));
-                }
-                Err(problem) => return Err(problem),
+        for (entry, role) in all.iter().zip(roles(self.root, all, chosen, self.variables)?) {
+            // The timelines of a released file count the hosts of all its services.
+            if role == Role::Off && !self.has_released_form {
+                entry.note(format!("`{}` is left out, since its `profiles` are off", entry.key));
+                self.absent.insert(entry.key.to_owned(), Absence::ProfilesOff);
+                continue;
             }
+            let replicas = service::replicas(*entry)?;
+            if replicas == 0 {
+                self.absent.insert(entry.key.to_owned(), Absence::NoReplicas);
+                continue;
+            }
+            let service = match self.service(*entry, role) {
+                Err(_) if role == Role::Off && !self.reading.is_exhausted() => Service::default(),
+                service => service?,
+            };
+            services.push(Service {
+                name: entry.key.to_owned(),
+                replicas,
+                is_spare: role != Role::On,
+                ..service
+            });
+            entries.push(*entry);
+            hosts += replicas;
             if hosts > MAX_HOSTS {
                 return Err(Problem::new(
                     entry.line,
@@ -75,19 +90,6 @@ impl Reader<'_> {
         }
         check_cycles(&services, &entries)?;
         Ok((services, entries))
-    }
-
-    fn active_profiles(&self, chosen: &[String], of_services: &[Vec<String>]) -> Result<BTreeSet<String>> {
-        let known: BTreeSet<_> = of_services.iter().flatten().map(String::as_str).collect();
-        if let Some(unknown) = chosen.iter().find(|name| *name != "*" && !known.contains(name.as_str())) {
-            let cause = format!("unknown profile `{unknown}` in `--profile`");
-            return Err(Problem::without_place(cause, suggestion(unknown, known)));
-        }
-        if !chosen.is_empty() || known.is_empty() {
-            return Ok(chosen.iter().cloned().collect());
-        }
-        let list = self.variables.get("COMPOSE_PROFILES").unwrap_or_default();
-        Ok(list.split(',').map(|name| name.trim().to_owned()).collect())
     }
 
     /// Those of `depends_on`, and then those of `links`.
@@ -156,17 +158,16 @@ impl Reader<'_> {
         };
         let other = match self.absent.get(&name) {
             None => self.service_id(&name, value.line)?,
-            Some(Absence::Unusable(_)) if is_required && !is_spare => return Err(is_off()),
-            Some(Absence::Unusable(problem)) if is_required => {
-                self.unstartable.push((id, problem.clone()));
-                return Ok(());
-            }
+            Some(Absence::ProfilesOff) if is_required => return Err(is_off()),
             // Compose does not wait for a service without containers.
             Some(_) => return Ok(()),
         };
         if services[other].is_spare && !is_spare {
             return if is_required { Err(is_off()) } else { Ok(()) };
-        } else if condition == Condition::Healthy && services[other].health.is_none() {
+        } else if condition == Condition::Healthy
+            && services[other].health.is_none()
+            && !services[other].command.is_empty()
+        {
             return Err(problem("has no `healthcheck`", "add one, or use `service_started`"));
         } else if !is_required {
             // Compose goes on if the other service fails. Here, that fails the run.
@@ -191,6 +192,43 @@ impl Reader<'_> {
         }
         Ok(())
     }
+}
+
+/// The role of each of `all` services. `chosen` are the values of `--profile`.
+pub(super) fn roles(
+    root: &Fields<'_>,
+    all: &[Value<'_>],
+    chosen: &[String],
+    variables: &Variables,
+) -> Result<Vec<Role>> {
+    let profiles = all.iter().map(|entry| service::profiles(*entry)).collect::<Result<Vec<_>>>()?;
+    let known: BTreeSet<_> = profiles.iter().flatten().map(String::as_str).collect();
+    if let Some(unknown) = chosen.iter().find(|name| *name != "*" && !known.contains(name.as_str())) {
+        let cause = format!("unknown profile `{unknown}` in `--profile`");
+        return Err(Problem::without_place(cause, suggestion(unknown, known)));
+    }
+    let active: BTreeSet<_> = if chosen.is_empty() && !known.is_empty() {
+        variables.get("COMPOSE_PROFILES").unwrap_or_default().split(',').map(str::trim).collect()
+    } else {
+        chosen.iter().map(String::as_str).collect()
+    };
+    let commands = root.get(EXTENSION).and_then(|extension| extension.get("operator"));
+    let commands = commands.map_or(Ok(Vec::new()), Value::entries)?;
+    let started = commands.iter().filter_map(|command| command.get("starts")).map(Value::text);
+    let started = started.collect::<Result<BTreeSet<_>>>()?;
+    let role = |(entry, profiles): (&Value<'_>, &Vec<String>)| {
+        if profiles.is_empty()
+            || active.contains("*")
+            || profiles.iter().any(|name| active.contains(name.as_str()))
+        {
+            Role::On
+        } else if started.contains(entry.key) {
+            Role::Spare
+        } else {
+            Role::Off
+        }
+    };
+    Ok(all.iter().zip(&profiles).map(role).collect())
 }
 
 /// The hosts of `db` are `db-1`, `db-2`, and so on. If a client or a service has such a name, they are `db-host-1`, `db-host-2`.

@@ -137,6 +137,11 @@ impl<'a> Value<'a> {
         }
     }
 
+    /// An entry of a mapping, whose other keys are not checked.
+    pub(super) fn get(self, key: &str) -> Option<Self> {
+        self.node.get(key).map(Self::of)
+    }
+
     /// A mapping with no other keys than these and extensions, which begin with `x-`.
     pub(super) fn fields(self, known: &[&str]) -> Result<Fields<'a>> {
         let entries = self.entries()?;

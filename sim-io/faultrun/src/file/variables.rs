@@ -101,7 +101,11 @@ impl Variables {
                 (None, None) => drop(self.reading.unset.borrow_mut().insert(name.to_owned())),
                 (Some('?'), None) => {
                     let cause = format!("the variable `{name}` is required: {}", argument()?);
-                    return Err(Problem::new(place, cause, format!("add `--set {name}=VALUE`")));
+                    return Err(Problem::new(
+                        place,
+                        cause,
+                        format!("set it in your environment or in `.env`, or add `--set {name}=VALUE`"),
+                    ));
                 }
                 (Some(_), _) => return Err(invalid()),
             }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::project::Project;
+use crate::project::{Ended, Project};
 
 /// Its one service starts if `condition` holds in a shell.
 fn requiring(condition: &str, keys: &str) -> String {
@@ -73,4 +73,32 @@ fn a_client_keeps_the_variables_of_its_shell() {
     let test =
         r#"x-faultrun: {client: [sh, -c, 'server=own; test $${server}-{server} = own-app-1'], faults: none}"#;
     Project::new(&(requiring("true", "") + test)).run("replay 1").expect(0, &[]);
+}
+
+#[test]
+fn a_timeline_is_the_same_for_all_secrets() {
+    let cluster = "services:
+  app:
+    command: [sh, -c, 'echo $$A $$B $$(cat /run/secrets/*); false']
+    env_file: app.env
+    environment: [B]
+    volumes: [./conf:/conf]
+    secrets: [word, token]
+secrets: {word: {file: conf/word}, token: {environment: TOKEN}}
+";
+    let recorded = |secret: &str| {
+        let project = Project::new(&format!("{cluster}{TEST}"));
+        fs::create_dir(project.path("conf")).unwrap();
+        let project = project.with("conf/word", secret).with("app.env", &format!("A={secret}"));
+        let project = project.with(".env", &format!("B={secret}"));
+        let run = |line| Ended::from(project.command(line).env("TOKEN", secret).output().unwrap());
+        run("replay 1").expect(1, &[&format!("{secret} {secret} {secret}{secret}")]);
+        run("replay 1 --set TOKEN=x").expect(2, &["timelines would record the secret `token`"]);
+        let timeline = run("replay 1 --plan").stdout;
+        assert!(!timeline.contains(secret), "{timeline}");
+        serde_json::from_str::<serde_json::Value>(&timeline).unwrap()["inputs"].take()
+    };
+    let inputs = recorded("hunter2");
+    assert_eq!(inputs, recorded("letmein"));
+    assert_eq!(["./.env", "./app.env", "./conf/word", "$TOKEN"].map(|name| &inputs[name]), ["secret"; 4]);
 }

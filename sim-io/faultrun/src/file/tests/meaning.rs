@@ -154,8 +154,7 @@ fn profiles_are_turned_on_by_the_flag_or_the_variable() {
     };
     let started = |cluster: Cluster| (cluster.services[1].is_spare, cluster.services[0].depends_on.len());
     let cluster = read(&[]).unwrap();
-    assert_eq!(host_names(&cluster), ["a-1", "b-1", "d-1"]);
-    assert_noted(&cluster, "`c` is left out, since its `profiles` are off and cannot find the program");
+    assert_eq!(host_names(&cluster), ["a-1", "b-1", "c-1", "d-1"], "whichever programs are installed");
     assert_eq!([cluster, read(&["y"]).unwrap()].map(started), [(true, 0), (false, 1)]);
     assert!(read(&["*"]).unwrap_err().contains("cannot find the program"));
     assert!(read(&["z"]).unwrap_err().contains("`d` depends on `c`, which has `profiles` that are off"));
@@ -166,13 +165,14 @@ fn profiles_are_turned_on_by_the_flag_or_the_variable() {
     assert!(read(&[]).is_err() && read(&["x"]).is_ok());
 
     folder.write(".env", b"");
-    for spare in ["c", "d"] {
-        folder.write(
-            "cluster.yaml",
-            format!("{text}  operator: {{add: {{command: sh, starts: {spare}}}}}").as_bytes(),
-        );
-        assert!(read(&[]).unwrap_err().starts_with("cluster.yaml:4: cannot find the program"));
-    }
+    folder.write("cluster.yaml", format!("{text}  operator: {{add: {{command: sh, starts: c}}}}").as_bytes());
+    assert!(read(&[]).unwrap_err().starts_with("cluster.yaml:4: cannot find the program"));
+
+    let newer = format!("{text}  placeholders: true\n  operator: {{add: {{command: sh, starts: b}}}}");
+    folder.write("cluster.yaml", newer.as_bytes());
+    let cluster = read(&[]).unwrap();
+    assert_eq!(host_names(&cluster), ["a-1", "b-1"]);
+    assert_noted(&cluster, "`c` is left out, since its `profiles` are off");
 }
 
 #[test]
@@ -238,7 +238,7 @@ configs: {{settings: {{content: '$LEVEL {{host}}'}}}}\n{CLIENT}"
 
     for (definition, cause, help) in [
         ("{external: true}", "provided by the container engine", "`file`"),
-        ("{environment: WORD}", "the variable `WORD` is required", "--set WORD="),
+        ("{environment: WORD}", "the variable `WORD` is required", "in your environment"),
         ("{file: missing}", "cannot read missing", "relative path"),
         ("{file: a, content: b}", "invalid value of `s`", "one of"),
     ] {

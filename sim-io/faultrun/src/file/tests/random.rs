@@ -116,10 +116,13 @@ impl Draw {
         all: &[&'static str],
         mut item: impl FnMut(&mut Self, &'static str) -> String,
     ) -> String {
-        all.iter()
-            .filter_map(|name| self.percent(50).then(|| item(self, name)))
-            .collect::<Vec<_>>()
-            .join(", ")
+        let mut items = Vec::new();
+        for name in all {
+            if self.percent(50) {
+                items.push(item(self, name));
+            }
+        }
+        items.join(", ")
     }
 
     /// Pieces and variables.

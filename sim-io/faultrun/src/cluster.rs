@@ -1,18 +1,19 @@
 //! A cluster as its file describes it, with every name resolved.
 //!
-//! Not here: reading the file (`file`), and anything that changes in a run (`run`).
+//! Not here: reading the file (`file`), addresses and names (`network`), and anything that changes in a run (`run`).
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use sim_io::NodeId;
 use sim_io::fs::InitialDisk;
-use sim_io::net::addr_of;
+use sim_io::net::posix::Attachment;
 
 use crate::faults::Faults;
 use crate::file::Environment;
+use crate::network::Connections;
 use crate::workload::Workload;
 
 /// Where every node finds the folder of the cluster file.
@@ -30,6 +31,8 @@ pub(crate) struct Cluster {
     pub(crate) services: Vec<Service>,
     /// Nodes 1 to n.
     pub(crate) hosts: Vec<Host>,
+    /// The addresses of hosts and clients.
+    pub(crate) attachments: Arc<[Attachment]>,
     pub(crate) test: Test,
     /// Real files and folders that all nodes can read.
     pub(crate) readable: BTreeSet<PathBuf>,
@@ -57,8 +60,7 @@ pub(crate) struct Service {
     pub(crate) restart: Restart,
     pub(crate) stop_grace: Option<Duration>,
     pub(crate) hostname: Option<String>,
-    /// Further names of all its hosts.
-    pub(crate) aliases: Vec<String>,
+    pub(crate) connections: Connections,
     /// Its `profiles` are off, so only an operator command starts it.
     pub(crate) is_spare: bool,
 }
@@ -214,7 +216,7 @@ impl Cluster {
         };
         let mut values = vec![
             ("{host}", self.name_of(node)),
-            ("{ip}", addr_of(node, 0).ip().to_string()),
+            ("{ip}", self.address_of(node).to_string()),
             ("{servers}", list(&mut self.test.servers.iter().copied())),
         ];
         values.extend(match self.host(node) {
@@ -228,21 +230,6 @@ impl Cluster {
             ],
         });
         replace_placeholders(text, &values)
-    }
-
-    /// The contents of `/etc/hosts`. As in Compose, the name of a service has the addresses of all its hosts.
-    pub(crate) fn hosts_file(&self) -> String {
-        let mut text = "127.0.0.1 localhost\n::1 ip6-localhost ip6-loopback\n".to_owned();
-        for node in (1..=self.hosts.len() as u16 + self.test.clients).map(NodeId) {
-            let mut names = vec![self.name_of(node)];
-            if let Some(service) = self.host(node).map(|host| self.service_of(host)) {
-                names.extend(
-                    [&service.name].into_iter().chain(&service.hostname).chain(&service.aliases).cloned(),
-                );
-            }
-            text += &format!("{} {}\n", addr_of(node, 0).ip(), names.join(" "));
-        }
-        text
     }
 }
 

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `file` | reads a cluster file |
 //! | `cluster` | its services, hosts and clients |
+//! | `network` | their addresses and names |
 //! | `faults`, `workload` | the faults and the workloads that it can name |
 //! | `run` | what happens in one run |
 //! | `prepare` | commands that run once, before all runs |
@@ -18,6 +19,7 @@
 
 mod file;
 mod cluster;
+mod network;
 mod faults;
 mod workload;
 mod run;

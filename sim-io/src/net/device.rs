@@ -150,6 +150,18 @@ impl Net {
         self.network.borrow().net.addresses.ip(node)
     }
 
+    /// Puts the nodes into separate networks, for `faultrun`.
+    #[doc(hidden)]
+    pub fn attach(&self, attachments: std::sync::Arc<[super::posix::Attachment]>) {
+        self.network.borrow_mut().net.addresses.attachments = attachments;
+    }
+
+    /// The length of the prefix of the network in which a node's [address](Self::address) is, for `sim-process`.
+    #[doc(hidden)]
+    pub fn prefix_bits(&self, node: NodeId) -> u8 {
+        self.network.borrow().net.addresses.attached(node).next().map_or(16, |first| first.prefix_bits)
+    }
+
     /// The account of a node's buffers, for `sim-process`.
     #[doc(hidden)]
     pub fn buffer_memory(&self, node: NodeId) -> BufferMemory {

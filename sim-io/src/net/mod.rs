@@ -6,7 +6,7 @@
 //! |---|---|
 //! | [`config`] | latency, loss, duplication and reordering of links |
 //! | [`addr`] | nodes as IP addresses |
-//! | `addresses` | the addresses of nodes that have moved |
+//! | `addresses` | the addresses of nodes that have moved, and separate networks |
 //! | `resolve` | addresses as programs write them: text, names, tuples |
 //! | [`udp`] | `UdpSocket` |
 //! | [`device`] | `Net`: sending, arriving, a node's ports |

@@ -23,7 +23,8 @@ enum Rule {
 fn rule(path: &[&str], later: &Node) -> Rule {
     match path {
         ["services", _, "command" | "entrypoint"] | ["services", _, "healthcheck", "test"] => Rule::Replace,
-        ["services", _, "environment" | "env_file"] | ["x-faultrun", "environment"] => Rule::Join,
+        ["services", _, "environment" | "env_file" | "extra_hosts" | "tmpfs"]
+        | ["x-faultrun", "environment"] => Rule::Join,
         ["services", _, "depends_on" | "networks"] => Rule::ByName,
         // Its lists are commands and choices, which a later file must be able to change.
         ["x-faultrun", ..] if matches!(*later.content, Content::List(_)) => Rule::Replace,

@@ -10,6 +10,7 @@
 //! | `value`, `scalar`, `words` | typed values |
 //! | `service`, `mounts` | Compose's keys of one service |
 //! | `topology` | profiles, dependencies and hosts |
+//! | `networks` | how services are connected |
 //! | `released` | whether a file may be meant for programs of this machine |
 //! | `extension` | the keys of `x-faultrun` |
 //! | `programs` | where the programs of commands are |
@@ -33,6 +34,7 @@ mod words;
 mod service;
 mod mounts;
 mod topology;
+mod networks;
 mod released;
 mod extension;
 mod programs;
@@ -110,10 +112,7 @@ struct Reader<'a> {
 impl Reader<'_> {
     fn cluster(mut self, project: &Project, flags: &ClusterFlags) -> Result<Cluster> {
         let (root, line) = (self.root, &project.root.line);
-        ["networks", "models"]
-            .into_iter()
-            .filter_map(|key| root.get(key))
-            .for_each(|key| self.note_no_effect(key));
+        root.get("models").into_iter().for_each(|key| self.note_no_effect(key));
         let all = root.get("services").map_or(Ok(Vec::new()), Value::entries)?;
         if all.is_empty() {
             return Err(Problem::new(
@@ -124,6 +123,7 @@ impl Reader<'_> {
         }
         let (mut services, entries) = self.services(&all, &flags.profile)?;
         let hosts = topology::hosts(&services, &entries)?;
+        let networks = self.connect(&mut services, &entries)?;
         let Some(extension) = root.get(EXTENSION) else {
             let similar = root.0.iter().find(|entry| strsim::levenshtein(entry.key, EXTENSION) <= 3);
             let help = "add `x-faultrun` with a `client`, here or alone in cluster.yaml; `faultrun init` writes an example";
@@ -149,7 +149,8 @@ impl Reader<'_> {
         inputs.extend(self.reading.inputs.take());
         let (file, folder, notes) = (project.file.clone(), project.folder.clone(), self.reading.take_notes());
         let secrets = self.reading.secrets.take();
-        Ok(Cluster { file, folder, services, hosts, test, readable, inputs, secrets, notes })
+        let attachments = crate::network::attach(&networks, &services, &hosts, test.clients);
+        Ok(Cluster { file, folder, services, hosts, attachments, test, readable, inputs, secrets, notes })
     }
 
     /// Settles what depends on both a service and `x-faultrun`.

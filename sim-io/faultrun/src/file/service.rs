@@ -11,7 +11,7 @@ use super::value::{Dialect, Fields, Value};
 use super::{Environment, Reader, env_file};
 use crate::cluster::{HealthCheck, Restart, Service, Words};
 
-const KEYS: [&str; 24] = [
+const KEYS: [&str; 27] = [
     "command",
     "configs",
     "container_name",
@@ -21,6 +21,7 @@ const KEYS: [&str; 24] = [
     "env_file",
     "environment",
     "extends",
+    "extra_hosts",
     "healthcheck",
     "hostname",
     "image",
@@ -28,12 +29,14 @@ const KEYS: [&str; 24] = [
     "links",
     "network_mode",
     "networks",
+    "pid",
     "profiles",
     "restart",
     "scale",
     "secrets",
     "stop_grace_period",
     "stop_signal",
+    "uts",
     "volumes",
     "working_dir",
 ];
@@ -46,20 +49,17 @@ const WITHOUT_EFFECT: &str = "annotations attach blkio_config build cap_add cap_
     read_only runtime security_opt shm_size stdin_open storage_opt sysctls tty ulimits user userns_mode";
 
 /// Keys that would change what a program sees, with the alternative.
-const UNSUPPORTED: [(&str, &str); 14] = [
+const UNSUPPORTED: [(&str, &str); 11] = [
     ("devices", "a node has only the usual files of /dev"),
     ("external_links", "add the other server as a service"),
-    ("extra_hosts", "give a service that name with `hostname`"),
     ("gpus", "a node has only the usual files of /dev"),
     ("models", NO_ENGINE),
-    ("pid", "start programs that signal each other from one command"),
     ("post_start", "use `x-faultrun.setup`"),
     ("pre_start", "use `x-faultrun.prepare`"),
     ("pre_stop", "handle SIGTERM in the command"),
     ("provider", NO_ENGINE),
     ("tmpfs", "use a folder in /dev/shm"),
     ("use_api_socket", NO_ENGINE),
-    ("uts", "set `hostname`"),
     ("volumes_from", "repeat the volumes; each host gets its own copy"),
 ];
 
@@ -85,33 +85,12 @@ impl Reader<'_> {
         let working_dir = working_dir.unwrap_or(sim_process::HOME.into());
         let volumes = self.mounts(value.key, &fields)?;
         let place = Place { environment: &environment, working_dir: &working_dir, volumes: &volumes };
-        let name =
-            |name: Value<'_>| name.text().and_then(|text| check_host_name(&text, name.line).map(|()| text));
-        let mut aliases = Vec::from_iter(fields.read("container_name", name)?);
-        for network in fields
-            .get("networks")
-            .filter(|networks| networks.is_map())
-            .map_or(Ok(Vec::new()), Value::entries)?
-        {
-            for entry in network.entries()? {
-                match entry.key {
-                    "aliases" => {
-                        aliases.extend(entry.items().into_iter().map(name).collect::<Result<Vec<_>>>()?)
-                    }
-                    "ipv4_address" | "ipv6_address" => {
-                        return Err(unsupported(value.key, entry, "use host names, or `{ip}`"));
-                    }
-                    _ => self.note_no_effect(entry),
-                }
-            }
-        }
         Ok(Service {
             command: self.service_command(value, &fields, &place)?,
             health: fields.read("healthcheck", |check| self.health_check(check, &place))?.flatten(),
             restart: deploy_restart.or(fields.read("restart", restart)?).unwrap_or(Restart::Never),
             stop_grace: fields.read("stop_grace_period", stop_grace)?,
-            hostname: fields.read("hostname", name)?,
-            aliases,
+            hostname: fields.read("hostname", host_name)?.flatten(),
             environment,
             working_dir,
             volumes,
@@ -120,31 +99,23 @@ impl Reader<'_> {
     }
 
     fn check_support(&mut self, service: &str, fields: &Fields<'_>) -> Result<()> {
-        for entry in fields.0.iter().copied() {
-            // With these values, a container has its own addresses and its own shared memory, as a host has.
-            let only = |harmless: &[&str], help: &str| {
-                if entry.is_null() || harmless.contains(&entry.text()?.as_str()) {
-                    return Ok(());
-                }
+        for entry in fields.0.iter().copied().filter(|entry| !entry.is_null()) {
+            let is_namespace = ["ipc", "pid", "uts"].contains(&entry.key);
+            if is_namespace && entry.text()?.contains(':') {
                 let cause = format!("`{}: {}` is not supported", entry.key, entry.text()?);
-                Err(Problem::new(entry.line, cause, or_leave_out(help, service)))
-            };
-            match entry.key {
-                "ipc" => {
-                    only(&["private", "shareable"], "start programs that share memory from one command")?
-                }
-                "network_mode" => only(&["bridge", "default"], "remove it; each host has its own address")?,
-                key => {
-                    if let Some((_, help)) = UNSUPPORTED.iter().find(|(unsupported, _)| *unsupported == key) {
-                        return Err(unsupported(service, entry, help));
-                    }
-                }
+                let help = "start programs that share memory or signal each other from one command";
+                return Err(Problem::new(entry.line, cause, or_leave_out(help, service)));
             }
-            if WITHOUT_EFFECT
-                .split(' ')
-                .chain(["image", "network_mode", "networks"])
-                .any(|key| key == entry.key)
-            {
+            if let Some((key, help)) = UNSUPPORTED.iter().find(|(key, _)| *key == entry.key) {
+                return Err(Problem::new(
+                    entry.line,
+                    format!("`{key}` is not supported"),
+                    or_leave_out(help, service),
+                ));
+            }
+            // A host is a machine of its own, so `host` adds nothing to it.
+            let is_of_engine = WITHOUT_EFFECT.split(' ').chain(["image"]).any(|key| key == entry.key);
+            if is_of_engine || is_namespace && entry.text()? == "host" {
                 self.note_no_effect(entry);
             }
         }
@@ -332,10 +303,6 @@ pub(super) fn other_stop_signal(service: Value<'_>) -> Result<Option<Value<'_>>>
     Ok((!["SIGTERM", "TERM", "15"].contains(&signal.text()?.to_uppercase().as_str())).then_some(signal))
 }
 
-fn unsupported(service: &str, entry: Value<'_>, help: &str) -> Problem {
-    Problem::new(entry.line, format!("`{}` is not supported", entry.key), or_leave_out(help, service))
-}
-
 /// Adds the way to test the other services.
 pub(super) fn or_leave_out(help: &str, service: &str) -> String {
     format!(
@@ -377,6 +344,13 @@ pub(super) fn path_in_node(text: &str, value: Value<'_>) -> Result<PathBuf> {
         );
     }
     Ok(path.components().collect())
+}
+
+/// `None` if it is empty, as a variable without a value is.
+pub(super) fn host_name(value: Value<'_>) -> Result<Option<String>> {
+    let name = Some(value.text()?).filter(|name| !name.is_empty());
+    name.iter().try_for_each(|name| check_host_name(name, value.line))?;
+    Ok(name)
 }
 
 pub(super) fn check_host_name(name: &str, line: &Line) -> Result<()> {

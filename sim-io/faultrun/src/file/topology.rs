@@ -7,7 +7,7 @@ use sim_io::NodeId;
 use super::Reader;
 use super::problem::{Problem, Result, suggestion};
 use super::project::EXTENSION;
-use super::service::{self, MAX_HOSTS, check_host_name};
+use super::service::{self, MAX_HOSTS};
 use super::value::{Fields, Value};
 use super::variables::Variables;
 use crate::cluster::{Condition, Host, Service, ServiceId};
@@ -34,8 +34,6 @@ struct Dependency<'a> {
     value: Value<'a>,
     condition: Condition,
     is_required: bool,
-    /// From `links`.
-    alias: Option<String>,
 }
 
 impl Reader<'_> {
@@ -92,7 +90,7 @@ impl Reader<'_> {
         Ok((services, entries))
     }
 
-    /// Those of `depends_on`, and then those of `links`.
+    /// Those of `depends_on`, and then those that `links` and `network_mode` imply.
     fn dependencies<'a>(&mut self, service: Value<'a>) -> Result<Vec<Dependency<'a>>> {
         const CONDITIONS: [(&str, Condition); 3] = [
             ("service_started", Condition::Started),
@@ -104,7 +102,6 @@ impl Reader<'_> {
             value,
             condition: Condition::Started,
             is_required: true,
-            alias: None,
         };
         let (service, mut dependencies) = (Fields(service.entries()?), Vec::new());
         match service.get("depends_on") {
@@ -130,14 +127,11 @@ impl Reader<'_> {
             dependencies.iter().filter(|known| !known.is_required).map(|known| known.name.clone()).collect();
         for link in service.get("links").map(Value::items).unwrap_or_default() {
             let text = link.text()?;
-            let (name, alias) = text.split_once(':').unwrap_or((&text, &text));
-            check_host_name(alias, link.line)?;
-            let alias = (alias != name).then(|| alias.to_owned());
-            dependencies.push(Dependency {
-                alias,
-                is_required: !optional.contains(name),
-                ..plain(name, link)
-            });
+            let name = text.split(':').next().unwrap_or_default();
+            dependencies.push(Dependency { is_required: !optional.contains(name), ..plain(name, link) });
+        }
+        if let Some(mode) = service.get("network_mode") {
+            dependencies.extend(mode.text()?.strip_prefix("service:").map(|name| plain(name, mode)));
         }
         Ok(dependencies)
     }
@@ -148,7 +142,7 @@ impl Reader<'_> {
         id: ServiceId,
         dependency: Dependency<'_>,
     ) -> Result<()> {
-        let Dependency { name, value, condition, is_required, alias } = dependency;
+        let Dependency { name, value, condition, is_required } = dependency;
         let (own_name, is_spare) = (services[id].name.clone(), services[id].is_spare);
         let problem = |why, help| {
             Problem::new(value.line, format!("`{own_name}` depends on `{name}`, which {why}"), help)
@@ -172,20 +166,6 @@ impl Reader<'_> {
         } else if !is_required {
             // Compose goes on if the other service fails. Here, that fails the run.
             self.without_effect.insert("required".to_owned());
-        }
-        if let Some(alias) = alias.filter(|alias| !services[other].aliases.contains(alias)) {
-            self.reading.spend(services.iter().map(|service| service.aliases.len()).sum(), value.line)?;
-            if let Some(owner) =
-                services.iter().find(|service| service.name == alias || service.aliases.contains(&alias))
-            {
-                let cause = format!("`{alias}` is a name of `{}` already", owner.name);
-                return Err(Problem::new(
-                    value.line,
-                    cause,
-                    "choose another; all hosts resolve the same names",
-                ));
-            }
-            services[other].aliases.push(alias);
         }
         if services[id].depends_on.iter().all(|(known, _)| *known != other) {
             services[id].depends_on.push((other, condition));

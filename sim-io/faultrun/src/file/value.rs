@@ -137,6 +137,14 @@ impl<'a> Value<'a> {
         }
     }
 
+    /// An item of a list that was an entry of a mapping before files were merged.
+    pub(super) fn as_entry(self) -> Option<Self> {
+        match &*self.node.content {
+            Content::Pair(entry) => Some(Self::of(entry)),
+            _ => None,
+        }
+    }
+
     /// An entry of a mapping, whose other keys are not checked.
     pub(super) fn get(self, key: &str) -> Option<Self> {
         self.node.get(key).map(Self::of)

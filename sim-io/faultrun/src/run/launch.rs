@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use sim_io::NodeId;
+use sim_io::net::Net;
 use sim_process::{Explanation, HOME, Process, ProcessError};
 use sim_runtime::Handle;
 use sim_runtime::rng::Stream;
@@ -39,6 +40,7 @@ fn process(
     environment: &Environment,
     working_dir: &Path,
 ) -> Process {
+    Handle::current().device::<Net>().attach(cluster.attachments.clone());
     let hostname = cluster.host(node).and_then(|host| cluster.service_of(host).hostname.clone());
     let hostname = hostname.unwrap_or_else(|| cluster.name_of(node));
     let words: Vec<_> = words.iter().map(|word| cluster.fill(word, node)).collect();
@@ -46,7 +48,7 @@ fn process(
     let environment = [("HOSTNAME".to_owned(), hostname.clone())].into_iter().chain(own).collect();
     let process = base_process(&words, &environment, working_dir, &cluster.folder, &cluster.readable)
         .host_name(hostname)
-        .initial_file("/etc/hosts", cluster.hosts_file());
+        .initial_file("/etc/hosts", cluster.hosts_file(node));
     let process =
         child_crashes::count(antithesis::listen(process, cluster.name_of(node)), cluster.name_of(node));
     if cluster.test.is_fast { process.fast() } else { process }

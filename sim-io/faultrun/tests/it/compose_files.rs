@@ -94,7 +94,8 @@ secrets: {word: {file: conf/word}, token: {environment: TOKEN}}
         let run = |line| Ended::from(project.command(line).env("TOKEN", secret).output().unwrap());
         run("replay 1").expect(1, &[&format!("{secret} {secret} {secret}{secret}")]);
         run("replay 1 --set TOKEN=x").expect(2, &["timelines would record the secret `token`"]);
-        let timeline = run("replay 1 --plan").stdout;
+        run("shrink 1 --out small.json");
+        let timeline = project.read("small.json");
         assert!(!timeline.contains(secret), "{timeline}");
         serde_json::from_str::<serde_json::Value>(&timeline).unwrap()["inputs"].take()
     };

@@ -12,6 +12,7 @@ mod compose_files;
 mod manual;
 mod help;
 mod matrix;
+mod networks;
 mod own_settings;
 mod files;
 mod real_machine;

@@ -105,7 +105,7 @@ impl DatagramSocket {
     fn free_port(&self, address: SocketAddr) -> io::Result<u16> {
         let Network { net, datagrams, .. } = &mut *self.network.borrow_mut();
         let Endpoint { options, local, .. } = &*self.endpoint.borrow();
-        BoundIp::check(address.ip(), net.addresses.ip(self.node), options)?;
+        BoundIp::check(address.ip(), &net.addresses, self.node, options)?;
         if local.port() != 0 {
             return fail(libc::EINVAL);
         }
@@ -207,7 +207,10 @@ impl DatagramSocket {
         }
         let envelope = self.envelope(route, to.port(), header);
         let owner = self.endpoint.borrow().owner;
-        for node in route.node.map_or_else(|| self.nodes_of_group(&envelope), |node| vec![node]) {
+        for node in route
+            .node
+            .map_or_else(|| self.nodes_of_group(&envelope), |node| vec![self.port_owner(node, to.port())])
+        {
             let (woken, notices) = {
                 let Network { net, datagrams, .. } = &mut *self.network.borrow_mut();
                 let woken = datagrams.send_enveloped(&self.world, net, (owner, node), envelope, bytes);
@@ -239,16 +242,22 @@ impl DatagramSocket {
         }
     }
 
+    fn port_owner(&self, node: NodeId, port: u16) -> NodeId {
+        let Network { net, datagrams, .. } = &*self.network.borrow();
+        net.addresses.port_owner(node, &|node| datagrams.endpoints.is_bound(node, port))
+    }
+
     /// The nodes that have a receiver for a broadcast or multicast.
     fn nodes_of_group(&self, envelope: &Envelope) -> Vec<NodeId> {
         let is_loopback = envelope.interface == Interface::Loopback;
         let reaches_others = !is_loopback && envelope.ttl > 0;
         let reaches_own =
             is_loopback || !envelope.to.ip().is_multicast() || self.endpoint.borrow().options.multicast_loop;
-        let datagrams = &mut self.network.borrow_mut().datagrams;
+        let Network { net, datagrams, .. } = &mut *self.network.borrow_mut();
         (0..self.world.node_count())
             .map(NodeId)
             .filter(|node| if *node == self.node { reaches_own } else { reaches_others })
+            .filter(|node| net.addresses.share_a_network(self.node, *node))
             .filter(|node| {
                 datagrams.task_receives(*node, envelope)
                     || !datagrams.endpoints.receivers(*node, envelope).is_empty()

@@ -14,6 +14,7 @@ use std::io;
 use std::net::Shutdown;
 use std::rc::Weak;
 
+pub use super::addresses::Attachment;
 pub use memory::{BufferMemory, Charge};
 pub use options::{Keepalive, Options};
 pub use route::{BROADCAST, Interface};

@@ -1,7 +1,7 @@
 //! The addresses that a socket can bind and reach.
 //!
-//! A node has 127.0.0.0/8 and `::1` on its loopback interface, and one address of 10.0.0.0/16 on its network card.
-//! IPv4-mapped addresses appear here as IPv4 addresses.
+//! A node has 127.0.0.0/8 and `::1` on its loopback interface, and one address of 10.0.0.0/16 on its network card, unless it is
+//! attached to other networks. IPv4-mapped addresses appear here as IPv4 addresses.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -9,7 +9,6 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use sim_runtime::NodeId;
 
 use super::{Options, fail};
-use crate::net::addr::node_of;
 use crate::net::addresses::Addresses;
 
 /// The broadcast address of the network.
@@ -45,12 +44,12 @@ impl BoundIp {
         Self { ip, v6_only: options.v6_only }
     }
 
-    /// Checks that a node with the address `own` can bind `ip`.
-    pub fn check(ip: IpAddr, own: IpAddr, options: &Options) -> io::Result<()> {
+    /// Checks that the node `own` can bind `ip`.
+    pub fn check(ip: IpAddr, addresses: &Addresses, own: NodeId, options: &Options) -> io::Result<()> {
         if options.v6_only && ip.is_ipv4() {
             return fail(libc::EINVAL);
         }
-        let is_local = ip.is_unspecified() || ip.is_loopback() || ip == own || is_group(ip);
+        let is_local = ip.is_unspecified() || addresses.has(own, ip) || is_group(ip);
         if is_local || options.free_bind { Ok(()) } else { fail(libc::EADDRNOTAVAIL) }
     }
 
@@ -94,17 +93,19 @@ impl Route {
                 (true, true) => Ok(Self { from: localhost, to: localhost, node: Some(own) }),
             };
         }
-        let (own_ip, localhost) = (addresses.ip(own), Ipv4Addr::LOCALHOST.into());
+        let localhost = Ipv4Addr::LOCALHOST.into();
         if bound.v6_only || source.is_some_and(|ip| ip.is_ipv6() || !addresses.has(own, ip)) {
             return fail(libc::ENETUNREACH);
         }
         let to = if to.is_unspecified() { source.unwrap_or(localhost) } else { to };
+        let path = addresses.path(own, to);
+        let own_ip = path.map_or_else(|| addresses.ip(own), |(_, near)| near);
         let from = source.unwrap_or(if to.is_loopback() { localhost } else { own_ip });
-        let node = match node_of(to) {
+        let node = match path {
             _ if is_group(to) => None,
             _ if addresses.has(own, to) => Some(own),
             _ if from.is_loopback() => return fail(libc::EINVAL),
-            named => named.map(|named| addresses.holder(named)),
+            path => path.map(|(node, _)| node),
         };
         Ok(Self { from, to, node })
     }

@@ -134,8 +134,12 @@ impl TcpSocket {
 
     /// Takes a port, but does not listen.
     pub fn bind(&mut self, address: SocketAddr) -> io::Result<()> {
-        let own = self.tcp.network.borrow().net.addresses.ip(self.owner.node);
-        BoundIp::check(address.ip(), own, &self.options)?;
+        BoundIp::check(
+            address.ip(),
+            &self.tcp.network.borrow().net.addresses,
+            self.owner.node,
+            &self.options,
+        )?;
         if self.lease.is_some() || self.state() != TcpState::Closed {
             return fail(libc::EINVAL);
         }
@@ -219,6 +223,11 @@ impl TcpSocket {
         };
         let Some(node) = route.node else { return fail(libc::ENETUNREACH) };
         let to = SocketAddr::new(route.to, to.port());
+        let node = {
+            let network = self.tcp.network.borrow();
+            let listens = |node| network.streams.kernel.listeners.at(node, to, 0).is_some();
+            network.net.addresses.port_owner(node, &listens)
+        };
         let from = SocketAddr::new(route.from, self.source_port(route.from, to)?);
         let patience = self.options.syn_retries.map(|retries| {
             let waits_ms = (0..=retries).map(|retry| syn_retry_ms.saturating_mul(1 << retry.min(30)));

@@ -127,7 +127,7 @@ fn ours(cluster: &Cluster) -> Json {
             "environment": service.environment.iter().filter(|(name, _)| *name != "PATH").collect::<BTreeMap<_, _>>(),
             "mounts": mounts.collect::<BTreeMap<_, _>>(),
             "depends_on": dependencies.collect::<BTreeMap<_, _>>(),
-            "aliases": service.aliases.iter().collect::<BTreeSet<_>>(),
+            "aliases": service.connections.memberships().iter().flat_map(|membership| &membership.aliases).collect::<BTreeSet<_>>(),
             "replicas": service.replicas,
             "hostname": service.hostname,
             "working_dir": service.working_dir,

@@ -181,9 +181,7 @@ fn a_link_is_a_dependency_and_a_name() {
         "  a: {command: sh, links: [b, 'b:db'], ipc: private}\n  b: {command: sh, network_mode: bridge}";
     let cluster = with_services(services);
     assert_eq!(cluster.services[0].depends_on, [(1, Condition::Started)]);
-    assert!(cluster.hosts_file().contains(" b-1 b db\n"));
-    let text = format!("services:\n{services}\n  c: {{command: sh, links: ['a:db']}}");
-    expect_mistake(&text, 4, "`db` is a name of `b` already", "choose another");
+    assert!(cluster.hosts_file(NodeId(1)).contains(" b-1 b db\n"));
 }
 
 #[test]

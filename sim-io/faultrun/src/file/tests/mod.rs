@@ -2,6 +2,7 @@
 
 mod meaning;
 mod several_files;
+mod networks;
 mod limits;
 mod random;
 mod fuzz;
@@ -125,13 +126,13 @@ fn keys_have_the_meaning_of_compose() {
         .map(|volume| (volume.target.to_str().unwrap(), volume.contents != Contents::Empty))
         .collect();
     assert_eq!(volumes, [("/app", false), ("/app/s.py", true), ("/src", true)]);
-    let hosts = cluster.hosts_file();
+    let hosts = cluster.hosts_file(NodeId(4));
     assert!(
         hosts.contains("\n10.0.0.2 db-2 db primary\n10.0.0.3 web-1 web front\n10.0.0.4 client-1\n"),
         "{hosts}"
     );
     assert_eq!(cluster.fill("{server} {servers}", NodeId(5)), "web-1 web-1");
-    assert_eq!(cluster.notes[0], "keys without effect: image, networks, ports, resources");
+    assert_eq!(cluster.notes[0], "keys without effect: image, ports, resources");
     assert!(cluster.notes[1].starts_with("$LEVEL comes from the environment"), "{:?}", cluster.notes);
     let kinds = cluster.test.faults.plan().kinds;
     assert_eq!(
@@ -172,12 +173,7 @@ fn a_mistake_has_its_line_its_cause_and_a_suggestion() {
         ("command: sh\n    depends_on: [aa]", 4, "unknown service `aa`", "did you mean `a`?"),
         ("command: sh\n    depends_on: [a]", 2, "has a cycle", "remove one"),
         ("command: sh\n    scale: 0", 2, "no service starts", "--profile"),
-        (
-            "command: sh\n    network_mode: host",
-            4,
-            "`network_mode: host` is not supported",
-            "to leave `a` out",
-        ),
+        ("command: sh\n    pid: service:b", 4, "`pid: service:b` is not supported", "to leave `a` out"),
         ("command: sh\n    use_api_socket: true", 4, "`use_api_socket` is not supported", "replicas: 0"),
         (
             "command: sh\n    volumes: [./engine/docker.sock:/s]",

@@ -37,7 +37,7 @@ x-faultrun: {client: [sh, later], faults: [none], environment: {B: later}}";
     let cluster = merged(later).unwrap();
     let a = &cluster.services[0];
     assert_eq!(
-        (&a.command[1][..], a.hostname.as_deref(), &a.aliases[..]),
+        (&a.command[1][..], a.hostname.as_deref(), &a.connections.memberships()[0].aliases[..]),
         ("later", Some("base"), &["x".into(), "y".into()][..])
     );
     assert_eq!(variables_of(a), ["A=base", "B=later"]);

@@ -69,7 +69,7 @@ pub(super) fn card(interface: Interface) -> Card {
         hardware: libc::ARPHRD_ETHER,
         mac: [2, 0, a, b, c, d],
         ip,
-        prefix_bits: 16,
+        prefix_bits: world.device::<Net>().prefix_bits(world.owner().node),
         broadcast: Some(BROADCAST),
     }
 }

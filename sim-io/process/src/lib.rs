@@ -29,6 +29,7 @@
 //! | `input` | lines that a process reads |
 //! | `output` | printed lines as events |
 //! | `tap` | a listener to files of reports |
+//! | `signal_names` | the names of signals |
 //! | `explanation` | the parts of the error of a program |
 //! | `other_systems` | the same interface for systems on which node processes cannot run |
 //!
@@ -61,6 +62,8 @@ mod input;
 mod output;
 #[doc(hidden)]
 pub mod tap;
+mod signal_names;
+pub use signal_names::signal_number;
 mod explanation;
 pub use explanation::{Explanation, HiddenFiles};
 #[cfg(supported)]

@@ -107,6 +107,36 @@ impl Process {
         self
     }
 
+    /// On Linux with glibc: sets the user of the program.
+    #[must_use]
+    pub fn user(self, _user: impl Into<String>) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: adds a supplementary group.
+    #[must_use]
+    pub fn group(self, _group: impl Into<String>) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: makes the program process 1.
+    #[must_use]
+    pub fn process_one(self) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: runs the program under a minimal process 1.
+    #[must_use]
+    pub fn init(self) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: sets the signal that asks the program to shut down.
+    #[must_use]
+    pub fn stop_signal(self, _signal: i32) -> Self {
+        self
+    }
+
     /// On Linux with glibc: sets the host name.
     #[must_use]
     pub fn host_name(self, _name: impl Into<String>) -> Self {

@@ -5,7 +5,8 @@ use std::fmt;
 use std::ops::{BitAnd, BitOr, Not};
 
 use super::errno::{Result, require};
-use super::ids::{Fd, Pid, USER};
+use super::ids::{Fd, Pid};
+use crate::signal_names::NAMES;
 
 /// A signal, from 1 to 64.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -27,8 +28,6 @@ impl Signal {
 /// Its name, or else its number.
 impl fmt::Display for Signal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        const NAMES: &str = "HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP TSTP \
-            TTIN TTOU URG XCPU XFSZ VTALRM PROF WINCH IO PWR SYS";
         match NAMES.split(' ').zip(1..).find(|(_, number)| *number == self.0) {
             Some((name, _)) => write!(f, "SIG{name}"),
             None if (32..=Self::LAST).contains(&self.0) => write!(f, "SIGRT_{}", self.0 - 32),
@@ -163,8 +162,8 @@ impl SigInfo {
         Self { number: signal.0, code: libc::SI_KERNEL, ..Self::default() }
     }
 
-    pub(crate) fn from_process(signal: Signal, code: c_int, sender: Pid) -> Self {
-        Self { number: signal.0, code, pid: sender.0, uid: USER, ..Self::default() }
+    pub(crate) fn from_process(signal: Signal, code: c_int, sender: Pid, user: u32) -> Self {
+        Self { number: signal.0, code, pid: sender.0, uid: user, ..Self::default() }
     }
 
     pub(crate) fn from_timer(signal: Signal, id: c_int, overruns: u32, value: u64) -> Self {
@@ -172,8 +171,8 @@ impl SigInfo {
     }
 
     /// `code` is one of `CLD_*`, and `status` an exit status or a signal.
-    pub(crate) fn from_child(child: Pid, code: c_int, status: c_int) -> Self {
-        Self { value: status as u64, ..Self::from_process(Signal(libc::SIGCHLD), code, child) }
+    pub(crate) fn from_child(child: Pid, user: u32, code: c_int, status: c_int) -> Self {
+        Self { value: status as u64, ..Self::from_process(Signal(libc::SIGCHLD), code, child, user) }
     }
 
     /// A signal of `O_ASYNC`. `events` are those of `poll`.

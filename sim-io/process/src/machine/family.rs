@@ -26,18 +26,19 @@ impl Change {
     }
 
     /// As `waitid` and SIGCHLD report it.
-    pub(crate) fn info(self, child: Pid) -> SigInfo {
+    pub(crate) fn info(self, child: &Process) -> SigInfo {
+        let (user, child) = (child.credentials().user.real, child.id);
         match self {
-            Self::Exited(status) => SigInfo::from_child(child, libc::CLD_EXITED, status),
-            Self::Killed(signal) => SigInfo::from_child(child, libc::CLD_KILLED, signal.0),
-            Self::Stopped(signal) => SigInfo::from_child(child, libc::CLD_STOPPED, signal.0),
-            Self::Continued => SigInfo::from_child(child, libc::CLD_CONTINUED, libc::SIGCONT),
+            Self::Exited(status) => SigInfo::from_child(child, user, libc::CLD_EXITED, status),
+            Self::Killed(signal) => SigInfo::from_child(child, user, libc::CLD_KILLED, signal.0),
+            Self::Stopped(signal) => SigInfo::from_child(child, user, libc::CLD_STOPPED, signal.0),
+            Self::Continued => SigInfo::from_child(child, user, libc::CLD_CONTINUED, libc::SIGCONT),
         }
     }
 }
 
 impl Process {
-    /// `None` for a child of init.
+    /// `None` if the parent is not simulated.
     pub(crate) fn parent_process(&self) -> Option<Rc<Self>> {
         self.machine().process(self.parent.get()).ok()
     }
@@ -47,9 +48,9 @@ impl Process {
         self.children.borrow().iter().filter_map(|id| machine.process(*id).ok()).collect()
     }
 
-    /// `None` stands for init.
+    /// `None` stands for a parent that is not simulated.
     pub(crate) fn set_parent(&self, parent: Option<&Self>) {
-        self.parent.set(parent.map_or(Pid::INIT, |parent| parent.id));
+        self.parent.set(parent.map_or_else(|| self.machine().outside_parent(), |parent| parent.id));
         if let Some(parent) = parent {
             parent.children.borrow_mut().insert(self.id);
         }
@@ -80,6 +81,7 @@ impl Process {
             relatives.filter(|process| process.connects_group()).map(|process| process.group.get()).collect();
         groups.compact_sort();
         groups.dedup();
+        machine.leave_container(self);
         self.hand_over(&children);
         self.report(match self.ended().expect("the process has ended") {
             Ended::Returned(error) => Change::Exited(error.is_some().into()),
@@ -93,21 +95,31 @@ impl Process {
     fn hand_over(&self, children: &[Rc<Self>]) {
         let mut ancestors = successors(self.parent_process(), |process| process.parent_process());
         let reaper = ancestors.find(|process| process.is_subreaper.get() && !process.has_ended());
+        let init = self.machine().process(Pid::INIT).ok().filter(|init| !init.has_ended());
         self.children.take();
         for child in children {
-            child.set_parent(reaper.as_deref());
+            // A program that is given up, such as a slow health check, is killed as a whole. Process 1 must not learn of that, since
+            // servers take a killed child for a crash of their own.
+            let init =
+                init.as_deref().filter(|init| Rc::ptr_eq(&init.launch, &child.launch) || !child.has_ended());
+            child.set_parent(reaper.as_deref().or(init));
             child.exit_signal.set(Some(Signal(libc::SIGCHLD)));
-            child.creator_ended(self.id);
+            child.creator_ended(self);
             if let Some(change) = child.change.get().filter(|_| child.is_zombie()) {
                 child.report(change);
             }
         }
     }
 
-    pub(crate) fn creator_ended(&self, parent: Pid) {
+    pub(crate) fn creator_ended(&self, parent: &Self) {
         self.creator.set(None);
         if let Some(signal) = self.parent_death_signal.get() {
-            self.send_signal(SigInfo::from_process(signal, libc::SI_USER, parent));
+            self.send_signal(SigInfo::from_process(
+                signal,
+                libc::SI_USER,
+                parent.id,
+                parent.credentials().user.real,
+            ));
         }
     }
 
@@ -126,7 +138,7 @@ impl Process {
             let is_ignored = signal == Some(SIGCHLD) && action.handler == libc::SIG_IGN;
             is_awaited = !(is_ignored || signal == Some(SIGCHLD) && action.has(libc::SA_NOCLDWAIT));
             if let Some(signal) = signal.filter(|_| !is_ignored) {
-                let mut info = change.info(self.id);
+                let mut info = change.info(self);
                 info.number = signal.0;
                 parent.send_signal_near(info, self.creator.get());
             }

@@ -6,9 +6,11 @@ use std::time::Duration;
 
 use sim_runtime::external::ExternalProgram;
 
+use super::container::Role;
 use super::pace::CallPace;
 use super::run_queue::RunQueue;
 use super::timing::Timing;
+use crate::abi::{Credentials, Signal};
 use crate::objects::clock::TimerQueues;
 use crate::output::Output;
 use crate::tap::Tap;
@@ -20,6 +22,11 @@ pub(crate) type CrashListener = Box<dyn Fn(&str, &str)>;
 pub(crate) struct Launch {
     /// See [`crate::Process::crashes_between_calls`].
     pub(crate) changes_take_time: bool,
+    /// Those of its first thread, at the start.
+    pub(crate) credentials: Rc<Credentials>,
+    pub(crate) role: Role,
+    /// In place of SIGTERM.
+    pub(crate) stop_signal: Option<Signal>,
     pub(crate) timing: Timing,
     pub(crate) atomics: Atomics,
     pub(crate) pace: CallPace,

@@ -7,6 +7,7 @@
 //! | `launch` | the state that one program shares with its descendants |
 //! | `process` | a process and its address space |
 //! | `family` | exits, orphans and the reports to a parent |
+//! | `container` | the command of a container, and process 1 |
 //! | `thread` | a thread |
 //! | `lost` | a process that is killed from outside |
 //! | `run_queue` | the choice of the next thread |
@@ -28,6 +29,7 @@ mod launch;
 pub(crate) mod diagnosis;
 mod process;
 mod family;
+mod container;
 mod thread;
 mod lost;
 mod run_queue;
@@ -43,6 +45,7 @@ pub(crate) mod signal_fd;
 pub(crate) mod pid_fd;
 pub(crate) mod io_signal;
 
+pub(crate) use container::Role;
 pub(crate) use launch::{CrashListener, Launch};
 pub(crate) use process::{Change, Ended, Image, Process};
 pub(crate) use run_queue::{Task, Work};

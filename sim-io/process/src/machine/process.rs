@@ -13,8 +13,8 @@ use super::limits::Limits;
 use super::pace::ShownClocks;
 use super::signals::{Actions, Pending};
 use super::timers::Timers;
-use super::{Launch, Machine, Thread};
-use crate::abi::{Pid, Signal, Tid};
+use super::{Launch, Machine, Role, Thread};
+use crate::abi::{Credentials, Pid, SetIds, Signal, Tid};
 use crate::native::memory::Memory;
 use crate::objects::WaitQueue;
 use crate::objects::clock::CpuTime;
@@ -79,6 +79,8 @@ pub(crate) struct Process {
     pub(crate) memory: Memory,
     pub(super) space: RefCell<Rc<AddressSpace>>,
     pub(super) threads: RefCell<OrderedMap<Tid, Rc<Thread>>>,
+    /// Those of its first thread. They outlast that thread.
+    pub(super) credentials: RefCell<Rc<Credentials>>,
     pub(crate) descriptors: Descriptors,
     /// The working directory.
     pub(crate) folder: RefCell<Location>,
@@ -127,10 +129,12 @@ impl Process {
         space: Rc<AddressSpace>,
         parent: Option<&Self>,
     ) -> Rc<Self> {
-        let id = Pid(machine.new_id().0);
+        let next = Pid(machine.new_id().0);
+        let id = if parent.is_none() && launch.role == Role::ProcessOne { Pid::INIT } else { next };
         let process = Rc::new(Self {
             id,
             machine: Rc::downgrade(machine),
+            credentials: RefCell::new(launch.credentials.clone()),
             launch,
             memory,
             space: RefCell::new(space),
@@ -140,7 +144,7 @@ impl Process {
             umask: Cell::new(parent.map_or(0o022, |parent| parent.umask.get())),
             started: crate::objects::clock::Clock::Monotonic.now(),
             limits: parent.map(|parent| parent.limits.clone()).unwrap_or_default(),
-            parent: Cell::new(Pid::INIT),
+            parent: Cell::new(machine.outside_parent()),
             creator: Cell::default(),
             children: RefCell::default(),
             group: Cell::new(parent.map_or(id, |parent| parent.group.get())),
@@ -161,6 +165,9 @@ impl Process {
             child_changed: WaitQueue::default(),
         });
         machine.processes.borrow_mut().insert(id, process.clone());
+        if parent.is_none() {
+            machine.enter_container(&process);
+        }
         process
     }
 
@@ -170,6 +177,10 @@ impl Process {
 
     pub(crate) fn space(&self) -> Rc<AddressSpace> {
         self.space.borrow().clone()
+    }
+
+    pub(crate) fn credentials(&self) -> Rc<Credentials> {
+        self.credentials.borrow().clone()
     }
 
     /// In the order of their ids.
@@ -203,10 +214,12 @@ impl Process {
     }
 
     /// `caller` has started a new program, and is the only thread from now on.
-    pub(crate) fn executed(&self, caller: &Rc<Thread>, image: Image) {
+    pub(crate) fn executed(&self, caller: &Rc<Thread>, image: Image, set_ids: SetIds) {
         self.threads().iter().filter(|thread| !Rc::ptr_eq(thread, caller)).for_each(|thread| thread.remove());
         caller.executed();
         self.space.replace(Rc::new(AddressSpace { image: Rc::new(image), ..AddressSpace::default() }));
+        caller.set_credentials(caller.credentials().executed(set_ids));
+        self.space().is_undumpable.set(caller.credentials().is_elevated());
         self.delete_posix_timers();
         self.actions.reset_handlers();
         self.descriptors.close_on_exec();

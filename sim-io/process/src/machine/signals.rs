@@ -7,6 +7,8 @@
 //!
 //! As in Linux, a signal for a process is assigned to one thread, by preference the first. Other threads take it only when they
 //! change their masks.
+//!
+//! Process 1 takes only the signals that it handles or awaits.
 //! Not here: the start of a handler (`run`).
 
 use std::cell::{Cell, RefCell};
@@ -15,7 +17,7 @@ use std::collections::VecDeque;
 use sim_ordered::OrderedMap;
 
 use super::{Change, Ended, Process, Thread};
-use crate::abi::{Disposition, SigAction, SigInfo, SigSet, Signal, Tid};
+use crate::abi::{Disposition, Pid, SigAction, SigInfo, SigSet, Signal, Tid};
 use crate::objects::Events;
 
 /// The actions of a process. The real kernel has the same, because it builds the frames of handlers.
@@ -131,6 +133,7 @@ impl Process {
     fn enqueue(&self, info: SigInfo, pending: &Pending) -> bool {
         match info.number {
             _ if self.has_ended() => return false,
+            libc::SIGKILL if self.id == Pid::INIT => return false,
             libc::SIGKILL => self.end(Ended::Killed(libc::SIGKILL)),
             libc::SIGCONT => self.continue_threads(),
             _ if SigSet::STOPPING.contains(info.signal()) => {
@@ -266,8 +269,14 @@ impl Thread {
             if disposition == Disposition::Handle || !self.process.may_run() {
                 continue;
             }
-            while self.take_signal(signal.into()).is_some() {}
+            let mut is_abort = false;
+            while let Some(info) = self.take_signal(signal.into()) {
+                is_abort |=
+                    (info.number, info.code, info.pid) == (libc::SIGABRT, libc::SI_TKILL, Pid::INIT.0);
+            }
             match disposition {
+                // In Linux, `abort` would go on to an invalid instruction, and SIGSEGV would hide the cause.
+                _ if self.process.id == Pid::INIT && !is_abort => {}
                 Disposition::Stop => self.process.stop_threads(signal),
                 Disposition::Terminate => self.process.end(Ended::Killed(signal.0)),
                 Disposition::Ignore | Disposition::Handle => {}

@@ -10,6 +10,7 @@ use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::trace::Down;
 use sim_runtime::{Handle, NodeId};
 
+use super::container::Container;
 use super::futexes::Futexes;
 use super::pace::Spinners;
 use super::{Process, Thread, diagnosis};
@@ -31,6 +32,7 @@ pub(crate) struct Machine {
     pub(crate) current_thread: RefCell<Weak<Thread>>,
     /// See [`crate::Process::host_name`].
     pub(crate) host_name: RefCell<Option<String>>,
+    pub(crate) container: Container,
     pub(crate) sockets: Sockets,
     pub(crate) fifos: Fifos,
     pub(crate) spinners: Spinners,

@@ -8,7 +8,7 @@ use super::pace::Polling;
 use super::signals::ThreadSignals;
 use super::timing::Scheduling;
 use super::{Process, Task, Work};
-use crate::abi::{Ptr, Tid};
+use crate::abi::{Credentials, Ptr, Tid};
 use crate::native::tracee::Tracee;
 use crate::objects::clock::CpuTime;
 
@@ -32,9 +32,7 @@ pub(crate) struct Thread {
     pub(crate) exit_futex: Cell<Ptr<u32>>,
     /// The head of the list of robust mutexes that it holds.
     pub(crate) robust_list: Cell<Ptr<[u64; 3]>>,
-    /// `PR_SET_NO_NEW_PRIVS` and `PR_SET_KEEPCAPS`. They have no effect, since no process has privileges.
-    pub(crate) no_new_privileges: Cell<bool>,
-    pub(crate) keeps_capabilities: Cell<bool>,
+    credentials: RefCell<Rc<Credentials>>,
 }
 
 impl Thread {
@@ -60,9 +58,11 @@ impl Thread {
             may_restart: Cell::default(),
             exit_futex: Cell::default(),
             robust_list: Cell::default(),
-            no_new_privileges: creator.is_some_and(|creator| creator.no_new_privileges.get()).into(),
-            keeps_capabilities: creator.is_some_and(|creator| creator.keeps_capabilities.get()).into(),
+            credentials: creator.map_or_else(|| process.credentials(), Self::credentials).into(),
         });
+        if id.0 == process.id.0 {
+            process.credentials.replace(thread.credentials());
+        }
         thread.register();
         process.launch.queue.push(Work::Start(thread.clone()));
         thread
@@ -70,6 +70,24 @@ impl Thread {
 
     pub(crate) fn id(&self) -> Tid {
         self.id.get()
+    }
+
+    pub(crate) fn credentials(&self) -> Rc<Credentials> {
+        self.credentials.borrow().clone()
+    }
+
+    /// As in Linux, another identity makes the process undumpable and clears the signal for the death of its parent.
+    pub(crate) fn set_credentials(&self, new: Credentials) {
+        let identity =
+            |of: &Credentials| [of.user.effective, of.user.files, of.group.effective, of.group.files];
+        if identity(&new) != identity(&self.credentials()) {
+            self.process.space().is_undumpable.set(true);
+            self.process.parent_death_signal.take();
+        }
+        self.credentials.replace(Rc::new(new));
+        if self.id().0 == self.process.id.0 {
+            self.process.credentials.replace(self.credentials());
+        }
     }
 
     pub(crate) fn set_name(&self, name: &[u8]) {
@@ -89,7 +107,6 @@ impl Thread {
         self.register();
         self.exit_futex.take();
         self.robust_list.take();
-        self.keeps_capabilities.take();
     }
 
     fn register(self: &Rc<Self>) {

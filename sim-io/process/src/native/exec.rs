@@ -12,7 +12,7 @@ use super::loader::LinkedProgram;
 use super::memory::Memory;
 use super::tracee::Tracee;
 use super::vdso;
-use crate::abi::{Errno, GROUP, Result, USER};
+use crate::abi::{Credentials, Errno, Result};
 
 const WORD: u64 = 8;
 
@@ -41,12 +41,15 @@ impl AuxiliaryVector {
     }
 
     /// Puts in the vDSO and the user of a node.
-    pub(super) fn virtualise(&mut self) {
+    pub(super) fn virtualise(&mut self, credentials: &Credentials) {
         self.set_vdso(vdso::ADDRESS);
         for [key, value] in &mut self.entries {
             match *key {
-                libc::AT_UID | libc::AT_EUID => *value = USER.into(),
-                libc::AT_GID | libc::AT_EGID => *value = GROUP.into(),
+                libc::AT_UID => *value = credentials.user.real.into(),
+                libc::AT_EUID => *value = credentials.user.effective.into(),
+                libc::AT_GID => *value = credentials.group.real.into(),
+                libc::AT_EGID => *value = credentials.group.effective.into(),
+                libc::AT_SECURE => *value = credentials.is_elevated().into(),
                 _ => {}
             }
         }
@@ -123,10 +126,10 @@ pub(crate) struct Start<'a> {
 }
 
 /// For a thread of a node that is stopped at the first instruction of a program.
-pub(crate) fn prepare_program(thread: &Tracee, start: &Start) -> Result<()> {
+pub(crate) fn prepare_program(thread: &Tracee, start: &Start, credentials: &Credentials) -> Result<()> {
     let memory = thread.memory();
     let mut vector = AuxiliaryVector::read(memory, thread.registers()?.stack_pointer())?;
-    vector.virtualise();
+    vector.virtualise(credentials);
     if let Some(linked) = &start.linked {
         linked.map(thread, &mut vector.entries)?;
     }

@@ -13,7 +13,7 @@ use futures::future::LocalBoxFuture;
 
 use super::readiness::{Events, WaitQueue};
 use super::transfer::Transfer;
-use crate::abi::{Errno, GROUP, Pid, Result, USER};
+use crate::abi::{Errno, NO_ID, Pid, Result};
 use crate::native::memory::{Memory, zeroed};
 use crate::tap::Channel;
 
@@ -75,11 +75,11 @@ pub(crate) trait Object: Any {
     }
 }
 
-/// The status of an object that is in no folder.
+/// The status of an object that is in no folder. It has no owner.
 pub(crate) fn anonymous_status(mode: libc::mode_t, inode: u64) -> libc::stat {
     let mut status = zeroed::<libc::stat>();
     (status.st_mode, status.st_ino, status.st_nlink, status.st_blksize) = (mode, inode, 1, 4_096);
-    (status.st_uid, status.st_gid, status.st_dev) = (USER, GROUP, 15);
+    (status.st_uid, status.st_gid, status.st_dev) = (NO_ID, NO_ID, 15);
     status
 }
 

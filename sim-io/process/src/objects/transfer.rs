@@ -4,7 +4,7 @@
 
 use std::ffi::c_int;
 
-use crate::abi::{Pid, Ptr, Result, require};
+use crate::abi::{NO_ID, Pid, Ptr, Result, Ucred, require};
 use crate::native::memory::{MAX_COPY_BYTES, Memory};
 
 /// Linux transfers no more in one call (`MAX_RW_COUNT`).
@@ -26,7 +26,7 @@ pub(crate) struct Transfer {
     pub(crate) offset: Option<u64>,
     /// The flags of the open file, with `RWF_*` applied: `O_NONBLOCK`, `O_APPEND`, `O_SYNC` and so on.
     pub(crate) flags: c_int,
-    pub(crate) caller: Pid,
+    pub(crate) caller: Ucred,
     /// `RLIMIT_FSIZE` of the caller. A write that fails with EFBIG under a limit raises SIGXFSZ.
     pub(crate) max_file_bytes: u64,
     /// Set by an object that waits with a timeout: a signal then ends the call with EINTR despite `SA_RESTART`.
@@ -43,7 +43,7 @@ impl Transfer {
             done: 0,
             offset: None,
             flags: 0,
-            caller: Pid::INIT,
+            caller: Ucred { process: Pid::INIT, user: NO_ID, group: NO_ID },
             max_file_bytes: u64::MAX,
             has_timeout: false,
             raises_sigpipe: true,

@@ -3,7 +3,10 @@
 //! Not here: how its threads run (`run`).
 
 mod container;
+mod supervision;
+mod user;
 
+use std::cell::OnceCell;
 use std::fmt;
 use std::io;
 use std::mem;
@@ -18,10 +21,12 @@ use std::time::Duration;
 use sim_io::fs::InitialDisk;
 use sim_io::simulation::Outcome;
 
+use self::user::UserSettings;
+use crate::abi::Signal;
 use crate::explanation::Explanation;
 use crate::input::Input;
 use crate::machine::timing::{MAX_PROCESSORS, TimingOptions};
-use crate::machine::{CrashListener, Launch, Machine};
+use crate::machine::{CrashListener, Launch, Machine, Role};
 use crate::native::grants::Program;
 use crate::native::start::Main;
 use crate::objects::pipe::PipeEnd;
@@ -60,11 +65,17 @@ pub fn exec(command: &mut Command) -> Process {
     if let Some(folder) = command.get_current_dir() {
         copy.current_dir(folder);
     }
+    let home = Rc::<OnceCell<String>>::default();
+    let home_of_user = home.clone();
     let mut node = process(move || -> io::Result<()> {
+        if let Some(home) = home_of_user.get().filter(|_| copy.get_envs().all(|(name, _)| name != "HOME")) {
+            copy.env("HOME", home);
+        }
         let error = copy.exec();
         let program = copy.get_program().to_string_lossy();
         Err(io::Error::new(error.kind(), format!("cannot start {program}: {error}")))
     });
+    node.settings.user.home = home;
     node.settings.files.program = Some(Program::of(command));
     node
 }
@@ -78,6 +89,9 @@ pub struct Process {
 #[derive(Default)]
 pub(crate) struct Settings {
     files: FileSettings,
+    user: UserSettings,
+    role: Role,
+    stop_signal: Option<Signal>,
     renews_address: bool,
     timing: TimingOptions,
     traces_calls: bool,
@@ -432,7 +446,10 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
     }
     let traces_calls =
         call_trace::is_wanted(settings.traces_calls).map_err(|error| ProcessError::new(error.to_string()))?;
-    let launch = Launch {
+    let machine = Machine::current();
+    let mut launch = Launch {
+        role: if machine.container.command().is_some() { Role::Ordinary } else { settings.role },
+        stop_signal: settings.stop_signal,
         changes_take_time: settings.changes_take_time,
         timing: settings.timing.draw(),
         traces_calls,
@@ -442,8 +459,9 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
     };
     launch.output.borrow_mut().limit_bytes = settings.output_limit_bytes;
     launch.output.borrow_mut().sinks = settings.sinks;
-    vfs::prepare(&Machine::current(), &settings.files)
+    vfs::prepare(&machine, &settings.files)
         .and_then(|home| {
+            launch.credentials = Rc::new(settings.user.resolve(&machine).map_err(io::Error::other)?);
             Running::start(main, launch, settings.input, settings.input_pipe)
                 .inspect(|running| drop(running.first.folder.replace(home)))
         })

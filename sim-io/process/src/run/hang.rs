@@ -82,6 +82,7 @@ fn backtrace(thread: &Rc<Thread>) -> Option<String> {
             machine: process.machine(),
             process: process.clone(),
             thread: thread.clone(),
+            credentials: thread.credentials(),
             memory: process.memory,
             call,
         };

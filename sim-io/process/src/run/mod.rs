@@ -2,7 +2,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `shutdown` | `SIGTERM`, and the result of a program |
+//! | `shutdown` | the stop signal, and the result of a program |
 //! | `scheduler` | polls the threads that are woken, and releases the processes that have ended |
 //! | `thread` | the life of a thread: calls, answers and signal handlers |
 //! | `watch` | waits while a thread runs |

@@ -14,7 +14,7 @@ use super::parking::Parking;
 use super::thread::live;
 use crate::abi::{Fd, SigSet, Signal};
 use crate::input::Input;
-use crate::machine::{Ended, Launch, Machine, Process, Task, Thread, Work};
+use crate::machine::{Ended, Launch, Machine, Process, Role, Task, Thread, Work};
 use crate::native::start::{Main, start};
 use crate::native::tracee::Tracee;
 use crate::native::tsc_switch::Trapping;
@@ -69,9 +69,8 @@ impl Running {
                 return Poll::Pending;
             }
             // The first process of a daemon exits with 0.
-            if let Some(ended) =
-                self.first.ended().filter(|ended| *ended != Ended::Exited(0) || self.threads.is_empty())
-            {
+            let may_go_on = self.launch.role == Role::Ordinary && !self.threads.is_empty();
+            if let Some(ended) = self.first.ended().filter(|ended| *ended != Ended::Exited(0) || !may_go_on) {
                 let ended = self.daemon_ended.take().unwrap_or(ended);
                 self.kill();
                 return Poll::Ready(ended);

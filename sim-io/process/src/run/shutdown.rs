@@ -1,4 +1,4 @@
-//! Sends `SIGTERM` to a program whose node is asked to shut down, and judges how the program ends.
+//! Sends the stop signal to a program whose node is asked to shut down, and judges how the program ends.
 
 use std::task::{Context, Poll, ready};
 
@@ -6,9 +6,9 @@ use sim_runtime::Handle;
 use sim_runtime::external::ExternalProgram;
 
 use super::scheduler::Running;
-use crate::abi::{Pid, SigInfo, Signal};
+use crate::abi::{Pid, ROOT, SigInfo, Signal, USER};
 use crate::explanation::Explanation;
-use crate::machine::{Ended, diagnosis};
+use crate::machine::{Ended, Launch, Role, diagnosis};
 
 /// A program with the part that a service manager plays for it.
 pub(crate) struct Supervised {
@@ -45,7 +45,12 @@ impl Supervised {
         };
         // The status after SIGTERM varies: 0, 1 and 143 are all common.
         let has_obeyed = self.is_terminating
-            && matches!(ended, Ended::Returned(None) | Ended::Exited(_) | Ended::Killed(libc::SIGTERM));
+            && match ended {
+                Ended::Returned(None) | Ended::Exited(_) => true,
+                Ended::Returned(Some(_)) => false,
+                Ended::Killed(libc::SIGKILL) if has_lost_command(running) => true,
+                Ended::Killed(signal) => Signal(signal) == stop_signal(&launch),
+            };
         let error = diagnosis::error_of(&ended, &running.machine, &launch).filter(|_| !has_obeyed);
         match launch.program.take() {
             Some(program) if has_obeyed && !program.is_expected_to_end() => {
@@ -67,11 +72,25 @@ impl Drop for Supervised {
     }
 }
 
+fn stop_signal(launch: &Launch) -> Signal {
+    launch.stop_signal.unwrap_or(Signal(libc::SIGTERM))
+}
+
+/// Whether the program ran beside the command of a container, whose end has killed it.
+fn has_lost_command(running: &Running) -> bool {
+    running.launch.role == Role::Ordinary && running.machine.container.has_stopped.get()
+}
+
 /// Signals the first process, or the daemons that it has left.
 fn terminate(running: &Running) {
-    tracing::info!("receives SIGTERM");
-    let first = &running.first;
-    let info = SigInfo::from_process(Signal(libc::SIGTERM), libc::SI_USER, Pid::INIT);
+    let (first, signal) = (&running.first, stop_signal(&running.launch));
+    tracing::info!("receives {signal}");
+    // Process 1 ignores SIGKILL only from inside its container.
+    if signal == Signal(libc::SIGKILL) {
+        return running.processes().for_each(|process| process.end(Ended::Killed(libc::SIGKILL)));
+    }
+    let user = if running.machine.container.is_in_use.get() { ROOT } else { USER };
+    let info = SigInfo::from_process(signal, libc::SI_USER, first.parent.get(), user);
     for process in running.processes() {
         if process.id == first.id || first.has_ended() && process.parent.get() == Pid::INIT {
             process.send_signal(info);

@@ -42,7 +42,8 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
             Some(Event::Call(call)) => {
                 parking.note_call(&machine, thread.id());
                 let (machine, thread) = (machine.clone(), thread.clone());
-                let ctx = Context { machine, process: process.clone(), thread, memory: process.memory, call };
+                let (credentials, memory) = (thread.credentials(), process.memory);
+                let ctx = Context { machine, process: process.clone(), thread, credentials, memory, call };
                 let result = handle(&ctx).await;
                 preparation = preemption::draw(&ctx.thread);
                 is_stopped = finish(&ctx, result, preparation.is_some()).await;

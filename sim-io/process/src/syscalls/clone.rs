@@ -6,7 +6,7 @@ use std::rc::Rc;
 use libc::{CLONE_FILES, CLONE_FS, CLONE_PARENT, CLONE_PIDFD, CLONE_SIGHAND, CLONE_THREAD, CLONE_VM};
 
 use super::Context;
-use crate::abi::{Disposition, Errno, Ptr, Result, SigAction, SigSet, Signal, Tid, require};
+use crate::abi::{Disposition, Errno, Pid, Ptr, ROOT, Result, SigAction, SigSet, Signal, Tid, require};
 use crate::machine::limits::{MAX_PROCESSES, MAX_THREADS};
 use crate::machine::pid_fd::PidFd;
 use crate::machine::{Process, Thread};
@@ -143,6 +143,7 @@ pub(super) fn unshare(ctx: &Context, flags: c_int) -> Result<()> {
 
 async fn start(ctx: &Context, request: Request) -> Result<Tid> {
     request.check()?;
+    require(!request.has(CLONE_PARENT) || ctx.process.id != Pid::INIT, libc::EINVAL)?;
     check_limits(ctx, request.has(CLONE_THREAD))?;
     if request.has(CLONE_PIDFD) {
         ctx.memory.put(request.pidfd, ctx.free_descriptor()?.0)?;
@@ -186,7 +187,12 @@ fn check_limits(ctx: &Context, is_thread: bool) -> Result<()> {
     if ctx.machine.thread_count() >= MAX_THREADS {
         return Err(refuse_with(libc::EAGAIN, format!("more than {MAX_THREADS} threads")));
     }
-    require((ctx.machine.thread_count() as u64) < ctx.process.limits.soft(libc::RLIMIT_NPROC), libc::EAGAIN)?;
+    let (user, limit) = (ctx.credentials.user.real, ctx.process.limits.soft(libc::RLIMIT_NPROC));
+    if user != ROOT && ctx.machine.thread_count() as u64 >= limit {
+        let own =
+            ctx.machine.processes().into_iter().filter(|process| process.credentials().user.real == user);
+        require(own.map(|process| process.thread_count() as u64).sum::<u64>() < limit, libc::EAGAIN)?;
+    }
     if is_thread {
         return Ok(());
     }

@@ -14,7 +14,7 @@ use std::time::Duration;
 use futures::future::{Either, FutureExt, select};
 use sim_runtime::time::sleep;
 
-use crate::abi::{Errno, Fd, Ptr, Result, SigInfo, SigSet, Signal, require};
+use crate::abi::{Credentials, Errno, Fd, Ptr, Result, SigInfo, SigSet, Signal, Ucred, require};
 use crate::machine::{Machine, Process, Thread};
 use crate::native::memory::Memory;
 use crate::native::policy::Denial;
@@ -27,11 +27,33 @@ pub(crate) struct Context {
     pub(crate) machine: Rc<Machine>,
     pub(crate) process: Rc<Process>,
     pub(crate) thread: Rc<Thread>,
+    /// The thread's, at the start of the call.
+    pub(crate) credentials: Rc<Credentials>,
     pub(crate) memory: Memory,
     pub(crate) call: SystemCall,
 }
 
 impl Context {
+    /// The caller as the sender of a message.
+    pub(crate) fn real_ids(&self) -> Ucred {
+        Ucred {
+            process: self.process.id,
+            user: self.credentials.user.real,
+            group: self.credentials.group.real,
+        }
+    }
+
+    /// The caller as the peer of a connection.
+    pub(crate) fn effective_ids(&self) -> Ucred {
+        let Credentials { user, group, .. } = &*self.credentials;
+        Ucred { process: self.process.id, user: user.effective, group: group.effective }
+    }
+
+    /// A signal that the caller sends.
+    pub(crate) fn signal(&self, number: c_int, code: c_int) -> SigInfo {
+        SigInfo::from_process(Signal(number), code, self.process.id, self.credentials.user.real)
+    }
+
     /// The open file of `fd`. Fails with EBADF also for `O_PATH`, which `process.descriptors.get` accepts.
     pub(crate) fn file(&self, fd: Fd) -> Result<Rc<OpenFile>> {
         let file = self.process.descriptors.get(fd)?;
@@ -110,7 +132,7 @@ impl Context {
 
     /// Sends `signal` to the calling thread, as Linux does with SIGPIPE and SIGXFSZ.
     pub(crate) fn raise(&self, signal: c_int) {
-        self.thread.send_signal(SigInfo::from_process(Signal(signal), libc::SI_USER, self.process.id));
+        self.thread.send_signal(self.signal(signal, libc::SI_USER));
     }
 
     /// Has Linux run another call in the thread, if the policy approves. With `lent`, the argument with that index is replaced by a

@@ -90,14 +90,14 @@ pub(super) fn execveat(
     }
     mutexes.iter().for_each(|mutex| mutex.wake_waiter());
     ctx.thread.set_name(path.file_name().or(program.path.file_name()).unwrap_or_default().as_bytes());
-    ctx.process.executed(&ctx.thread, Image { executable: Some(program.path.clone()) });
+    ctx.process.executed(&ctx.thread, Image { executable: Some(program.path.clone()) }, program.set_ids);
     let mut random = [0; 16];
     rand_core::Rng::fill_bytes(&mut sim_runtime::rng(), &mut random);
     let name = if path.as_os_str().is_empty() { &program.path } else { &path };
     let name = (is_in_image || linked.is_some()).then_some(name.as_os_str());
     let start = Start { random, linked, name, hides_processor: is_in_image };
     // Linux does the same when it cannot finish loading a program.
-    if prepare_program(&ctx.thread.real, &start).is_err() {
+    if prepare_program(&ctx.thread.real, &start, &ctx.thread.credentials()).is_err() {
         ctx.thread.give_up(Signal(libc::SIGSEGV));
     }
     Ok(Answer::NoReturn)

@@ -133,7 +133,7 @@ fn prepare(ctx: &Context, file: &OpenFile, is_allowed: bool, transfer: &mut Tran
     let end = transfer.offset.unwrap_or(0).saturating_add(transfer.remaining() as u64);
     require(i64::try_from(end).is_ok(), libc::EINVAL)?;
     transfer.flags |= file.flags.get();
-    transfer.caller = ctx.process.id;
+    transfer.caller = ctx.real_ids();
     transfer.max_file_bytes = ctx.process.limits.soft(libc::RLIMIT_FSIZE);
     Ok(())
 }

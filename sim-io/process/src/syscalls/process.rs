@@ -10,11 +10,16 @@ use crate::machine::{Process, Thread};
 use crate::native::limits;
 use crate::objects::refuse_with;
 
+/// Process 1 exists also if no program has taken its place.
+pub(super) fn is_unsimulated(ctx: &Context, id: Pid) -> bool {
+    id == Pid::INIT && ctx.machine.process(id).is_err()
+}
+
 /// The caller for 0. As in Linux, the id of a thread stands for its process.
 pub(super) fn find(ctx: &Context, id: Pid) -> Result<Rc<Process>> {
     match id {
         Pid(0) => Ok(ctx.process.clone()),
-        Pid::INIT => Err(Errno(libc::EPERM)),
+        _ if is_unsimulated(ctx, id) => Err(Errno(libc::EPERM)),
         _ => ctx.machine.process(id).or_else(|_| Ok(ctx.machine.thread(Tid(id.0))?.process.clone())),
     }
 }
@@ -24,11 +29,11 @@ pub(super) fn find_thread(ctx: &Context, id: Tid) -> Result<Rc<Thread>> {
 }
 
 pub(super) fn getpgid(ctx: &Context, id: Pid) -> Result<Pid> {
-    if id == Pid::INIT { Ok(id) } else { Ok(find(ctx, id)?.group.get()) }
+    if is_unsimulated(ctx, id) { Ok(id) } else { Ok(find(ctx, id)?.group.get()) }
 }
 
 pub(super) fn getsid(ctx: &Context, id: Pid) -> Result<Pid> {
-    if id == Pid::INIT { Ok(id) } else { Ok(find(ctx, id)?.session.get()) }
+    if is_unsimulated(ctx, id) { Ok(id) } else { Ok(find(ctx, id)?.session.get()) }
 }
 
 pub(super) fn setpgid(ctx: &Context, id: Pid, group: Pid) -> Result<()> {
@@ -64,7 +69,7 @@ pub(super) fn pidfd_open(ctx: &Context, id: Pid, flags: c_int) -> Result<Fd> {
     if flags & libc::O_EXCL != 0 {
         return Err(refuse_with(libc::EINVAL, "pidfd_open(PIDFD_THREAD)"));
     }
-    if id == Pid::INIT {
+    if is_unsimulated(ctx, id) {
         return Err(refuse_with(libc::ESRCH, "pidfd_open of init"));
     }
     let process = find(ctx, id)?;
@@ -72,11 +77,16 @@ pub(super) fn pidfd_open(ctx: &Context, id: Pid, flags: c_int) -> Result<Fd> {
     ctx.open(Rc::new(PidFd(process)), libc::O_RDWR | libc::O_CLOEXEC | flags)
 }
 
+fn permit_inspection(ctx: &Context, target: &Process) -> Result<()> {
+    require(target.id == ctx.process.id || ctx.credentials.may_inspect(&target.credentials()), libc::EPERM)
+}
+
 pub(super) fn pidfd_getfd(ctx: &Context, pidfd: Fd, fd: Fd, flags: c_int) -> Result<Fd> {
     require(flags == 0, libc::EINVAL)?;
     let process = &ctx.object::<PidFd>(pidfd, libc::EBADF)?.0;
     require(!process.has_ended(), libc::ESRCH)?;
     require(process.id == ctx.process.id || !process.space().is_undumpable.get(), libc::EPERM)?;
+    permit_inspection(ctx, process)?;
     ctx.install(process.descriptors.get(fd)?, true)
 }
 
@@ -89,6 +99,7 @@ pub(super) fn prlimit(
 ) -> Result<()> {
     let new = ctx.memory.get_optional(new)?;
     let process = find(ctx, id)?;
+    permit_inspection(ctx, &process)?;
     let before = process.limits.get(resource)?;
     if let Some(new) = new {
         process.limits.set(resource, new)?;

@@ -1,21 +1,25 @@
-//! Processors, policies and priorities of threads, for a user without privileges.
+//! Processors, policies and priorities of threads, for a thread without `CAP_SYS_NICE`.
 
 use std::ffi::c_int;
 use std::rc::Rc;
 use std::time::Duration;
 
-use super::Context;
+use super::{Context, process};
 use crate::abi::time::timespec;
-use crate::abi::{Errno, Pid, Ptr, Result, Tid, USER, require};
+use crate::abi::{Errno, Pid, Ptr, Result, Tid, require};
 use crate::machine::Thread;
 use crate::machine::timing::Scheduling;
 
 const MASK_BYTES: usize = size_of::<u64>();
 
-/// The id 0 is the caller. Init exists, but is not simulated.
+/// The id 0 is the caller.
 fn thread(ctx: &Context, id: Tid) -> Result<Rc<Thread>> {
-    require(id.0 != Pid::INIT.0, libc::EPERM)?;
-    if id.0 == 0 { Ok(ctx.thread.clone()) } else { ctx.machine.thread(id) }
+    require(!process::is_unsimulated(ctx, Pid(id.0)), libc::EPERM)?;
+    process::find_thread(ctx, id)
+}
+
+fn permit_change(ctx: &Context, thread: &Thread) -> Result<()> {
+    require(ctx.credentials.may_schedule(&thread.credentials()), libc::EPERM)
 }
 
 /// The same for the calls on policies, which have another error for a negative id.
@@ -37,6 +41,7 @@ pub(super) fn set_affinity(ctx: &Context, id: Tid, len: u32, from: Ptr<u8>) -> R
     let mut mask = [0; MASK_BYTES];
     ctx.memory.read(from, &mut mask[..MASK_BYTES.min(len as usize)])?;
     let thread = thread(ctx, id)?;
+    permit_change(ctx, &thread)?;
     let affinity = u64::from_le_bytes(mask) & thread.process.launch.timing.all_processors();
     require(affinity != 0, libc::EINVAL)?;
     thread.scheduling.update(|old| Scheduling { affinity, ..old });
@@ -62,6 +67,7 @@ pub(super) fn set_policy(ctx: &Context, id: Tid, policy: c_int, priority: Ptr<c_
     let thread = thread_of_policy(ctx, id)?;
     let [lowest, highest] = priorities(policy & !RESET)?;
     require((lowest..=highest).contains(&priority) && policy & !RESET != libc::SCHED_DEADLINE, libc::EINVAL)?;
+    permit_change(ctx, &thread)?;
     let old = thread.scheduling.get();
     let leaves_idle = old.policy & !RESET == libc::SCHED_IDLE && policy & !RESET != libc::SCHED_IDLE;
     require(priority == 0 && !leaves_idle && old.policy & !policy & RESET == 0, libc::EPERM)?;
@@ -89,8 +95,14 @@ fn selected(ctx: &Context, which: u32, who: c_int) -> Result<Vec<Rc<Thread>>> {
     let processes = match which {
         libc::PRIO_PROCESS => return Ok(vec![thread(ctx, Tid(who))?]),
         libc::PRIO_PGRP => ctx.machine.group(if who == 0 { ctx.process.group.get() } else { Pid(who) }),
-        libc::PRIO_USER if who == 0 || who.cast_unsigned() == USER => ctx.machine.processes(),
-        libc::PRIO_USER => Vec::new(),
+        libc::PRIO_USER => {
+            let user = if who == 0 { ctx.credentials.user.real } else { who.cast_unsigned() };
+            ctx.machine
+                .processes()
+                .into_iter()
+                .filter(|process| process.credentials().user.real == user)
+                .collect()
+        }
         _ => return Err(Errno(libc::EINVAL)),
     };
     let threads: Vec<_> = processes.iter().flat_map(|process| process.threads()).collect();
@@ -104,6 +116,7 @@ pub(super) fn get_priority(ctx: &Context, which: u32, who: c_int) -> Result<c_in
 
 pub(super) fn set_priority(ctx: &Context, which: u32, who: c_int, nice: c_int) -> Result<()> {
     let (threads, nice) = (selected(ctx, which, who)?, nice.clamp(-20, 19));
+    threads.iter().try_for_each(|thread| permit_change(ctx, thread))?;
     threads
         .iter()
         .for_each(|thread| thread.scheduling.update(|old| Scheduling { nice: nice.max(old.nice), ..old }));
@@ -127,6 +140,7 @@ pub(super) fn set_io_priority(ctx: &Context, which: u32, who: c_int, io_priority
         _ => return Err(Errno(libc::EINVAL)),
     }
     for thread in selected(ctx, which.wrapping_sub(1), who)? {
+        permit_change(ctx, &thread)?;
         thread.scheduling.update(|old| Scheduling { io_priority, ..old });
     }
     Ok(())

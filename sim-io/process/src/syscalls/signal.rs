@@ -111,25 +111,28 @@ pub(super) fn signalfd(ctx: &Context, fd: Fd, set: Ptr<SigSet>, size: usize, fla
 }
 
 pub(super) fn kill(ctx: &Context, id: c_int, number: c_int) -> Result<()> {
-    let info = SigInfo::from_process(Signal(number), libc::SI_USER, ctx.process.id);
+    let info = ctx.signal(number, libc::SI_USER);
     let targets = match id {
         1.. => return send_to_process(ctx, Pid(id), info),
         0 => ctx.machine.group(ctx.process.group.get()),
-        -1 => ctx.machine.processes().into_iter().filter(|process| process.id != ctx.process.id).collect(),
+        -1 => {
+            let spared = [ctx.process.id, Pid::INIT];
+            ctx.machine.processes().into_iter().filter(|process| !spared.contains(&process.id)).collect()
+        }
         ..-1 => ctx.machine.group(Pid(id.wrapping_neg())),
     };
     require(!targets.is_empty(), libc::ESRCH)?;
-    targets.iter().try_for_each(|process| send_to_process(ctx, process.id, info))
+    // One receiver is enough. For all processes, Linux does not even report that none was permitted.
+    let results = targets.iter().map(|process| send_to_process(ctx, process.id, info));
+    match results.fold(Err(Errno(libc::EPERM)), Result::or) {
+        Err(Errno(libc::EPERM)) if id == -1 => Ok(()),
+        result => result,
+    }
 }
 
 /// `tkill` names no process.
 pub(super) fn tgkill(ctx: &Context, process: Option<Pid>, thread: Tid, number: c_int) -> Result<()> {
-    send_to_thread(
-        ctx,
-        process,
-        thread,
-        SigInfo::from_process(Signal(number), libc::SI_TKILL, ctx.process.id),
-    )
+    send_to_thread(ctx, process, thread, ctx.signal(number, libc::SI_TKILL))
 }
 
 pub(super) fn sigqueueinfo(ctx: &Context, id: Pid, number: c_int, info: Ptr<SigInfo>) -> Result<()> {
@@ -181,8 +184,8 @@ fn read_info(ctx: &Context, target: c_int, number: c_int, info: Ptr<SigInfo>) ->
 
 fn send_to_process(ctx: &Context, id: Pid, info: SigInfo) -> Result<()> {
     require(id.0 > 0, libc::ESRCH)?;
-    let process = process::find(ctx, id)?;
-    if is_to_be_sent(&process, &process.pending, &info)? {
+    let process = process::find(ctx, ctx.machine.behind_init(id))?;
+    if is_to_be_sent(ctx, &process, &process.pending, &info)? {
         process.send_signal_near(info, Some(Tid(id.0)));
     }
     Ok(())
@@ -194,7 +197,7 @@ fn send_to_thread(ctx: &Context, process: Option<Pid>, id: Tid, info: SigInfo) -
     require(process.is_none_or(|process| process == owner.id), libc::ESRCH)?;
     // The id of a first thread stays valid after its exit.
     if let Ok(thread) = ctx.machine.thread(id)
-        && is_to_be_sent(&owner, &thread.signals.pending, &info)?
+        && is_to_be_sent(ctx, &owner, &thread.signals.pending, &info)?
     {
         thread.send_signal(info);
     }
@@ -202,11 +205,13 @@ fn send_to_thread(ctx: &Context, process: Option<Pid>, id: Tid, info: SigInfo) -
 }
 
 /// Signal 0 only tests the target. At `RLIMIT_SIGPENDING`, `kill` merges real-time signals and other calls fail.
-fn is_to_be_sent(target: &Process, queue: &Pending, info: &SigInfo) -> Result<bool> {
-    if info.number == 0 {
-        return Ok(false);
-    }
-    let signal = Signal::new(info.number)?;
+fn is_to_be_sent(ctx: &Context, target: &Process, queue: &Pending, info: &SigInfo) -> Result<bool> {
+    let signal = (info.number != 0).then(|| Signal::new(info.number)).transpose()?;
+    let is_permitted = target.id == ctx.process.id
+        || ctx.credentials.may_signal(&target.credentials())
+        || info.number == libc::SIGCONT && target.session == ctx.process.session;
+    require(is_permitted, libc::EPERM)?;
+    let Some(signal) = signal else { return Ok(false) };
     if !signal.is_realtime() || (queue.count() as u64) < target.limits.soft(libc::RLIMIT_SIGPENDING) {
         return Ok(true);
     }

@@ -26,7 +26,7 @@ pub(super) async fn exit(ctx: &Context, status: c_int) -> Result<()> {
     ctx.thread.release_futexes();
     ctx.thread.remove();
     for child in ctx.process.children().iter().filter(|child| child.creator.get() == Some(ctx.thread.id())) {
-        child.creator_ended(ctx.process.id);
+        child.creator_ended(&ctx.process);
     }
     ctx.thread.real.exit(&ctx.call);
     pending().await
@@ -57,7 +57,7 @@ pub(super) async fn wait4(
     let Some((child, change)) = wait(ctx, children, options | WEXITED, usage).await? else {
         return Ok(Pid(0));
     };
-    ctx.memory.put_optional(status, change.status()).map(|()| child)
+    ctx.memory.put_optional(status, change.status()).map(|()| child.id)
 }
 
 pub(super) async fn waitid(
@@ -86,7 +86,7 @@ pub(super) async fn waitid(
     let is_nonblocking = kind == libc::P_PIDFD && ctx.file(Fd(id))?.is_nonblocking();
     let found = wait(ctx, children, if is_nonblocking { options | WNOHANG } else { options }, usage).await?;
     require(found.is_some() || options & WNOHANG != 0, libc::EAGAIN)?;
-    let found = found.map_or_else(SigInfo::default, |(child, change)| change.info(child));
+    let found = found.map_or_else(SigInfo::default, |(child, change)| change.info(&child));
     if info.is_null() { Ok(()) } else { ctx.memory.write(info, &bytes_of(&found)[..INFO_BYTES]) }
 }
 
@@ -95,7 +95,7 @@ async fn wait(
     children: Children,
     options: c_int,
     usage: Ptr<libc::rusage>,
-) -> Result<Option<(Pid, Change)>> {
+) -> Result<Option<(Rc<Process>, Change)>> {
     let attempt = || {
         Some(find(ctx, children, options))
             .filter(|found| !matches!(found, Ok(None)) || options & WNOHANG != 0)
@@ -113,7 +113,7 @@ async fn wait(
         _ => {}
     }
     ctx.memory.put_optional(usage, super::system::usage(cpu_time))?;
-    Ok(Some((child.id, change)))
+    Ok(Some((child, change)))
 }
 
 /// The oldest of `children` that has a change to report.

@@ -17,7 +17,7 @@ use sim_ordered::CompactSort;
 
 use super::{LastLink, Vfs};
 use crate::HOME;
-use crate::abi::{Errno, Pid, Result, Tid, require};
+use crate::abi::{Errno, Result, require};
 use crate::machine::Machine;
 use crate::native::grants::{Program, normal};
 use crate::objects::fs::{BLOCK_BYTES, Files, Location, Node, initialise};
@@ -69,7 +69,7 @@ pub(crate) struct FileSettings {
 /// Prepares the machine for a program, and returns the home folder.
 pub(crate) fn prepare(machine: &Rc<Machine>, settings: &FileSettings) -> io::Result<Location> {
     let files = &machine.files;
-    let vfs = Vfs { machine, process: Pid::INIT, thread: Tid(0), restrictions: 0 };
+    let vfs = Vfs::as_root(machine);
     let limit_bytes = settings.limit_bytes.unwrap_or(DEFAULT_LIMIT_BYTES);
     if let Some(disk) = &settings.disk
         && files.disk.begin_install(Path::new(""))

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::{Vfs, missing};
 use crate::abi::{Errno, Result, require};
 use crate::native::grants::MAX_LINKS;
-use crate::objects::fs::{Generated, Location, Node};
+use crate::objects::fs::{File, Generated, Location, Node};
 
 const MAX_NAME_BYTES: usize = 255;
 
@@ -56,6 +56,15 @@ impl Vfs<'_> {
         self.walk(&mut Walk { links: 0, boundary }, start, path, last)
     }
 
+    /// The bytes of a small file that the simulator itself reads.
+    pub(crate) fn contents(self, path: &Path) -> Result<Vec<u8>> {
+        const MAX_BYTES: u64 = 16 << 20;
+        let file = self.place(self.machine.files.root(), path, LastLink::Follow)?.existing()?;
+        require(file.kind() == libc::S_IFREG, libc::EINVAL)?;
+        let len = file.size().min(MAX_BYTES) as usize;
+        File::peek(&self.machine.files, file, len)
+    }
+
     fn restricts(self, flags: u64) -> bool {
         self.restrictions & flags != 0
     }
@@ -83,7 +92,7 @@ impl Vfs<'_> {
     fn step(self, walk: &mut Walk, folder: Location, name: &OsStr, follows: bool) -> Result<Place> {
         require(folder.is_folder(), libc::ENOTDIR)?;
         if !name.is_empty() {
-            folder.permit(libc::X_OK)?;
+            folder.permit(self.credentials, libc::X_OK)?;
         }
         require(name.len() <= MAX_NAME_BYTES, libc::ENAMETOOLONG)?;
         let mut entry = match name.as_bytes() {

@@ -22,11 +22,12 @@ mod image;
 
 use std::rc::Rc;
 
-use crate::abi::{Pid, Tid};
+use crate::abi::{Credentials, Pid, ROOT, Tid};
 use crate::machine::Machine;
 pub(crate) use initial::{FileSettings, Source, prepare};
 pub(crate) use lookup::{LastLink, Place};
 pub(crate) use processes::location_of;
+pub(crate) use system::CGROUP;
 
 /// The file systems of a machine, as one thread sees them.
 #[derive(Copy, Clone)]
@@ -34,6 +35,15 @@ pub(crate) struct Vfs<'a> {
     pub(crate) machine: &'a Rc<Machine>,
     pub(crate) process: Pid,
     pub(crate) thread: Tid,
+    pub(crate) credentials: &'a Credentials,
     /// The `RESOLVE_*` flags of `openat2`.
     pub(crate) restrictions: u64,
+}
+
+impl<'a> Vfs<'a> {
+    /// The view of the simulator itself, before a program starts.
+    pub(crate) fn as_root(machine: &'a Rc<Machine>) -> Self {
+        static CREDENTIALS: Credentials = Credentials::in_container(ROOT, ROOT, Vec::new());
+        Self { machine, process: Pid::INIT, thread: Tid(0), credentials: &CREDENTIALS, restrictions: 0 }
+    }
 }

@@ -7,9 +7,10 @@ use std::rc::{Rc, Weak};
 use std::{env, fs};
 
 use sim_guard::unwatched;
+use sim_io::fs::inodes::FileOwner;
 
-use super::Vfs;
-use crate::abi::{Fd, GROUP, Pid, SigSet, Signal, Tid, USER};
+use super::{CGROUP, Vfs};
+use crate::abi::{Capability, Fd, Ids, Pid, SigSet, Signal, Tid};
 use crate::machine::{Process, Thread};
 use crate::native::vdso::auxiliary_vector;
 use crate::objects::OpenFile;
@@ -36,8 +37,8 @@ const TEXTS: &[(&str, Generate)] = &[
     ("environ", |subject| subject.of_program("environ")),
     ("limits", |subject| subject.limits().into()),
     ("maps", |subject| subject.maps().into()),
-    ("mountinfo", |_| mounts(true).into()),
-    ("mounts", |_| mounts(false).into()),
+    ("mountinfo", |subject| (mounts(true) + &subject.cgroup_mount(true)).into()),
+    ("mounts", |subject| (mounts(false) + &subject.cgroup_mount(false)).into()),
     ("oom_score_adj", |_| b"0\n".into()),
     ("stat", |subject| subject.stat().into()),
     ("statm", |_| format!("{} {} 0 0 0 0 0\n", VIRTUAL_KIB / 4, RESIDENT_KIB / 4).into()),
@@ -75,7 +76,7 @@ impl Vfs<'_> {
     /// Splits a path below `/proc` into the process or thread, and the names after it.
     fn subject(self, path: &str) -> Option<(Rc<Process>, Tid, Vec<&str>)> {
         let names: Vec<&str> = path.split('/').collect();
-        let id = Tid(number(names[0])?);
+        let id = Tid(self.machine.behind_init(Pid(number(names[0])?)).0);
         let of_thread = |id| self.machine.thread(id).ok().map(|thread| thread.process.clone());
         let process = self.machine.process(Pid(id.0)).ok().or_else(|| of_thread(id))?;
         match &names[1..] {
@@ -86,6 +87,12 @@ impl Vfs<'_> {
             }
             rest => Some((process, id, rest.to_vec())),
         }
+    }
+
+    /// The owner that `stat` shows for `path`, if it is in `/proc/PID`. `ps` takes the user of a process from it.
+    pub(crate) fn owner_in_proc(self, path: &Path) -> Option<FileOwner> {
+        let credentials = self.subject(path.to_str()?.strip_prefix("/proc/")?)?.0.credentials();
+        Some(FileOwner { user: credentials.user.effective, group: credentials.group.effective })
     }
 
     /// The entry at `/proc/{path}`.
@@ -221,7 +228,10 @@ impl Subject {
             set(SigSet(signals.map(|signal| 1 << (signal - 1)).sum()))
         };
         let size = |kib: u64| format!("{kib:>8} kB");
-        let lines = [
+        let credentials = thread.map_or_else(|| process.credentials(), |thread| thread.credentials());
+        let ids = |ids: Ids| format!("{}\t{}\t{}\t{}", ids.real, ids.effective, ids.saved, ids.files);
+        let (held, bits) = (credentials.capabilities, |set: Capability| format!("{:016x}", set.bits()));
+        let mut lines = vec![
             ("Name", self.name()),
             ("Umask", format!("{:04o}", process.umask.get())),
             ("State", self.state().to_owned()),
@@ -229,8 +239,8 @@ impl Subject {
             ("Pid", self.id.0.to_string()),
             ("PPid", process.parent.get().0.to_string()),
             ("TracerPid", "0".to_owned()),
-            ("Uid", format!("{USER}\t{USER}\t{USER}\t{USER}")),
-            ("Gid", format!("{GROUP}\t{GROUP}\t{GROUP}\t{GROUP}")),
+            ("Uid", ids(credentials.user)),
+            ("Gid", ids(credentials.group)),
             (
                 "FDSize",
                 process
@@ -242,7 +252,7 @@ impl Subject {
                     .max(64)
                     .to_string(),
             ),
-            ("Groups", GROUP.to_string()),
+            ("Groups", credentials.groups.iter().map(u32::to_string).collect::<Vec<_>>().join(" ")),
             ("VmPeak VmSize", size(VIRTUAL_KIB)),
             ("VmHWM VmRSS RssAnon", size(RESIDENT_KIB)),
             ("RssFile RssShmem VmSwap", size(0)),
@@ -253,13 +263,33 @@ impl Subject {
             ("SigIgn", with_handler(|handler| handler == libc::SIG_IGN)),
             ("SigCgt", with_handler(|handler| handler > libc::SIG_IGN)),
             ("Cpus_allowed", format!("{:x}", thread.map_or(0, |thread| thread.scheduling.get().affinity))),
-            ("CapInh CapPrm CapEff", "0".repeat(16)),
-            ("Seccomp voluntary_ctxt_switches nonvoluntary_ctxt_switches", "0".to_owned()),
+            ("CapInh", bits(held.inheritable)),
+            ("CapPrm", bits(held.permitted)),
+            ("CapEff", bits(held.effective)),
         ];
+        if process.machine().container.is_in_use.get() {
+            let no_new_privileges = u8::from(credentials.no_new_privileges).to_string();
+            lines.extend([
+                ("CapBnd", bits(held.bounding)),
+                ("CapAmb", bits(held.ambient)),
+                ("NoNewPrivs", no_new_privileges),
+            ]);
+        }
+        lines.push(("Seccomp voluntary_ctxt_switches nonvoluntary_ctxt_switches", "0".to_owned()));
         lines
             .iter()
             .flat_map(|(names, value)| names.split(' ').map(move |name| format!("{name}:\t{value}\n")))
             .collect()
+    }
+
+    /// A container's line in `mountinfo` or `mounts`.
+    fn cgroup_mount(&self, is_detailed: bool) -> String {
+        let sys = FileSystem::Sys as u64;
+        match (self.process.machine().container.is_in_use.get(), is_detailed) {
+            (false, _) => String::new(),
+            (true, false) => format!("cgroup {CGROUP} cgroup2 ro,relatime 0 0\n"),
+            (true, true) => format!("1 {sys} 0:{sys} / {CGROUP} ro,relatime - cgroup2 cgroup rw\n"),
+        }
     }
 
     fn limits(&self) -> String {

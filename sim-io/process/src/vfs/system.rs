@@ -37,6 +37,7 @@ enum Content {
     SharedMemory,
 }
 
+pub(crate) const CGROUP: &str = "/sys/fs/cgroup";
 const PROCESSORS: &str = "/sys/devices/system/cpu";
 
 /// Texts get a final line break.
@@ -72,7 +73,7 @@ const ENTRIES: &[(&str, Content)] = &[
         Fixed("ssh 22/tcp\nsmtp 25/tcp\ndomain 53/tcp\ndomain 53/udp\nhttp 80/tcp www\nhttps 443/tcp"),
     ),
     ("/etc/zoneinfo/UTC", Computed(|_| utc_zone())),
-    ("/proc/cpuinfo", Computed(processor_info)),
+    ("/proc/cpuinfo", Computed(|count| processor_info(count, BASIC_FEATURES))),
     ("/proc/filesystems", Fixed("nodev\tsysfs\nnodev\ttmpfs\nnodev\tproc\nnodev\tdevtmpfs\n\text4")),
     ("/proc/loadavg", Fixed("0.00 0.00 0.00 1/1 1000")),
     ("/proc/meminfo", Computed(|_| memory_info())),
@@ -114,18 +115,79 @@ const ENTRIES: &[(&str, Content)] = &[
     ("/sys/devices/system/cpu/online", Computed(processor_list)),
     ("/sys/devices/system/cpu/possible", Computed(processor_list)),
     ("/sys/devices/system/cpu/present", Computed(processor_list)),
-    ("/sys/fs/cgroup", Folder),
+    (CGROUP, Folder),
     ("/sys/kernel/mm/transparent_hugepage/enabled", Fixed("always madvise [never]")),
 ];
 
-/// [`ENTRIES`] and the folders above them. `/etc` is on the disk.
-static TREE: LazyLock<OrderedMap<&str, Content>> = LazyLock::new(|| {
+/// The entries that a container has in addition or instead. Its cgroup, of version 2, has no limits.
+const CONTAINER_ENTRIES: &[(&str, Content)] = &[
+    (
+        "/proc/cgroups",
+        Fixed(
+            "#subsys_name\thierarchy\tnum_cgroups\tenabled\ncpuset\t0\t1\t1\ncpu\t0\t1\t1\ncpuacct\t0\t1\t1\n\
+             memory\t0\t1\t1\npids\t0\t1\t1",
+        ),
+    ),
+    ("/proc/cpuinfo", Computed(|count| processor_info(count, CURRENT_FEATURES))),
+    ("/sys/fs/cgroup/cgroup.controllers", Fixed("cpuset cpu memory pids")),
+    ("/sys/fs/cgroup/cgroup.type", Fixed("domain")),
+    ("/sys/fs/cgroup/cpu.max", Fixed("max 100000")),
+    (
+        "/sys/fs/cgroup/cpu.stat",
+        Fixed("usage_usec 0\nuser_usec 0\nsystem_usec 0\nnr_periods 0\nnr_throttled 0\nthrottled_usec 0"),
+    ),
+    ("/sys/fs/cgroup/cpu.weight", Fixed("100")),
+    ("/sys/fs/cgroup/cpuset.cpus", Fixed("")),
+    ("/sys/fs/cgroup/cpuset.cpus.effective", Computed(processor_list)),
+    ("/sys/fs/cgroup/cpuset.mems", Fixed("")),
+    ("/sys/fs/cgroup/cpuset.mems.effective", Fixed("0")),
+    ("/sys/fs/cgroup/memory.current", Computed(|_| (MEMORY_BYTES - FREE_MEMORY_BYTES).to_string())),
+    ("/sys/fs/cgroup/memory.high", Fixed("max")),
+    ("/sys/fs/cgroup/memory.low", Fixed("0")),
+    ("/sys/fs/cgroup/memory.max", Fixed("max")),
+    (
+        "/sys/fs/cgroup/memory.stat",
+        Computed(|_| {
+            format!("anon {}\nfile 0\ninactive_file 0\nactive_file 0", MEMORY_BYTES - FREE_MEMORY_BYTES)
+        }),
+    ),
+    ("/sys/fs/cgroup/memory.swap.current", Fixed("0")),
+    ("/sys/fs/cgroup/memory.swap.max", Fixed("max")),
+    ("/sys/fs/cgroup/pids.max", Fixed("max")),
+];
+
+/// What every processor of the architecture has.
+const BASIC_FEATURES: &str = if cfg!(target_arch = "x86_64") {
+    "flags\t\t: fpu tsc cx8 cmov mmx fxsr sse sse2 lm"
+} else {
+    "Features\t: fp asimd"
+};
+
+/// x86-64-v3 or ARMv8.2, which the start scripts of some images look for. The real list would make runs depend on the machine.
+const CURRENT_FEATURES: &str = if cfg!(target_arch = "x86_64") {
+    "flags\t\t: fpu tsc cx8 cmov mmx fxsr sse sse2 syscall nx lm pni pclmulqdq ssse3 fma cx16 sse4_1 sse4_2 movbe popcnt aes xsave \
+     avx f16c lahf_lm abm bmi1 avx2 bmi2"
+} else {
+    "Features\t: fp asimd aes pmull sha1 sha2 crc32 atomics fphp asimdhp asimdrdm dcpop"
+};
+
+type Tree = OrderedMap<&'static str, Content>;
+
+/// The entries and the folders above them. `/etc` is on the disk.
+fn tree_of(entries: &[(&'static str, Content)]) -> Tree {
     let above =
-        ENTRIES.iter().flat_map(|(path, _)| path.match_indices('/').skip(1).map(|(at, _)| &path[..at]));
-    above.filter(|path| *path != "/etc").map(|path| (path, Folder)).chain(ENTRIES.iter().copied()).collect()
-});
+        entries.iter().flat_map(|&(path, _)| path.match_indices('/').skip(1).map(move |(at, _)| &path[..at]));
+    above.filter(|path| *path != "/etc").map(|path| (path, Folder)).chain(entries.iter().copied()).collect()
+}
 
 impl Vfs<'_> {
+    fn system_tree(self) -> &'static Tree {
+        static OF_MACHINE: LazyLock<Tree> = LazyLock::new(|| tree_of(ENTRIES));
+        static OF_CONTAINER: LazyLock<Tree> =
+            LazyLock::new(|| tree_of(&[ENTRIES, CONTAINER_ENTRIES].concat()));
+        if self.machine.container.is_in_use.get() { &OF_CONTAINER } else { &OF_MACHINE }
+    }
+
     fn processors(self) -> u32 {
         self.machine.process(self.process).map_or(1, |process| process.launch.timing.processors)
     }
@@ -136,7 +198,7 @@ impl Vfs<'_> {
             let name = text.strip_prefix(PROCESSORS)?.strip_prefix('/')?;
             self.processor_names().any(|known| known == name).then_some(Folder)
         };
-        Some(Node::Generated(match TREE.get(text).copied().or_else(is_processor)? {
+        Some(Node::Generated(match self.system_tree().get(text).copied().or_else(is_processor)? {
             Folder => Generated::Folder,
             Fixed(text) => Generated::Text(Rc::new(move || format!("{text}\n").into())),
             Computed(text) => {
@@ -167,7 +229,8 @@ impl Vfs<'_> {
 
     pub(super) fn system_names(self, folder: &Path) -> Vec<String> {
         let Some(folder) = folder.to_str().map(|path| path.trim_end_matches('/')) else { return Vec::new() };
-        let names = TREE
+        let names = self
+            .system_tree()
             .keys()
             .filter_map(|path| path.strip_prefix(folder)?.strip_prefix('/'))
             .filter(|name| !name.contains('/'));
@@ -229,12 +292,7 @@ fn processor_list(count: u32) -> String {
     if count == 1 { "0".to_owned() } else { format!("0-{}", count - 1) }
 }
 
-fn processor_info(count: u32) -> String {
-    let features = if cfg!(target_arch = "x86_64") {
-        "flags\t\t: fpu tsc cx8 cmov mmx fxsr sse sse2 lm"
-    } else {
-        "Features\t: fp asimd"
-    };
+fn processor_info(count: u32, features: &str) -> String {
     let describe = |number| {
         format!(
             "processor\t: {number}\nmodel name\t: Simulated processor\ncpu MHz\t\t: 1000.000\nphysical id\t: 0\n\

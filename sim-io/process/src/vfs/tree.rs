@@ -118,7 +118,7 @@ impl Vfs<'_> {
     /// The inode of a folder in which a name is to be changed.
     pub(crate) fn writable_folder(self, folder: &Location) -> Result<Inode> {
         require(!folder.is_removed(), libc::ENOENT)?;
-        folder.permit(libc::W_OK | libc::X_OK)?;
+        folder.permit(self.credentials, libc::W_OK | libc::X_OK)?;
         self.changeable(folder)
     }
 

@@ -8,6 +8,8 @@
 //! |---|---|
 //! | `// options: power seeds=1-20` | options of `run_node`; the default is `seeds=1,1` |
 //! | `// test: node-only` | the program does not run on Linux |
+//! | `// options: user=root` | on Linux, too, it is root in a container; without root's rights, it runs only in a node |
+//! | `// options: user=root one` | the same as process 1, which needs the right to make a PID namespace |
 //! | `// test: fails` | an assertion of the program must fail in some seed |
 //! | `// test: short-hang` | `SIM_HUNG_AFTER=1` |
 //! | `// test: may-hang` | the verdict may be `hung` |
@@ -52,7 +54,7 @@ macro_rules! areas {
         }
     };
 }
-areas!(crash file hang host missed net process real thread time);
+areas!(crash file hang host missed net process real thread time user);
 
 fn check_all(is_in_area: fn(&str) -> bool) {
     // Read when the test runs, so that a copy of the executable finds a copy of the sources.
@@ -83,11 +85,17 @@ fn check(source: &Path) -> Result<(), String> {
     run("cc", Command::new("cc").args(["-O1", "-w", "-pthread", "-o"]).args([&program, source]).arg("-lm"))?;
     share(&program);
     let real = has_real_folder.then(|| real_folder(folder.path()));
-    if !is_node_only {
+    let [is_root, is_process_one] =
+        ["user=root", "one"].map(|option| words("// options:").any(|word| word == option));
+    if !is_node_only && (!is_root || native::can_make_container(is_process_one)) {
         native::with_longer_pauses(|pause| {
             let (home, mut command) = (native::folder(), limited(&program));
             // SAFETY: the function only makes system calls.
-            unsafe { command.pre_exec(native::leave_root) };
+            unsafe {
+                command.pre_exec(move || {
+                    if is_root { native::enter_container(is_process_one) } else { native::leave_root() }
+                })
+            };
             run("Linux", command.args(&real).current_dir(&home)).inspect_err(|_| thread::sleep(pause))
         })?;
     }

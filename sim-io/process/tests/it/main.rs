@@ -37,4 +37,5 @@ mod std_files;
 mod std_programs;
 mod stories;
 mod trees;
+mod users;
 mod variables;

@@ -1,6 +1,6 @@
 //! Runs test programs on the real kernel, whose results a node must match.
 //!
-//! A native program has a process and an empty working folder of its own. Like a node, it is never root. It may use only loopback.
+//! A native program has a process and an empty working folder of its own. Like a node, it is root only on request. It may use only loopback.
 #![allow(unsafe_code, reason = "fork and namespaces are C's")]
 #![expect(clippy::disallowed_methods, reason = "the processes and files are real")]
 
@@ -114,6 +114,33 @@ pub fn leave_root() -> io::Result<()> {
         // Otherwise `/proc/self` stays root's.
         check(libc::prctl(libc::PR_SET_DUMPABLE, 1)).map(drop)
     }
+}
+
+/// Docker's default capabilities.
+const CONTAINER_CAPABILITIES: u64 = 0xa804_25fb;
+
+pub fn can_make_container(with_process_one: bool) -> bool {
+    const SYS_ADMIN: u64 = 1 << 21;
+    let status = fs::read_to_string("/proc/self/status").unwrap();
+    let held = status.lines().find_map(|line| line.strip_prefix("CapEff:\t")).unwrap();
+    let needed = CONTAINER_CAPABILITIES | if with_process_one { SYS_ADMIN } else { 0 };
+    // A user namespace may have no user but root.
+    let has_all_users = fs::read_to_string("/proc/self/uid_map").unwrap().contains("4294967295");
+    is_root() && has_all_users && needed & !u64::from_str_radix(held, 16).unwrap() == 0
+}
+
+/// Leaves root with the capabilities of a container from its next `execve` on. `with_process_one` makes its next child process 1.
+pub fn enter_container(with_process_one: bool) -> io::Result<()> {
+    test_support::signals::reset();
+    // SAFETY: the calls change only this process, and the list of groups has one entry.
+    let results = unsafe {
+        libc::umask(0o022);
+        for capability in (0..64).filter(|number: &u64| CONTAINER_CAPABILITIES >> number & 1 == 0) {
+            libc::prctl(libc::PR_CAPBSET_DROP, capability);
+        }
+        [libc::setgroups(1, &0), libc::unshare(if with_process_one { libc::CLONE_NEWPID } else { 0 })]
+    };
+    if results == [0, 0] { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
 
 #[sim_io::test(seeds = 1)]

@@ -14,6 +14,8 @@ usage: run_node [OPTION..] -- PROGRAM [ARGUMENT..]
   reads=PATH       a real file or folder that the program may read
   env=NAME=VALUE   an environment variable
   input=LINE       a line of standard input
+  user=USER        the user, as for Docker
+  one              run the program as process 1
   power, kill      restart the program under this fault
   server           with a fault: run `PROGRAM server` under it, and `PROGRAM client` as the workload
   between          let crashes come between calls
@@ -30,6 +32,8 @@ pub struct NodeCommand {
     readable: Vec<String>,
     variables: Vec<(String, String)>,
     input: Vec<String>,
+    user: Option<String>,
+    is_process_one: bool,
     fault: Option<FaultKind>,
     disk: DiskConfig,
     has_server: bool,
@@ -60,6 +64,8 @@ impl NodeCommand {
             ("reads", path) => self.readable.push(path.to_owned()),
             ("env", pair) => self.variables.push(pair.split_once('=').map(|(a, b)| (a.into(), b.into()))?),
             ("input", line) => self.input.push(line.to_owned()),
+            ("user", user) => self.user = Some(user.to_owned()),
+            ("one", "") => self.is_process_one = true,
             ("power", "") => self.fault = Some(FaultKind::PowerOff),
             ("kill", "") => self.fault = Some(FaultKind::Kill),
             ("server", "") => self.has_server = true,
@@ -77,6 +83,8 @@ impl NodeCommand {
         let mut command = Command::new(&self.command[0]);
         command.args(&self.command[1..]).args(role).envs(self.variables.clone());
         let node = self.readable.iter().fold(exec(&mut command), Process::reads).input(self.input.clone());
+        let node = self.user.iter().fold(node, Process::user);
+        let node = if self.is_process_one { node.process_one() } else { node };
         if self.crashes_between_calls { node.crashes_between_calls() } else { node }
     }
 

@@ -47,6 +47,15 @@ pub enum Medium {
     Memory,
 }
 
+/// The user and the group of a file.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct FileOwner {
+    /// As `st_uid`.
+    pub user: u32,
+    /// As `st_gid`.
+    pub group: u32,
+}
+
 /// The kernel's notes on an inode, beside its [`Attributes`]. A power loss leaves them as they are.
 #[derive(Clone, Debug, Default)]
 pub struct InodeExtras {
@@ -54,6 +63,8 @@ pub struct InodeExtras {
     pub changed: Duration,
     /// Its entry in a read-only tree, if it began as one.
     pub inherited: Option<Box<Inherited>>,
+    /// Without one, the file belongs to whoever asks.
+    pub owner: Option<FileOwner>,
     /// The target of a symbolic link.
     pub target: Option<PathBuf>,
     /// Extended attributes.

@@ -27,7 +27,7 @@ use super::exec::AuxiliaryVector;
 use super::limits::STACK_BYTES;
 use super::memory::Memory;
 use super::vdso;
-use crate::abi::Result;
+use crate::abi::{Credentials, Result};
 
 unsafe extern "C" {
     /// The stack pointer with which the process began.
@@ -52,7 +52,7 @@ pub(super) fn prepare() -> io::Result<&'static Prepared> {
         // The first use probes for `statx`, which a node would repeat or not, depending on the test.
         let _ = fs::metadata("/");
         let mut vector = AuxiliaryVector::read(Memory(std::process::id() as c_int), __libc_stack_end)?;
-        vector.virtualise();
+        vector.virtualise(&Credentials::default());
         vdso::map_here(&vector.entries)?;
         // SAFETY: since glibc 2.35, the symbol is a constant of that type.
         let rseq_offset =

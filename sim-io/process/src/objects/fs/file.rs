@@ -137,6 +137,17 @@ impl File {
         }
     }
 
+    /// The first `len` bytes of a file, for the simulator itself. No fault of the disk strikes.
+    pub(crate) fn peek(files: &Rc<Files>, location: Location, len: usize) -> Result<Vec<u8>> {
+        let Some(inode) = location.stored() else {
+            return Self::new(files, location, libc::O_PATH).read_part(0, len);
+        };
+        let mut bytes = vec![0; len];
+        let count = inode.read_at(&mut bytes, 0);
+        bytes.truncate(count);
+        Ok(bytes)
+    }
+
     fn read_now(&self, transfer: &mut Transfer) -> Result<()> {
         require(!self.location.is_folder(), libc::EISDIR)?;
         let mut offset = transfer.offset.unwrap_or(self.position.get());

@@ -3,6 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `node` | a file, folder, link or device of any file system, and its status |
+//! | `permission` | the owner of a file, and who may use it |
 //! | `file` | the object that `open` returns |
 //! | `stored` | changes of files on the disk and in `/dev/shm` |
 //! | `page_cache` | the real memory of mapped files |
@@ -15,6 +16,7 @@
 //! Not here: paths (`vfs`), and the effects of a power loss (`sim_io::fs`).
 
 mod node;
+mod permission;
 mod file;
 mod stored;
 mod page_cache;
@@ -36,6 +38,7 @@ pub(crate) use inotify::Inotify;
 pub(crate) use locks::{Lock, LockOwner};
 pub(crate) use node::{BLOCK_BYTES, Device, FileSystem, Generated, Key, Location, Node, Status};
 pub(crate) use page_cache::{Mapping, Mirror, copy_to, mappings_of};
+pub(crate) use permission::{may_set_group_id, mode_grants, owner_for};
 pub(crate) use stored::{initialise, mark_changed, mark_modified, seals};
 
 /// The state that the processes of a machine share.

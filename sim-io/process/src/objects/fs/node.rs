@@ -1,8 +1,5 @@
 //! A file, folder, link or device of any file system, and its status.
-//!
-//! The one user owns everything on the disk and in `/dev/shm`. Real and generated files belong to root.
 
-use std::ffi::c_int;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -12,7 +9,7 @@ use sim_io::fs::inodes::{Inode, Medium};
 use sim_runtime::rng::hash_bytes;
 
 use super::real::RealFile;
-use crate::abi::{Errno, GROUP, Result, USER, require};
+use crate::abi::{NO_ID, Result};
 use crate::native::memory::zeroed;
 use crate::objects::OpenFile;
 
@@ -169,25 +166,6 @@ impl Location {
         }
     }
 
-    pub(crate) fn is_owned(&self) -> bool {
-        match &self.node {
-            Node::Stored(_) | Node::Open(_) | Node::Generated(Generated::Ancestor) => true,
-            Node::Real(file) => file.mode & 0o077 == 0,
-            Node::Generated(_) => {
-                matches!(self.path.as_os_str().as_bytes().strip_prefix(b"/proc/"), Some([b'0'..=b'9', ..]))
-            }
-        }
-    }
-
-    /// Checks the permissions `R_OK`, `W_OK` and `X_OK` in `wanted`.
-    pub(crate) fn permit(&self, wanted: c_int) -> Result<()> {
-        if wanted & libc::W_OK != 0 && matches!(self.node, Node::Real(_)) {
-            return Err(Errno(libc::EROFS));
-        }
-        let granted = if self.is_owned() { self.mode() >> 6 } else { self.mode() };
-        require(wanted as u32 & !granted == 0, libc::EACCES)
-    }
-
     pub(crate) fn size(&self) -> u64 {
         match &self.node {
             Node::Stored(inode) if !inode.is_folder() => {
@@ -203,6 +181,7 @@ impl Location {
         }
     }
 
+    /// A file without an owner has [`NO_ID`] as its user and group.
     pub(crate) fn status(&self) -> Result<Status> {
         let (mut stat, Key(system, number), size) = (zeroed::<libc::stat>(), self.key(), self.size());
         // For a folder, 1 link says that the count tells nothing about its entries.
@@ -226,7 +205,7 @@ impl Location {
         }
         (stat.st_dev, stat.st_ino, stat.st_mode, stat.st_nlink) =
             (system as _, number, self.mode(), links as _);
-        (stat.st_uid, stat.st_gid) = if self.is_owned() { (USER, GROUP) } else { (0, 0) };
+        (stat.st_uid, stat.st_gid) = self.owner().map_or((NO_ID, NO_ID), |owner| (owner.user, owner.group));
         (stat.st_size, stat.st_blksize) = (size as _, BLOCK_BYTES as _);
         stat.st_blocks = (allocated.next_multiple_of(BLOCK_BYTES) / 512) as _;
         let split = |time: Duration| (time.as_secs() as i64, time.subsec_nanos().into());

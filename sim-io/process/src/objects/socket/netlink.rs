@@ -14,7 +14,7 @@ use super::address::{Address, field, int_at, ints, with_family};
 use super::interfaces::{Card, QUEUE_LENGTH, card, cards};
 use super::options::{Name, Options};
 use super::protocol::{Incoming, Outgoing, Protocol};
-use crate::abi::{Errno, Pid, Result, require};
+use crate::abi::{Errno, Result, Ucred, require};
 use crate::objects::blocking::AGAIN;
 use crate::objects::{Events, Transfer, WaitQueue, refuse_with};
 
@@ -121,9 +121,9 @@ fn dump(kind: u16, flags: c_int, family: u8) -> Result<(u16, Vec<Vec<u8>>)> {
 }
 
 impl Netlink {
-    fn autobind(&self, caller: Pid) {
+    fn autobind(&self, caller: Ucred) {
         if self.port.get() == 0 {
-            self.port.set(caller.0);
+            self.port.set(caller.process.0);
         }
     }
 
@@ -166,7 +166,7 @@ impl Protocol for Netlink {
             | Events::ERR.when(self.has_overflowed.get())
     }
 
-    fn bind(&self, address: &Address<'_>, caller: Pid) -> Result<()> {
+    fn bind(&self, address: &Address<'_>, caller: Ucred) -> Result<()> {
         let (port, groups) = parse(address)?;
         require([0, port].contains(&self.port.get()), libc::EINVAL)?;
         self.port.set(port);
@@ -175,7 +175,7 @@ impl Protocol for Netlink {
         Ok(())
     }
 
-    fn connect(&self, address: &Address<'_>, caller: Pid) -> Result<()> {
+    fn connect(&self, address: &Address<'_>, caller: Ucred) -> Result<()> {
         require(address.family()? == libc::AF_UNSPEC || parse(address)? == (0, 0), libc::EPERM)?;
         self.autobind(caller);
         Ok(())

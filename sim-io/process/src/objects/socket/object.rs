@@ -22,7 +22,7 @@ use super::protocol::{Incoming, Outgoing, Protocol};
 use super::tcp::Tcp;
 use super::udp::Udp;
 use super::unix::{Namespace, Unix};
-use crate::abi::{Errno, Pid, Result, require};
+use crate::abi::{Errno, Result, Ucred, require};
 use crate::native::memory::Memory;
 use crate::objects::blocking::{AGAIN, buffer_memory, retry};
 use crate::objects::{Events, Object, Transfer, WaitQueue, anonymous_status, refuse_with};
@@ -119,7 +119,7 @@ impl Sockets {
         family: c_int,
         kind: c_int,
         protocol: c_int,
-        caller: Pid,
+        caller: Ucred,
     ) -> Result<[Rc<Socket>; 2]> {
         let identity = Identity::new(family, kind, protocol)?;
         require(family == AF_UNIX, libc::EOPNOTSUPP)?;
@@ -159,11 +159,11 @@ impl Socket {
         self.identity.family == AF_UNIX
     }
 
-    pub(crate) fn bind(&self, address: &Address<'_>, caller: Pid) -> Result<()> {
+    pub(crate) fn bind(&self, address: &Address<'_>, caller: Ucred) -> Result<()> {
         self.protocol.bind(address, caller)
     }
 
-    pub(crate) fn listen(&self, backlog: u32, caller: Pid) -> Result<()> {
+    pub(crate) fn listen(&self, backlog: u32, caller: Ucred) -> Result<()> {
         self.protocol.listen(backlog.min(MAX_BACKLOG), caller)
     }
 
@@ -182,7 +182,7 @@ impl Socket {
     pub(crate) async fn connect(
         &self,
         address: &Address<'_>,
-        caller: Pid,
+        caller: Ucred,
         timeout: Option<Duration>,
     ) -> Result<()> {
         if buffer_memory().is_overdrawn() {

@@ -10,22 +10,22 @@ use sim_runtime::Handle;
 
 use super::address::Address;
 use super::options::{Name, Options};
-use crate::abi::{Errno, Pid, Result};
+use crate::abi::{Errno, Result, Ucred};
 use crate::objects::{Events, OpenFile, Transfer, WaitQueue};
 
 /// One family and type of socket. No method waits: it fails with EAGAIN, and is called again after the next edge.
 pub(super) trait Protocol {
     fn queue(&self) -> &WaitQueue;
     fn events(&self) -> Events;
-    fn bind(&self, address: &Address<'_>, caller: Pid) -> Result<()>;
-    fn connect(&self, address: &Address<'_>, caller: Pid) -> Result<()>;
+    fn bind(&self, address: &Address<'_>, caller: Ucred) -> Result<()>;
+    fn connect(&self, address: &Address<'_>, caller: Ucred) -> Result<()>;
 
     /// The result of a `connect` that failed with EINPROGRESS or EALREADY.
     fn finish_connect(&self) -> Result<()> {
         Ok(())
     }
 
-    fn listen(&self, _backlog: u32, _caller: Pid) -> Result<()> {
+    fn listen(&self, _backlog: u32, _caller: Ucred) -> Result<()> {
         Err(Errno(libc::EOPNOTSUPP))
     }
 
@@ -87,6 +87,8 @@ pub(crate) struct Outgoing<'a> {
     /// Those of other levels than `SOL_SOCKET`.
     pub(crate) control: Vec<Control>,
     pub(crate) files: Vec<Rc<OpenFile>>,
+    /// Those of `SCM_CREDENTIALS`, in place of the caller's.
+    pub(crate) credentials: Option<Ucred>,
     /// The sender's `RLIMIT_NOFILE`, which also limits the files in flight.
     pub(crate) max_files: u64,
 }
@@ -101,7 +103,7 @@ pub(crate) struct Incoming {
     pub(crate) control: Vec<Control>,
     pub(crate) files: Vec<Rc<OpenFile>>,
     /// Of a Unix stream: the process that wrote the bytes so far.
-    pub(super) writer: Option<Pid>,
+    pub(super) writer: Option<Ucred>,
 }
 
 impl Incoming {

@@ -14,7 +14,7 @@ use super::address::{Address, encode, ints};
 use super::interfaces;
 use super::options::{Name, Options};
 use super::protocol::{Incoming, Outgoing, Protocol, awaited_bytes};
-use crate::abi::{Errno, Pid, Result, require};
+use crate::abi::{Errno, Result, Ucred, require};
 use crate::objects::blocking::AGAIN;
 use crate::objects::{Events, Transfer, WaitQueue, refuse_with};
 
@@ -86,11 +86,11 @@ impl Protocol for Tcp {
         self.socket.borrow().ready().into()
     }
 
-    fn bind(&self, address: &Address<'_>, _caller: Pid) -> Result<()> {
+    fn bind(&self, address: &Address<'_>, _caller: Ucred) -> Result<()> {
         Ok(self.socket.borrow_mut().bind(address.internet(self.is_v6)?)?)
     }
 
-    fn connect(&self, address: &Address<'_>, _caller: Pid) -> Result<()> {
+    fn connect(&self, address: &Address<'_>, _caller: Ucred) -> Result<()> {
         match address.family()? {
             libc::AF_UNSPEC => self.socket.borrow_mut().disconnect(),
             _ => self.socket.borrow_mut().connect(address.internet(self.is_v6)?)?,
@@ -103,7 +103,7 @@ impl Protocol for Tcp {
         Ok(self.socket.borrow_mut().finish_connect()?)
     }
 
-    fn listen(&self, backlog: u32, _caller: Pid) -> Result<()> {
+    fn listen(&self, backlog: u32, _caller: Ucred) -> Result<()> {
         Ok(self.socket.borrow_mut().listen(backlog)?)
     }
 

@@ -15,7 +15,7 @@ use super::address::{Address, encode, field, int_at, ints, octets};
 use super::interfaces;
 use super::options::{Name, Options, refuse_name};
 use super::protocol::{Control, Incoming, Outgoing, Protocol};
-use crate::abi::{Errno, Pid, Result, require};
+use crate::abi::{Errno, Result, Ucred, require};
 use crate::objects::blocking::AGAIN;
 use crate::objects::{Events, Transfer, WaitQueue};
 
@@ -201,11 +201,11 @@ impl Protocol for Udp {
         self.socket.borrow().ready().into()
     }
 
-    fn bind(&self, address: &Address<'_>, _caller: Pid) -> Result<()> {
+    fn bind(&self, address: &Address<'_>, _caller: Ucred) -> Result<()> {
         Ok(self.socket.borrow_mut().bind(address.internet(self.is_v6)?)?)
     }
 
-    fn connect(&self, address: &Address<'_>, _caller: Pid) -> Result<()> {
+    fn connect(&self, address: &Address<'_>, _caller: Ucred) -> Result<()> {
         match address.family()? {
             libc::AF_UNSPEC => self.socket.borrow().disconnect(),
             _ => self.socket.borrow_mut().connect(self.destination(address)?)?,

@@ -19,7 +19,7 @@ use super::in_flight::InFlight;
 use super::options::{Name, Options};
 use super::protocol::{Incoming, Outgoing, Protocol};
 use super::unix_data::Message;
-use crate::abi::{Errno, GROUP, Pid, Result, USER, require};
+use crate::abi::{Errno, Result, Ucred, require};
 use crate::objects::blocking::{AGAIN, buffer_memory};
 use crate::objects::{Events, Transfer, WaitQueue};
 
@@ -48,7 +48,7 @@ pub(super) struct Unix {
     pub(super) name: RefCell<Vec<u8>>,
     pub(super) peer: RefCell<Option<Rc<Unix>>>,
     /// The process that connected or listened.
-    peer_process: Cell<Option<Pid>>,
+    peer_process: Cell<Option<Ucred>>,
     /// `Some` while it listens.
     backlog: Cell<Option<u32>>,
     unaccepted: RefCell<VecDeque<Rc<Unix>>>,
@@ -66,8 +66,8 @@ pub(super) struct Unix {
 }
 
 /// A `ucred`.
-pub(super) fn credentials(process: Pid) -> Vec<u8> {
-    ints(&[process.0, USER as c_int, GROUP as c_int])
+pub(super) fn credentials(Ucred { process, user, group }: Ucred) -> Vec<u8> {
+    ints(&[process.0, user as c_int, group as c_int])
 }
 
 /// The `sun_path` of an address. A path ends with one zero.
@@ -110,7 +110,7 @@ impl Unix {
     }
 
     /// Connects two sockets, each with its process.
-    pub(super) fn join(one: (&Rc<Self>, Pid), other: (&Rc<Self>, Pid)) {
+    pub(super) fn join(one: (&Rc<Self>, Ucred), other: (&Rc<Self>, Ucred)) {
         for ((socket, _), (peer, process)) in [(one, other), (other, one)] {
             socket.peer.replace(Some(peer.clone()));
             socket.peer_process.set(Some(process));
@@ -201,7 +201,7 @@ impl Unix {
         }
     }
 
-    fn connect_to_listener(self: &Rc<Self>, listener: &Self, caller: Pid) -> Result<()> {
+    fn connect_to_listener(self: &Rc<Self>, listener: &Self, caller: Ucred) -> Result<()> {
         let listening = listener.backlog.get().zip(listener.peer_process.get());
         let (backlog, process) =
             listening.filter(|_| !listener.shut.get().read).ok_or(Errno(libc::ECONNREFUSED))?;
@@ -260,7 +260,7 @@ impl Protocol for Rc<Unix> {
         })
     }
 
-    fn bind(&self, address: &Address<'_>, _caller: Pid) -> Result<()> {
+    fn bind(&self, address: &Address<'_>, _caller: Ucred) -> Result<()> {
         let name = name_of(address)?;
         if name.is_empty() {
             self.autobind();
@@ -277,7 +277,7 @@ impl Protocol for Rc<Unix> {
         self.take_name(key, name)
     }
 
-    fn connect(&self, address: &Address<'_>, caller: Pid) -> Result<()> {
+    fn connect(&self, address: &Address<'_>, caller: Ucred) -> Result<()> {
         if !self.has_connections() && address.family()? == libc::AF_UNSPEC {
             self.set_peer(None);
             return Ok(());
@@ -294,7 +294,7 @@ impl Protocol for Rc<Unix> {
         Ok(())
     }
 
-    fn listen(&self, backlog: u32, caller: Pid) -> Result<()> {
+    fn listen(&self, backlog: u32, caller: Ucred) -> Result<()> {
         require(self.has_connections(), libc::EOPNOTSUPP)?;
         require(!self.name.borrow().is_empty() && self.peer().is_none(), libc::EINVAL)?;
         self.backlog.set(Some(backlog));

@@ -11,7 +11,7 @@ use sim_runtime::Handle;
 use super::in_flight::Ticket;
 use super::protocol::{Incoming, Outgoing, Protocol, awaited_bytes};
 use super::unix::{PASS_CREDENTIALS, Unix, credentials};
-use crate::abi::{Errno, Pid, Result, require};
+use crate::abi::{Errno, Result, Ucred, require};
 use crate::objects::blocking::AGAIN;
 use crate::objects::{Events, Transfer, refuse_with};
 
@@ -26,7 +26,7 @@ pub(super) struct Message {
     bytes: Vec<u8>,
     read: usize,
     sender: Rc<Unix>,
-    process: Pid,
+    process: Ucred,
     sent_ns: u64,
     files: Option<Ticket>,
     _charge: Charge,
@@ -105,7 +105,7 @@ impl Unix {
             bytes,
             read: 0,
             sender: self.clone(),
-            process: transfer.caller,
+            process: outgoing.credentials.unwrap_or(transfer.caller),
             sent_ns: Handle::current().now_ns(),
             files,
             _charge: self.charge.memory().charge(size),

@@ -33,7 +33,7 @@ pub(crate) fn truncate(ctx: &Context, path: Ptr<u8>, len: i64) -> Result<()> {
     require(len >= 0, libc::EINVAL)?;
     let file = find(ctx, HERE, path, 0)?;
     check_regular(file.kind())?;
-    file.permit(libc::W_OK)?;
+    file.permit(&ctx.credentials, libc::W_OK)?;
     set_len(ctx, &vfs(ctx).changeable(&file)?, len as u64)
 }
 

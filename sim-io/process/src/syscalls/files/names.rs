@@ -7,12 +7,12 @@ use std::path::Path;
 use sim_io::fs::inodes::Inode;
 
 use super::paths::{HERE, find, find_path, place, vfs};
-use crate::abi::{Errno, Fd, Ptr, Result, require};
+use crate::abi::{Capability, Errno, Fd, Ptr, Result, require};
 use crate::objects::fs::{
     FileSystem, Generated, Key, Location, Node, initialise, mark_changed, mark_modified,
 };
 use crate::objects::refuse_with;
-use crate::syscalls::Context;
+use crate::syscalls::{Context, credentials};
 use crate::vfs::{LastLink, Place};
 
 /// As ext4.
@@ -46,13 +46,15 @@ fn unlinked(ctx: &Context, entry: &Inode) {
     ctx.machine.files.watches.notify_if_gone(entry);
 }
 
-/// Creates an inode with exactly this type and these permissions.
+/// Creates an inode with this type and these permissions, to which no umask applies.
 pub(super) fn create(ctx: &Context, place: &Place, mode: u32) -> Result<Inode> {
     let is_folder = mode & libc::S_IFMT == libc::S_IFDIR;
     check_free(place, is_folder)?;
     let folder = vfs(ctx).writable_folder(&place.folder)?;
     let inode = ctx.machine.files.with_room(&folder, || folder.create(&place.name, is_folder))?;
+    let (owner, mode) = place.folder.new_entry(&ctx.credentials, mode);
     initialise(&inode, mode);
+    inode.metadata(|_, extras| extras.owner = Some(owner));
     changed(ctx, &folder, place, &inode, libc::IN_CREATE, 0);
     Ok(inode)
 }
@@ -65,8 +67,7 @@ pub(crate) fn mkdirat(ctx: &Context, folder: Fd, path: Ptr<u8>, mode: u32) -> Re
             && entry.path.file_name() == Some(&place.name)
             && !ctx.machine.files.real.grants.borrow().is_listed(&entry.path)
     });
-    let inherited = place.folder.mode() & libc::S_ISGID;
-    create(ctx, &place, libc::S_IFDIR | mode & 0o1777 & !ctx.process.umask.get() | inherited).map(drop)
+    create(ctx, &place, libc::S_IFDIR | mode & 0o1777 & !ctx.process.umask.get()).map(drop)
 }
 
 pub(crate) fn mknodat(ctx: &Context, folder: Fd, path: Ptr<u8>, mode: u32) -> Result<()> {
@@ -74,7 +75,8 @@ pub(crate) fn mknodat(ctx: &Context, folder: Fd, path: Ptr<u8>, mode: u32) -> Re
         0 => libc::S_IFREG,
         kind @ (libc::S_IFREG | libc::S_IFIFO | libc::S_IFSOCK) => kind,
         libc::S_IFCHR | libc::S_IFBLK => {
-            return check_free(&name_at(ctx, folder, path)?, false).and(Err(Errno(libc::EPERM)));
+            check_free(&name_at(ctx, folder, path)?, false)?;
+            return Err(credentials::unsupported(ctx, Capability::MKNOD, "mknod of a device"));
         }
         libc::S_IFDIR => return Err(Errno(libc::EPERM)),
         _ => return Err(Errno(libc::EINVAL)),
@@ -92,7 +94,7 @@ pub(crate) fn create_socket_file(ctx: &Context, path: &Path) -> Result<u64> {
 /// Finds the file of a Unix socket for `connect`.
 pub(crate) fn find_socket_file(ctx: &Context, path: &Path) -> Result<u64> {
     let found = find_path(ctx, HERE, path, 0)?;
-    found.permit(libc::W_OK).map_err(|_| Errno(libc::EACCES))?;
+    found.permit(&ctx.credentials, libc::W_OK).map_err(|_| Errno(libc::EACCES))?;
     require(found.kind() == libc::S_IFSOCK, libc::ECONNREFUSED).map(|()| found.key().number())
 }
 
@@ -162,6 +164,7 @@ pub(crate) fn unlinkat(ctx: &Context, folder: Fd, path: Ptr<u8>, flags: c_int) -
         if entry.is_folder() { libc::EISDIR } else { libc::ENOTDIR },
     )?;
     let folder = vfs(ctx).writable_folder(&place.folder)?;
+    place.folder.permit_removal(&ctx.credentials, entry)?;
     check_kind(entry, removes_folder)?;
     let inode = removable(entry)?;
     require(!inode.has_entries(), libc::ENOTEMPTY)?;
@@ -210,6 +213,8 @@ pub(crate) fn renameat2(
         return Ok(());
     }
     let (from, to) = (vfs(ctx).writable_folder(&source.folder)?, vfs(ctx).writable_folder(&target.folder)?);
+    source.folder.permit_removal(&ctx.credentials, moved)?;
+    target.entry.iter().try_for_each(|entry| target.folder.permit_removal(&ctx.credentials, entry))?;
     let (swapped, replaced) = if flags == libc::RENAME_EXCHANGE {
         (target.entry.as_ref(), None)
     } else {
@@ -218,7 +223,7 @@ pub(crate) fn renameat2(
     replaced.map_or(Ok(()), |entry| check_kind(entry, moved.is_folder()))?;
     // The entry `..` of a folder changes with its parent.
     for folder in swapped.into_iter().chain([moved]).filter(|entry| entry.is_folder() && from != to) {
-        folder.permit(libc::W_OK)?;
+        folder.permit(&ctx.credentials, libc::W_OK)?;
     }
     let (moved, swapped, replaced) =
         (removable(moved)?, swapped.map(removable).transpose()?, replaced.map(removable).transpose()?);

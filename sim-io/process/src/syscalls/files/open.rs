@@ -10,9 +10,9 @@ use sim_io::fs::inodes::Inode;
 
 use super::names::create;
 use super::paths::{find_path, folder_of, note_failure, start_of, vfs};
-use crate::abi::{Errno, Fd, Ptr, Result, require};
+use crate::abi::{Errno, Fd, Ptr, Result, SetIds, require};
 use crate::native::memory::create_memory_file;
-use crate::objects::fs::{Device, File, Generated, Location, Node, copy_to, initialise};
+use crate::objects::fs::{Device, File, Generated, Location, Node, copy_to, initialise, owner_for};
 use crate::objects::pipe::PipeEnd;
 use crate::objects::{OpenFile, refuse_with};
 use crate::syscalls::{Context, tap};
@@ -116,8 +116,9 @@ async fn find_and_open(
     let found = place.existing().inspect_err(note)?;
     require(!has(libc::O_DIRECTORY) || found.is_folder(), libc::ENOTDIR)?;
     if has(UNNAMED) {
+        let (owner, mode) = found.new_entry(&ctx.credentials, mode);
         let inode = create_unnamed(ctx, &vfs.writable_folder(&found)?, mode)?;
-        inode.metadata(|_, extras| extras.is_linkable = !has(libc::O_EXCL));
+        inode.metadata(|_, extras| (extras.owner, extras.is_linkable) = (Some(owner), !has(libc::O_EXCL)));
         let path = found.path.join(format!("#{}", inode.id().0));
         return open_as_is(ctx, Location { node: Node::Stored(inode), path }, flags);
     }
@@ -129,7 +130,10 @@ fn open_as_is(ctx: &Context, location: Location, flags: c_int) -> Result<Fd> {
 }
 
 pub(super) fn create_unnamed(ctx: &Context, folder: &Inode, mode: u32) -> Result<Inode> {
-    ctx.machine.files.with_room(folder, || folder.create_unnamed()).inspect(|inode| initialise(inode, mode))
+    let inode = ctx.machine.files.with_room(folder, || folder.create_unnamed())?;
+    initialise(&inode, mode);
+    inode.metadata(|_, extras| extras.owner = Some(owner_for(&ctx.credentials)));
+    Ok(inode)
 }
 
 async fn open_existing(ctx: &Context, found: Location, flags: c_int) -> Result<Fd> {
@@ -141,8 +145,8 @@ async fn open_existing(ctx: &Context, found: Location, flags: c_int) -> Result<F
     };
     require(kind != libc::S_IFLNK, libc::ELOOP)?;
     require(kind != libc::S_IFDIR || wanted == libc::R_OK, libc::EISDIR)?;
-    found.permit(wanted)?;
-    require(flags & libc::O_NOATIME == 0 || found.is_owned(), libc::EPERM)?;
+    found.permit(&ctx.credentials, wanted)?;
+    require(flags & libc::O_NOATIME == 0 || found.is_owned_by(&ctx.credentials), libc::EPERM)?;
     match (&found.node, kind) {
         (Node::Real(file), _) if kind != libc::S_IFDIR => drop(files.real.open(file)?),
         (Node::Open(file), libc::S_IFIFO) => return reopen_pipe(ctx, file, flags),
@@ -215,6 +219,7 @@ pub(crate) struct Executable {
     pub(crate) file: Rc<fs::File>,
     /// Whether `path` is also its path on the real machine.
     pub(crate) is_real: bool,
+    pub(crate) set_ids: SetIds,
 }
 
 /// Looks up the program of `execveat`. `flags` may have `AT_EMPTY_PATH` and `AT_SYMLINK_NOFOLLOW`.
@@ -223,7 +228,7 @@ pub(crate) fn open_executable(ctx: &Context, folder: Fd, path: &Path, flags: c_i
         .inspect_err(|error| note_failure(ctx, *error, folder, path, true))?;
     require(found.kind() != libc::S_IFLNK, libc::ELOOP)?;
     require(found.kind() == libc::S_IFREG, libc::EACCES)?;
-    found.permit(libc::X_OK)?;
+    found.permit(&ctx.credentials, libc::X_OK)?;
     let files = &ctx.machine.files;
     let (file, is_real) = match &found.node {
         Node::Real(real) => (files.real.open(real)?, !files.has_image()),
@@ -237,7 +242,7 @@ pub(crate) fn open_executable(ctx: &Context, folder: Fd, path: &Path, flags: c_i
         Node::Real(real) if is_real && !real.path.starts_with("/proc") => real.path.clone(),
         _ => found.current_path(),
     };
-    Ok(Executable { path, file, is_real })
+    Ok(Executable { path, file, is_real, set_ids: found.set_ids() })
 }
 
 fn copy_to_memory(ctx: &Context, inode: &Inode) -> Result<Rc<fs::File>> {

@@ -16,7 +16,13 @@ pub(crate) const HERE: Fd = Fd(libc::AT_FDCWD);
 pub(super) const LOOKUP_FLAGS: c_int = libc::AT_SYMLINK_NOFOLLOW | libc::AT_EMPTY_PATH;
 
 pub(super) fn vfs(ctx: &Context) -> Vfs<'_> {
-    Vfs { machine: &ctx.machine, process: ctx.process.id, thread: ctx.thread.id(), restrictions: 0 }
+    Vfs {
+        machine: &ctx.machine,
+        process: ctx.process.id,
+        thread: ctx.thread.id(),
+        credentials: &ctx.credentials,
+        restrictions: 0,
+    }
 }
 
 /// The file of `fd`, which may be `AT_FDCWD` or have `O_PATH`.
@@ -75,7 +81,7 @@ pub(super) fn note_failure(ctx: &Context, error: Errno, folder: Fd, path: &Path,
 
 pub(crate) fn chdir(ctx: &Context, folder: Location) -> Result<()> {
     require(folder.is_folder(), libc::ENOTDIR)?;
-    folder.permit(libc::X_OK)?;
+    folder.permit(&ctx.credentials, libc::X_OK)?;
     ctx.process.folder.replace(folder);
     Ok(())
 }

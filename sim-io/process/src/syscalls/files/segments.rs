@@ -5,14 +5,14 @@
 use std::ffi::{OsString, c_int};
 
 use sim_io::fs::FileId;
-use sim_io::fs::inodes::{Inode, LARGEST_FILE_BYTES};
+use sim_io::fs::inodes::{FileOwner, Inode, LARGEST_FILE_BYTES};
 use sim_runtime::time::wall_now;
 
 use super::memory::mirror_of;
 use super::open::create_unnamed;
-use crate::abi::{Errno, GROUP, Ptr, Result, USER, require};
+use crate::abi::{Errno, Ptr, Result, require};
 use crate::native::memory::{page_bytes, zeroed};
-use crate::objects::fs::{Files, Key, mappings_of, mark_changed};
+use crate::objects::fs::{Files, Key, mappings_of, mark_changed, mode_grants, owner_for};
 use crate::objects::refuse_with;
 use crate::syscalls::Context;
 
@@ -44,8 +44,14 @@ fn find(ctx: &Context, id: c_int) -> Result<Inode> {
         .ok_or(Errno(libc::EINVAL))
 }
 
-fn permit(segment: &Inode, wanted: c_int) -> Result<()> {
-    require(wanted as u32 & 0o7 & !(segment.metadata(|file, _| file.mode) >> 6) == 0, libc::EACCES)
+fn owner(ctx: &Context, segment: &Inode) -> FileOwner {
+    segment.metadata(|_, extras| extras.owner).unwrap_or_else(|| owner_for(&ctx.credentials))
+}
+
+/// Root has no exception, since a container lacks `CAP_IPC_OWNER`.
+fn permit(ctx: &Context, segment: &Inode, wanted: c_int) -> Result<()> {
+    let mode = segment.metadata(|file, _| file.mode);
+    require(mode_grants(mode, owner(ctx, segment), &ctx.credentials, wanted), libc::EACCES)
 }
 
 pub(crate) fn shmget(ctx: &Context, key: c_int, size: u64, flags: c_int) -> Result<u64> {
@@ -54,7 +60,7 @@ pub(crate) fn shmget(ctx: &Context, key: c_int, size: u64, flags: c_int) -> Resu
     if let Some(segment) = folder.child(key.to_string().as_ref()) {
         require(flags & NEW != NEW, libc::EEXIST)?;
         require(size <= segment.size(), libc::EINVAL)?;
-        return permit(&segment, flags >> 6 | flags >> 3 | flags).map(|()| segment.id().0);
+        return permit(ctx, &segment, flags >> 6 | flags >> 3 | flags).map(|()| segment.id().0);
     }
     require(key == libc::IPC_PRIVATE || flags & libc::IPC_CREAT != 0, libc::ENOENT)?;
     require((1..=LARGEST_FILE_BYTES).contains(&size), libc::EINVAL)?;
@@ -79,7 +85,7 @@ pub(crate) fn shmat(ctx: &Context, id: c_int, address: u64, flags: c_int) -> Res
         (_, false) => libc::MAP_FIXED_NOREPLACE,
     };
     let (writes, executes) = (c_int::from(!has(libc::SHM_RDONLY)), c_int::from(has(SHM_EXEC)));
-    permit(&segment, libc::R_OK | (writes * libc::W_OK) | (executes * libc::X_OK))?;
+    permit(ctx, &segment, libc::R_OK | (writes * libc::W_OK) | (executes * libc::X_OK))?;
     let protection = libc::PROT_READ | (writes * libc::PROT_WRITE) | (executes * libc::PROT_EXEC);
     let arguments = [address, segment.size(), protection as u64, (libc::MAP_SHARED | placement) as u64, 0, 0];
     let (mirror, now) = (mirror_of(ctx, &segment, false)?, wall_now());
@@ -107,8 +113,8 @@ pub(crate) fn shmdt(ctx: &Context, address: u64) -> Result<()> {
 fn status(ctx: &Context, segment: &Inode) -> libc::shmid_ds {
     let (file, changed) = segment.metadata(|file, extras| (*file, extras.changed));
     let mut status: libc::shmid_ds = zeroed();
-    let owner = &mut status.shm_perm;
-    (owner.uid, owner.cuid, owner.gid, owner.cgid) = (USER, USER, GROUP, GROUP);
+    let (FileOwner { user, group }, owner) = (owner(ctx, segment), &mut status.shm_perm);
+    (owner.uid, owner.cuid, owner.gid, owner.cgid) = (user, user, group, group);
     owner.mode = (file.mode & 0o777 | if segment.is_removed() { SHM_DEST } else { 0 }) as _;
     owner.__key = name(segment).to_string_lossy().parse().ok().filter(|_| !segment.is_removed()).unwrap_or(0);
     (status.shm_segsz, status.shm_cpid) = (segment.size() as usize, creator(segment).unwrap_or(0));
@@ -125,13 +131,15 @@ pub(crate) fn shmctl(ctx: &Context, id: c_int, command: c_int, at: Ptr<libc::shm
         return Err(refuse_with(libc::EINVAL, format!("shmctl({command})")));
     }
     let segment = find(ctx, id)?;
+    let FileOwner { user, group } = owner(ctx, &segment);
     match command {
+        libc::IPC_SET | libc::IPC_RMID if user != ctx.credentials.user.effective => Err(Errno(libc::EPERM)),
         libc::IPC_STAT => {
-            permit(&segment, libc::R_OK).and_then(|()| ctx.memory.put(at, status(ctx, &segment)))
+            permit(ctx, &segment, libc::R_OK).and_then(|()| ctx.memory.put(at, status(ctx, &segment)))
         }
         libc::IPC_SET => {
             let owner = ctx.memory.get(at)?.shm_perm;
-            if (owner.uid, owner.gid) != (USER, GROUP) {
+            if (owner.uid, owner.gid) != (user, group) {
                 return Err(refuse_with(libc::EPERM, "shmctl(IPC_SET) with another owner"));
             }
             segment.metadata(|file, _| file.mode = libc::S_IFREG | u32::from(owner.mode) & 0o777);

@@ -2,21 +2,34 @@
 
 use std::ffi::c_int;
 use std::os::unix::ffi::OsStrExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 use sim_io::fs::inodes::Space;
 
 use super::paths::{LOOKUP_FLAGS, find, find_path, vfs};
-use crate::abi::{Fd, Ptr, Result, require};
+use crate::abi::{Fd, NO_ID, Ptr, Result, require};
 use crate::native::memory::zeroed;
-use crate::objects::fs::{BLOCK_BYTES, Entry, File, FileSystem, Location, Status};
+use crate::objects::fs::{BLOCK_BYTES, Entry, File, FileSystem, Location, Status, owner_for};
 use crate::syscalls::{Context, tap};
+use crate::vfs::CGROUP;
+
+/// Fills in the owner of a file that has none: the user of the process for a file in `/proc/PID`, and otherwise the caller.
+fn with_owner(ctx: &Context, mut stat: libc::stat, path: &Path) -> libc::stat {
+    if stat.st_uid == NO_ID {
+        let owner = vfs(ctx).owner_in_proc(path).unwrap_or_else(|| owner_for(&ctx.credentials));
+        (stat.st_uid, stat.st_gid) = (owner.user, owner.group);
+    }
+    stat
+}
 
 fn status_at(ctx: &Context, folder: Fd, path: Ptr<u8>, flags: c_int) -> Result<Status> {
     require(flags & !(LOOKUP_FLAGS | libc::AT_NO_AUTOMOUNT | libc::AT_STATX_SYNC_TYPE) == 0, libc::EINVAL)?;
     let may_be_empty = flags & libc::AT_EMPTY_PATH != 0;
     let path = if may_be_empty && path.is_null() { PathBuf::new() } else { ctx.memory.path(path)? };
-    let mut status = find_path(ctx, folder, &path, flags)?.status()?;
+    let found = find_path(ctx, folder, &path, flags)?;
+    let mut status = found.status()?;
+    status.stat = with_owner(ctx, status.stat, &found.path);
     if path.as_os_str().is_empty()
         && let Ok(file) = ctx.file(folder)
     {
@@ -27,7 +40,8 @@ fn status_at(ctx: &Context, folder: Fd, path: Ptr<u8>, flags: c_int) -> Result<S
 
 pub(crate) fn fstat(ctx: &Context, fd: Fd, to: Ptr<libc::stat>) -> Result<()> {
     let file = ctx.process.descriptors.get(fd)?;
-    ctx.memory.put(to, tap::shown_status(&file, file.object.stat()?))
+    let path = file.downcast::<File>().map_or(Path::new(""), |file| &file.location.path);
+    ctx.memory.put(to, tap::shown_status(&file, with_owner(ctx, file.object.stat()?, path)))
 }
 
 pub(crate) fn fstatat(
@@ -90,6 +104,9 @@ pub(crate) fn statfs(ctx: &Context, file: Location, to: Ptr<[u64; 15]>) -> Resul
             (libc::EXT4_SUPER_MAGIC, Space { total_bytes: 1 << 40, free_bytes: 1 << 39 })
         }
         (FileSystem::Proc, _) => (libc::PROC_SUPER_MAGIC, none),
+        (FileSystem::Sys, _) if ctx.machine.container.is_in_use.get() && file.path.starts_with(CGROUP) => {
+            (libc::CGROUP2_SUPER_MAGIC, none)
+        }
         (FileSystem::Sys, _) => (libc::SYSFS_MAGIC, none),
         (FileSystem::Anonymous, libc::S_IFIFO) => (PIPEFS_MAGIC, none),
         (FileSystem::Anonymous, libc::S_IFSOCK) => (SOCKFS_MAGIC, none),
@@ -128,7 +145,11 @@ pub(crate) fn faccessat2(
     flags: c_int,
 ) -> Result<()> {
     require(wanted & !0o7 == 0 && flags & !(LOOKUP_FLAGS | libc::AT_EACCESS) == 0, libc::EINVAL)?;
-    find(ctx, folder, path, flags)?.permit(wanted)
+    let mut ctx = ctx.clone();
+    if flags & libc::AT_EACCESS == 0 {
+        ctx.credentials = Rc::new(ctx.credentials.as_real_user());
+    }
+    find(&ctx, folder, path, flags)?.permit(&ctx.credentials, wanted)
 }
 
 pub(crate) fn readlinkat(ctx: &Context, folder: Fd, path: Ptr<u8>, to: Ptr<u8>, len: c_int) -> Result<usize> {

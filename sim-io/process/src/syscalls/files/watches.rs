@@ -20,7 +20,7 @@ pub(crate) fn add(ctx: &Context, fd: Fd, path: Ptr<u8>, mask: u32) -> Result<c_i
     let inotify = ctx.object::<Inotify>(fd, libc::EINVAL)?;
     let file = find(ctx, HERE, path, if has(libc::IN_DONT_FOLLOW) { libc::AT_SYMLINK_NOFOLLOW } else { 0 })?;
     require(!has(libc::IN_ONLYDIR) || file.is_folder(), libc::ENOTDIR)?;
-    file.permit(libc::R_OK)?;
+    file.permit(&ctx.credentials, libc::R_OK)?;
     inotify.add(vfs(ctx).changeable(&file).map_or(file.key(), |inode| Key::of(&inode)), mask)
 }
 

@@ -23,7 +23,9 @@ fn checked_name(ctx: &Context, file: &Location, name: Ptr<u8>, wanted: c_int) ->
     require(!name.starts_with(b"trusted.") && !name.starts_with(b"security."), denied)?;
     require(name.starts_with(b"user."), libc::EOPNOTSUPP)?;
     require(matches!(file.kind(), libc::S_IFREG | libc::S_IFDIR), denied)?;
-    file.permit(wanted)?;
+    let is_sticky_folder = file.is_folder() && file.mode() & libc::S_ISVTX != 0;
+    require(wanted != libc::W_OK || !is_sticky_folder || file.is_owned_by(&ctx.credentials), libc::EPERM)?;
+    file.permit(&ctx.credentials, wanted)?;
     require(name != b"user.", libc::EINVAL).map(|()| name)
 }
 

@@ -10,7 +10,7 @@ use sim_runtime::time::Instant;
 
 use super::poll::{read_timespec, write_time_left};
 use super::socket::{MAX_ADDRESS_BYTES, read_address, write_address};
-use crate::abi::{Errno, Fd, GROUP, Ptr, Result, USER, require};
+use crate::abi::{Capability, Errno, Fd, Ids, NO_ID, Pid, Ptr, Result, Ucred, require};
 use crate::objects::socket::{Control, Incoming, Outgoing, Socket, int_at};
 use crate::objects::{OpenFile, Transfer};
 use crate::syscalls::Context;
@@ -28,7 +28,7 @@ fn socket_of(file: &OpenFile) -> Result<&Socket> {
 
 fn prepare(ctx: &Context, file: &OpenFile, flags: c_int, transfer: &mut Transfer) {
     transfer.flags = file.flags.get() | if flags & libc::MSG_DONTWAIT == 0 { 0 } else { libc::O_NONBLOCK };
-    transfer.caller = ctx.process.id;
+    transfer.caller = ctx.real_ids();
 }
 
 fn conclude(ctx: &Context, transfer: &Transfer, outcome: Result<Result<()>>) -> Result<usize> {
@@ -105,6 +105,18 @@ fn read_header(ctx: &Context, file: &OpenFile, at: Ptr<msghdr>) -> Result<(msghd
     Ok((header, Transfer::vectored(ctx.memory, Ptr::new(header.msg_iov as u64), header.msg_iovlen)?))
 }
 
+/// A sender may state any user and group that it could change to.
+fn read_credentials(ctx: &Context, data: &[u8]) -> Result<Ucred> {
+    require(data.len() == size_of::<libc::ucred>(), libc::EINVAL)?;
+    let (process, user, group) = (Pid(int_at(data, 0)?), int_at(data, 4)? as u32, int_at(data, 8)? as u32);
+    require(user != NO_ID && group != NO_ID, libc::EINVAL)?;
+    let own = &ctx.credentials;
+    let may_be = |ids: Ids, id, capability| ids.has(id) || own.can(capability);
+    let is_allowed =
+        may_be(own.user, user, Capability::SETUID) && may_be(own.group, group, Capability::SETGID);
+    require(process == ctx.process.id && is_allowed, libc::EPERM).map(|()| Ucred { process, user, group })
+}
+
 /// Adds the control messages in `bytes` to `message`.
 fn read_control(ctx: &Context, socket: &Socket, mut bytes: &[u8], message: &mut Outgoing<'_>) -> Result<()> {
     while let Some(len) = bytes.first_chunk().filter(|_| bytes.len() >= HEAD_BYTES) {
@@ -120,11 +132,7 @@ fn read_control(ctx: &Context, socket: &Socket, mut bytes: &[u8], message: &mut 
                 }
             }
             (libc::SOL_SOCKET, libc::SCM_CREDENTIALS) => {
-                require(data.len() == size_of::<libc::ucred>(), libc::EINVAL)?;
-                require(
-                    data == [ctx.process.id.0 as u32, USER, GROUP].map(u32::to_ne_bytes).concat(),
-                    libc::EPERM,
-                )?;
+                message.credentials = Some(read_credentials(ctx, data)?)
             }
             (libc::SOL_SOCKET, _) => return Err(Errno(libc::EINVAL)),
             name => message.control.push(Control { name, data: data.to_vec() }),

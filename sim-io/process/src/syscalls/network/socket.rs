@@ -7,11 +7,11 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use super::pipe::install_pair;
-use crate::abi::{Errno, Fd, Ptr, Result, require};
+use crate::abi::{Capability, Errno, Fd, Ptr, Result, require};
 use crate::objects::OpenFile;
 use crate::objects::socket::{Address, Socket, SocketFiles};
-use crate::syscalls::Context;
 use crate::syscalls::files::{create_socket_file, find_socket_file};
+use crate::syscalls::{Context, credentials};
 
 const KIND_MASK: c_int = 0xf;
 pub(super) const MAX_ADDRESS_BYTES: usize = size_of::<libc::sockaddr_storage>();
@@ -63,7 +63,10 @@ fn with_timeout(ctx: &Context, fd: Fd, option: c_int) -> Result<(Rc<Socket>, Opt
 
 pub(crate) fn socket(ctx: &Context, family: c_int, kind: c_int, protocol: c_int) -> Result<Fd> {
     let flags = open_flags(kind & !KIND_MASK)?;
-    ctx.open(ctx.machine.sockets.create(family, kind & KIND_MASK, protocol)?, flags)
+    match ctx.machine.sockets.create(family, kind & KIND_MASK, protocol) {
+        Err(Errno(libc::EPERM)) => Err(credentials::unsupported(ctx, Capability::NET_RAW, "raw sockets")),
+        socket => ctx.open(socket?, flags),
+    }
 }
 
 pub(crate) fn socketpair(
@@ -74,16 +77,16 @@ pub(crate) fn socketpair(
     to: Ptr<c_int>,
 ) -> Result<()> {
     let flags = open_flags(kind & !KIND_MASK)?;
-    let ends = ctx.machine.sockets.pair(family, kind & KIND_MASK, protocol, ctx.process.id)?;
+    let ends = ctx.machine.sockets.pair(family, kind & KIND_MASK, protocol, ctx.effective_ids())?;
     install_pair(ctx, ends.map(|end| OpenFile::new(end, flags)), flags, to)
 }
 
 pub(crate) fn bind(ctx: &Context, fd: Fd, address: Ptr<u8>, len: c_int) -> Result<()> {
-    socket_of(ctx, fd)?.bind(&read_address(ctx, address, length(len)?)?, ctx.process.id)
+    socket_of(ctx, fd)?.bind(&read_address(ctx, address, length(len)?)?, ctx.effective_ids())
 }
 
 pub(crate) fn listen(ctx: &Context, fd: Fd, backlog: u32) -> Result<()> {
-    socket_of(ctx, fd)?.listen(backlog, ctx.process.id)
+    socket_of(ctx, fd)?.listen(backlog, ctx.effective_ids())
 }
 
 pub(crate) async fn accept4(ctx: &Context, fd: Fd, to: Ptr<u8>, len: Ptr<c_int>, flags: c_int) -> Result<Fd> {
@@ -100,8 +103,12 @@ pub(crate) async fn accept4(ctx: &Context, fd: Fd, to: Ptr<u8>, len: Ptr<c_int>,
 
 pub(crate) async fn connect(ctx: &Context, fd: Fd, address: Ptr<u8>, len: c_int) -> Result<()> {
     let (socket, timeout) = with_timeout(ctx, fd, libc::SO_SNDTIMEO)?;
-    ctx.interruptible(socket.connect(&read_address(ctx, address, length(len)?)?, ctx.process.id, timeout))
-        .await?
+    ctx.interruptible(socket.connect(
+        &read_address(ctx, address, length(len)?)?,
+        ctx.effective_ids(),
+        timeout,
+    ))
+    .await?
 }
 
 pub(crate) fn shutdown(ctx: &Context, fd: Fd, how: c_int) -> Result<()> {

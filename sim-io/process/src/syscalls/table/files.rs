@@ -3,20 +3,21 @@
 use libc::AT_SYMLINK_NOFOLLOW as NOFOLLOW;
 
 use super::{Row, call};
-use crate::abi::{Errno, Result};
+use crate::abi::{Capability, Errno, Result};
 use crate::native::policy::MADVISE_ADVICE;
-use crate::syscalls::Context;
 use crate::syscalls::files::paths::{HERE, find, opened, referred};
 use crate::syscalls::files::{
     attributes, data, locks, memory, names, open, paths, segments, status, watches, xattr,
 };
+use crate::syscalls::{Context, credentials};
 
 const OPEN: &str = "pseudoterminals are refused";
+const DEVICES: &str = "devices are refused";
 const TIMES: &str = "a time before 1970 is stored as 1970";
 const XATTR: &str = "the file system has no access control lists";
 const NO_SWAP: &str = "the machine has no swap";
 const NO_NUMA: &str = "ENOSYS, as in a kernel without NUMA";
-const NOT_ROOT: &str = "EPERM: the user is not root";
+const PRIVILEGED: &str = "EPERM, as in a container";
 
 fn fails<const ERROR: i32>(_: &Context) -> Result<()> {
     Err(Errno(ERROR))
@@ -29,7 +30,7 @@ pub(super) const ROWS: &[Row] = &[
     call!(memfd_create(Path, Hex) => open::memfd_create),
     // Names.
     call!(mkdirat(Fd, Path, Octal) => names::mkdirat).changes_files(),
-    call!(mknodat(Fd, Path, Octal) => names::mknodat).changes_files(),
+    call!(mknodat(Fd, Path, Octal) => names::mknodat).partial(DEVICES).changes_files(),
     call!(symlinkat(Path, Fd, Path) => names::symlinkat).changes_files(),
     call!(linkat(Fd, Path, Fd, Path, Hex) => names::linkat).changes_files(),
     call!(unlinkat(Fd, Path, Hex) => names::unlinkat).changes_files(),
@@ -44,9 +45,10 @@ pub(super) const ROWS: &[Row] = &[
     call!(fchdir(Fd) => |ctx, fd| paths::chdir(ctx, referred(ctx, fd)?)),
     call!(getcwd(Out, Size) => paths::getcwd),
     call!(umask(Octal) => paths::umask),
-    call!(chroot() => fails::<{ libc::EPERM }>).stub(NOT_ROOT),
-    call!(mount() => fails::<{ libc::EPERM }>).stub(NOT_ROOT),
-    call!(umount2() => fails::<{ libc::EPERM }>).stub(NOT_ROOT),
+    call!(chroot() => |ctx| Err::<(), _>(credentials::unsupported(ctx, Capability::SYS_CHROOT, "chroot")))
+        .stub("EPERM; for root, it is reported as refused"),
+    call!(mount() => fails::<{ libc::EPERM }>).stub(PRIVILEGED),
+    call!(umount2() => fails::<{ libc::EPERM }>).stub(PRIVILEGED),
     // Metadata.
     call!(fstat(Fd, Ptr) => status::fstat),
     #[cfg(target_arch = "x86_64")]
@@ -66,7 +68,8 @@ pub(super) const ROWS: &[Row] = &[
     call!(fchmodat2(Fd, Path, Octal, Hex) => attributes::fchmodat2),
     call!(fchown(Fd, Int, Int) => |ctx, fd, user, group| {
         attributes::chown(ctx, opened(ctx, fd)?, user, group)
-    }),
+    })
+    .partial("no effect on pipes and sockets"),
     call!(fchownat(Fd, Path, Int, Int, Hex) => attributes::fchownat),
     call!(utimensat(Fd, Path, Ptr, Hex) => attributes::utimensat).partial(TIMES),
     call!(getxattr(Path, Path, Out, Size) => |ctx, path, name, to, len| {
@@ -168,7 +171,9 @@ pub(super) const ROWS: &[Row] = &[
     #[cfg(target_arch = "x86_64")]
     call!(mkdir(Path, Octal) => |ctx, path, mode| names::mkdirat(ctx, HERE, path, mode)).changes_files(),
     #[cfg(target_arch = "x86_64")]
-    call!(mknod(Path, Octal) => |ctx, path, mode| names::mknodat(ctx, HERE, path, mode)).changes_files(),
+    call!(mknod(Path, Octal) => |ctx, path, mode| names::mknodat(ctx, HERE, path, mode))
+        .partial(DEVICES)
+        .changes_files(),
     #[cfg(target_arch = "x86_64")]
     call!(symlink(Path, Path) => |ctx, target, path| names::symlinkat(ctx, target, HERE, path))
         .changes_files(),

@@ -1,7 +1,7 @@
 //! Rows of the calls on processes, threads, signals and descriptors.
 
 use super::{Row, call};
-use crate::abi::{GROUP, USER};
+use crate::abi::IdChange::{One, Three, Two};
 use crate::native::policy::PRCTL_OPTIONS;
 use crate::syscalls::{Context, clone, credentials, exec, fd, futex, io, prctl, process, signal, wait};
 
@@ -9,7 +9,7 @@ const CLONE: &str =
     "user namespaces are refused, as are processes that share descriptors, folders or handlers";
 const EXECUTE: &str = "other architectures are refused";
 const LIMITS: &str = "`RLIMIT_MEMLOCK` is not enforced";
-const PRIVILEGED: &str = "fails with EPERM, since the user is not root";
+const PRIVILEGED: &str = "fails with EPERM, as in a container";
 const VECTORED: &str = "flags newer than `RWF_APPEND` are refused";
 
 #[rustfmt::skip]
@@ -27,7 +27,7 @@ pub(super) const PROCESSES: &[Row] = &[
     call!(exit_group(Int) => wait::exit_group),
     call!(wait4(Int, Ptr, Hex, Ptr) => async wait::wait4).restarts(),
     call!(waitid(Int, Int, Ptr, Hex, Ptr) => async wait::waitid).restarts(),
-    call!(pidfd_open(Int, Hex) => process::pidfd_open).partial("refused for threads and for process 1"),
+    call!(pidfd_open(Int, Hex) => process::pidfd_open).partial("refused for threads, and for a process 1 that is no program"),
     call!(pidfd_getfd(Fd, Int, Hex) => process::pidfd_getfd),
 
     call!(futex(Ptr, Hex, Int, Ptr, Ptr, Hex) => async futex::futex).restarts()
@@ -57,24 +57,24 @@ pub(super) const PROCESSES: &[Row] = &[
     call!(ptrace).refused("the simulator traces all threads"),
     call!(seccomp).refused("a second filter could hide calls from the simulator"),
 
-    call!(getuid() => |_| Ok(USER)),
-    call!(geteuid() => |_| Ok(USER)),
-    call!(getgid() => |_| Ok(GROUP)),
-    call!(getegid() => |_| Ok(GROUP)),
-    call!(getresuid(Ptr, Ptr, Ptr) => |ctx, a, b, c| credentials::get_ids(ctx, USER, [a, b, c])),
-    call!(getresgid(Ptr, Ptr, Ptr) => |ctx, a, b, c| credentials::get_ids(ctx, GROUP, [a, b, c])),
+    call!(getuid() => |ctx: &Context| Ok(ctx.credentials.user.real)),
+    call!(geteuid() => |ctx: &Context| Ok(ctx.credentials.user.effective)),
+    call!(getgid() => |ctx: &Context| Ok(ctx.credentials.group.real)),
+    call!(getegid() => |ctx: &Context| Ok(ctx.credentials.group.effective)),
+    call!(getresuid(Ptr, Ptr, Ptr) => credentials::getresuid),
+    call!(getresgid(Ptr, Ptr, Ptr) => credentials::getresgid),
     call!(getgroups(Int, Ptr) => credentials::getgroups),
-    call!(setuid(Int) => |_, id| credentials::set_id(USER, id)),
-    call!(setgid(Int) => |_, id| credentials::set_id(GROUP, id)),
-    call!(setreuid(Int, Int) => |_, a, b| credentials::set_ids(USER, [a, b])),
-    call!(setregid(Int, Int) => |_, a, b| credentials::set_ids(GROUP, [a, b])),
-    call!(setresuid(Int, Int, Int) => |_, a, b, c| credentials::set_ids(USER, [a, b, c])),
-    call!(setresgid(Int, Int, Int) => |_, a, b, c| credentials::set_ids(GROUP, [a, b, c])),
-    call!(setfsuid(Int) => |_, _: u32| Ok(USER)),
-    call!(setfsgid(Int) => |_, _: u32| Ok(GROUP)),
+    call!(setuid(Int) => |ctx, id| credentials::set_users(ctx, One(id))),
+    call!(setgid(Int) => |ctx, id| credentials::set_groups(ctx, One(id))),
+    call!(setreuid(Int, Int) => |ctx, a, b| credentials::set_users(ctx, Two(a, b))),
+    call!(setregid(Int, Int) => |ctx, a, b| credentials::set_groups(ctx, Two(a, b))),
+    call!(setresuid(Int, Int, Int) => |ctx, a, b, c| credentials::set_users(ctx, Three(a, b, c))),
+    call!(setresgid(Int, Int, Int) => |ctx, a, b, c| credentials::set_groups(ctx, Three(a, b, c))),
+    call!(setfsuid(Int) => credentials::setfsuid),
+    call!(setfsgid(Int) => credentials::setfsgid),
+    call!(setgroups(Int, Ptr) => credentials::setgroups),
     call!(capget(Ptr, Ptr) => credentials::capget),
     call!(capset(Ptr, Ptr) => credentials::capset),
-    call!(setgroups() => credentials::privileged).stub(PRIVILEGED),
     call!(acct() => credentials::privileged).stub(PRIVILEGED),
     call!(setns() => credentials::privileged).stub(PRIVILEGED),
 ];

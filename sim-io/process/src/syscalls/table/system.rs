@@ -4,7 +4,7 @@ use super::{Row, call};
 use crate::abi::Errno;
 use crate::syscalls::{credentials, scheduling, system, time, timer};
 
-const UNPRIVILEGED: &str = "fails with EPERM, as for any user without privileges";
+const UNPRIVILEGED: &str = "fails with EPERM, as in a container";
 const NO_EFFECT: &str = "the value is stored, and does not affect the schedule";
 const CPU_TIME: &str = "reports only virtual CPU time, as user time";
 const UNSYNCHRONISED: &str = "reports an unsynchronised clock; changes fail with EPERM";

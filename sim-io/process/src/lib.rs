@@ -28,6 +28,8 @@
 //! | `abi` | the types of Linux's interface |
 //! | `input` | lines that a process reads |
 //! | `output` | printed lines as events |
+//! | `mounts` | [`Tmpfs`] and [`Volume`] |
+//! | `consulted` | reports the real paths that runs depend on |
 //! | `tap` | a listener to files of reports |
 //! | `signal_names` | the names of signals |
 //! | `explanation` | the parts of the error of a program |
@@ -64,6 +66,10 @@ mod output;
 pub mod tap;
 mod signal_names;
 pub use signal_names::signal_number;
+#[doc(hidden)]
+pub mod consulted;
+mod mounts;
+pub use mounts::{Tmpfs, Volume};
 mod explanation;
 pub use explanation::{Explanation, HiddenFiles};
 #[cfg(supported)]
@@ -71,6 +77,12 @@ pub use objects::stdio::Stdin;
 #[cfg(supported)]
 pub use program::{Container, Process, ProcessError, exec, process};
 pub use sim_images::{Error as ImageError, Image};
+#[cfg(supported)]
+#[doc(hidden)]
+pub use {
+    objects::fs::{image_entry_of, origin_of},
+    program::Activity,
+};
 #[cfg(not(supported))]
 mod other_systems;
 #[cfg(not(supported))]

@@ -206,6 +206,44 @@ impl Process {
     }
 }
 
+impl Process {
+    /// On Linux with glibc: mounts a file system in memory.
+    #[must_use]
+    pub fn tmpfs(self, _path: impl Into<PathBuf>, _tmpfs: crate::Tmpfs) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: mounts a file system that nodes share.
+    #[must_use]
+    pub fn volume(self, _path: impl Into<PathBuf>, _volume: &crate::Volume) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: starts a volume with the files of another run.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn initial_volume(self, _name: impl Into<String>, _disk: sim_io::fs::InitialDisk) -> Self {
+        self
+    }
+}
+
+/// On Linux with glibc: the work of a node.
+#[doc(hidden)]
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+pub struct Activity {
+    /// System calls.
+    pub calls: u64,
+    /// Executed programs.
+    pub programs: u64,
+}
+
+impl Activity {
+    /// Here it is none.
+    pub fn of_node() -> Self {
+        Self::default()
+    }
+}
+
 /// On Linux with glibc: an image, with the settings that override its own.
 #[derive(Clone, Debug)]
 pub struct Container(());

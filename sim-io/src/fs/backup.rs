@@ -12,14 +12,15 @@ use super::disks::Disks;
 use super::inodes::InodeExtras;
 use super::names::FileId;
 use super::sparse::SparseBytes;
+use super::volumes::DiskId;
 
 /// One side of a disk at one instant. A folder comes before its contents.
 pub(crate) struct Backup {
     pub(super) entries: Vec<Entry>,
     /// Initial files that a node process must not receive again.
     pub(super) installed: OrderedSet<PathBuf>,
-    /// The metadata of the root folder, if that has an origin.
-    inheriting_root: Option<(Attributes, InodeExtras)>,
+    /// The metadata of the root folder, if that has an origin or is a volume's.
+    pub(super) root: Option<(Attributes, InodeExtras)>,
 }
 
 pub(super) struct Entry {
@@ -35,12 +36,12 @@ pub(super) struct Entry {
 impl Disks {
     /// The disk as programs see it.
     pub(crate) fn back_up(&self, node: NodeId) -> Backup {
-        self.copy(node, Side::Visible)
+        self.copy(node.into(), Side::Visible)
     }
 
-    pub(super) fn copy(&self, node: NodeId, side: Side) -> Backup {
+    pub(super) fn copy(&self, at: DiskId, side: Side) -> Backup {
         let mut state = self.state();
-        let disk = state.disk(node);
+        let disk = state.disk_at(at);
         let (mut entries, mut folders) = (Vec::new(), vec![(ROOT, PathBuf::from("/"))]);
         // Durable names of moved folders can form a cycle.
         let mut entered = OrderedSet::from([ROOT]);
@@ -65,8 +66,9 @@ impl Disks {
             }
         }
         let root = disk.inode(ROOT);
-        let inheriting_root = root.extras.inherited.is_some().then(|| (root.attributes, root.extras.clone()));
-        Backup { entries, installed: disk.extras.installed.clone(), inheriting_root }
+        let root = (root.extras.inherited.is_some() || at.volume.is_some())
+            .then(|| (root.attributes, root.extras.clone()));
+        Backup { entries, installed: disk.extras.installed.clone(), root }
     }
 
     /// Replaces the disk of a node that has no power. Everything on it is durable.
@@ -82,7 +84,7 @@ impl Disk {
     /// Puts the files of `backup` on an empty disk, durably.
     pub(super) fn fill(&mut self, backup: &Backup) {
         self.extras.installed.clone_from(&backup.installed);
-        if let Some(metadata) = &backup.inheriting_root {
+        if let Some(metadata) = &backup.root {
             let root = self.inode_mut(ROOT);
             (root.attributes, root.extras) = metadata.clone();
         }

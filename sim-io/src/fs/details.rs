@@ -14,8 +14,9 @@ use super::content::{Change, Content, Op};
 use super::disk::{Disk, ROOT};
 use super::disks::{Disks, State};
 use super::names::{FileId, NameChange};
+use super::volumes::{DiskId, keeper};
 
-/// The details of all disks of a run. Plain numbers are ordinals of records.
+/// The details of all disks of a run. Plain numbers are ordinals of records. Paths are listed under the [`keeper`] of a file.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct DiskDetails {
     /// For each `NameChanged`.
@@ -133,11 +134,21 @@ impl PowerLossDetails {
             |change: &NameChange| change.links.iter().map(|link| (link.dir, text(&link.name))).collect();
         Self { undone: undone.iter().map(entries).collect(), paths: all_paths(disk), is_emptied, ..self }
     }
+
+    /// Adds the details of one disk, under the numbers that its files have in records.
+    pub(super) fn add(&mut self, at: DiskId, other: Self) {
+        for entries in other.undone {
+            self.undone.push(entries.into_iter().map(|(folder, name)| (at.recorded(folder), name)).collect());
+        }
+        self.files.extend(other.files.into_iter().map(|(id, file)| (at.recorded(id), file)));
+        self.paths.extend(other.paths.into_iter().map(|(id, path)| (at.recorded(id), path)));
+        self.is_emptied = other.is_emptied;
+    }
 }
 
 fn all_paths(disk: &Disk) -> OrderedMap<FileId, String> {
     let mut paths = OrderedMap::new();
-    let mut todo = vec![(ROOT, Path::new("/").to_owned())];
+    let mut todo = vec![(ROOT, disk.root_path())];
     while let Some((id, path)) = todo.pop() {
         let inside = disk.folder(id).into_iter().flat_map(|folder| &folder.visible);
         todo.extend(inside.map(|(name, id)| (*id, path.join(name))));
@@ -171,21 +182,22 @@ impl State {
     pub(super) fn note_path(
         &mut self,
         world: &Handle,
-        node: NodeId,
+        at: DiskId,
         place: (FileId, &OsStr),
         id: Option<FileId>,
     ) {
         let Some(mut details) = self.details.take() else { return };
-        let name = details.name(node, self.disk(node), place, id);
+        let name = details.name(at, self.disk_at(at), place, id);
         details.names.insert(world.record_count() - 1, name);
         self.details = Some(details);
     }
 
     /// The initial file or folder `id` is at `place`.
-    pub(super) fn note_initial(&mut self, node: NodeId, place: (FileId, &OsStr), id: FileId) {
+    pub(super) fn note_initial(&mut self, at: DiskId, place: (FileId, &OsStr), id: FileId) {
         let Some(mut details) = self.details.take() else { return };
-        let name = details.name(node, self.disk(node), place, Some(id));
-        details.initial.insert((node, id), name);
+        let name = details.name(at, self.disk_at(at), place, Some(id));
+        let id = at.recorded(id);
+        details.initial.insert((keeper(at.node, id.0), id), name);
         self.details = Some(details);
     }
 }
@@ -193,7 +205,7 @@ impl State {
 impl DiskDetails {
     fn name(
         &mut self,
-        node: NodeId,
+        at: DiskId,
         disk: &Disk,
         (folder, name): (FileId, &OsStr),
         id: Option<FileId>,
@@ -204,6 +216,8 @@ impl DiskDetails {
             self.cached_paths.clear();
         }
         let find = || text(disk.path_of(folder).unwrap_or_default().as_os_str());
+        let folder = at.recorded(folder);
+        let node = keeper(at.node, folder.0);
         let parent = self.cached_paths.entry((node, folder)).or_insert_with(find).clone();
         let path = text(Path::new(&parent).join(name).as_os_str());
         self.folders.entry((node, folder)).or_insert(parent);

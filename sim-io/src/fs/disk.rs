@@ -131,6 +131,8 @@ pub(super) struct Disk {
     pub(super) failing_fsyncs: u32,
     /// How often the power has failed: handles of before are of another world.
     pub(super) power_losses: u32,
+    /// Where stories say that a volume is.
+    pub(super) shown_root: Option<PathBuf>,
     pub(super) extras: DiskExtras,
 }
 
@@ -147,6 +149,7 @@ impl Default for Disk {
             frozen: false,
             failing_fsyncs: 0,
             power_losses: 0,
+            shown_root: None,
             extras: DiskExtras::default(),
         };
         disk.create(Body::Folder(Folder::default()), 0);
@@ -411,9 +414,13 @@ impl Disk {
         dir == folder || self.folder(folder).is_some_and(|folder| below(&folder.visible))
     }
 
+    pub(super) fn root_path(&self) -> PathBuf {
+        self.shown_root.clone().unwrap_or_else(|| "/".into())
+    }
+
     /// Where the file or folder is, if it still has a name.
     pub(super) fn path_of(&self, id: FileId) -> Option<PathBuf> {
-        let mut folders = vec![(ROOT, PathBuf::from("/"))];
+        let mut folders = vec![(ROOT, self.root_path())];
         while let Some((dir, path)) = folders.pop() {
             if dir == id {
                 return Some(path);

@@ -134,9 +134,8 @@ impl Disks {
     /// From now on until [`Disks::end_fault`], `fault` does this to the disk of `node`.
     pub fn begin_fault(&self, world: &Handle, fault: u64, node: NodeId, what: DiskFault) {
         let mut state = self.state();
-        let disk = state.disk(node);
-        let used_bytes = disk.used_bytes();
-        disk.faults.push(ActiveFault { fault, what, used_bytes });
+        let used_bytes = state.used_bytes(node);
+        state.disk(node).faults.push(ActiveFault { fault, what, used_bytes });
         state.worsen(node);
         state.hold_or_release(world, node);
     }

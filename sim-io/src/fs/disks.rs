@@ -28,13 +28,16 @@ use super::details::{DiskDetails, PowerLossDetails};
 use super::disk::{Disk, Image, Side};
 use super::inodes::Caches;
 use super::names::FileId;
+use super::power::{Covers, Losses};
 use super::syncs::PendingSync;
+use super::volumes::{DiskId, Volume};
 use crate::records::{CrashedFile, CrashedNames, FileAfterCrash, SectorRotted};
 
 /// Everything that changes.
 #[derive(Debug, Default)]
 pub(super) struct State {
     disks: Vec<Disk>,
+    pub(super) volumes: Vec<Volume>,
     pub(super) syncs: Slab<PendingSync>,
     pub(super) config: DiskConfig,
     pub(super) counters: Counters,
@@ -77,6 +80,42 @@ impl State {
         let strikes = per_million > 0 && world.sample(IO_ERROR, key).chance(per_million);
         self.counters.io_errors += u64::from(strikes);
         strikes
+    }
+
+    /// The disk of `node` loses its power, and so does each volume that no other node keeps powered.
+    fn lose_power(
+        &mut self,
+        world: &Handle,
+        node: NodeId,
+        key: u64,
+        in_flight: &[(DiskId, Covers)],
+    ) -> Losses {
+        let (config, mut counters) = (self.config(node).clone(), std::mem::take(&mut self.counters));
+        counters.power_losses += 1;
+        counters.power_losses_in_fsync += u64::from(!in_flight.is_empty());
+        let (mut all, mut details) =
+            (Losses::default(), self.details.as_ref().map(|_| PowerLossDetails::default()));
+        for at in [node.into()].into_iter().chain(self.detach_volumes(node)) {
+            let disk = self.current_disk(world, at);
+            let in_flight: Vec<_> =
+                in_flight.iter().filter(|(of, _)| *of == at).map(|(_, sync)| *sync).collect();
+            let at_risk = details.is_some().then(|| PowerLossDetails::before(disk));
+            let key = at.volume.map_or(key, |volume| mix(key, volume.into()));
+            let losses = disk.lose_power(world, key, &in_flight, &config, &mut counters);
+            if config.lost_with_power {
+                disk.empty();
+                counters.disks_lost += 1;
+            }
+            if let (Some(details), Some(at_risk)) = (&mut details, at_risk) {
+                details.add(at, at_risk.after(disk, &losses.undone, config.lost_with_power));
+            }
+            all.add(at, losses);
+        }
+        self.counters = counters;
+        if let (Some(kept), Some(details)) = (&mut self.details, details) {
+            kept.note_power_loss(world, node, details);
+        }
+        all
     }
 }
 
@@ -212,29 +251,7 @@ impl Device for Disks {
             return;
         }
         let (in_flight, wakers) = self.end_flights(world, node);
-        let losses = {
-            let mut guard = self.state();
-            let state = &mut *guard;
-            let config = state.config(node).clone();
-            state.current_disk(world, node);
-            let (disk, counters) = (&mut state.disks[node.index()], &mut state.counters);
-            counters.power_losses += 1;
-            counters.power_losses_in_fsync += u64::from(!in_flight.is_empty());
-            let at_risk = state.details.is_some().then(|| PowerLossDetails::before(disk));
-            let losses = disk.lose_power(world, mix(fault, u64::from(node.0)), &in_flight, &config, counters);
-            if config.lost_with_power {
-                disk.empty();
-                counters.disks_lost += 1;
-            }
-            if let (Some(details), Some(at_risk)) = (&mut state.details, at_risk) {
-                details.note_power_loss(
-                    world,
-                    node,
-                    at_risk.after(disk, &losses.undone, config.lost_with_power),
-                );
-            }
-            losses
-        };
+        let losses = self.state().lose_power(world, node, mix(fault, u64::from(node.0)), &in_flight);
         let owner = Owner { node, incarnation: world.incarnation(node) };
         if losses.names_lost + losses.names_kept > 0 {
             let (lost, kept) = (losses.names_lost, losses.names_kept);

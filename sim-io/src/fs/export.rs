@@ -27,11 +27,15 @@ pub(super) const TYPE: u32 = 0o170_000;
 const REGULAR: u32 = 0o100_000;
 
 /// One side of a node's disk at one instant; see [`Simulation::snapshot`](crate::Simulation::snapshot).
-pub struct DiskSnapshot(pub(super) Backup);
+pub struct DiskSnapshot {
+    pub(super) own: Backup,
+    /// The volumes that the node has used, by name.
+    pub(super) volumes: Vec<(String, Backup)>,
+}
 
 impl fmt::Debug for DiskSnapshot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_list().entries(self.0.entries.iter().map(|entry| &entry.path)).finish()
+        f.debug_list().entries(self.own.entries.iter().map(|entry| &entry.path)).finish()
     }
 }
 
@@ -41,20 +45,40 @@ impl DiskSnapshot {
         if side == Side::Visible {
             view.device::<Caches>().release(node);
         }
-        Self(view.device::<Disks>().copy(node, side))
+        let disks = view.device::<Disks>();
+        let volumes = disks.state().volumes_of(node);
+        let volumes = volumes.into_iter().map(|(name, at)| (name, disks.copy(at, side))).collect();
+        Self { own: disks.copy(node.into(), side), volumes }
     }
 
     /// Creates `folder` as the root of the disk. A symbolic link to an absolute path on the disk becomes a relative one, so that it
-    /// leads to the same file in the folder.
+    /// leads to the same file in the folder. Each shared volume of the node becomes a folder in `.volumes`.
     ///
     /// # Errors
     /// If `folder` exists, or something cannot be written.
     pub fn write_to(&self, folder: &Path) -> io::Result<()> {
+        self.own.write_to(folder)?;
+        let volumes = folder.join(".volumes");
+        if !self.volumes.is_empty() {
+            fs::create_dir(&volumes)?;
+        }
+        self.volumes.iter().try_for_each(|(name, volume)| volume.write_to(&volumes.join(plain_name(name))))
+    }
+}
+
+/// One name for a folder, which differs for different texts.
+fn plain_name(name: &str) -> String {
+    let escaped = name.replace('%', "%25").replace('/', "%2F");
+    if matches!(name, "" | "." | "..") { format!("%{escaped}") } else { escaped }
+}
+
+impl Backup {
+    fn write_to(&self, folder: &Path) -> io::Result<()> {
         fs::create_dir(folder)?;
-        let on_disk: OrderedSet<&Path> = self.0.entries.iter().map(|entry| entry.path.as_path()).collect();
+        let on_disk: OrderedSet<&Path> = self.entries.iter().map(|entry| entry.path.as_path()).collect();
         let mut created = OrderedMap::from([(Path::new("/"), folder.to_owned())]);
         let (mut files, mut folder_modes) = (OrderedMap::new(), Vec::new());
-        for entry in &self.0.entries {
+        for entry in &self.entries {
             let Entry { path, id, attributes, extras, bytes } = entry;
             let named =
                 |error: io::Error| io::Error::new(error.kind(), format!("{}: {error}", path.display()));
@@ -62,7 +86,7 @@ impl DiskSnapshot {
             let real = place.map(|(parent, name)| parent.join(name));
             let real = real.ok_or_else(|| named(ErrorKind::InvalidFilename.into()))?;
             match (&extras.target, bytes) {
-                (_, Some(bytes)) if extras.inherited.is_some() && bytes.unchanged().is_some() => {}
+                (_, Some(bytes)) if extras.is_original(bytes) => {}
                 (Some(target), _) => symlink(link_target(path, target, &on_disk), real).map_err(named)?,
                 (None, None) => {
                     fs::create_dir(&real).map_err(named)?;
@@ -155,7 +179,7 @@ mod tests {
     }
 
     fn write(entries: Vec<Entry>, to: &Path) -> io::Result<()> {
-        DiskSnapshot(Backup { entries, installed: OrderedSet::new() }).write_to(to)
+        Backup { entries, installed: OrderedSet::new(), root: None }.write_to(to)
     }
 
     #[test]

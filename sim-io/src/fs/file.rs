@@ -71,7 +71,7 @@ pub(super) struct Modes {
 impl Drop for Open {
     fn drop(&mut self) {
         let mut state = self.process.disks.state();
-        let disk = state.current_disk(&self.process.world, self.process.owner.node);
+        let disk = state.current_disk(&self.process.world, self.process.disk());
         // A power loss has closed all handles already.
         if disk.power_losses == self.power_losses {
             disk.close(self.id);
@@ -328,7 +328,7 @@ impl File {
         let open = simulated_or_return!(self, |_real| crate::backend::refuse("`File::change_attributes`"));
         if open.process.world.is_live(open.process.owner) {
             let mut state = open.process.disks.state();
-            let disk = state.current_disk(&open.process.world, open.process.owner.node);
+            let disk = state.current_disk(&open.process.world, open.process.disk());
             change(&mut disk.inode_mut(open.id).attributes);
             disk.note_metadata(open.id);
         }

@@ -75,13 +75,9 @@ impl Head {
         (written.is_empty() && [*kept, *len] == [base.len(); 2]).then_some(base)
     }
 
-    /// Makes copies of it cheap.
-    pub(super) fn share(&mut self) {
-        if let Self::Own(bytes) = self
-            && !bytes.is_empty()
-        {
-            *self = SharedBytes::of(std::mem::take(bytes)).into();
-        }
+    /// All of it as shared bytes. They are a copy unless it is [unchanged](Self::unchanged).
+    pub(super) fn to_shared(&self) -> SharedBytes {
+        self.unchanged().cloned().unwrap_or_else(|| SharedBytes::of(self.bytes().into_owned()))
     }
 
     /// The memory that it does not share.

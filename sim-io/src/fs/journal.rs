@@ -18,15 +18,16 @@
 use std::ops::Range;
 
 use sim_ordered::OrderedSet;
+use sim_runtime::Handle;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::mix;
-use sim_runtime::{Handle, NodeId};
 
 use super::config::{FATE, NAME_FATE};
 use super::disk::Disk;
 use super::disks::State;
 use super::names::{FileId, NameFates};
 use super::power::Covers;
+use super::volumes::DiskId;
 
 /// The longest time for which a change stays uncommitted: Linux sets a timer of 5 s, and rounds it up to a whole second.
 const COMMIT_AFTER_NS: u64 = 6_000_000_000;
@@ -111,18 +112,19 @@ impl Journal {
 }
 
 impl State {
-    /// The disk of `node`, after the commit that its timer has made since the last call. The timer is not one of the world: it
+    /// A disk, after the commit that its timer has made since the last call. The timer is not one of the world: it
     /// would keep an idle run going.
     #[inline]
-    pub(super) fn current_disk(&mut self, world: &Handle, node: NodeId) -> &mut Disk {
-        let config = self.config(node);
+    pub(super) fn current_disk(&mut self, world: &Handle, at: DiskId) -> &mut Disk {
+        let config = self.config(at.node);
         let (is_active, lies) = (config.journalled, config.lying_fsync);
-        let disk = self.disk(node);
+        let is_held = is_active && self.disk(at.node).holds_syncs();
+        let disk = self.disk_at(at);
         disk.journal.is_active = is_active;
         if is_active {
             let now_ns = world.now_ns();
             disk.journal.now_ns = now_ns;
-            if disk.journal.due_ns.is_some_and(|due_ns| due_ns <= now_ns) && !lies && !disk.holds_syncs() {
+            if disk.journal.due_ns.is_some_and(|due_ns| due_ns <= now_ns) && !lies && !is_held {
                 disk.commit_now();
             }
         }

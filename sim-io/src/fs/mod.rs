@@ -15,6 +15,7 @@
 //! | `process` | the incarnation behind a call, and the future of a sync |
 //! | `moments` | reports calls to a sweep |
 //! | `disks` | the device: all disks, power losses, queries of oracles |
+//! | `volumes` | disks that several nodes share |
 //! | `syncs` | syncs in flight: how long they take, whether they fail |
 //! | `disk` | one node's disk: folders, files, where a path leads |
 //! | `content` | bytes of a file that are visible and not durable |
@@ -27,6 +28,7 @@
 //! | `backup` | copies of a whole disk |
 //! | `export` | such a copy in a real folder |
 //! | `initial` | such a copy as the start of other runs |
+//! | `encoded` | the same, in a form that can be stored |
 //! | `power`, `crash`, `ordered` | a power loss: of a disk, of a file's sectors, of its blocks on ext4 |
 //! | `trouble` | what a fault does to a disk for a while |
 //! | `attributes` | permissions and times |
@@ -53,6 +55,7 @@ pub mod inodes;
 mod process;
 mod moments;
 mod disks;
+mod volumes;
 mod syncs;
 mod disk;
 mod content;
@@ -72,6 +75,8 @@ mod backup;
 #[cfg(unix)]
 mod export;
 mod initial;
+#[cfg(unix)]
+mod encoded;
 mod disk_fault;
 mod attributes;
 mod config;
@@ -88,6 +93,9 @@ pub use disk::{Image, Side};
 pub use disk_fault::DiskFault;
 pub use disks::Disks;
 #[cfg(unix)]
+#[doc(hidden)]
+pub use encoded::EncodedDisk;
+#[cfg(unix)]
 pub use export::DiskSnapshot;
 pub use file::File;
 pub use folders::{
@@ -99,6 +107,7 @@ pub use initial::InitialDisk;
 pub use names::FileId;
 pub use options::OpenOptions;
 pub use syncs::FSYNC_IN_FLIGHT;
+pub(crate) use volumes::keeper;
 
 #[allow(deprecated)]
 pub use deprecated::{FSYNC_WINDOW, Trouble};

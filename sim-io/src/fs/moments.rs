@@ -46,7 +46,7 @@ impl Process {
     #[cold]
     fn fail_write(&self, id: FileId) -> io::Error {
         self.disks.state().counters.io_errors += 1;
-        self.note(FileIoFailed { file: id.0, full: 0 });
+        self.note(FileIoFailed { file: self.recorded(id).0, full: 0 });
         errors::io_error()
     }
 
@@ -67,7 +67,7 @@ impl Process {
     #[cold]
     fn pass(&self, kind: MomentKind, path: &dyn Fn(&Disk) -> Option<PathBuf>) -> Fate {
         let object = || {
-            let path = path(self.disks.state().disk(self.owner.node));
+            let path = path(self.disks.state().disk_at(self.disk()));
             path.map_or_else(|| "a file without a name".to_owned(), |path| path_pattern(&path))
         };
         let may_fail = matches!(kind, MomentKind::Write | MomentKind::Sync);

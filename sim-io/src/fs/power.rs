@@ -20,6 +20,7 @@ use super::counters::Counters;
 use super::crash::{PowerLoss, SECTOR, SectorCounts};
 use super::disk::{Body, Disk, ROOT};
 use super::names::{FileId, Link, NameChange, NameFates, name_key};
+use super::volumes::DiskId;
 
 /// What became of a file, for the trace.
 #[derive(Debug)]
@@ -40,6 +41,16 @@ pub(super) struct Losses {
     pub(super) files: Vec<FileFate>,
     /// File, bit.
     pub(super) rotten: Vec<(FileId, u64)>,
+}
+
+impl Losses {
+    /// Adds the counts and the files of one disk, under their numbers in records.
+    pub(super) fn add(&mut self, at: DiskId, other: Self) {
+        self.names_lost += other.names_lost;
+        self.names_kept += other.names_kept;
+        self.files.extend(other.files.into_iter().map(|fate| FileFate { id: at.recorded(fate.id), ..fate }));
+        self.rotten.extend(other.rotten.into_iter().map(|(id, bit)| (at.recorded(id), bit)));
+    }
 }
 
 /// What a sync in flight covers.

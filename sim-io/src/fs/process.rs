@@ -19,6 +19,7 @@ use super::disks::{Disks, State, note};
 use super::errors;
 use super::names::FileId;
 use super::syncs::{Outcome, Target};
+use super::volumes::DiskId;
 use crate::moments::MomentKind;
 use crate::records::{FileIoFailed, NameChanged};
 
@@ -33,6 +34,8 @@ pub(super) struct Process {
     pub(super) world: Handle,
     pub(super) disks: Rc<Disks>,
     pub(super) owner: Owner,
+    /// In place of the node's own disk.
+    pub(super) volume: Option<u8>,
 }
 
 impl Process {
@@ -40,7 +43,18 @@ impl Process {
     pub(super) fn current() -> Self {
         let world = Handle::current();
         let (disks, owner) = (world.device(), world.owner());
-        Self { world, disks, owner }
+        Self { world, disks, owner, volume: None }
+    }
+
+    #[inline]
+    pub(super) fn disk(&self) -> DiskId {
+        DiskId { node: self.owner.node, volume: self.volume }
+    }
+
+    /// The number of a file in records.
+    #[inline]
+    pub(super) fn recorded(&self, id: FileId) -> FileId {
+        self.disk().recorded(id)
     }
 
     /// Runs `act` on the disk, if this incarnation lives and the disk works.
@@ -50,7 +64,8 @@ impl Process {
             return Err(errors::process_gone());
         }
         let mut state = self.disks.state();
-        state.current_disk(&self.world, self.owner.node);
+        state.current_disk(&self.world, self.disk());
+        let id = self.recorded(id);
         if state.strikes_io_error(&self.world, self.owner.node, id) {
             drop(state);
             self.note(FileIoFailed { file: id.0, full: 0 });
@@ -71,16 +86,16 @@ impl Process {
 
     /// Notes that a name belongs to a file now, or to none.
     pub(super) fn note_name(&self, place: &Place, id: Option<FileId>) {
-        self.note(NameChanged { path: place.key, file: id.map_or(0, |id| id.0) });
+        self.note(NameChanged { path: place.key, file: id.map_or(0, |id| self.recorded(id).0) });
         let mut state = self.disks.state();
         if let Some(names) = &mut state.kept_names {
             names.insert(place.key, place.name.to_string_lossy().into_owned());
-            state.note_path(&self.world, self.owner.node, (place.dir, &place.name), id);
+            state.note_path(&self.world, self.disk(), (place.dir, &place.name), id);
         }
     }
 
     pub(super) fn note_initial(&self, place: &Place, id: FileId) {
-        self.disks.state().note_initial(self.owner.node, (place.dir, &place.name), id);
+        self.disks.state().note_initial(self.disk(), (place.dir, &place.name), id);
     }
 
     /// How many of `count` bytes can be written at `offset`: all, or what still fits on the disk and in the file.
@@ -103,12 +118,11 @@ impl Process {
         (offset, count): (u64, u64),
         capacity: u64,
     ) -> io::Result<u64> {
-        let disk = state.disk(self.owner.node);
-        let room = capacity.saturating_sub(disk.used_bytes());
-        let fitting = disk.content_mut(id).fitting(offset, count, room);
+        let room = capacity.saturating_sub(state.used_bytes(self.owner.node));
+        let fitting = state.disk_at(self.disk()).content_mut(id).fitting(offset, count, room);
         if fitting < count {
             state.counters.full += 1;
-            self.note(FileIoFailed { file: id.0, full: 1 });
+            self.note(FileIoFailed { file: self.recorded(id).0, full: 1 });
         }
         if fitting == 0 { Err(errors::full()) } else { Ok(fitting) }
     }
@@ -125,7 +139,7 @@ pub(super) struct Syncing<'a> {
 impl<'a> Syncing<'a> {
     pub(super) fn start(process: &'a Process, id: FileId, target: Target) -> Self {
         let fate = process.pass_file(MomentKind::Sync, id);
-        let slot = process.disks.start_sync(&process.world, process.owner, id, target, fate);
+        let slot = process.disks.start_sync(process, id, target, fate);
         Self { process, id, slot: Some(slot) }
     }
 }

@@ -52,6 +52,13 @@ impl SharedBytes {
         self.len() == 0
     }
 
+    /// A copy of them.
+    pub fn to_vec(&self) -> Vec<u8> {
+        let mut all = vec![0; self.len() as usize];
+        self.read(0, &mut all);
+        all
+    }
+
     /// Fills `into`, which must end within the bytes.
     #[expect(clippy::disallowed_methods, reason = "the file is a real one")]
     pub(super) fn read(&self, offset: u64, into: &mut [u8]) {

@@ -76,7 +76,19 @@ impl SparseBytes {
 
     /// Makes copies of its head cheap.
     pub(super) fn share(&mut self) {
-        self.head.share();
+        self.head = self.head.to_shared().into();
+    }
+
+    /// Its head, the pages behind that, and its holes.
+    pub(super) fn parts(&self) -> (SharedBytes, &Pages, Vec<Range<u64>>) {
+        (self.head.to_shared(), &self.pages, self.holes.overlapping(&(0..u64::MAX)).collect())
+    }
+
+    /// The reverse of [`SparseBytes::parts`].
+    pub(super) fn from_parts(len: u64, head: SharedBytes, pages: Pages, holes: Vec<Range<u64>>) -> Self {
+        let mut bytes = Self { len, pages, ..head.into() };
+        holes.into_iter().for_each(|hole| bytes.mark_hole(hole));
+        bytes
     }
 
     /// All bytes, holes filled with zeros.

@@ -21,6 +21,8 @@ use super::disks::{Disks, State, note};
 use super::journal::Commit;
 use super::names::FileId;
 use super::power::Covers;
+use super::process::Process;
+use super::volumes::DiskId;
 use crate::moments::Fate;
 use crate::records::{DirSynced, FsyncDone, FsyncFailed, FsyncLied, FsyncStarted};
 
@@ -53,6 +55,7 @@ pub(super) enum Outcome {
 #[derive(Debug)]
 pub(super) struct PendingSync {
     pub(super) owner: Owner,
+    disk: DiskId,
     target: Target,
     covers: Covers,
     /// Of the journal, if there is one.
@@ -125,14 +128,8 @@ impl State {
 
 impl Disks {
     /// Starts a sync; its number is for [`Disks::poll_sync`] and [`Disks::abandon_sync`].
-    pub(super) fn start_sync(
-        &self,
-        world: &Handle,
-        owner: Owner,
-        id: FileId,
-        target: Target,
-        fate: Fate,
-    ) -> usize {
+    pub(super) fn start_sync(&self, process: &Process, id: FileId, target: Target, fate: Fate) -> usize {
+        let (world, owner) = (&process.world, process.owner);
         let (takes_ns, fails) = {
             let mut state = self.state();
             (
@@ -144,7 +141,7 @@ impl Disks {
         let window = open_window(world, owner, FSYNC_IN_FLIGHT, Some(takes_ns));
         let slot = {
             let mut state = self.state();
-            let disk = state.current_disk(world, owner.node);
+            let disk = state.current_disk(world, process.disk());
             disk.inode_mut(id).held += 1;
             let upto = match target {
                 Target::Data { .. } | Target::Pages { .. } => disk.content_mut(id).next_ordinal(),
@@ -158,7 +155,8 @@ impl Disks {
                 Target::Names(_) => disk.begin_folder_commit(),
             };
             let commit = commit.map(Box::new);
-            let (holds, frozen) = (disk.holds_syncs(), disk.frozen);
+            let own = state.disk(owner.node);
+            let (holds, frozen) = (own.holds_syncs(), own.frozen);
             state.count_held(holds.into(), frozen);
             let entry = state.syncs.vacant_entry();
             let slot = entry.key();
@@ -171,6 +169,7 @@ impl Disks {
             let (waiting, outcome, abandoned) = (None, None, false);
             entry.insert(PendingSync {
                 owner,
+                disk: process.disk(),
                 target,
                 covers,
                 commit,
@@ -183,7 +182,7 @@ impl Disks {
             });
             slot
         };
-        note(world, owner, FsyncStarted { file: id.0, done_ns });
+        note(world, owner, FsyncStarted { file: process.recorded(id).0, done_ns });
         slot
     }
 
@@ -225,9 +224,9 @@ impl Disks {
         let state = &mut *guard;
         let Some(sync) = state.syncs.get_mut(slot) else { return };
         let commit = sync.commit.take();
-        let PendingSync { owner, target, covers: Covers { id, upto }, fails, window, .. } = *sync;
+        let PendingSync { owner, disk: at, target, covers: Covers { id, upto }, fails, window, .. } = *sync;
         let lies = state.config(owner.node).lying_fsync && !fails;
-        let disk = state.current_disk(world, owner.node);
+        let disk = state.current_disk(world, at);
         match target {
             _ if lies => {}
             Target::Data { .. } if fails => disk.content_mut(id).drop_data(upto),
@@ -262,7 +261,7 @@ impl Disks {
         drop(guard);
 
         close_window(world, window);
-        let file = id.0;
+        let file = at.recorded(id).0;
         match target {
             _ if lies => world.emit_for(owner, FsyncLied { file }),
             _ if fails => world.emit_for(owner, FsyncFailed { file }),
@@ -284,10 +283,11 @@ impl Disks {
         }
     }
 
-    /// Ends the syncs in flight of a disk whose power failed.
-    pub(super) fn end_flights(&self, world: &Handle, node: NodeId) -> (Vec<Covers>, Vec<Waker>) {
-        let (mut covers, mut wakers) = (Vec::new(), Vec::new());
-        self.state().syncs.retain(|_, sync| {
+    /// Ends the syncs in flight of a node whose power failed.
+    pub(super) fn end_flights(&self, world: &Handle, node: NodeId) -> (Vec<(DiskId, Covers)>, Vec<Waker>) {
+        let (mut covers, mut wakers, mut in_volumes) = (Vec::new(), Vec::new(), Vec::new());
+        let mut state = self.state();
+        state.syncs.retain(|_, sync| {
             if sync.owner.node != node || sync.outcome.is_some() {
                 return true;
             }
@@ -295,12 +295,15 @@ impl Disks {
                 world.cancel(timer);
             }
             if !sync.fails {
-                covers.push(sync.covers);
+                covers.push((sync.disk, sync.covers));
             }
+            in_volumes.extend(sync.disk.volume.map(|_| (sync.disk, sync.covers.id)));
             sync.outcome = Some(Outcome::Gone);
             wakers.extend(sync.waiting.take());
             !sync.abandoned
         });
+        // A volume may keep its power, and with it the count of handles.
+        in_volumes.into_iter().for_each(|(at, id)| state.disk_at(at).release(id));
         (covers, wakers)
     }
 }

@@ -17,7 +17,7 @@ use super::description::{Description, Span, Weight};
 use super::devices::millis;
 use super::labels::Track;
 use super::tape::Tape;
-use crate::fs::{ChangedFile, DiskDetails, FileId, Name, PowerLossDetails};
+use crate::fs::{ChangedFile, DiskDetails, FileId, Name, PowerLossDetails, keeper};
 use crate::records as io;
 
 /// A change that a program makes to a disk.
@@ -137,11 +137,11 @@ impl<'a> Files<'a> {
     }
 
     fn file(&mut self, node: NodeId, file: u64) -> &mut File {
-        self.disk(node).files.entry(file).or_default()
+        self.disk(keeper(node, file)).files.entry(file).or_default()
     }
 
     fn path(&self, node: NodeId, file: u64) -> String {
-        let known = self.disks.get(&node).and_then(|disk| disk.paths.get(&file)).cloned();
+        let known = self.disks.get(&keeper(node, file)).and_then(|disk| disk.paths.get(&file)).cloned();
         known.unwrap_or_else(|| if file == ROOT { "/".to_owned() } else { format!("file {file}") })
     }
 
@@ -159,6 +159,11 @@ impl<'a> Files<'a> {
         self.disk(node).names.clear();
         for file in self.disk(node).files.values_mut() {
             *file = File { synced: file.synced, ..File::default() };
+        }
+        // In volumes, only its syncs have ended for certain.
+        let records = &self.tape.records;
+        for file in self.disk(NodeId::HOST).files.values_mut() {
+            file.syncing.retain(|began| records[*began as usize].node != node);
         }
     }
 
@@ -193,6 +198,7 @@ impl<'a> Files<'a> {
     /// A rename has two records: the old name goes, and the file that had it gets another one.
     fn name_changed(&mut self, ordinal: u64, node: NodeId, changed: io::NameChanged) -> Description {
         let (file, name) = (changed.file, self.details().names.get(&ordinal));
+        let node = keeper(node, name.map_or(file, |name| name.folder.0));
         let path = name.map(|name| &name.path).or_else(|| self.tape.file_names.get(&changed.path));
         let path = path.cloned().unwrap_or_else(|| format!("file {file}"));
         if let Some(Name { folder, name, is_folder, .. }) = name {
@@ -256,8 +262,10 @@ impl<'a> Files<'a> {
                 Description::new(Weight::Detail, format!("has synced {}", self.path(node, folder))),
             )
         };
+        let records = &self.tape.records;
         let state = self.file(node, file);
-        let began = (!state.syncing.is_empty()).then(|| state.syncing.remove(0));
+        let oldest = state.syncing.iter().position(|began| records[*began as usize].node == node);
+        let began = oldest.map(|at| state.syncing.remove(at));
         if has_synced {
             state.synced = began;
         } else {
@@ -271,13 +279,15 @@ impl<'a> Files<'a> {
 
     /// The folder whose sync ends now. The record has only a hash of its path.
     fn syncing_folder(&self, node: NodeId, now_ns: u64) -> Option<u64> {
-        let disk = self.disks.get(&node)?;
         let due = |id: u64| {
-            let began = disk.files.get(&id)?.syncing.first()?;
-            let io::FsyncStarted { done_ns, .. } = self.tape.records[*began as usize].get()?;
+            let syncing = &self.disks.get(&keeper(node, id))?.files.get(&id)?.syncing;
+            let began =
+                syncing.iter().map(|at| &self.tape.records[*at as usize]).find(|began| began.node == node)?;
+            let io::FsyncStarted { done_ns, .. } = began.get()?;
             Some((done_ns.abs_diff(now_ns), id))
         };
-        disk.folders.iter().copied().chain([ROOT]).filter_map(due).min().map(|(_, id)| id)
+        let disks = [node, NodeId::HOST].into_iter().filter_map(|keeper| self.disks.get(&keeper));
+        disks.flat_map(|disk| &disk.folders).copied().chain([ROOT]).filter_map(due).min().map(|(_, id)| id)
     }
 
     fn of_damage(&mut self, ordinal: u64, record: &Record) -> Option<Description> {
@@ -287,7 +297,10 @@ impl<'a> Files<'a> {
         } else if let Some(crashed) = record.get::<io::CrashedNames>() {
             let description = self.crashed_names(ordinal, node, &crashed);
             if let Some(details) = self.power_loss(node, ordinal) {
-                self.disk(node).paths = details.paths.iter().map(|(id, path)| (id.0, path.clone())).collect();
+                self.disk(node).paths.clear();
+                for (FileId(file), path) in &details.paths {
+                    self.disk(keeper(node, *file)).paths.insert(*file, path.clone());
+                }
             }
             description
         } else if let Some(io::SectorRotted { file, bit, .. }) = record.get() {
@@ -415,7 +428,7 @@ impl<'a> Files<'a> {
         let mut records = OrderedSet::new();
         // The changes of one name are undone from the latest one back.
         for entry in undone.iter().flatten() {
-            records.extend(self.disk(node).names.get_mut(entry).and_then(Vec::pop));
+            records.extend(self.disk(keeper(node, entry.0.0)).names.get_mut(entry).and_then(Vec::pop));
         }
         records.retain(|at| self.history.changes.contains_key(at));
         let mut created: OrderedMap<&str, u64> = OrderedMap::new();

@@ -36,7 +36,7 @@ struct Waiter {
 
 type Queue = VecDeque<Rc<Waiter>>;
 
-/// The futexes of one address space, or the shared ones of a machine.
+/// The futexes of one address space, or those in shared memory.
 #[derive(Clone, Default)]
 pub(crate) struct Futexes(Rc<RefCell<OrderedMap<Key, Queue>>>);
 
@@ -72,7 +72,7 @@ impl Futex {
         if !is_private {
             process.memory.get(word)?;
             if let Some(byte) = shared_byte(process.memory, address) {
-                return Ok(Self { table: process.machine().futexes.clone(), key: Key::Shared(byte) });
+                return Ok(Self { table: process.machine().shared.futexes.clone(), key: Key::Shared(byte) });
             }
         }
         Ok(Self { table: process.space().futexes.clone(), key: Key::Address { address, is_private } })

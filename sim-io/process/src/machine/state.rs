@@ -17,9 +17,9 @@ use super::{Process, Thread, diagnosis};
 use crate::abi::{Errno, Pid, Result, Tid};
 use crate::native::memory::Memory;
 use crate::objects::WaitQueue;
-use crate::objects::fs::Files;
+use crate::objects::fs::{Files, VolumeFiles};
 use crate::objects::pipe::Fifos;
-use crate::objects::socket::Sockets;
+use crate::objects::socket::{SocketNames, Sockets};
 
 #[derive(Default)]
 pub(crate) struct Machine {
@@ -36,19 +36,38 @@ pub(crate) struct Machine {
     pub(crate) sockets: Sockets,
     pub(crate) fifos: Fifos,
     pub(crate) spinners: Spinners,
+    /// See [`crate::Activity`].
+    pub(crate) calls: Cell<u64>,
+    pub(crate) executions: Cell<u64>,
     /// The last result of `rdtsc`.
     pub(super) time_stamp: Cell<u64>,
-    pub(crate) futexes: Futexes,
     pub(crate) files: Rc<Files>,
+    pub(crate) shared: Rc<SharedState>,
     /// Notified when a signal becomes pending.
     pub(crate) signal_sent: Rc<WaitQueue>,
+}
+
+/// The state that the machines of a run share for the files in volumes.
+#[derive(Default)]
+pub(crate) struct SharedState {
+    files: VolumeFiles,
+    pub(crate) fifos: Fifos,
+    pub(crate) socket_names: Rc<SocketNames>,
+    /// Those in shared memory. Their keys differ between machines, unless the memory is that of a file in a volume.
+    pub(crate) futexes: Futexes,
 }
 
 impl Machine {
     /// The machine of the node whose code runs.
     pub(crate) fn current() -> Rc<Self> {
         let world = Handle::current();
-        world.device::<Machines>().0.borrow_mut().entry(world.owner().node).or_default().clone()
+        let Machines(machines, shared) = &*world.device::<Machines>();
+        let boot = || {
+            let machine = Self { shared: shared.clone(), ..Self::default() };
+            machine.files.join(&shared.files);
+            Rc::new(machine)
+        };
+        machines.borrow_mut().entry(world.owner().node).or_insert_with(boot).clone()
     }
 
     /// Gives the node a new address if it has restarted, and no process has run since.
@@ -102,7 +121,7 @@ impl Machine {
 
 /// The machines of a world. Programs that run side by side or one after the other on a node share its machine.
 #[derive(Default)]
-struct Machines(RefCell<OrderedMap<NodeId, Rc<Machine>>>);
+struct Machines(RefCell<OrderedMap<NodeId, Rc<Machine>>>, Rc<SharedState>);
 
 impl Device for Machines {
     const ID: DeviceId = DeviceId(9);

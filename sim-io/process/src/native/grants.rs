@@ -22,6 +22,7 @@ use sim_ordered::OrderedMap;
 
 use super::interpreter::interpreter;
 use crate::HOME;
+use crate::consulted::{self, Aspect};
 
 const SYSTEM_PATHS: [&str; 14] = [
     "/lib",
@@ -108,6 +109,8 @@ static SYSTEM: LazyLock<Grants> = LazyLock::new(|| {
 impl Grants {
     /// The grants of every node.
     pub(crate) fn system() -> Self {
+        let granted = SYSTEM.0.keys().map(Path::new);
+        granted.chain(SYSTEM_PATHS.map(Path::new)).for_each(|path| consulted::note(path, Aspect::Entry));
         SYSTEM.clone()
     }
 
@@ -123,6 +126,7 @@ impl Grants {
         }
         for mut path in program.candidates() {
             for _ in 0..MAX_LOADED_FILES {
+                consulted::note(&path, Aspect::Entry);
                 // Opening a pipe or a device has effects.
                 if !path.is_file() {
                     break;
@@ -200,8 +204,10 @@ impl Grants {
 
     /// The real path of `path`, if it is in a granted folder or is one.
     pub(crate) fn covering(&self, path: &Path) -> Option<PathBuf> {
-        let is_program =
-            |real: &PathBuf| fs::metadata(real).is_ok_and(|file| file.is_file() && file.mode() & 0o111 != 0);
+        let is_program = |real: &PathBuf| {
+            consulted::note(real, Aspect::Entry);
+            fs::metadata(real).is_ok_and(|file| file.is_file() && file.mode() & 0o111 != 0)
+        };
         path.ancestors().enumerate().find_map(|(depth, folder)| match self.get(folder)? {
             Grant::Tree(real) if depth == 0 => Some(real.clone()),
             Grant::Tree(real) => Some(real.join(path.strip_prefix(folder).ok()?)),
@@ -250,6 +256,7 @@ fn resolve(path: &Path) -> Option<Resolved> {
             if target == Path::new("/proc") || links > MAX_LINKS {
                 return None;
             }
+            consulted::note(&target, Aspect::Entry);
             if fs::symlink_metadata(&target).ok()?.is_symlink() {
                 remaining.extend(reversed(&fs::read_link(&target).ok()?));
                 way.push((target.clone(), Grant::Link));

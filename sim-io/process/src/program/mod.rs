@@ -2,7 +2,9 @@
 //!
 //! Not here: how its threads run (`run`).
 
+mod activity;
 mod container;
+mod mounts;
 mod supervision;
 mod user;
 
@@ -35,6 +37,7 @@ use crate::output::{Sink, Stream};
 use crate::run::{Running, Supervised, call_trace};
 use crate::tap::Tap;
 use crate::vfs::{self, FileSettings, Source};
+pub use activity::Activity;
 pub use container::Container;
 
 /// Runs `main` as the program of a node, in a process of its own.
@@ -459,6 +462,9 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
     };
     launch.output.borrow_mut().limit_bytes = settings.output_limit_bytes;
     launch.output.borrow_mut().sinks = settings.sinks;
+    if launch.role != Role::Ordinary {
+        machine.files.unmount_all();
+    }
     vfs::prepare(&machine, &settings.files)
         .and_then(|home| {
             launch.credentials = Rc::new(settings.user.resolve(&machine).map_err(io::Error::other)?);

@@ -12,6 +12,7 @@ use std::rc::Rc;
 use std::task::Poll;
 
 use sim_runtime::time::sleep;
+use syscalls::Sysno;
 
 use super::parking::Parking;
 use super::watch::next_event;
@@ -59,6 +60,9 @@ async fn handle(ctx: &Context) -> Result<Answer> {
     let message = HostCall::of(&ctx.call);
     let row = table::row(ctx.call.number).filter(|_| message.is_none());
     ctx.thread.may_restart.set(row.is_some_and(|row| row.restarts));
+    let executes = row.is_some_and(|row| matches!(row.number, Sysno::execve | Sysno::execveat));
+    ctx.machine.calls.update(|calls| calls + u64::from(row.is_some()));
+    ctx.machine.executions.update(|executions| executions + u64::from(executes));
     // Logging must not change the schedule.
     let is_local = message == Some(HostCall::Exported)
         || row.is_some_and(|row| row.is_local)

@@ -122,7 +122,7 @@ impl Vfs<'_> {
     }
 
     /// Gives `folder` the files, mode and owner that the image has at `path`, which contains no link.
-    pub(super) fn seed(self, folder: &Inode, path: &Path) {
+    fn seed(self, folder: &Inode, path: &Path) {
         let entry = self.machine.files.image_tree().and_then(|tree| tree.get(path.as_os_str().as_bytes()));
         if let Some(entry) = entry.filter(|entry| entry.kind() == Kind::Folder) {
             folder.set_origin(origin_of(entry));
@@ -141,9 +141,11 @@ impl Vfs<'_> {
 
     /// Takes away the entry at `place`, if it is one of the node's own disk.
     fn hide(self, place: &Place) -> Result<()> {
-        let own = self.machine.files.disk.medium();
+        let own = self.machine.files.disk.store();
         match (place.folder.stored(), place.entry.as_ref().and_then(Location::stored)) {
-            (Some(folder), Some(entry)) if entry.medium() == own => Ok(folder.uninstall(&place.name)?),
+            (Some(folder), Some(entry)) if entry.store() == own && !entry.is_mount_root() => {
+                Ok(folder.uninstall(&place.name)?)
+            }
             _ => Ok(()),
         }
     }

@@ -15,9 +15,10 @@ use sim_io::fs::InitialDisk;
 use sim_io::fs::inodes::{DEFAULT_LIMIT_BYTES, Inode, SharedBytes};
 use sim_ordered::CompactSort;
 
-use super::{LastLink, Vfs};
+use super::{LastLink, Mountable, Vfs};
 use crate::HOME;
 use crate::abi::{Errno, Result, require};
+use crate::consulted::{self, Aspect};
 use crate::machine::Machine;
 use crate::native::grants::{Program, normal};
 use crate::objects::fs::{BLOCK_BYTES, Files, Location, Node, initialise};
@@ -63,6 +64,9 @@ pub(crate) struct FileSettings {
     pub(crate) image_folders: Vec<PathBuf>,
     pub(crate) disk: Option<InitialDisk>,
     pub(crate) initial: Vec<(PathBuf, Source)>,
+    pub(crate) mounts: Vec<(PathBuf, Mountable)>,
+    /// By the name of a volume. A later one counts.
+    pub(crate) volume_disks: Vec<(String, InitialDisk)>,
     pub(crate) limit_bytes: Option<u64>,
 }
 
@@ -75,7 +79,9 @@ pub(crate) fn prepare(machine: &Rc<Machine>, settings: &FileSettings) -> io::Res
         && files.disk.begin_install(Path::new(""))
     {
         disk.install(&files.disk);
-        initialise(&files.disk, FOLDER);
+        if files.disk.origin().is_none() {
+            initialise(&files.disk, FOLDER);
+        }
     }
     files.note_image();
     settings.image.iter().try_for_each(|image| vfs.install_image(image))?;
@@ -95,6 +101,7 @@ pub(crate) fn prepare(machine: &Rc<Machine>, settings: &FileSettings) -> io::Res
         sinks.push((path, sink.clone()));
     }
     if files.has_image() { vfs.mount_over_image(settings, folder) } else { vfs.add_files(settings, folder) }?;
+    vfs.mount_all(settings, folder)?;
     Ok(vfs.entry_at(Path::new(HOME)).filter(Location::is_folder).unwrap_or_else(|| files.root()))
 }
 
@@ -177,12 +184,14 @@ impl Vfs<'_> {
     /// Copies only the owner's permissions, since the others depend on the real umask.
     fn install_copy(self, path: &Path, real: &Path, last: LastLink) -> io::Result<()> {
         let named = |error: io::Error| io::Error::other(format!("cannot copy {}: {error}", real.display()));
+        consulted::note(real, Aspect::Entry);
         let found =
             unwatched(|| if last == LastLink::Follow { real.metadata() } else { real.symlink_metadata() })
                 .map_err(named)?;
         let mode = found.mode() & (libc::S_IFMT | 0o100) | 0o600;
         if found.is_dir() {
             self.install(path, mode, &[])?;
+            consulted::note(real, Aspect::Names);
             let names = unwatched(|| fs::read_dir(real)?.map(|entry| Ok(entry?.file_name())).collect());
             let mut names: Vec<_> = io::Result::map_err(names, named)?;
             names.compact_sort();

@@ -9,6 +9,7 @@
 //! | `missing` | reports files of `/proc` that are not simulated |
 //! | `initial` | the folders and files that a disk starts with |
 //! | `image` | an image as the root folder, and the mounts over it |
+//! | `mounts` | tmpfs and volumes |
 //!
 //! Invariant: whether a hidden real file exists has no effect on a run.
 
@@ -19,6 +20,7 @@ mod processes;
 mod missing;
 mod initial;
 mod image;
+mod mounts;
 
 use std::rc::Rc;
 
@@ -26,6 +28,7 @@ use crate::abi::{Credentials, Pid, ROOT, Tid};
 use crate::machine::Machine;
 pub(crate) use initial::{FileSettings, Source, prepare};
 pub(crate) use lookup::{LastLink, Place};
+pub(crate) use mounts::Mountable;
 pub(crate) use processes::location_of;
 pub(crate) use system::CGROUP;
 

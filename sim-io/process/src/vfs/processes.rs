@@ -37,8 +37,8 @@ const TEXTS: &[(&str, Generate)] = &[
     ("environ", |subject| subject.of_program("environ")),
     ("limits", |subject| subject.limits().into()),
     ("maps", |subject| subject.maps().into()),
-    ("mountinfo", |subject| (mounts(true) + &subject.cgroup_mount(true)).into()),
-    ("mounts", |subject| (mounts(false) + &subject.cgroup_mount(false)).into()),
+    ("mountinfo", |subject| (mounts(subject, true) + &subject.cgroup_mount(true)).into()),
+    ("mounts", |subject| (mounts(subject, false) + &subject.cgroup_mount(false)).into()),
     ("oom_score_adj", |_| b"0\n".into()),
     ("stat", |subject| subject.stat().into()),
     ("statm", |_| format!("{} {} 0 0 0 0 0\n", VIRTUAL_KIB / 4, RESIDENT_KIB / 4).into()),
@@ -284,7 +284,7 @@ impl Subject {
 
     /// A container's line in `mountinfo` or `mounts`.
     fn cgroup_mount(&self, is_detailed: bool) -> String {
-        let sys = FileSystem::Sys as u64;
+        let sys = FileSystem::Sys.device();
         match (self.process.machine().container.is_in_use.get(), is_detailed) {
             (false, _) => String::new(),
             (true, false) => format!("cgroup {CGROUP} cgroup2 ro,relatime 0 0\n"),
@@ -326,7 +326,7 @@ impl Subject {
                 })
             };
             let file = of_image.or_else(|| stored.or_else(real).map(|file| (file.key(), file.shown_path())));
-            let (device, inode) = file.as_ref().map_or((0, 0), |(key, _)| (key.0 as u64, key.1));
+            let (device, inode) = file.as_ref().map_or((0, 0), |(key, _)| (key.0.device(), key.1));
             let name = file.map_or(name, |(_, path)| path.to_string_lossy().into_owned());
             let (start, end, major, minor) =
                 (addresses.start, addresses.end, libc::major(device), libc::minor(device));
@@ -344,12 +344,12 @@ impl Subject {
         let flags = file.flags.get()
             | if self.process.descriptors.closes_on_exec(fd).ok()? { libc::O_CLOEXEC } else { 0 };
         let (position, key) = (file.object.seek(0, libc::SEEK_CUR).unwrap_or(0), location_of(&file).key());
-        Some(format!("pos:\t{position}\nflags:\t0{flags:o}\nmnt_id:\t{}\nino:\t{}\n", key.0 as u64, key.1))
+        Some(format!("pos:\t{position}\nflags:\t0{flags:o}\nmnt_id:\t{}\nino:\t{}\n", key.0.device(), key.1))
     }
 }
 
 /// The id of a mount is its device number.
-fn mounts(is_detailed: bool) -> String {
+fn mounts(subject: &Subject, is_detailed: bool) -> String {
     let mounts = [
         (FileSystem::Disk, "/dev/sda1", "/", "ext4"),
         (FileSystem::Proc, "proc", "/proc", "proc"),
@@ -358,9 +358,9 @@ fn mounts(is_detailed: bool) -> String {
         (FileSystem::Memory, "tmpfs", "/dev/shm", "tmpfs"),
         (FileSystem::Real, "/dev/sda2", "/usr/lib", "ext4"),
     ];
-    let line = |(system, source, path, kind)| {
-        let (id, root) = (system as u64, FileSystem::Disk as u64);
-        let access = if system == FileSystem::Real { "ro" } else { "rw" };
+    let line = |(system, source, path, kind): (FileSystem, &str, &str, &str), is_read_only: bool| {
+        let (id, root) = (system.device(), FileSystem::Disk.device());
+        let access = if is_read_only { "ro" } else { "rw" };
         if is_detailed {
             format!(
                 "{id} {root} {}:{} / {path} {access},relatime - {kind} {source} {access}\n",
@@ -371,5 +371,16 @@ fn mounts(is_detailed: bool) -> String {
             format!("{source} {path} {kind} {access},relatime 0 0\n")
         }
     };
-    mounts.map(line).concat()
+    let mut text = mounts.map(|mount| line(mount, mount.0 == FileSystem::Real)).concat();
+    for mount in subject.process.machine().files.mounts.0.borrow().iter() {
+        let root = Location {
+            node: mount.root.clone(),
+            path: Path::new("/").join(mount.point.path().unwrap_or_default()),
+        };
+        let (system, path) = (root.key().0, root.path.to_string_lossy().replace(' ', "\\040"));
+        let (source, kind) =
+            if let FileSystem::Tmpfs(_) = system { ("tmpfs", "tmpfs") } else { ("/dev/sdb", "ext4") };
+        text += &line((system, source, &path, kind), root.is_read_only());
+    }
+    text
 }

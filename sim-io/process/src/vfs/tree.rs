@@ -24,13 +24,13 @@ impl Vfs<'_> {
         let node = match &folder.node {
             Node::Stored(inode) => match inode.child(name) {
                 Some(child) => Node::Stored(child),
-                None if inode.is_removed() => return None,
+                None if inode.is_removed() || inode.is_mounted() => return None,
                 None => self.unstored(&path)?,
             },
             Node::Real(real) => Node::Real(self.machine.files.real.find(real.path.join(name))?),
             Node::Generated(_) | Node::Open(_) => self.unstored(&path)?,
         };
-        Some(Location { node, path })
+        Some(Location { node: self.machine.files.mounts.cross(node), path })
     }
 
     fn unstored(self, path: &Path) -> Option<Node> {
@@ -108,7 +108,7 @@ impl Vfs<'_> {
     /// The inode of an entry that is to be changed. Fails with EROFS for a real one, and with EPERM for a generated one.
     pub(crate) fn changeable(self, entry: &Location) -> Result<Inode> {
         match &entry.node {
-            Node::Stored(inode) => Ok(inode.clone()),
+            Node::Stored(inode) => require(!inode.is_read_only(), libc::EROFS).map(|()| inode.clone()),
             Node::Generated(Generated::Ancestor) => self.store_folder(entry),
             Node::Real(_) => Err(Errno(libc::EROFS)),
             Node::Generated(_) | Node::Open(_) => Err(Errno(libc::EPERM)),

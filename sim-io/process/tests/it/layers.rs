@@ -6,9 +6,12 @@ use std::{env, fs};
 
 /// From the bottom.
 const LAYERS: &[&str] = &[
+    "signal_names",
     "abi",
     "explanation",
     "tap",
+    "consulted",
+    "mounts",
     "native",
     "input",
     "output",

@@ -39,3 +39,4 @@ mod stories;
 mod trees;
 mod users;
 mod variables;
+mod volumes;

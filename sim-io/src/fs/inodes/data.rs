@@ -78,7 +78,7 @@ impl Inode {
             && self.medium == Medium::Disk
             && let Some(details) = &mut self.process.disks.state().details
         {
-            details.note_read(&self.process.world, self.process.owner.node, self.id);
+            details.note_read(&self.process.world, self.process.owner.node, self.process.recorded(self.id));
         }
         self.content(|content| content.visible().read(offset, into))
     }
@@ -108,7 +108,7 @@ impl Inode {
             self.change(|disk| disk.write(self.id, offset, bytes))?;
             self.process.disks.state().counters.writes += 1;
             self.process.note(FileWritten {
-                file: self.id.0,
+                file: self.process.recorded(self.id).0,
                 offset,
                 len: count,
                 payload: hash_bytes(0, bytes),
@@ -137,7 +137,7 @@ impl Inode {
             }
         })?;
         if len != before && self.medium == Medium::Disk {
-            self.process.note(FileResized { file: self.id.0, len });
+            self.process.note(FileResized { file: self.process.recorded(self.id).0, len });
             self.process.pass_file(MomentKind::Truncate, self.id);
         }
         Ok(())
@@ -148,7 +148,7 @@ impl Inode {
         if self.content(|content| content.unallocated_in(&range)) > self.space().free_bytes {
             if self.medium == Medium::Disk {
                 self.process.disks.state().counters.full += 1;
-                self.process.note(FileIoFailed { file: self.id.0, full: 1 });
+                self.process.note(FileIoFailed { file: self.process.recorded(self.id).0, full: 1 });
             }
             return Err(errors::full());
         }

@@ -33,17 +33,19 @@ impl Inode {
         })
     }
 
-    /// The path from the root under which it was last found, with the renames since. The name may have been removed.
+    /// The path from the node's root under which it was last found, with the renames since. The name may have been removed.
     pub fn path(&self) -> Option<PathBuf> {
+        let mut path = self.mount.as_ref().map_or(Some(PathBuf::new()), |mount| mount.point.path())?;
         self.or_default(|disk| {
             let (mut names, mut id) = (Vec::new(), self.id);
-            while id != ROOT {
+            while id != self.top() {
                 let (dir, name) =
                     disk.inode(id).extras.found_at.as_ref().filter(|(dir, _)| exists(disk, *dir))?;
                 names.push(name);
                 id = *dir;
             }
-            Some(names.into_iter().rev().collect())
+            path.extend(names.into_iter().rev());
+            Some(path)
         })
     }
 

@@ -5,6 +5,7 @@
 //! | `entries` | names in folders |
 //! | `origin` | entries that come from a read-only tree at their first lookup |
 //! | `data` | bytes of files, and syncs |
+//! | `mounts` | tmpfs, volumes, and the place at which an inode appears |
 //! | `space` | free space, and the bound on the simulator's memory |
 //! | `cache` | data that is written back before a node goes down |
 //!
@@ -14,6 +15,7 @@
 mod entries;
 mod origin;
 mod data;
+mod mounts;
 mod space;
 mod cache;
 
@@ -35,10 +37,11 @@ pub use super::shared::SharedBytes;
 pub use cache::Cache;
 pub(super) use cache::Caches;
 pub use data::{LARGEST_FILE_BYTES, SyncScope};
+pub use mounts::Store;
 pub use origin::{Inherited, Origin};
 pub use space::{DEFAULT_LIMIT_BYTES, Space};
 
-/// One of the two file systems of a node.
+/// The kind of a file system. A node has one of each, and can mount more.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Medium {
     /// The disk, with its faults.
@@ -102,6 +105,8 @@ impl DiskExtras {
 pub struct Inode {
     process: Rc<Process>,
     medium: Medium,
+    tmpfs: Option<Rc<mounts::Tmpfs>>,
+    mount: Option<Rc<mounts::Mount>>,
     id: FileId,
     is_folder: bool,
     /// Of the disk, when this was found.
@@ -111,9 +116,13 @@ pub struct Inode {
 impl Inode {
     /// The root folder of a file system of the current node.
     pub fn root(medium: Medium) -> Self {
-        let process = Rc::new(Process::current());
-        let power_losses = process.disks.state().disk(process.owner.node).power_losses;
-        let root = Self { process, medium, id: ROOT, is_folder: true, power_losses };
+        Self::root_of(Process::current(), medium, None)
+    }
+
+    fn root_of(process: Process, medium: Medium, tmpfs: Option<Rc<mounts::Tmpfs>>) -> Self {
+        let power_losses = process.disks.state().disk_at(process.disk()).power_losses;
+        let process = Rc::new(process);
+        let root = Self { process, medium, tmpfs, mount: None, id: ROOT, is_folder: true, power_losses };
         root.or_default(|disk| disk.inode_mut(ROOT).held += 1);
         root
     }
@@ -121,11 +130,14 @@ impl Inode {
     /// Runs `act` on its file system. `act` must not drop an `Inode`.
     fn with<T>(&self, act: impl FnOnce(&mut Disk) -> io::Result<T>) -> io::Result<T> {
         let mut state = self.process.disks.state();
-        let disk = state.current_disk(&self.process.world, self.process.owner.node);
+        let disk = state.current_disk(&self.process.world, self.process.disk());
         match self.medium {
             _ if disk.power_losses != self.power_losses => Err(errors::io_error()),
             Medium::Disk => act(disk),
-            Medium::Memory => act(disk.extras.memory.get_or_insert_default()),
+            Medium::Memory => match &self.tmpfs {
+                Some(tmpfs) => act(&mut tmpfs.disk.borrow_mut()),
+                None => act(disk.extras.memory.get_or_insert_default()),
+            },
         }
     }
 
@@ -136,7 +148,13 @@ impl Inode {
     /// Another inode of the same file system.
     fn hold(&self, disk: &mut Disk, id: FileId) -> Self {
         disk.inode_mut(id).held += 1;
-        Self { process: self.process.clone(), id, is_folder: disk.folder(id).is_some(), ..*self }
+        self.handle(id, disk.folder(id).is_some())
+    }
+
+    /// The caller counts it.
+    fn handle(&self, id: FileId, is_folder: bool) -> Self {
+        let (process, tmpfs, mount) = (self.process.clone(), self.tmpfs.clone(), self.mount.clone());
+        Self { process, tmpfs, mount, id, is_folder, ..*self }
     }
 
     /// The inode of the same file system with this number.
@@ -157,7 +175,7 @@ impl Inode {
         self.power_losses
     }
 
-    /// Its file system.
+    /// The kind of its file system.
     pub fn medium(&self) -> Medium {
         self.medium
     }
@@ -217,7 +235,7 @@ fn exists(disk: &Disk, id: FileId) -> bool {
 impl Clone for Inode {
     fn clone(&self) -> Self {
         self.or_default(|disk| disk.inode_mut(self.id).held += 1);
-        Self { process: self.process.clone(), ..*self }
+        self.handle(self.id, self.is_folder)
     }
 }
 
@@ -232,6 +250,6 @@ impl Drop for Inode {
 
 impl PartialEq for Inode {
     fn eq(&self, other: &Self) -> bool {
-        (self.medium, self.id) == (other.medium, other.id)
+        (self.store(), self.id) == (other.store(), other.id)
     }
 }

@@ -24,6 +24,7 @@ use crate::fs::attributes::Attributes;
 use crate::fs::content::Content;
 use crate::fs::disk::{self, Body, Disk};
 use crate::fs::names::{FileId, name_key};
+use crate::fs::sparse::SparseBytes;
 
 /// A file or folder of a read-only tree. One file system takes its entries from one tree.
 pub trait Origin: Any + Debug + Send + Sync {
@@ -44,11 +45,21 @@ pub trait Origin: Any + Debug + Send + Sync {
 /// The origin of an inode, and how much of it was looked up.
 #[derive(Clone, Debug)]
 pub struct Inherited {
-    origin: Arc<dyn Origin>,
+    pub(in crate::fs) origin: Arc<dyn Origin>,
     /// The names that a folder has taken from its origin.
-    seen: OrderedSet<OsString>,
+    pub(in crate::fs) seen: OrderedSet<OsString>,
     /// The names of a file that no folder has taken yet.
-    unseen_links: u32,
+    pub(in crate::fs) unseen_links: u32,
+    /// The shared bytes that the file began this run with are those of an earlier run.
+    pub(in crate::fs) has_other_bytes: bool,
+}
+
+impl InodeExtras {
+    /// Whether its file, which has `bytes`, still has those of its origin.
+    pub(in crate::fs) fn is_original(&self, bytes: &SparseBytes) -> bool {
+        self.inherited.as_ref().is_some_and(|inherited| !inherited.has_other_bytes)
+            && bytes.unchanged().is_some()
+    }
 }
 
 impl disk::Inode {
@@ -58,13 +69,17 @@ impl disk::Inode {
 
     /// Whether it is a file that still has the bytes of its origin. They take no room on the disk, and no fault strikes them.
     pub(in crate::fs) fn is_original(&self) -> bool {
-        self.extras.inherited.is_some()
-            && matches!(&self.body, Body::File(content) if content.visible().unchanged().is_some())
+        matches!(&self.body, Body::File(content) if self.extras.is_original(content.visible()))
     }
 
     fn inherit(&mut self, origin: Arc<dyn Origin>, unseen_links: u32) {
         origin.describe(&mut self.attributes, &mut self.extras);
-        self.extras.inherited = Some(Box::new(Inherited { origin, seen: OrderedSet::new(), unseen_links }));
+        self.extras.inherited = Some(Box::new(Inherited {
+            origin,
+            seen: OrderedSet::new(),
+            unseen_links,
+            has_other_bytes: false,
+        }));
     }
 }
 

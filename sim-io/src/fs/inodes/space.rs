@@ -123,8 +123,11 @@ impl Inode {
                 .unwrap_or(NOMINAL_BYTES),
             Medium::Memory => self.or_default(|disk| disk.extras.budget.limit_bytes),
         };
-        let used_bytes =
-            if self.is_at_limit() { total_bytes } else { self.or_default(|disk| disk.used_bytes()) };
+        let used_bytes = match self.medium {
+            _ if self.is_at_limit() => total_bytes,
+            Medium::Disk => self.process.disks.state().used_bytes(self.process.owner.node),
+            Medium::Memory => self.or_default(|disk| disk.used_bytes()),
+        };
         Space { total_bytes, free_bytes: total_bytes.saturating_sub(used_bytes) }
     }
 }

@@ -59,7 +59,7 @@ impl File {
         let file = Self {
             files: files.clone(),
             key: location.key(),
-            id: files.locks.new_id(),
+            id: files.locks.of(location.key()).new_id(),
             opened_with: flags,
             position: Cell::new(0),
             listing: RefCell::default(),
@@ -316,15 +316,15 @@ impl Object for File {
 
     fn descriptor_closed(&self, process: Pid) {
         if self.opened_with & libc::O_PATH == 0 {
-            self.files.locks.release_all(self.key, LockOwner::Process(process));
+            self.files.locks.of(self.key).release_all(self.key, LockOwner::Process(self.files.node, process));
         }
     }
 }
 
 impl Drop for File {
     fn drop(&mut self) {
-        self.files.locks.release_all(self.key, LockOwner::OpenFile(self.id));
-        self.files.locks.release_all(self.key, LockOwner::Flock(self.id));
+        self.files.locks.of(self.key).release_all(self.key, LockOwner::OpenFile(self.id));
+        self.files.locks.of(self.key).release_all(self.key, LockOwner::Flock(self.id));
         let only_reads = self.opened_with & libc::O_ACCMODE == libc::O_RDONLY;
         self.notify(if only_reads { libc::IN_CLOSE_NOWRITE } else { libc::IN_CLOSE_WRITE });
         if let Some(inode) = self.location.stored() {

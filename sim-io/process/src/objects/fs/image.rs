@@ -30,8 +30,13 @@ const LARGE_FILE_BYTES: u64 = 32 << 20;
 struct ImageEntry(Entry);
 
 /// `entry` as the origin of an inode.
-pub(crate) fn origin_of(entry: Entry) -> Arc<dyn Origin> {
+pub fn origin_of(entry: Entry) -> Arc<dyn Origin> {
     Arc::new(ImageEntry(entry))
+}
+
+/// The reverse of [`origin_of`].
+pub fn image_entry_of(origin: &dyn Origin) -> Option<&Entry> {
+    (origin as &dyn Any).downcast_ref::<ImageEntry>().map(|entry| &entry.0)
 }
 
 impl Origin for ImageEntry {
@@ -94,8 +99,7 @@ impl Files {
 
     /// The files of the image that the disk began with.
     pub(crate) fn image_tree(&self) -> Option<Tree> {
-        let origin: Arc<dyn Any + Send + Sync> = self.disk.origin()?;
-        origin.downcast_ref::<ImageEntry>().map(|root| root.0.tree().clone())
+        image_entry_of(&*self.disk.origin()?).map(|root| root.tree().clone())
     }
 
     /// Hides the libraries and programs of the real machine, if the disk began with an image.

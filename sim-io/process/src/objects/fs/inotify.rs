@@ -1,6 +1,6 @@
 //! Watches of files and folders. Real and generated files never change, so their watches have no events.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::VecDeque;
 use std::ffi::{OsStr, c_int};
 use std::os::unix::ffi::OsStrExt;
@@ -11,7 +11,7 @@ use futures::future::LocalBoxFuture;
 use sim_io::fs::inodes::Inode;
 use sim_ordered::OrderedMap;
 
-use super::node::Key;
+use super::node::{FileSystem, Key};
 use crate::abi::{Errno, Result, require};
 use crate::native::memory::Memory;
 use crate::objects::{Events, Object, Transfer, WaitQueue};
@@ -22,11 +22,12 @@ const MAX_INSTANCES: usize = 128;
 
 const HEADER_BYTES: usize = size_of::<libc::inotify_event>();
 
-/// The instances of a machine.
+/// The instances of a machine, or those that watch files in volumes.
 #[derive(Default)]
 pub(crate) struct Watches {
     instances: RefCell<Vec<Weak<Inotify>>>,
     last_cookie: Cell<u32>,
+    pub(super) in_volumes: OnceCell<Rc<Watches>>,
 }
 
 impl Watches {
@@ -39,6 +40,24 @@ impl Watches {
         Ok(instance)
     }
 
+    /// Those that hear of changes of `file`.
+    fn of(&self, file: Key) -> &Self {
+        self.in_volumes
+            .get()
+            .filter(|_| matches!(file.0, FileSystem::Volume(_)))
+            .map_or(self, |shared| shared)
+    }
+
+    /// Lets `instance` watch `file`, and returns the number of the watch.
+    pub(crate) fn add(&self, instance: &Rc<Inotify>, file: Key, mask: u32) -> Result<c_int> {
+        let mut instances = self.of(file).instances.borrow_mut();
+        instances.retain(|known| known.strong_count() > 0);
+        if !instances.iter().any(|known| known.as_ptr() == Rc::as_ptr(instance)) {
+            instances.push(Rc::downgrade(instance));
+        }
+        instance.add(file, mask)
+    }
+
     /// The number that joins the two events of a rename.
     pub(crate) fn new_cookie(&self) -> u32 {
         self.last_cookie.set(self.last_cookie.get().wrapping_add(1));
@@ -46,13 +65,14 @@ impl Watches {
     }
 
     fn send(&self, watched: Key, mask: u32, cookie: u32, name: &OsStr) {
-        let instances: Vec<_> = self.instances.borrow().iter().filter_map(Weak::upgrade).collect();
+        let instances: Vec<_> =
+            self.of(watched).instances.borrow().iter().filter_map(Weak::upgrade).collect();
         instances.iter().for_each(|instance| instance.receive(watched, mask, cookie, name));
     }
 
     /// Tells the watches of `inode` and of its folder.
     pub(crate) fn notify(&self, inode: &Inode, event: u32) {
-        if self.instances.borrow().is_empty() {
+        if self.of(Key::of(inode)).instances.borrow().is_empty() {
             return;
         }
         let unlinked = if inode.is_removed() && event != libc::IN_ATTRIB { libc::IN_EXCL_UNLINK } else { 0 };
@@ -74,7 +94,7 @@ impl Watches {
 
     /// Ends the watches of `inode` if it ends with the caller's reference.
     pub(crate) fn notify_if_gone(&self, inode: &Inode) {
-        if !self.instances.borrow().is_empty() && !inode.has_other_users() {
+        if !self.of(Key::of(inode)).instances.borrow().is_empty() && !inode.has_other_users() {
             self.notify_self(inode, libc::IN_DELETE_SELF);
         }
     }
@@ -100,7 +120,7 @@ pub(crate) struct Inotify {
 }
 
 impl Inotify {
-    pub(crate) fn add(&self, file: Key, mask: u32) -> Result<c_int> {
+    fn add(&self, file: Key, mask: u32) -> Result<c_int> {
         let mut watches = self.watches.borrow_mut();
         require(mask & libc::IN_MASK_CREATE == 0 || !watches.contains_key(&file), libc::EEXIST)?;
         let watch = watches.entry(file).or_insert_with(|| {

@@ -1,13 +1,15 @@
-//! The advisory locks of all processes of a machine.
+//! The advisory locks of all processes of a machine, or of the files in volumes.
 //!
 //! Invariant: the locks of one owner on one file do not overlap, and adjacent ones of the same type are merged.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::ops::Range;
+use std::rc::Rc;
 
 use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
+use sim_runtime::NodeId;
 
-use super::node::Key;
+use super::node::{FileSystem, Key};
 use crate::abi::{Errno, Pid, Result, require};
 use crate::objects::{Events, WaitQueue, refuse_with};
 
@@ -16,7 +18,7 @@ const MAX_LOCKS_PER_FILE: usize = 1 << 14;
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum LockOwner {
     /// `F_SETLK`. The locks end when the process closes any descriptor of the file.
-    Process(Pid),
+    Process(NodeId, Pid),
     /// `F_OFD_SETLK`. The locks end with the open file.
     OpenFile(u64),
     /// `flock` of an open file. It never conflicts with the other two.
@@ -50,6 +52,7 @@ pub(crate) struct Locks {
     waiting: RefCell<OrderedMap<u64, (Key, Lock)>>,
     changed: WaitQueue,
     last_id: Cell<u64>,
+    pub(super) in_volumes: OnceCell<Rc<Locks>>,
 }
 
 /// Ends an entry of [`Locks::waiting`] with its wait.
@@ -62,6 +65,14 @@ impl Drop for Waiter<'_> {
 }
 
 impl Locks {
+    /// The table that has the locks of `file`.
+    pub(crate) fn of(&self, file: Key) -> &Self {
+        self.in_volumes
+            .get()
+            .filter(|_| matches!(file.0, FileSystem::Volume(_)))
+            .map_or(self, |shared| shared)
+    }
+
     pub(super) fn new_id(&self) -> u64 {
         self.last_id.replace(self.last_id.get() + 1)
     }
@@ -131,7 +142,7 @@ impl Locks {
     fn would_deadlock(&self, file: Key, wanted: &Lock) -> bool {
         let (waiting, mut seen) = (self.waiting.borrow(), OrderedSet::new());
         let mut obstacle = self.conflict(file, wanted);
-        while let Some(Lock { owner: owner @ LockOwner::Process(_), .. }) = obstacle
+        while let Some(Lock { owner: owner @ LockOwner::Process(..), .. }) = obstacle
             && seen.insert(owner)
         {
             let wait = waiting.values().find(|(_, lock)| lock.owner == owner);

@@ -9,6 +9,7 @@
 //! | `page_cache` | the real memory of mapped files |
 //! | `real` | readable files of the real machine |
 //! | `image` | the files of an image |
+//! | `mounts` | tmpfs and volumes, and the state that machines share for volumes |
 //! | `locks` | `flock`, record locks and locks of open files |
 //! | `inotify` | watches |
 //!
@@ -22,6 +23,7 @@ mod stored;
 mod page_cache;
 mod real;
 mod image;
+mod mounts;
 mod locks;
 mod inotify;
 
@@ -30,12 +32,14 @@ use std::path::PathBuf;
 use std::rc::Rc;
 
 use sim_io::fs::inodes::{Inode, Medium};
+use sim_runtime::{Handle, NodeId};
 
 use crate::output::Sink;
 pub(crate) use file::{Entry, File};
-pub(crate) use image::origin_of;
+pub use image::{image_entry_of, origin_of};
 pub(crate) use inotify::Inotify;
 pub(crate) use locks::{Lock, LockOwner};
+pub(crate) use mounts::{Mount, VolumeFiles};
 pub(crate) use node::{BLOCK_BYTES, Device, FileSystem, Generated, Key, Location, Node, Status};
 pub(crate) use page_cache::{Mapping, Mirror, copy_to, mappings_of};
 pub(crate) use permission::{may_set_group_id, mode_grants, owner_for};
@@ -43,6 +47,7 @@ pub(crate) use stored::{initialise, mark_changed, mark_modified, seals};
 
 /// The state that the processes of a machine share.
 pub(crate) struct Files {
+    pub(crate) node: NodeId,
     /// The root of the disk.
     pub(crate) disk: Inode,
     /// The root of the file system in memory. It has `dev/shm`, and a folder of System V segments.
@@ -50,6 +55,7 @@ pub(crate) struct Files {
     pub(crate) real: real::RealFiles,
     image: image::ImageFiles,
     pub(crate) cache: Rc<page_cache::PageCache>,
+    pub(crate) mounts: mounts::Mounts,
     pub(crate) locks: locks::Locks,
     pub(crate) watches: inotify::Watches,
     /// See [`crate::Process::on_file_write`].
@@ -62,11 +68,13 @@ impl Default for Files {
         let (disk, cache) = (Inode::root(Medium::Disk), Rc::<page_cache::PageCache>::default());
         disk.set_cache(cache.clone());
         Self {
+            node: Handle::current().owner().node,
             disk,
             memory: Inode::root(Medium::Memory),
             real: real::RealFiles::new(),
             image: image::ImageFiles::default(),
             cache,
+            mounts: mounts::Mounts::default(),
             locks: locks::Locks::default(),
             watches: inotify::Watches::default(),
             sinks: RefCell::default(),

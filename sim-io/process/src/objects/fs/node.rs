@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::time::Duration;
 
-use sim_io::fs::inodes::{Inode, Medium};
+use sim_io::fs::inodes::{Inode, Medium, Store};
 use sim_runtime::rng::hash_bytes;
 
 use super::real::RealFile;
@@ -18,16 +18,42 @@ pub(crate) const BLOCK_BYTES: u64 = 4_096;
 /// The time of real and generated files: 2020-01-01. Archive formats reject 1970.
 const INSTALLED: Duration = Duration::from_secs(1_577_836_800);
 
-/// The values are device numbers.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum FileSystem {
-    Disk = 0x801,
-    Real = 0x802,
-    Dev = 5,
-    Anonymous = 15,
-    Proc = 20,
-    Sys = 21,
-    Memory = 22,
+    Disk,
+    Real,
+    Dev,
+    Anonymous,
+    Proc,
+    Sys,
+    Memory,
+    Tmpfs(u8),
+    Volume(u8),
+}
+
+impl FileSystem {
+    /// Their device numbers have the major number 0.
+    pub(crate) const MOST_TMPFS: u8 = 192;
+
+    /// It fits in 16 bits.
+    pub(crate) fn device(self) -> u64 {
+        match self {
+            Self::Disk => 0x801,
+            Self::Real => 0x802,
+            Self::Dev => 5,
+            Self::Anonymous => 15,
+            Self::Proc => 20,
+            Self::Sys => 21,
+            Self::Memory => 22,
+            Self::Tmpfs(number) => 64 + u64::from(number),
+            Self::Volume(number) => 0xfd00 + u64::from(number),
+        }
+    }
+
+    /// Whether this is the device number of a volume, which is the same on all machines.
+    pub(crate) fn is_volume(device: u64) -> bool {
+        device >= Self::Volume(0).device()
+    }
 }
 
 /// The identity of a node: its file system and inode number.
@@ -36,12 +62,23 @@ pub(crate) struct Key(pub(crate) FileSystem, pub(crate) u64);
 
 impl Key {
     pub(crate) fn of(inode: &Inode) -> Self {
-        Self(if inode.medium() == Medium::Disk { FileSystem::Disk } else { FileSystem::Memory }, inode.id().0)
+        let system = match inode.store() {
+            Store::Own(Medium::Disk) => FileSystem::Disk,
+            Store::Own(Medium::Memory) => FileSystem::Memory,
+            Store::Tmpfs(number) => FileSystem::Tmpfs(number),
+            Store::Volume(number) => FileSystem::Volume(number),
+        };
+        Self(system, inode.id().0)
+    }
+
+    /// Whether the key with this [`Key::number`] is in a volume.
+    pub(crate) fn is_in_volume(number: u64) -> bool {
+        FileSystem::is_volume(number >> 48)
     }
 
     /// One number for both.
     pub(crate) fn number(self) -> u64 {
-        (self.0 as u64) << 48 | self.1
+        self.0.device() << 48 | self.1
     }
 }
 
@@ -110,6 +147,11 @@ impl Location {
 
     pub(crate) fn is_removed(&self) -> bool {
         self.stored().is_some_and(Inode::is_removed)
+    }
+
+    /// Whether it is in a file system that cannot be changed.
+    pub(crate) fn is_read_only(&self) -> bool {
+        matches!(self.node, Node::Real(_)) || self.stored().is_some_and(Inode::is_read_only)
     }
 
     /// Its name in `/proc`.
@@ -204,7 +246,7 @@ impl Location {
             Node::Generated(_) => {}
         }
         (stat.st_dev, stat.st_ino, stat.st_mode, stat.st_nlink) =
-            (system as _, number, self.mode(), links as _);
+            (system.device(), number, self.mode(), links as _);
         (stat.st_uid, stat.st_gid) = self.owner().map_or((NO_ID, NO_ID), |owner| (owner.user, owner.group));
         (stat.st_size, stat.st_blksize) = (size as _, BLOCK_BYTES as _);
         stat.st_blocks = (allocated.next_multiple_of(BLOCK_BYTES) / 512) as _;

@@ -8,6 +8,8 @@
 //! Invariants: while a file has a mirror, the mirror has its current bytes. They are written back before a sync covers them and
 //! before the node goes down. So a kill loses nothing, and a power loss treats stores as it treats writes.
 //!
+//! The mirrors that several machines have of a file in a volume share one memory file.
+//!
 //! Write-back also runs in the background, so that a power loss can leave earlier versions of a page. It compares a fixed number
 //! of bytes on average, whatever is mapped. Holes that no process has touched are never compared.
 
@@ -16,7 +18,7 @@ use std::fs::{self, File};
 use std::ops::{Bound, Range};
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
 use std::os::unix::fs::FileExt;
-use std::rc::Rc;
+use std::rc::{Rc, Weak};
 use std::{fmt, io};
 
 use rustix::fs::{FallocateFlags, SeekFrom, fallocate, seek};
@@ -104,8 +106,13 @@ pub(crate) fn copy_to(inode: &Inode, memory: &File) -> io::Result<()> {
 }
 
 pub(crate) struct Mirror {
+    /// Write-back is a call of the machine that this inode belongs to.
     pub(crate) inode: Inode,
-    pub(super) memory: File,
+    pages: Rc<Pages>,
+}
+
+struct Pages {
+    memory: File,
     read_only: OnceCell<File>,
     /// A mapping is writable, or `mprotect` can make it so.
     may_differ: Cell<bool>,
@@ -113,36 +120,42 @@ pub(crate) struct Mirror {
     has_new_stores: Cell<bool>,
 }
 
+/// The memory of the mapped files in volumes, by the number of their key.
+#[derive(Default)]
+pub(super) struct SharedMemories(RefCell<OrderedMap<u64, Weak<Pages>>>);
+
 impl Mirror {
     fn new(inode: &Inode) -> Result<Self> {
         let memory = with_descriptor(|| create_memory_file(&format!("{NAME}{}", Key::of(inode).number())))?;
         copy_to(inode, &memory)?;
+        let (read_only, may_differ, has_new_stores) = Default::default();
         Ok(Self {
             inode: inode.clone(),
-            memory,
-            read_only: OnceCell::new(),
-            may_differ: Cell::new(false),
-            has_new_stores: Cell::new(false),
+            pages: Rc::new(Pages { memory, read_only, may_differ, has_new_stores }),
         })
+    }
+
+    pub(super) fn memory(&self) -> &File {
+        &self.pages.memory
     }
 
     /// The descriptor to map. Linux itself then refuses stores that the open file does not allow.
     #[expect(clippy::disallowed_methods, reason = "the memory file is real")]
     pub(crate) fn descriptor(&self, is_writable: bool) -> Result<BorrowedFd<'_>> {
         if is_writable {
-            self.may_differ.set(true);
-            return Ok(self.memory.as_fd());
+            self.pages.may_differ.set(true);
+            return Ok(self.memory().as_fd());
         }
-        if let Some(file) = self.read_only.get() {
+        if let Some(file) = self.pages.read_only.get() {
             return Ok(file.as_fd());
         }
-        let file = with_descriptor(|| File::open(format!("/proc/self/fd/{}", self.memory.as_raw_fd())))?;
-        Ok(self.read_only.get_or_init(|| file).as_fd())
+        let file = with_descriptor(|| File::open(format!("/proc/self/fd/{}", self.memory().as_raw_fd())))?;
+        Ok(self.pages.read_only.get_or_init(|| file).as_fd())
     }
 
     pub(super) fn zero(&self, range: &Range<u64>) -> Result<()> {
         let flags = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
-        fallocate(&self.memory, flags, range.start, range.end - range.start)
+        fallocate(self.memory(), flags, range.start, range.end - range.start)
             .map_err(|error| Errno(error.raw_os_error()))
     }
 
@@ -154,9 +167,9 @@ impl Mirror {
                 extents.push(start..end);
                 break;
             }
-            let data = seek(&self.memory, SeekFrom::Data(start)).map_or(end, |at| at.min(end));
+            let data = seek(self.memory(), SeekFrom::Data(start)).map_or(end, |at| at.min(end));
             let hole = if data < end {
-                seek(&self.memory, SeekFrom::Hole(data)).map_or(end, |at| at.min(end))
+                seek(self.memory(), SeekFrom::Hole(data)).map_or(end, |at| at.min(end))
             } else {
                 end
             };
@@ -171,7 +184,7 @@ impl Mirror {
     /// Writes the stores to the pages of `range` to the disk. Returns the number of bytes that it has compared.
     fn write_back(&self, range: &Range<u64>) -> Result<u64> {
         let compared = self.write_data(range);
-        if self.has_new_stores.take() {
+        if self.pages.has_new_stores.take() {
             mark_modified(&self.inode);
         }
         compared
@@ -179,7 +192,7 @@ impl Mirror {
 
     /// The same without the node's clock, which only its own tasks can read.
     fn write_data(&self, range: &Range<u64>) -> Result<u64> {
-        if !self.may_differ.get() {
+        if !self.pages.may_differ.get() {
             return Ok(0);
         }
         let size = self.inode.size();
@@ -188,7 +201,7 @@ impl Mirror {
         let mut compared = 0;
         for (start, len) in self.extents(pages).into_iter().flat_map(chunks) {
             let (mut new, mut old) = (vec![0; len], vec![0; len]);
-            self.memory.read_exact_at(&mut new, start)?;
+            self.memory().read_exact_at(&mut new, start)?;
             self.inode.read_at(&mut old, start);
             let pages = new.chunks(BLOCK_BYTES as usize).zip(old.chunks(BLOCK_BYTES as usize));
             for (index, (new, old)) in pages.enumerate().filter(|(_, (new, old))| new != old) {
@@ -206,7 +219,7 @@ impl Mirror {
         while first <= last {
             first += self.inode.write_at(&new[first..=last], offset + first as u64)?;
         }
-        self.has_new_stores.set(true);
+        self.pages.has_new_stores.set(true);
         Ok(())
     }
 }
@@ -224,11 +237,16 @@ pub(crate) struct PageCache {
     background: RefCell<OrderedSet<u64>>,
     visited: Cell<u64>,
     credit_bytes: Cell<i64>,
+    pub(super) in_volumes: OnceCell<Rc<SharedMemories>>,
 }
 
 impl PageCache {
     pub(super) fn get(&self, inode: &Inode) -> Option<Rc<Mirror>> {
-        self.mirrors.borrow().get(&Key::of(inode).number()).cloned()
+        let number = Key::of(inode).number();
+        self.mirrors.borrow().get(&number).cloned().or_else(|| {
+            let pages = self.in_volumes.get()?.0.borrow().get(&number)?.upgrade()?;
+            Some(Rc::new(Mirror { inode: inode.clone(), pages }))
+        })
     }
 
     /// The file that `mapping` shows.
@@ -246,10 +264,15 @@ impl PageCache {
                     self.release_unmapped();
                 }
                 let mirror = Rc::new(Mirror::new(inode)?);
-                self.mirrors.borrow_mut().insert(number, mirror.clone());
+                if let Some(shared) = self.in_volumes.get().filter(|_| Key::is_in_volume(number)) {
+                    let mut shared = shared.0.borrow_mut();
+                    shared.retain(|_, pages| pages.strong_count() > 0);
+                    shared.insert(number, Rc::downgrade(&mirror.pages));
+                }
                 mirror
             }
         };
+        self.mirrors.borrow_mut().insert(number, mirror.clone());
         if expects_stores && inode.medium() == Medium::Disk {
             self.background.borrow_mut().insert(number);
         }
@@ -321,7 +344,11 @@ impl fmt::Debug for PageCache {
 impl Cache for PageCache {
     fn write_back(&self) {
         self.background.take();
-        for mirror in self.mirrors.take().values().filter(|mirror| !mirror.inode.is_removed()) {
+        for mirror in
+            self.mirrors.take().values().filter(|mirror| {
+                !mirror.inode.is_removed() || Key::is_in_volume(Key::of(&mirror.inode).number())
+            })
+        {
             // No process is left to learn of a full disk.
             _ = mirror.write_data(&(0..u64::MAX));
         }

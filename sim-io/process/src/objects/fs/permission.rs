@@ -57,7 +57,10 @@ impl Location {
     /// Checks the permissions `R_OK`, `W_OK` and `X_OK` in `wanted`.
     pub(crate) fn permit(&self, caller: &Credentials, wanted: c_int) -> Result<()> {
         let (mode, writes) = (self.mode(), wanted & libc::W_OK != 0);
-        require(!(writes && matches!(self.node, Node::Real(_))), libc::EROFS)?;
+        // A write to a pipe or socket does not change its file system.
+        let is_channel =
+            self.stored().is_some() && matches!(mode & libc::S_IFMT, libc::S_IFIFO | libc::S_IFSOCK);
+        require(!(writes && self.is_read_only() && !is_channel), libc::EROFS)?;
         if !mode_grants(mode, self.owner_as_seen_by(caller), caller, wanted) {
             let may_execute = mode & libc::S_IFMT == libc::S_IFDIR || mode & 0o111 != 0;
             let overrides = caller.can(Capability::DAC_OVERRIDE) && (may_execute || wanted & libc::X_OK == 0);

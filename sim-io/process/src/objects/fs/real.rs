@@ -21,6 +21,7 @@ use sim_runtime::rng::hash_bytes;
 
 use super::node::BLOCK_BYTES;
 use crate::abi::{Result, require};
+use crate::consulted::{self, Aspect};
 use crate::native::grants::Grants;
 
 /// The simulator keeps this many real files open for a machine, however many its programs open.
@@ -72,6 +73,7 @@ impl RealFiles {
         if let Some(file) = self.found.borrow().get(path.as_os_str()) {
             return Some(file.clone());
         }
+        consulted::note(&path, Aspect::Entry);
         let mut file =
             unwatched(|| fs::symlink_metadata(&path).ok().map(|real| describe(path.clone(), &real)))?;
         while !self.numbers.borrow_mut().insert(file.number) {
@@ -103,6 +105,7 @@ impl RealFiles {
 
     /// The names in the real folder at `path`, in no fixed order.
     pub(crate) fn names_in(&self, path: &Path) -> Vec<OsString> {
+        consulted::note(path, Aspect::Names);
         unwatched(|| {
             fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.file_name()).collect()
         })
@@ -174,6 +177,8 @@ fn describe(path: PathBuf, real: &Metadata) -> RealFile {
 /// The real time of a source file with a bytecode cache. The cache contains this time, and with another one every start would
 /// compile every module again.
 fn cached_time(path: &Path, real: &Metadata) -> Option<Duration> {
-    let is_cached = path.extension()? == "py" && path.with_file_name("__pycache__").is_dir();
+    let cache = (path.extension()? == "py").then(|| path.with_file_name("__pycache__"))?;
+    consulted::note(&cache, Aspect::Entry);
+    let is_cached = cache.is_dir();
     u64::try_from(real.mtime()).ok().filter(|_| is_cached).map(Duration::from_secs)
 }

@@ -66,7 +66,7 @@ impl Files {
     pub(crate) fn with_room<T>(&self, inode: &Inode, change: impl Fn() -> io::Result<T>) -> Result<T> {
         match change().map_err(Errno::from) {
             Err(Errno(libc::ENOSPC)) if self.cache.release_unmapped() => self.with_room(inode, change),
-            Err(Errno(libc::ENOSPC)) if inode.is_at_limit() => {
+            Err(Errno(libc::ENOSPC)) if inode.is_at_limit() && !self.mounts.is_sized(inode) => {
                 Err(refuse_with(libc::ENOSPC, "a write beyond Process::disk_limit"))
             }
             result => result,
@@ -76,7 +76,7 @@ impl Files {
     pub(crate) fn read(&self, inode: &Inode, into: &mut [u8], offset: u64) -> Result<usize> {
         inode.check_read_faults()?;
         match self.cache.get(inode) {
-            Some(mirror) => Ok(mirror.memory.read_at(into, offset)?),
+            Some(mirror) => Ok(mirror.memory().read_at(into, offset)?),
             None => Ok(inode.read_at(into, offset)),
         }
     }
@@ -90,7 +90,7 @@ impl Files {
         _ = self.cache.write_back_range(inode, &range);
         let count = self.with_room(inode, || inode.write_at(bytes, offset))?;
         if let Some(mirror) = self.cache.get(inode) {
-            mirror.memory.write_all_at(&bytes[..count], offset)?;
+            mirror.memory().write_all_at(&bytes[..count], offset)?;
         }
         Ok(count)
     }
@@ -100,7 +100,7 @@ impl Files {
         inode.check_faults()?;
         self.with_room(inode, || inode.set_len(len))?;
         if let Some(mirror) = self.cache.get(inode) {
-            mirror.memory.set_len(len)?;
+            mirror.memory().set_len(len)?;
         }
         self.modified(inode);
         self.metadata_changed(inode);

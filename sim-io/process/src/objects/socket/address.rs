@@ -3,7 +3,9 @@
 use std::ffi::c_int;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
+use std::rc::Rc;
 
+use super::unix::SocketNames;
 use crate::abi::{Errno, Result, require};
 
 /// Identifies a file of the machine.
@@ -14,6 +16,8 @@ pub(crate) trait SocketFiles {
     /// Fails with EADDRINUSE if the name exists.
     fn create(&self, path: &Path) -> Result<FileId>;
     fn find(&self, path: &Path) -> Result<FileId>;
+    /// The table of all machines, if `file` is in a volume.
+    fn shared_names(&self, file: FileId) -> Option<Rc<SocketNames>>;
 }
 
 /// An address that a program has passed.

@@ -25,3 +25,4 @@ mod address;
 pub(crate) use address::{Address, SocketFiles, int_at};
 pub(crate) use object::{Socket, Sockets};
 pub(crate) use protocol::{Control, Incoming, Outgoing};
+pub(crate) use unix::SocketNames;

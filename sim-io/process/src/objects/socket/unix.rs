@@ -32,10 +32,14 @@ enum Key {
     Abstract(c_int, Vec<u8>),
 }
 
+/// The bound sockets of a machine, or those whose files are in volumes.
+#[derive(Default)]
+pub(crate) struct SocketNames(RefCell<OrderedMap<Key, Weak<Unix>>>);
+
 /// The state that the Unix sockets of a machine share.
 #[derive(Default)]
 pub(super) struct Namespace {
-    bound: RefCell<OrderedMap<Key, Weak<Unix>>>,
+    bound: Rc<SocketNames>,
     automatic_names: Cell<u32>,
     pub(super) in_flight: Rc<InFlight>,
 }
@@ -43,7 +47,7 @@ pub(super) struct Namespace {
 pub(super) struct Unix {
     pub(super) kind: c_int,
     namespace: Weak<Namespace>,
-    key: Cell<Option<Key>>,
+    key: Cell<Option<(Key, Weak<SocketNames>)>>,
     /// `sun_path` as `getsockname` returns it. Empty without a name.
     pub(super) name: RefCell<Vec<u8>>,
     pub(super) peer: RefCell<Option<Rc<Unix>>>,
@@ -141,20 +145,25 @@ impl Unix {
             Some(path) => Key::File(address.files.find(path)?),
             None => Key::Abstract(self.kind, name),
         };
-        let found = self.namespace().bound.borrow().get(&key).and_then(Weak::upgrade);
+        let found = self.names_for(&key, address).0.borrow().get(&key).and_then(Weak::upgrade);
         let found = found.ok_or(Errno(libc::ECONNREFUSED))?;
         require(found.kind == self.kind, libc::EPROTOTYPE).map(|()| found)
     }
 
-    fn take_name(self: &Rc<Self>, key: Key, name: Vec<u8>) -> Result<()> {
-        let namespace = self.namespace();
+    fn names_for(&self, key: &Key, address: &Address<'_>) -> Rc<SocketNames> {
+        let shared = if let Key::File(file) = key { address.files.shared_names(*file) } else { None };
+        shared.unwrap_or_else(|| self.namespace().bound.clone())
+    }
+
+    pub(super) fn is_on_machine_of(&self, other: &Self) -> bool {
+        self.namespace.ptr_eq(&other.namespace)
+    }
+
+    fn take_name(self: &Rc<Self>, names: &Rc<SocketNames>, key: Key, name: Vec<u8>) -> Result<()> {
         // A new file may have the number of a removed one.
-        require(
-            matches!(key, Key::File(_)) || !namespace.bound.borrow().contains_key(&key),
-            libc::EADDRINUSE,
-        )?;
-        namespace.bound.borrow_mut().insert(key.clone(), Rc::downgrade(self));
-        self.key.set(Some(key));
+        require(matches!(key, Key::File(_)) || !names.0.borrow().contains_key(&key), libc::EADDRINUSE)?;
+        names.0.borrow_mut().insert(key.clone(), Rc::downgrade(self));
+        self.key.set(Some((key, Rc::downgrade(names))));
         self.name.replace(name);
         Ok(())
     }
@@ -164,7 +173,7 @@ impl Unix {
         while self.name.borrow().is_empty() {
             let count = &self.namespace().automatic_names;
             let name = format!("\0{:05x}", count.replace((count.get() + 1) & 0xf_ffff)).into_bytes();
-            let _ = self.take_name(Key::Abstract(self.kind, name.clone()), name);
+            let _ = self.take_name(&self.namespace().bound, Key::Abstract(self.kind, name.clone()), name);
         }
     }
 
@@ -211,7 +220,7 @@ impl Unix {
         }
         require(self.peer().is_none(), libc::EISCONN)?;
         require(!self.is_listening(), libc::EINVAL)?;
-        let server = Self::new(self.kind, self.namespace.clone());
+        let server = Self::new(self.kind, listener.namespace.clone());
         server.name.replace(listener.name.borrow().clone());
         let mut inherited = Options::default();
         inherited.write(PASS_CREDENTIALS, &listener.options.borrow().read(PASS_CREDENTIALS)?)?;
@@ -224,8 +233,10 @@ impl Unix {
 
     fn release(&self, is_unaccepted: bool) {
         self.is_closed.set(true);
-        if let Some((key, namespace)) = self.key.take().zip(self.namespace.upgrade()) {
-            let mut bound = namespace.bound.borrow_mut();
+        if let Some((key, names)) = self.key.take()
+            && let Some(names) = names.upgrade()
+        {
+            let mut bound = names.0.borrow_mut();
             if bound.get(&key).is_some_and(|holder| std::ptr::eq(holder.as_ptr(), self)) {
                 bound.remove(&key);
             }
@@ -274,7 +285,7 @@ impl Protocol for Rc<Unix> {
             Some(path) => Key::File(address.files.create(path)?),
             None => Key::Abstract(self.kind, name.clone()),
         };
-        self.take_name(key, name)
+        self.take_name(&self.names_for(&key, address), key, name)
     }
 
     fn connect(&self, address: &Address<'_>, caller: Ucred) -> Result<()> {

@@ -95,6 +95,9 @@ impl Unix {
         if self.charge.memory().is_overdrawn() {
             return Err(refuse_with(libc::ENOBUFS, "send beyond the node's buffer memory"));
         }
+        if !outgoing.files.is_empty() && !self.is_on_machine_of(receiver) {
+            return Err(refuse_with(libc::EPERM, "passing a descriptor to another node"));
+        }
         let files = Some(std::mem::take(&mut outgoing.files)).filter(|files| !files.is_empty());
         let files =
             files.map(|files| self.namespace().in_flight.store(files, outgoing.max_files)).transpose()?;

@@ -34,7 +34,7 @@ fn change(
 
 /// Fails with EPERM unless the caller `is_permitted`. Linux looks at the file system first.
 fn permit_change(file: &Location, is_permitted: bool) -> Result<()> {
-    require(!matches!(file.node, Node::Real(_)), libc::EROFS)?;
+    require(!file.is_read_only(), libc::EROFS)?;
     require(is_permitted, libc::EPERM)
 }
 

@@ -82,17 +82,25 @@ pub(crate) async fn fdatasync(ctx: &Context, fd: Fd) -> Result<()> {
     ctx.object::<File>(fd, libc::EINVAL)?.sync(SyncScope::Inode, false).await
 }
 
-async fn sync_disk(ctx: &Context) -> Result<()> {
-    ctx.machine.files.sync(&ctx.machine.files.disk, SyncScope::FileSystem, true).await
+async fn sync_disk(ctx: &Context, root: &Inode) -> Result<()> {
+    ctx.machine.files.sync(root, SyncScope::FileSystem, true).await
 }
 
 /// As in Linux, it reports no error.
 pub(crate) async fn sync(ctx: &Context) -> Result<()> {
-    sync_disk(ctx).await.or(Ok(()))
+    for root in [ctx.machine.files.disk.clone()].into_iter().chain(ctx.machine.files.mounts.roots()) {
+        _ = sync_disk(ctx, &root).await;
+    }
+    Ok(())
 }
 
 pub(crate) async fn syncfs(ctx: &Context, fd: Fd) -> Result<()> {
-    if opened(ctx, fd)?.key().0 == FileSystem::Disk { sync_disk(ctx).await } else { Ok(()) }
+    let file = opened(ctx, fd)?;
+    match (file.key().0, file.stored()) {
+        (FileSystem::Disk, _) => sync_disk(ctx, &ctx.machine.files.disk).await,
+        (FileSystem::Volume(_), Some(inode)) => sync_disk(ctx, inode).await,
+        _ => Ok(()),
+    }
 }
 
 pub(crate) fn sync_file_range(ctx: &Context, fd: Fd, offset: i64, len: i64, flags: u32) -> Result<()> {

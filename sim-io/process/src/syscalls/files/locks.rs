@@ -17,7 +17,7 @@ fn lockable(ctx: &Context, fd: Fd) -> Result<Rc<File>> {
 }
 
 async fn acquire(ctx: &Context, file: &File, lock: &Lock, waits: bool) -> Result<()> {
-    let locks = &ctx.machine.files.locks;
+    let locks = ctx.machine.files.locks.of(file.key);
     if waits {
         ctx.interruptible(locks.acquire(file.key, lock)).await?
     } else {
@@ -32,7 +32,7 @@ pub(crate) async fn flock(ctx: &Context, fd: Fd, operation: c_int) -> Result<()>
     let lock =
         Lock { owner: LockOwner::Flock(file.id), bytes: 0..Lock::END, is_exclusive: kind == libc::LOCK_EX };
     // A conversion is not atomic: the old lock is gone even if the new one is not granted.
-    ctx.machine.files.locks.release_all(file.key, lock.owner);
+    ctx.machine.files.locks.of(file.key).release_all(file.key, lock.owner);
     if kind == libc::LOCK_UN {
         Ok(())
     } else {
@@ -88,8 +88,10 @@ async fn lock_range(ctx: &Context, fd: Fd, command: c_int, at: Ptr<libc::flock>)
     }
     let file = lockable(ctx, fd)?;
     let (locks, kind, is_of_process) =
-        (&ctx.machine.files.locks, c_int::from(request.l_type), command < libc::F_OFD_GETLK);
-    let owner = if is_of_process { LockOwner::Process(ctx.process.id) } else { LockOwner::OpenFile(file.id) };
+        (ctx.machine.files.locks.of(file.key), c_int::from(request.l_type), command < libc::F_OFD_GETLK);
+    let node = ctx.machine.files.node;
+    let owner =
+        if is_of_process { LockOwner::Process(node, ctx.process.id) } else { LockOwner::OpenFile(file.id) };
     let lock = Lock { owner, bytes: range_of(&file, &request)?, is_exclusive: kind == libc::F_WRLCK };
     require(
         matches!(kind, libc::F_RDLCK | libc::F_WRLCK | libc::F_UNLCK)
@@ -103,7 +105,12 @@ async fn lock_range(ctx: &Context, fd: Fd, command: c_int, at: Ptr<libc::flock>)
             (request.l_type, request.l_whence) = (lock_type(is_exclusive), libc::SEEK_SET as _);
             request.l_start = bytes.start as i64;
             request.l_len = if bytes.end == Lock::END { 0 } else { (bytes.end - bytes.start) as i64 };
-            request.l_pid = if let LockOwner::Process(id) = owner { id.0 } else { -1 };
+            request.l_pid = match owner {
+                LockOwner::Process(of, id) if of == node => id.0,
+                // As for a process in another PID namespace.
+                LockOwner::Process(..) => 0,
+                LockOwner::OpenFile(_) | LockOwner::Flock(_) => -1,
+            };
         }
         return ctx.memory.put(at, request);
     }

@@ -8,9 +8,7 @@ use sim_io::fs::inodes::Inode;
 
 use super::paths::{HERE, find, find_path, place, vfs};
 use crate::abi::{Capability, Errno, Fd, Ptr, Result, require};
-use crate::objects::fs::{
-    FileSystem, Generated, Key, Location, Node, initialise, mark_changed, mark_modified,
-};
+use crate::objects::fs::{Generated, Key, Location, Node, initialise, mark_changed, mark_modified};
 use crate::objects::refuse_with;
 use crate::syscalls::{Context, credentials};
 use crate::vfs::{LastLink, Place};
@@ -118,7 +116,7 @@ pub(crate) fn linkat(
     let last = if flags & libc::AT_SYMLINK_FOLLOW == 0 { libc::AT_SYMLINK_NOFOLLOW } else { 0 };
     let (original, place) = (find(ctx, from, old, flags | last)?, name_at(ctx, to, new)?);
     check_free(&place, false)?;
-    check_not_real(&place.folder)?;
+    check_not_read_only(&place.folder)?;
     require(original.key().0 == place.folder.key().0, libc::EXDEV)?;
     let folder = vfs(ctx).writable_folder(&place.folder)?;
     let inode = original.stored().filter(|inode| !inode.is_folder()).ok_or(Errno(libc::EPERM))?;
@@ -131,14 +129,14 @@ pub(crate) fn linkat(
     Ok(())
 }
 
-fn check_not_real(folder: &Location) -> Result<()> {
-    require(folder.key().0 != FileSystem::Real, libc::EROFS)
+fn check_not_read_only(folder: &Location) -> Result<()> {
+    require(!folder.is_read_only(), libc::EROFS)
 }
 
 /// The inode of an entry that is to lose its name. Other entries in a stored folder behave as mount points.
 fn removable(entry: &Location) -> Result<&Inode> {
     match &entry.node {
-        Node::Stored(inode) => Ok(inode),
+        Node::Stored(inode) if !inode.is_mount_root() => Ok(inode),
         _ => Err(Errno(libc::EBUSY)),
     }
 }
@@ -157,7 +155,7 @@ pub(crate) fn unlinkat(ctx: &Context, folder: Fd, path: Ptr<u8>, flags: c_int) -
         _ => libc::EBUSY,
     };
     require(place.has_plain_name(), error_of_name)?;
-    check_not_real(&place.folder)?;
+    check_not_read_only(&place.folder)?;
     let entry = place.entry.as_ref().ok_or(Errno(libc::ENOENT))?;
     require(
         removes_folder || !place.has_slash,
@@ -180,7 +178,7 @@ fn check_rename<'a>(source: &'a Place, target: &Place, flags: u32) -> Result<&'a
     require(source.folder.key().0 == target.folder.key().0, libc::EXDEV)?;
     require(source.has_plain_name(), libc::EBUSY)?;
     require(target.has_plain_name(), if keeps_target { libc::EEXIST } else { libc::EBUSY })?;
-    check_not_real(&source.folder)?;
+    check_not_read_only(&source.folder).and(check_not_read_only(&target.folder))?;
     let moved = source.entry.as_ref().filter(|_| !target.folder.is_removed()).ok_or(Errno(libc::ENOENT))?;
     require(!keeps_target || target.entry.is_none(), libc::EEXIST)?;
     let named_by_target = if exchanges { target.entry.as_ref().ok_or(Errno(libc::ENOENT))? } else { moved };

@@ -12,7 +12,7 @@ use super::names::create;
 use super::paths::{find_path, folder_of, note_failure, start_of, vfs};
 use crate::abi::{Errno, Fd, Ptr, Result, SetIds, require};
 use crate::native::memory::create_memory_file;
-use crate::objects::fs::{Device, File, Generated, Location, Node, copy_to, initialise, owner_for};
+use crate::objects::fs::{Device, File, Generated, Key, Location, Node, copy_to, initialise, owner_for};
 use crate::objects::pipe::PipeEnd;
 use crate::objects::{OpenFile, refuse_with};
 use crate::syscalls::{Context, tap};
@@ -168,8 +168,9 @@ async fn open_existing(ctx: &Context, found: Location, flags: c_int) -> Result<F
 }
 
 async fn open_fifo(ctx: &Context, fifo: Location, flags: c_int) -> Result<Fd> {
-    let end =
-        ctx.interruptible(ctx.machine.fifos.open(fifo.shown_path(), fifo.status()?.stat, flags)).await??;
+    let is_shared = Key::is_in_volume(fifo.key().number());
+    let fifos = if is_shared { &ctx.machine.shared.fifos } else { &ctx.machine.fifos };
+    let end = ctx.interruptible(fifos.open(fifo.shown_path(), fifo.status()?.stat, flags)).await??;
     ctx.open(Rc::new(end), flags)
 }
 

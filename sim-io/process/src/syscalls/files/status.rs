@@ -5,7 +5,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use sim_io::fs::inodes::Space;
+use sim_io::fs::inodes::{Inode, Space};
 
 use super::paths::{LOOKUP_FLAGS, find, find_path, vfs};
 use crate::abi::{Fd, NO_ID, Ptr, Result, require};
@@ -81,7 +81,8 @@ pub(crate) fn statx(
     statx.stx_btime = time(created.as_secs() as i64, created.subsec_nanos().into());
     (statx.stx_dev_major, statx.stx_dev_minor) = (libc::major(stat.st_dev), libc::minor(stat.st_dev));
     (statx.stx_rdev_major, statx.stx_rdev_minor) = (libc::major(stat.st_rdev), libc::minor(stat.st_rdev));
-    let is_disk_file = stat.st_dev == FileSystem::Disk as u64 && stat.st_mode & libc::S_IFMT == libc::S_IFREG;
+    let is_disk_file = (stat.st_dev == FileSystem::Disk.device() || FileSystem::is_volume(stat.st_dev))
+        && stat.st_mode & libc::S_IFMT == libc::S_IFREG;
     if mask & libc::STATX_DIOALIGN != 0 && is_disk_file {
         statx.stx_mask |= libc::STATX_DIOALIGN;
         [statx.stx_dio_mem_align, statx.stx_dio_offset_align] = [File::DIRECT_ALIGNMENT as u32; 2];
@@ -100,6 +101,8 @@ pub(crate) fn statfs(ctx: &Context, file: Location, to: Ptr<[u64; 15]>) -> Resul
     let (magic, space) = match (system, file.kind()) {
         (FileSystem::Disk, _) => (libc::EXT4_SUPER_MAGIC, files.disk.space()),
         (FileSystem::Memory | FileSystem::Dev, _) => (libc::TMPFS_MAGIC, files.memory.space()),
+        (FileSystem::Tmpfs(_), _) => (libc::TMPFS_MAGIC, file.stored().map_or(none, Inode::space)),
+        (FileSystem::Volume(_), _) => (libc::EXT4_SUPER_MAGIC, file.stored().map_or(none, Inode::space)),
         (FileSystem::Real, _) => {
             (libc::EXT4_SUPER_MAGIC, Space { total_bytes: 1 << 40, free_bytes: 1 << 39 })
         }
@@ -114,7 +117,7 @@ pub(crate) fn statfs(ctx: &Context, file: Location, to: Ptr<[u64; 15]>) -> Resul
     };
     let (total, free) = (space.total_bytes / BLOCK_BYTES, space.free_bytes / BLOCK_BYTES);
     let inodes = if space.total_bytes == 0 { 0 } else { 1 << 26 };
-    let flags = ST_VALID | if system == FileSystem::Real { libc::ST_RDONLY } else { libc::ST_RELATIME };
+    let flags = ST_VALID | if file.is_read_only() { libc::ST_RDONLY } else { libc::ST_RELATIME };
     ctx.memory.put(
         to,
         [
@@ -125,7 +128,7 @@ pub(crate) fn statfs(ctx: &Context, file: Location, to: Ptr<[u64; 15]>) -> Resul
             free,
             inodes,
             inodes / 2,
-            system as u64,
+            system.device(),
             255,
             BLOCK_BYTES,
             flags,

@@ -21,7 +21,8 @@ pub(crate) fn add(ctx: &Context, fd: Fd, path: Ptr<u8>, mask: u32) -> Result<c_i
     let file = find(ctx, HERE, path, if has(libc::IN_DONT_FOLLOW) { libc::AT_SYMLINK_NOFOLLOW } else { 0 })?;
     require(!has(libc::IN_ONLYDIR) || file.is_folder(), libc::ENOTDIR)?;
     file.permit(&ctx.credentials, libc::R_OK)?;
-    inotify.add(vfs(ctx).changeable(&file).map_or(file.key(), |inode| Key::of(&inode)), mask)
+    let key = vfs(ctx).changeable(&file).map_or(file.key(), |inode| Key::of(&inode));
+    ctx.machine.files.watches.add(&inotify, key, mask)
 }
 
 pub(crate) fn remove(ctx: &Context, fd: Fd, id: c_int) -> Result<()> {

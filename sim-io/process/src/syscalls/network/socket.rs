@@ -9,7 +9,8 @@ use std::time::Duration;
 use super::pipe::install_pair;
 use crate::abi::{Capability, Errno, Fd, Ptr, Result, require};
 use crate::objects::OpenFile;
-use crate::objects::socket::{Address, Socket, SocketFiles};
+use crate::objects::fs::Key;
+use crate::objects::socket::{Address, Socket, SocketFiles, SocketNames};
 use crate::syscalls::files::{create_socket_file, find_socket_file};
 use crate::syscalls::{Context, credentials};
 
@@ -25,6 +26,10 @@ impl SocketFiles for Context {
 
     fn find(&self, path: &Path) -> Result<u64> {
         find_socket_file(self, path)
+    }
+
+    fn shared_names(&self, file: u64) -> Option<Rc<SocketNames>> {
+        Key::is_in_volume(file).then(|| self.machine.shared.socket_names.clone())
     }
 }
 

@@ -1,0 +1,20 @@
+//! [`Activity`]: a measure of a node's work that does not depend on the real machine.
+
+use crate::machine::Machine;
+
+/// The work of all programs of a node since its boot.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Activity {
+    /// The system calls that the simulator has seen.
+    pub calls: u64,
+    /// The calls among them that execute a program.
+    pub programs: u64,
+}
+
+impl Activity {
+    /// Of the node whose code runs.
+    pub fn of_node() -> Self {
+        let machine = Machine::current();
+        Self { calls: machine.calls.get(), programs: machine.executions.get() }
+    }
+}

@@ -111,6 +111,8 @@ pub enum Counter<'a> {
     Probing(&'a str),
     /// An event that is no failure, and that a campaign reports.
     Note(&'a str),
+    /// Runs that did not check this property, although a reader of their result might expect that.
+    NotChecked(&'a str),
     /// What the simulator has declared.
     Declared(&'static Declaration),
     /// Anything else: a counter of the program.
@@ -123,6 +125,7 @@ const WINDOW_HIT: &str = "window hit: ";
 const CUSTOM_FAULT: &str = "custom fault: ";
 const CUSTOM_FAULT_SEEN: &str = "custom fault seen by the program: ";
 const PROBING: &str = "probing: ";
+const NOT_CHECKED: &str = "not checked: ";
 /// Programs form the names of their notes with this prefix themselves.
 pub const NOTE: &str = "note: ";
 
@@ -137,6 +140,7 @@ impl<'a> Counter<'a> {
             Self::CustomFaultSeen(fault) => [CUSTOM_FAULT_SEEN, fault],
             Self::Probing(success) => [PROBING, success],
             Self::Note(event) => [NOTE, event],
+            Self::NotChecked(property) => [NOT_CHECKED, property],
             Self::Declared(declared) => ["", declared.name],
             Self::Other(name) => ["", name],
         };
@@ -154,6 +158,7 @@ impl<'a> Counter<'a> {
             .or(after(CUSTOM_FAULT_SEEN).map(Self::CustomFaultSeen))
             .or(after(PROBING).map(Self::Probing))
             .or(after(NOTE).map(Self::Note))
+            .or(after(NOT_CHECKED).map(Self::NotChecked))
             .or_else(|| declared.find(|declared| declared.name == name).map(Self::Declared))
             .unwrap_or(Self::Other(name))
     }
@@ -171,7 +176,7 @@ impl<'a> Counter<'a> {
             Self::CustomFault(_) | Self::CustomFaultSeen(_) => Some(Section::Faults),
             Self::Probing(_) => Some(Section::FaultPlan),
             Self::Declared(declared) => Some(declared.section),
-            Self::Note(_) | Self::Other(_) => None,
+            Self::Note(_) | Self::NotChecked(_) | Self::Other(_) => None,
         }
     }
 
@@ -208,6 +213,7 @@ mod tests {
             (Counter::CustomFaultSeen("miss"), "custom fault seen by the program: miss"),
             (Counter::Probing("reads answered"), "probing: reads answered"),
             (Counter::Note("s exited by itself"), "note: s exited by itself"),
+            (Counter::NotChecked("answers"), "not checked: answers"),
             (Counter::Other("window shoppers"), "window shoppers"),
         ] {
             assert_eq!((&*counter.stored_name(), Counter::of_stored_name(name)), (name, counter));

@@ -68,6 +68,8 @@ pub(crate) struct CustomFaults {
     pub(super) begun: RefCell<Vec<FaultDetails>>,
     /// The nodes that faults have added, each with the process whose twin it is.
     pub twins: RefCell<OrderedMap<NodeId, NodeId>>,
+    /// See [`spare`](super::spare).
+    pub(super) spared: RefCell<Vec<NodeId>>,
 }
 
 impl CustomFaults {

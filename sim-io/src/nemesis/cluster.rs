@@ -44,6 +44,15 @@ impl Effect {
     }
 }
 
+/// Treats the process `node` as a client from now on: faults cut its links, but leave its program and its disk alone.
+pub fn spare(node: NodeId) {
+    Handle::current().device::<CustomFaults>().spared.borrow_mut().push(node);
+}
+
+pub(super) fn is_spared(world: &Handle, node: NodeId) -> bool {
+    world.device::<CustomFaults>().spared.borrow().contains(&node)
+}
+
 /// The cluster when a fault begins.
 #[derive(Clone)]
 pub(super) struct Cluster {
@@ -115,9 +124,16 @@ impl Cluster {
         })
     }
 
+    /// The nodes of `target` whose programs and disks a fault may strike.
+    fn machines(&self, target: &Target) -> Vec<NodeId> {
+        let mut nodes = self.nodes(target);
+        nodes.retain(|node| !is_spared(&self.world, *node));
+        nodes
+    }
+
     /// The running processes of `target`.
     pub(super) fn processes(&self, target: &Target) -> Vec<Owner> {
-        let up = self.nodes(target).into_iter().filter(|node| self.world.is_up(*node));
+        let up = self.machines(target).into_iter().filter(|node| self.world.is_up(*node));
         up.map(|node| Owner { node, incarnation: self.world.incarnation(node) }).collect()
     }
 
@@ -154,7 +170,7 @@ impl Cluster {
         take_down: impl FnOnce(&Handle, &[NodeId], &[NodeId], u64) + 'static,
     ) -> Option<Effect> {
         let (world, fault) = (self.world.clone(), self.fault);
-        let (machines, processes) = (self.nodes(target), self.processes(target));
+        let (machines, processes) = (self.machines(target), self.processes(target));
         let running: Vec<NodeId> = processes.iter().map(|process| process.node).collect();
         (!running.is_empty()).then(|| {
             Effect::new(running.clone(), move || {
@@ -221,7 +237,7 @@ impl Cluster {
     /// Makes disks worse.
     pub(super) fn impair_disks(&self, target: &Target, how: DiskFault) -> Option<Effect> {
         let (world, disks, fault, nodes) =
-            (self.world.clone(), self.disks.clone(), self.fault, self.nodes(target));
+            (self.world.clone(), self.disks.clone(), self.fault, self.machines(target));
         (!nodes.is_empty()).then(|| {
             Effect::new(nodes.clone(), move || {
                 nodes.iter().for_each(|node| disks.begin_fault(&world, fault, *node, how));

@@ -22,7 +22,7 @@ use sim_runtime::rng::hash_name;
 use sim_runtime::time::sleep;
 use sim_runtime::{Handle, JoinHandle, NodeId, Owner, probe, task};
 
-use super::cluster::{Cluster, Effect, End};
+use super::cluster::{Cluster, Effect, End, is_spared};
 use super::deploy::Deploy;
 use super::{built_in, custom};
 use crate::frozen::Plan;
@@ -284,7 +284,7 @@ impl Nemesis {
     }
 
     fn is_client(&self, node: NodeId) -> bool {
-        node.0 > self.plan.servers
+        node.0 > self.plan.servers || is_spared(&self.world, node)
     }
 
     fn stops_a_client(&self, action: &Action) -> bool {

@@ -19,6 +19,7 @@ use sim_io::simulation::Core;
 use sim_runner::campaign::{FailedRun, Summary};
 use sim_runner::exercised::unreached;
 use sim_runner::scenario::Scenario;
+use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
 use sim_runtime::verdict::Category;
 
@@ -144,6 +145,9 @@ pub struct Outcome {
     /// System calls that failed because they are not simulated: how often, by name.
     #[serde(default)]
     pub refused_calls: BTreeMap<String, u64>,
+    /// What the runs did not check, in words.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) not_checked: Vec<String>,
     /// Distributions of some counters over the runs.
     pub distributions: BTreeMap<String, Distribution>,
     /// Enabled events that never happened.
@@ -219,6 +223,7 @@ impl Outcome {
             verdicts: Category::ALL.iter().map(|c| (*c, summary.count(*c))).collect(),
             coverage: summary.coverage.clone(),
             refused_calls: refused_calls(&summary.coverage),
+            not_checked: not_checked(&summary.coverage),
             distributions: distributions
                 .map(|(name, values)| ((*name).to_owned(), distribution(values)))
                 .collect(),
@@ -263,6 +268,7 @@ impl Outcome {
         add(&mut self.verdicts, other.verdicts);
         self.coverage.merge(&other.coverage);
         self.refused_calls = refused_calls(&self.coverage);
+        self.not_checked = not_checked(&self.coverage);
         for (name, theirs) in other.distributions {
             let ours = self.distributions.entry(name).or_default();
             let mut runs = std::mem::take(&mut ours.runs);
@@ -341,6 +347,9 @@ impl Outcome {
                 idle => format!(", {} of them idle", grouped(idle)),
             };
             reasons.push(format!("no failure in {}{idle}", counted(self.runs, "run")));
+            if !self.not_checked.is_empty() {
+                reasons.push(format!("{} not checked", counted(self.not_checked.len() as u64, "item")));
+            }
         }
         if !self.refused_calls.is_empty() {
             reasons.push(format!("{} refused", counted(self.refused_calls.values().sum(), "system call")));
@@ -397,6 +406,14 @@ impl Outcome {
 
 pub(crate) fn refused_calls(coverage: &Coverage) -> BTreeMap<String, u64> {
     coverage.refused_calls().map(|(name, count)| (name.to_owned(), count)).collect()
+}
+
+pub(crate) fn not_checked(coverage: &Coverage) -> Vec<String> {
+    let properties = coverage.counters().filter_map(|(counter, _)| match counter {
+        Counter::NotChecked(property) => Some(property.to_owned()),
+        _ => None,
+    });
+    properties.collect()
 }
 
 /// An invalid digest in a file.

@@ -1,8 +1,10 @@
-//! What a reader should know of runs even if they pass: how much of their plan they carried out, and the counters that are notes.
+//! What a reader should know of runs even if they pass: how much of their plan they carried out, the counters that are notes, and
+//! what they did not check.
 
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
 
+use crate::files::outcome::not_checked;
 use crate::numbers::{counted, grouped};
 use crate::out::escaped;
 
@@ -22,7 +24,8 @@ pub(crate) fn lines(coverage: &Coverage) -> Vec<String> {
         coverage.counters().filter(|(counter, count)| matches!(counter, Counter::Note(_)) && *count > 0);
     let notes =
         notes.map(|(counter, count)| format!("{} {}", escaped(&counter.shown()), counted(count, "time")));
-    acknowledged(coverage).into_iter().chain(notes).collect()
+    let gaps = not_checked(coverage).into_iter().map(|property| format!("not checked: {}", escaped(&property)));
+    acknowledged(coverage).into_iter().chain(notes).chain(gaps).collect()
 }
 
 fn acknowledged(coverage: &Coverage) -> Option<String> {

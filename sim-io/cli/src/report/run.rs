@@ -6,7 +6,7 @@ use sim_runtime::verdict::{Failure, RunReport};
 use sim_runtime::words::counted;
 
 use super::notes;
-use crate::files::outcome::refused_calls;
+use crate::files::outcome::{not_checked, refused_calls};
 use crate::out::{Out, escaped, escaped_lines};
 use crate::say;
 use crate::seed_or_file::SeedOrFile;
@@ -63,6 +63,7 @@ pub(crate) fn to_json(seed: u64, report: &RunReport) -> Value {
         "failures": report.findings.failures.iter().map(failure).collect::<Vec<_>>(),
         "coverage": report.coverage,
         "refused_calls": refused_calls(&report.coverage),
+        "not_checked": not_checked(&report.coverage),
     })
 }
 

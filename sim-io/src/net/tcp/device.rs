@@ -379,6 +379,17 @@ impl Tcp {
         self.network.borrow_mut().streams.kernel.listeners.has_listener(node)
     }
 
+    /// The ports at which other nodes can connect to `node`, in rising order.
+    #[doc(hidden)]
+    pub fn open_ports(&self, node: NodeId) -> Vec<u16> {
+        let network = self.network.borrow();
+        let listeners = network.streams.kernel.listeners.iter();
+        let open = listeners.filter(|listener| listener.owner.node == node && !listener.ip.ip.is_loopback());
+        let mut ports: Vec<u16> = open.map(|listener| listener.port).collect();
+        ports.dedup();
+        ports
+    }
+
     /// The connections of `node` end, and no peer is told.
     fn forget_connections(&self, world: &Handle, node: NodeId) {
         self.for_each(world, |connection, out| {

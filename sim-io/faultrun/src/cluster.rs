@@ -14,6 +14,7 @@ use sim_io::net::posix::Attachment;
 use crate::faults::Faults;
 use crate::file::Environment;
 use crate::network::Connections;
+use crate::template::Template;
 use crate::workload::Workload;
 
 /// Where every node finds the folder of the cluster file.
@@ -126,7 +127,10 @@ pub(crate) struct Host {
 /// The contents of `x-faultrun`.
 #[derive(Debug)]
 pub(crate) struct Test {
-    pub(crate) client: Words,
+    /// `None`: only the health of the services and the `templates` are checked.
+    pub(crate) client: Option<Words>,
+    /// Empty if there is a client.
+    pub(crate) templates: Vec<Template>,
     pub(crate) clients: u16,
     /// `None`: the exit status of the client decides.
     pub(crate) workload: Option<Workload>,
@@ -201,6 +205,7 @@ impl Cluster {
         self.test
             .client
             .iter()
+            .flatten()
             .chain(self.test.environment.values())
             .flat_map(|text| braced_words(text))
             .any(|(_, word)| word == SERVER)

@@ -10,6 +10,7 @@
 //! | `cluster` | its services, hosts and clients |
 //! | `network` | their addresses and names |
 //! | `faults`, `workload` | the faults and the workloads that it can name |
+//! | `template` | the test templates that its services bring along |
 //! | `run` | what happens in one run |
 //! | `prepare` | commands that run once, before all runs |
 //! | `pace` | the pilot run, which fits the faults to the system |
@@ -22,6 +23,7 @@ mod cluster;
 mod network;
 mod faults;
 mod workload;
+mod template;
 mod run;
 mod prepare;
 mod pace;

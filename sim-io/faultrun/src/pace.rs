@@ -6,6 +6,7 @@
 //!
 //! Invariant: the pace is a function of the file and the programs, and a timeline holds all that follows from it.
 
+use std::cell::Cell;
 use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -18,8 +19,9 @@ use sim_runtime::Handle;
 use sim_runtime::verdict::KILLED_FROM_OUTSIDE;
 
 use crate::cluster::{Cluster, Test};
-use crate::run::{Context, Mode, Stage, deadlines};
+use crate::run::{Context, Mode, Stage, clientless, deadlines};
 use crate::simulation;
+use crate::template::{have_only_singletons, pilot_seeds};
 
 /// Faults last for so many recovery times, with about as many outages.
 const RECOVERIES_PER_RUN: u32 = 6;
@@ -36,6 +38,8 @@ const OUTLASTING_CLIENT: Duration = Duration::from_secs(600);
 
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Pace {
+    /// Without a client: when the last service opened a port or exited, if that was after all were healthy.
+    settled: Duration,
     ready: Duration,
     recovery: Duration,
     /// How long faults go on.
@@ -54,7 +58,7 @@ pub(crate) fn calm(test: &Test, recovery: Duration) -> Duration {
 
 /// The time of a client without a workload, after faults that ended at `healed`. They can have delayed it by all that time.
 pub(crate) fn client_allowance(test: &Test, healed: Duration) -> Duration {
-    if test.workload.is_some() {
+    if test.workload.is_some() || test.client.is_none() {
         Duration::ZERO
     } else if test.duration.is_none() && healed >= LONGEST_CLIENT {
         healed.max(OUTLASTING_CLIENT)
@@ -71,6 +75,7 @@ impl Pace {
     /// For a cluster that does not start, so that `replay` can show why.
     pub(crate) fn unmeasured(test: &Test) -> Self {
         Self {
+            settled: Duration::ZERO,
             ready: Duration::ZERO,
             recovery: SHORTEST_RECOVERY,
             duration: duration(test, SHORTEST_RECOVERY),
@@ -79,6 +84,19 @@ impl Pace {
 
     /// Runs the pilot. The error says why the cluster does not start.
     pub(crate) fn measure(cluster: &Arc<Cluster>) -> Result<Self, String> {
+        let seeds = pilot_seeds(&cluster.test.templates);
+        let paces =
+            seeds.into_iter().map(|seed| Self::of_seed(cluster, seed)).collect::<Result<Vec<_>, _>>()?;
+        let longest = |time: fn(&Self) -> Duration| paces.iter().map(time).max().unwrap_or_default();
+        Ok(Self {
+            settled: longest(|pace| pace.settled),
+            ready: longest(|pace| pace.ready),
+            recovery: longest(|pace| pace.recovery),
+            duration: longest(|pace| pace.duration),
+        })
+    }
+
+    fn of_seed(cluster: &Arc<Cluster>, seed: u64) -> Result<Self, String> {
         let measured = Arc::new(Mutex::new(None));
         let (pilot_cluster, result) = (cluster.clone(), measured.clone());
         let pilot = simulation::nodes(cluster, Mode::Pilot).faults_after(move |run| {
@@ -86,7 +104,7 @@ impl Pace {
             // A bug may end the pilot at any outage, so it reports after each.
             pilot(context, move |pace| *result.lock().expect("no holder panics") = Some(pace))
         });
-        let report = pilot.run_seed(1);
+        let report = pilot.run_seed(seed);
         if report.findings.failures.iter().any(|failure| failure.property == KILLED_FROM_OUTSIDE) {
             print_error(&format!(
                 "warning: {KILLED_FROM_OUTSIDE} in the pilot run, so seeds may have other faults than usual"
@@ -99,7 +117,11 @@ impl Pace {
     }
 
     /// Sets the times of a seed.
-    pub(crate) fn apply(self, test: &Test, draws: &Draws, config: &mut SimulationConfig) {
+    pub(crate) fn apply(mut self, test: &Test, draws: &Draws, config: &mut SimulationConfig) {
+        if test.client.is_none() {
+            self = self.without_client(test, draws);
+            config.work_from_ms = self.settled.as_millis() as u64;
+        }
         let millis = |time: Duration| (time.as_millis() as u64).max(1);
         config.timeout_ms = millis(self.recovery);
         // A short run still has several faults.
@@ -112,6 +134,20 @@ impl Pace {
         (faults.every_min_ms, faults.every_max_ms) = (gap_ms / 4, gap_ms * 7 / 4);
         faults.lasts_min_us = config.timeout_ms * 1_000 / 200;
         faults.lasts_max_us = config.timeout_ms * 1_000 * draws.pick("longest fault", &[1, 2, 4]);
+    }
+
+    /// No write shows how long a failover takes, so seeds try several scales. Time in which services only wait is cheap.
+    fn without_client(mut self, test: &Test, draws: &Draws) -> Self {
+        if test.templates.is_empty() {
+            // A health check or a restart that comes too early delays the start of another seed by seconds.
+            self.ready = self.ready * 3 / 2;
+        }
+        if test.duration.is_none() && !have_only_singletons(&test.templates) {
+            let scale = Duration::from_secs(draws.pick("time scale", &[1, 1, 3, 10]));
+            self.recovery = self.recovery.max(scale).max(self.duration / RECOVERIES_PER_RUN);
+            self.duration = duration(test, self.recovery);
+        }
+        self
     }
 }
 
@@ -132,13 +168,21 @@ async fn pilot(context: Context, report: impl Fn(Pace)) {
     let ready = Duration::from_nanos(world.now_ns());
     let mut client_time = None;
     let mut recovery = SHORTEST_RECOVERY;
+    let settled = Cell::new(Duration::ZERO);
     let report = |recovery: Duration, client_time: Option<Duration>| {
+        let (settled, ready) = (settled.get(), ready + settled.get());
         let recovery = Duration::from_millis(recovery.as_millis().next_multiple_of(100) as u64);
         let duration = test.duration.or(client_time).unwrap_or_else(|| duration(test, recovery));
-        report(Pace { ready, recovery, duration: duration.max(Duration::from_millis(10)) });
+        report(Pace { settled, ready, recovery, duration: duration.max(Duration::from_millis(10)) });
     };
     report(recovery, client_time);
-    if test.workload.is_none() {
+    if test.client.is_none() && test.templates.is_empty() {
+        let report = |time| {
+            settled.set(time);
+            report(recovery, None);
+        };
+        clientless::watch_late_starts(&context, report).await;
+    } else if test.workload.is_none() {
         let began = Instant::now();
         let _ = timeout(
             LONGEST_CLIENT,

@@ -5,15 +5,16 @@ use std::time::Duration;
 
 use sim_io::fs::{DiskConfig, FSYNC_IN_FLIGHT};
 use sim_io::nemesis::Aim;
-use sim_io::simulation::{Run, SimulationTimeline};
-use sim_io::{PlanConfig, Simulation};
+use sim_io::simulation::{Draws, Run, SimulationTimeline};
+use sim_io::{FaultKind, PlanConfig, Simulation};
 use sim_process::METADATA_CHANGED;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Test};
 use crate::pace::Pace;
 use crate::prepare;
 use crate::run::{
-    Context, LastLines, Mode, antithesis, client, deadlines, devices, driver, history, host, operator, probes,
+    Context, LastLines, Mode, antithesis, client, clientless, deadlines, devices, driver, history, host,
+    operator, probes,
 };
 
 /// A cluster with its pace, which is measured when a seed first needs it. A timeline file does not.
@@ -51,6 +52,9 @@ impl Subject {
                 // Calls that change files take a microsecond each.
                 config.faults.behind_point_us = draws.pick("calls behind a point", &[10, 100, 1_000]);
                 subject.pace().unwrap_or_else(|_| Pace::unmeasured(test)).apply(test, draws, config);
+                if test.client.is_none() {
+                    favour_restarts(test, draws, &mut config.faults);
+                }
             });
         if let Some(workload) = test.workload {
             let context = context.clone();
@@ -86,6 +90,7 @@ fn contexts(cluster: &Arc<Cluster>, mode: Mode) -> impl Fn(&Run) -> Context + Cl
 pub(crate) fn nodes(cluster: &Arc<Cluster>, mode: Mode) -> Simulation {
     let (test, context) = (&cluster.test, contexts(cluster, mode));
     let (of_host, of_client, named) = (context.clone(), context.clone(), cluster.clone());
+    let of_activity = context.clone();
     let exits: Vec<&'static str> =
         cluster.hosts.iter().map(|host| host::exit_counter(cluster.service_of(host))).collect();
     let network = devices::usual_network();
@@ -96,6 +101,12 @@ pub(crate) fn nodes(cluster: &Arc<Cluster>, mode: Mode) -> Simulation {
         .workloads(test.clients, move |me| client::run(of_client(&me), me))
         .node_names(move |_, node| named.name_of(node))
         .observe(move |run, world| world.watch(LastLines::new(context(run))))
+        .observe(move |run, world| {
+            let context = of_activity(run);
+            if context.cluster.test.client.is_none() {
+                world.watch(clientless::Activity(context));
+            }
+        })
         .network(if test.faults.is_empty() || mode == Mode::Pilot {
             network.without_faults()
         } else {
@@ -116,6 +127,21 @@ pub(crate) fn surroundings(cluster: &Cluster, simulation: Simulation) -> Simulat
     match test.date {
         Some((year, month, day)) => simulation.start_date(year, month, day),
         None => simulation,
+    }
+}
+
+/// Services that nobody uses show most in their restarts, and only then reach the moments at which faults are aimed.
+fn favour_restarts(test: &Test, draws: &Draws, faults: &mut PlanConfig) {
+    faults.aimed_per_million = faults.aimed_per_million.min(400_000);
+    if draws.chance("restarts", 750_000) {
+        let outages = faults.kinds.iter().filter(|(kind, _)| !kind.has_own_sequence());
+        let (weight, enabled) =
+            (outages.map(|(_, weight)| weight).sum::<u32>().div_ceil(2).max(1), test.faults.plan().kinds);
+        for kind in
+            [FaultKind::Kill, FaultKind::PowerOff].into_iter().filter(|kind| enabled.contains_key(kind))
+        {
+            *faults.kinds.entry(kind).or_default() += weight;
+        }
     }
 }
 

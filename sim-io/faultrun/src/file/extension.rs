@@ -44,25 +44,35 @@ pub(super) const KEYS: [&str; 23] = [
 const OF_WORKLOADS: [&str; 3] = ["consistency", "operations", "operation_timeout"];
 
 impl Reader<'_> {
-    pub(super) fn test(&mut self, value: Value<'_>, services: &[Service], hosts: &[Host]) -> Result<Test> {
-        let fields = value.fields(&KEYS)?;
+    pub(super) fn test(
+        &mut self,
+        value: Option<Value<'_>>,
+        services: &[Service],
+        hosts: &[Host],
+    ) -> Result<Test> {
+        let fields = value.map_or(Ok(Fields(Vec::new())), |value| value.fields(&KEYS))?;
         let given =
             fields.read("environment", |given| given.environment(Dialect::Faultrun, self.variables))?;
         let mut environment: Environment =
             given.into_iter().flatten().filter_map(|(name, value)| Some((name, value?))).collect();
-        self.set_path(&mut environment, value)?;
+        if let Some(value) = value {
+            self.set_path(&mut environment, value)?;
+        }
         let place = Place { environment: &environment, working_dir: Path::new(CLUSTER_FOLDER), volumes: &[] };
         let mut command = |key| {
             fields.read(key, |command| self.resolved(command.words(Dialect::Faultrun)?, command, &place))
         };
         let (client, setup, check) = (command("client")?, command("setup")?, command("check")?);
-        let missing = || {
-            Problem::new(
-                value.line,
-                "`x-faultrun` has no `client`",
-                "add the command of a client; `faultrun init` writes an example",
-            )
-        };
+        if let (None, Some(key)) = (&client, fields.get("workload").or(fields.get("clients"))) {
+            let help = "add the command of a client; `faultrun init` writes an example";
+            return Err(Problem::new(
+                key.line,
+                format!("`x-faultrun` has `{}`, but no `client`", key.key),
+                help,
+            ));
+        }
+        // Files that were written for an engine have slow starts, and its delays between restarts grow to a minute.
+        let patience = if client.is_some() { 60 } else { 300 };
         for path in fields.get("reads").map(Value::items).unwrap_or_default() {
             let real = path.real_path(&path.text()?);
             real.metadata().map_err(|error| {
@@ -82,7 +92,8 @@ impl Reader<'_> {
             Ok(fields.read(key, Value::positive_duration)?.unwrap_or(Duration::from_secs(seconds)))
         };
         let mut test = Test {
-            client: client.ok_or_else(missing)?,
+            templates: self.templates(services, client.is_some()),
+            client,
             clients: fields.read("clients", |count| count.number(1..=MAX_CLIENTS))?.unwrap_or(usual_clients),
             workload,
             operations: fields.read("operations", |count| count.number(1..=10_000))?.unwrap_or(60),
@@ -97,13 +108,13 @@ impl Reader<'_> {
                 .read("disk", |disk| disk.choice(&[("ext4", true), ("posix", false)]))?
                 .unwrap_or(true),
             is_fast: fields.read("fast", Value::flag)?.unwrap_or(true),
-            fills_on_hosts: fields.read("placeholders", Value::flag)?.unwrap_or(true),
+            fills_on_hosts: fields.read("placeholders", Value::flag)?.unwrap_or(value.is_some()),
             date: fields.read("date", date)?,
             duration: fields.read("duration", Value::positive_duration)?,
             settle: fields.read("settle", Value::duration)?,
             operation_timeout: limit("operation_timeout", 5)?,
-            start_timeout: limit("start_timeout", 60)?,
-            recovery_timeout: limit("recovery_timeout", 60)?,
+            start_timeout: limit("start_timeout", patience)?,
+            recovery_timeout: limit("recovery_timeout", patience)?,
             environment,
         };
         test.faults = faults(fields.get("faults"), &own_faults(&test))?;

@@ -13,6 +13,7 @@
 //! | `networks` | how services are connected |
 //! | `released` | whether a file may be meant for programs of this machine |
 //! | `extension` | the keys of `x-faultrun` |
+//! | `templates` | the test templates in images and mounts |
 //! | `programs` | where the programs of commands are |
 //! | `problem` | mistakes, with line and suggestion |
 //!
@@ -37,6 +38,7 @@ mod topology;
 mod networks;
 mod released;
 mod extension;
+mod templates;
 mod programs;
 mod problem;
 #[cfg(test)]
@@ -124,15 +126,12 @@ impl Reader<'_> {
         let (mut services, entries) = self.services(&all, &flags.profile)?;
         let hosts = topology::hosts(&services, &entries)?;
         let networks = self.connect(&mut services, &entries)?;
-        let Some(extension) = root.get(EXTENSION) else {
-            let similar = root.0.iter().find(|entry| strsim::levenshtein(entry.key, EXTENSION) <= 3);
-            let help = "add `x-faultrun` with a `client`, here or alone in cluster.yaml; `faultrun init` writes an example";
-            return Err(Problem::new(
-                similar.map_or(line, |entry| entry.line),
-                "the file has no `x-faultrun`",
-                help,
-            ));
-        };
+        let extension = root.get(EXTENSION);
+        let is_misspelt = |entry: &&Value<'_>| (1..=3).contains(&strsim::levenshtein(entry.key, EXTENSION));
+        if let (None, Some(similar)) = (extension, root.0.iter().find(is_misspelt)) {
+            let help = format!("did you mean it with `{}`? Otherwise rename that key", similar.key);
+            return Err(Problem::new(similar.line, "the file has no `x-faultrun`", help));
+        }
         let mut test = self.test(extension, &services, &hosts)?;
         if !flags.faults.is_empty() {
             test.faults = chosen_faults(&flags.faults, &test)?;

@@ -1,6 +1,7 @@
 //! The life of a client node. The first one also runs the set-up and the final check.
 //!
-//! Not here: single operations (`driver`), their times (`schedule`), and the reads at the end (`final_reads`).
+//! Not here: single operations (`driver`), their times (`schedule`), the reads at the end (`final_reads`), and runs
+//! without a client program (`clientless`).
 
 use std::future::pending;
 use std::time::Duration;
@@ -14,7 +15,8 @@ use super::driver::{Driver, RETRY};
 use super::launch::{error_text, on_client};
 use super::schedule::Schedule;
 use super::state::{Context, Mode, Stage};
-use super::{devices, final_reads, host};
+use super::{clientless, devices, final_reads, host};
+use crate::cluster::Words;
 use crate::workload::Workload;
 
 const SETUP_RETRY: Duration = Duration::from_millis(500);
@@ -22,6 +24,7 @@ const SETUP_RETRY: Duration = Duration::from_millis(500);
 /// The main task of a client node. An aimed fault can restart it, so its progress is in the [`Context`].
 pub(crate) async fn run(context: Context, me: Node) {
     let (cluster, is_first) = (context.cluster.clone(), me.workload() == 1);
+    let Some(client) = &cluster.test.client else { return clientless::run(&context, &me).await };
     if !context.read(|state| state.is_set_up) {
         context.all_hosts_healthy().await;
         if is_first {
@@ -31,27 +34,31 @@ pub(crate) async fn run(context: Context, me: Node) {
     }
     match cluster.test.workload {
         Some(workload) => run_workload(&context, &me, workload).await,
-        None => run_program(&context, &me).await,
+        None => run_program(&context, &me, client).await,
     }
     advance(&context, &me, Stage::Finished);
     if is_first {
         me.until(Phase::Recovery).await;
         context.until(|state| context.client_before(Stage::Finished, state).is_none()).await;
         host::check_health_again(&context).await;
-        if let Some(check) = &cluster.test.check
-            && let Err(error) = on_client(&cluster, me.id, check).await
-        {
-            let evidence = format!("the final check ends with {}", error_text(&error));
-            Handle::current().fail(Category::Invariant, "check", &format!("{:?}", error.status()), evidence);
-        }
+        final_check(&context, &me).await;
     }
 }
 
-fn advance(context: &Context, me: &Node, stage: Stage) {
+pub(super) async fn final_check(context: &Context, me: &Node) {
+    if let Some(check) = &context.cluster.test.check
+        && let Err(error) = on_client(&context.cluster, me.id, check).await
+    {
+        let evidence = format!("the final check ends with {}", error_text(&error));
+        Handle::current().fail(Category::Invariant, "check", &format!("{:?}", error.status()), evidence);
+    }
+}
+
+pub(super) fn advance(context: &Context, me: &Node, stage: Stage) {
     context.change_client(me.id, |client| client.stage = client.stage.max(stage));
 }
 
-async fn set_up(context: &Context, me: &Node) {
+pub(super) async fn set_up(context: &Context, me: &Node) {
     while let Some(setup) = &context.cluster.test.setup
         && let Err(error) = on_client(&context.cluster, me.id, setup).await
     {
@@ -62,14 +69,14 @@ async fn set_up(context: &Context, me: &Node) {
 }
 
 /// A client without a workload.
-async fn run_program(context: &Context, me: &Node) {
+async fn run_program(context: &Context, me: &Node, client: &Words) {
     if context.change_client(me.id, |client| client.stage == Stage::Finished) {
         return;
     }
     advance(context, me, Stage::Working);
     context.until(|state| state.ready_ns.is_some()).await;
     let cluster = &context.cluster;
-    if let (Err(error), Mode::Test) = (on_client(cluster, me.id, &cluster.test.client).await, context.mode) {
+    if let (Err(error), Mode::Test) = (on_client(cluster, me.id, client).await, context.mode) {
         let evidence = format!("{} ends with {}", cluster.name_of(me.id), error_text(&error));
         let evidence = evidence + &devices::slow_settings(context);
         give_up(Category::Invariant, "the client's exit status", &host::cause(&error.to_string()), evidence);

@@ -7,9 +7,11 @@ use sim_io::{Category, NodeId, Phase, spawn};
 use sim_runtime::Handle;
 use sim_runtime::verdict::NOTE;
 
+use super::clientless::scope;
 use super::devices;
 use super::state::{ClientState, Context, Stage, State};
 use super::tally;
+use crate::cluster::Host;
 use crate::pace;
 
 /// Reports a failure after which the run can show nothing more.
@@ -52,10 +54,14 @@ pub(crate) async fn before_faults(context: Context) {
 pub(crate) fn at_phase(context: Context, phase: Phase) {
     if phase == Phase::Recovery {
         devices::ease(&context);
-        context.change(|state| state.has_faults = false);
+        context
+            .change(|state| (state.has_faults, state.healed_ns) = (false, Some(Handle::current().now_ns())));
         drop(spawn(watch_recovery(context)));
     } else if phase == Phase::End {
-        tally::judge(&context);
+        match context.cluster.test.client {
+            Some(_) => tally::judge(&context),
+            None => scope::judge(&context),
+        }
     }
 }
 
@@ -91,7 +97,15 @@ async fn watch_recovery(context: Context) {
 fn obstacle(context: &Context, state: &State) -> (String, String) {
     let cluster = &context.cluster;
     let has_started = |node: NodeId| state.hosts.get(&node).is_some_and(|host| host.has_started);
-    if let Some(host) = context.unhealthy_hosts(state).min_by_key(|host| !has_started(host.node)) {
+    // Many applications are unhealthy only because their database is.
+    let has_excuse = |host: &Host| {
+        let is_needed =
+            |other: &Host| cluster.service_of(host).depends_on.iter().any(|(on, _)| *on == other.service);
+        cluster.test.client.is_none() && context.unhealthy_hosts(state).any(is_needed)
+    };
+    if let Some(host) =
+        context.unhealthy_hosts(state).min_by_key(|host| (!has_started(host.node), has_excuse(host)))
+    {
         let trouble = match state.hosts.get(&host.node).and_then(|host| host.trouble.clone()) {
             Some(trouble) => trouble,
             None if has_started(host.node) => {
@@ -103,6 +117,9 @@ fn obstacle(context: &Context, state: &State) -> (String, String) {
             format!("{} is not healthy", cluster.service_of(host).name),
             format!("{} is not healthy: {trouble}", host.name),
         );
+    }
+    if let Some(evidence) = &state.awaited {
+        return (evidence.clone(), evidence.clone());
     }
     if !state.is_set_up {
         let end = state

@@ -9,23 +9,30 @@ use sim_io::net::Tcp;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{Category, NodeId, select};
 use sim_process::{Explanation, ProcessError};
-use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 use sim_runtime::verdict::NOTE;
+use sim_runtime::{Handle, Owner};
 
 use super::child_crashes;
+use super::clientless::exits::{Exit, advice_on_start};
+use super::clientless::ports;
 use super::launch::{error_text, exit_without_error, on_host};
-use super::state::{Context, HostState, State};
+use super::state::{Context, HostState, Mode, State};
 use crate::cluster::{Condition, HealthCheck, Host, Restart, Service};
 
 /// Docker's delays between restarts, and the time after which it returns to the first.
 const FIRST_DELAY: Duration = Duration::from_millis(100);
 const LONGEST_DELAY: Duration = Duration::from_secs(60);
-const STABLE_AFTER: Duration = Duration::from_secs(10);
+pub(super) const STABLE_AFTER: Duration = Duration::from_secs(10);
 
 /// Without a health check, a program that listens on no TCP port is healthy after this time.
 const SILENT_START: Duration = Duration::from_secs(2);
 const LISTEN_POLL: Duration = Duration::from_millis(10);
+
+/// An engine takes about this long to start a container. Many files rely on that, with `depends_on` and no condition.
+const HEAD_START: Duration = Duration::from_secs(1);
+/// The range of pauses between health checks whose `interval` affects no other service.
+const QUICK_CHECKS: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(5));
 
 /// The counter of a service's own exits that were no failure.
 pub(crate) fn exit_counter(service: &Service) -> &'static str {
@@ -38,10 +45,19 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
     let host = cluster.host(node).expect("a process is a host");
     let service = cluster.service_of(host);
     context.until(|state| may_start(&context, host, state)).await;
-    let (mut delay, mut restarts) = (FIRST_DELAY, 0);
+    let (world, is_clientless) = (Handle::current(), cluster.test.client.is_none());
+    let owner = Owner { node, incarnation: world.incarnation(node) };
+    if is_clientless
+        && owner.incarnation == 1
+        && service.depends_on.iter().any(|(_, on)| *on == Condition::Started)
+    {
+        sleep(HEAD_START).await;
+    }
+    let (mut delay, mut restarts, mut has_failed) = (FIRST_DELAY, 0, false);
     loop {
         let is_upgraded = context.change_host(node, |state| {
             (state.has_started, state.healthy) = (true, None);
+            state.running = Some((owner, world.now_ns()));
             state.upgraded_from.is_some()
         });
         let upgrade =
@@ -49,10 +65,15 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
         let (command, began) = (upgrade.map_or(&service.command, |(_, command)| command), Instant::now());
         let error = select! {
             ended = on_host(&cluster, host, command) => ended.err(),
-            never = watch_health(&context, host) => match never {},
+            never = watch_health(&context, host, has_failed) => match never {},
         };
+        let was_healthy = context.change_host(node, |state| {
+            state.running = None;
+            state.healthy.take().is_some()
+        });
+        let exit = Exit::of(&context, host, error.as_ref(), began, was_healthy);
         let (status, error) = (error.as_ref().and_then(ProcessError::status), error.as_ref().map(error_text));
-        let was_healthy = context.change_host(node, |state| state.healthy.take().is_some());
+        has_failed = error.is_some();
         let restarts_it = match service.restart {
             Restart::Always => true,
             // A correct server stops when its disk fails.
@@ -60,15 +81,34 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
             Restart::OnFailure(most) => error.is_some() && most.is_none_or(|most| restarts < u32::from(most)),
             Restart::Never => false,
         };
-        match (error, restarts_it) {
-            (Some(error), false) => return fail(&context, host, was_healthy, error),
-            (None, false) => {
+        match (error, restarts_it, &exit) {
+            (Some(error), _, Exit::Crash) => return fail(&context, host, was_healthy, error, None),
+            (None, false, Exit::EndOfService) => {
+                return fail(&context, host, was_healthy, exit_without_error(), Some(intended("always")));
+            }
+            (Some(error), false, Exit::RestartedEarly) => {
+                tracing::warn!(status = error.summary.as_str(), "cannot restart yet, and is tried again");
+                let note = format!(
+                    "{} could not restart while other services were away, and was tried again",
+                    service.name
+                );
+                world.count(Counter::Note(&note).interned(), 1);
+                context.change_host(node, |state| state.trouble = Some(format!("it exits with {error}")));
+            }
+            (Some(error), false, _) => {
+                let advice = match was_healthy {
+                    true => Some(intended("on-failure")),
+                    false => advice_on_start(&context, host).filter(|_| owner.incarnation == 1),
+                };
+                return fail(&context, host, was_healthy, error, advice);
+            }
+            (None, false, _) => {
                 if context.read(|state| state.ready_ns.is_some()) {
                     Handle::current().count(exits, 1);
                 }
                 return context.change_host(node, |state| state.has_completed = true);
             }
-            (error, true) => {
+            (error, true, _) => {
                 let error = error.unwrap_or_else(exit_without_error);
                 tracing::warn!(status = error.summary.as_str(), "exits by itself, and is restarted");
                 Handle::current().count(exits, 1);
@@ -76,12 +116,17 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
                 context.change_host(node, |state| state.trouble = Some(format!("it exits with {error}")));
             }
         }
+        context.change_host(node, |state| state.is_periodic = matches!(exit, Exit::EndOfJob));
         if began.elapsed() >= STABLE_AFTER {
             delay = FIRST_DELAY;
         }
         sleep(delay).await;
         (delay, restarts) = ((delay * 2).min(LONGEST_DELAY), restarts + 1);
     }
+}
+
+fn intended(policy: &str) -> String {
+    format!("if this exit is intended, set `restart: {policy}`")
 }
 
 /// Dependencies concern the first start only, so their conditions never become false again.
@@ -102,11 +147,16 @@ fn may_start(context: &Context, host: &Host, state: &State) -> bool {
 }
 
 /// Marks the host as healthy once it is, and again whenever [`check_health_again`] has removed the mark.
-async fn watch_health(context: &Context, host: &Host) -> Infallible {
+async fn watch_health(context: &Context, host: &Host, has_failed: bool) -> Infallible {
     let (world, began) = (Handle::current(), Instant::now());
+    // No client would notice a program that keeps failing soon after it has become healthy.
+    let is_judged = context.mode == Mode::Test && context.read(|state| state.ready_ns.is_some());
+    if has_failed && is_judged && context.cluster.test.client.is_none() {
+        sleep(STABLE_AFTER).await;
+    }
     let check = context.cluster.service_of(host).health.as_ref();
     match check {
-        Some(check) => sleep(check.interval).await,
+        Some(check) => sleep(pause_before_check(context, host, check, began)).await,
         None => {
             while !world.device::<Tcp>().is_listening(host.node) && began.elapsed() < SILENT_START {
                 sleep(LISTEN_POLL).await;
@@ -114,12 +164,14 @@ async fn watch_health(context: &Context, host: &Host) -> Infallible {
         }
     }
     loop {
-        if let Some(check) = check {
-            pass_check(context, host, check, began).await;
+        match check {
+            Some(check) => pass_check(context, host, check, began).await,
+            None => ports::until_open_again(context, host.node).await,
         }
         context.change_host(host.node, |state| {
             (state.healthy, state.was_healthy, state.trouble) =
                 (Some(world.incarnation(host.node)), true, None);
+            state.is_periodic = false;
         });
         context.until(|state| state.hosts[&host.node].healthy.is_none()).await;
     }
@@ -128,7 +180,9 @@ async fn watch_health(context: &Context, host: &Host) -> Infallible {
 /// Returns when all hosts are healthy, and each health check has passed once more.
 pub(super) async fn check_health_again(context: &Context) {
     let cluster = &context.cluster;
-    for host in cluster.hosts.iter().filter(|host| cluster.service_of(host).health.is_some()) {
+    let is_checked =
+        |host: &&Host| cluster.service_of(host).health.is_some() || cluster.test.client.is_none();
+    for host in cluster.hosts.iter().filter(is_checked) {
         context.change_host(host.node, |state| state.healthy = None);
     }
     context.all_hosts_healthy().await;
@@ -144,25 +198,33 @@ async fn pass_check(context: &Context, host: &Host, check: &HealthCheck, began: 
             Ok(Err(error)) => format!("its health check ends with {}", error_text(&error)),
             Err(_) => format!("its health check takes more than {:?}", check.timeout),
         };
-        let is_awaited = || {
-            let awaits = |other: &Service| other.depends_on.contains(&(host.service, Condition::Healthy));
-            context.cluster.services.iter().any(awaits)
-        };
-        if began.elapsed() >= check.allowance
-            && is_awaited()
-            && context.read(|state| state.ready_ns.is_none())
-        {
+        if began.elapsed() >= check.allowance && is_awaited(context, host) {
             let evidence =
                 format!("{} is unhealthy, and another service depends on it: {trouble}", host.name);
             super::deadlines::give_up(Category::Stuck, "start", "unhealthy dependency", evidence);
         }
         context.change_host(host.node, |state| state.trouble = Some(trouble));
-        sleep(check.interval).await;
+        sleep(pause_before_check(context, host, check, began)).await;
     }
 }
 
+/// Whether the start of another service depends on its health check.
+fn is_awaited(context: &Context, host: &Host) -> bool {
+    let awaits = |other: &Service| other.depends_on.contains(&(host.service, Condition::Healthy));
+    context.cluster.services.iter().any(awaits) && context.read(|state| state.ready_ns.is_none())
+}
+
+/// A file for an engine has intervals of up to minutes. They are kept where another service waits, since an earlier check might pass
+/// on the temporary server of an entrypoint.
+fn pause_before_check(context: &Context, host: &Host, check: &HealthCheck, began: Instant) -> Duration {
+    if context.cluster.test.client.is_some() || is_awaited(context, host) {
+        return check.interval;
+    }
+    (began.elapsed() / 4).clamp(QUICK_CHECKS.0, QUICK_CHECKS.1)
+}
+
 /// The run ends, since the cluster cannot become whole again.
-fn fail(context: &Context, host: &Host, was_healthy: bool, mut error: Explanation) {
+fn fail(context: &Context, host: &Host, was_healthy: bool, mut error: Explanation, advice: Option<String>) {
     let world = Handle::current();
     let has_served = context.read(|state| state.ready_ns.is_some());
     let (property, verb) = match (was_healthy, world.incarnation(host.node) > 1) {
@@ -177,11 +239,7 @@ fn fail(context: &Context, host: &Host, was_healthy: bool, mut error: Explanatio
         error.hidden_files = None;
     }
     let shape = format!("{}: {}", context.cluster.service_of(host).name, cause(&error.to_string()));
-    let help = if was_healthy {
-        format!("{NOTE}if this exit is intended, set `restart: on-failure`")
-    } else {
-        String::new()
-    };
+    let help = advice.map(|advice| format!("{NOTE}{advice}")).unwrap_or_default();
     super::deadlines::give_up(
         Category::Crash,
         property,

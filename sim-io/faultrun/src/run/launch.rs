@@ -85,7 +85,7 @@ pub(super) fn on_client(cluster: &Cluster, client: NodeId, words: &[String]) -> 
 /// The program `client`, with `server` in place of `{server}`.
 pub(super) fn client_of(cluster: &Cluster, client: NodeId, server: NodeId) -> Process {
     let given = |text: &String| replace_placeholders(text, &[(SERVER, cluster.name_of(server))]);
-    let words: Vec<_> = cluster.test.client.iter().map(given).collect();
+    let words: Vec<_> = cluster.test.client.iter().flatten().map(given).collect();
     let environment = cluster.test.environment.iter().map(|(name, value)| (name.clone(), given(value)));
     process(cluster, client, &words, &environment.collect(), Path::new(CLUSTER_FOLDER))
 }

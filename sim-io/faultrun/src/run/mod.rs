@@ -15,13 +15,14 @@
 //! | `schedule` | when the planned operations are carried out |
 //! | `final_reads` | the state of each server after the faults |
 //! | `client` | the life of a client node |
+//! | `clientless` | the checks of a run without a client |
 //! | `tally` | how many operations were acknowledged; marks runs that tested little or nothing |
 //! | `history` | the check of the history |
 //! | `probes` | further operations of clients after outages |
 //! | `operator` | commands and upgrades as faults |
 //! | `devices` | links and disks, which are slow only while faults occur |
 //! | `deadlines` | ends runs that do not start or recover |
-//! | `antithesis` | assertions of the Antithesis SDKs |
+//! | `antithesis` | assertions of the Antithesis SDKs, and the commands of test templates |
 //! | `child_crashes` | notes on the child processes that crash |
 
 mod state;
@@ -32,6 +33,7 @@ pub(crate) mod driver;
 mod schedule;
 mod final_reads;
 pub(crate) mod client;
+pub(crate) mod clientless;
 mod tally;
 pub(crate) mod history;
 pub(crate) mod probes;

@@ -36,6 +36,12 @@ pub(crate) struct State {
     /// When every client had been answered.
     pub(crate) ready_ns: Option<u64>,
     pub(crate) has_faults: bool,
+    pub(crate) healed_ns: Option<u64>,
+    /// Whether a fault has begun, and the hosts that have tried to connect to others. Only known without a client.
+    pub(crate) has_had_fault: bool,
+    pub(crate) callers: BTreeSet<NodeId>,
+    /// The evidence for a run that gets stuck in its current step; see [`Context::awaiting`].
+    pub(crate) awaited: Option<String>,
     pub(crate) ledger: Ledger,
     /// When the newest acknowledged write was invoked.
     pub(crate) last_write_ns: Option<u64>,
@@ -47,14 +53,27 @@ pub(crate) struct State {
     last_lines: BTreeMap<NodeId, VecDeque<String>>,
 }
 
+impl State {
+    /// When the program of a host was started, if it runs.
+    pub(crate) fn running_since(&self, node: NodeId) -> Option<u64> {
+        let (owner, since_ns) = self.hosts.get(&node)?.running?;
+        Handle::current().is_live(owner).then_some(since_ns)
+    }
+}
+
 #[derive(Default)]
 pub(crate) struct HostState {
     pub(crate) has_started: bool,
+    pub(super) running: Option<(Owner, u64)>,
     /// The incarnation whose program is healthy.
     pub(crate) healthy: Option<u32>,
     pub(crate) was_healthy: bool,
     /// It has exited with 0, and is not restarted.
     pub(crate) has_completed: bool,
+    /// It has exited with 0, is restarted, and has not become healthy since. Only set without a client.
+    pub(crate) is_periodic: bool,
+    /// Where it listened before the faults. Only noted without a client.
+    pub(crate) usual_ports: Vec<u16>,
     /// The last incarnation with the old command.
     pub(crate) upgraded_from: Option<u32>,
     /// Its last exit or failed health check since it was healthy.
@@ -117,6 +136,18 @@ impl Context {
         result
     }
 
+    /// Wakes nobody, as an observer must not.
+    pub(super) fn change_quietly(&self, change: impl FnOnce(&mut State)) {
+        change(&mut self.shared.state.borrow_mut());
+    }
+
+    /// Waits for `step`. If a deadline ends the run meanwhile, it gives `evidence` as the cause.
+    pub(super) async fn awaiting(&self, evidence: String, step: impl Future<Output = ()>) {
+        self.change_quietly(|state| state.awaited = Some(evidence));
+        step.await;
+        self.change_quietly(|state| state.awaited = None);
+    }
+
     pub(crate) fn change_host<T>(&self, node: NodeId, change: impl FnOnce(&mut HostState) -> T) -> T {
         self.change(|state| change(state.hosts.entry(node).or_default()))
     }
@@ -159,8 +190,19 @@ impl Context {
             let should_run =
                 !self.cluster.service_of(host).is_spare || state.started_spares.contains(&host.service);
             let is_live = |incarnation| Handle::current().is_live(Owner { node: host.node, incarnation });
-            let is_well = |known: &HostState| known.has_completed || known.healthy.is_some_and(is_live);
+            let is_well = |known: &HostState| {
+                known.has_completed || known.is_periodic || known.healthy.is_some_and(is_live)
+            };
             should_run && !state.hosts.get(&host.node).is_some_and(is_well)
+        })
+    }
+
+    /// The hosts that have started, and are up.
+    pub(super) fn running_hosts(&self) -> impl Iterator<Item = &Host> {
+        self.cluster.hosts.iter().filter(|host| {
+            let has_started =
+                self.read(|state| state.hosts.get(&host.node).is_some_and(|host| host.has_started));
+            has_started && Handle::current().is_up(host.node)
         })
     }
 

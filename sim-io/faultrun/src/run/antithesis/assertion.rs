@@ -60,6 +60,12 @@ impl<'a> Assertion<'a> {
     }
 }
 
+/// Whether the event is `setup_complete`.
+pub(super) fn completes_setup(text: &str) -> bool {
+    let status = || string(Object::of(Object::of(text)?.get("antithesis_setup")?)?.get("status")?);
+    status().is_some_and(|status| status == "complete")
+}
+
 #[cfg(test)]
 mod tests {
     use sim_runtime::rng::Stream;

@@ -2,7 +2,7 @@
 //!
 //! Invariant: whatever reaches a dedicated file is counted, ignored as another event, or reported.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::io::{self, ErrorKind};
@@ -17,7 +17,7 @@ use sim_runtime::device::{Coverage, Device, DeviceId};
 use sim_runtime::verdict::NOTE;
 use sim_runtime::{Handle, Owner};
 
-use super::assertion::Assertion;
+use super::assertion::{Assertion, completes_setup};
 use super::stream::{Piece, Stream};
 use super::{ENVIRONMENT, FILE, FILE_IN_FOLDER, LIBRARY, MARK, OUTPUT, OUTPUT_FOLDER};
 
@@ -54,7 +54,15 @@ struct Outputs {
 
 /// The outputs of a run. It is a device, since the notes on missing output are known only when the run ends.
 #[derive(Default)]
-struct AllOutputs(RefCell<BTreeMap<(u16, u32), Outputs>>);
+struct AllOutputs {
+    nodes: RefCell<BTreeMap<(u16, u32), Outputs>>,
+    is_setup_complete: Cell<bool>,
+}
+
+/// Whether any program of the run has sent `setup_complete`.
+pub(super) fn is_setup_complete() -> bool {
+    Handle::current().device::<AllOutputs>().is_setup_complete.get()
+}
 
 impl Device for AllOutputs {
     const ID: DeviceId = DeviceId(4);
@@ -66,7 +74,7 @@ impl Device for AllOutputs {
     fn fire(&self, _world: &Handle, _token: u64) {}
 
     fn coverage(&self, into: &mut Coverage) {
-        for Outputs { host, dedicated, shared, is_heard, .. } in self.0.borrow().values() {
+        for Outputs { host, dedicated, shared, is_heard, .. } in self.nodes.borrow().values() {
             let unfinished = dedicated.unfinished() + shared.unfinished();
             let unheard = is_heard.values().filter(|is_heard| !**is_heard).count();
             for (count, event) in [(unfinished, "left a line unfinished"), (unheard, "opened no output")] {
@@ -91,7 +99,7 @@ impl Listener {
     fn with_outputs<T>(&self, call: impl FnOnce(&mut Outputs) -> T) -> T {
         let world = Handle::current();
         let (all, Owner { node, incarnation }) = (world.device::<AllOutputs>(), world.owner());
-        call(all.0.borrow_mut().entry((node.0, incarnation)).or_insert_with(|| Outputs {
+        call(all.nodes.borrow_mut().entry((node.0, incarnation)).or_insert_with(|| Outputs {
             host: self.host.clone(),
             paths: BTreeSet::new(),
             dedicated: Stream::new(Channel::Dedicated),
@@ -183,7 +191,11 @@ impl Tap for Listener {
         for piece in pieces {
             match piece {
                 Piece::Object(text) => match Assertion::of_event(&text) {
-                    Ok(assertion) => assertion.into_iter().for_each(|assertion| assertion.count(&self.host)),
+                    Ok(Some(assertion)) => assertion.count(&self.host),
+                    Ok(None) if completes_setup(&text) => {
+                        Handle::current().device::<AllOutputs>().is_setup_complete.set(true)
+                    }
+                    Ok(None) => {}
                     Err(why) => self.report_unreadable(&text, &why),
                 },
                 Piece::Unreadable(text) => self.report_unreadable(&text, "expected a JSON object"),

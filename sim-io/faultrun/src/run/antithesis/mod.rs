@@ -10,6 +10,7 @@
 //! | `stream` | splits interleaved writes into objects |
 //! | `assertion` | the meaning of an object |
 //! | `json` | the outline of JSON text |
+//! | `composer` | runs the commands of a test template |
 //!
 //! An SDK first looks for the library [`LIBRARY`] of that service. Without it, the SDK writes one line of JSON for each event to
 //! the file that [`OUTPUT`] names. We supply no such library: statically linked programs cannot load one, the SDKs for Go and C++
@@ -19,7 +20,9 @@ mod listener;
 mod stream;
 mod assertion;
 mod json;
+mod composer;
 
+pub(super) use composer::Composer;
 pub(crate) use listener::{listen, listen_passively};
 
 /// Takes the place of a crate in the catalogue of assertions.

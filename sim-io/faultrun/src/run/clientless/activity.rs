@@ -1,0 +1,33 @@
+//! Notes whether a fault has begun, and which hosts connect to others.
+
+use sim_io::records::{ConnectionStarted, FaultBegan};
+use sim_io::{Findings, Invariant, View};
+use sim_runtime::trace::{Kind, Payload};
+
+use crate::run::state::Context;
+
+pub(crate) struct Activity(pub(crate) Context);
+
+impl Invariant for Activity {
+    fn name(&self) -> &'static str {
+        "activity"
+    }
+
+    fn concerns(&self, kind: Kind) -> bool {
+        [FaultBegan::KIND, ConnectionStarted::KIND].contains(&kind)
+    }
+
+    fn observe(&mut self, view: &View<'_>, _found: &mut Findings) {
+        self.0.change_quietly(|state| {
+            for record in view.fresh() {
+                state.has_had_fault |= record.get::<FaultBegan>().is_some();
+                if record
+                    .get::<ConnectionStarted>()
+                    .is_some_and(|connection| connection.to != u64::from(record.node.0))
+                {
+                    state.callers.insert(record.node);
+                }
+            }
+        });
+    }
+}

@@ -1,0 +1,86 @@
+//! Where the exit of a server means something else than its `restart` policy says. With a client, the policy alone decides.
+
+use sim_io::time::Instant;
+use sim_process::ProcessError;
+use sim_runtime::Handle;
+
+use crate::cluster::Host;
+use crate::run::host::STABLE_AFTER;
+use crate::run::state::Context;
+
+/// SIGILL, SIGBUS, SIGFPE and SIGSEGV, as a shell reports them. SIGABRT is not among them, since programs abort on purpose.
+const STATUSES_OF_CRASHES: [u8; 4] = [132, 135, 136, 139];
+
+pub(in crate::run) enum Exit {
+    /// The policy decides.
+    Usual,
+    /// No policy covers it.
+    Crash,
+    /// Status 0, from a program that has served others.
+    EndOfService,
+    /// Status 0, from any other program.
+    EndOfJob,
+    /// We have restarted it after a fault, while a service that it may need was away. An operator would try again, and
+    /// `docker compose up` would have waited for `depends_on`.
+    RestartedEarly,
+}
+
+impl Exit {
+    /// Of a program that has run since `began`.
+    pub(in crate::run) fn of(
+        context: &Context,
+        host: &Host,
+        error: Option<&ProcessError>,
+        began: Instant,
+        was_healthy: bool,
+    ) -> Self {
+        let is_restarting =
+            Handle::current().incarnation(host.node) > 1 && (!was_healthy || began.elapsed() < STABLE_AFTER);
+        match error {
+            _ if context.cluster.test.client.is_some() => Self::Usual,
+            None if has_served(context, host) => Self::EndOfService,
+            None => Self::EndOfJob,
+            Some(error) if error.status().is_some_and(|status| STATUSES_OF_CRASHES.contains(&status)) => {
+                Self::Crash
+            }
+            Some(_) if is_restarting && may_have_missed_others(context, host, began) => Self::RestartedEarly,
+            Some(_) => Self::Usual,
+        }
+    }
+}
+
+fn has_served(context: &Context, host: &Host) -> bool {
+    let has_check = context.cluster.service_of(host).health.is_some();
+    context.read(|state| {
+        let known = &state.hosts[&host.node];
+        state.ready_ns.is_some() && (has_check && known.was_healthy || !known.usual_ports.is_empty())
+    })
+}
+
+fn may_have_missed_others(context: &Context, host: &Host, began: Instant) -> bool {
+    // A database listens before it answers, so a recent start counts, too.
+    let since_ns =
+        Handle::current().now_ns().saturating_sub((began.elapsed() + STABLE_AFTER).as_nanos() as u64);
+    let is_other = |other: &&Host| other.node != host.node;
+    context.read(|state| {
+        let mut starts =
+            context.cluster.hosts.iter().filter(is_other).map(|other| state.running_since(other.node));
+        let is_disturbed = state.has_faults
+            || state.healed_ns > Some(since_ns)
+            || starts.any(|start| start > Some(since_ns))
+            || context.unhealthy_hosts(state).any(|other| is_other(&other));
+        is_disturbed && state.callers.contains(&host.node)
+    })
+}
+
+/// A likely cause for the failure of a first start: a service that the host may have called was not healthy yet.
+pub(in crate::run) fn advice_on_start(context: &Context, host: &Host) -> Option<String> {
+    context.read(|state| {
+        let is_starting = |other: &&Host| other.service != host.service && state.running_since(other.node).is_some();
+        let other = context.unhealthy_hosts(state).find(is_starting).filter(|_| state.callers.contains(&host.node))?;
+        Some(format!(
+            "{} was not healthy yet; wait for it with `depends_on` and `condition: service_healthy`, or set `restart: on-failure`",
+            other.name
+        ))
+    })
+}

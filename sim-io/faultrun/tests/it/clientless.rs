@@ -1,0 +1,176 @@
+//! Campaigns of Compose files without a client.
+
+use serde_json::Value;
+use test_needs::needs;
+use test_support::quick_or_full;
+
+use crate::project::Project;
+
+/// In the services, `listen` serves port 80 for ever, and `ask db` fails unless `db` does.
+fn compose(services: &str) -> Project {
+    let services = services.replace("listen", ". /cluster/listen").replace("ask db", "sh /cluster/ask");
+    Project::empty()
+        .with("compose.yaml", &format!("services:{services}"))
+        .with("listen", "exec socat TCP-L:80,fork,reuseaddr OPEN:/dev/null")
+        .with("ask", "exec socat -u /dev/null TCP:db:80,connect-timeout=1")
+}
+
+fn campaign(flags: &str) -> String {
+    format!("campaign --seeds {} --jobs 1 {flags}", quick_or_full(2, 30))
+}
+
+const KILLS: &str = "campaign --faults kill --jobs 1";
+
+#[needs(socat)]
+#[test]
+fn a_pass_says_what_it_has_not_checked() {
+    let project = compose(
+        "
+  db:
+    command: sh -c 'sleep 3; listen'
+    healthcheck: {test: ask db, interval: 10s}
+  migrate:
+    command: sh -ec 'sleep 5; ask db'
+    depends_on: {db: {condition: service_healthy}}
+  web: {command: sh -c 'listen', scale: 2}
+  worker: {command: sleep 1d}
+",
+    );
+    let gaps = [
+        "`migrate` under faults, which began after an exit with status 0",
+        "answers and stored data, because no client uses the services. To add a workload, set `client` and `workload` under \
+         `x-faultrun`; `faultrun init FOLDER` writes an example",
+        "the health of `web`: with no `healthcheck`, listening on the same ports again is enough",
+        "the health of `worker`: with no `healthcheck` and no TCP port, not failing is enough",
+    ];
+    let ended =
+        project.run(&campaign("--json all.json")).expect(0, &["faults: ", "runs; 4 items not checked"]);
+    assert!(gaps.iter().all(|gap| ended.stdout.contains(&format!("\nnot checked: {gap}\n"))), "{ended:?}");
+    let result: Value = serde_json::from_str(&project.read("all.json")).unwrap();
+    assert_eq!(result["not_checked"], serde_json::json!(gaps));
+    let run = project.run("replay 1 --faults none --json -").expect(0, &[]);
+    let run: Value = serde_json::from_str(&run.stdout).unwrap();
+    assert_eq!(run["not_checked"][2], "recovery, because no fault is enabled");
+}
+
+#[needs(socat)]
+#[test]
+fn a_slow_starter_must_listen_again_after_a_kill() {
+    let project = compose("\n  web: {command: sh -c 'sleep 20; mkdir lock && listen; sleep 1d'}");
+    let ended = project
+        .run(KILLS)
+        .expect(1, &["stuck: recovery", "web-1 is not healthy: it listened on port 80 before"]);
+    project.run(ended.reproduction()).expect(1, &["port 80", "File exists"]);
+}
+
+#[needs(socat)]
+#[test]
+fn the_unhealthy_dependency_is_named_and_not_its_application() {
+    let services = "
+  app: {command: sleep 1d, healthcheck: {test: ask db}, depends_on: [db]}
+  db: {command: sh -c 'mkdir lock && listen; sleep 1d'}
+x-faultrun: {recovery_timeout: 1s}";
+    compose(services).run(KILLS).expect(1, &["db-1 is not healthy"]);
+}
+
+#[needs(socat)]
+#[test]
+fn an_application_that_exits_without_its_database_needs_a_policy() {
+    let project = compose(
+        "
+  db: {command: sh -c 'listen'}
+  app:
+    command: sh -ec 'while :; do ask db; sleep 2; done'
+    depends_on: [db]
+    restart: ${POLICY}
+x-faultrun: {duration: 10s}",
+    );
+    let faults = "--faults isolate";
+    let failed = project
+        .run(&format!("campaign --jobs 1 {faults} --set POLICY=no"))
+        .expect(1, &["a server exited: app-1 exits with exit status 1", "set `restart: on-failure`"]);
+    project
+        .run(&failed.reproduction().replace("POLICY=no", "POLICY=always"))
+        .expect(0, &["note: app exited by itself"]);
+}
+
+#[needs(socat)]
+#[test]
+fn a_restart_that_comes_before_that_of_the_database_is_tried_again() {
+    let project = compose(
+        "
+  db: {command: sh -c 'sleep 3; listen', healthcheck: {test: ask db}}
+  app:
+    command: sh -ec 'ask db; ${THEN:-true}; exec sleep 1d'
+    depends_on: {db: {condition: service_healthy}}
+",
+    );
+    project
+        .run(&campaign("--faults kill"))
+        .expect(0, &["note: app could not restart while other services were away"]);
+    project
+        .run(&format!("{KILLS} --set 'THEN=mkdir lock'"))
+        .expect(1, &["app-1 cannot restart", "File exists"]);
+}
+
+#[needs(socat)]
+#[test]
+fn a_dependency_without_a_condition_has_a_head_start_and_no_more() {
+    let project = compose(
+        "
+  db: {command: \"sh -c 'sleep ${DELAY}; listen'\"}
+  app: {command: sh -ec 'ask db; exec sleep 1d', depends_on: [db]}
+",
+    );
+    project.run("replay 1 --faults none --set DELAY=0.5").expect(0, &[]);
+    project
+        .run("campaign --set DELAY=9")
+        .expect(2, &["app-1 cannot start", "db-1 was not healthy yet; wait for it"]);
+}
+
+#[needs(socat)]
+#[test]
+fn a_policy_hides_neither_a_crash_loop_nor_a_segmentation_fault() {
+    let after_restart = |then: &str, policy: &str| {
+        let command = format!("sh -c 'mkdir lock && listen; (listen) & sleep 3; kill $$!; {then}'");
+        compose(&format!("\n  s:\n    command: {command}\n    restart: {policy}\nx-faultrun: {{duration: 1s, recovery_timeout: 20s}}"))
+            .run(KILLS)
+    };
+    after_restart("exit 7", "always")
+        .expect(1, &["stuck: recovery", "s-1 is not healthy: it exits with exit status 7"]);
+    after_restart("kill -SEGV $$$$", "always").expect(1, &["crash: a server exited", "SIGSEGV"]);
+    after_restart("exit 0", "on-failure")
+        .expect(1, &["s-1 exits with exit status 0", "set `restart: always`"]);
+}
+
+#[test]
+fn a_job_that_its_policy_repeats_is_no_crash_loop() {
+    compose("\n  job: {command: sleep 1, restart: always}\nx-faultrun: {duration: 3s}")
+        .run("replay 1 --faults kill")
+        .expect(0, &["note: job exited by itself"]);
+}
+
+#[test]
+fn a_crash_without_any_fault_is_found_however_short_the_runs_are() {
+    compose("\n  s: {command: sh -c 'sleep 50; exit 3'}\nx-faultrun: {duration: 1s}")
+        .run(KILLS)
+        .expect(1, &["s-1 exits with exit status 3"]);
+}
+
+#[test]
+fn a_run_without_a_running_service_or_a_fault_is_no_pass() {
+    compose("\n  job: {command: sleep 5}")
+        .run(&campaign(""))
+        .expect(3, &["all services had exited before the faults"]);
+    let project =
+        compose("\n  s: {command: sleep 1d}\nx-faultrun: {operator: {add: {command: 'true', service: t}}}");
+    let file = project.read("compose.yaml").replace("\nx-", "\n  t: {command: 'true'}\nx-");
+    project.with("compose.yaml", &file).run(&campaign("--faults add")).expect(3, &["no fault began"]);
+}
+
+#[test]
+fn a_section_that_was_meant_to_have_a_client_is_refused() {
+    let with = |section: &str| compose(&format!("\n  s: {{command: sleep 1d}}\n{section}")).run("campaign");
+    with("x-faultrun: {workload: set}").expect(2, &["`x-faultrun` has `workload`, but no `client`"]);
+    with("x-faltrun: {client: 'true'}").expect(2, &["the file has no `x-faultrun`", "`x-faltrun`"]);
+}

@@ -147,6 +147,13 @@ impl Subjects {
             for note in &subject.cluster.notes {
                 print_error(&escaped(&format!("note: {}: {note}", subject.cluster.file.display())));
             }
+            for warning in subject.cluster.services.iter().filter_map(|service| service.warning.as_ref()) {
+                let cure = match flags.recorded_images {
+                    Some(_) => "the timeline was recorded so".to_owned(),
+                    None => format!("`{}` gets the image", flags.pull_command()),
+                };
+                print_error(&escaped(&format!("warning: {warning}; {cure}")));
+            }
             Ok(subject)
         };
         self.0

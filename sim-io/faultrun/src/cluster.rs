@@ -2,11 +2,12 @@
 //!
 //! Not here: reading the file (`file`), addresses and names (`network`), and anything that changes in a run (`run`).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use sim_images::Image;
 use sim_io::NodeId;
 use sim_io::fs::InitialDisk;
 use sim_io::net::posix::Attachment;
@@ -35,7 +36,9 @@ pub(crate) struct Cluster {
     /// The addresses of hosts and clients.
     pub(crate) attachments: Arc<[Attachment]>,
     pub(crate) test: Test,
-    /// Real files and folders that all nodes can read.
+    /// The images of hosts and clients, by their names in the file.
+    pub(crate) images: BTreeMap<String, Image>,
+    /// Real files and folders that the nodes without an image can read.
     pub(crate) readable: BTreeSet<PathBuf>,
     /// The real files that runs are known to depend on.
     pub(crate) inputs: BTreeSet<PathBuf>,
@@ -51,9 +54,27 @@ pub(crate) type ServiceId = usize;
 #[derive(Default, Debug)]
 pub(crate) struct Service {
     pub(crate) name: String,
+    /// `None`: its programs come from this machine.
+    pub(crate) image: Option<Image>,
+    /// Says that they take the place of an image.
+    pub(crate) warning: Option<String>,
+    /// The part of the image's entrypoint and command that precedes `command`. It has no placeholders.
+    pub(crate) words_of_image: Vec<String>,
+    /// The entrypoint and command of the file. It can be empty if the image has them.
     pub(crate) command: Words,
+    /// In addition to that of the image.
     pub(crate) environment: Environment,
+    /// The names without a value, which remove a variable of the image.
+    pub(crate) unset: Vec<String>,
     pub(crate) working_dir: PathBuf,
+    /// `None`: that of the image, or else the usual one of a node.
+    pub(crate) user: Option<String>,
+    pub(crate) groups: Vec<String>,
+    /// `None`: that of the image, or else SIGTERM.
+    pub(crate) stop_signal: Option<i32>,
+    pub(crate) has_init: bool,
+    pub(crate) keeps_input_open: bool,
+    pub(crate) post_start: Vec<Hook>,
     pub(crate) volumes: Vec<Volume>,
     pub(crate) health: Option<HealthCheck>,
     pub(crate) depends_on: Vec<(ServiceId, Condition)>,
@@ -66,7 +87,23 @@ pub(crate) struct Service {
     pub(crate) is_spare: bool,
 }
 
-/// A program and its arguments, with placeholders. Never empty.
+impl Service {
+    /// False for a spare that never starts and could not.
+    pub(crate) fn has_program(&self) -> bool {
+        !self.words_of_image.is_empty() || !self.command.is_empty()
+    }
+}
+
+/// A command that runs beside the program of a service, with these settings in place of the service's.
+#[derive(Debug)]
+pub(crate) struct Hook {
+    pub(crate) command: Words,
+    pub(crate) user: Option<String>,
+    pub(crate) working_dir: Option<PathBuf>,
+    pub(crate) environment: Environment,
+}
+
+/// A program and its arguments, with placeholders.
 pub(crate) type Words = Vec<String>;
 
 #[derive(Debug)]
@@ -80,6 +117,8 @@ pub(crate) struct Volume {
 pub(crate) enum Contents {
     /// An empty folder.
     Empty,
+    /// A folder with the files that the image has there, if any.
+    OfImage,
     /// A copy of a real file or folder.
     Real(PathBuf),
     /// A file with this text.
@@ -89,6 +128,8 @@ pub(crate) enum Contents {
 #[derive(Debug)]
 pub(crate) struct HealthCheck {
     pub(crate) test: Words,
+    /// Whether `test` comes from the image, and so has no placeholders.
+    pub(crate) is_of_image: bool,
     pub(crate) interval: Duration,
     pub(crate) timeout: Duration,
     /// How long after its first start a host may fail the check.
@@ -140,6 +181,10 @@ pub(crate) struct Test {
     pub(crate) servers: Vec<NodeId>,
     /// Of client, set-up and check.
     pub(crate) environment: Environment,
+    /// Of client, set-up and check. `None`: their programs come from this machine.
+    pub(crate) image: Option<Image>,
+    /// Real files and folders that all nodes can read.
+    pub(crate) reads: Vec<PathBuf>,
     pub(crate) setup: Option<Words>,
     pub(crate) check: Option<Words>,
     pub(crate) faults: Faults,

@@ -3,8 +3,10 @@
 use std::path::Path;
 use std::time::Duration;
 
+use sim_images::Image;
 use sim_io::NodeId;
 
+use super::images::Lookup;
 use super::problem::{Problem, Result};
 use super::programs::Place;
 use super::scalar::is_day;
@@ -14,7 +16,7 @@ use crate::cluster::{CLUSTER_FOLDER, Host, OperatorCommand, Service, ServiceId, 
 use crate::faults::{Faults, UPGRADE};
 use crate::workload::{Kind, Workload};
 
-pub(super) const KEYS: [&str; 23] = [
+pub(super) const KEYS: [&str; 24] = [
     "check",
     "client",
     "clients",
@@ -25,6 +27,7 @@ pub(super) const KEYS: [&str; 23] = [
     "environment",
     "fast",
     "faults",
+    "image",
     "operation_timeout",
     "operations",
     "operator",
@@ -55,12 +58,20 @@ impl Reader<'_> {
             fields.read("environment", |given| given.environment(Dialect::Faultrun, self.variables))?;
         let mut environment: Environment =
             given.into_iter().flatten().filter_map(|(name, value)| Some((name, value?))).collect();
-        if let Some(value) = value {
-            self.set_path(&mut environment, value)?;
-        }
+        let image = match value {
+            Some(value) => self.image_of_clients(value, &mut environment)?,
+            None => None,
+        };
+        self.check_images()?;
         let place = Place { environment: &environment, working_dir: Path::new(CLUSTER_FOLDER), volumes: &[] };
         let mut command = |key| {
-            fields.read(key, |command| self.resolved(command.words(Dialect::Faultrun)?, command, &place))
+            fields.read(key, |command| {
+                let words = command.words(Dialect::Faultrun)?;
+                if image.is_some() {
+                    self.programs.read_named_files(&words);
+                }
+                self.resolved(words, command, image.is_none().then_some(&place))
+            })
         };
         let (client, setup, check) = (command("client")?, command("setup")?, command("check")?);
         if let (None, Some(key)) = (&client, fields.get("workload").or(fields.get("clients"))) {
@@ -73,12 +84,14 @@ impl Reader<'_> {
         }
         // Files that were written for an engine have slow starts, and its delays between restarts grow to a minute.
         let patience = if client.is_some() { 60 } else { 300 };
+        let mut reads = Vec::new();
         for path in fields.get("reads").map(Value::items).unwrap_or_default() {
             let real = path.real_path(&path.text()?);
             real.metadata().map_err(|error| {
                 path.invalid(format!("expected a file or folder of this machine: {error}"))
             })?;
-            self.programs.readable.insert(real);
+            self.programs.readable.insert(real.clone());
+            reads.push(real);
         }
         let workload = workload(&fields)?;
         let servers = self.servers(&fields, services, hosts)?;
@@ -98,6 +111,8 @@ impl Reader<'_> {
             workload,
             operations: fields.read("operations", |count| count.number(1..=10_000))?.unwrap_or(60),
             servers,
+            image,
+            reads,
             setup,
             check,
             faults: Faults::default(),
@@ -121,6 +136,16 @@ impl Reader<'_> {
         Ok(test)
     }
 
+    /// Without one, clients get the `PATH` of this machine.
+    fn image_of_clients(&mut self, value: Value<'_>, environment: &mut Environment) -> Result<Option<Image>> {
+        match self.look_up_image(value)? {
+            Lookup::Found(image) => return Ok(Some(image)),
+            Lookup::Missing(name) => self.miss_image(name, value),
+            Lookup::NoImage => self.set_path(environment, value)?,
+        }
+        Ok(None)
+    }
+
     fn commands_by_service(
         &mut self,
         map: Option<Value<'_>>,
@@ -130,7 +155,11 @@ impl Reader<'_> {
             let service = self.service_id(entry.key, entry.line)?;
             Ok((
                 service,
-                self.resolved(entry.words(Dialect::Faultrun)?, entry, &place_of(&services[service]))?,
+                self.resolved(
+                    entry.words(Dialect::Faultrun)?,
+                    entry,
+                    Place::of(&services[service]).as_ref(),
+                )?,
             ))
         };
         map.map_or(Ok(Vec::new()), Value::entries)?.into_iter().map(command).collect()
@@ -191,10 +220,10 @@ impl Reader<'_> {
                 )),
             })?;
         }
-        let place = place_of(&services[service.unwrap_or(0)]);
+        let place = Place::of(&services[service.unwrap_or(0)]);
         Ok(OperatorCommand {
             name: name.to_owned(),
-            command: self.resolved(command.words(Dialect::Faultrun)?, command, &place)?,
+            command: self.resolved(command.words(Dialect::Faultrun)?, command, place.as_ref())?,
             service,
             starts,
         })
@@ -221,10 +250,6 @@ fn faults(names: Option<Value<'_>>, own: &[&str]) -> Result<Faults> {
         own.iter().filter(|name| !texts.contains(&format!("no_{name}"))).map(|name| (*name).to_owned()),
     );
     Ok(faults)
-}
-
-fn place_of(service: &Service) -> Place<'_> {
-    Place { environment: &service.environment, working_dir: &service.working_dir, volumes: &service.volumes }
 }
 
 fn workload(fields: &Fields<'_>) -> Result<Option<Workload>> {

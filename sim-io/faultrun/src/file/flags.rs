@@ -1,5 +1,6 @@
 //! The flags that choose the files of a cluster, and change it.
 
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
@@ -28,6 +29,25 @@ pub(crate) struct ClusterFlags {
     /// Also start the services that have NAME in their `profiles`; `*` starts all.
     #[arg(long, value_name = "NAME")]
     pub(super) profile: Vec<String>,
+    /// For a timeline file: the digests of the images that it has used, by their names.
+    #[arg(skip)]
+    pub(crate) recorded_images: Option<BTreeMap<String, String>>,
+}
+
+impl ClusterFlags {
+    /// The command that gets the images of this cluster.
+    pub(crate) fn pull_command(&self) -> String {
+        let files = self
+            .file
+            .iter()
+            .filter_map(FileName::named)
+            .map(|file| ["-f".to_owned(), file.display().to_string()]);
+        let variables = self.set.iter().map(|(name, value)| ["--set".to_owned(), format!("{name}={value}")]);
+        let profiles = self.profile.iter().map(|name| ["--profile".to_owned(), name.clone()]);
+        let flags: Vec<_> = files.chain(variables).chain(profiles).flatten().collect();
+        shlex::try_join(["faultrun", "pull"].into_iter().chain(flags.iter().map(String::as_str)))
+            .unwrap_or_default()
+    }
 }
 
 #[cfg(test)]

@@ -8,7 +8,8 @@
 //! | `yaml`, `indentation`, `tree` | text to trees with line numbers |
 //! | `project`, `merge` | which files are read, and one tree of them |
 //! | `value`, `scalar`, `words` | typed values |
-//! | `service`, `mounts` | Compose's keys of one service |
+//! | `service`, `command`, `mounts` | Compose's keys of one service |
+//! | `images` | the images that services name |
 //! | `topology` | profiles, dependencies and hosts |
 //! | `networks` | how services are connected |
 //! | `released` | whether a file may be meant for programs of this machine |
@@ -33,6 +34,8 @@ mod value;
 mod scalar;
 mod words;
 mod service;
+mod images;
+mod command;
 mod mounts;
 mod topology;
 mod networks;
@@ -48,13 +51,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::rc::Rc;
 
+use sim_images::Image;
+
 pub(crate) use flags::{ClusterFlags, assignment};
+pub(crate) use images::NeededImage;
 pub(crate) use problem::suggestion;
 pub(crate) use programs::{Place, Programs};
 pub(crate) use variables::Environment;
 
 use crate::cluster::{Cluster, Service, ServiceId, Test, Words, braced_words};
-use crate::faults::{Faults, UPGRADE};
+use crate::faults::Faults;
 use problem::{Problem, Result};
 use project::{EXTENSION, Project};
 use reading::{Reading, VALUE_BYTES};
@@ -68,21 +74,36 @@ const PLACEHOLDERS: [&str; 6] = ["host", "hosts", "index", "ip", "server", "serv
 
 /// Reads the files of `flags`. The error can have further lines that begin with `help: `.
 pub(crate) fn load(flags: &ClusterFlags) -> std::result::Result<Cluster, String> {
-    let process = std::env::vars_os()
-        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    read(flags, process.collect())
+    read(flags, reading(flags))
 }
 
-fn read(flags: &ClusterFlags, process: Environment) -> std::result::Result<Cluster, String> {
-    let reading = Rc::new(Reading::new(flags.set.iter().cloned().collect(), process));
+/// The images that the files of `flags` need. Neither they nor the programs have to exist.
+pub(crate) fn images(flags: &ClusterFlags) -> std::result::Result<Vec<NeededImage>, String> {
+    let needed = project::load(&flags.file, reading(flags).into()).and_then(|project| {
+        images::needed(&project, &Value::root(&project.root).fields(&project::KEYS)?, flags)
+    });
+    needed.map_err(|problem| problem.to_string())
+}
+
+fn reading(flags: &ClusterFlags) -> Reading {
+    let process = std::env::vars_os()
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
+    Reading::new(flags.set.iter().cloned().collect(), process.collect(), None)
+}
+
+fn read(flags: &ClusterFlags, reading: Reading) -> std::result::Result<Cluster, String> {
+    let reading = Rc::new(reading);
     let project = project::load(&flags.file, reading.clone()).map_err(|problem| problem.to_string())?;
     let programs = Programs::new(&project.folder, &flags.path)?;
     let cluster = Value::root(&project.root).fields(&project::KEYS).and_then(|root| {
         let reader = Reader {
+            flags,
             reading: &reading,
             variables: &project.variables,
             root: &root,
             programs,
+            images: BTreeMap::new(),
+            missing_images: Vec::new(),
             names: Vec::new(),
             absent: BTreeMap::new(),
             has_released_form: released::has_released_form(&project),
@@ -90,17 +111,20 @@ fn read(flags: &ClusterFlags, process: Environment) -> std::result::Result<Clust
             bound_folders: BTreeMap::new(),
             without_effect: BTreeSet::new(),
         };
-        reader.cluster(&project, flags)
+        reader.cluster(&project)
     });
     cluster.map_err(|problem| problem.to_string())
 }
 
 struct Reader<'a> {
+    flags: &'a ClusterFlags,
     reading: &'a Reading,
     /// Of the whole project. A value knows those of its own file.
     variables: &'a Variables,
     root: &'a Fields<'a>,
     programs: Programs,
+    images: BTreeMap<String, Image>,
+    missing_images: Vec<(String, Line)>,
     /// Of the services that have hosts.
     names: Vec<String>,
     absent: BTreeMap<String, Absence>,
@@ -112,17 +136,11 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    fn cluster(mut self, project: &Project, flags: &ClusterFlags) -> Result<Cluster> {
+    fn cluster(mut self, project: &Project) -> Result<Cluster> {
+        let flags = self.flags;
         let (root, line) = (self.root, &project.root.line);
         root.get("models").into_iter().for_each(|key| self.note_no_effect(key));
-        let all = root.get("services").map_or(Ok(Vec::new()), Value::entries)?;
-        if all.is_empty() {
-            return Err(Problem::new(
-                line,
-                "the file has no `services`",
-                "`faultrun init` writes an example",
-            ));
-        }
+        let all = all_services(project, root)?;
         let (mut services, entries) = self.services(&all, &flags.profile)?;
         let hosts = topology::hosts(&services, &entries)?;
         let networks = self.connect(&mut services, &entries)?;
@@ -149,7 +167,19 @@ impl Reader<'_> {
         let (file, folder, notes) = (project.file.clone(), project.folder.clone(), self.reading.take_notes());
         let secrets = self.reading.secrets.take();
         let attachments = crate::network::attach(&networks, &services, &hosts, test.clients);
-        Ok(Cluster { file, folder, services, hosts, attachments, test, readable, inputs, secrets, notes })
+        Ok(Cluster {
+            file,
+            folder,
+            services,
+            hosts,
+            attachments,
+            images: self.images,
+            test,
+            readable,
+            inputs,
+            secrets,
+            notes,
+        })
     }
 
     /// Settles what depends on both a service and `x-faultrun`.
@@ -166,22 +196,10 @@ impl Reader<'_> {
             return Ok(());
         }
         if let Some(health) = service.health.as_mut().filter(|health| health.interval > test.start_timeout) {
-            health.interval = service::DEFAULT_POLL;
+            health.interval = command::DEFAULT_POLL;
             entry.note(format!(
                 "`{name}` is checked every 250 ms, since its `interval` is above `start_timeout`"
             ));
-        }
-        if let Some(signal) = service::other_stop_signal(entry)? {
-            let is_upgraded =
-                test.faults.own.contains(UPGRADE) && test.upgrades.iter().any(|(other, _)| *other == id);
-            if test.faults.has_rolling_deploy || is_upgraded {
-                let fault = if is_upgraded { UPGRADE } else { "rolling_deploy" };
-                let cause =
-                    format!("`stop_signal: {}` is not supported with the fault `{fault}`", signal.text()?);
-                let help = "a host is always stopped with SIGTERM; remove the key, and translate it with `trap` in a shell";
-                return Err(Problem::new(signal.line, cause, help));
-            }
-            self.note_no_effect(signal);
         }
         Ok(())
     }
@@ -221,8 +239,8 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// The words of `command`, whose program exists.
-    fn resolved(&mut self, mut words: Words, command: Value<'_>, place: &Place<'_>) -> Result<Words> {
+    /// The words of `command`, whose program exists in `place`. Without one, it comes from an image.
+    fn resolved(&mut self, mut words: Words, command: Value<'_>, place: Option<&Place<'_>>) -> Result<Words> {
         if words.is_empty() {
             return Err(command.invalid("expected a program and its arguments"));
         }
@@ -234,6 +252,7 @@ impl Reader<'_> {
                 command.note(format!("`{braced}` is not replaced; did you mean `{{{known}}}`?"));
             }
         }
+        let Some(place) = place else { return Ok(words) };
         // Each word is looked for in each folder of `PATH`, and a look takes as long as reading 16 bytes.
         let looks =
             words.iter().flat_map(|word| word.split_whitespace()).count() * path_length(place.environment);
@@ -246,10 +265,22 @@ impl Reader<'_> {
             name if name.contains('=') => "set variables under `environment`".to_owned(),
             name if is_beside && name.contains('/') => format!("make it executable: chmod +x {name}"),
             name if is_beside => format!("for the file beside the cluster file, write `./{name}`"),
-            _ => "programs come from this machine: install it, or name its folder with `--path`".to_owned(),
+            _ => "without `image`, programs come from this machine: install it, or name its folder with `--path`".to_owned(),
         };
         Err(Problem::new(command.line, format!("cannot find the program `{}`", words[0]), help))
     }
+}
+
+fn all_services<'a>(project: &Project, root: &Fields<'a>) -> Result<Vec<Value<'a>>> {
+    let all = root.get("services").map_or(Ok(Vec::new()), Value::entries)?;
+    if all.is_empty() {
+        return Err(Problem::new(
+            &project.root.line,
+            "the file has no `services`",
+            "`faultrun init` writes an example",
+        ));
+    }
+    Ok(all)
 }
 
 fn path_length(environment: &Environment) -> usize {

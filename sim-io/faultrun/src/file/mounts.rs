@@ -54,7 +54,7 @@ impl Reader<'_> {
     }
 
     fn volume(&mut self, service: &str, mount: &Mount<'_>) -> Result<Contents> {
-        let (value, Some(source)) = (mount.value, &mount.source) else { return Ok(Contents::Empty) };
+        let (value, Some(source)) = (mount.value, &mount.source) else { return Ok(Contents::OfImage) };
         let path = value.real_path(source);
         if !mount.is_bind {
             if source.contains('/') || path.is_file() {
@@ -65,7 +65,7 @@ impl Reader<'_> {
             if !self.named_volumes.insert(source.clone()) {
                 value.note(format!("the volume `{source}` is not shared; each host has its own"));
             }
-            return Ok(Contents::Empty);
+            return Ok(Contents::OfImage);
         }
         if ENGINE_SOCKETS.iter().any(|socket| path.ends_with(socket)) {
             let cause = format!("`{service}` needs the socket of a container engine, `{source}`");

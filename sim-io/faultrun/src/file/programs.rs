@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::Environment;
-use crate::cluster::{CLUSTER_FOLDER, Contents, Volume, Words};
+use crate::cluster::{CLUSTER_FOLDER, Contents, Service, Volume, Words};
 
 /// The `PATH` of a node is that of a container. The user's would make runs differ between shells.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -23,6 +23,14 @@ pub(crate) struct Place<'a> {
     pub(crate) environment: &'a Environment,
     pub(crate) working_dir: &'a Path,
     pub(crate) volumes: &'a [Volume],
+}
+
+impl<'a> Place<'a> {
+    /// `None` if the programs come from an image.
+    pub(super) fn of(service: &'a Service) -> Option<Self> {
+        let Service { environment, working_dir, volumes, .. } = service;
+        service.image.is_none().then_some(Self { environment, working_dir, volumes })
+    }
 }
 
 pub(crate) struct Programs {
@@ -79,10 +87,10 @@ impl Programs {
         let name = words[0].as_str();
         let is_in_volume = |path: &Path| {
             let path = place.working_dir.join(path);
-            place
-                .volumes
-                .iter()
-                .any(|volume| volume.contents != Contents::Empty && path.starts_with(&volume.target))
+            place.volumes.iter().any(|volume| {
+                matches!(volume.contents, Contents::Real(_) | Contents::Text(_))
+                    && path.starts_with(&volume.target)
+            })
         };
         let real = if name.contains('{') {
             return true;
@@ -110,6 +118,13 @@ impl Programs {
             real.strip_prefix(&self.folder).map_or(real.clone(), |rest| Path::new(CLUSTER_FOLDER).join(rest));
         words[0] = in_node.to_string_lossy().into_owned();
         true
+    }
+
+    /// Makes inputs of the files beside the cluster file that a client with an image names.
+    pub(super) fn read_named_files(&mut self, words: &[String]) {
+        let names =
+            words.iter().flat_map(|word| word.split_whitespace()).filter(|word| !word.starts_with('/'));
+        self.inputs.extend(names.map(|name| self.folder.join(name)).filter(|file| file.is_file()));
     }
 
     fn on_user_path(&self, name: &str) -> Option<PathBuf> {

@@ -26,6 +26,8 @@ pub(super) struct Reading {
     /// From `--set`.
     pub(super) set: Environment,
     pub(super) process: Environment,
+    /// The folder of the images. `None`: that of the user.
+    pub(super) cache: Option<PathBuf>,
     /// All variables that were looked up.
     pub(super) asked: RefCell<BTreeSet<String>>,
     /// Those that had no value and no default.
@@ -46,8 +48,8 @@ pub(super) struct ProjectName {
 }
 
 impl Reading {
-    pub(super) fn new(set: Environment, process: Environment) -> Self {
-        Self { set, process, ..Self::default() }
+    pub(super) fn new(set: Environment, process: Environment, cache: Option<PathBuf>) -> Self {
+        Self { set, process, cache, ..Self::default() }
     }
 
     pub(super) fn spend(&self, bytes: usize, place: &dyn Display) -> Result<()> {

@@ -3,15 +3,16 @@
 use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
 
+use super::images::Lookup;
 use super::problem::{Problem, Result};
-use super::programs::Place;
 use super::topology::Role;
 use super::tree::Line;
 use super::value::{Dialect, Fields, Value};
 use super::{Environment, Reader, env_file};
-use crate::cluster::{HealthCheck, Restart, Service, Words};
+use crate::cluster::{Restart, Service};
 
-const KEYS: [&str; 27] = [
+const KEYS: [&str; 29] = [
+    "build",
     "command",
     "configs",
     "container_name",
@@ -30,6 +31,7 @@ const KEYS: [&str; 27] = [
     "network_mode",
     "networks",
     "pid",
+    "post_start",
     "profiles",
     "restart",
     "scale",
@@ -42,21 +44,22 @@ const KEYS: [&str; 27] = [
 ];
 
 /// Keys about the container engine. They get a note.
-const WITHOUT_EFFECT: &str = "annotations attach blkio_config build cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent \
+const WITHOUT_EFFECT: &str = "annotations attach blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent \
     cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset credential_spec develop device_cgroup_rules dns dns_opt \
-    dns_search domainname expose group_add init isolation label_file labels logging mac_address mem_limit mem_reservation \
-    mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit platform ports privileged pull_policy pull_refresh_after \
-    read_only runtime security_opt shm_size stdin_open storage_opt sysctls tty ulimits user userns_mode";
+    dns_search domainname expose isolation label_file labels logging mac_address mem_limit mem_reservation mem_swappiness \
+    memswap_limit oom_kill_disable oom_score_adj pids_limit ports pre_stop privileged pull_policy pull_refresh_after read_only \
+    runtime security_opt shm_size storage_opt sysctls tty ulimits userns_mode";
+
+/// Keys that need an image. The first has an effect also in a service that names none.
+const OF_IMAGES: [&str; 5] = ["user", "group_add", "init", "platform", "stdin_open"];
 
 /// Keys that would change what a program sees, with the alternative.
-const UNSUPPORTED: [(&str, &str); 11] = [
+const UNSUPPORTED: [(&str, &str); 9] = [
     ("devices", "a node has only the usual files of /dev"),
     ("external_links", "add the other server as a service"),
     ("gpus", "a node has only the usual files of /dev"),
     ("models", NO_ENGINE),
-    ("post_start", "use `x-faultrun.setup`"),
     ("pre_start", "use `x-faultrun.prepare`"),
-    ("pre_stop", "handle SIGTERM in the command"),
     ("provider", NO_ENGINE),
     ("tmpfs", "use a folder in /dev/shm"),
     ("use_api_socket", NO_ENGINE),
@@ -70,32 +73,62 @@ pub(super) const MAX_HOSTS: u16 = 63;
 /// The limit of the simulation.
 const LONGEST_GRACE: Duration = Duration::from_secs(24 * 3_600);
 
-/// Docker's first check would come after 30 s, which every run would have to simulate.
-pub(super) const DEFAULT_POLL: Duration = Duration::from_millis(250);
-
 impl Reader<'_> {
-    /// Without what concerns other services, and without its replicas.
-    pub(super) fn service(&mut self, value: Value<'_>, _role: Role) -> Result<Service> {
+    /// Without what concerns other services, and without its replicas. It has no program if its image is missing.
+    pub(super) fn service(&mut self, value: Value<'_>, role: Role) -> Result<Service> {
         let fields = Fields(value.entries()?);
         let deploy_restart = self.deploy(&fields)?;
         self.check_support(value.key, &fields)?;
-        let mut environment = self.environment(&fields)?;
-        self.set_path(&mut environment, value)?;
-        let working_dir = fields.read("working_dir", |folder| path_in_node(&folder.text()?, folder))?;
-        let working_dir = working_dir.unwrap_or(sim_process::HOME.into());
-        let volumes = self.mounts(value.key, &fields)?;
-        let place = Place { environment: &environment, working_dir: &working_dir, volumes: &volumes };
-        Ok(Service {
-            command: self.service_command(value, &fields, &place)?,
-            health: fields.read("healthcheck", |check| self.health_check(check, &place))?.flatten(),
+        let image = if role == Role::Off { Lookup::NoImage } else { self.look_up_image(value)? };
+        let (environment, unset) = self.environment(&fields)?;
+        let working_dir = fields.read("working_dir", |folder| match folder.text()? {
+            text if text.is_empty() => Ok(None),
+            text => path_in_node(&text, folder).map(Some),
+        });
+        let usual_dir = match &image {
+            Lookup::Found(image) => {
+                Path::new("/").join(image.config().working_dir.as_deref().unwrap_or_default())
+            }
+            _ => sim_process::HOME.into(),
+        };
+        let mut service = Service {
+            environment,
+            unset,
+            working_dir: working_dir?.flatten().unwrap_or(usual_dir),
+            volumes: self.mounts(value.key, &fields)?,
             restart: deploy_restart.or(fields.read("restart", restart)?).unwrap_or(Restart::Never),
             stop_grace: fields.read("stop_grace_period", stop_grace)?,
             hostname: fields.read("hostname", host_name)?.flatten(),
-            environment,
-            working_dir,
-            volumes,
             ..Service::default()
-        })
+        };
+        let idle_keys: &[&str] = match image {
+            Lookup::Found(image) => {
+                service.image = Some(image.clone());
+                service.user = self.user(fields.get("user"), true)?;
+                self.read_programs_of_image(&mut service, value, image.config())?;
+                &[]
+            }
+            Lookup::NoImage => {
+                service.user = self.user(fields.get("user"), false)?;
+                self.read_programs(&mut service, value)?;
+                &OF_IMAGES[1..]
+            }
+            Lookup::Missing(name) => {
+                if self.may_replace_image(&name) && self.read_programs(&mut service, value).is_ok() {
+                    let warning = format!(
+                        "`{}` uses programs of this machine in place of its image `{name}`",
+                        value.key
+                    );
+                    service.warning = Some(warning);
+                } else {
+                    service.command.clear();
+                    self.miss_image(name, value);
+                }
+                &OF_IMAGES
+            }
+        };
+        idle_keys.iter().filter_map(|key| fields.get(key)).for_each(|key| self.note_no_effect(key));
+        Ok(service)
     }
 
     fn check_support(&mut self, service: &str, fields: &Fields<'_>) -> Result<()> {
@@ -114,7 +147,7 @@ impl Reader<'_> {
                 ));
             }
             // A host is a machine of its own, so `host` adds nothing to it.
-            let is_of_engine = WITHOUT_EFFECT.split(' ').chain(["image"]).any(|key| key == entry.key);
+            let is_of_engine = WITHOUT_EFFECT.split(' ').any(|key| key == entry.key);
             if is_of_engine || is_namespace && entry.text()? == "host" {
                 self.note_no_effect(entry);
             }
@@ -122,31 +155,8 @@ impl Reader<'_> {
         Ok(())
     }
 
-    fn service_command(
-        &mut self,
-        service: Value<'_>,
-        fields: &Fields<'_>,
-        place: &Place<'_>,
-    ) -> Result<Words> {
-        let parts: Vec<_> = ["entrypoint", "command"].into_iter().filter_map(|key| fields.get(key)).collect();
-        let words =
-            parts.iter().map(|part| part.words(Dialect::Compose)).collect::<Result<Vec<_>>>()?.concat();
-        let has_image = fields.get("image").or(fields.get("build")).is_some();
-        if words.first().is_none_or(|first| first.starts_with('-')) {
-            let name = service.key;
-            let cause = if has_image {
-                format!("the service `{name}` names no program, and images are not run")
-            } else {
-                format!("the service `{name}` has no command")
-            };
-            let help =
-                "programs come from this machine: install the server, and begin `command` with its name";
-            return Err(Problem::new(parts.first().unwrap_or(&service).line, cause, help));
-        }
-        self.resolved(words, parts[0], place)
-    }
-
-    fn environment(&self, service: &Fields<'_>) -> Result<Environment> {
+    /// Also returns the names that have no value.
+    fn environment(&self, service: &Fields<'_>) -> Result<(Environment, Vec<String>)> {
         let given = service
             .read("environment", |given| given.environment(Dialect::Compose, self.variables))?
             .unwrap_or_default();
@@ -169,55 +179,10 @@ impl Reader<'_> {
         }
         environment.retain(|name, _| !given.contains_key(name));
         environment.extend(set);
-        Ok(environment)
-    }
-
-    fn health_check(&mut self, value: Value<'_>, place: &Place<'_>) -> Result<Option<HealthCheck>> {
-        const DEFAULT: Duration = Duration::from_secs(30);
-        let fields = value.fields(&[
-            "test",
-            "interval",
-            "timeout",
-            "retries",
-            "start_period",
-            "start_interval",
-            "disable",
-        ])?;
-        if fields.read("disable", Value::flag)? == Some(true) {
-            return Ok(None);
-        }
-        let test =
-            fields.get("test").ok_or_else(|| value.invalid("add `test`; that of an image is not known"))?;
-        // As in Docker, further items are arguments of the shell, and no part of the script.
-        let shell = |script: &[String]| [&["sh".to_owned(), "-c".to_owned()], script].concat();
-        let words = match test.texts()?.as_slice() {
-            script if !test.is_list() => shell(script),
-            [kind, ..] if kind == "NONE" => return Ok(None),
-            [kind, words @ ..] if kind == "CMD" => words.to_vec(),
-            [kind] if kind == "CMD-SHELL" => shell(&[String::new()]),
-            [kind, script @ ..] if kind == "CMD-SHELL" => shell(script),
-            _ => return Err(test.invalid("begin the list with CMD, CMD-SHELL or NONE")),
-        };
-        // Zero stands for the default.
-        let time = |key| {
-            let time = fields.read(key, |time| match time.any_duration()? {
-                Duration::ZERO => Ok(None),
-                short if short.as_millis() == 0 => Err(time.invalid("expected 1ms or more")),
-                time => Ok(Some(time)),
-            });
-            time.map(Option::flatten)
-        };
-        let interval = time("interval")?;
-        let retries =
-            fields.read("retries", |retries| retries.count(u32::MAX))?.filter(|retries| *retries > 0);
-        let start_period = fields.read("start_period", Value::any_duration)?.unwrap_or_default();
-        Ok(Some(HealthCheck {
-            test: self.resolved(words, test, place)?,
-            interval: time("start_interval")?.or(interval).unwrap_or(DEFAULT_POLL),
-            timeout: time("timeout")?.unwrap_or(DEFAULT),
-            allowance: start_period
-                .saturating_add(interval.unwrap_or(DEFAULT).saturating_mul(retries.unwrap_or(3))),
-        }))
+        Ok((
+            environment,
+            given.into_iter().filter(|(_, value)| value.is_none()).map(|(name, _)| name).collect(),
+        ))
     }
 
     /// The restart policy, if `deploy` has one.
@@ -282,8 +247,11 @@ pub(super) fn profiles(service: Value<'_>) -> Result<Vec<String>> {
     check_host_name(service.key, service.line)?;
     let fields = Fields(service.entries()?);
     let is_known = |key: &str| {
-        let mut known =
-            KEYS.into_iter().chain(UNSUPPORTED.map(|(key, _)| key)).chain(WITHOUT_EFFECT.split(' '));
+        let mut known = KEYS
+            .into_iter()
+            .chain(OF_IMAGES)
+            .chain(UNSUPPORTED.map(|(key, _)| key))
+            .chain(WITHOUT_EFFECT.split(' '));
         key.starts_with("x-") || known.any(|known| known == key)
     };
     match fields.0.iter().find(|entry| !is_known(entry.key)) {
@@ -295,12 +263,6 @@ pub(super) fn profiles(service: Value<'_>) -> Result<Vec<String>> {
 pub(super) fn replicas(service: Value<'_>) -> Result<u16> {
     let count = service.get("deploy").and_then(|deploy| deploy.get("replicas")).or(service.get("scale"));
     Ok(count.map_or(Ok(1), |count| count.count(MAX_HOSTS.into()))? as u16)
-}
-
-/// The `stop_signal` of a service, unless it is the one that hosts get.
-pub(super) fn other_stop_signal(service: Value<'_>) -> Result<Option<Value<'_>>> {
-    let Some(signal) = Fields(service.entries()?).get("stop_signal") else { return Ok(None) };
-    Ok((!["SIGTERM", "TERM", "15"].contains(&signal.text()?.to_uppercase().as_str())).then_some(signal))
 }
 
 /// Adds the way to test the other services.

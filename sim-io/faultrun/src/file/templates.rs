@@ -3,10 +3,11 @@
 //! Invariant: each file in a template is a command, has the prefix `helper_`, or gets a note.
 
 use std::collections::BTreeMap;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use sim_images::{Entry, Kind};
+use sim_images::{Entry, Image, Kind};
 
 use super::Reader;
 use crate::cluster::{Contents, Service};
@@ -148,8 +149,9 @@ impl Files<'_> {
             Some((Contents::Real(source), target)) => {
                 File::Real(source.iter().chain(path.iter().skip(target.iter().count())).collect())
             }
-            None | Some((Contents::Empty, _)) => {
-                let entry = None;
+            None | Some((Contents::OfImage, _)) => {
+                let tree = self.0.image.as_ref().map(Image::tree);
+                let entry = tree.and_then(|tree| tree.get(path.as_os_str().as_bytes()));
                 entry.map_or(File::Other, File::OfImage)
             }
             Some(_) => File::Other,

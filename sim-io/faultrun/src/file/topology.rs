@@ -160,7 +160,7 @@ impl Reader<'_> {
             return if is_required { Err(is_off()) } else { Ok(()) };
         } else if condition == Condition::Healthy
             && services[other].health.is_none()
-            && !services[other].command.is_empty()
+            && services[other].has_program()
         {
             return Err(problem("has no `healthcheck`", "add one, or use `service_started`"));
         } else if !is_required {

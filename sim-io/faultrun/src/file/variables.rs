@@ -36,13 +36,24 @@ impl Variables {
     pub(super) fn get(&self, name: &str) -> Option<&str> {
         let reading = &*self.reading;
         reading.asked.borrow_mut().insert(name.to_owned());
-        let mut sources =
-            [&reading.set, &reading.process].into_iter().chain(self.files.iter().map(|file| &**file));
         if name == PROJECT_NAME {
-            let given = sources.find_map(|source| source.get(name)).filter(|name| !name.is_empty());
-            return given.map(String::as_str).or_else(|| reading.project_name());
+            return self.given(name).filter(|name| !name.is_empty()).or_else(|| reading.project_name());
         }
+        self.given(name)
+    }
+
+    fn given(&self, name: &str) -> Option<&str> {
+        let mut sources = [&self.reading.set, &self.reading.process]
+            .into_iter()
+            .chain(self.files.iter().map(|file| &**file));
         sources.find_map(|source| source.get(name)).map(String::as_str)
+    }
+
+    /// For the names of images. Runs do not depend on these, so the name of a folder gets no note.
+    pub(super) fn project_name(&self) -> &str {
+        self.reading.asked.borrow_mut().insert(PROJECT_NAME.to_owned());
+        let default = self.reading.project_name.get().map_or("", |name| &name.text);
+        self.given(PROJECT_NAME).filter(|name| !name.is_empty()).unwrap_or(default)
     }
 
     /// The value of a variable that is passed on by its name alone.
@@ -149,8 +160,11 @@ pub(super) mod tests {
         let of = |pairs: &[(&str, &str)]| {
             pairs.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect()
         };
-        let reading =
-            Reading::new(of(&[("A", "flag")]), of(&[("A", "process"), ("B", "process"), ("EMPTY", "")]));
+        let reading = Reading::new(
+            of(&[("A", "flag")]),
+            of(&[("A", "process"), ("B", "process"), ("EMPTY", "")]),
+            None,
+        );
         Variables::new(reading.into()).with_defaults(of(&[("B", "file"), ("C", "file")]))
     }
 

@@ -16,7 +16,7 @@ use sim_runtime::{Handle, Owner};
 use super::child_crashes;
 use super::clientless::exits::{Exit, advice_on_start};
 use super::clientless::ports;
-use super::launch::{error_text, exit_without_error, on_host};
+use super::launch::{self, error_text, exit_without_error};
 use super::state::{Context, HostState, Mode, State};
 use crate::cluster::{Condition, HealthCheck, Host, Restart, Service};
 
@@ -62,9 +62,9 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
         });
         let upgrade =
             cluster.test.upgrades.iter().find(|(upgraded, _)| is_upgraded && *upgraded == host.service);
-        let (command, began) = (upgrade.map_or(&service.command, |(_, command)| command), Instant::now());
+        let (upgrade, began) = (upgrade.map(|(_, command)| command), Instant::now());
         let error = select! {
-            ended = on_host(&cluster, host, command) => ended.err(),
+            ended = launch::server(&cluster, host, upgrade) => ended.err(),
             never = watch_health(&context, host, has_failed) => match never {},
         };
         let was_healthy = context.change_host(node, |state| {
@@ -149,6 +149,7 @@ fn may_start(context: &Context, host: &Host, state: &State) -> bool {
 /// Marks the host as healthy once it is, and again whenever [`check_health_again`] has removed the mark.
 async fn watch_health(context: &Context, host: &Host, has_failed: bool) -> Infallible {
     let (world, began) = (Handle::current(), Instant::now());
+    run_hooks(context, host).await;
     // No client would notice a program that keeps failing soon after it has become healthy.
     let is_judged = context.mode == Mode::Test && context.read(|state| state.ready_ns.is_some());
     if has_failed && is_judged && context.cluster.test.client.is_none() {
@@ -177,6 +178,23 @@ async fn watch_health(context: &Context, host: &Host, has_failed: bool) -> Infal
     }
 }
 
+/// Runs the commands of `post_start`. Compose does so when it starts a container, and the engine does not when it restarts one.
+async fn run_hooks(context: &Context, host: &Host) {
+    for (index, hook) in context.cluster.service_of(host).post_start.iter().enumerate() {
+        if context.read(|state| state.hosts[&host.node].finished_hooks > index) {
+            continue;
+        }
+        // The program of the service starts first.
+        sleep(LISTEN_POLL).await;
+        if let Err(error) = launch::hook(&context.cluster, host, hook).await {
+            let evidence = format!("`post_start` of {} ends with {}", host.name, error_text(&error));
+            super::deadlines::give_up(Category::Crash, "a server cannot start", "post_start", evidence);
+            return std::future::pending().await;
+        }
+        context.change_host(host.node, |state| state.finished_hooks += 1);
+    }
+}
+
 /// Returns when all hosts are healthy, and each health check has passed once more.
 pub(super) async fn check_health_again(context: &Context) {
     let cluster = &context.cluster;
@@ -193,7 +211,8 @@ async fn pass_check(context: &Context, host: &Host, check: &HealthCheck, began: 
     loop {
         // Each check starts a process, and nobody asks for the result during faults.
         context.until(|state| !state.has_faults).await;
-        let trouble = match timeout(check.timeout, on_host(&context.cluster, host, &check.test)).await {
+        let trouble = match timeout(check.timeout, launch::health_check(&context.cluster, host, check)).await
+        {
             Ok(Ok(())) => return,
             Ok(Err(error)) => format!("its health check ends with {}", error_text(&error)),
             Err(_) => format!("its health check takes more than {:?}", check.timeout),

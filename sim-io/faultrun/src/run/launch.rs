@@ -4,14 +4,19 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use sim_images::Image;
 use sim_io::NodeId;
 use sim_io::net::Net;
-use sim_process::{Explanation, HOME, Process, ProcessError};
+use sim_process::{Container, Explanation, HOME, Process, ProcessError};
 use sim_runtime::Handle;
+use sim_runtime::counter::Counter;
 use sim_runtime::rng::Stream;
 
 use super::{antithesis, child_crashes};
-use crate::cluster::{CLUSTER_FOLDER, Cluster, Contents, Host, SERVER, replace_placeholders};
+use crate::cluster::{
+    CLUSTER_FOLDER, Cluster, Contents, HealthCheck, Hook, Host, SERVER, Service, Volume, Words,
+    replace_placeholders,
+};
 use crate::file::Environment;
 
 /// A process that sees the real `folder` as `/cluster`, and the `readable` paths under their own names.
@@ -33,61 +38,173 @@ pub(crate) fn base_process(
     readable.iter().fold(process, Process::reads)
 }
 
-fn process(
-    cluster: &Cluster,
+/// A program with its surroundings.
+struct Launch<'a> {
     node: NodeId,
-    words: &[String],
-    environment: &Environment,
-    working_dir: &Path,
-) -> Process {
-    Handle::current().device::<Net>().attach(cluster.attachments.clone());
-    let hostname = cluster.host(node).and_then(|host| cluster.service_of(host).hostname.clone());
-    let hostname = hostname.unwrap_or_else(|| cluster.name_of(node));
-    let words: Vec<_> = words.iter().map(|word| cluster.fill(word, node)).collect();
-    let own = environment.iter().map(|(name, value)| (name.clone(), cluster.fill(value, node)));
-    let environment = [("HOSTNAME".to_owned(), hostname.clone())].into_iter().chain(own).collect();
-    let process = base_process(&words, &environment, working_dir, &cluster.folder, &cluster.readable)
-        .host_name(hostname)
-        .initial_file("/etc/hosts", cluster.hosts_file(node));
-    let process =
-        child_crashes::count(antithesis::listen(process, cluster.name_of(node)), cluster.name_of(node));
-    if cluster.test.is_fast { process.fast() } else { process }
+    image: Option<&'a Image>,
+    /// Without placeholders.
+    words: Words,
+    /// With placeholders.
+    environment: Environment,
+    /// Variables of the image that the program does not get.
+    unset: &'a [String],
+    working_dir: &'a Path,
+    user: Option<&'a str>,
+    /// Whether it is the command of a container, and not one of `docker exec`.
+    is_main: bool,
 }
 
-/// With the environment, working directory and volumes of the host's service.
-pub(crate) fn on_host(cluster: &Cluster, host: &Host, words: &[String]) -> Process {
-    let service = cluster.service_of(host);
-    let mut process = process(cluster, host.node, words, &service.environment, &service.working_dir)
-        .crashes_between_calls();
-    if cluster.test.is_fast {
-        // With one processor, a Go program does nothing else during a short sync.
-        process =
-            process.processors(*Stream::derive(Handle::current().seed(), "processors").pick(&[1, 2, 2, 4]));
+impl<'a> Launch<'a> {
+    fn on_host(cluster: &'a Cluster, host: &Host, words: &[String]) -> Self {
+        let service = cluster.service_of(host);
+        Self {
+            node: host.node,
+            image: service.image.as_ref(),
+            words: filled(cluster, host.node, words),
+            environment: service.environment.clone(),
+            unset: &service.unset,
+            working_dir: &service.working_dir,
+            user: service.user.as_deref(),
+            is_main: false,
+        }
     }
-    if let Some(prepared) = host.prepared.get() {
-        return process.initial_disk(prepared.clone());
+
+    fn on_client(cluster: &'a Cluster, client: NodeId, words: &[String]) -> Self {
+        Self {
+            node: client,
+            image: cluster.test.image.as_ref(),
+            words: filled(cluster, client, words),
+            environment: cluster.test.environment.clone(),
+            unset: &[],
+            working_dir: Path::new(CLUSTER_FOLDER),
+            user: None,
+            is_main: false,
+        }
     }
-    if !service.working_dir.starts_with(CLUSTER_FOLDER) {
-        process = process.initial_folder(&service.working_dir);
+
+    fn process(self, cluster: &Cluster) -> Process {
+        let (node, name) = (self.node, cluster.name_of(self.node));
+        Handle::current().device::<Net>().attach(cluster.attachments.clone());
+        let hostname = cluster.host(node).and_then(|host| cluster.service_of(host).hostname.clone());
+        let hostname = hostname.unwrap_or_else(|| name.clone());
+        let own = self.environment.iter().map(|(name, value)| (name.clone(), cluster.fill(value, node)));
+        let environment = [("HOSTNAME".to_owned(), hostname.clone())].into_iter().chain(own).collect();
+        let mut process = match self.image {
+            Some(image) => {
+                let process = self.in_image(image, environment).reads_at(CLUSTER_FOLDER, &cluster.folder);
+                cluster.test.reads.iter().fold(process, |process, path| process.reads_at(path, path))
+            }
+            None => {
+                base_process(&self.words, &environment, self.working_dir, &cluster.folder, &cluster.readable)
+            }
+        };
+        process = process.host_name(hostname).initial_file("/etc/hosts", cluster.hosts_file(node));
+        process = self.user.into_iter().fold(process, Process::user);
+        process = child_crashes::count(antithesis::listen(process, name.clone()), name);
+        if cluster.test.is_fast { process.fast() } else { process }
     }
-    service.volumes.iter().fold(process, |process, volume| match &volume.contents {
-        Contents::Empty => process.initial_folder(&volume.target),
+
+    fn in_image(&self, image: &Image, environment: Environment) -> Process {
+        let mut container = Container::new(image).current_dir(self.working_dir.to_string_lossy());
+        for (name, value) in antithesis::ENVIRONMENT {
+            container = container.env(name, value);
+        }
+        container = self.unset.iter().fold(container, |container, name| container.env_remove(name));
+        container =
+            environment.into_iter().fold(container, |container, (name, value)| container.env(name, value));
+        if self.is_main { container.entrypoint(&self.words).run() } else { container.exec(&self.words) }
+    }
+
+    /// With the processors, groups and volumes of the host.
+    fn process_of(self, cluster: &Cluster, host: &Host) -> Process {
+        let (service, working_dir) = (cluster.service_of(host), self.working_dir);
+        let mut process =
+            service.groups.iter().fold(self.process(cluster), Process::group).crashes_between_calls();
+        if cluster.test.is_fast {
+            // With one processor, a Go program does nothing else during a short sync.
+            process = process
+                .processors(*Stream::derive(Handle::current().seed(), "processors").pick(&[1, 2, 2, 4]));
+        }
+        if let Some(prepared) = host.prepared.get() {
+            return process.initial_disk(prepared.clone());
+        }
+        if service.image.is_none() && !working_dir.starts_with(CLUSTER_FOLDER) {
+            process = process.initial_folder(working_dir);
+        }
+        service.volumes.iter().fold(process, |process, volume| with_volume(process, service, volume))
+    }
+}
+
+fn filled(cluster: &Cluster, node: NodeId, words: &[String]) -> Words {
+    words.iter().map(|word| cluster.fill(word, node)).collect()
+}
+
+fn with_volume(process: Process, service: &Service, volume: &Volume) -> Process {
+    match &volume.contents {
+        Contents::Empty if service.image.is_some() => process.initial_empty_folder(&volume.target),
+        Contents::Empty | Contents::OfImage => process.initial_folder(&volume.target),
         Contents::Real(source) => process.initial_copy(&volume.target, source),
         Contents::Text(text) => process.initial_file(&volume.target, text.as_str()),
-    })
+    }
 }
 
-/// In the folder of the cluster file, with the environment of `x-faultrun`.
+/// The program of the host's service, or the `upgrade` that takes the place of its entrypoint and command.
+pub(crate) async fn server(
+    cluster: &Cluster,
+    host: &Host,
+    upgrade: Option<&Words>,
+) -> Result<(), ProcessError> {
+    let service = cluster.service_of(host);
+    let mut launch =
+        Launch { is_main: true, ..Launch::on_host(cluster, host, upgrade.unwrap_or(&service.command)) };
+    if upgrade.is_none() {
+        launch.words.splice(..0, service.words_of_image.iter().cloned());
+    }
+    if let Some(warning) = &service.warning {
+        Handle::current().count(Counter::Note(warning).interned(), 1);
+    }
+    let mut process =
+        service.stop_signal.into_iter().fold(launch.process_of(cluster, host), Process::stop_signal);
+    if service.has_init {
+        process = process.init();
+    }
+    let _input = service.keeps_input_open.then(|| process.piped_stdin());
+    process.await
+}
+
+/// A further program on a host, as with `docker exec`: it has the environment, working directory, user and volumes of the service.
+pub(crate) fn on_host(cluster: &Cluster, host: &Host, words: &[String]) -> Process {
+    Launch::on_host(cluster, host, words).process_of(cluster, host)
+}
+
+pub(super) fn health_check(cluster: &Cluster, host: &Host, check: &HealthCheck) -> Process {
+    let mut launch = Launch::on_host(cluster, host, &check.test);
+    if check.is_of_image {
+        launch.words.clone_from(&check.test);
+    }
+    launch.process_of(cluster, host)
+}
+
+pub(super) fn hook(cluster: &Cluster, host: &Host, hook: &Hook) -> Process {
+    let mut launch = Launch::on_host(cluster, host, &hook.command);
+    launch.environment.extend(hook.environment.clone());
+    launch.working_dir = hook.working_dir.as_deref().unwrap_or(launch.working_dir);
+    launch.user = hook.user.as_deref().or(launch.user);
+    launch.process_of(cluster, host)
+}
+
+/// In the folder of the cluster file, with the environment and the image of `x-faultrun`.
 pub(super) fn on_client(cluster: &Cluster, client: NodeId, words: &[String]) -> Process {
-    process(cluster, client, words, &cluster.test.environment, Path::new(CLUSTER_FOLDER))
+    Launch::on_client(cluster, client, words).process(cluster)
 }
 
 /// The program `client`, with `server` in place of `{server}`.
 pub(super) fn client_of(cluster: &Cluster, client: NodeId, server: NodeId) -> Process {
     let given = |text: &String| replace_placeholders(text, &[(SERVER, cluster.name_of(server))]);
     let words: Vec<_> = cluster.test.client.iter().flatten().map(given).collect();
-    let environment = cluster.test.environment.iter().map(|(name, value)| (name.clone(), given(value)));
-    process(cluster, client, &words, &environment.collect(), Path::new(CLUSTER_FOLDER))
+    let mut launch = Launch::on_client(cluster, client, &words);
+    launch.environment.values_mut().for_each(|value| *value = given(value));
+    launch.process(cluster)
 }
 
 /// An error, with its advice on Rust's builder replaced by `advice`, in which `PATH` stands for the file.

@@ -74,6 +74,8 @@ pub(crate) struct HostState {
     pub(crate) is_periodic: bool,
     /// Where it listened before the faults. Only noted without a client.
     pub(crate) usual_ports: Vec<u16>,
+    /// The number of commands of `post_start` that have succeeded.
+    pub(crate) finished_hooks: usize,
     /// The last incarnation with the old command.
     pub(crate) upgraded_from: Option<u32>,
     /// Its last exit or failed health check since it was healthy.

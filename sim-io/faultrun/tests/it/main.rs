@@ -24,4 +24,5 @@ mod released;
 mod released_digests;
 mod schedule;
 mod services;
+mod services_with_images;
 mod workloads;

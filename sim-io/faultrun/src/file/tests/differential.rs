@@ -103,7 +103,7 @@ fn theirs(config: &Json) -> Json {
 fn ours(cluster: &Cluster) -> Json {
     let summary = |service: &Service| {
         let mounts = service.volumes.iter().map(|volume| match &volume.contents {
-            Contents::Empty => (&volume.target, Json::Null),
+            Contents::Empty | Contents::OfImage => (&volume.target, Json::Null),
             Contents::Real(path) => (&volume.target, json!(path)),
             Contents::Text(text) => (&volume.target, json!(text)),
         });

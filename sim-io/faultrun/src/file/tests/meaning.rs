@@ -185,19 +185,18 @@ fn a_link_is_a_dependency_and_a_name() {
 }
 
 #[test]
-fn another_stop_signal_is_refused_if_a_fault_would_send_it() {
-    let text =
-        |signal, key| format!("services:\n  a: {{command: sh, stop_signal: {signal}}}\n{CLIENT}  {key}");
-    assert_noted(&cluster(&text("SIGINT", "")).unwrap(), "keys without effect: stop_signal");
-    for key in ["faults: [rolling_deploy]", "upgrade: {a: sh}"] {
-        assert_eq!(cluster(&text("SIGTERM", key)).unwrap().notes, [""; 0]);
-        expect_mistake(
-            &text("SIGINT", key),
-            2,
-            "`stop_signal: SIGINT` is not supported with the fault",
-            "trap",
-        );
-    }
+fn without_an_image_a_user_is_root_or_a_number() {
+    let cluster =
+        with_services("  a: {command: sh, user: 'root:7'}\n  b: {command: sh, user: postgres, init: true}");
+    assert_eq!([0, 1].map(|id| cluster.services[id].user.as_deref()), [Some("root:7"), None]);
+    assert_noted(&cluster, "line 3: `user: postgres` has no effect");
+    assert_noted(&cluster, "keys without effect: init");
+    expect_mistake(
+        "services: {a: {command: sh, stop_signal: SIGQIT}}",
+        1,
+        "invalid value of `stop_signal`",
+        "SIGQUIT",
+    );
 }
 
 #[test]

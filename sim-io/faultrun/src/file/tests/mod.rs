@@ -2,6 +2,7 @@
 
 mod meaning;
 mod several_files;
+mod images;
 mod networks;
 mod limits;
 mod random;
@@ -40,6 +41,10 @@ impl Folder {
         fs::write(file, bytes).unwrap();
     }
 
+    fn cache(&self) -> PathBuf {
+        self.path.with_file_name("cache")
+    }
+
     fn flags(&self, names: &[&str]) -> ClusterFlags {
         let files: Vec<_> = names.iter().map(|name| self.path.join(name)).collect();
         ClusterFlags::of(&files.iter().map(PathBuf::as_path).collect::<Vec<_>>())
@@ -49,7 +54,9 @@ impl Folder {
     fn read_with(&self, flags: &ClusterFlags) -> std::result::Result<Cluster, String> {
         let short = |text: &String| text.replace(&format!("{}/", self.path.display()), "");
         let process = Environment::from([("LEVEL".into(), "debug".into())]);
-        let cluster = read(flags, process).map_err(|error| short(&error))?;
+        let cluster =
+            read(flags, Reading::new(flags.set.iter().cloned().collect(), process, Some(self.cache())))
+                .map_err(|error| short(&error))?;
         Ok(Cluster { notes: cluster.notes.iter().map(short).collect(), ..cluster })
     }
 
@@ -123,7 +130,7 @@ fn keys_have_the_meaning_of_compose() {
     let volumes: Vec<_> = web
         .volumes
         .iter()
-        .map(|volume| (volume.target.to_str().unwrap(), volume.contents != Contents::Empty))
+        .map(|volume| (volume.target.to_str().unwrap(), volume.contents != Contents::OfImage))
         .collect();
     assert_eq!(volumes, [("/app", false), ("/app/s.py", true), ("/src", true)]);
     let hosts = cluster.hosts_file(NodeId(4));
@@ -132,7 +139,7 @@ fn keys_have_the_meaning_of_compose() {
         "{hosts}"
     );
     assert_eq!(cluster.fill("{server} {servers}", NodeId(5)), "web-1 web-1");
-    assert_eq!(cluster.notes[0], "keys without effect: image, ports, resources");
+    assert_eq!(cluster.notes[0], "keys without effect: ports, resources");
     assert!(cluster.notes[1].starts_with("$LEVEL comes from the environment"), "{:?}", cluster.notes);
     let kinds = cluster.test.faults.plan().kinds;
     assert_eq!(
@@ -146,8 +153,8 @@ fn keys_have_the_meaning_of_compose() {
 fn a_mistake_has_its_line_its_cause_and_a_suggestion() {
     for (service, line, cause, help) in [
         ("comand: sh", 3, "unknown key `comand` in `a`", "did you mean `command`?"),
-        ("image: redis", 2, "images are not run", "programs come from this machine"),
-        ("image: redis\n    command: --port 1", 4, "names no program", "begin `command` with its name"),
+        ("image: redis", 3, "the image `redis` is not in the cache", "faultrun pull"),
+        ("command: --port 1", 3, "names no program", "add `image`"),
         ("command: no-such-program", 3, "cannot find the program `no-such-program`", "install it"),
         ("command: server.py", 3, "cannot find the program", "`./server.py`"),
         ("command: ./server.py", 3, "cannot find the program", "chmod +x"),

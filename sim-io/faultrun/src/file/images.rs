@@ -1,0 +1,128 @@
+//! The images that a project names, and where the programs of a service come from.
+//!
+//! Invariant: programs of this machine take the place of an image only in a file of the [released form](super::released), and
+//! then every run says so.
+
+use sim_images::Image;
+
+use super::flags::ClusterFlags;
+use super::problem::{Problem, Result};
+use super::project::{EXTENSION, Project};
+use super::topology::{self, Role};
+use super::tree::Line;
+use super::value::{Fields, Value};
+use super::variables::Variables;
+use super::{Reader, service};
+
+/// An image that the runs of a project need.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct NeededImage {
+    /// As it is written, or Compose's name for the image that it builds.
+    pub(crate) name: String,
+    /// The first service that has it. `None` for the image of the clients.
+    pub(crate) service: Option<String>,
+    /// Whether the file has the name. One that is made up must not be asked of a registry.
+    pub(crate) is_named: bool,
+    /// Whether a service has `build` for it.
+    pub(crate) is_built: bool,
+    pub(crate) platform: Option<String>,
+}
+
+/// The result of looking for the image of a service.
+pub(super) enum Lookup {
+    NoImage,
+    Found(Image),
+    /// With its name.
+    Missing(String),
+}
+
+/// Those of the services that can start, and that of the clients. Each is listed once.
+pub(super) fn needed(project: &Project, root: &Fields<'_>, flags: &ClusterFlags) -> Result<Vec<NeededImage>> {
+    let all = super::all_services(project, root)?;
+    let mut images: Vec<NeededImage> = Vec::new();
+    let roles = topology::roles(root, &all, &flags.profile, &project.variables)?;
+    let mut owners = Vec::new();
+    for (entry, role) in all.into_iter().zip(roles) {
+        if role != Role::Off && service::replicas(entry)? > 0 {
+            owners.push((entry, Some(entry.key.to_owned())));
+        }
+    }
+    for (owner, service) in owners.into_iter().chain(root.get(EXTENSION).map(|clients| (clients, None))) {
+        let Some((name, line)) = name_of(owner, &project.variables)? else { continue };
+        project.variables.reading.spend(images.len(), line)?;
+        let is_named = owner.get("image").is_some_and(|image| image.text().is_ok_and(|text| text == name));
+        let is_built = owner.get("build").is_some();
+        let platform = owner.get("platform").map(Value::text).transpose()?.filter(|text| !text.is_empty());
+        match images.iter_mut().find(|known| known.name == name) {
+            Some(known) => known.is_built |= is_built,
+            None => images.push(NeededImage { name, service, is_named, is_built, platform }),
+        }
+    }
+    Ok(images)
+}
+
+/// `owner` is a service, or `x-faultrun`.
+fn name_of<'a>(owner: Value<'a>, project: &Variables) -> Result<Option<(String, &'a Line)>> {
+    if let Some(image) = owner.get("image")
+        && let name = image.text()?
+        && !name.is_empty()
+    {
+        return Ok(Some((name, image.line)));
+    }
+    let built = || format!("{}-{}", project.project_name(), owner.key.to_lowercase());
+    Ok(owner.get("build").map(|build| (built(), build.line)))
+}
+
+impl Reader<'_> {
+    /// Looks in the cache. A timeline file decides which version it is, and whether an image is used at all.
+    pub(super) fn look_up_image(&mut self, owner: Value<'_>) -> Result<Lookup> {
+        let Some((name, line)) = name_of(owner, self.variables)? else { return Ok(Lookup::NoImage) };
+        let recorded = self.flags.recorded_images.as_ref().map(|recorded| recorded.get(&name));
+        if recorded == Some(None) && self.has_released_form {
+            return Ok(Lookup::Missing(name));
+        }
+        let find = |name: &str| match &self.reading.cache {
+            Some(cache) => Image::find_in(cache, name),
+            None => Image::find(name),
+        };
+        match recorded.flatten().and_then(|digest| find(digest).ok()).map_or_else(|| find(&name), Ok) {
+            Ok(image) => {
+                self.images.insert(name, image.clone());
+                Ok(Lookup::Found(image))
+            }
+            Err(error) if error.is_missing() || error.is_invalid_name() && self.has_released_form => {
+                Ok(Lookup::Missing(name))
+            }
+            Err(error) if error.is_invalid_name() => {
+                Err(Problem::new(line, error, "write a name such as `redis:7`"))
+            }
+            Err(error) => Err(Problem::new(line, error, "`faultrun images` lists the cache")),
+        }
+    }
+
+    /// Whether programs of this machine may take the place of the missing image `name`.
+    pub(super) fn may_replace_image(&self, name: &str) -> bool {
+        self.has_released_form
+            && self.flags.recorded_images.as_ref().is_none_or(|recorded| !recorded.contains_key(name))
+    }
+
+    /// Remembers the image for [`Reader::check_images`], so that one error names all.
+    pub(super) fn miss_image(&mut self, name: String, owner: Value<'_>) {
+        let line = owner.get("image").or(owner.get("build")).unwrap_or(owner).line;
+        if self.missing_images.iter().all(|(known, _)| *known != name) {
+            self.missing_images.push((name, line.clone()));
+        }
+    }
+
+    pub(super) fn check_images(&self) -> Result<()> {
+        let names: Vec<_> = self.missing_images.iter().map(|(name, _)| format!("`{name}`")).collect();
+        let (cause, them) = match &names[..] {
+            [] => return Ok(()),
+            [name] => (format!("the image {name} is not in the cache"), "it"),
+            names => (format!("the images {} are not in the cache", names.join(", ")), "them"),
+        };
+        let help =
+            format!("get {them} with `{}`, or with `faultrun load ARCHIVE`", self.flags.pull_command());
+        Err(Problem::new(&self.missing_images[0].1, cause, help))
+    }
+}

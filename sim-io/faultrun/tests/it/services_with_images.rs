@@ -1,0 +1,105 @@
+//! Services and clients that run from images.
+
+use std::fs::{self, File};
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::{Value, json};
+use sim_images::{Cache, Metadata, TreeBuilder};
+
+use crate::project::{Ended, Project};
+
+const ENTRYPOINT: &str = "#!/bin/sh\nexport ENTERED=yes\nexec \"$@\"\n";
+
+/// Adds an image with this machine's `sh` and `sleep`, the user `db`, and the files `/entrypoint`, `/data/seed` and `/conf/own`.
+fn add_image(project: &Project, name: &str, config: &Value) {
+    let cache = Cache::open(&project.path("cache/faultrun")).unwrap();
+    let mut tree = TreeBuilder::new(&cache);
+    let programs = ["/bin/sh", "/bin/sleep"];
+    let libraries = String::from_utf8(Command::new("ldd").args(programs).output().unwrap().stdout).unwrap();
+    let libraries =
+        libraries.split_whitespace().filter(|word| word.starts_with('/') && Path::new(word).is_file());
+    for path in libraries.chain(programs).collect::<std::collections::BTreeSet<_>>() {
+        tree.file(path, Metadata::new(0o755), &mut File::open(path).unwrap()).unwrap();
+    }
+    let passwd = "root:x:0:0::/root:/bin/sh\ndb:x:999:999::/data:/bin/sh\n";
+    for (path, text) in
+        [("/entrypoint", ENTRYPOINT), ("/etc/passwd", passwd), ("/data/seed", ""), ("/conf/own", "")]
+    {
+        tree.file(path, Metadata::new(0o755), &mut text.as_bytes()).unwrap();
+    }
+    cache.add_test_image(name, &tree.finish().unwrap(), config).unwrap();
+}
+
+fn run(project: &Project, line: &str) -> Ended {
+    project.command(line).env("XDG_CACHE_HOME", project.path("cache")).output().unwrap().into()
+}
+
+#[test]
+fn services_and_clients_run_from_their_images() {
+    let cluster = r#"
+name: shop
+services:
+  plain:
+    image: base
+  own:
+    build: .
+    command: [sh, -exc, 'test "$$$$ $$ENTERED $$A $$B $${C-unset} $$HOME $$PWD" = "1 yes own-1 {b} unset /data /new"; test -f /data/seed -a -f /conf/file -a ! -e /conf/own; read -r line']
+    environment: [A=own-{index}, C]
+    working_dir: /new
+    user: db
+    stdin_open: true
+    volumes: [data:/data, ./conf:/conf]
+    post_start: [{command: [sh, -c, 'echo > /data/hooked'], user: root}]
+    healthcheck: {test: 'test -f /data/hooked -a -z "$$ENTERED"', interval: 1s}
+    depends_on: {plain: {condition: service_healthy}}
+x-faultrun:
+  image: base
+  client: [sh, -c, 'test -f /entrypoint -a -f cluster.yaml -a ! -e /usr/bin/env -a "$$A" = image']
+  faults: none
+"#;
+    let project = Project::new(cluster);
+    fs::create_dir(project.path("conf")).unwrap();
+    let project = project.with("conf/file", "");
+    run(&project, "replay 1")
+        .expect(2, &["the images `base`, `shop-own` are not in the cache", "`faultrun pull`"]);
+    let config = json!({
+        "Entrypoint": ["/entrypoint"],
+        "Cmd": ["sh", "-c", "test $0 != $HOSTNAME && echo > ready && exec sleep 1000", "{host}"],
+        "Env": ["A=image", "B={b}", "C=image"],
+        "WorkingDir": "/work",
+        "Healthcheck": {"Test": ["CMD", "sh", "-c", "test -f /work/ready"], "Interval": 100_000_000},
+    });
+    ["base", "shop-own"].into_iter().for_each(|name| add_image(&project, name, &config));
+    run(&project, "replay 1").expect(0, &[]);
+    let project = project.edited("echo > /data/hooked", "exit 3");
+    run(&project, "replay 1").expect(1, &["`post_start` of own-1 ends with exit status 3"]);
+}
+
+#[test]
+fn a_released_file_warns_until_its_image_is_there() {
+    let services =
+        "services: {app: {image: base, command: [sh, -c, 'test ! -e /entrypoint && exec sleep 1000']}}";
+    let project = Project::new(&format!("{services}\nx-faultrun: {{client: 'true', faults: none}}"));
+    const WARNING: &str = "`app` uses programs of this machine in place of its image `base`";
+    for line in ["replay 1", "replay 1 --json -", "campaign --seeds 1 --jobs 1 --json -"] {
+        let ended =
+            run(&project, line).expect(0, &[&format!("warning: {WARNING}; `faultrun pull` gets the image")]);
+        assert!(ended.stdout.contains(WARNING), "{ended:?}");
+    }
+    add_image(&project, "base", &json!({}));
+    run(&project, "replay 1").expect(1, &["app-1 cannot start"]);
+}
+
+#[test]
+fn an_upgrade_sends_the_stop_signal() {
+    let cluster = "services:
+  app:
+    command: [sh, -c, 'trap \"echo > stopped; exit\" QUIT; sleep 1000 & wait']
+    stop_signal: SIGQUIT
+x-faultrun:
+  client: sleep 5
+  upgrade: {app: [sh, -c, 'test -f stopped && exit 7; exit 8']}";
+    let ended = Project::new(cluster).run("campaign --faults upgrade --jobs 1");
+    ended.expect(1, &["exit status 7"]);
+}

@@ -106,14 +106,41 @@ pub(crate) struct Hook {
 /// A program and its arguments, with placeholders.
 pub(crate) type Words = Vec<String>;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Volume {
     pub(crate) contents: Contents,
     pub(crate) target: PathBuf,
+    pub(crate) storage: Storage,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Storage {
+    /// The disk of the host.
+    Own,
+    /// One file system for all hosts that mount it.
+    Shared(Share),
+    Memory(Memory),
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Share {
+    pub(crate) name: String,
+    /// The part of it that is mounted, as a relative path.
+    pub(crate) folder: PathBuf,
+    pub(crate) is_read_only: bool,
+}
+
+/// The options of a tmpfs.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+pub(crate) struct Memory {
+    pub(crate) size_bytes: Option<u64>,
+    pub(crate) mode: Option<u32>,
+    /// A user and a group.
+    pub(crate) owner: Option<(u32, u32)>,
 }
 
 /// What a volume, secret or config holds at the first start.
-#[derive(PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Contents {
     /// An empty folder.
     Empty,

@@ -16,7 +16,7 @@ use crate::cluster::{CLUSTER_FOLDER, Host, OperatorCommand, Service, ServiceId, 
 use crate::faults::{Faults, UPGRADE};
 use crate::workload::{Kind, Workload};
 
-pub(super) const KEYS: [&str; 24] = [
+pub(super) const KEYS: [&str; 25] = [
     "check",
     "client",
     "clients",
@@ -38,6 +38,7 @@ pub(super) const KEYS: [&str; 24] = [
     "servers",
     "settle",
     "setup",
+    "shared_volumes",
     "start_timeout",
     "upgrade",
     "workload",

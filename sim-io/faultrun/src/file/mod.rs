@@ -8,10 +8,10 @@
 //! | `yaml`, `indentation`, `tree` | text to trees with line numbers |
 //! | `project`, `merge` | which files are read, and one tree of them |
 //! | `value`, `scalar`, `words` | typed values |
-//! | `service`, `command`, `mounts` | Compose's keys of one service |
+//! | `service`, `command`, `mounts`, `volumes` | Compose's keys of one service |
 //! | `images` | the images that services name |
 //! | `topology` | profiles, dependencies and hosts |
-//! | `networks` | how services are connected |
+//! | `networks`, `sharing` | how services are connected, and which volumes they share |
 //! | `released` | whether a file may be meant for programs of this machine |
 //! | `extension` | the keys of `x-faultrun` |
 //! | `templates` | the test templates in images and mounts |
@@ -37,8 +37,10 @@ mod service;
 mod images;
 mod command;
 mod mounts;
+mod volumes;
 mod topology;
 mod networks;
+mod sharing;
 mod released;
 mod extension;
 mod templates;
@@ -107,8 +109,6 @@ fn read(flags: &ClusterFlags, reading: Reading) -> std::result::Result<Cluster, 
             names: Vec::new(),
             absent: BTreeMap::new(),
             has_released_form: released::has_released_form(&project),
-            named_volumes: BTreeSet::new(),
-            bound_folders: BTreeMap::new(),
             without_effect: BTreeSet::new(),
         };
         reader.cluster(&project)
@@ -129,9 +129,6 @@ struct Reader<'a> {
     names: Vec<String>,
     absent: BTreeMap<String, Absence>,
     has_released_form: bool,
-    named_volumes: BTreeSet<String>,
-    /// Real folders in `volumes`, with the first service that has each, and whether any can write to it.
-    bound_folders: BTreeMap<PathBuf, (String, bool)>,
     without_effect: BTreeSet<String>,
 }
 
@@ -143,6 +140,7 @@ impl Reader<'_> {
         let all = all_services(project, root)?;
         let (mut services, entries) = self.services(&all, &flags.profile)?;
         let hosts = topology::hosts(&services, &entries)?;
+        self.share_volumes(&mut services, &entries)?;
         let networks = self.connect(&mut services, &entries)?;
         let extension = root.get(EXTENSION);
         let is_misspelt = |entry: &&Value<'_>| (1..=3).contains(&strsim::levenshtein(entry.key, EXTENSION));

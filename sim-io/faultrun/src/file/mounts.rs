@@ -1,44 +1,31 @@
-//! The files that a service is given: `volumes`, `secrets` and `configs`.
+//! The files that a service is given: its `secrets` and `configs`, together with its [volumes](super::volumes).
 
 use std::collections::BTreeMap;
-use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::Reader;
 use super::problem::{Problem, Result, suggestion};
 use super::reading::unreadable;
-use super::service::{NO_ENGINE, or_leave_out, path_in_node};
+use super::service::path_in_node;
 use super::value::{Fields, Value};
-use crate::cluster::{Contents, Volume};
+use super::volumes::Mount;
+use crate::cluster::{Contents, Storage, Volume};
 
 /// Each key, with the folder in which a relative target starts.
 const FILES: [(&str, &str); 2] = [("configs", "/"), ("secrets", "/run/secrets")];
-
-const ENGINE_SOCKETS: [&str; 5] =
-    ["docker.sock", "docker.sock.raw", "podman.sock", "containerd.sock", "docker_engine"];
-
-/// An item of `volumes`.
-struct Mount<'a> {
-    value: Value<'a>,
-    source: Option<String>,
-    /// Whether `source` is a real path, and no name of a volume.
-    is_bind: bool,
-    is_read_only: bool,
-    /// Whether a missing `source` is an empty folder.
-    creates_source: bool,
-}
 
 impl Reader<'_> {
     /// In the order of their targets, so that a folder precedes the mounts in it. Of several with one target, the last counts.
     pub(super) fn mounts(&mut self, service: &str, fields: &Fields<'_>) -> Result<Vec<Volume>> {
         let items = |key| fields.get(key).map(Value::items).unwrap_or_default();
         let (mut mounts, mut all) = (BTreeMap::new(), BTreeMap::new());
-        for value in items("volumes") {
-            let (target, mount) = mount(value)?;
-            mounts.insert(target, mount);
+        let memories = items("tmpfs").into_iter().map(Mount::of_tmpfs);
+        for mount in memories.chain(items("volumes").into_iter().map(Mount::of_volumes)) {
+            let mount = mount?;
+            mounts.insert(mount.target.clone(), mount);
         }
         for (target, mount) in mounts {
-            all.insert(target, self.volume(service, &mount)?);
+            all.extend(self.volume(service, mount)?.map(|volume| (target, volume)));
         }
         for (key, folder) in FILES {
             let mut names = BTreeMap::new();
@@ -47,58 +34,11 @@ impl Reader<'_> {
                 names.insert(target, name);
             }
             for (target, name) in names {
-                all.insert(target, self.defined_file(key, name)?);
+                let contents = self.defined_file(key, name)?;
+                all.insert(target.clone(), Volume { contents, target, storage: Storage::Own });
             }
         }
-        Ok(all.into_iter().map(|(target, contents)| Volume { contents, target }).collect())
-    }
-
-    fn volume(&mut self, service: &str, mount: &Mount<'_>) -> Result<Contents> {
-        let (value, Some(source)) = (mount.value, &mount.source) else { return Ok(Contents::OfImage) };
-        let path = value.real_path(source);
-        if !mount.is_bind {
-            if source.contains('/') || path.is_file() {
-                return Err(value.invalid(format!(
-                    "`{source}` would name an empty volume; for the file, write `./{source}`"
-                )));
-            }
-            if !self.named_volumes.insert(source.clone()) {
-                value.note(format!("the volume `{source}` is not shared; each host has its own"));
-            }
-            return Ok(Contents::OfImage);
-        }
-        if ENGINE_SOCKETS.iter().any(|socket| path.ends_with(socket)) {
-            let cause = format!("`{service}` needs the socket of a container engine, `{source}`");
-            return Err(Problem::new(value.line, cause, or_leave_out(NO_ENGINE, service)));
-        }
-        let (real, contents) = match path.canonicalize() {
-            Ok(real) if real.is_file() || real.is_dir() => (real.clone(), Contents::Real(real)),
-            Ok(_) => {
-                let cause = format!("`{source}` is a socket, pipe or device of this machine");
-                return Err(Problem::new(
-                    value.line,
-                    cause,
-                    or_leave_out("only files and folders are copied", service),
-                ));
-            }
-            Err(error) if error.kind() == ErrorKind::NotFound && mount.creates_source => {
-                value.note(format!("`{source}` does not exist, and stands for an empty folder"));
-                (path.components().collect(), Contents::Empty)
-            }
-            Err(error) => return Err(unreadable(&path, &error, Some(value.line))),
-        };
-        if !real.is_file() {
-            let (first, is_written) =
-                self.bound_folders.entry(real.clone()).or_insert((service.to_owned(), false));
-            *is_written |= !mount.is_read_only;
-            if first != service && *is_written {
-                value.note(format!(
-                    "the folder `{source}` is not shared with `{first}`; each host has its own copy"
-                ));
-            }
-        }
-        self.programs.inputs.insert(real);
-        Ok(contents)
+        Ok(all.into_values().collect())
     }
 
     /// The target of an item of a service's `secrets` or `configs`, and the name of its definition.
@@ -173,33 +113,4 @@ impl Reader<'_> {
             _ => Err(definition.invalid("give it one of `file`, `content` and `environment`")),
         }
     }
-}
-
-/// With its target.
-fn mount(value: Value<'_>) -> Result<(PathBuf, Mount<'_>)> {
-    let (source, target, is_bind, is_read_only, creates_source);
-    if value.is_map() {
-        let fields =
-            value.fields(&["type", "source", "target", "read_only", "bind", "volume", "consistency"])?;
-        source = fields.read("source", Value::text)?;
-        target = fields.read("target", Value::text)?.ok_or_else(|| value.invalid("add `target`"))?;
-        is_bind = fields.read("type", |kind| kind.choice(&[("bind", true), ("volume", false)]))?;
-        is_read_only = fields.get("read_only").is_some_and(|flag| flag.flag() == Ok(true));
-        let bind = Fields(fields.get("bind").and_then(|bind| bind.entries().ok()).unwrap_or_default());
-        creates_source = bind.read("create_host_path", Value::flag)?.unwrap_or(true);
-    } else {
-        let text = value.text()?;
-        let options;
-        (source, target, options) = match text.split(':').collect::<Vec<_>>()[..] {
-            [target] => (None, target.to_owned(), ""),
-            [source, target] => (Some(source.to_owned()), target.to_owned(), ""),
-            [source, target, options] => (Some(source.to_owned()), target.to_owned(), options),
-            _ => return Err(value.invalid("write SOURCE:TARGET")),
-        };
-        (is_bind, is_read_only, creates_source) =
-            (None, options.split(',').any(|option| option == "ro"), true);
-    }
-    let is_bind =
-        is_bind.unwrap_or(source.as_ref().is_some_and(|source| source.starts_with(['.', '/', '~'])));
-    Ok((path_in_node(&target, value)?, Mount { value, source, is_bind, is_read_only, creates_source }))
 }

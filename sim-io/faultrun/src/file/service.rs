@@ -11,7 +11,7 @@ use super::value::{Dialect, Fields, Value};
 use super::{Environment, Reader, env_file};
 use crate::cluster::{Restart, Service};
 
-const KEYS: [&str; 29] = [
+const KEYS: [&str; 31] = [
     "build",
     "command",
     "configs",
@@ -38,8 +38,10 @@ const KEYS: [&str; 29] = [
     "secrets",
     "stop_grace_period",
     "stop_signal",
+    "tmpfs",
     "uts",
     "volumes",
+    "volumes_from",
     "working_dir",
 ];
 
@@ -54,16 +56,14 @@ const WITHOUT_EFFECT: &str = "annotations attach blkio_config cap_add cap_drop c
 const OF_IMAGES: [&str; 5] = ["user", "group_add", "init", "platform", "stdin_open"];
 
 /// Keys that would change what a program sees, with the alternative.
-const UNSUPPORTED: [(&str, &str); 9] = [
+const UNSUPPORTED: [(&str, &str); 7] = [
     ("devices", "a node has only the usual files of /dev"),
     ("external_links", "add the other server as a service"),
     ("gpus", "a node has only the usual files of /dev"),
     ("models", NO_ENGINE),
     ("pre_start", "use `x-faultrun.prepare`"),
     ("provider", NO_ENGINE),
-    ("tmpfs", "use a folder in /dev/shm"),
     ("use_api_socket", NO_ENGINE),
-    ("volumes_from", "repeat the volumes; each host gets its own copy"),
 ];
 
 pub(super) const NO_ENGINE: &str = "no container engine runs in the simulation";

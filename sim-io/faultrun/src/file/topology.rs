@@ -90,7 +90,7 @@ impl Reader<'_> {
         Ok((services, entries))
     }
 
-    /// Those of `depends_on`, and then those that `links` and `network_mode` imply.
+    /// Those of `depends_on`, and then those that `links`, `volumes_from` and `network_mode` imply.
     fn dependencies<'a>(&mut self, service: Value<'a>) -> Result<Vec<Dependency<'a>>> {
         const CONDITIONS: [(&str, Condition); 3] = [
             ("service_started", Condition::Started),
@@ -125,8 +125,13 @@ impl Reader<'_> {
         }
         let optional: BTreeSet<_> =
             dependencies.iter().filter(|known| !known.is_required).map(|known| known.name.clone()).collect();
-        for link in service.get("links").map(Value::items).unwrap_or_default() {
+        for link in
+            ["links", "volumes_from"].into_iter().filter_map(|key| service.get(key)).flat_map(Value::items)
+        {
             let text = link.text()?;
+            if link.key == "volumes_from" && text.starts_with("container:") {
+                continue;
+            }
             let name = text.split(':').next().unwrap_or_default();
             dependencies.push(Dependency { is_required: !optional.contains(name), ..plain(name, link) });
         }

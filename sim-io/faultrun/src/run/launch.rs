@@ -7,14 +7,14 @@ use std::process::Command;
 use sim_images::Image;
 use sim_io::NodeId;
 use sim_io::net::Net;
-use sim_process::{Container, Explanation, HOME, Process, ProcessError};
+use sim_process::{Container, Explanation, HOME, Process, ProcessError, Tmpfs};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 use sim_runtime::rng::Stream;
 
 use super::{antithesis, child_crashes};
 use crate::cluster::{
-    CLUSTER_FOLDER, Cluster, Contents, HealthCheck, Hook, Host, SERVER, Service, Volume, Words,
+    CLUSTER_FOLDER, Cluster, Contents, HealthCheck, Hook, Host, SERVER, Service, Storage, Volume, Words,
     replace_placeholders,
 };
 use crate::file::Environment;
@@ -125,6 +125,7 @@ impl<'a> Launch<'a> {
             process = process
                 .processors(*Stream::derive(Handle::current().seed(), "processors").pick(&[1, 2, 2, 4]));
         }
+        process = service.volumes.iter().fold(process, with_mount);
         if let Some(prepared) = host.prepared.get() {
             return process.initial_disk(prepared.clone());
         }
@@ -139,8 +140,34 @@ fn filled(cluster: &Cluster, node: NodeId, words: &[String]) -> Words {
     words.iter().map(|word| cluster.fill(word, node)).collect()
 }
 
+/// Mounts a volume that is a file system of its own.
+fn with_mount(process: Process, volume: &Volume) -> Process {
+    match &volume.storage {
+        Storage::Own => process,
+        Storage::Memory(memory) => {
+            let tmpfs = memory.size_bytes.into_iter().fold(Tmpfs::new(), Tmpfs::size);
+            let tmpfs = memory.mode.into_iter().fold(tmpfs, Tmpfs::mode);
+            process.tmpfs(
+                &volume.target,
+                memory.owner.into_iter().fold(tmpfs, |tmpfs, (user, group)| tmpfs.owner(user, group)),
+            )
+        }
+        Storage::Shared(share) => {
+            let shared = sim_process::Volume::new(&share.name).folder(&share.folder);
+            let shared = match &volume.contents {
+                Contents::OfImage => shared,
+                Contents::Real(source) => shared.copy_of(source),
+                Contents::Empty | Contents::Text(_) => shared.without_image_files(),
+            };
+            process.volume(&volume.target, &if share.is_read_only { shared.read_only() } else { shared })
+        }
+    }
+}
+
+/// Puts a volume on the disk of the host.
 fn with_volume(process: Process, service: &Service, volume: &Volume) -> Process {
     match &volume.contents {
+        _ if volume.storage != Storage::Own => process,
         Contents::Empty if service.image.is_some() => process.initial_empty_folder(&volume.target),
         Contents::Empty | Contents::OfImage => process.initial_folder(&volume.target),
         Contents::Real(source) => process.initial_copy(&volume.target, source),

@@ -103,3 +103,26 @@ secrets: {word: {file: conf/word}, token: {environment: TOKEN}}
     assert_eq!(inputs, recorded("letmein"));
     assert_eq!(["./.env", "./app.env", "./conf/word", "$TOKEN"].map(|name| &inputs[name]), ["secret"; 4]);
 }
+
+#[test]
+fn services_share_their_volumes_and_folders() {
+    let cluster = "services:
+  init:
+    command: touch /named/a /bound/sub/b /anonymous/c /scratch/d
+    volumes: [named:/named, ./bound:/bound, /anonymous]
+    tmpfs: /scratch
+  app:
+    command: [sh, -ec, 'ls /data/a /sub/b /sub/first /anonymous/c /run/secrets/s; touch /data/x && exit 1; test ! -e /scratch/d; exec sleep 1000']
+    volumes: [named:/data:ro, ./bound/sub:/sub]
+    volumes_from: [init]
+    tmpfs: [/run]
+    secrets: [s]
+    depends_on: {init: {condition: service_completed_successfully}}
+secrets: {s: {file: bound/sub/first}}
+";
+    let project = Project::new(&format!("{cluster}{TEST}"));
+    fs::create_dir_all(project.path("bound/sub")).unwrap();
+    let project = project.with("bound/sub/first", "");
+    project.run("replay 1").expect(0, &[]);
+    assert!(!fs::exists(project.path("bound/sub/b")).unwrap());
+}

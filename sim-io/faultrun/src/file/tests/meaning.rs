@@ -230,7 +230,6 @@ configs: {{settings: {{content: '$LEVEL {{host}}'}}}}\n{CLIENT}"
     assert_eq!(mounts, expected);
     assert!(cluster.inputs.contains(&word) && cluster.inputs.contains(&folder.path.join("new")));
     assert_noted(&cluster, "line 4: `./new` does not exist");
-    assert_noted(&cluster, "line 7: the folder `./new` is not shared with `a`");
     assert_noted(&cluster, "keys without effect: mode");
 
     for (definition, cause, help) in [

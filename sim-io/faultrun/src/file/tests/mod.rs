@@ -4,6 +4,7 @@ mod meaning;
 mod several_files;
 mod images;
 mod networks;
+mod volumes;
 mod limits;
 mod random;
 mod fuzz;
@@ -176,7 +177,7 @@ fn a_mistake_has_its_line_its_cause_and_a_suggestion() {
             "folder of the cluster file",
         ),
         ("command: sh\n    volumes: [server.py:/a]", 4, "invalid value of `volumes`", "`./server.py`"),
-        ("command: sh\n    tmpfs: /run", 4, "`tmpfs` is not supported", "/dev/shm"),
+        ("command: sh\n    tmpfs: /run:size=much", 4, "invalid value of `tmpfs`", "64m"),
         ("command: sh\n    depends_on: [aa]", 4, "unknown service `aa`", "did you mean `a`?"),
         ("command: sh\n    depends_on: [a]", 2, "has a cycle", "remove one"),
         ("command: sh\n    scale: 0", 2, "no service starts", "--profile"),

@@ -114,15 +114,20 @@ impl Reader<'_> {
                 &OF_IMAGES[1..]
             }
             Lookup::Missing(name) => {
-                if self.may_replace_image(&name) && self.read_programs(&mut service, value).is_ok() {
-                    let warning = format!(
-                        "`{}` uses programs of this machine in place of its image `{name}`",
-                        value.key
-                    );
-                    service.warning = Some(warning);
-                } else {
-                    service.command.clear();
-                    self.miss_image(name, value);
+                match self.may_replace_image(&name).then(|| self.read_programs(&mut service, value)) {
+                    Some(Ok(())) => {
+                        let warning = format!(
+                            "`{}` uses programs of this machine in place of its image `{name}`",
+                            value.key
+                        );
+                        service.warning = Some(warning);
+                    }
+                    // The image would not help a timeline that has not used it.
+                    Some(Err(problem)) if self.flags.recorded_images.is_some() => return Err(problem),
+                    _ => {
+                        service.command.clear();
+                        self.miss_image(name, value);
+                    }
                 }
                 &OF_IMAGES
             }

@@ -9,6 +9,7 @@ use serde_json::{Value as Json, json};
 
 use super::random::RandomProject;
 use super::*;
+use crate::cluster::Storage;
 
 /// Compose gets an empty home, and a socket that does not exist, so it reaches no engine, registry or credentials.
 fn config(folder: &Folder, project: &RandomProject) -> Option<Json> {
@@ -58,6 +59,9 @@ fn theirs(config: &Json) -> Json {
     let runs = |name: &str| config["services"].get(name).is_some_and(|service| replicas(service) > 0);
     let summary = |service: &Json| {
         let mut mounts = BTreeMap::new();
+        for item in list(&service["tmpfs"]) {
+            mounts.insert(item.as_str().unwrap().split(':').next().unwrap().into(), Json::Null);
+        }
         for volume in list(&service["volumes"]) {
             let source = volume["source"].as_str().filter(|source| Path::new(source).exists());
             mounts.insert(PathBuf::from(volume["target"].as_str().unwrap()), json!(source));
@@ -74,14 +78,18 @@ fn theirs(config: &Json) -> Json {
         let test = match list(&health["test"]) {
             [kind, words @ ..] if kind == "CMD" => Some(words.to_vec()),
             [kind, script @ ..] if kind == "CMD-SHELL" => {
-                Some([&[json!("sh"), json!("-c")], script].concat())
+                Some([&[json!("/bin/sh"), json!("-c")], script].concat())
             }
             _ => None,
         };
         let time = |key, default| microseconds(&health[key]).filter(|time| *time > 0).unwrap_or(default);
         let environment = entries(&service["environment"]).filter(|(_, value)| !value.is_null());
         let dependencies = entries(&service["depends_on"]).filter(|(name, _)| runs(name));
-        let aliases = list(&service["networks"]["default"]["aliases"]).iter().filter_map(Json::as_str);
+        let aliases = entries(&service["networks"])
+            .flat_map(|(_, network)| list(&network["aliases"]))
+            .filter_map(Json::as_str);
+        let extra_hosts =
+            list(&service["extra_hosts"]).iter().map(|host| host.as_str().unwrap().replace(['[', ']'], ""));
         json!({
             "command": ([list(&service["entrypoint"]), list(&service["command"])].concat()),
             "environment": environment.collect::<BTreeMap<_, _>>(),
@@ -90,10 +98,14 @@ fn theirs(config: &Json) -> Json {
             "aliases": aliases.collect::<BTreeSet<_>>(),
             "replicas": replicas(service),
             "hostname": service["hostname"],
-            "working_dir": service["working_dir"].as_str().unwrap_or(sim_process::HOME),
+            "networks": entries(&service["networks"]).count(),
+            "extra_hosts": extra_hosts.collect::<BTreeSet<_>>(),
+            "user": service["user"],
+            "stop_signal": service["stop_signal"].as_str().and_then(sim_process::signal_number),
+            "working_dir": service["working_dir"].as_str().map_or(format!("/{}", service["image"].as_str().unwrap()), str::to_owned),
             "restart": service["restart"].as_str().unwrap_or("no"),
             "grace": microseconds(&service["stop_grace_period"]),
-            "health": test.map(|test| (test, time("interval", 250_000), time("timeout", 30_000_000))),
+            "health": test.map(|test| (test, time("interval", 30_000_000).min(5_000_000), time("timeout", 30_000_000))),
         })
     };
     let running = entries(&config["services"]).filter(|(name, _)| runs(name));
@@ -104,7 +116,12 @@ fn ours(cluster: &Cluster) -> Json {
     let summary = |service: &Service| {
         let mounts = service.volumes.iter().map(|volume| match &volume.contents {
             Contents::Empty | Contents::OfImage => (&volume.target, Json::Null),
-            Contents::Real(path) => (&volume.target, json!(path)),
+            Contents::Real(path) => match &volume.storage {
+                Storage::Shared(share) => {
+                    (&volume.target, json!(path.iter().chain(&share.folder).collect::<PathBuf>()))
+                }
+                _ => (&volume.target, json!(path)),
+            },
             Contents::Text(text) => (&volume.target, json!(text)),
         });
         let dependencies = service.depends_on.iter().map(|(other, condition)| {
@@ -122,14 +139,23 @@ fn ours(cluster: &Cluster) -> Json {
             Restart::OnFailure(Some(most)) => format!("on-failure:{most}"),
         };
         let health = service.health.as_ref();
+        let extra_hosts = service
+            .connections
+            .extra_hosts
+            .iter()
+            .map(|(name, address)| format!("{name}={}", address.unwrap()));
         json!({
             "command": service.command,
-            "environment": service.environment.iter().filter(|(name, _)| *name != "PATH").collect::<BTreeMap<_, _>>(),
+            "environment": service.environment.iter().collect::<BTreeMap<_, _>>(),
             "mounts": mounts.collect::<BTreeMap<_, _>>(),
             "depends_on": dependencies.collect::<BTreeMap<_, _>>(),
             "aliases": service.connections.memberships().iter().flat_map(|membership| &membership.aliases).collect::<BTreeSet<_>>(),
             "replicas": service.replicas,
             "hostname": service.hostname,
+            "networks": service.connections.memberships().len(),
+            "extra_hosts": extra_hosts.collect::<BTreeSet<_>>(),
+            "user": service.user,
+            "stop_signal": service.stop_signal,
             "working_dir": service.working_dir,
             "restart": restart,
             "grace": service.stop_grace.map(|grace| grace.as_micros()),
@@ -161,9 +187,10 @@ fn random_projects_mean_the_same_as_to_compose() {
     let seeds =
         numbers("ONLY").unwrap_or_else(|| (1..=numbers("SEEDS").map_or(1_000, |count| count[0])).collect());
     let (mut compared, mut failures) = (0, Vec::new());
+    let images = RandomProject::images();
     for &seed in &seeds {
         let project = RandomProject::new(seed);
-        let (folder, flags) = project.write();
+        let (folder, flags) = project.write(&images);
         // The reader accepts some files that Compose refuses.
         let Some(config) = config(&folder, &project) else { continue };
         compared += 1;

@@ -48,6 +48,7 @@ const PIECES: [&str; 36] = [
 #[test]
 fn no_text_panics_or_lacks_a_line() {
     let (seeds, mut accepted) = (quick_or_full(200, 20_000), 0);
+    let images = RandomProject::images();
     for seed in 1..=seeds {
         let (mut stream, mut project) = (Stream::derive(seed, "edits"), RandomProject::new(seed));
         project.profiles.clear();
@@ -65,7 +66,7 @@ fn no_text_panics_or_lacks_a_line() {
             parts.splice(at..parts.len().min(at + stream.below(8) as usize), piece);
             *text = parts.concat();
         }
-        let (folder, flags) = project.write();
+        let (folder, flags) = project.write(&images);
         match folder.read_with(&flags) {
             Ok(_) => accepted += 1,
             Err(error) => {

@@ -7,8 +7,8 @@ use super::*;
 
 impl Folder {
     /// An image without files.
-    fn add_image(&self, name: &str, config: &Json) -> Image {
-        let cache = Cache::open(&self.cache()).unwrap();
+    pub(super) fn add_image(&self, name: &str, config: &Json) -> Image {
+        let cache = Cache::open(&self.cache).unwrap();
         cache.add_test_image(name, &TreeBuilder::new(&cache).finish().unwrap(), config).unwrap()
     }
 

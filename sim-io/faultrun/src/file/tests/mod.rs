@@ -24,14 +24,16 @@ const CLIENT: &str = "x-faultrun:\n  client: sh\n";
 /// A temporary folder with the files of a cluster.
 struct Folder {
     path: PathBuf,
+    /// Of images.
+    cache: PathBuf,
     _folder: TempDir,
 }
 
 impl Folder {
     fn new(files: &[(&str, &str)]) -> Self {
         let temporary = tempfile::tempdir().unwrap();
-        let folder =
-            Self { path: temporary.path().canonicalize().unwrap().join("My.Project"), _folder: temporary };
+        let root = temporary.path().canonicalize().unwrap();
+        let folder = Self { path: root.join("My.Project"), cache: root.join("cache"), _folder: temporary };
         files.iter().for_each(|(name, text)| folder.write(name, text.as_bytes()));
         folder
     }
@@ -40,10 +42,6 @@ impl Folder {
         let file = self.path.join(name);
         fs::create_dir_all(file.parent().unwrap()).unwrap();
         fs::write(file, bytes).unwrap();
-    }
-
-    fn cache(&self) -> PathBuf {
-        self.path.with_file_name("cache")
     }
 
     fn flags(&self, names: &[&str]) -> ClusterFlags {
@@ -56,7 +54,7 @@ impl Folder {
         let short = |text: &String| text.replace(&format!("{}/", self.path.display()), "");
         let process = Environment::from([("LEVEL".into(), "debug".into())]);
         let cluster =
-            read(flags, Reading::new(flags.set.iter().cloned().collect(), process, Some(self.cache())))
+            read(flags, Reading::new(flags.set.iter().cloned().collect(), process, Some(self.cache.clone())))
                 .map_err(|error| short(&error))?;
         Ok(Cluster { notes: cluster.notes.iter().map(short).collect(), ..cluster })
     }

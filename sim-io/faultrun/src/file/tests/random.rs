@@ -52,9 +52,19 @@ impl RandomProject {
         }
     }
 
-    pub(super) fn write(&self) -> (Folder, ClusterFlags) {
-        let folder =
+    /// A folder whose cache has the images of all projects. The working directory of each is its name.
+    pub(super) fn images() -> Folder {
+        let folder = Folder::new(&[]);
+        for name in ["x", "y"] {
+            folder.add_image(name, &serde_json::json!({"WorkingDir": format!("/{name}")}));
+        }
+        folder
+    }
+
+    pub(super) fn write(&self, images: &Folder) -> (Folder, ClusterFlags) {
+        let mut folder =
             Folder::new(&self.files.iter().map(|(name, text)| (*name, text.as_str())).collect::<Vec<_>>());
+        folder.cache.clone_from(&images.cache);
         let flags = ClusterFlags { profile: self.profiles.clone(), ..folder.flags(&self.named) };
         (folder, flags)
     }
@@ -275,10 +285,29 @@ impl Draw {
             }
             "links" => self.list(others),
             "networks" => self
-                .one(&["[default]", "{default: {aliases: [x]}}", "{default: {aliases: [y]}}", "{default: }"])
+                .one(&[
+                    "[default]",
+                    "{default: {aliases: [x]}}",
+                    "{default: {aliases: [y]}}",
+                    "{default: }",
+                    "[back]",
+                    "{back: {aliases: [z]}}",
+                ])
                 .to_owned(),
             "profiles" => self.list(&["p", "q"]),
             "hostname" => self.one(&["h", "'${U:-g}'", "\"h\\\n  i\""]).to_owned(),
+            "user" => self.one(&["root", "'1000'", "'${U:-db}:7'"]).to_owned(),
+            "stop_signal" => self.one(&["SIGQUIT", "INT"]).to_owned(),
+            "tmpfs" if self.percent(30) => "/run".to_owned(),
+            "tmpfs" => self.list(&["/run", "'/tmp:size=1m'"]),
+            "extra_hosts" => self
+                .one(&[
+                    "['e:1.1.1.1']",
+                    "['e=2.2.2.2', 'f:[::1]']",
+                    "{f: 3.3.3.3}",
+                    "{e: [1.1.1.1, 4.4.4.4]}",
+                ])
+                .to_owned(),
             "working_dir" => self.one(&["/a", "/b/c"]).to_owned(),
             "restart" => self.one(&["no", "always", "on-failure", "'on-failure:3'"]).to_owned(),
             "stop_grace_period" => self.one(&["0s", "1.5s", "1h30m", "1d"]).to_owned(),
@@ -299,7 +328,7 @@ impl Draw {
 
     /// The lines of a service, which may depend on `others`.
     fn keys(&mut self, role: Role, others: &[&'static str]) -> String {
-        const KEYS: [(&str, u32); 16] = [
+        const KEYS: [(&str, u32); 20] = [
             ("command", 60),
             ("environment", 70),
             ("env_file", 40),
@@ -316,6 +345,10 @@ impl Draw {
             ("stop_grace_period", 20),
             ("deploy", 20),
             ("healthcheck", 20),
+            ("user", 15),
+            ("stop_signal", 15),
+            ("tmpfs", 15),
+            ("extra_hosts", 15),
         ];
         let mut lines =
             if role == Role::First { "    entrypoint: [sh]\n    image: x\n" } else { "    image: y\n" }
@@ -374,6 +407,7 @@ impl Draw {
         }
         // One service always runs, and two profiles always exist.
         text += "  main: {image: x, command: sh}\n  spare: {image: x, command: sh, profiles: [p, q]}\nx-faultrun: {client: sh}\n";
+        text += "networks: {back: {}}\n";
         text += &self.definitions("");
         if self.percent(20) { format!("{text}---\n{}", self.later_document()) } else { text }
     }

@@ -68,6 +68,8 @@ impl Process {
     /// Makes a zombie of a process that has ended.
     pub(crate) fn release(&self) {
         let (machine, threads, children) = (self.machine(), self.threads(), self.children());
+        self.last_name
+            .replace(threads.first().map(|thread| thread.name.borrow().clone()).unwrap_or_default());
         threads.iter().for_each(|thread| thread.release_futexes());
         threads.iter().take(1).for_each(|thread| thread.real.kill());
         threads.iter().for_each(|thread| thread.remove());

@@ -84,6 +84,8 @@ pub(crate) struct Process {
     pub(crate) descriptors: Descriptors,
     /// The working directory.
     pub(crate) folder: RefCell<Location>,
+    /// The root folder, after a `chroot`.
+    pub(crate) root: RefCell<Option<Location>>,
     pub(crate) umask: Cell<u32>,
     /// The uptime at its start.
     pub(crate) started: std::time::Duration,
@@ -113,6 +115,8 @@ pub(crate) struct Process {
 
     pub(super) is_stopped: Cell<bool>,
     pub(super) ended: RefCell<Option<Ended>>,
+    /// The name of its first thread, once it is a zombie.
+    pub(crate) last_name: RefCell<Vec<u8>>,
     /// The last change, until the parent has waited for it. An exit stays.
     pub(crate) change: Cell<Option<Change>>,
     /// Notified at its `execve` and its exit.
@@ -141,6 +145,7 @@ impl Process {
             threads: RefCell::default(),
             descriptors: Descriptors::new(id, parent.map(|parent| &parent.descriptors)),
             folder: parent.map_or_else(|| machine.files.root().into(), |parent| parent.folder.clone()),
+            root: parent.map(|parent| parent.root.clone()).unwrap_or_default(),
             umask: Cell::new(parent.map_or(0o022, |parent| parent.umask.get())),
             started: crate::objects::clock::Clock::Monotonic.now(),
             limits: parent.map(|parent| parent.limits.clone()).unwrap_or_default(),
@@ -160,6 +165,7 @@ impl Process {
             parent_death_signal: Cell::default(),
             is_stopped: Cell::default(),
             ended: RefCell::default(),
+            last_name: RefCell::default(),
             change: Cell::default(),
             changed: WaitQueue::default(),
             child_changed: WaitQueue::default(),

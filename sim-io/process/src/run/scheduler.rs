@@ -117,21 +117,20 @@ impl Running {
                 // Their calls hold open files and places in queues.
                 threads.iter().for_each(|thread| drop(self.threads.remove(&thread.task)));
                 process.release();
-                self.note_end(&process, threads.first());
+                self.note_end(&process);
             }
         }
     }
 
     /// The crash of a descendant is an event, since its parent may hide it.
-    fn note_end(&mut self, process: &Process, main_thread: Option<&Rc<Thread>>) {
+    fn note_end(&mut self, process: &Process) {
         if let Some(Ended::Killed(signal)) = process.ended()
             && process.id != self.first.id
             && (signal == libc::SIGABRT || SigSet::SYNCHRONOUS.contains(Signal(signal)))
         {
             tracing::warn!(pid = process.id.0, signal, "a child process crashed");
             if let Some(receive) = &self.launch.crash_listener {
-                let name = main_thread.map(|thread| thread.name.borrow().clone()).unwrap_or_default();
-                receive(&String::from_utf8_lossy(&name), &Signal(signal).to_string());
+                receive(&String::from_utf8_lossy(&process.last_name.borrow()), &Signal(signal).to_string());
             }
         }
         if self.threads.is_empty() && process.session != self.first.session {

@@ -65,6 +65,12 @@ impl Vfs<'_> {
         File::peek(&self.machine.files, file, len)
     }
 
+    /// The root folder of the process, after a `chroot`.
+    pub(crate) fn changed_root(self) -> Option<Location> {
+        let root = self.machine.thread(self.thread).ok()?.process.root.borrow().clone();
+        root.map(|root| self.refresh(root))
+    }
+
     fn restricts(self, flags: u64) -> bool {
         self.restrictions & flags != 0
     }
@@ -74,7 +80,11 @@ impl Vfs<'_> {
         require(!bytes.is_empty(), libc::ENOENT)?;
         if bytes[0] == b'/' {
             require(!self.restricts(libc::RESOLVE_BENEATH), libc::EXDEV)?;
-            folder = walk.boundary.clone().unwrap_or_else(|| self.machine.files.root());
+            folder = walk
+                .boundary
+                .clone()
+                .or_else(|| self.changed_root())
+                .unwrap_or_else(|| self.machine.files.root());
         }
         let mut names =
             bytes.split(|byte| *byte == b'/').filter(|name| !name.is_empty()).map(OsStr::from_bytes);
@@ -101,6 +111,7 @@ impl Vfs<'_> {
                 require(self.restricts(libc::RESOLVE_IN_ROOT), libc::EXDEV)?;
                 Some(folder.clone())
             }
+            b".." if self.changed_root().is_some_and(|root| root.path == folder.path) => Some(folder.clone()),
             b".." => self.parent(&folder),
             _ => self.child(&folder, name),
         };

@@ -118,7 +118,7 @@ impl Vfs<'_> {
             }
             ["cwd"] => shortcut(process.folder.borrow().clone()),
             ["exe"] => shortcut(self.executable_of(&process)?),
-            ["root"] => shortcut(self.machine.files.root()),
+            ["root"] => shortcut(process.root.borrow().clone().unwrap_or_else(|| self.machine.files.root())),
             ["net"] => Some(Generated::Link("/proc/net".into())),
             ["fd", fd] => shortcut(location_of(&process.descriptors.get(descriptor(fd)?).ok()?)),
             ["fdinfo", fd] => descriptor(fd).map(|fd| {
@@ -184,10 +184,8 @@ impl Subject {
     }
 
     fn name(&self) -> String {
-        self.thread
-            .as_ref()
-            .map(|thread| String::from_utf8_lossy(&thread.name.borrow()).into_owned())
-            .unwrap_or_default()
+        let name = self.thread.as_ref().map_or(&self.process.last_name, |thread| &thread.name);
+        String::from_utf8_lossy(&name.borrow()).into_owned()
     }
 
     fn state(&self) -> &'static str {

@@ -1,4 +1,4 @@
-// Owners, the three classes of permissions, sticky and set-group-ID folders.
+// Owners, the three classes of permissions, sticky and set-group-ID folders, and chroot.
 // options: user=root
 #include "users.h"
 
@@ -13,6 +13,17 @@ static int is(const char *path, mode_t mode, uid_t user, gid_t group) {
 }
 
 static int granted(const char *path) { return !access(path, R_OK) * 4 + !access(path, W_OK) * 2 + !access(path, X_OK); }
+
+static void change_root(void) {
+    char path[4096];
+    CHECK(mkdir("jail", 0755) == 0 && mkdir("jail/d", 0755) == 0 && symlink("/d", "jail/link") == 0);
+    AS(7, 7, FAILS(chroot("/"), EPERM));
+    FAILS(chroot("f"), ENOTDIR);
+    CHECK(chroot("/") == 0 && chroot("jail") == 0 && access("f", F_OK) == 0);
+    CHECK(syscall(SYS_getcwd, path, sizeof path) > 0 && !strncmp(path, "(unreachable)/", 14));
+    CHECK(chdir("/../link/../../d") == 0 && !strcmp(getcwd(path, sizeof path), "/d"));
+    AS(7, 7, FAILS(access("/etc", F_OK), ENOENT));
+}
 
 int main(void) {
     umask(0);
@@ -52,4 +63,5 @@ int main(void) {
     AS(8, 8, CHECK(mkdir("team/d", 0700) == 0 && is("team/d", 02700, 8, 20));
        close(creat("team/a", 02755)); CHECK(is("team/a", 0755, 8, 20)));
     AS(8, 20, close(creat("team/b", 02755)); CHECK(is("team/b", 02755, 8, 20)));
+    RUN(change_root);
 }

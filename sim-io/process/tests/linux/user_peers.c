@@ -8,7 +8,7 @@ static void signals(void) {
     int ready[2];
     CHECK(pipe(ready) == 0);
     block(SIGUSR1), block(SIGCHLD);
-    pid_t target = CHILD(become(7, 7); write(ready[1], "", 1); EQUAL(receive(SIGUSR1).si_uid, 9));
+    pid_t target = CHILD(become(7, 7); prctl(PR_SET_NAME, "target"); write(ready[1], "", 1); EQUAL(receive(SIGUSR1).si_uid, 9));
     EQUAL(read(ready[0], &(char){0}, 1), 1);
     char path[32];
     struct stat s;
@@ -21,6 +21,9 @@ static void signals(void) {
        FAILS(setpriority(PRIO_PROCESS, target, 19), EPERM));
     EQUAL(receive(SIGCHLD).si_uid, 8);
     CHECK(setresuid(9, 7, 9) == 0 && kill(target, SIGUSR1) == 0);
+    CHECK(waitid(P_PID, target, &(siginfo_t){0}, WEXITED | WNOWAIT) == 0);
+    char line[64] = {0};
+    CHECK(read(open(strcat(path, "/stat"), O_RDONLY), line, 63) > 0 && strstr(line, "(target) Z"));
     EQUAL(status_of(target, 0), 0);
 }
 

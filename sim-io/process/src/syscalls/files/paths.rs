@@ -1,11 +1,11 @@
-//! Path arguments, and the working directory.
+//! Path arguments, the working directory and the root folder.
 
 use std::ffi::c_int;
-use std::os::unix::ffi::OsStringExt;
+use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use crate::HOME;
-use crate::abi::{Errno, Fd, Ptr, Result, require};
+use crate::abi::{Capability, Errno, Fd, Ptr, Result, require};
 use crate::native::grants::normal;
 use crate::objects::fs::Location;
 use crate::syscalls::{Context, tap};
@@ -86,10 +86,23 @@ pub(crate) fn chdir(ctx: &Context, folder: Location) -> Result<()> {
     Ok(())
 }
 
+pub(crate) fn chroot(ctx: &Context, folder: Location) -> Result<()> {
+    require(folder.is_folder(), libc::ENOTDIR)?;
+    folder.permit(&ctx.credentials, libc::X_OK)?;
+    require(ctx.credentials.can(Capability::SYS_CHROOT), libc::EPERM)?;
+    ctx.process.root.replace(Some(folder));
+    Ok(())
+}
+
 pub(crate) fn getcwd(ctx: &Context, to: Ptr<u8>, len: usize) -> Result<usize> {
     let folder = ctx.process.folder.borrow();
     require(!folder.is_removed(), libc::ENOENT)?;
-    let mut path = folder.current_path().into_os_string().into_vec();
+    let whole = folder.current_path();
+    let mut path = match vfs(ctx).changed_root().map(|root| whole.strip_prefix(root.path)) {
+        None => whole.as_os_str().as_bytes().to_vec(),
+        Some(Ok(below)) => [b"/", below.as_os_str().as_bytes()].concat(),
+        Some(Err(_)) => [b"(unreachable)", whole.as_os_str().as_bytes()].concat(),
+    };
     path.push(0);
     require(path.len() <= libc::PATH_MAX as usize, libc::ENAMETOOLONG)?;
     require(path.len() <= len, libc::ERANGE)?;

@@ -3,13 +3,13 @@
 use libc::AT_SYMLINK_NOFOLLOW as NOFOLLOW;
 
 use super::{Row, call};
-use crate::abi::{Capability, Errno, Result};
+use crate::abi::{Errno, Result};
 use crate::native::policy::MADVISE_ADVICE;
+use crate::syscalls::Context;
 use crate::syscalls::files::paths::{HERE, find, opened, referred};
 use crate::syscalls::files::{
     attributes, data, locks, memory, names, open, paths, segments, status, watches, xattr,
 };
-use crate::syscalls::{Context, credentials};
 
 const OPEN: &str = "pseudoterminals are refused";
 const DEVICES: &str = "devices are refused";
@@ -45,8 +45,7 @@ pub(super) const ROWS: &[Row] = &[
     call!(fchdir(Fd) => |ctx, fd| paths::chdir(ctx, referred(ctx, fd)?)),
     call!(getcwd(Out, Size) => paths::getcwd),
     call!(umask(Octal) => paths::umask),
-    call!(chroot() => |ctx| Err::<(), _>(credentials::unsupported(ctx, Capability::SYS_CHROOT, "chroot")))
-        .stub("EPERM; for root, it is reported as refused"),
+    call!(chroot(Path) => |ctx, path| paths::chroot(ctx, find(ctx, HERE, path, 0)?)),
     call!(mount() => fails::<{ libc::EPERM }>).stub(PRIVILEGED),
     call!(umount2() => fails::<{ libc::EPERM }>).stub(PRIVILEGED),
     // Metadata.

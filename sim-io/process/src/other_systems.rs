@@ -284,6 +284,12 @@ impl Container {
         self
     }
 
+    /// On Linux with glibc: sets the user.
+    #[must_use]
+    pub fn user(self, _user: impl Into<String>) -> Self {
+        self
+    }
+
     /// On Linux with glibc: the program and its arguments.
     #[doc(hidden)]
     pub fn words(&self) -> Vec<String> {

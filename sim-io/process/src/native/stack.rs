@@ -34,8 +34,8 @@ pub(crate) fn ask(thread: &Tracee) -> Result<()> {
     )
 }
 
-/// The file and offset of the next instruction of a stopped thread.
-pub(crate) fn instruction(thread: &Tracee) -> Option<String> {
+/// The real file and the offset of the next instruction of a stopped thread.
+pub(crate) fn instruction(thread: &Tracee) -> Option<(String, u64)> {
     let address = thread.registers().ok()?.instruction_pointer();
     let maps = sim_guard::unwatched(|| fs::read_to_string(format!("/proc/{}/maps", thread.id()))).ok()?;
     maps.lines().find_map(|line| {
@@ -43,6 +43,6 @@ pub(crate) fn instruction(thread: &Tracee) -> Option<String> {
         let ((start, end), offset) = (fields.next()?.split_once('-')?, fields.nth(1)?);
         let [start, end, offset] = [start, end, offset].map(|number| u64::from_str_radix(number, 16).ok());
         let (range, offset, file) = (start?..end?, offset?, &line[line.find('/')?..]);
-        range.contains(&address).then(|| format!("at offset {:#x} of {file}", address - range.start + offset))
+        range.contains(&address).then(|| (file.to_owned(), address - range.start + offset))
     })
 }

@@ -9,6 +9,7 @@ use sim_images::Image;
 use sim_ordered::OrderedMap;
 
 use super::Process;
+use crate::signal_number;
 use crate::vfs::Source;
 
 /// Docker's, for an image that sets none.
@@ -38,10 +39,15 @@ pub struct Container {
     command: Option<Vec<String>>,
     variables: OrderedMap<String, String>,
     folder: String,
+    user: String,
 }
 
 fn strings(words: impl IntoIterator<Item: Into<String>>) -> Vec<String> {
     words.into_iter().map(Into::into).collect()
+}
+
+fn failing(error: String) -> Process {
+    super::process(move || Err::<(), _>(error))
 }
 
 impl Container {
@@ -54,7 +60,8 @@ impl Container {
             variables.insert(name.clone(), value.clone());
         }
         let folder = config.working_dir.clone().unwrap_or_default();
-        Self { image: image.clone(), entrypoint: None, command: None, variables, folder }
+        let user = config.user.clone().unwrap_or_default();
+        Self { image: image.clone(), entrypoint: None, command: None, variables, folder, user }
     }
 
     /// Replaces the image's `ENTRYPOINT`, and drops its `CMD`. Without words, the command names the program.
@@ -92,6 +99,13 @@ impl Container {
         self
     }
 
+    /// Replaces the image's `USER`, in the form that [`Process::user`] takes. Without either, programs run as root.
+    #[must_use]
+    pub fn user(mut self, user: impl Into<String>) -> Self {
+        self.user = user.into();
+        self
+    }
+
     /// The program and arguments that [`run`](Self::run) starts.
     #[doc(hidden)]
     pub fn words(&self) -> Vec<String> {
@@ -107,8 +121,15 @@ impl Container {
     }
 
     /// Runs the entrypoint with the command, as `docker run` does. The node fails if there is neither.
+    ///
+    /// The program is [process 1](Process::process_one), and has the image's [stop signal](Process::stop_signal).
     pub fn run(&self) -> Process {
-        self.process(&self.words())
+        let process = self.process(&self.words()).process_one();
+        let Some(name) = &self.image.config().stop_signal else { return process };
+        match signal_number(name) {
+            Some(signal) => process.stop_signal(signal),
+            None => failing(format!("the image has the unknown stop signal `{}`", name.escape_debug())),
+        }
     }
 
     /// Runs another program of the image with the same settings, as `docker exec` does, such as a health check or a client.
@@ -118,15 +139,12 @@ impl Container {
 
     fn process(&self, words: &[String]) -> Process {
         let Some((program, arguments)) = words.split_first() else {
-            return super::process(|| Err::<(), _>("the container has no command"));
+            return failing("the container has no command".to_owned());
         };
-        let folder = Path::new("/").join(&self.folder);
         let mut command = Command::new(program);
-        let mut process =
-            super::exec(command.args(arguments).envs(self.variables.iter()).current_dir(&folder));
-        let files = &mut process.settings.files;
-        files.image = Some(self.image.clone());
-        files.image_folders = self.image.config().volumes.iter().map(Into::into).chain([folder]).collect();
+        command.args(arguments).envs(self.variables.iter()).current_dir(Path::new("/").join(&self.folder));
+        let mut process = super::exec(&mut command).user(self.user.clone());
+        process.settings.files.image = Some(self.image.clone());
         process
     }
 }

@@ -8,7 +8,7 @@ mod mounts;
 mod supervision;
 mod user;
 
-use std::cell::OnceCell;
+use std::cell::RefCell;
 use std::fmt;
 use std::io;
 use std::mem;
@@ -28,7 +28,7 @@ use crate::abi::Signal;
 use crate::explanation::Explanation;
 use crate::input::Input;
 use crate::machine::timing::{MAX_PROCESSORS, TimingOptions};
-use crate::machine::{CrashListener, Launch, Machine, Role};
+use crate::machine::{CrashListener, Launch, Machine, Role, facts};
 use crate::native::grants::Program;
 use crate::native::start::Main;
 use crate::objects::pipe::PipeEnd;
@@ -68,17 +68,19 @@ pub fn exec(command: &mut Command) -> Process {
     if let Some(folder) = command.get_current_dir() {
         copy.current_dir(folder);
     }
-    let home = Rc::<OnceCell<String>>::default();
-    let home_of_user = home.clone();
+    let default_variables = DefaultVariables::default();
+    let defaults = default_variables.clone();
     let mut node = process(move || -> io::Result<()> {
-        if let Some(home) = home_of_user.get().filter(|_| copy.get_envs().all(|(name, _)| name != "HOME")) {
-            copy.env("HOME", home);
+        for (name, value) in defaults.borrow().iter() {
+            if copy.get_envs().all(|(given, _)| given != *name) {
+                copy.env(name, value);
+            }
         }
         let error = copy.exec();
         let program = copy.get_program().to_string_lossy();
         Err(io::Error::new(error.kind(), format!("cannot start {program}: {error}")))
     });
-    node.settings.user.home = home;
+    node.settings.default_variables = default_variables;
     node.settings.files.program = Some(Program::of(command));
     node
 }
@@ -89,8 +91,12 @@ pub struct Process {
     settings: Settings,
 }
 
+/// The variables that an executable gets unless its command sets them. They are known just before its process is forked.
+type DefaultVariables = Rc<RefCell<Vec<(&'static str, String)>>>;
+
 #[derive(Default)]
 pub(crate) struct Settings {
+    default_variables: DefaultVariables,
     files: FileSettings,
     user: UserSettings,
     role: Role,
@@ -467,7 +473,12 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
     }
     vfs::prepare(&machine, &settings.files)
         .and_then(|home| {
-            launch.credentials = Rc::new(settings.user.resolve(&machine).map_err(io::Error::other)?);
+            let (credentials, home_of_user) = settings.user.resolve(&machine).map_err(io::Error::other)?;
+            launch.credentials = Rc::new(credentials);
+            let host = settings.files.image.as_ref().map(|_| ("HOSTNAME", facts::host_name()));
+            settings
+                .default_variables
+                .replace(home_of_user.map(|home| ("HOME", home)).into_iter().chain(host).collect());
             Running::start(main, launch, settings.input, settings.input_pipe)
                 .inspect(|running| drop(running.first.folder.replace(home)))
         })

@@ -1,6 +1,5 @@
 //! The user that a program starts as, found in the node's `/etc/passwd` and `/etc/group` as a container engine finds it.
 
-use std::cell::OnceCell;
 use std::rc::Rc;
 
 use sim_ordered::CompactSort;
@@ -17,8 +16,6 @@ const MAX_ID: u32 = i32::MAX as u32;
 pub(super) struct UserSettings {
     pub(super) name: Option<String>,
     groups: Vec<String>,
-    /// The user's home folder. It is set before the process is forked, which reads it.
-    pub(super) home: Rc<OnceCell<String>>,
 }
 
 impl Process {
@@ -50,11 +47,11 @@ impl Process {
 }
 
 impl UserSettings {
-    /// The credentials of the program, on a machine that has its files.
-    pub(super) fn resolve(&self, machine: &Rc<Machine>) -> Result<Credentials, String> {
+    /// The credentials of the program, and the home folder if it has a user, on a machine that has its files.
+    pub(super) fn resolve(&self, machine: &Rc<Machine>) -> Result<(Credentials, Option<String>), String> {
         let name = match &self.name {
             Some(name) => name.clone(),
-            None if self.groups.is_empty() => return Ok(Credentials::default()),
+            None if self.groups.is_empty() => return Ok((Credentials::default(), None)),
             None => USER.to_string(),
         };
         machine.container.is_in_use.set(true);
@@ -63,8 +60,7 @@ impl UserSettings {
                 .into_owned()
         });
         let (credentials, home) = look_up(&name, &self.groups, &passwd, &group)?;
-        self.home.get_or_init(|| home);
-        Ok(credentials)
+        Ok((credentials, Some(home)))
     }
 }
 

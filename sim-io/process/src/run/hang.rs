@@ -66,7 +66,10 @@ fn position(thread: &Thread) -> Option<String> {
         Some(_) => thread.real.hold().ok()?,
         None => thread.real.stop().map(drop).ok()?,
     }
-    let instruction = stack::instruction(&thread.real);
+    let instruction = stack::instruction(&thread.real).map(|(file, offset)| {
+        let in_image = thread.process.machine().files.image_file_of(&file);
+        format!("at offset {offset:#x} of {}", in_image.map_or(file.into(), |(_, path)| path).display())
+    });
     let has_our_code = thread.process.space().image.executable.is_none();
     let thread = thread.process.threads().into_iter().find(|other| other.id() == thread.id())?;
     has_our_code.then(|| backtrace(&thread)).flatten().or(instruction)

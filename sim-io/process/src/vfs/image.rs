@@ -15,12 +15,12 @@ use std::path::{Path, PathBuf};
 
 use sim_guard::unwatched;
 use sim_images::{Image, Kind};
-use sim_io::fs::inodes::Inode;
+use sim_io::fs::inodes::FileOwner;
 use sim_ordered::CompactSort;
 
 use super::initial::{FOLDER, FileSettings, Source};
 use super::{LastLink, Place, Vfs};
-use crate::abi::{Errno, Result, require};
+use crate::abi::{Errno, ROOT, Result, require};
 use crate::native::grants::normal;
 use crate::objects::fs::{Location, Node, origin_of};
 
@@ -50,6 +50,11 @@ impl Vfs<'_> {
         for path in SUPPLIED {
             self.hide(&self.place(files.root(), Path::new(path), LastLink::Name)?)?;
         }
+        // Programs look for it to learn that they run in a container.
+        let marker = Path::new("/.dockerenv");
+        if self.entry_at(marker).is_none() {
+            self.install_for_root(marker, libc::S_IFREG | 0o755)?;
+        }
         Ok(())
     }
 
@@ -62,28 +67,35 @@ impl Vfs<'_> {
 
     /// Adds the readable and the initial files of a program, whose relative paths start at `folder`. An outer mount comes first.
     pub(super) fn mount_over_image(self, settings: &FileSettings, folder: &Path) -> io::Result<()> {
-        let disk = &self.machine.files.disk;
         let readable = settings.readable.iter().map(|path| (path, Mount::ReadOnly(path)));
         let mounted = settings.mounted.iter().map(|(path, real)| (path, Mount::ReadOnly(real)));
         let initial = settings.initial.iter().map(|(path, source)| (path, Mount::Initial(source)));
-        let mut mounts: Vec<_> = initial
-            .chain(readable)
-            .chain(mounted)
-            .map(|(path, mount)| (normal(&folder.join(path)), mount))
-            .collect();
+        let all = initial.chain(readable).chain(mounted);
+        let mut mounts: Vec<_> = all.map(|(path, mount)| (normal(&folder.join(path)), mount)).collect();
+        let hiding = mounts.iter().filter(|(_, mount)| !matches!(mount, Mount::Initial(Source::Folder)));
+        let hiding: Vec<_> = hiding.map(|(path, _)| path.clone()).collect();
+        let is_hidden = |path: &Path| hiding.iter().any(|outer| path != outer && path.starts_with(outer));
+        let volumes = settings.image.iter().flat_map(|image| &image.config().volumes);
+        let volumes: Vec<_> = volumes.map(|path| normal(&Path::new("/").join(path))).collect();
+        let hidden_volumes = volumes.iter().filter(|path| is_hidden(path));
+        mounts.splice(..0, hidden_volumes.map(|path| (path.clone(), Mount::Initial(&Source::Folder))));
         mounts.compact_sort_by_key(|(path, _)| path.components().count());
-        let new: Vec<_> =
-            mounts.iter().map(|(path, _)| path).filter(|path| disk.begin_install(path)).collect();
+
+        let paths = mounts.iter().map(|(path, _)| path);
+        let new: Vec<_> = paths.filter(|path| self.machine.files.disk.begin_install(path)).collect();
         for (path, mount) in &mounts {
             match (mount, new.contains(&path)) {
                 (Mount::ReadOnly(real), is_new) => self.bind(path, real, is_new).map_err(io::Error::from),
+                (Mount::Initial(Source::Folder), true) if !is_hidden(path) => {
+                    self.install_source(path, &Source::Folder)
+                }
                 (Mount::Initial(source), true) => self.replace(path, source),
                 (Mount::Initial(_), false) => Ok(()),
             }
             .map_err(|error| io::Error::other(format!("cannot mount {}: {error}", path.display())))?;
         }
-        for path in settings.image_folders.iter().map(|path| normal(&Path::new("/").join(path))) {
-            self.install_missing_folder(&path).map_err(|errno| {
+        for path in volumes.iter().map(PathBuf::as_path).chain(settings.image.as_ref().map(|_| folder)) {
+            self.install_missing_folder(path).map_err(|errno| {
                 io::Error::other(format!("cannot create {}: {}", path.display(), io::Error::from(errno)))
             })?;
         }
@@ -103,30 +115,21 @@ impl Vfs<'_> {
         require(is_found, libc::ENOENT)
     }
 
+    /// A plain folder is a volume: it gets the files, mode and owner that the image has at its path.
     fn replace(self, path: &Path, source: &Source) -> io::Result<()> {
-        let is_volume = matches!(source, Source::Folder);
-        let found = self.place(self.machine.files.root(), path, LastLink::Follow).and_then(Place::existing);
-        if is_volume
-            && found.is_ok_and(|found| found.is_folder() && found.stored().and_then(Inode::origin).is_some())
-        {
-            return Ok(());
-        }
         let place = self.mount_point(path)?;
         self.hide(&place)?;
         let path = path_of(&place);
         self.install_source(&path, source)?;
-        if is_volume && let Some(Location { node: Node::Stored(folder), .. }) = self.entry_at(&path) {
-            self.seed(&folder, &path);
-        }
-        Ok(())
-    }
-
-    /// Gives `folder` the files, mode and owner that the image has at `path`, which contains no link.
-    fn seed(self, folder: &Inode, path: &Path) {
-        let entry = self.machine.files.image_tree().and_then(|tree| tree.get(path.as_os_str().as_bytes()));
-        if let Some(entry) = entry.filter(|entry| entry.kind() == Kind::Folder) {
+        if matches!(source, Source::Folder)
+            && let Some(entry) =
+                self.machine.files.image_tree().and_then(|tree| tree.get(path.as_os_str().as_bytes()))
+            && entry.kind() == Kind::Folder
+            && let Some(Location { node: Node::Stored(folder), .. }) = self.entry_at(&path)
+        {
             folder.set_origin(origin_of(entry));
         }
+        Ok(())
     }
 
     /// The name that a mount at `path` covers. The folders above it are created. A link to `/dev` or `/proc` is not followed.
@@ -150,13 +153,19 @@ impl Vfs<'_> {
         }
     }
 
+    fn install_for_root(self, path: &Path, mode: u32) -> Result<()> {
+        let inode = self.install(path, mode, &[])?;
+        inode.metadata(|_, extras| extras.owner = Some(FileOwner { user: ROOT, group: ROOT }));
+        Ok(())
+    }
+
     /// Folders that are missing on `path` belong to root.
     fn install_missing_folder(self, path: &Path) -> Result<()> {
         match self.place(self.machine.files.root(), path, LastLink::Follow).and_then(Place::existing) {
             Ok(found) => require(found.is_folder(), libc::ENOTDIR),
             Err(Errno(libc::ENOENT)) => {
                 path.parent().map_or(Ok(()), |parent| self.install_missing_folder(parent))?;
-                self.install(path, FOLDER, &[]).map(drop)
+                self.install_for_root(path, FOLDER)
             }
             Err(error) => Err(error),
         }

@@ -60,8 +60,6 @@ pub(crate) struct FileSettings {
     /// The executable, if the node runs one.
     pub(crate) program: Option<Program>,
     pub(crate) image: Option<Image>,
-    /// Folders that are created if the image lacks them.
-    pub(crate) image_folders: Vec<PathBuf>,
     pub(crate) disk: Option<InitialDisk>,
     pub(crate) initial: Vec<(PathBuf, Source)>,
     pub(crate) mounts: Vec<(PathBuf, Mountable)>,

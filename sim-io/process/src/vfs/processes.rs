@@ -315,7 +315,7 @@ impl Subject {
                 .cache
                 .file_of(&mapping)
                 .map(|inode| Location { node: Node::Stored(inode), path: "/memfd:".into() });
-            let of_image = files.image_file_of(&mapping);
+            let of_image = files.image_file_of(&mapping.name);
             let Mapping { addresses, permissions, offset, name } = mapping;
             let real = || {
                 Some(Location {

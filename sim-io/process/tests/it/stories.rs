@@ -12,7 +12,7 @@ use sim_process::process;
 use crate::errors::{expect_words, shell};
 
 /// The story of the first seed that fails, without the faults that it does not need, in one line.
-fn story(simulation: Simulation) -> String {
+pub(crate) fn story(simulation: Simulation) -> String {
     let seed = (1..50).find(|seed| simulation.run_seed(*seed).findings.category().is_failure());
     let (timeline, report, story) = simulation.tell_shrunk(&simulation.timeline(seed.expect("a seed fails")));
     assert_eq!(report.digest(), simulation.replay(&timeline).digest());

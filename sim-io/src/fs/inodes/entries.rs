@@ -25,8 +25,8 @@ fn note_found(disk: &mut Disk, id: FileId, dir: FileId, name: &OsStr) {
 impl Inode {
     /// The entry `name` of this folder.
     pub fn child(&self, name: &OsStr) -> Option<Self> {
+        self.reveal(name);
         self.or_default(|disk| {
-            disk.reveal(self.id, name);
             let id = *disk.folder(self.id)?.visible.get(name)?;
             note_found(disk, id, self.id, name);
             Some(self.hold(disk, id))
@@ -75,16 +75,14 @@ impl Inode {
 
     /// Whether it is a folder with entries.
     pub fn has_entries(&self) -> bool {
-        self.or_default(|disk| {
-            disk.reveal_all(self.id);
-            disk.folder(self.id).is_some_and(|folder| !folder.visible.is_empty())
-        })
+        self.reveal_all();
+        self.or_default(|disk| disk.folder(self.id).is_some_and(|folder| !folder.visible.is_empty()))
     }
 
     /// The entries of this folder, in the order of [`read_dir`](crate::fs::read_dir).
     pub fn entries(&self) -> Vec<(OsString, Self)> {
+        self.reveal_all();
         let mut entries: Vec<_> = self.or_default(|disk| {
-            disk.reveal_all(self.id);
             let names = disk.folder(self.id).map(|folder| folder.visible.clone()).unwrap_or_default();
             names.into_iter().map(|(name, id)| (name, self.hold(disk, id))).collect()
         });
@@ -96,8 +94,8 @@ impl Inode {
     fn place(&self, name: &OsStr) -> io::Result<Place> {
         let path = self.path().filter(|_| !self.is_removed()).ok_or_else(errors::not_found)?;
         let key = name_key(path.iter().fold(0, name_key), checked(name)?);
+        self.reveal(name);
         self.with(|disk| {
-            disk.reveal(self.id, name);
             let id = disk.folder(self.id).ok_or_else(errors::not_a_folder)?.visible.get(name).copied();
             Ok(Place { dir: self.id, name: name.to_owned(), id, key, is_folder: false })
         })

@@ -19,10 +19,10 @@ use std::sync::Arc;
 
 use sim_ordered::OrderedSet;
 
-use super::{Inode, InodeExtras, SharedBytes};
+use super::{Inode, InodeExtras, Medium, SharedBytes};
 use crate::fs::attributes::Attributes;
 use crate::fs::content::Content;
-use crate::fs::disk::{self, Body, Disk};
+use crate::fs::disk::{self, Body, Disk, Place};
 use crate::fs::names::{FileId, name_key};
 use crate::fs::sparse::SparseBytes;
 
@@ -84,19 +84,14 @@ impl disk::Inode {
 }
 
 impl Disk {
-    /// Takes `name` from the origin of the folder `dir`, unless that has happened.
-    pub(super) fn reveal(&mut self, dir: FileId, name: &OsStr) {
-        let Some(inherited) = &mut self.inode_mut(dir).extras.inherited else { return };
-        if inherited.seen.contains(name) {
-            return;
-        }
-        let Some(origin) = inherited.origin.child(name) else { return };
+    /// Takes `name` from the origin of the folder `dir`, unless that has happened. Returns the new entry.
+    fn reveal(&mut self, dir: FileId, name: &OsStr) -> Option<FileId> {
+        let inherited =
+            self.inode_mut(dir).extras.inherited.as_mut().filter(|folder| !folder.seen.contains(name))?;
+        let origin = inherited.origin.child(name)?;
         inherited.seen.insert(name.to_owned());
         // A function on paths may have used the name.
-        if self.folder(dir).is_none_or(|old| old.visible.contains_key(name) || old.durable.contains_key(name))
-        {
-            return;
-        }
+        self.folder(dir).filter(|old| !old.visible.contains_key(name) && !old.durable.contains_key(name))?;
         let known = self.extras.linked.get(&origin.number()).copied();
         let id = known.unwrap_or_else(|| self.create_from(origin, name_key(self.inode(dir).key, name)));
         let inherited = self.inode_mut(id).extras.inherited.as_mut().expect("it has an origin");
@@ -106,11 +101,7 @@ impl Disk {
             self.extras.linked.remove(&number);
         }
         self.add_counted_name(dir, name, id);
-    }
-
-    pub(super) fn reveal_all(&mut self, dir: FileId) {
-        let names = self.inode(dir).extras.inherited.as_ref().map(|inherited| inherited.origin.names());
-        names.into_iter().flatten().for_each(|name| self.reveal(dir, &name));
+        Some(id)
     }
 
     fn create_from(&mut self, origin: Arc<dyn Origin>, key: u64) -> FileId {
@@ -137,6 +128,19 @@ impl Disk {
 }
 
 impl Inode {
+    /// Precedes every use of `name` in this folder.
+    pub(super) fn reveal(&self, name: &OsStr) {
+        let revealed = self.or_default(|disk| disk.reveal(self.id, name).map(|id| (id, disk.inode(id).key)));
+        if let Some((id, key)) = revealed.filter(|_| self.medium == Medium::Disk) {
+            let place = Place { dir: self.id, name: name.to_owned(), id: Some(id), key, is_folder: false };
+            self.process.note_initial(&place, id);
+        }
+    }
+
+    pub(super) fn reveal_all(&self) {
+        self.origin().iter().flat_map(|origin| origin.names()).for_each(|name| self.reveal(&name));
+    }
+
     /// Gives this folder the metadata and the entries of the folder `origin`. The entries that it has take precedence.
     pub fn set_origin(&self, origin: Arc<dyn Origin>) {
         self.or_default(|disk| disk.inode_mut(self.id).inherit(origin, 0));

@@ -16,10 +16,10 @@ use rustix::fs::{StatVfsMountFlags, fstatvfs};
 use sim_guard::unwatched;
 use sim_images::{Entry, Kind, Tree};
 use sim_io::fs::Attributes;
-use sim_io::fs::inodes::{Inode, InodeExtras, Origin, SharedBytes};
+use sim_io::fs::inodes::{FileOwner, Inode, InodeExtras, Origin, SharedBytes};
 use sim_ordered::{OrderedMap, OrderedSet};
 
-use super::{Files, Key, Location, Mapping};
+use super::{Files, Key, Location};
 use crate::native::grants::Grants;
 use crate::objects::refuse_with;
 
@@ -67,6 +67,7 @@ impl Origin for ImageEntry {
             Kind::BlockDevice => libc::S_IFBLK,
         } | entry.mode() & 0o7777;
         [file.created, file.accessed, file.modified, extras.changed] = [entry.modified(); 4];
+        extras.owner = Some(FileOwner { user: entry.uid(), group: entry.gid() });
         extras.target = entry.link_target().map(|target| OsStr::from_bytes(target).into());
         for (name, value) in entry.xattrs() {
             extras.extended.insert(name.to_vec(), value.to_vec());
@@ -137,8 +138,8 @@ impl Files {
         }
     }
 
-    /// The file of the node that `mapping` shows, if that is a mapping of the cache.
-    pub(crate) fn image_file_of(&self, mapping: &Mapping) -> Option<(Key, PathBuf)> {
-        self.image.mapped.borrow().get(Path::new(&mapping.name).file_name()?).cloned()
+    /// The file of the node that a mapping of the real file `name` shows, if that is in the cache.
+    pub(crate) fn image_file_of(&self, name: &str) -> Option<(Key, PathBuf)> {
+        self.image.mapped.borrow().get(Path::new(name).file_name()?).cloned()
     }
 }

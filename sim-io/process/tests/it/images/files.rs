@@ -12,6 +12,7 @@ use std::rc::Rc;
 use serde_json::json;
 use sim_images::Metadata;
 use sim_io::fs::{DiskConfig, Disks};
+use sim_io::{FaultKind, PlanConfig, Simulation};
 use sim_process::{Container, Image, process};
 use sim_runtime::Handle;
 use sim_runtime::rng::Stream;
@@ -228,4 +229,21 @@ fn a_shared_mapping_shows_a_later_write_which_does_not_reach_the_cache() {
         assert_eq!(output(&world, process(main)).await, "A/b");
     });
     assert_eq!(fs::read(real).unwrap(), b"a/b");
+}
+
+#[sim_io::test]
+fn a_story_names_a_changed_file_of_the_image() {
+    let mut draft = Draft::new();
+    draft.add_programs(&["/bin/sh", "/bin/sleep"]);
+    draft.text("/srv/state", 0o644, "old\n");
+    let script = "read state < /srv/state; echo new > /srv/state; sleep 1000";
+    let (image, _cache) = draft.finish(&json!({"Cmd": ["sh", "-ec", script]}));
+    let mut faults = PlanConfig::all();
+    faults.kinds.retain(|kind, _| *kind == FaultKind::PowerOff);
+    let simulation = Simulation::new("state")
+        .processes(1, move |_| Container::new(&image).run())
+        .workloads(1, |_| process(|| std::thread::sleep(std::time::Duration::from_secs(10))))
+        .faults(faults);
+    let story = crate::stories::story(simulation);
+    assert!(story.contains("/srv/state"), "{story}");
 }

@@ -6,6 +6,7 @@ use std::os::unix::fs::symlink;
 use std::process::Command;
 
 use serde_json::{Value, json};
+use sim_images::Metadata;
 use sim_io::Scenario;
 use sim_io::simulation::Simulation;
 use sim_process::{Container, Image, Process, exec};
@@ -116,6 +117,26 @@ fn a_container_overrides_the_settings_of_its_image() {
 }
 
 #[sim_io::test]
+fn the_command_is_process_1_and_has_the_user_of_the_image() {
+    let mut draft = Draft::new();
+    draft.add_programs(&["/bin/sh"]);
+    draft.text("/etc/passwd", 0o644, "root:x:0:0::/root:\ndb:x:999:999::/data:\n");
+    draft.tree.folder("/data", Metadata::new(0o700).owner(999, 999)).unwrap();
+    let script = "echo $$ $HOME $HOSTNAME; for folder in /data /etc /new; do test -w $folder && echo $folder; done; true";
+    let (image, _cache) =
+        draft.finish(&json!({"User": "db", "WorkingDir": "/new", "Cmd": ["sh", "-c", script]}));
+    play(async move |world| {
+        let container = Container::new(&image);
+        let run = container.run().host_name("host").initial_folder("/data");
+        assert_eq!(output(&world, run).await, "1 /data host\n/data\n");
+        let other = output(&world, container.clone().user("7").exec(["sh", "-c", script])).await;
+        assert!(other.ends_with(" / host\n") && !other.starts_with("1 "), "{other}");
+        kill(&world);
+        assert_eq!(output(&world, container.user("root").run()).await, "1 /root n1\n/data\n/etc\n/new\n");
+    });
+}
+
+#[sim_io::test]
 fn a_node_sees_nothing_of_the_real_machine_or_the_cache() {
     const LOOK: &str = "echo /* /etc/* /usr/bin/*; test ! -e /outside; test -c /dev/null; cat /etc/passwd /etc/hosts /proc/self/maps";
     let digests = [(); 2].map(|()| {
@@ -156,9 +177,10 @@ fn the_linker_searches_the_same_folders_on_every_processor() {
 fn a_bind_mount_hides_the_files_of_the_image_and_a_volume_keeps_them() {
     let _project = enter_project();
     symlink("/etc/passwd", "fixtures/absolute").unwrap();
-    let (image, _cache) = image_with_shell(&json!({}));
+    let (image, _cache) = image_with_shell(&json!({"Volumes": {"/srv/data": {}}}));
     type Mounts = fn(Process) -> Process;
-    let cases: [(Mounts, &str, &str); 7] = [
+    let cases: [(Mounts, &str, &str); 8] = [
+        (|node| node.initial_copy("/srv", "fixtures/inner"), "cd /srv; echo * data/*", "b data data/old\n"),
         (
             |node| node.reads_at("/var/data", "fixtures"),
             "cd /srv/data; echo *; cat absolute",

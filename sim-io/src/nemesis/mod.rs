@@ -32,10 +32,10 @@ pub use active_custom::ActiveFault;
 #[doc(hidden)]
 pub use active_custom::{FAULT_QUERY_BYTES, answer_fault_query, query_faults_with};
 #[doc(hidden)]
+pub use cluster::spare;
+#[doc(hidden)]
 pub use driver::METADATA_CHANGED;
 pub use driver::run;
-#[doc(hidden)]
-pub use cluster::spare;
 
 pub(crate) use active_custom::{Actions, CustomFaults};
 pub(crate) use deploy::Deploy;

@@ -24,7 +24,8 @@ pub(crate) fn lines(coverage: &Coverage) -> Vec<String> {
         coverage.counters().filter(|(counter, count)| matches!(counter, Counter::Note(_)) && *count > 0);
     let notes =
         notes.map(|(counter, count)| format!("{} {}", escaped(&counter.shown()), counted(count, "time")));
-    let gaps = not_checked(coverage).into_iter().map(|property| format!("not checked: {}", escaped(&property)));
+    let gaps =
+        not_checked(coverage).into_iter().map(|property| format!("not checked: {}", escaped(&property)));
     acknowledged(coverage).into_iter().chain(notes).chain(gaps).collect()
 }
 

@@ -82,15 +82,10 @@ async fn watch_recovery(context: Context) {
     } else {
         format!(", and {} s for the client", allowance.as_secs())
     };
-    give_up(
-        Category::Stuck,
-        "recovery",
-        &shape,
-        format!(
-            "{limit:?} after the faults (`recovery_timeout`{for_client}), {cause}{}",
-            devices::slow_settings(&context)
-        ),
-    );
+    // Without a client, slow faults leave no backlog.
+    let slowness = test.client.as_ref().map(|_| devices::slow_settings(&context)).unwrap_or_default();
+    let evidence = format!("{limit:?} after the faults (`recovery_timeout`{for_client}), {cause}{slowness}");
+    give_up(Category::Stuck, "recovery", &shape, evidence);
 }
 
 /// What the run waits for: as the shape of a failure, and in full.

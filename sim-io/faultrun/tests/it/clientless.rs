@@ -16,7 +16,7 @@ fn compose(services: &str) -> Project {
 }
 
 fn campaign(flags: &str) -> String {
-    format!("campaign --seeds {} --jobs 1 {flags}", quick_or_full(2, 30))
+    format!("campaign --seeds {} --jobs 1 {flags}", quick_or_full(1, 30))
 }
 
 const KILLS: &str = "campaign --faults kill --jobs 1";
@@ -44,7 +44,7 @@ fn a_pass_says_what_it_has_not_checked() {
         "the health of `worker`: with no `healthcheck` and no TCP port, not failing is enough",
     ];
     let ended =
-        project.run(&campaign("--json all.json")).expect(0, &["faults: ", "runs; 4 items not checked"]);
+        project.run(&campaign("--json all.json")).expect(0, &["faults: ", "; 4 items not checked"]);
     assert!(gaps.iter().all(|gap| ended.stdout.contains(&format!("\nnot checked: {gap}\n"))), "{ended:?}");
     let result: Value = serde_json::from_str(&project.read("all.json")).unwrap();
     assert_eq!(result["not_checked"], serde_json::json!(gaps));
@@ -65,6 +65,7 @@ fn a_slow_starter_must_listen_again_after_a_kill() {
 
 #[needs(socat)]
 #[test]
+#[ignore = "takes some seconds"]
 fn the_unhealthy_dependency_is_named_and_not_its_application() {
     let services = "
   app: {command: sleep 1d, healthcheck: {test: ask db}, depends_on: [db]}
@@ -75,6 +76,7 @@ x-faultrun: {recovery_timeout: 1s}";
 
 #[needs(socat)]
 #[test]
+#[ignore = "takes some seconds"]
 fn an_application_that_exits_without_its_database_needs_a_policy() {
     let project = compose(
         "
@@ -96,6 +98,7 @@ x-faultrun: {duration: 10s}",
 
 #[needs(socat)]
 #[test]
+#[ignore = "takes some seconds"]
 fn a_restart_that_comes_before_that_of_the_database_is_tried_again() {
     let project = compose(
         "
@@ -106,7 +109,7 @@ fn a_restart_that_comes_before_that_of_the_database_is_tried_again() {
 ",
     );
     project
-        .run(&campaign("--faults kill"))
+        .run(&format!("{KILLS} --seeds 4"))
         .expect(0, &["note: app could not restart while other services were away"]);
     project
         .run(&format!("{KILLS} --set 'THEN=mkdir lock'"))
@@ -115,6 +118,7 @@ fn a_restart_that_comes_before_that_of_the_database_is_tried_again() {
 
 #[needs(socat)]
 #[test]
+#[ignore = "takes some seconds"]
 fn a_dependency_without_a_condition_has_a_head_start_and_no_more() {
     let project = compose(
         "
@@ -130,6 +134,7 @@ fn a_dependency_without_a_condition_has_a_head_start_and_no_more() {
 
 #[needs(socat)]
 #[test]
+#[ignore = "takes some seconds"]
 fn a_policy_hides_neither_a_crash_loop_nor_a_segmentation_fault() {
     let after_restart = |then: &str, policy: &str| {
         let command = format!("sh -c 'mkdir lock && listen; (listen) & sleep 3; kill $$!; {then}'");

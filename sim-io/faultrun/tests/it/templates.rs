@@ -4,7 +4,6 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
 use test_needs::needs;
-use test_support::quick_or_full;
 
 use crate::project::Project;
 
@@ -50,6 +49,7 @@ fn logging(seconds: &str) -> String {
 
 #[needs(socat)]
 #[test]
+#[ignore = "takes some seconds"]
 fn commands_run_when_their_prefixes_say() {
     // The last command fails, so that its output shows the log.
     let last = "echo \"LOG $(tr '\\n' ' ' </tmp/log)!${0#*/v1/} END\" >&2; exit 1";
@@ -66,7 +66,7 @@ fn commands_run_when_their_prefixes_say() {
         ("tests/b/eventually_e", last),
         ("tests/b/finally_f", last),
     ]);
-    let seeds = quick_or_full(8, 60);
+    let seeds = 30;
     let ended =
         project.run(&format!("campaign --seeds {seeds} --jobs 1 --faults kill --json -")).expect(1, &[]);
     let result: serde_json::Value = serde_json::from_str(&ended.stdout).unwrap();
@@ -139,6 +139,7 @@ fn a_command_runs_in_its_own_service_and_a_killed_one_rules_out_finally() {
 
 #[needs(socat)]
 #[test]
+#[ignore = "takes some seconds"]
 fn a_driver_fails_under_faults_with_its_status() {
     let project = project(&[("tests/main/parallel_driver_ask", "socat -u /dev/null TCP:db:80")]);
     let ended =

@@ -1,0 +1,4 @@
+# The counter renames a file that it has not synced.
+services:
+  counter:
+    command: [-skip-sync]

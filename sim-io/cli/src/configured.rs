@@ -19,6 +19,7 @@ use sim_runner::scenario::Scenario;
 use crate::files::Outputs;
 use crate::files::input::read_text;
 use crate::files::inputs::Inputs;
+use crate::files::processor::Processor;
 use crate::files::timeline::{CoreFile, Origin, arguments_of};
 use crate::out::{escaped, print_error};
 use crate::seed_or_file::SeedOrFile;
@@ -48,6 +49,15 @@ pub trait Recipe {
 
     /// The names of the inputs whose contents no timeline may reveal.
     fn secrets(&self) -> Vec<PathBuf>;
+
+    /// Whether its nodes run executables, which can tell one processor from another.
+    fn runs_executables(&self) -> bool;
+
+    /// The names and digests of the container images that the simulation depends on.
+    fn images(&self) -> Vec<(String, String)>;
+
+    /// Takes the names of the images that a timeline file records. It is called before `build`.
+    fn recall_images(&mut self, names: Vec<String>);
 }
 
 /// A program with the flags of the command line.
@@ -77,7 +87,9 @@ impl Configured<'_> {
     pub(crate) fn origin(&self) -> Origin {
         Origin {
             arguments: self.words.clone(),
-            inputs: Inputs::read(&self.recipe.inputs(), &self.recipe.secrets()),
+            inputs: Inputs::read(&self.recipe.inputs(), &self.recipe.secrets())
+                .with_images(self.recipe.images()),
+            processor: self.recipe.runs_executables().then(Processor::here).flatten(),
         }
     }
 
@@ -114,9 +126,10 @@ impl Configured<'_> {
             parsed => parsed,
         };
         let saved = saved.map_err(invalid)?;
-        let program = self.with_flags(&saved.arguments).map_err(|error| {
+        let mut program = self.with_flags(&saved.arguments).map_err(|error| {
             invalid(Unreadable::Arguments(saved.arguments.join(" "), error.kind().to_string()))
         })?;
+        program.recipe.recall_images(saved.inputs.image_names());
         let simulation = (program.recipe.build())
             .map_err(|why| Error::Other(format!("cannot run {}: {why}", file.display())))?;
         if !saved.simulation.is_empty() && saved.simulation != simulation.name() {

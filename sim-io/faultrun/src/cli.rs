@@ -16,6 +16,7 @@ use sim_engines::EngineFlags;
 use crate::cluster::Cluster;
 use crate::exec::ExecArgs;
 use crate::file::{self, ClusterFlags};
+use crate::images::{ListArgs, LoadArgs, PruneArgs, PullArgs};
 use crate::init::InitArgs;
 use crate::simulation::Subject;
 
@@ -38,6 +39,28 @@ const EXAMPLES: Examples = &[
          faultrun replay 6 --trace",
     ),
     ("init", "# Write a cluster of etcd servers to a new folder\nfaultrun init etcd-test --example etcd"),
+    (
+        "pull",
+        "# Get the images of the Compose file in this folder\n\
+         faultrun pull\n\
+         # Get one image\n\
+         faultrun pull redis:7",
+    ),
+    (
+        "load",
+        "# Read an archive of `docker save`\n\
+         faultrun load app.tar\n\
+         # Read an OCI folder, whose image has no name\n\
+         faultrun load build/oci --name app:1",
+    ),
+    ("images", "# List the images and the saved results\nfaultrun images"),
+    (
+        "prune",
+        "# Remove saved results and replaced images\n\
+         faultrun prune\n\
+         # Also remove one image\n\
+         faultrun prune redis:7",
+    ),
     (
         "campaign",
         "# Run cluster.yaml up to the first failure\n\
@@ -93,12 +116,20 @@ pub fn app() -> App {
     let root = root.about(ABOUT).long_about(format!("{ABOUT}.\n\n{DETAILS}"));
     let init = "Write a working example: a cluster file and its client";
     let exec = "Run one program in a node, with its output and its exit status";
+    let pull = "Get images from the local docker or podman command, or else from their registries";
+    let load = "Put the images of archives into the cache";
+    let images = "List the cache";
+    let prune = "Remove saved results, and the images without a name, from the cache";
     App::new(root, EXAMPLES, vec![cluster(), engine()])
         .command(
             OwnCommand::new("init", init, |_| Vec::new(), InitArgs::run)
                 .adjusted(|init| init.display_order(0)),
         )
         .command(OwnCommand::new("exec", exec, |_| Vec::new(), |args: &ExecArgs, _| args.clone().run()))
+        .command(OwnCommand::new("pull", pull, |_| Vec::new(), PullArgs::run))
+        .command(OwnCommand::new("load", load, |_| Vec::new(), LoadArgs::run))
+        .command(OwnCommand::new("images", images, |_| Vec::new(), ListArgs::run))
+        .command(OwnCommand::new("prune", prune, |_| Vec::new(), PruneArgs::run))
         .command(OwnCommand::check_history())
 }
 
@@ -180,9 +211,18 @@ impl Subjects {
             }
         };
         let subjects = self.clone();
+        let digests = move |flags: &ClusterFlags| {
+            let images =
+                subjects.get(flags).map(|subject| subject.cluster.images.clone()).unwrap_or_default();
+            images.into_iter().map(|(name, image)| (name, image.digest().to_string())).collect()
+        };
+        let subjects = self.clone();
         Program::try_new(move |flags| Ok(subjects.get(flags)?.simulation()))
             .with_inputs(paths(|cluster| &cluster.inputs))
             .with_secrets(paths(|cluster| &cluster.secrets))
+            .running_executables(digests, |flags, names| {
+                flags.recorded_images = Some(names.into_iter().collect())
+            })
     }
 
     /// Runs the cluster without faults. A campaign ends if it does not serve then.

@@ -15,6 +15,7 @@
 //! | `prepare` | commands that run once, before all runs |
 //! | `pace` | the pilot run, which fits the faults to the system |
 //! | `simulation` | all that as a [`sim_io::Simulation`] |
+//! | `images` | gets images into the cache, and the commands for that |
 //! | `relay` | the output of a program on its way to a terminal |
 //! | `cli`, `init`, `exec` | the commands |
 
@@ -28,6 +29,7 @@ mod run;
 mod prepare;
 mod pace;
 mod simulation;
+mod images;
 mod init;
 mod relay;
 mod exec;

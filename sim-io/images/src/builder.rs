@@ -16,8 +16,6 @@ const ROOT: usize = 0;
 const MAX_NAME_BYTES: usize = 255;
 const MAX_PATH_BYTES: usize = 4096;
 const MAX_SYMLINKS: usize = 40;
-/// Bounds the memory that a hostile archive can take. The largest public images have under a million.
-const MAX_ENTRIES: usize = 5_000_000;
 
 /// A mutable file tree. Each method creates missing parent folders, and replaces an existing entry.
 pub struct TreeBuilder {
@@ -41,11 +39,15 @@ enum Body {
 /// The reason why a path is invalid.
 type Invalid = &'static str;
 
-/// What a lookup does at a folder that does not exist.
+/// How a lookup treats the folders on its way.
 #[derive(Clone, Copy, PartialEq)]
-enum IfMissing {
+enum Lookup {
+    /// Follows symbolic links, and creates missing folders.
     Create,
-    Fail,
+    /// Follows symbolic links.
+    Follow,
+    /// Fails at a symbolic link.
+    Literal,
 }
 
 impl Node {
@@ -59,6 +61,9 @@ impl Node {
 }
 
 impl TreeBuilder {
+    /// Bounds the memory that a hostile archive can take.
+    pub const MAX_ENTRIES: usize = 5_000_000;
+
     /// Starts with an empty root folder.
     pub fn new(cache: &Cache) -> Self {
         Self { cache: cache.clone(), nodes: vec![Node::folder(Metadata::new(0o755))] }
@@ -86,7 +91,7 @@ impl TreeBuilder {
 
     /// Adds a folder. An existing folder keeps its children.
     pub fn folder(&mut self, path: impl AsRef<[u8]>, metadata: Metadata) -> Result<(), Error> {
-        match self.find(path.as_ref()) {
+        match self.find(path.as_ref(), Lookup::Follow) {
             Some(node) if self.nodes[node].is_folder() => {
                 self.nodes[node].metadata = metadata;
                 Ok(())
@@ -145,7 +150,7 @@ impl TreeBuilder {
     /// Adds another name for the entry at `existing`.
     pub fn hard_link(&mut self, path: impl AsRef<[u8]>, existing: impl AsRef<[u8]>) -> Result<(), Error> {
         let path = path.as_ref();
-        match self.find(existing.as_ref()) {
+        match self.find(existing.as_ref(), Lookup::Follow) {
             None => Err(invalid(path, "the target of the hard link does not exist")),
             Some(node) if self.nodes[node].is_folder() => {
                 Err(invalid(path, "a folder cannot have a hard link"))
@@ -154,16 +159,18 @@ impl TreeBuilder {
         }
     }
 
-    /// Removes the entry at `path`, if there is one, with everything below it.
+    /// Removes the entry at `path`, if there is one, with everything below it. Like a whiteout, it follows no link.
     pub fn remove(&mut self, path: impl AsRef<[u8]>) {
-        if let Ok((folder, Some(name))) = self.locate(path.as_ref(), IfMissing::Fail) {
+        if let Ok((folder, Some(name))) = self.locate(path.as_ref(), Lookup::Literal) {
             self.children(folder).remove(name);
         }
     }
 
-    /// Empties the folder at `path`, if there is one.
+    /// Empties the folder at `path`, if there is one. It follows no link.
     pub fn clear(&mut self, path: impl AsRef<[u8]>) {
-        if let Some(folder) = self.find(path.as_ref()).filter(|&node| self.nodes[node].is_folder()) {
+        if let Some(folder) =
+            self.find(path.as_ref(), Lookup::Literal).filter(|&node| self.nodes[node].is_folder())
+        {
             self.children(folder).clear();
         }
     }
@@ -179,7 +186,7 @@ impl TreeBuilder {
     }
 
     fn push(&mut self, node: Node) -> Result<usize, Invalid> {
-        if self.nodes.len() >= MAX_ENTRIES {
+        if self.nodes.len() >= Self::MAX_ENTRIES {
             return Err("a tree can have at most 5 million entries");
         }
         self.nodes.push(node);
@@ -187,7 +194,7 @@ impl TreeBuilder {
     }
 
     fn link(&mut self, path: &[u8], node: usize) -> Result<(), Invalid> {
-        let (folder, name) = self.locate(path, IfMissing::Create)?;
+        let (folder, name) = self.locate(path, Lookup::Create)?;
         self.children(folder).insert(name.ok_or("the root must be a folder")?.to_vec(), node);
         Ok(())
     }
@@ -200,19 +207,15 @@ impl TreeBuilder {
     }
 
     /// The node at `path`. A symbolic link at its end is not followed.
-    fn find(&mut self, path: &[u8]) -> Option<usize> {
-        match self.locate(path, IfMissing::Fail).ok()? {
+    fn find(&mut self, path: &[u8], lookup: Lookup) -> Option<usize> {
+        match self.locate(path, lookup).ok()? {
             (folder, Some(name)) => self.children(folder).get(name).copied(),
             (root, None) => Some(root),
         }
     }
 
     /// The folder that holds `path`, and the name within it. The root has no name.
-    fn locate<'p>(
-        &mut self,
-        path: &'p [u8],
-        if_missing: IfMissing,
-    ) -> Result<(usize, Option<&'p [u8]>), Invalid> {
+    fn locate<'p>(&mut self, path: &'p [u8], lookup: Lookup) -> Result<(usize, Option<&'p [u8]>), Invalid> {
         if path.len() > MAX_PATH_BYTES {
             return Err("a path can have at most 4096 bytes");
         }
@@ -234,7 +237,7 @@ impl TreeBuilder {
             }
             let child = match self.children(folder).get(&name).copied() {
                 Some(child) => child,
-                None if if_missing == IfMissing::Fail => return Err("a parent folder does not exist"),
+                None if lookup != Lookup::Create => return Err("a parent folder does not exist"),
                 None => {
                     checked(&name)?;
                     let child = self.push(Node::folder(Metadata::new(0o755)))?;
@@ -247,7 +250,7 @@ impl TreeBuilder {
                 Body::Symlink(_) if symlinks == MAX_SYMLINKS => {
                     return Err("too many levels of symbolic links");
                 }
-                Body::Symlink(target) => {
+                Body::Symlink(target) if lookup != Lookup::Literal => {
                     symlinks += 1;
                     if target.starts_with(b"/") {
                         (folder, ancestors) = (ROOT, Vec::new());

@@ -33,6 +33,8 @@ mod builder;
 mod image;
 mod cache;
 mod prune;
+#[cfg(test)]
+mod tests;
 
 pub use config::{Config, Healthcheck};
 pub use digest::Digest;
@@ -44,6 +46,5 @@ pub use {
     cache::{Cache, Saved, Temporary},
     digest::Hasher,
     name::ImageName,
-    prune::Usage,
     tree::{Contents, Entry, Kind, Metadata, Tree},
 };

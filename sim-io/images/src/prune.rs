@@ -13,26 +13,6 @@ use crate::name::ImageName;
 /// The parts of a cache, each before those that it refers to. Removal in this order can be interrupted.
 const PARTS: [&str; 6] = [NAMES, SAVED, IMAGES, TREES, CONTENTS, TEMPORARY];
 
-/// An amount of files in the cache.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Usage {
-    /// The number of images, with or without a name.
-    pub images: u64,
-    /// The number of saved results.
-    pub saved: u64,
-    /// The sum of the sizes of all files.
-    pub bytes: u64,
-}
-
-impl Usage {
-    fn add(&mut self, part: &str, file: &Path) {
-        self.images += u64::from(part == IMAGES);
-        self.saved += u64::from(part == SAVED);
-        // Another command may have renamed a temporary file.
-        self.bytes += fs::metadata(file).map_or(0, |file| file.len());
-    }
-}
-
 impl Cache {
     /// The names of images, sorted.
     pub fn names(&self) -> Result<Vec<ImageName>, Error> {
@@ -42,24 +22,24 @@ impl Cache {
         Ok(names)
     }
 
-    /// The keys of the saved results.
-    pub fn saved_keys(&self) -> Result<Vec<Digest>, Error> {
-        Ok(self.files(SAVED)?.iter().filter_map(|file| digest_of_file(file)).collect())
+    /// The label of each saved result.
+    pub fn saved_labels(&self) -> Result<Vec<String>, Error> {
+        let label = |path: &PathBuf| Some(read_record(path).ok()??["label"].as_str()?.to_owned());
+        Ok(self.files(SAVED)?.iter().filter_map(label).collect())
     }
 
-    /// Measures the cache.
-    pub fn usage(&self) -> Result<Usage, Error> {
-        let mut usage = Usage::default();
-        for part in PARTS {
-            self.files(part)?.iter().for_each(|file| usage.add(part, file));
-        }
-        Ok(usage)
+    /// The sum of the sizes of all files.
+    pub fn size(&self) -> Result<u64, Error> {
+        PARTS
+            .iter()
+            .map(|part| Ok(self.files(part)?.iter().map(|file| size_of_file(file)).sum::<u64>()))
+            .sum()
     }
 
-    /// Removes the names `unwanted`, then everything that no remaining name needs, and returns the amount.
+    /// Removes the names `unwanted`, then everything that no remaining name needs, and returns the number of bytes.
     ///
     /// Fails without a change if the cache is open elsewhere.
-    pub fn prune(self, unwanted: &[ImageName]) -> Result<Usage, Error> {
+    pub fn prune(self, unwanted: &[ImageName]) -> Result<u64, Error> {
         self.lock_exclusively()?;
         unwanted.iter().try_for_each(|name| self.untag(name))?;
         let mut needed = OrderedSet::new();
@@ -70,16 +50,16 @@ impl Cache {
                 Err(error) => return Err(error),
             }
         }
-        let mut removed = Usage::default();
+        let mut removed_bytes = 0;
         for part in PARTS {
             for file in self.files(part)? {
                 if !digest_of_file(&file).is_some_and(|digest| needed.contains(&(part, digest))) {
-                    removed.add(part, &file);
+                    removed_bytes += size_of_file(&file);
                     fs::remove_file(&file).map_err(|error| Error::file(&file, error))?;
                 }
             }
         }
-        Ok(removed)
+        Ok(removed_bytes)
     }
 
     /// The file `name`, and all that it refers to.
@@ -101,4 +81,9 @@ impl Cache {
 
 fn digest_of_file(path: &Path) -> Option<Digest> {
     Digest::from_hex(path.file_name()?.to_str()?)
+}
+
+/// Another command may have renamed a temporary file since it was listed.
+fn size_of_file(path: &Path) -> u64 {
+    fs::metadata(path).map_or(0, |file| file.len())
 }

@@ -76,7 +76,11 @@ pub(super) fn shrink_to(
     out: &mut Out,
 ) -> Result<Option<Explained>, Error> {
     let file = &target.file(simulation, &|_| false);
-    let origin = Origin { arguments: start.arguments.clone(), inputs: start.inputs.clone() };
+    let origin = Origin {
+        arguments: start.arguments.clone(),
+        inputs: start.inputs.clone(),
+        processor: start.processor.clone(),
+    };
     let (began, watch, stop) = (Instant::now(), Arc::new(Watch::default()), Arc::<AtomicBool>::default());
     let save = |saved: &CoreFile| files::save(file, Kind::Timeline, &saved.to_text());
     let save_best = || {

@@ -15,6 +15,9 @@ use serde::{Deserialize, Serialize};
 /// Stands in place of the checksum of a secret.
 const SECRET: &str = "secret";
 
+/// Precedes the name of a container image, whose checksum is its digest. The paths of a program with images start with `.` or `/`.
+const IMAGE: &str = "image ";
+
 /// The checksum of each input, by its path as the program names it.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -28,6 +31,15 @@ impl Inputs {
         let checksums = paths.iter().map(|path| (path, checksum(path, &unread)));
         let all = checksums.chain(secrets.iter().map(|secret| (secret, SECRET.to_owned())));
         Self(all.map(|(path, checksum)| (path.display().to_string(), checksum)).collect())
+    }
+
+    pub(crate) fn with_images(mut self, digests: Vec<(String, String)>) -> Self {
+        self.0.extend(digests.into_iter().map(|(name, digest)| (format!("{IMAGE}{name}"), digest)));
+        self
+    }
+
+    pub(crate) fn image_names(&self) -> Vec<String> {
+        self.0.keys().filter_map(|key| key.strip_prefix(IMAGE)).map(str::to_owned).collect()
     }
 
     pub(crate) fn has_secrets(&self) -> bool {

@@ -17,8 +17,9 @@ pub(crate) mod kind;
 mod identity;
 mod destination;
 mod outputs;
-// Timelines: checksums of a program's files, digests along a run, the file, and a folder of them.
+// Timelines: checksums of a program's files, the processor, digests along a run, the file, and a folder of them.
 pub(crate) mod inputs;
+pub(crate) mod processor;
 pub(crate) mod milestones;
 pub(crate) mod timeline;
 pub(crate) mod corpus;

@@ -1,6 +1,6 @@
 //! Timeline files: a timeline and its expected result.
 //!
-//!   { format, simulator, program, inputs, target, arguments, expected { verdict, property, fingerprint, digests, milestones }, seed, config,
+//!   { format, simulator, program, inputs, target, processor, arguments, expected { verdict, property, fingerprint, digests, milestones }, seed, config,
 //!     plan, custom_faults, overrides }
 //!
 //! A file contains everything that the run depends on, so it needs no options. `expected` is missing in files that
@@ -27,6 +27,7 @@ use super::input::read_text;
 use super::inputs::Inputs;
 use super::kind::{TIMELINE, other_kind};
 use super::milestones::{Milestones, survey};
+use super::processor::Processor;
 use crate::status::{TIMELINE_FORMAT, Unreadable};
 
 /// The version of the simulator. Increase the last number with every change that makes a stored timeline run differently.
@@ -65,6 +66,9 @@ pub struct TimelineFile<P> {
     /// The platform that it ran on, as [`sim_runner::target`] names it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<String>,
+    /// The processor that it ran on, if the nodes run executables.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) processor: Option<Processor>,
     /// The flags of the program.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub arguments: Vec<String>,
@@ -139,6 +143,7 @@ impl<P: Parameters> TimelineFile<P> {
             program: program_version().to_owned(),
             inputs: Inputs::default(),
             target: Some(sim_runner::target()),
+            processor: None,
             arguments: arguments.to_vec(),
             expected: None,
             seed,
@@ -168,6 +173,7 @@ impl<P: Parameters> TimelineFile<P> {
             program: self.program,
             inputs: self.inputs,
             target: self.target,
+            processor: self.processor,
             arguments: self.arguments,
             expected: self.expected,
             seed: self.seed,
@@ -245,12 +251,17 @@ pub(crate) struct Origin {
     /// The flags of the program.
     pub(crate) arguments: Vec<String>,
     pub(crate) inputs: Inputs,
+    pub(crate) processor: Option<Processor>,
 }
 
 impl Origin {
     /// The file for a timeline of `simulation`, without a result.
     pub(crate) fn file(&self, simulation: &Core, timeline: CoreTimeline) -> CoreFile {
-        CoreFile { inputs: self.inputs.clone(), ..CoreFile::of(simulation.name(), &self.arguments, timeline) }
+        CoreFile {
+            inputs: self.inputs.clone(),
+            processor: self.processor.clone(),
+            ..CoreFile::of(simulation.name(), &self.arguments, timeline)
+        }
     }
 }
 

@@ -66,6 +66,14 @@ type Build<F, P> = Box<dyn Fn(&F) -> Result<Simulation<P>, String> + Send + Sync
 /// Names the files that the simulation for some flags depends on.
 type InputPaths<F> = Box<dyn Fn(&F) -> Vec<PathBuf> + Send + Sync>;
 
+/// See [`Program::running_executables`].
+struct Executables<F> {
+    images: ImageDigests<F>,
+    recall_images: fn(&mut F, Vec<String>),
+}
+
+type ImageDigests<F> = Box<dyn Fn(&F) -> Vec<(String, String)> + Send + Sync>;
+
 /// Reads the text of a timeline file of format 1.
 type Migration<P> = fn(&str) -> Result<TimelineFile<P>, Unreadable>;
 
@@ -74,6 +82,7 @@ pub struct Program<F, P> {
     build: Build<F, P>,
     inputs: InputPaths<F>,
     secrets: InputPaths<F>,
+    executables: Option<Executables<F>>,
     migration: Option<Migration<P>>,
 }
 
@@ -97,6 +106,7 @@ impl<F: ProgramFlags, P: Parameters> Program<F, P> {
             build: Box::new(simulation),
             inputs: Box::new(|_| Vec::new()),
             secrets: Box::new(|_| Vec::new()),
+            executables: None,
             migration: None,
         }
     }
@@ -114,6 +124,18 @@ impl<F: ProgramFlags, P: Parameters> Program<F, P> {
     #[must_use]
     pub fn with_secrets(self, names: impl Fn(&F) -> Vec<PathBuf> + Send + Sync + 'static) -> Self {
         Self { secrets: Box::new(names), ..self }
+    }
+
+    /// Says that the nodes run executables. Timeline files then record the processor, and the names and digests of `images`.
+    /// `recall_images` adds the names in a timeline file to its flags.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn running_executables(
+        self,
+        images: impl Fn(&F) -> Vec<(String, String)> + Send + Sync + 'static,
+        recall_images: fn(&mut F, Vec<String>),
+    ) -> Self {
+        Self { executables: Some(Executables { images: Box::new(images), recall_images }), ..self }
     }
 
     /// Reads timeline files of format 1, whose configuration belongs to one program, with `migration`.
@@ -183,6 +205,20 @@ impl<F, P: Parameters> Recipe for TypedRecipe<'_, F, P> {
 
     fn secrets(&self) -> Vec<PathBuf> {
         (self.program.secrets)(&self.values)
+    }
+
+    fn runs_executables(&self) -> bool {
+        self.program.executables.is_some()
+    }
+
+    fn images(&self) -> Vec<(String, String)> {
+        self.program.executables.as_ref().map_or(Vec::new(), |executables| (executables.images)(&self.values))
+    }
+
+    fn recall_images(&mut self, names: Vec<String>) {
+        if let Some(executables) = &self.program.executables {
+            (executables.recall_images)(&mut self.values, names);
+        }
     }
 }
 

@@ -9,7 +9,7 @@
 //! | no failure | another verdict | the verdict differs | that of the run |
 //! | nothing | any | none | that of the run |
 //!
-//! Inputs that have changed are named, and a file from another platform is said to be one, whatever its run does here.
+//! Inputs that have changed are named, and a file from another platform or processor is said to be one, whatever its run does here.
 
 use sim_io::simulation::Core;
 use sim_runtime::verdict::{Failure, RunReport};
@@ -34,6 +34,7 @@ impl Comparison {
         let Self { mut lines, status } = Self::unescaped(simulation, saved, origin, report);
         lines.extend(changed_inputs(saved, origin).iter().map(|change| format!("note: {change}")));
         lines.extend(other_target(saved));
+        lines.extend(other_processor(saved, origin).map(|difference| format!("note: {difference}")));
         Self { lines: lines.iter().map(|line| escaped(line)).collect(), status }
     }
 
@@ -91,6 +92,10 @@ fn other_target(saved: &CoreFile) -> Option<String> {
         .then(|| format!("note: recorded on {recorded}; this is {here}: the order of a HashMap can differ"))
 }
 
+fn other_processor(saved: &CoreFile, origin: &Origin) -> Option<String> {
+    origin.processor.as_ref()?.difference_from(saved.processor.as_ref()?)
+}
+
 fn another(was: &str, now: &Failure, expected: &Expected) -> String {
     let is = format!("{}: {}", now.category, now.property);
     if is == was {
@@ -122,6 +127,8 @@ fn by_program(saved: &CoreFile, origin: &Origin) -> String {
         ", whose inputs the file does not record".to_owned()
     } else if saved.program == here && saved.inputs != origin.inputs {
         ", which had other inputs".to_owned()
+    } else if saved.program == here && other_processor(saved, origin).is_some() {
+        ", which ran on another processor".to_owned()
     } else if saved.program == here && saved.inputs.has_secrets() {
         ", whose secret inputs the file does not record".to_owned()
     } else if saved.program == here {

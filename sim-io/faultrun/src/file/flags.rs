@@ -1,6 +1,6 @@
 //! The flags that choose the files of a cluster, and change it.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
@@ -29,9 +29,29 @@ pub(crate) struct ClusterFlags {
     /// Also start the services that have NAME in their `profiles`; `*` starts all.
     #[arg(long, value_name = "NAME")]
     pub(super) profile: Vec<String>,
-    /// For a timeline file: the digests of the images that it has used, by their names.
+    /// For a timeline file: the names of the images that it has used.
     #[arg(skip)]
-    pub(crate) recorded_images: Option<BTreeMap<String, String>>,
+    pub(crate) recorded_images: Option<BTreeSet<String>>,
+}
+
+/// Those of [`ClusterFlags`] that decide which images a cluster has.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct ProjectFlags {
+    /// The cluster file, as for `campaign`.
+    #[arg(short, long, value_name = "FILE", default_value = DEFAULT_FILE, value_parser = FileNameParser)]
+    file: Vec<FileName>,
+    /// Set a variable of the file.
+    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
+    set: Vec<(String, String)>,
+    /// Include the services that have NAME in their `profiles`; `*` includes all.
+    #[arg(long, value_name = "NAME")]
+    profile: Vec<String>,
+}
+
+impl From<ProjectFlags> for ClusterFlags {
+    fn from(ProjectFlags { file, set, profile }: ProjectFlags) -> Self {
+        Self { file, set, profile, ..Self::default() }
+    }
 }
 
 impl ClusterFlags {

@@ -74,18 +74,18 @@ fn name_of<'a>(owner: Value<'a>, project: &Variables) -> Result<Option<(String, 
 }
 
 impl Reader<'_> {
-    /// Looks in the cache. A timeline file decides which version it is, and whether an image is used at all.
+    /// Looks in the cache. A timeline file decides whether an image is used, but not which version: a replay checks a fix.
     pub(super) fn look_up_image(&mut self, owner: Value<'_>) -> Result<Lookup> {
         let Some((name, line)) = name_of(owner, self.variables)? else { return Ok(Lookup::NoImage) };
-        let recorded = self.flags.recorded_images.as_ref().map(|recorded| recorded.get(&name));
-        if recorded == Some(None) && self.has_released_form {
+        let recorded = self.flags.recorded_images.as_ref().map(|recorded| recorded.contains(&name));
+        if recorded == Some(false) && self.has_released_form {
             return Ok(Lookup::Missing(name));
         }
-        let find = |name: &str| match &self.reading.cache {
-            Some(cache) => Image::find_in(cache, name),
-            None => Image::find(name),
+        let found = match &self.reading.cache {
+            Some(cache) => Image::find_in(cache, &name),
+            None => Image::find(&name),
         };
-        match recorded.flatten().and_then(|digest| find(digest).ok()).map_or_else(|| find(&name), Ok) {
+        match found {
             Ok(image) => {
                 self.images.insert(name, image.clone());
                 Ok(Lookup::Found(image))
@@ -103,7 +103,7 @@ impl Reader<'_> {
     /// Whether programs of this machine may take the place of the missing image `name`.
     pub(super) fn may_replace_image(&self, name: &str) -> bool {
         self.has_released_form
-            && self.flags.recorded_images.as_ref().is_none_or(|recorded| !recorded.contains_key(name))
+            && self.flags.recorded_images.as_ref().is_none_or(|recorded| !recorded.contains(name))
     }
 
     /// Remembers the image for [`Reader::check_images`], so that one error names all.

@@ -55,7 +55,7 @@ use std::rc::Rc;
 
 use sim_images::Image;
 
-pub(crate) use flags::{ClusterFlags, assignment};
+pub(crate) use flags::{ClusterFlags, ProjectFlags, assignment};
 pub(crate) use images::NeededImage;
 pub(crate) use problem::suggestion;
 pub(crate) use programs::{Place, Programs};

@@ -5,6 +5,7 @@ mod project;
 
 mod after_faults;
 mod assertions;
+mod cache;
 mod child_crashes;
 mod clientless;
 mod commands;

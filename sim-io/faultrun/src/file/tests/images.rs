@@ -97,15 +97,16 @@ fn only_a_released_file_runs_without_its_images() {
 fn a_timeline_keeps_its_programs() {
     let folder =
         Folder::new(&[("cluster.yaml", &format!("services: {{a: {{image: i, command: sh}}}}\n{CLIENT}"))]);
-    let (old, new) =
-        (folder.add_image("i", &json!({"User": "1"})), folder.add_image("i", &json!({"User": "2"})));
-    let image = |recorded: Option<&[&Image]>| {
-        let digest = |image: &&Image| ("i".to_owned(), image.digest().to_string());
-        let recorded_images = recorded.map(|images| images.iter().map(digest).collect());
+    let cached = folder.add_image("i", &json!({}));
+    let image = |recorded: Option<&[&str]>| {
+        let recorded_images = recorded.map(|names| names.iter().map(ToString::to_string).collect());
         let flags = ClusterFlags { recorded_images, ..folder.flags(&["cluster.yaml"]) };
         folder.read_with(&flags).unwrap().services.remove(0).image
     };
-    assert_eq!([image(None), image(Some(&[&old])), image(Some(&[]))], [Some(new), Some(old), None]);
+    assert_eq!(
+        [image(None), image(Some(&["i"])), image(Some(&[]))],
+        [Some(cached.clone()), Some(cached), None]
+    );
 }
 
 #[test]

@@ -1,0 +1,75 @@
+//! Takes an image from the local `docker` or `podman` command. The command finds its engine itself.
+
+use std::io::ErrorKind;
+use std::process::{Command, Stdio};
+
+use sim_cli::out::escaped;
+use sim_images::{Digest, Image, ImageName, Saved};
+
+use super::Fallible;
+use super::archive::Archive;
+use super::load::select;
+use super::unpack::{Store, complete};
+
+pub(super) const COMMANDS: [&str; 2] = ["docker", "podman"];
+
+/// An image that an engine has.
+pub(super) struct Local<'a> {
+    command: &'static str,
+    name: &'a ImageName,
+    /// Changes with the image. Its meaning depends on the engine's storage.
+    id: Vec<u8>,
+}
+
+impl<'a> Local<'a> {
+    /// Fails with the command's own words if it does not have the image. `None` if it is not installed.
+    pub(super) fn find(command: &'static str, name: &'a ImageName) -> Option<Fallible<Self>> {
+        let inspect = ["image", "inspect", "--format", "{{.Id}}", &name.to_string()];
+        Some(match Command::new(command).args(inspect).stdin(Stdio::null()).output() {
+            Err(error) if error.kind() == ErrorKind::NotFound => return None,
+            Err(error) => Err(error.into()),
+            Ok(output) if output.status.success() => Ok(Self { command, name, id: output.stdout }),
+            Ok(output) => Err(last_line(&output.stderr).into()),
+        })
+    }
+
+    /// Copies the image, unless an earlier call has.
+    pub(super) fn copy(&self, store: &Store) -> Fallible<Image> {
+        let key = Digest::of(&[self.command.as_bytes(), b" image ", &self.id].concat());
+        let known = store.cache.saved(key)?.and_then(|saved| saved.data.as_str()?.parse().ok());
+        if let Some(image) = known.and_then(|digest| complete(store.cache.image_by_digest(digest))) {
+            return Ok(image);
+        }
+        let archive = self.save(store)?;
+        let image = store.unpack(&archive, &select(archive.images()?, self.name)?.packed?, self.name)?;
+        let label = format!("id of an image of {}", self.command);
+        store
+            .cache
+            .save(key, &Saved { label, trees: Vec::new(), data: image.digest().to_string().into() })?;
+        Ok(image)
+    }
+
+    fn save(&self, store: &Store) -> Fallible<Archive> {
+        // A file, since a full pipe would block the command.
+        let messages = store.cache.temporary()?;
+        let mut child = Command::new(self.command)
+            .args(["save", &self.name.to_string()])
+            .stdin(Stdio::null())
+            .stdout(Stdio::piped())
+            .stderr(messages.file().try_clone()?)
+            .spawn()?;
+        // Closing the pipe ends the command if the archive is refused. Then it has no exit code.
+        let archive = Archive::read(&mut child.stdout.take().expect("it is piped"), store);
+        let status = child.wait()?;
+        if status.success() || (archive.is_err() && status.code().is_none()) {
+            return archive;
+        }
+        let message = last_line(&std::fs::read(messages.path())?);
+        let consequence = archive.err().map(|error| format!(": {error}")).unwrap_or_default();
+        Err(format!("`save` ended with {status} ({message}){consequence}").into())
+    }
+}
+
+fn last_line(output: &[u8]) -> String {
+    escaped(String::from_utf8_lossy(output).trim().lines().next_back().unwrap_or("no message"))
+}

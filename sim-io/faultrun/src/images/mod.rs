@@ -1,0 +1,45 @@
+//! Gets images into the cache of [`sim_images`].
+//!
+//! ```text
+//!   load ───────────► archive ──┐
+//!   pull ─► engine ───┘         ├─► manifest ─► unpack ─► compression ─► tar ─► layer ─► cache
+//!        └► registry ───────────┘
+//! ```
+//!
+//! Invariants: only `registry` uses the network. No name from an archive or a layer becomes the path of a file that
+//! is written. An image gets a name only after all its digests are checked.
+#![expect(clippy::disallowed_methods, reason = "archives, registries and the cache are real")]
+
+mod size;
+mod tar;
+mod compression;
+mod layer;
+mod manifest;
+mod progress;
+mod unpack;
+mod archive;
+mod registry;
+mod engine;
+mod load;
+mod pull;
+mod list;
+#[cfg(test)]
+mod tests;
+
+use sim_images::Digest;
+
+pub(crate) use list::{ListArgs, PruneArgs};
+pub(crate) use load::LoadArgs;
+pub(crate) use pull::PullArgs;
+
+/// Text from archives and servers is escaped before it becomes part of an error, so that it cannot pose as advice.
+type Fallible<T> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
+
+fn command_error(error: impl ToString) -> sim_cli::Error {
+    sim_cli::Error::Other(error.to_string())
+}
+
+/// The first digits of a digest, as Docker shows them.
+fn short(digest: Digest) -> String {
+    digest.hex()[..12].to_owned()
+}

@@ -18,7 +18,7 @@ use crate::exec::ExecArgs;
 use crate::file::{self, ClusterFlags};
 use crate::images::{ListArgs, LoadArgs, PruneArgs, PullArgs};
 use crate::init::InitArgs;
-use crate::simulation::Subject;
+use crate::simulation::{Parameters, Subject};
 
 const ABOUT: &str = "Tests a cluster of real servers under simulated faults: finds, replays, shrinks and explains its failures";
 
@@ -195,7 +195,7 @@ impl Subjects {
             .clone()
     }
 
-    fn program(&self) -> Program<ClusterFlags, ()> {
+    fn program(&self) -> Program<ClusterFlags, Parameters> {
         let paths = |of: fn(&Cluster) -> &BTreeSet<PathBuf>| {
             let subjects = self.clone();
             move |flags: &ClusterFlags| {

@@ -9,12 +9,13 @@ use std::time::Duration;
 
 use sim_images::Image;
 use sim_io::NodeId;
-use sim_io::fs::InitialDisk;
 use sim_io::net::posix::Attachment;
 
 use crate::faults::Faults;
 use crate::file::Environment;
+use crate::first_start::SavedStarts;
 use crate::network::Connections;
+use crate::saved::Disks;
 use crate::template::Template;
 use crate::workload::Workload;
 
@@ -46,6 +47,9 @@ pub(crate) struct Cluster {
     pub(crate) secrets: BTreeSet<PathBuf>,
     /// Remarks on keys and variables, for the user.
     pub(crate) notes: Vec<String>,
+    /// The disks that `prepare` has left.
+    pub(crate) prepared: OnceLock<Disks>,
+    pub(crate) saved_starts: OnceLock<SavedStarts>,
 }
 
 /// The index of a service.
@@ -188,8 +192,6 @@ pub(crate) struct Host {
     pub(crate) service: ServiceId,
     /// Among the replicas of its service, from 1.
     pub(crate) index: u16,
-    /// Takes the place of its volumes.
-    pub(crate) prepared: OnceLock<InitialDisk>,
 }
 
 /// The contents of `x-faultrun`.
@@ -217,6 +219,8 @@ pub(crate) struct Test {
     pub(crate) faults: Faults,
     pub(crate) operator: Vec<OperatorCommand>,
     pub(crate) prepare: Vec<(ServiceId, Words)>,
+    /// `None`: as `Mixed`, for the expensive ones of hosts with an image.
+    pub(crate) first_starts: Option<FirstStarts>,
     pub(crate) upgrades: Vec<(ServiceId, Words)>,
     pub(crate) is_journalled: bool,
     pub(crate) is_fast: bool,
@@ -228,6 +232,17 @@ pub(crate) struct Test {
     pub(crate) operation_timeout: Duration,
     pub(crate) start_timeout: Duration,
     pub(crate) recovery_timeout: Duration,
+}
+
+/// Which runs begin with saved first starts.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum FirstStarts {
+    /// Most.
+    Mixed,
+    /// All.
+    Saved,
+    /// None.
+    Fresh,
 }
 
 /// A command that runs on a host, as a fault.

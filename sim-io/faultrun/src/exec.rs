@@ -102,7 +102,7 @@ impl ExecArgs {
             .refused_calls_warning()
             .into_iter()
             .for_each(|warning| print_error(&escaped(&warning)));
-        print_notes(&report.coverage, "");
+        notes(&report.coverage).iter().for_each(|note| print_error(note));
         let complain = |text: &str| {
             text.lines().filter(|line| !line.is_empty()).for_each(|line| print_error(&escaped(line)))
         };
@@ -133,10 +133,9 @@ impl ExecArgs {
 }
 
 /// Prints the notes of a run that has no summary. `suffix` says which run it is.
-pub(crate) fn print_notes(coverage: &Coverage, suffix: &str) {
-    for (counter, _) in coverage.counters().filter(|(counter, _)| matches!(counter, Counter::Note(_))) {
-        print_error(&format!("{}{suffix}", counter.shown()));
-    }
+pub(crate) fn notes(coverage: &Coverage) -> Vec<String> {
+    let notes = coverage.counters().filter(|(counter, _)| matches!(counter, Counter::Note(_)));
+    notes.map(|(counter, _)| counter.shown().to_string()).collect()
 }
 
 fn read_input() -> Result<Vec<u8>, Error> {

@@ -12,7 +12,9 @@
 //! | `faults`, `workload` | the faults and the workloads that it can name |
 //! | `template` | the test templates that its services bring along |
 //! | `run` | what happens in one run |
+//! | `saved` | keeps the results of the next three in the cache |
 //! | `prepare` | commands that run once, before all runs |
+//! | `first_start` | expensive first starts, which are made once |
 //! | `pace` | the pilot run, which fits the faults to the system |
 //! | `simulation` | all that as a [`sim_io::Simulation`] |
 //! | `images` | gets images into the cache, and the commands for that |
@@ -26,7 +28,9 @@ mod faults;
 mod workload;
 mod template;
 mod run;
+mod saved;
 mod prepare;
+mod first_start;
 mod pace;
 mod simulation;
 mod images;

@@ -11,8 +11,10 @@ use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use serde_json::{Value, json};
 use sim_cli::out::print_error;
-use sim_io::simulation::{Draws, SimulationConfig};
+use sim_images::{Cache, Tree};
+use sim_io::simulation::Draws;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{NodeId, Scenario};
 use sim_runtime::Handle;
@@ -20,7 +22,8 @@ use sim_runtime::verdict::KILLED_FROM_OUTSIDE;
 
 use crate::cluster::{Cluster, Test};
 use crate::run::{Context, Mode, Stage, clientless, deadlines};
-use crate::simulation;
+use crate::saved::{Outcome, Runs};
+use crate::simulation::{self, SimulationConfig};
 use crate::template::{have_only_singletons, pilot_seeds};
 
 /// Faults last for so many recovery times, with about as many outages.
@@ -83,10 +86,10 @@ impl Pace {
     }
 
     /// Runs the pilot. The error says why the cluster does not start.
-    pub(crate) fn measure(cluster: &Arc<Cluster>) -> Result<Self, String> {
+    pub(crate) fn measure(cluster: &Arc<Cluster>, runs: &mut Runs) -> Result<Self, String> {
         let seeds = pilot_seeds(&cluster.test.templates);
         let paces =
-            seeds.into_iter().map(|seed| Self::of_seed(cluster, seed)).collect::<Result<Vec<_>, _>>()?;
+            seeds.into_iter().map(|seed| Self::of_seed(cluster, seed, runs)).collect::<Result<Vec<_>, _>>()?;
         let longest = |time: fn(&Self) -> Duration| paces.iter().map(time).max().unwrap_or_default();
         Ok(Self {
             settled: longest(|pace| pace.settled),
@@ -96,7 +99,7 @@ impl Pace {
         })
     }
 
-    fn of_seed(cluster: &Arc<Cluster>, seed: u64) -> Result<Self, String> {
+    fn of_seed(cluster: &Arc<Cluster>, seed: u64, runs: &mut Runs) -> Result<Self, String> {
         let measured = Arc::new(Mutex::new(None));
         let (pilot_cluster, result) = (cluster.clone(), measured.clone());
         let pilot = simulation::nodes(cluster, Mode::Pilot).faults_after(move |run| {
@@ -105,6 +108,7 @@ impl Pace {
             pilot(context, move |pace| *result.lock().expect("no holder panics") = Some(pace))
         });
         let report = pilot.run_seed(seed);
+        runs.note(&report);
         if report.findings.failures.iter().any(|failure| failure.property == KILLED_FROM_OUTSIDE) {
             print_error(&format!(
                 "warning: {KILLED_FROM_OUTSIDE} in the pilot run, so seeds may have other faults than usual"
@@ -148,6 +152,18 @@ impl Pace {
             self.duration = duration(test, self.recovery);
         }
         self
+    }
+}
+
+impl Outcome for Pace {
+    fn save(&self, _: &Cache, _: &mut Vec<Tree>) -> Option<Value> {
+        let Self { settled, ready, recovery, duration } = self;
+        Some(json!([settled, ready, recovery, duration].map(|time| time.as_nanos() as u64)))
+    }
+
+    fn load(data: &Value, _: &[Tree], _: &Cluster) -> Option<Self> {
+        let time = |index: usize| data[index].as_u64().map(Duration::from_nanos);
+        Some(Self { settled: time(0)?, ready: time(1)?, recovery: time(2)?, duration: time(3)? })
     }
 }
 

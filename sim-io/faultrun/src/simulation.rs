@@ -5,34 +5,49 @@ use std::time::Duration;
 
 use sim_io::fs::{DiskConfig, FSYNC_IN_FLIGHT};
 use sim_io::nemesis::Aim;
-use sim_io::simulation::{Draws, Run, SimulationTimeline};
-use sim_io::{FaultKind, PlanConfig, Simulation};
+use sim_io::simulation::{Draws, SimulationTimeline};
+use sim_io::{FaultKind, PlanConfig};
 use sim_process::METADATA_CHANGED;
 
 use crate::cluster::{Cluster, Test};
 use crate::pace::Pace;
 use crate::prepare;
+use crate::run::first_start::{self, FreshStart};
 use crate::run::{
     Context, LastLines, Mode, antithesis, client, clientless, deadlines, devices, driver, history, host,
     operator, probes,
 };
+use crate::saved::Steps;
+
+/// The parameters of a timeline. `None` is written as the `()` of a simulation without any.
+pub(crate) type Parameters = Option<FreshStart>;
+pub(crate) type Simulation = sim_io::Simulation<Parameters>;
+pub(crate) type SimulationConfig = sim_io::simulation::SimulationConfig<Parameters>;
+pub(crate) type Run = sim_io::simulation::Run<Parameters>;
+pub(crate) type Node = sim_io::Node<Parameters>;
+pub(crate) type Probes = sim_io::simulation::Probes<Parameters>;
+pub(crate) type CustomFault = sim_io::CustomFault<Parameters>;
 
 /// A cluster with its pace, which is measured when a seed first needs it. A timeline file does not.
 pub(crate) struct Subject {
     pub(crate) cluster: Arc<Cluster>,
+    steps: Steps,
     pace: OnceLock<Result<Pace, String>>,
 }
 
 impl Subject {
-    /// Runs the `prepare` commands.
+    /// Runs the `prepare` commands, and saves first starts.
     pub(crate) fn new(cluster: Cluster) -> Result<Arc<Self>, String> {
-        let cluster = Arc::new(cluster);
-        prepare::all(&cluster)?;
-        Ok(Arc::new(Self { cluster, pace: OnceLock::new() }))
+        let (steps, cluster) = (Steps::new(&cluster), Arc::new(cluster));
+        prepare::all(&cluster, &steps)?;
+        crate::first_start::save(&cluster, &steps)?;
+        Ok(Arc::new(Self { cluster, steps, pace: OnceLock::new() }))
     }
 
     pub(crate) fn pace(&self) -> Result<Pace, String> {
-        self.pace.get_or_init(|| Pace::measure(&self.cluster)).clone()
+        let measure =
+            || self.steps.result(&self.cluster, "pilot run", |runs| Pace::measure(&self.cluster, runs));
+        self.pace.get_or_init(measure).clone()
     }
 
     pub(crate) fn simulation(self: &Arc<Self>) -> Simulation {
@@ -55,6 +70,7 @@ impl Subject {
                 if test.client.is_none() {
                     favour_restarts(test, draws, &mut config.faults);
                 }
+                first_start::draw(&subject.cluster, draws, config);
             });
         if let Some(workload) = test.workload {
             let context = context.clone();
@@ -67,7 +83,12 @@ impl Subject {
             simulation = simulation.probes(probes::definition(context));
         }
         let (hosts, clients) = (cluster.hosts.len() as u16, test.clients);
-        simulation.also_checking(move |timeline: &SimulationTimeline| {
+        simulation.also_checking(move |timeline: &SimulationTimeline<Parameters>| {
+            if let Some(FreshStart::Interrupted { node, .. }) = timeline.config.parameters
+                && !(1..=hosts).contains(&node.0)
+            {
+                return Err(format!("it interrupts the first start of {node}, which is no host"));
+            }
             match (timeline.config.processes, timeline.config.workloads) {
                 (had, _) if had != hosts => {
                     Err(format!("its number of hosts is {had}, and that of the cluster file is {hosts}"))
@@ -94,7 +115,7 @@ pub(crate) fn nodes(cluster: &Arc<Cluster>, mode: Mode) -> Simulation {
     let exits: Vec<&'static str> =
         cluster.hosts.iter().map(|host| host::exit_counter(cluster.service_of(host))).collect();
     let network = devices::usual_network();
-    let simulation = Simulation::new("cluster")
+    let simulation = Simulation::with_parameters("cluster", None)
         .processes(cluster.hosts.len() as u16, move |me| {
             host::run(of_host(&me), me.id, exits[me.id.index() - 1])
         })

@@ -22,6 +22,8 @@ impl Executable {
     /// Runs it in `folder`. `line` has the arguments, separated by spaces.
     pub fn run(self, folder: &Path, line: &str) -> Output {
         let mut command = Command::new(self.path);
+        // Without these, it has no cache.
+        command.env_remove("XDG_CACHE_HOME").env_remove("HOME");
         command.args(line.split(' ')).current_dir(folder).stdin(Stdio::null()).output().expect("it starts")
     }
 

@@ -12,11 +12,11 @@ use super::programs::Place;
 use super::scalar::is_day;
 use super::value::{Dialect, Fields, Value};
 use super::{Environment, Reader};
-use crate::cluster::{CLUSTER_FOLDER, Host, OperatorCommand, Service, ServiceId, Test, Words};
+use crate::cluster::{CLUSTER_FOLDER, FirstStarts, Host, OperatorCommand, Service, ServiceId, Test, Words};
 use crate::faults::{Faults, UPGRADE};
 use crate::workload::{Kind, Workload};
 
-pub(super) const KEYS: [&str; 25] = [
+pub(super) const KEYS: [&str; 26] = [
     "check",
     "client",
     "clients",
@@ -27,6 +27,7 @@ pub(super) const KEYS: [&str; 25] = [
     "environment",
     "fast",
     "faults",
+    "first_start",
     "image",
     "operation_timeout",
     "operations",
@@ -43,6 +44,9 @@ pub(super) const KEYS: [&str; 25] = [
     "upgrade",
     "workload",
 ];
+
+const FIRST_STARTS: [(&str, FirstStarts); 3] =
+    [("mixed", FirstStarts::Mixed), ("saved", FirstStarts::Saved), ("fresh", FirstStarts::Fresh)];
 
 /// Keys that mean nothing without a workload.
 const OF_WORKLOADS: [&str; 3] = ["consistency", "operations", "operation_timeout"];
@@ -119,6 +123,7 @@ impl Reader<'_> {
             faults: Faults::default(),
             operator,
             prepare: self.commands_by_service(fields.get("prepare"), services)?,
+            first_starts: fields.read("first_start", |choice| choice.choice(&FIRST_STARTS))?,
             upgrades: self.commands_by_service(fields.get(UPGRADE), services)?,
             is_journalled: fields
                 .read("disk", |disk| disk.choice(&[("ext4", true), ("posix", false)]))?

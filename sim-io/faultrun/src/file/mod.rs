@@ -177,6 +177,8 @@ impl Reader<'_> {
             inputs,
             secrets,
             notes,
+            prepared: Default::default(),
+            saved_starts: Default::default(),
         })
     }
 

@@ -241,7 +241,7 @@ pub(super) fn hosts(services: &[Service], entries: &[Value<'_>]) -> Result<Vec<H
                     "rename the service",
                 ));
             }
-            hosts.push(Host { node, name, service: id, index, prepared: Default::default() });
+            hosts.push(Host { node, name, service: id, index });
         }
     }
     Ok(hosts)

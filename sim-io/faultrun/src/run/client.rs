@@ -7,7 +7,7 @@ use std::future::pending;
 use std::time::Duration;
 
 use sim_io::time::sleep;
-use sim_io::{Category, Node, Phase};
+use sim_io::{Category, Phase};
 use sim_runtime::Handle;
 
 use super::deadlines::give_up;
@@ -17,6 +17,7 @@ use super::schedule::Schedule;
 use super::state::{Context, Mode, Stage};
 use super::{clientless, devices, final_reads, host};
 use crate::cluster::Words;
+use crate::simulation::Node;
 use crate::workload::Workload;
 
 const SETUP_RETRY: Duration = Duration::from_millis(500);

@@ -9,6 +9,7 @@ use sim_runtime::verdict::NOTE;
 
 use super::clientless::scope;
 use super::devices;
+use super::first_start;
 use super::state::{ClientState, Context, Stage, State};
 use super::tally;
 use crate::cluster::Host;
@@ -34,7 +35,7 @@ pub(crate) async fn start(context: &Context) {
             Category::Stuck,
             "start",
             &shape,
-            format!("not ready within {limit:?} (`start_timeout`): {cause}"),
+            format!("not ready within {limit:?} (`start_timeout`): {cause}{}", first_start::note(context)),
         );
         return std::future::pending().await;
     }
@@ -45,6 +46,7 @@ pub(crate) async fn start(context: &Context) {
 /// Holds the faults back until the cluster is ready.
 pub(crate) async fn before_faults(context: Context) {
     devices::ease(&context);
+    first_start::interrupt(&context).await;
     start(&context).await;
     devices::use_drawn(&context);
     sleep(pace::calm(&context.cluster.test, context.recovery())).await;

@@ -9,7 +9,7 @@ use serde_json::Value;
 use sim_io::checks::Invocation;
 use sim_io::checks::histories::Kind;
 use sim_io::probe::{Moment, point};
-use sim_io::{Node, NodeId, Phase, select};
+use sim_io::{NodeId, Phase, select};
 use sim_runtime::counter::Counter;
 use sim_runtime::rng::{Stream, mix};
 use sim_runtime::{Handle, Owner};
@@ -17,6 +17,7 @@ use sim_runtime::{Handle, Owner};
 use super::probes::{Access, Request, Requests};
 use super::session::{Outcome, Session, Silence};
 use super::state::Context;
+use crate::simulation::Node;
 use crate::workload::{Operation, Slot, Workload};
 
 /// A host has just acknowledged a write to a client that was given that host.

@@ -16,6 +16,7 @@ use sim_runtime::{Handle, Owner};
 use super::child_crashes;
 use super::clientless::exits::{Exit, advice_on_start};
 use super::clientless::ports;
+use super::first_start;
 use super::launch::{self, error_text, exit_without_error};
 use super::state::{Context, HostState, Mode, State};
 use crate::cluster::{Condition, HealthCheck, Host, Restart, Service};
@@ -44,6 +45,7 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
     let cluster = context.cluster.clone();
     let host = cluster.host(node).expect("a process is a host");
     let service = cluster.service_of(host);
+    first_start::until_interrupted(&context, host).await;
     context.until(|state| may_start(&context, host, state)).await;
     let (world, is_clientless) = (Handle::current(), cluster.test.client.is_none());
     let owner = Owner { node, incarnation: world.incarnation(node) };
@@ -64,7 +66,7 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
             cluster.test.upgrades.iter().find(|(upgraded, _)| is_upgraded && *upgraded == host.service);
         let (upgrade, began) = (upgrade.map(|(_, command)| command), Instant::now());
         let error = select! {
-            ended = launch::server(&cluster, host, upgrade) => ended.err(),
+            ended = launch::server(&cluster, host, upgrade, first_start::saved_disks(&context)) => ended.err(),
             never = watch_health(&context, host, has_failed) => match never {},
         };
         let was_healthy = context.change_host(node, |state| {
@@ -263,7 +265,7 @@ fn fail(context: &Context, host: &Host, was_healthy: bool, mut error: Explanatio
         Category::Crash,
         property,
         &shape,
-        format!("{} {verb} {error}{help}", host.name),
+        format!("{} {verb} {error}{help}{}", host.name, first_start::note(context)),
     );
 }
 

@@ -18,6 +18,7 @@ use crate::cluster::{
     replace_placeholders,
 };
 use crate::file::Environment;
+use crate::saved::Disks;
 
 /// A process that sees the real `folder` as `/cluster`, and the `readable` paths under their own names.
 pub(crate) fn base_process(
@@ -126,9 +127,8 @@ impl<'a> Launch<'a> {
                 .processors(*Stream::derive(Handle::current().seed(), "processors").pick(&[1, 2, 2, 4]));
         }
         process = service.volumes.iter().fold(process, with_mount);
-        if let Some(prepared) = host.prepared.get() {
-            return process.initial_disk(prepared.clone());
-        }
+        process =
+            cluster.prepared.get().into_iter().fold(process, |process, disks| disks.give(host.node, process));
         if service.image.is_none() && !working_dir.starts_with(CLUSTER_FOLDER) {
             process = process.initial_folder(working_dir);
         }
@@ -180,6 +180,7 @@ pub(crate) async fn server(
     cluster: &Cluster,
     host: &Host,
     upgrade: Option<&Words>,
+    saved: Option<&Disks>,
 ) -> Result<(), ProcessError> {
     let service = cluster.service_of(host);
     let mut launch =
@@ -192,6 +193,7 @@ pub(crate) async fn server(
     }
     let mut process =
         service.stop_signal.into_iter().fold(launch.process_of(cluster, host), Process::stop_signal);
+    process = saved.into_iter().fold(process, |process, disks| disks.give(host.node, process));
     if service.has_init {
         process = process.init();
     }
@@ -204,7 +206,7 @@ pub(crate) fn on_host(cluster: &Cluster, host: &Host, words: &[String]) -> Proce
     Launch::on_host(cluster, host, words).process_of(cluster, host)
 }
 
-pub(super) fn health_check(cluster: &Cluster, host: &Host, check: &HealthCheck) -> Process {
+pub(crate) fn health_check(cluster: &Cluster, host: &Host, check: &HealthCheck) -> Process {
     let mut launch = Launch::on_host(cluster, host, &check.test);
     if check.is_of_image {
         launch.words.clone_from(&check.test);

@@ -10,6 +10,7 @@
 //! | `state` | what the nodes of a run know of each other |
 //! | `launch` | a command as a process of a node |
 //! | `host` | the life of a server: dependencies, health, its own exits |
+//! | `first_start` | whether a run makes first starts itself, and their interruption |
 //! | `session` | the lines to and from a client program |
 //! | `driver` | one operation, from its request to the history |
 //! | `schedule` | when the planned operations are carried out |
@@ -28,6 +29,7 @@
 mod state;
 mod launch;
 pub(crate) mod host;
+pub(crate) mod first_start;
 mod session;
 pub(crate) mod driver;
 mod schedule;
@@ -43,5 +45,5 @@ pub(crate) mod deadlines;
 pub(crate) mod antithesis;
 mod child_crashes;
 
-pub(crate) use launch::{base_process, error_text, explained, on_host};
+pub(crate) use launch::{base_process, error_text, explained, health_check, on_host, server};
 pub(crate) use state::{Context, LastLines, Mode, Stage};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sim_io::time::timeout;
-use sim_io::{CustomFault, FaultName, NodeId};
+use sim_io::{FaultName, NodeId};
 use sim_runtime::counter::Counter;
 use sim_runtime::{Handle, Owner};
 
@@ -12,6 +12,7 @@ use super::launch::on_host;
 use super::state::{Context, Mode};
 use crate::cluster::{Cluster, ServiceId};
 use crate::faults::UPGRADE;
+use crate::simulation::CustomFault;
 
 /// The definitions of the faults that the file has added.
 pub(crate) fn faults(cluster: &Arc<Cluster>) -> Vec<CustomFault> {

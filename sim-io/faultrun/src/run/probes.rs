@@ -6,10 +6,11 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 
 use sim_io::NodeId;
-use sim_io::simulation::{Probe, Probes, Run};
+use sim_io::simulation::Probe;
 use sim_io::sync::{Notify, oneshot};
 
 use super::state::Context;
+use crate::simulation::{Probes, Run};
 
 #[derive(Copy, Clone)]
 pub(super) enum Access {

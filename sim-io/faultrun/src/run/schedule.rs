@@ -14,14 +14,15 @@
 
 use std::time::Duration;
 
+use sim_io::Phase;
 use sim_io::time::sleep;
-use sim_io::{Node, Phase};
 use sim_runtime::Handle;
 use sim_runtime::rng::Stream;
 
 use super::driver::Driver;
 use super::state::Context;
 use crate::pace;
+use crate::simulation::Node;
 
 /// Clients whose operations are due within this time overlap at the servers.
 const OVERLAP: Duration = Duration::from_millis(2);

@@ -7,7 +7,6 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
-use sim_io::simulation::Run;
 use sim_io::sync::Notify;
 use sim_io::{Cursor, Findings, Invariant, NodeId, View};
 use sim_runtime::device::DeviceApi;
@@ -16,6 +15,7 @@ use sim_runtime::{Handle, Owner};
 
 use super::tally::Tally;
 use crate::cluster::{Cluster, Host, ServiceId};
+use crate::simulation::Run;
 use crate::workload::Ledger;
 
 #[derive(Copy, Clone, PartialEq, Eq)]

@@ -23,6 +23,7 @@ mod terminal;
 mod programs;
 mod released;
 mod released_digests;
+mod saved_runs;
 mod schedule;
 mod services;
 mod services_with_images;

@@ -6,7 +6,8 @@ use std::process::{Command, Output, Stdio};
 
 use tempfile::TempDir;
 
-pub struct Project(TempDir);
+/// The second folder is its cache.
+pub struct Project(TempDir, TempDir);
 
 /// The exit status, and both streams.
 #[derive(Debug)]
@@ -18,7 +19,7 @@ pub struct Ended {
 
 impl Project {
     pub fn empty() -> Self {
-        Self(tempfile::tempdir().unwrap())
+        Self(tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap())
     }
 
     pub fn new(cluster: &str) -> Self {
@@ -53,6 +54,11 @@ impl Project {
         self.0.path().join(name)
     }
 
+    /// Its `XDG_CACHE_HOME`.
+    pub fn cache(&self) -> PathBuf {
+        self.1.path().to_owned()
+    }
+
     pub fn read(&self, name: &str) -> String {
         fs::read_to_string(self.path(name)).expect(name)
     }
@@ -64,6 +70,7 @@ impl Project {
     pub fn command(&self, line: &str) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_faultrun"));
         command.args(shlex::split(line).unwrap()).current_dir(&self.0).stdin(Stdio::null());
+        command.env("XDG_CACHE_HOME", self.cache());
         command
     }
 }

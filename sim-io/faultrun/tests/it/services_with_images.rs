@@ -7,13 +7,13 @@ use std::process::Command;
 use serde_json::{Value, json};
 use sim_images::{Cache, Metadata, TreeBuilder};
 
-use crate::project::{Ended, Project};
+use crate::project::Project;
 
 const ENTRYPOINT: &str = "#!/bin/sh\nexport ENTERED=yes\nexec \"$@\"\n";
 
 /// Adds an image with this machine's `sh` and `sleep`, the user `db`, and the files `/entrypoint`, `/data/seed` and `/conf/own`.
-fn add_image(project: &Project, name: &str, config: &Value) {
-    let cache = Cache::open(&project.path("cache/faultrun")).unwrap();
+pub fn add_image(project: &Project, name: &str, config: &Value) {
+    let cache = Cache::open(&project.cache().join("faultrun")).unwrap();
     let mut tree = TreeBuilder::new(&cache);
     let programs = ["/bin/sh", "/bin/sleep"];
     let libraries = String::from_utf8(Command::new("ldd").args(programs).output().unwrap().stdout).unwrap();
@@ -29,10 +29,6 @@ fn add_image(project: &Project, name: &str, config: &Value) {
         tree.file(path, Metadata::new(0o755), &mut text.as_bytes()).unwrap();
     }
     cache.add_test_image(name, &tree.finish().unwrap(), config).unwrap();
-}
-
-fn run(project: &Project, line: &str) -> Ended {
-    project.command(line).env("XDG_CACHE_HOME", project.path("cache")).output().unwrap().into()
 }
 
 #[test]
@@ -61,7 +57,8 @@ x-faultrun:
     let project = Project::new(cluster);
     fs::create_dir(project.path("conf")).unwrap();
     let project = project.with("conf/file", "");
-    run(&project, "replay 1")
+    project
+        .run("replay 1")
         .expect(2, &["the images `base`, `shop-own` are not in the cache", "`faultrun pull`"]);
     let config = json!({
         "Entrypoint": ["/entrypoint"],
@@ -71,9 +68,9 @@ x-faultrun:
         "Healthcheck": {"Test": ["CMD", "sh", "-c", "test -f /work/ready"], "Interval": 100_000_000},
     });
     ["base", "shop-own"].into_iter().for_each(|name| add_image(&project, name, &config));
-    run(&project, "replay 1").expect(0, &[]);
+    project.run("replay 1").expect(0, &[]);
     let project = project.edited("echo > /data/hooked", "exit 3");
-    run(&project, "replay 1").expect(1, &["`post_start` of own-1 ends with exit status 3"]);
+    project.run("replay 1").expect(1, &["`post_start` of own-1 ends with exit status 3"]);
 }
 
 #[test]
@@ -84,11 +81,11 @@ fn a_released_file_warns_until_its_image_is_there() {
     const WARNING: &str = "`app` uses programs of this machine in place of its image `base`";
     for line in ["replay 1", "replay 1 --json -", "campaign --seeds 1 --jobs 1 --json -"] {
         let ended =
-            run(&project, line).expect(0, &[&format!("warning: {WARNING}; `faultrun pull` gets the image")]);
+            project.run(line).expect(0, &[&format!("warning: {WARNING}; `faultrun pull` gets the image")]);
         assert!(ended.stdout.contains(WARNING), "{ended:?}");
     }
     add_image(&project, "base", &json!({}));
-    run(&project, "replay 1").expect(1, &["app-1 cannot start"]);
+    project.run("replay 1").expect(1, &["app-1 cannot start"]);
 }
 
 #[test]

@@ -44,6 +44,7 @@ fn on_terminal(project: &Project, line: &str) -> String {
     let command = format!("{} {line}", env!("CARGO_BIN_EXE_faultrun"));
     let mut script = Command::new("script");
     script.args(["--quiet", "--command", &command, "/dev/null"]).env_remove("NO_COLOR");
+    script.env("XDG_CACHE_HOME", project.cache());
     let output = script.current_dir(project.path(".")).stdin(Stdio::null()).output().unwrap();
     String::from_utf8(output.stdout).unwrap().replace("\r\n", "\n")
 }

@@ -22,7 +22,7 @@ use std::time::Duration;
 
 use sim_io::nemesis::spare;
 use sim_io::time::{Instant, sleep};
-use sim_io::{Node, NodeId, Phase};
+use sim_io::{NodeId, Phase};
 use sim_runtime::Handle;
 
 pub(crate) use activity::Activity;
@@ -31,6 +31,7 @@ use super::antithesis::Composer;
 use super::client::{advance, final_check, set_up};
 use super::host::{STABLE_AFTER, check_health_again};
 use super::state::{Context, Mode, Stage};
+use crate::simulation::Node;
 
 /// The pilot takes a cluster for started when nothing has changed for this time. Scripts wait up to a minute for other services.
 const QUIET: Duration = Duration::from_secs(60);

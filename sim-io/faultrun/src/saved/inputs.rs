@@ -1,0 +1,139 @@
+//! The real files that runs have consulted, with their states at that time.
+//!
+//! The state of a file is its inode, length and times, so a large one is never read. No program can set the time of an inode's
+//! last change.
+//!
+//! Invariant: a state is taken before the run reads the file, and so long after its last change that another change would get
+//! another time.
+#![expect(clippy::disallowed_methods, reason = "these files and their times are real")]
+
+use std::collections::BTreeMap;
+use std::fs::{self, Metadata};
+use std::io;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, SystemTime};
+
+use serde_json::{Value, json};
+use sim_images::Digest;
+use sim_process::consulted::{self, Aspect};
+
+/// Twice the longest tick of the clock that Linux stamps files with.
+const TICK: Duration = Duration::from_millis(20);
+/// The tick of a file system that stores whole seconds, or pairs of them.
+const COARSE_TICK: Duration = Duration::from_secs(2);
+
+/// A state is `None` if it cannot show every change.
+#[derive(Default)]
+pub(super) struct Inputs(BTreeMap<(PathBuf, Aspect), Option<String>>);
+
+impl Inputs {
+    /// Calls `run`, and adds the files that its runs consult.
+    pub(super) fn extended_by<T>(self, run: impl FnOnce() -> T) -> (T, Self) {
+        let all = Arc::new(Mutex::new(self));
+        let noted = all.clone();
+        let note = move |path: &Path, aspect| {
+            let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+            let mut inputs = noted.lock().unwrap_or_else(PoisonError::into_inner);
+            inputs.0.entry((path, aspect)).or_insert_with_key(|(path, aspect)| state(path, *aspect));
+        };
+        let result = consulted::listen(Arc::new(note), run);
+        (result, std::mem::take(&mut all.lock().unwrap_or_else(PoisonError::into_inner)))
+    }
+
+    /// `None` if a change of one of them could be missed.
+    pub(super) fn to_json(&self) -> Option<Value> {
+        let item = |((path, aspect), state): (&(PathBuf, Aspect), &Option<String>)| {
+            Some(json!([path.to_str()?, *aspect == Aspect::Names, state.as_ref()?]))
+        };
+        self.0.iter().map(item).collect()
+    }
+
+    /// The inputs of [`Inputs::to_json`], unless one has changed.
+    pub(super) fn unchanged(json: &Value) -> Option<Self> {
+        let item = |item: &Value| {
+            let aspect = if item[1].as_bool()? { Aspect::Names } else { Aspect::Entry };
+            let path = PathBuf::from(item[0].as_str()?);
+            let state = state(&path, aspect).filter(|state| item[2] == state.as_str())?;
+            Some(((path, aspect), Some(state)))
+        };
+        json.as_array()?.iter().map(item).collect::<Option<_>>().map(Self)
+    }
+}
+
+fn state(path: &Path, aspect: Aspect) -> Option<String> {
+    match aspect {
+        // Their files change without a new time.
+        _ if path.starts_with("/proc") || path.starts_with("/sys") => None,
+        Aspect::Entry => Some(format!("{:?} {}", fs::read_link(path).ok(), state_of_file(path)?)),
+        Aspect::Names => {
+            let mut names: Vec<_> =
+                fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.file_name()).collect();
+            names.sort();
+            Some(Digest::of(format!("{names:?}").as_bytes()).hex())
+        }
+    }
+}
+
+/// Follows links. `None` for a file that keeps changing.
+pub(super) fn state_of_file(path: &Path) -> Option<String> {
+    let mut found = fs::metadata(path);
+    if let Some(tick) = open_tick(&found) {
+        std::thread::sleep(tick);
+        found = fs::metadata(path);
+    }
+    match &found {
+        _ if open_tick(&found).is_some() => None,
+        Err(error) => Some(format!("{:?}", error.kind())),
+        Ok(folder) if folder.is_dir() => Some("folder".to_owned()),
+        Ok(file) => {
+            let times = [file.mtime(), file.mtime_nsec(), file.ctime(), file.ctime_nsec()];
+            Some(format!("{:o} {} {} {times:?}", file.mode(), file.ino(), file.len()))
+        }
+    }
+}
+
+/// The length of the tick in which a file was last changed, unless that is over.
+fn open_tick(found: &io::Result<Metadata>) -> Option<Duration> {
+    let file = found.as_ref().ok().filter(|file| !file.is_dir())?;
+    let changed = Duration::new(file.ctime().try_into().ok()?, file.ctime_nsec().try_into().ok()?);
+    let tick = if changed.subsec_nanos() == 0 { COARSE_TICK } else { TICK };
+    (SystemTime::UNIX_EPOCH.elapsed().ok()?.abs_diff(changed) < tick).then_some(tick)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    #[test]
+    fn every_kind_of_change_is_seen() {
+        let temporary = tempfile::tempdir().unwrap();
+        let at = |name: &str| temporary.path().join(name);
+        fs::write(at("file"), "old").unwrap();
+        symlink("file", at("link")).unwrap();
+        let rewrite = || {
+            let modified = fs::metadata(at("file"))?.modified()?;
+            fs::write(at("file"), "new")?;
+            fs::File::open(at("file"))?.set_modified(modified)
+        };
+        let changes: [(&str, Aspect, &dyn Fn() -> io::Result<()>); 6] = [
+            ("file", Aspect::Entry, &rewrite),
+            ("link", Aspect::Entry, &rewrite),
+            ("link", Aspect::Entry, &|| {
+                fs::remove_file(at("link")).and_then(|()| symlink("./file", at("link")))
+            }),
+            ("missing", Aspect::Entry, &|| fs::create_dir(at("missing"))),
+            ("", Aspect::Names, &|| fs::rename(at("missing"), at("other"))),
+            ("file", Aspect::Entry, &|| fs::remove_file(at("file"))),
+        ];
+        for (name, aspect, change) in changes {
+            let json = Inputs([((at(name), aspect), state(&at(name), aspect))].into()).to_json().unwrap();
+            assert!(Inputs::unchanged(&json).is_some(), "{name}");
+            change().unwrap();
+            assert!(Inputs::unchanged(&json).is_none(), "{name}");
+        }
+    }
+}

@@ -1,0 +1,111 @@
+//! Saved first starts, and the results of `prepare` and the pilot in the cache.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+
+use serde_json::{Value, json};
+
+use crate::project::Project;
+use crate::services_with_images::add_image;
+
+/// The server notes the year of its first start. That is not atomic: a later start trusts the folder.
+const FIRST_START: &str = r#"
+services:
+  db:
+    command: [sh, -c, 'test -d data || { mkdir data; sync; sleep 5; date +%Y > data/year; sync; }; read year < data/year && echo "made in $$year" && exec /cluster/listen']
+x-faultrun: {client: "true", clients: 1, faults: [kill], duration: 10ms, first_start: mixed}
+"#;
+
+fn with_listener(project: Project) -> Project {
+    const SOURCE: &str = "#include <sys/socket.h>\n#include <unistd.h>\nint main() { listen(socket(AF_INET, SOCK_STREAM, 0), 1); pause(); }";
+    let project = project.with("listen.c", SOURCE);
+    let mut compiler = std::process::Command::new("cc");
+    assert!(
+        compiler.args(["listen.c", "-o", "listen"]).current_dir(project.path("")).status().unwrap().success()
+    );
+    project
+}
+
+fn digest(project: &Project, line: &str) -> String {
+    let stdout = project.run(line).expect(0, &[]).stdout;
+    stdout.split("digest ").nth(1).expect(&stdout)[..16].to_owned()
+}
+
+/// The inode of each result. It changes when the result is computed again.
+fn saved(project: &Project) -> Vec<u64> {
+    let results = fs::read_dir(project.cache().join("faultrun/v1/saved")).unwrap();
+    let mut inodes: Vec<_> = results.map(|result| result.unwrap().metadata().unwrap().ino()).collect();
+    inodes.sort_unstable();
+    inodes
+}
+
+#[test]
+fn most_seeds_use_a_saved_first_start_and_some_interrupt_it() {
+    let project = with_listener(Project::new(FIRST_START));
+    let ended = project.run("campaign --jobs 1").expect(1, &["db was killed during its first start"]);
+    let plan =
+        project.run(&format!("{} --plan", ended.reproduction().replace("--trace", ""))).expect(0, &[]).stdout;
+    let timeline: Value = serde_json::from_str(&plan).unwrap();
+    assert_eq!(timeline["config"]["parameters"]["first_start"], "interrupted", "{plan}");
+    let project = project.with("failure.json", &plan);
+    project.run("replay failure.json").expect(1, &["cannot restart"]);
+
+    let project = project.edited("mixed", "saved");
+    project.run(ended.reproduction()).expect(0, &[]);
+    project.run("replay 1 --trace --all").expect(0, &["made in 2019"]);
+    let warm = digest(&project, "replay 1");
+    fs::remove_dir_all(project.cache()).unwrap();
+    assert_eq!(digest(&project, "replay 1"), warm);
+    project.edited("saved", "fresh").run("replay 1 --trace --all").expect(0, &["made in 2020"]);
+}
+
+#[test]
+fn only_an_expensive_first_start_of_an_image_is_saved_by_default() {
+    const CLUSTER: &str = r#"
+services:
+  db: {image: base, command: [sh, /cluster/start, "1000"], volumes: ["data:/data"]}
+  reader:
+    image: base
+    user: db
+    command: [sh, -ec, 'test -f /data/seed -a -s /data/made -a ! -w /data/made; exec sleep 1000']
+    volumes: ["data:/data"]
+    depends_on: [db]
+x-faultrun: {client: "true", clients: 1, faults: none}
+"#;
+    const START: &str = r#"
+if read -r line < /conf/own; then echo "found $line"; exec /cluster/listen; fi
+echo made | { read -r line; echo $line > /data/made; echo $line >> /conf/own; }
+n=0; while [ $n -lt $1 ]; do : > /dev/null; n=$((n + 1)); done
+exec /cluster/listen"#;
+    let project = with_listener(Project::new(CLUSTER).with("start", START));
+    add_image(&project, "base", &json!({}));
+    let cold = digest(&project, "replay 1");
+    let results = saved(&project);
+    project.run("replay 1 --trace --all").expect(0, &["found made", &cold]);
+    assert_eq!(saved(&project), results);
+    let cheap = project.edited(r#""1000""#, r#""10""#).edited("test -f", "sleep 1; test -f");
+    assert!(!cheap.run("replay 1 --trace --all").expect(0, &[]).stdout.contains("found made"));
+}
+
+#[test]
+fn results_are_kept_until_a_file_that_they_consulted_changes() {
+    const CLUSTER: &str = r#"
+services:
+  app: {command: [sh, -c, 'stat -c "%x %y %z %b" made; cat made; exec sleep 1000']}
+x-faultrun:
+  client: "true"
+  clients: 1
+  faults: none
+  prepare: {app: [sh, -c, 'cat /cluster/input /cluster/absent > made; truncate -s +1 made']}
+"#;
+    let project = Project::new(CLUSTER).with("input", "first\n").with("unread", "");
+    let cold = digest(&project, "replay 1");
+    let results = saved(&project);
+    assert_eq!(results.len(), 2);
+    let project = project.with("unread", "changed");
+    assert_eq!((digest(&project, "replay 1"), saved(&project)), (cold, results));
+
+    let project = project.with("input", "later\n");
+    project.run("replay 1 --trace --all").expect(0, &["later"]);
+    project.with("absent", "present\n").run("replay 1 --trace --all").expect(0, &["present"]);
+}

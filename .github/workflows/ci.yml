@@ -11,6 +11,7 @@ jobs:
           - .ci/long packaged instructions
           - .ci/long tokio peers schedulers sdks compose
           - .ci/long engines services
+          - .ci/long images registries
           - .ci/long full
           - .ci/long models
           - .ci/long cpython differential unprivileged

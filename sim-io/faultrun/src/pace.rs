@@ -88,8 +88,10 @@ impl Pace {
     /// Runs the pilot. The error says why the cluster does not start.
     pub(crate) fn measure(cluster: &Arc<Cluster>, runs: &mut Runs) -> Result<Self, String> {
         let seeds = pilot_seeds(&cluster.test.templates);
-        let paces =
-            seeds.into_iter().map(|seed| Self::of_seed(cluster, seed, runs)).collect::<Result<Vec<_>, _>>()?;
+        let paces = seeds
+            .into_iter()
+            .map(|seed| Self::of_seed(cluster, seed, runs))
+            .collect::<Result<Vec<_>, _>>()?;
         let longest = |time: fn(&Self) -> Duration| paces.iter().map(time).max().unwrap_or_default();
         Ok(Self {
             settled: longest(|pace| pace.settled),

@@ -93,7 +93,11 @@ fn a_tree_does_not_depend_on_how_it_was_built() {
     };
     let tree = build(["z", "d/e/f", "a"]);
     assert_eq!(tree, build(["a", "d/e/f", "z"]));
-    assert_eq!(tree.digest().hex(), "6d7684e6cfa1ac49f068a27ca0d9d64b3869b0a22124efa99902068aa7dc359f", "the format of stored trees has changed");
+    assert_eq!(
+        tree.digest().hex(),
+        "6d7684e6cfa1ac49f068a27ca0d9d64b3869b0a22124efa99902068aa7dc359f",
+        "the format of stored trees has changed"
+    );
 
     let [root, d, z] = ["", "d", "z"].map(|path| tree.get(path).unwrap());
     assert_eq!(root.children().map(|(name, _)| name).collect::<Vec<_>>(), [b"a", b"d", b"z"]);

@@ -50,7 +50,6 @@ mod problem;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 use std::rc::Rc;
 
 use sim_images::Image;
@@ -135,7 +134,7 @@ struct Reader<'a> {
 impl Reader<'_> {
     fn cluster(mut self, project: &Project) -> Result<Cluster> {
         let flags = self.flags;
-        let (root, line) = (self.root, &project.root.line);
+        let root = self.root;
         root.get("models").into_iter().for_each(|key| self.note_no_effect(key));
         let all = all_services(project, root)?;
         let (mut services, entries) = self.services(&all, &flags.profile)?;

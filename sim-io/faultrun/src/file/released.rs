@@ -8,7 +8,7 @@ use super::tree::{Entry, Node};
 /// Keys that the release refuses.
 const SERVICE_KEYS: &str = "configs extra_hosts ipc links network_mode pid post_start pre_stop secrets stop_signal tmpfs uts \
     volumes_from";
-const EXTENSION_KEYS: &str = "image placeholders shared_volumes";
+const EXTENSION_KEYS: &str = "first_start image placeholders shared_volumes";
 
 /// One file with a client, in which each service has a command, and no key is newer than the release.
 pub(super) fn has_released_form(project: &Project) -> bool {

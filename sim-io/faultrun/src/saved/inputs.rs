@@ -119,7 +119,8 @@ mod tests {
             fs::write(at("file"), "new")?;
             fs::File::open(at("file"))?.set_modified(modified)
         };
-        let changes: [(&str, Aspect, &dyn Fn() -> io::Result<()>); 6] = [
+        type Change<'a> = &'a dyn Fn() -> io::Result<()>;
+        let changes: [(&str, Aspect, Change<'_>); 6] = [
             ("file", Aspect::Entry, &rewrite),
             ("link", Aspect::Entry, &rewrite),
             ("link", Aspect::Entry, &|| {

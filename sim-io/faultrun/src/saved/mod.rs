@@ -98,7 +98,6 @@ impl Steps {
 }
 
 /// The kernel, and the features of the processor: programs choose their code by them.
-#[expect(clippy::disallowed_methods, reason = "the machine is real")]
 fn machine() -> String {
     const FACTS: [&str; 6] = ["vendor_id", "model name", "flags", "Features", "CPU implementer", "CPU part"];
     let [kernel, processors] =

@@ -43,8 +43,7 @@ fn a_pass_says_what_it_has_not_checked() {
         "the health of `web`: with no `healthcheck`, listening on the same ports again is enough",
         "the health of `worker`: with no `healthcheck` and no TCP port, not failing is enough",
     ];
-    let ended =
-        project.run(&campaign("--json all.json")).expect(0, &["faults: ", "; 4 items not checked"]);
+    let ended = project.run(&campaign("--json all.json")).expect(0, &["faults: ", "; 4 items not checked"]);
     assert!(gaps.iter().all(|gap| ended.stdout.contains(&format!("\nnot checked: {gap}\n"))), "{ended:?}");
     let result: Value = serde_json::from_str(&project.read("all.json")).unwrap();
     assert_eq!(result["not_checked"], serde_json::json!(gaps));

@@ -42,7 +42,7 @@ fn saved(project: &Project) -> Vec<u64> {
 #[test]
 fn most_seeds_use_a_saved_first_start_and_some_interrupt_it() {
     let project = with_listener(Project::new(FIRST_START));
-    let ended = project.run("campaign --jobs 1").expect(1, &["db was killed during its first start"]);
+    let ended = project.run("campaign --jobs 1").expect(1, &["db-1 was killed during its first start"]);
     let plan =
         project.run(&format!("{} --plan", ended.reproduction().replace("--trace", ""))).expect(0, &[]).stdout;
     let timeline: Value = serde_json::from_str(&plan).unwrap();

@@ -41,7 +41,7 @@ services:
   own:
     build: .
     command: [sh, -exc, 'test "$$$$ $$ENTERED $$A $$B $${C-unset} $$HOME $$PWD" = "1 yes own-1 {b} unset /data /new"; test -f /data/seed -a -f /conf/file -a ! -e /conf/own; read -r line']
-    environment: [A=own-{index}, C]
+    environment: ["A=own-{index}", C]
     working_dir: /new
     user: db
     stdin_open: true

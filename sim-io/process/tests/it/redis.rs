@@ -48,7 +48,7 @@ fn ask_until_answered(command: &str) -> Option<String> {
 }
 
 /// Stores values for as long as there are faults, and looks whether they are still there.
-pub(crate) fn client(name: u16) {
+fn client(name: u16) {
     const VALUES: u32 = 60;
     for value in 0..VALUES {
         ask_until_answered(&format!("SET {name}-{value} {value}"));

@@ -121,8 +121,8 @@ fn locks_exclude_other_nodes_until_their_own_goes_down() {
 
 #[sim_io::test]
 fn mappings_reads_and_writes_of_all_nodes_agree() {
-    // SAFETY: the file keeps its length.
     fn map() -> MmapMut {
+        // SAFETY: the file keeps its length.
         unsafe { MmapMut::map_mut(&open("/v/file")) }.unwrap()
     }
     play(1, async move |world| {

@@ -11,6 +11,7 @@ mod fuzz;
 mod differential;
 
 use std::fs;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use sim_io::{FaultKind, NodeId};
@@ -219,7 +220,7 @@ fn a_mistake_has_its_line_its_cause_and_a_suggestion() {
         expect_mistake(&format!("services:\n  a: {{command: sh}}\n{CLIENT}  {key}\n"), 5, cause, help);
     }
     expect_mistake("", 1, "no `services`", "faultrun init");
-    expect_mistake("services:\n  a: {command: sh}\nx-faultrum: {}", 3, "no `x-faultrun`", "add");
+    expect_mistake("services:\n  a: {command: sh}\nx-faultrum: {}", 3, "no `x-faultrun`", "`x-faultrum`");
     expect_mistake("include: [cluster.yaml]", 1, "`include` has a cycle", "remove one");
     expect_mistake("services: &a [*a]", 1, "alias", "move");
 }

@@ -1,4 +1,4 @@
-//! The parts that need no server. `tests/it/images/pull.rs` has the rest.
+//! The parts that need no server. `tests/it/cache/pull.rs` has the rest.
 
 use super::*;
 

@@ -2,7 +2,6 @@
 #![cfg(supported)]
 #![expect(clippy::disallowed_methods, reason = "images are made of real files, and programs use std")]
 
-mod cost;
 mod files;
 mod programs;
 

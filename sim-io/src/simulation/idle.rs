@@ -2,6 +2,7 @@
 //!
 //! Such a run passes all invariants. A wrong port is the usual reason for the second.
 
+use sim_runtime::counter::Counter;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
 /// Turns the verdict of a passing run without any communication into `idle`.
@@ -18,6 +19,10 @@ pub(super) fn judge(report: &mut RunReport, nodes: u16) {
         (count("connections refused"), count("datagrams to a port that nobody had bound"));
     let succeeded = count("connections opened") + count("datagrams delivered");
     if report.findings.category() != Category::Pass || refused + unbound == 0 || succeeded > 0 {
+        return;
+    }
+    // A run that lists what it has not checked claims no more. In services without clients, only health checks may call.
+    if report.coverage.iter().any(|(name, _)| matches!(Counter::of_stored_name(name), Counter::NotChecked(_))) {
         return;
     }
     let evidence = format!(

@@ -31,7 +31,7 @@ services:
     ports: ["8080:80"]
     volumes: ["./proxy.conf:/etc/nginx/conf.d/default.conf:ro"]
     healthcheck:
-      test: curl --fail --silent --max-time 5 localhost/health localhost/static/
+      test: curl --fail --silent --max-time 5 localhost/health localhost/static/index.html
       interval: 10s
     depends_on: [app, static]
   static:

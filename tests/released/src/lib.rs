@@ -139,7 +139,7 @@ pub fn checksum(timelines: &str) -> String {
     let (mut hasher, mut key) = (crc32fast::Hasher::new(), "");
     for line in timelines.split_inclusive('\n') {
         key = line.strip_prefix("  \"").and_then(|rest| rest.split('"').next()).unwrap_or(key);
-        if !["program", "inputs", "target"].contains(&key) {
+        if !["program", "inputs", "target", "processor"].contains(&key) {
             hasher.update(line.as_bytes());
         }
     }

@@ -54,6 +54,12 @@ fn a_pass_says_what_it_has_not_checked() {
 
 #[needs(socat)]
 #[test]
+fn a_service_that_nobody_reaches_is_not_idle() {
+    compose("\n  db: {command: sh -c 'ask db; sleep 1d'}").run("replay 1 --faults kill").expect(0, &["seed 1: pass"]);
+}
+
+#[needs(socat)]
+#[test]
 fn a_slow_starter_must_listen_again_after_a_kill() {
     let project = compose("\n  web: {command: sh -c 'sleep 20; mkdir lock && listen; sleep 1d'}");
     let ended = project

@@ -236,7 +236,7 @@ fn a_story_names_a_changed_file_of_the_image() {
     let mut draft = Draft::new();
     draft.add_programs(&["/bin/sh", "/bin/sleep"]);
     draft.text("/srv/state", 0o644, "old\n");
-    let script = "read state < /srv/state; echo new > /srv/state; sleep 1000";
+    let script = "read state < /srv/state || { echo /srv/state is empty >&2; exit 1; }; echo new > /srv/state; sleep 1000";
     let (image, _cache) = draft.finish(&json!({"Cmd": ["sh", "-ec", script]}));
     let mut faults = PlanConfig::all();
     faults.kinds.retain(|kind, _| *kind == FaultKind::PowerOff);
@@ -245,5 +245,5 @@ fn a_story_names_a_changed_file_of_the_image() {
         .workloads(1, |_| process(|| std::thread::sleep(std::time::Duration::from_secs(10))))
         .faults(faults);
     let story = crate::stories::story(simulation);
-    assert!(story.contains("/srv/state"), "{story}");
+    assert!(story.contains("loses unsynced data of /srv/state"), "{story}");
 }

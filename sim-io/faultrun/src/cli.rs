@@ -234,9 +234,12 @@ impl Subjects {
                  help: for all logs: faultrun replay 1 --export logs {words}"
             )
         };
-        match self.get(flags).and_then(|subject| subject.pace().map_err(does_not_serve)) {
+        let describe = |subject: Arc<Subject>| {
+            Ok(subject.pace().map_err(does_not_serve)?.describe(&subject.cluster.test))
+        };
+        match self.get(flags).and_then(describe) {
             Ok(_) if quiet => {}
-            Ok(pace) => print_error(&pace.to_string()),
+            Ok(pace) => print_error(&pace),
             // It can quote lines of a program's output.
             Err(error) => {
                 format!("error: {error}").lines().for_each(|line| print_error(&escaped(line.trim_end())));

@@ -115,6 +115,8 @@ pub(crate) struct Volume {
     pub(crate) contents: Contents,
     pub(crate) target: PathBuf,
     pub(crate) storage: Storage,
+    /// Of a real file or folder on the host's own disk, it counts only with an image.
+    pub(crate) is_read_only: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

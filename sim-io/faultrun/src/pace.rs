@@ -7,7 +7,6 @@
 //! Invariant: the pace is a function of the file and the programs, and a timeline holds all that follows from it.
 
 use std::cell::Cell;
-use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -32,6 +31,8 @@ const RECOVERIES_PER_RUN: u32 = 6;
 const SHORTEST_RECOVERY: Duration = Duration::from_millis(400);
 /// The pilot waits this long for a failover, which the system may not have.
 const LONGEST_FAILOVER: Duration = Duration::from_secs(10);
+/// Without a client, a seed takes the recovery time to be at least one of these, in seconds.
+const TIME_SCALES: [u64; 4] = [1, 1, 3, 10];
 /// The pilot freezes the first hosts only.
 const FROZEN_HOSTS: usize = 3;
 /// Faults accompany a client without a workload for at most this time.
@@ -116,7 +117,9 @@ impl Pace {
                 "warning: {KILLED_FROM_OUTSIDE} in the pilot run, so seeds may have other faults than usual"
             ));
         }
-        let pace = *measured.lock().expect("no holder panics");
+        let keeps_failing =
+            report.findings.failures.iter().any(|failure| failure.property == clientless::KEEPS_FAILING);
+        let pace = measured.lock().expect("no holder panics").filter(|_| !keeps_failing);
         pace.ok_or_else(|| {
             report.findings.first().map(|failure| failure.evidence.clone()).unwrap_or_default()
         })
@@ -148,12 +151,30 @@ impl Pace {
             // A health check or a restart that comes too early delays the start of another seed by seconds.
             self.ready = self.ready * 3 / 2;
         }
-        if test.duration.is_none() && !have_only_singletons(&test.templates) {
-            let scale = Duration::from_secs(draws.pick("time scale", &[1, 1, 3, 10]));
-            self.recovery = self.recovery.max(scale).max(self.duration / RECOVERIES_PER_RUN);
-            self.duration = duration(test, self.recovery);
+        if has_time_scales(test) {
+            self = self.scaled(test, draws.pick("time scale", &TIME_SCALES));
         }
         self
+    }
+
+    fn scaled(mut self, test: &Test, seconds: u64) -> Self {
+        self.recovery =
+            self.recovery.max(Duration::from_secs(seconds)).max(self.duration / RECOVERIES_PER_RUN);
+        self.duration = duration(test, self.recovery);
+        self
+    }
+
+    /// One line for the user.
+    pub(crate) fn describe(self, test: &Test) -> String {
+        let [ready, recovery] = [self.ready, self.recovery].map(|time| time.as_secs_f64());
+        let [shortest, .., longest] = TIME_SCALES.map(|seconds| {
+            let pace = if has_time_scales(test) { self.scaled(test, seconds) } else { self };
+            format!("{:.2}", pace.duration.as_secs_f64())
+        });
+        let duration = if shortest == longest { longest } else { format!("{shortest} to {longest}") };
+        format!(
+            "ready after {ready:.2} s, recovers within {recovery:.2} s; each run has {duration} s of faults"
+        )
     }
 }
 
@@ -169,15 +190,8 @@ impl Outcome for Pace {
     }
 }
 
-impl fmt::Display for Pace {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [ready, recovery, duration] =
-            [self.ready, self.recovery, self.duration].map(|time| time.as_secs_f64());
-        write!(
-            f,
-            "ready after {ready:.2} s, recovers within {recovery:.2} s; each run has {duration:.2} s of faults"
-        )
-    }
+fn has_time_scales(test: &Test) -> bool {
+    test.client.is_none() && test.duration.is_none() && !have_only_singletons(&test.templates)
 }
 
 async fn pilot(context: Context, report: impl Fn(Pace)) {

@@ -22,7 +22,8 @@ pub(super) fn judge(report: &mut RunReport, nodes: u16) {
         return;
     }
     // A run that lists what it has not checked claims no more. In services without clients, only health checks may call.
-    if report.coverage.iter().any(|(name, _)| matches!(Counter::of_stored_name(name), Counter::NotChecked(_))) {
+    if report.coverage.iter().any(|(name, _)| matches!(Counter::of_stored_name(name), Counter::NotChecked(_)))
+    {
         return;
     }
     let evidence = format!(

@@ -112,6 +112,7 @@ impl Reader<'_> {
         if self.missing_images.iter().all(|(known, _)| *known != name) {
             self.missing_images.push((name, line.clone()));
         }
+        self.misses_built_image |= owner.get("build").is_some();
     }
 
     pub(super) fn check_images(&self) -> Result<()> {
@@ -121,8 +122,11 @@ impl Reader<'_> {
             [name] => (format!("the image {name} is not in the cache"), "it"),
             names => (format!("the images {} are not in the cache", names.join(", ")), "them"),
         };
-        let help =
+        let mut help =
             format!("get {them} with `{}`, or with `faultrun load ARCHIVE`", self.flags.pull_command());
+        if self.misses_built_image {
+            help += "\nhelp: for a service with `build`, run `docker compose build` first";
+        }
         Err(Problem::new(&self.missing_images[0].1, cause, help))
     }
 }

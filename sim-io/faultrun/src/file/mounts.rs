@@ -35,7 +35,10 @@ impl Reader<'_> {
             }
             for (target, name) in names {
                 let contents = self.defined_file(key, name)?;
-                all.insert(target.clone(), Volume { contents, target, storage: Storage::Own });
+                all.insert(
+                    target.clone(),
+                    Volume { contents, target, storage: Storage::Own, is_read_only: false },
+                );
             }
         }
         Ok(all.into_values().collect())

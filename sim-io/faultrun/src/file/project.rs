@@ -91,6 +91,10 @@ pub(super) fn load(names: &[FileName], reading: Rc<Reading>) -> Result<Project> 
     let documents: Vec<_> = files.into_iter().flat_map(|file| file.documents).collect();
     name_project(&documents, &loader);
     let root = loader.merged(&documents)?.unwrap_or_else(|| Node::new(source.line(1), Content::Null));
+    let usual = first.with_file_name(DEFAULT_FILE);
+    if root.get(EXTENSION).is_none() && !is_default && !named.contains(&usual.as_path()) && usual.exists() {
+        reading.note(format!("{0} is not read; to use its `{EXTENSION}`, add `-f {0}`", usual.display()));
+    }
     let is_one_document =
         matches!(&documents[..], [document] if document.get("include").is_none() && !has_extends(document));
     let Loader { folder, variables, .. } = loader;

@@ -109,7 +109,12 @@ impl Reader<'_> {
                     folder: PathBuf::new(),
                     is_read_only: false,
                 };
-                Volume { contents: Contents::OfImage, target, storage: Storage::Shared(share) }
+                Volume {
+                    contents: Contents::OfImage,
+                    target,
+                    storage: Storage::Shared(share),
+                    is_read_only: false,
+                }
             });
             let declared = declared.collect();
             add_missing(&mut services[other].volumes, declared);

@@ -41,6 +41,12 @@ fn find(services: &[Service], notes: &mut Vec<String>) -> Vec<Template> {
     for (id, service) in services.iter().enumerate().filter(|(_, service)| !service.is_spare) {
         let files = Files(service);
         for template in files.names(Path::new(TEST_FOLDER)) {
+            if files.is_executable(&Path::new(TEST_FOLDER).join(&template)) {
+                notes.push(format!(
+                    "{TEST_FOLDER}/{template} of `{}` is not run: commands belong in a folder there, such as `main`",
+                    service.name
+                ));
+            }
             for name in files.names(&Path::new(TEST_FOLDER).join(&template)) {
                 let path = format!("{TEST_FOLDER}/{template}/{name}");
                 let timing = Timing::PREFIXES.iter().find(|(prefix, _)| name.starts_with(prefix));

@@ -86,7 +86,7 @@ impl Reader<'_> {
                 }
             }
         };
-        Ok(Some(Volume { contents, target, storage }))
+        Ok(Some(Volume { contents, target, storage, is_read_only }))
     }
 
     /// Definitions with one `name` are one volume.

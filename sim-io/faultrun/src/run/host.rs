@@ -98,9 +98,12 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
                 context.change_host(node, |state| state.trouble = Some(format!("it exits with {error}")));
             }
             (Some(error), false, _) => {
-                let advice = match was_healthy {
-                    true => Some(intended("on-failure")),
-                    false => advice_on_start(&context, host).filter(|_| owner.incarnation == 1),
+                let advice = match (service.restart, was_healthy) {
+                    (Restart::OnFailure(Some(most)), _) => {
+                        Some(format!("it has used up the restarts of `on-failure:{most}`"))
+                    }
+                    (_, true) => Some(intended("on-failure")),
+                    (_, false) => advice_on_start(&context, host).filter(|_| owner.incarnation == 1),
                 };
                 return fail(&context, host, was_healthy, error, advice);
             }
@@ -115,7 +118,12 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
                 tracing::warn!(status = error.summary.as_str(), "exits by itself, and is restarted");
                 Handle::current().count(exits, 1);
                 child_crashes::count_restart(&host.name, status);
-                context.change_host(node, |state| state.trouble = Some(format!("it exits with {error}")));
+                context.change_host(node, |state| {
+                    state.trouble = Some(format!("it exits with {error}"));
+                    if has_failed {
+                        state.last_failure = Some((world.now_ns(), error.to_string()));
+                    }
+                });
             }
         }
         context.change_host(node, |state| state.is_periodic = matches!(exit, Exit::EndOfJob));

@@ -170,6 +170,9 @@ fn with_volume(process: Process, service: &Service, volume: &Volume) -> Process 
         _ if volume.storage != Storage::Own => process,
         Contents::Empty if service.image.is_some() => process.initial_empty_folder(&volume.target),
         Contents::Empty | Contents::OfImage => process.initial_folder(&volume.target),
+        Contents::Real(source) if volume.is_read_only && service.image.is_some() => {
+            process.reads_at(&volume.target, source)
+        }
         Contents::Real(source) => process.initial_copy(&volume.target, source),
         Contents::Text(text) => process.initial_file(&volume.target, text.as_str()),
     }

@@ -74,6 +74,8 @@ pub(crate) struct HostState {
     pub(crate) is_periodic: bool,
     /// Where it listened before the faults. Only noted without a client.
     pub(crate) usual_ports: Vec<u16>,
+    /// The time and the description of the last failure after which its policy restarted it.
+    pub(crate) last_failure: Option<(u64, String)>,
     /// The number of commands of `post_start` that have succeeded.
     pub(crate) finished_hooks: usize,
     /// The last incarnation with the old command.

@@ -37,7 +37,7 @@ fn a_pass_says_what_it_has_not_checked() {
 ",
     );
     let gaps = [
-        "`migrate` under faults, which began after an exit with status 0",
+        "`migrate` under faults: a service that exits with status 0 before them counts as a finished job",
         "answers and stored data, because no client uses the services. To add a workload, set `client` and `workload` under \
          `x-faultrun`; `faultrun init FOLDER` writes an example",
         "the health of `web`: with no `healthcheck`, listening on the same ports again is enough",
@@ -55,7 +55,9 @@ fn a_pass_says_what_it_has_not_checked() {
 #[needs(socat)]
 #[test]
 fn a_service_that_nobody_reaches_is_not_idle() {
-    compose("\n  db: {command: sh -c 'ask db; sleep 1d'}").run("replay 1 --faults kill").expect(0, &["seed 1: pass"]);
+    compose("\n  db: {command: sh -c 'ask db; sleep 1d'}")
+        .run("replay 1 --faults kill")
+        .expect(0, &["seed 1: pass"]);
 }
 
 #[needs(socat)]
@@ -158,6 +160,33 @@ fn a_job_that_its_policy_repeats_is_no_crash_loop() {
     compose("\n  job: {command: sleep 1, restart: always}\nx-faultrun: {duration: 3s}")
         .run("replay 1 --faults kill")
         .expect(0, &["note: job exited by itself"]);
+}
+
+#[test]
+fn a_service_that_keeps_failing_without_faults_is_no_pass() {
+    let with = |policy: &str| {
+        compose(&format!(
+            "\n  s: {{command: sh -c 'sleep 15; echo broken >&2; exit 3', restart: '{policy}'}}"
+        ))
+        .run("campaign --seeds 1 --faults none")
+    };
+    with("always").expect(2, &["even without faults: s-1 keeps failing", "exit status 3", "broken"]);
+    with("on-failure:2").expect(1, &["it has used up the restarts of `on-failure:2`"]);
+}
+
+#[test]
+fn a_section_of_ours_that_is_not_read_gets_a_note() {
+    let project = compose("\n  s: {command: sleep 1d, x-faultrun: {check: 'false'}}")
+        .with("cluster.yaml", "x-faultrun: {check: 'false'}");
+    project.run("campaign --seeds 1 --faults none -f compose.yaml").expect(
+        0,
+        &[
+            "add `-f cluster.yaml`",
+            "has no effect inside a service",
+            "each run has 12.00 to 60.00 s of faults",
+        ],
+    );
+    project.run("replay 1 -f compose.yaml -f cluster.yaml").expect(1, &["the final check"]);
 }
 
 #[test]

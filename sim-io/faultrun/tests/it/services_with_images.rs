@@ -57,9 +57,10 @@ x-faultrun:
     let project = Project::new(cluster);
     fs::create_dir(project.path("conf")).unwrap();
     let project = project.with("conf/file", "");
-    project
-        .run("replay 1")
-        .expect(2, &["the images `base`, `shop-own` are not in the cache", "`faultrun pull`"]);
+    project.run("replay 1").expect(
+        2,
+        &["the images `base`, `shop-own` are not in the cache", "`faultrun pull`", "`docker compose build`"],
+    );
     let config = json!({
         "Entrypoint": ["/entrypoint"],
         "Cmd": ["sh", "-c", "test $0 != $HOSTNAME && echo > ready && exec sleep 1000", "{host}"],
@@ -71,6 +72,24 @@ x-faultrun:
     project.run("replay 1").expect(0, &[]);
     let project = project.edited("echo > /data/hooked", "exit 3");
     project.run("replay 1").expect(1, &["`post_start` of own-1 ends with exit status 3"]);
+}
+
+#[test]
+fn a_read_only_mount_of_an_image_cannot_be_written() {
+    let cluster = r#"
+services:
+  app:
+    image: base
+    command: [sh, -ec, 'read -r word < /conf/file; echo > /conf/$$word; exec sleep 1000']
+    volumes: ["./conf:/conf:${MODE}"]
+x-faultrun: {client: 'true', faults: none}
+"#;
+    let project = Project::new(cluster);
+    fs::create_dir(project.path("conf")).unwrap();
+    let project = project.with("conf/file", "new\n");
+    add_image(&project, "base", &json!({}));
+    project.run("replay 1 --set MODE=rw").expect(0, &[]);
+    project.run("replay 1 --set MODE=ro").expect(1, &["/conf/new: Read-only file system"]);
 }
 
 #[test]

@@ -117,6 +117,7 @@ fn a_command_runs_in_its_own_service_and_a_killed_one_rules_out_finally() {
         ("tests/main/finally_fail", "false"),
         ("tests/main/README", ""),
         ("tests/unused/first_only", "false"),
+        ("tests/parallel_driver_misplaced", "false"),
     ]);
     let ended = project.run("campaign --seeds 1 --faults kill").expect(
         0,
@@ -126,6 +127,7 @@ fn a_command_runs_in_its_own_service_and_a_killed_one_rules_out_finally() {
             "main/finally_fail:1 (assertion never reached",
             "main/README of `tests` is not run",
             "the test template `unused` is not run",
+            "v1/parallel_driver_misplaced of `tests` is not run: commands belong in a folder",
         ],
     );
     assert!(!ended.stderr.contains("helper_lib of") && !ended.stdout.contains("stored data"), "{ended:?}");

@@ -22,13 +22,14 @@ use std::time::Duration;
 
 use sim_io::nemesis::spare;
 use sim_io::time::{Instant, sleep};
-use sim_io::{NodeId, Phase};
+use sim_io::{Category, NodeId, Phase};
 use sim_runtime::Handle;
 
 pub(crate) use activity::Activity;
 
 use super::antithesis::Composer;
 use super::client::{advance, final_check, set_up};
+use super::deadlines::give_up;
 use super::host::{STABLE_AFTER, check_health_again};
 use super::state::{Context, Mode, Stage};
 use crate::simulation::Node;
@@ -36,6 +37,9 @@ use crate::simulation::Node;
 /// The pilot takes a cluster for started when nothing has changed for this time. Scripts wait up to a minute for other services.
 const QUIET: Duration = Duration::from_secs(60);
 const QUIET_POLL: Duration = Duration::from_millis(250);
+
+/// The property of a pilot run in which a service still fails when `start_timeout` is over.
+pub(crate) const KEEPS_FAILING: &str = "a server keeps failing";
 
 /// The main task of the client node.
 pub(super) async fn run(context: &Context, me: &Node) {
@@ -90,7 +94,8 @@ pub(crate) async fn watch_late_starts(context: &Context, mut report: impl FnMut(
     let look = |ports_of: &dyn Fn(NodeId) -> Vec<u16>| {
         let unhealthy: Vec<_> =
             context.read(|state| context.unhealthy_hosts(state).map(|host| host.node).collect());
-        let each: Vec<_> = hosts.iter().map(|host| (world.is_up(host.node), ports_of(host.node))).collect();
+        let of_host = |node| (world.is_up(node), ports_of(node), last_failure(context, node));
+        let each: Vec<_> = hosts.iter().map(|host| of_host(host.node)).collect();
         (unhealthy, each)
     };
     let mut seen = look(&|node| context.change_host(node, |host| host.usual_ports.clone()));
@@ -106,5 +111,17 @@ pub(crate) async fn watch_late_starts(context: &Context, mut report: impl FnMut(
         }
     }
     report(settled);
+    for host in hosts {
+        if let Some((time_ns, error)) = last_failure(context, host.node)
+            && Duration::from_nanos(world.now_ns() - time_ns) < QUIET
+        {
+            let evidence = format!("{} keeps failing, and is restarted each time: {error}", host.name);
+            give_up(Category::Crash, KEEPS_FAILING, "", evidence);
+        }
+    }
     ports::remember(context).await;
+}
+
+fn last_failure(context: &Context, node: NodeId) -> Option<(u64, String)> {
+    context.read(|state| state.hosts.get(&node)?.last_failure.clone())
 }

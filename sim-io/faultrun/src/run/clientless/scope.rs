@@ -53,7 +53,10 @@ pub(super) fn report(context: &Context, spared: &[NodeId]) {
         "the health of {}: with no `healthcheck` and no TCP port, not failing is enough",
         &|host, state| lacks_check(host, state) && state.usual_ports.is_empty(),
     );
-    of_services("{} under faults, which began after an exit with status 0", &|_, state| state.has_completed);
+    of_services(
+        "{} under faults: a service that exits with status 0 before them counts as a finished job",
+        &|_, state| state.has_completed,
+    );
     of_services("kills and power losses of {}, where test commands run and no port is open", &|host, _| {
         spared.contains(&host.node)
     });

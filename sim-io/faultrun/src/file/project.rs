@@ -18,7 +18,7 @@ use super::problem::{Problem, Result, suggestion};
 use super::reading::{ProjectName, Reading, shown, unreadable};
 use super::tree::{Content, Entry, Node, Source};
 use super::value::Value;
-use super::variables::{Environment, Variables};
+use super::variables::{Environment, PROJECT_NAME, Variables};
 use super::yaml;
 
 /// Compose reads the first that exists of each list.
@@ -177,13 +177,27 @@ struct Loader {
 impl Loader {
     /// Without `env_files`, it reads `.env` in `folder`.
     fn new(folder: PathBuf, outer: &Variables, env_files: &[Value<'_>], level: usize) -> Result<Self> {
-        let (reader, mut defaults) =
-            (env_file::Reader { variables: outer, others: &Environment::new() }, Environment::new());
-        if env_files.is_empty() && folder.join(".env").is_file() {
-            reader.read(&folder.join(".env"), Format::Dotenv, None, &mut defaults)?;
-        }
-        for file in env_files {
-            reader.read(&file.real_path(&file.text()?), Format::Dotenv, Some(file.line), &mut defaults)?;
+        let read = |variables: &Variables| -> Result<Environment> {
+            let (reader, mut defaults) =
+                (env_file::Reader { variables, others: &Environment::new() }, Environment::new());
+            if env_files.is_empty() && folder.join(".env").is_file() {
+                reader.read(&folder.join(".env"), Format::Dotenv, None, &mut defaults)?;
+            }
+            for file in env_files {
+                reader.read(
+                    &file.real_path(&file.text()?),
+                    Format::Dotenv,
+                    Some(file.line),
+                    &mut defaults,
+                )?;
+            }
+            Ok(defaults)
+        };
+        let mut defaults = read(outer)?;
+        // Compose reads `.env` again when it knows the name of the project, so earlier lines can use that.
+        if let Some(name) = defaults.get(PROJECT_NAME).filter(|_| level == 0) {
+            outer.reading.unset.borrow_mut().remove(PROJECT_NAME);
+            defaults = read(&outer.with_defaults([(PROJECT_NAME.to_owned(), name.clone())].into()))?;
         }
         Ok(Self { folder, variables: outer.with_defaults(defaults), level, bases: BTreeMap::new() })
     }

@@ -5,13 +5,19 @@ pub(super) fn reprinted(text: &str) -> Option<String> {
     match text {
         "true" | "True" | "TRUE" | "false" | "False" | "FALSE" => Some(text.to_lowercase()),
         "-0" => None,
-        _ if text.starts_with("._") => None,
+        _ if text.starts_with('.') && !has_underscores_between_digits(text) => None,
         _ if text.starts_with(|first: char| first.is_ascii_digit() || "+-.".contains(first)) => {
             let number = text.replace('_', "");
             timestamp(text).or_else(|| integer(&number)).or_else(|| float(&number))
         }
         _ => None,
     }
+}
+
+fn has_underscores_between_digits(text: &str) -> bool {
+    let is_digit = |next: char| next.is_ascii_digit();
+    text.match_indices('_')
+        .all(|(at, _)| text[..at].ends_with(is_digit) && text[at + 1..].starts_with(is_digit))
 }
 
 fn integer(text: &str) -> Option<String> {
@@ -96,7 +102,7 @@ mod tests {
 
     #[test]
     fn scalars_are_printed_as_by_compose() {
-        let pairs = "True=true 3.0=3 3.10=3.1 007=7 0700=448 0080=80 -0x1F=-31 0o17=15 0b11=3 1_000=1000 +5=5 .5=0.5 5.=5 1e3=1000 \
+        let pairs = "True=true 3.0=3 3.10=3.1 007=7 0700=448 0080=80 -0x1F=-31 0o17=15 0b11=3 1_000=1000 +5=5 .5=0.5 .1_2=0.12 5.=5 1e3=1000 \
             100000.0=100000 1000000.0=1e+06 1234567.5=1.2345675e+06 0.0001=0.0001 0.00001=1e-05 -0.0=-0 00=0 \
             18446744073709551615=18446744073709551615 99999999999999999999=1e+20 -9223372036854775809=-9.223372036854776e+18";
         for (written, read) in pairs.split(' ').map(|pair| pair.split_once('=').unwrap()) {
@@ -109,7 +115,7 @@ mod tests {
         ] {
             assert_eq!(reprinted(written).as_deref(), Some(read));
         }
-        for text in "yes Off tRUE 1:30 1.0.0 1e 1e400 _1 ._5 0x 0b-1 -inf +nan 2023-02-29 2024-02-29T10:00:00"
+        for text in "yes Off tRUE 1:30 1.0.0 1e 1e400 _1 ._5 .9_ .1__2 0x 0b-1 -inf +nan 2023-02-29 2024-02-29T10:00:00"
             .split(' ')
         {
             assert_eq!(reprinted(text), None, "{text}");

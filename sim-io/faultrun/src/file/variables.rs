@@ -9,7 +9,7 @@ use super::reading::{MAX_FILE_BYTES, Reading};
 
 const MAX_DEPTH: usize = 32;
 
-const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
+pub(super) const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
 
 pub(crate) type Environment = BTreeMap<String, String>;
 

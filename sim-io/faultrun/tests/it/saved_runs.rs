@@ -56,7 +56,8 @@ fn most_seeds_use_a_saved_first_start_and_some_interrupt_it() {
     let warm = digest(&project, "replay 1");
     fs::remove_dir_all(project.cache()).unwrap();
     assert_eq!(digest(&project, "replay 1"), warm);
-    project.edited("saved", "fresh").run("replay 1 --trace --all").expect(0, &["made in 2020"]);
+    let project = project.edited("saved", "fresh").edited("\"true\"", "sleep 9");
+    project.run("replay 1 --trace --all").expect(0, &["made in 2020"]);
 }
 
 #[test]

@@ -81,7 +81,8 @@ fn only_a_released_file_runs_without_its_images() {
     assert_eq!((&a.user, cluster.images.len()), (&None, 0));
 
     let error = "cluster.yaml:2: the images `one`, `myproject-b` are not in the cache\n\
-                 help: get them with `faultrun pull -f cluster.yaml -f more.yaml`, or with `faultrun load ARCHIVE`";
+                 help: get them with `faultrun pull -f cluster.yaml -f more.yaml`, or with `faultrun load ARCHIVE`\n\
+                 help: for a service with `build`, run `docker compose build` first";
     assert_eq!(folder.read(&["cluster.yaml", "more.yaml"]).unwrap_err(), error);
     for further in [
         "  c: {image: one}\n",

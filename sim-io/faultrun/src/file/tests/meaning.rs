@@ -76,6 +76,8 @@ fn env_files_see_earlier_ones_and_yield_to_the_environment() {
     assert_eq!(project(), "shop-debug");
     folder.write(".env", b"COMPOSE_PROJECT_NAME=given");
     assert_eq!(project(), "given");
+    folder.write(".env", b"DOT=$COMPOSE_PROJECT_NAME\nCOMPOSE_PROJECT_NAME=later");
+    assert_eq!(folder.read(&["cluster.yaml"]).unwrap().services[0].environment["B"], "1 own later");
 }
 
 #[test]

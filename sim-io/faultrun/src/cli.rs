@@ -23,16 +23,19 @@ use crate::simulation::{Parameters, Subject};
 const ABOUT: &str = "Tests a cluster of real servers under simulated faults: finds, replays, shrinks and explains its failures";
 
 const DETAILS: &str = "\
-A cluster file in the style of Docker Compose names the servers and a client. faultrun runs these programs, unmodified, on a \
-simulated network, disk and clock. It crashes servers, cuts links and turns the power off, and checks the answers that the \
-clients get. A run is determined by its seed, so every failure can be repeated.";
+A Compose file names the servers, as images or as programs of this machine. faultrun runs them, unmodified, on a simulated \
+network, disk and clock. It crashes servers, cuts links and turns the power off, and checks that they recover. With a client, it \
+also checks their answers. A run is determined by its seed, so every failure can be repeated.";
 
 const ENGINE: &str = "Test a storage engine with power losses, up to the first failure, and explain that";
 
 const EXAMPLES: Examples = &[
     (
         "faultrun",
-        "# Write a small cluster with a bug, and find the bug\n\
+        "# Test the Compose project in this folder\n\
+         faultrun pull\n\
+         faultrun campaign\n\
+         # Write a small cluster with a bug, and find the bug\n\
          faultrun init\n\
          faultrun campaign\n\
          # Explain the failure of seed 6\n\

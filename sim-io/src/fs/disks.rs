@@ -127,6 +127,9 @@ pub struct Disks {
     pub(super) is_watched: Cell<bool>,
 }
 
+// Released programs may rely on this. The origins of files are trait objects, which would remove it, although they never change.
+impl std::panic::UnwindSafe for Disks {}
+
 impl Disks {
     #[inline]
     pub(super) fn state(&self) -> RefMut<'_, State> {

@@ -33,6 +33,9 @@ pub struct DiskSnapshot {
     pub(super) volumes: Vec<(String, Backup)>,
 }
 
+// As for `Disks`.
+impl std::panic::UnwindSafe for DiskSnapshot {}
+
 impl fmt::Debug for DiskSnapshot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(self.own.entries.iter().map(|entry| &entry.path)).finish()

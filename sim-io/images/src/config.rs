@@ -25,8 +25,6 @@ pub struct Config {
     pub stop_signal: Option<String>,
     /// `VOLUME`: paths, sorted.
     pub volumes: Vec<String>,
-    /// `EXPOSE`: ports such as `80/tcp`, sorted as text.
-    pub exposed_ports: Vec<String>,
     /// `SHELL`: the words that precede a command in shell form. The default is `/bin/sh -c`.
     pub shell: Vec<String>,
     /// `HEALTHCHECK`.
@@ -70,7 +68,6 @@ impl Config {
             user: text(config, "User")?,
             stop_signal: text(config, "StopSignal")?,
             volumes: keys(config, "Volumes")?,
-            exposed_ports: keys(config, "ExposedPorts")?,
             healthcheck: Healthcheck::read(&config["Healthcheck"], &shell)?,
             shell,
         })

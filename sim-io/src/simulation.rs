@@ -34,6 +34,7 @@
 //! | `workload_watch` | whether workloads make progress after the faults, and so how long a run goes on |
 //! | `idle` | runs in which nothing was tested |
 //! | `swarm` | the settings from which seeds draw |
+//! | `services` | whom faults strike, and long outages |
 //! | `lasting` | faults that are never repaired |
 //! | `reduce` | simpler timelines, for shrinking |
 //! | `nearby` | similar timelines, for checking a fix |
@@ -61,6 +62,7 @@ mod operator;
 mod workload_watch;
 mod idle;
 mod swarm;
+mod services;
 mod lasting;
 mod reduce;
 mod nearby;
@@ -107,7 +109,7 @@ pub use snapshot::Snapshot;
 pub use crate::config::{AnyParameters, CoreConfig, CoreTimeline, erase_timeline, typed_timeline};
 pub use crate::config::{Clock, LastingFault, Parameters, SimulationConfig, SimulationTimeline};
 pub use crate::draw::Draws;
-pub use crate::plan::PROBING;
+pub use crate::plan::{IDLE, PROBING};
 
 use self::core::{Distance, PhaseHook, Program, Quorum, Readiness};
 use crate::fs::DiskConfig;

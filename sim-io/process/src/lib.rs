@@ -19,6 +19,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `program` | [`Process`], the main future of a node, and [`Container`] |
+//! | `faults` | [`kill_process`] |
 //! | `run` | the loop that runs one thread at a time |
 //! | `syscalls` | the table of system calls, and their handlers |
 //! | `vfs` | path lookup over the disk, `/dev`, `/proc` and readable real files |
@@ -64,6 +65,10 @@ mod input;
 mod output;
 #[doc(hidden)]
 pub mod tap;
+#[cfg(supported)]
+mod faults;
+#[cfg(supported)]
+pub use faults::kill_process;
 mod signal_names;
 pub use signal_names::signal_number;
 #[doc(hidden)]

@@ -21,6 +21,11 @@ pub fn exec(_command: &mut Command) -> Process {
     Process
 }
 
+/// On Linux with glibc: a fault that kills one process of a node. Here it finds none.
+pub fn kill_process<P>() -> sim_io::CustomFault<P> {
+    sim_io::CustomFault::new(sim_io::FaultName::new("kill_process")).only_on(|_, _| false)
+}
+
 /// The main future of a node that is a process of its own, on Linux.
 #[derive(Debug)]
 pub struct Process;
@@ -240,6 +245,11 @@ pub struct Activity {
 impl Activity {
     /// Here it is none.
     pub fn of_node() -> Self {
+        Self::default()
+    }
+
+    /// Here it is none.
+    pub fn of(_node: sim_io::NodeId) -> Self {
         Self::default()
     }
 }

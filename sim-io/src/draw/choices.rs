@@ -7,6 +7,7 @@ use std::sync::Arc;
 use sim_runtime::NodeId;
 
 use super::draws::Draws;
+use super::long_outage::Longest;
 use crate::config::{CoreConfig, CoreTimeline};
 use crate::plan::PlanConfig;
 
@@ -28,6 +29,8 @@ pub(crate) struct Choices {
     pub pursuits: Vec<(&'static str, PlanConfig)>,
     pub draw: Option<Draw>,
     pub draw_faults: Option<DrawFaults>,
+    /// Also in a seed without built-in faults.
+    pub always_draws_faults: bool,
     pub bad_disks_percent: u32,
     pub lost_disks_percent: u32,
     pub lasting_faults_percent: u32,
@@ -36,6 +39,9 @@ pub(crate) struct Choices {
     /// Whether an invariant may report a broken premise.
     pub has_premises: bool,
     pub probing: Option<Probing>,
+    /// The processes of each service.
+    pub services: Vec<Vec<NodeId>>,
+    pub longest_outage: Option<Longest>,
 }
 
 impl Default for Choices {
@@ -48,6 +54,7 @@ impl Default for Choices {
             pursuits: Vec::new(),
             draw: None,
             draw_faults: None,
+            always_draws_faults: false,
             bad_disks_percent: 0,
             lost_disks_percent: 0,
             lasting_faults_percent: 0,
@@ -55,6 +62,8 @@ impl Default for Choices {
             rare_moments_percent: 25,
             has_premises: true,
             probing: None,
+            services: Vec::new(),
+            longest_outage: None,
         }
     }
 }

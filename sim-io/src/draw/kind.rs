@@ -53,6 +53,10 @@ impl<'a> DrawnKind<'a> {
             Self::Custom(_, CustomKind { aims, .. }) if !aims.is_empty() => {
                 Some(PlanConfig { aims: aims.clone(), aimed_per_million: 1_000_000, ..draws.config.clone() })
             }
+            // A moment that never comes would lower its rate.
+            Self::Custom(_, CustomKind { per_million_runs: Some(_), .. }) => {
+                Some(PlanConfig { aims: Vec::new(), roles: Vec::new(), ..draws.config.clone() })
+            }
             _ => None,
         };
         let mut draws = FaultDraws { config: with_own_aims.as_ref().unwrap_or(draws.config), ..draws };
@@ -88,7 +92,7 @@ impl<'a> DrawnKind<'a> {
                 name: kind.name,
                 target: match &kind.candidates[..] {
                     [] => draws.one(),
-                    all if draws.coin() => Target::Nodes(all.to_vec()),
+                    all if kind.per_million_runs.is_none() && draws.coin() => Target::Nodes(all.to_vec()),
                     all => Target::Nodes(vec![*draws.stream.pick(all)]),
                 },
                 values: values(kind, &mut draws.stream),

@@ -6,6 +6,7 @@
 //! | swarm | all of a swarm | timeout, nodes, links, disks, kinds and pace of faults, schedule | `swarm: NAME` for each value | `swarm`, `surroundings` |
 //! | losses | a set share | bad disks, lost disks or a lasting fault | `swarm: bad disks`, .. | `lasting` |
 //! | the program's `draw` | all of a swarm | any change of the configuration | `swarm: NAME` | |
+//! | long outage: times | every fourth, if set | its beginning and duration, which moves the end of the faults | `swarm: long outage: ..` | `long_outage` |
 //! | clocks | all, if set | the drift of each process | `swarm: clock drift of NODE` | `lasting` |
 //! | candidates | all | the nodes that a custom fault may strike: the traitors | `swarm: NAME` | |
 //! | plan: outages | all | times; one fault at each | `plan`; `planned fault` with its id | `sequences` |
@@ -13,7 +14,9 @@
 //! | incidents | all | the faults of each | `incident: VARIANT` | `incidents` |
 //! | rare moments | every fourth by default | 8 strikes that wait for a class of calls | `faults at a rare moment` with an id | `rare_moments` |
 //! | premises | the same, unless the simulation has none | 24 faults that wait for a broken premise | the same | `rare_moments` |
-//! | probes | the same, or the program's choice | nothing: one entry lasts throughout | | `probing` |
+//! | long outage: faults | those with its times | the outage, and the time in which workloads are idle | `swarm: long outage` | `long_outage` |
+//! | targets | all, if kinds are limited or services named | the services that are struck; other targets | `swarm: some services`, .. | `targets` |
+//! | probes | those with rare moments, or the program's choice | nothing: one entry lasts throughout | | `probing` |
 //! | the program's `draw_faults` | those with built-in kinds | any change of the faults | `swarm: NAME` | |
 //!
 //! `faultrun` uses the program's `draw`: its `pace.rs` replaces the timeout and the times of faults that the swarm has drawn with
@@ -40,6 +43,8 @@ mod sequences;
 mod permitted;
 mod rare_moments;
 mod probing;
+mod long_outage;
+mod targets;
 mod edit;
 
 use sim_ordered::CompactSort;
@@ -47,11 +52,13 @@ use sim_runtime::schedule::Schedule;
 
 pub(crate) use choices::{Candidates, Choices, Probing, SeedFilter};
 pub use draws::Draws;
+pub(crate) use long_outage::Longest;
 pub(crate) use permitted::{Added, Enabled, Search};
 pub(crate) use probing::probe_from;
 
 use crate::config::{CoreConfig, CoreTimeline};
-use crate::plan::Table;
+use crate::plan::{PlanConfig, Table};
+use long_outage::LongOutage;
 
 /// A seed whose faults are not drawn yet.
 pub(crate) struct Configured {
@@ -59,6 +66,7 @@ pub(crate) struct Configured {
     pub config: CoreConfig,
     /// With the weights and candidates that custom faults have in this seed.
     pub table: Table,
+    pub long_outage: Option<LongOutage>,
 }
 
 impl Choices {
@@ -86,30 +94,43 @@ impl Choices {
                 *horizon_ms = config.faults.heal_at_ms;
             }
         }
+        let long_outage = self
+            .longest_outage
+            .as_ref()
+            .and_then(|longest| LongOutage::draw(&draws, longest, &mut config.faults));
         if self.clock_drift_percent > 0 {
             lasting::draw_clocks(&draws, &mut config, self.clock_drift_percent);
         }
         config.faults = config.faults.for_nodes(config.processes, config.workloads);
         draw_candidates(candidates, &Draws::new(seed), config.processes, &mut table);
-        Configured { draws, config, table }
+        Configured { draws, config, table, long_outage }
     }
 
     /// Draws the faults of a seed.
-    pub fn timeline(&self, Configured { draws, config, table }: Configured) -> CoreTimeline {
+    pub fn timeline(&self, Configured { draws, config, table, long_outage }: Configured) -> CoreTimeline {
         let seed = draws.seed;
-        let mut plan = sequences::plain_plan(seed, &config.faults, &table);
+        let until_outage =
+            long_outage.map(|long| PlanConfig { heal_at_ms: long.from_ms, ..config.faults.clone() });
+        let usual = until_outage.as_ref().unwrap_or(&config.faults);
+        let mut plan = sequences::plain_plan(seed, usual, &table);
         let has_rare_moments = rare_moments::is_in_share(seed, self.rare_moments_percent);
         if has_rare_moments {
-            rare_moments::aim_at_classes(&mut plan, seed, &config.faults);
+            rare_moments::aim_at_classes(&mut plan, seed, usual);
         }
         if has_rare_moments && self.has_premises {
-            rare_moments::aim_at_premises(&mut plan, seed, &config.faults);
+            rare_moments::aim_at_premises(&mut plan, seed, usual);
         }
+        if let Some(long_outage) = long_outage {
+            long_outage.add_to(&mut plan, &draws, &config.faults);
+        }
+        targets::fit(&mut plan, &draws, &table.reach, &self.services);
         if self.probing.as_ref().is_some_and(|probing| probing.is_wanted(&config, &plan, has_rare_moments)) {
             probe_from(&mut plan, 0, &config);
         }
         let mut timeline = plan.into_timeline(seed, config);
-        if let Some(draw_faults) = self.draw_faults.as_ref().filter(|_| !timeline.plan.kinds.is_empty()) {
+        if let Some(draw_faults) =
+            self.draw_faults.as_ref().filter(|_| self.always_draws_faults || !timeline.plan.kinds.is_empty())
+        {
             draw_faults(&draws, &mut timeline);
         }
         timeline

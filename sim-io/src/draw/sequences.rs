@@ -22,7 +22,7 @@ use super::fault::FaultDraws;
 use super::incidents;
 use super::kind::DrawnKind;
 use crate::frozen::{Plan, ids};
-use crate::plan::{Entry, FullPlan, PlanConfig, Table};
+use crate::plan::{CustomKind, Entry, FullPlan, PlanConfig, Table};
 
 const MS: u64 = 1_000_000;
 
@@ -61,9 +61,13 @@ fn sequences(seed: u64, config: &PlanConfig, table: &Table) -> Vec<Entry> {
         faults = shared_sequence(seed, config);
     }
     for (kind, percent) in kinds {
-        if let Some(ids) = kind.own_ids() {
-            faults.append(&mut own_sequence(kind, percent.into(), ids, seed, config));
-        }
+        let Some(ids) = kind.own_ids() else { continue };
+        faults.append(&mut match kind {
+            DrawnKind::Custom(_, CustomKind { per_million_runs: Some(rate), .. }) => {
+                counted(kind, *rate, ids, seed, config)
+            }
+            _ => own_sequence(kind, percent.into(), ids, seed, config),
+        });
     }
     faults
 }
@@ -101,4 +105,21 @@ fn own_sequence(
         at_ns = at_ns.saturating_add(gap_ns(config.every_min_ms).max(1));
     }
     faults
+}
+
+/// As many faults as the rate says, or one more, at any times.
+fn counted(
+    kind: DrawnKind<'_>,
+    per_million_runs: u64,
+    ids: Range<u32>,
+    seed: u64,
+    config: &PlanConfig,
+) -> Vec<Entry> {
+    let mut times = Stream::derive(seed, kind.name());
+    let count = per_million_runs / 1_000_000 + u64::from(times.chance((per_million_runs % 1_000_000) as u32));
+    let fault = |id: u32| {
+        let at_ns = times.range(config.first_ms * MS, config.heal_at_ms * MS - 1);
+        kind.fault(FaultDraws::new(config, Stream::derive(mix(seed, id.into()), kind.name())), id, at_ns)
+    };
+    ids.take(if config.first_ms < config.heal_at_ms { count as usize } else { 0 }).map(fault).collect()
 }

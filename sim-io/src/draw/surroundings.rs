@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use super::draws::Draws;
 use crate::fs::DiskConfig;
 use crate::net::{NetConfig, TcpConfig};
-use crate::plan::{Aim, FaultKind, PlanConfig, Table};
+use crate::plan::{Aim, CustomKind, FaultKind, PlanConfig, Table};
 
 /// `usual`, so many times.
 pub(super) fn per_million(draws: &Draws, name: &str, usual: u32, times: &[u32]) -> u32 {
@@ -169,13 +169,16 @@ impl Surroundings<'_> {
     /// Custom kinds are chosen among all kinds. Built-in kinds are chosen among themselves, so a custom fault changes none
     /// of them.
     fn weigh_custom(&self, usual: &PlanConfig, table: &mut Table) {
-        if table.enabled_custom().next().is_none() {
+        let is_weighed = |kind: &CustomKind| kind.weight > 0 && kind.per_million_runs.is_none();
+        if !table.custom.iter().any(is_weighed) {
             return;
         }
         let mut kinds = named(usual);
-        kinds.extend(table.enabled_custom().map(|kind| (kind.name.as_str(), kind.weight)));
+        kinds.extend(
+            table.custom.iter().filter(|kind| is_weighed(kind)).map(|kind| (kind.name.as_str(), kind.weight)),
+        );
         let weights = self.weights(&kinds).into_iter().skip(usual.kinds.len());
-        for (kind, weight) in table.custom.iter_mut().filter(|kind| kind.weight > 0).zip(weights) {
+        for (kind, weight) in table.custom.iter_mut().filter(|kind| is_weighed(kind)).zip(weights) {
             kind.weight = weight;
         }
     }

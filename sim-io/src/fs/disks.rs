@@ -41,6 +41,8 @@ pub(super) struct State {
     pub(super) syncs: Slab<PendingSync>,
     pub(super) config: DiskConfig,
     pub(super) counters: Counters,
+    /// The node in [`Disks::lose`].
+    lost: Option<NodeId>,
     /// By hash of the path: the last part. Kept only when a run is to be explained.
     pub(super) kept_names: Option<BTreeMap<u64, String>>,
     /// Kept only then, too.
@@ -91,6 +93,7 @@ impl State {
         in_flight: &[(DiskId, Covers)],
     ) -> Losses {
         let (config, mut counters) = (self.config(node).clone(), std::mem::take(&mut self.counters));
+        let is_lost = config.lost_with_power || self.lost == Some(node);
         counters.power_losses += 1;
         counters.power_losses_in_fsync += u64::from(!in_flight.is_empty());
         let (mut all, mut details) =
@@ -102,12 +105,12 @@ impl State {
             let at_risk = details.is_some().then(|| PowerLossDetails::before(disk));
             let key = at.volume.map_or(key, |volume| mix(key, volume.into()));
             let losses = disk.lose_power(world, key, &in_flight, &config, &mut counters);
-            if config.lost_with_power {
+            if is_lost {
                 disk.empty();
                 counters.disks_lost += 1;
             }
             if let (Some(details), Some(at_risk)) = (&mut details, at_risk) {
-                details.add(at, at_risk.after(disk, &losses.undone, config.lost_with_power));
+                details.add(at, at_risk.after(disk, &losses.undone, is_lost));
             }
             all.add(at, losses);
         }
@@ -131,6 +134,14 @@ pub struct Disks {
 impl std::panic::UnwindSafe for Disks {}
 
 impl Disks {
+    /// Turns off the power of `node`, whose disk is empty afterwards.
+    #[doc(hidden)]
+    pub fn lose(&self, world: &Handle, node: NodeId, fault: u64) {
+        self.state().lost = Some(node);
+        world.power_off(&[node], fault);
+        self.state().lost = None;
+    }
+
     #[inline]
     pub(super) fn state(&self) -> RefMut<'_, State> {
         self.state.borrow_mut()

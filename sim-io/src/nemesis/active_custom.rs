@@ -68,7 +68,7 @@ pub(crate) struct CustomFaults {
     pub(super) begun: RefCell<Vec<FaultDetails>>,
     /// The nodes that faults have added, each with the process whose twin it is.
     pub twins: RefCell<OrderedMap<NodeId, NodeId>>,
-    /// See [`spare`](super::spare).
+    /// See [`treat_as_client`](super::treat_as_client).
     pub(super) spared: RefCell<Vec<NodeId>>,
 }
 

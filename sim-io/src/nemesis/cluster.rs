@@ -18,7 +18,7 @@ use super::active_custom::CustomFaults;
 use crate::fs::{DiskFault, Disks};
 use crate::moments::MomentAim;
 use crate::net::{LinkFault, Net};
-use crate::plan::{FaultName, Links, Target};
+use crate::plan::{FaultKind, FaultName, Links, Reach, Target};
 use crate::records::FaultDetails;
 
 /// A link in one direction.
@@ -45,7 +45,7 @@ impl Effect {
 }
 
 /// Treats the process `node` as a client from now on: faults cut its links, but leave its program and its disk alone.
-pub fn spare(node: NodeId) {
+pub fn treat_as_client(node: NodeId) {
     Handle::current().device::<CustomFaults>().spared.borrow_mut().push(node);
 }
 
@@ -62,6 +62,9 @@ pub(super) struct Cluster {
     pub servers: u16,
     /// The fault that begins.
     pub fault: u64,
+    /// Its built-in kind, for which `reach` holds.
+    pub kind: Option<FaultKind>,
+    pub reach: Rc<Reach>,
     pub lasts_us: u64,
     /// The node that it was aimed at.
     pub hit: Option<NodeId>,
@@ -72,7 +75,7 @@ pub(super) struct Cluster {
 }
 
 impl Cluster {
-    /// The nodes of `target`, up or down.
+    /// The nodes of `target`, up or down. A fault of links may also name nodes that it does not strike.
     pub(super) fn nodes(&self, target: &Target) -> Vec<NodeId> {
         let mut nodes = match target {
             Target::Nodes(nodes) => nodes.clone(),
@@ -81,7 +84,10 @@ impl Cluster {
             Target::AllServers => (1..=self.servers).map(NodeId).collect(),
         };
         nodes.retain(|node| *node != NodeId::HOST);
-        nodes.into_iter().map(|node| self.original(node)).collect()
+        let is_reached = |node: &NodeId| {
+            self.kind.is_none_or(|kind| kind.is_of_links() || self.reach.is_target(kind, *node))
+        };
+        nodes.into_iter().map(|node| self.original(node)).filter(is_reached).collect()
     }
 
     /// Plans cannot name a twin. A fault that aims at one strikes its original, and faults of links treat both alike.
@@ -139,7 +145,10 @@ impl Cluster {
 
     /// The links between all nodes for which `fits` holds.
     pub(super) fn links_where(&self, fits: impl Fn(NodeId, NodeId) -> bool) -> Vec<Link> {
-        let fits = |a, b| fits(self.original(a), self.original(b));
+        let fits = |a, b| {
+            let (a, b) = (self.original(a), self.original(b));
+            fits(a, b) && self.kind.is_none_or(|kind| self.reach.has_link(kind, a, b))
+        };
         let nodes = || (1..self.world.node_count()).map(NodeId);
         nodes().flat_map(|a| nodes().map(move |b| (a, b))).filter(|(a, b)| a != b && fits(*a, *b)).collect()
     }

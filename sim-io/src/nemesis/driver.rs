@@ -30,7 +30,7 @@ use crate::fs::{Disks, FSYNC_IN_FLIGHT};
 use crate::moments::{Classifier, Fate, MomentAim, Moments, Passed, Striker, Timing};
 use crate::net::Net;
 use crate::plan::{
-    Action, Custom, Entry, FaultKind, FullPlan, Kind, MomentFault, PROBING, Table, Trigger, Values,
+    Action, Custom, Entry, FaultKind, FullPlan, Kind, MomentFault, PROBING, Reach, Table, Trigger, Values,
 };
 use crate::records::{FaultBegan, FaultEnded};
 
@@ -101,6 +101,7 @@ pub(crate) async fn run_full(
         disks: world.device(),
         at_classes: faults_at_classes(&plan),
         plan,
+        reach: Rc::new(table.reach.clone()),
         table,
         deploy,
         active: RefCell::default(),
@@ -158,6 +159,7 @@ struct Nemesis {
     /// The id of a fault that is aimed at a class, and a fault that must fit its moment.
     at_classes: Vec<(u32, MomentFault)>,
     table: Table,
+    reach: Rc<Reach>,
     deploy: Rc<Deploy>,
     /// By id of the fault.
     active: RefCell<OrderedMap<u32, Active>>,
@@ -181,7 +183,11 @@ impl Striker for Nemesis {
 
     fn fits(&self, id: u32, moment: &Passed<'_>) -> bool {
         let mut together = self.at_classes.iter().filter(|(aimed, _)| *aimed == id);
-        !self.is_client(moment.call.owner.node) && together.all(|(_, fault)| fault.fits(moment))
+        let (node, peer) = (moment.call.owner.node, moment.call.peer);
+        let is_reached = |kind| self.reach.has_call(kind, node, peer);
+        !self.is_client(node)
+            && self.fault(id).action.limited_as().is_none_or(is_reached)
+            && together.all(|(_, fault)| fault.fits(moment) && is_reached(fault.whole()))
     }
 
     fn found(&self, id: u32, moment: MomentAim<'static>, node: NodeId) {
@@ -233,7 +239,12 @@ impl Nemesis {
         for kind in enabled.chain(expected.map(|fault| self.table.kind_of(&fault.action))) {
             if !declared.contains(&kind.name()) {
                 declared.push(kind.name());
-                for counter in kind.expected_counters(self.plan.servers, self.plan.clients) {
+                // A kind that spares some servers cannot strike all at once.
+                let is_limited = matches!(kind, Kind::BuiltIn(kind) if self.reach.is_limited(kind));
+                let servers = if is_limited { self.plan.servers.min(1) } else { self.plan.servers };
+                for counter in
+                    kind.expected_counters(servers, self.plan.servers - servers + self.plan.clients)
+                {
                     self.world.count(counter, 0);
                 }
             }
@@ -292,7 +303,7 @@ impl Nemesis {
     }
 
     async fn drive(&self, fault: &Entry) {
-        let hit = self.moment(fault).await;
+        let hit = self.moment(fault).await.map(|hit| self.target_for(fault, hit));
         if fault.trigger.is_aimed() {
             self.note_fired(fault.id);
         }
@@ -304,6 +315,15 @@ impl Nemesis {
             sleep(Duration::from_micros(fault.lasts_us)).await;
             self.end(fault.id);
         }
+    }
+
+    /// `hit`, or another node if the fault may not strike that one.
+    fn target_for(&self, fault: &Entry, hit: NodeId) -> NodeId {
+        let Some(kind) = fault.action.kind().filter(|kind| !self.reach.is_target(*kind, hit)) else {
+            return hit;
+        };
+        let others = self.reach.targets(kind, self.plan.servers);
+        others.get(fault.id as usize % others.len().max(1)).copied().unwrap_or(hit)
     }
 
     /// Waits until the fault is due; returns the node that was aimed at.
@@ -407,6 +427,8 @@ impl Nemesis {
             disks: self.disks.clone(),
             servers: self.plan.servers,
             fault: fault.id.into(),
+            kind: fault.action.limited_as(),
+            reach: self.reach.clone(),
             lasts_us: fault.lasts_us,
             hit,
             moment: match self.call_of(fault) {

@@ -32,7 +32,7 @@ pub use active_custom::ActiveFault;
 #[doc(hidden)]
 pub use active_custom::{FAULT_QUERY_BYTES, answer_fault_query, query_faults_with};
 #[doc(hidden)]
-pub use cluster::spare;
+pub use cluster::treat_as_client;
 #[doc(hidden)]
 pub use driver::METADATA_CHANGED;
 pub use driver::run;

@@ -10,6 +10,9 @@ use super::target::Target;
 /// can limit or remove it.
 pub const PROBING: FaultName = FaultName::new("probing");
 
+/// Is active on the workloads while they should send nothing: see [`Simulation::long_outages`](crate::Simulation::long_outages).
+pub const IDLE: FaultName = FaultName::new("idle");
+
 /// [`MomentFault::CallerGone`] chooses among so many callers.
 pub(crate) const MOST_CALLERS: usize = 8;
 
@@ -64,6 +67,17 @@ impl MomentFault {
         Self::ALL.into_iter().find(|fault| fault.name() == name)
     }
 
+    /// The built-in kind of which it is a single instance.
+    pub fn whole(self) -> FaultKind {
+        match self {
+            Self::Lost => FaultKind::LossBurst,
+            Self::HeldBack => FaultKind::SlowLinks,
+            Self::IoError => FaultKind::IoErrors,
+            Self::SlowSync => FaultKind::DiskStall,
+            Self::CallerGone { .. } | Self::CallerGivesUp => FaultKind::ResetConnections,
+        }
+    }
+
     /// Whether it changes the call of its moment, and so begins during that call.
     pub fn changes_call(self) -> bool {
         !matches!(self, Self::CallerGone { .. } | Self::CallerGivesUp)
@@ -82,6 +96,11 @@ impl Action {
             Self::GracefulStop(_) => Some(FaultKind::Kill),
             Self::AtMoment(..) | Self::Probing(_) | Self::Custom(_) => None,
         }
+    }
+
+    /// The kind whose [`Reach`](super::Reach) limits it.
+    pub fn limited_as(&self) -> Option<FaultKind> {
+        self.kind().or(self.moment_fault().map(MomentFault::whole))
     }
 
     /// Whether it is of a built-in kind with this property.
@@ -110,7 +129,7 @@ impl Action {
         }
     }
 
-    pub(super) fn targets(&mut self) -> Vec<&mut Target> {
+    pub fn targets(&mut self) -> Vec<&mut Target> {
         match self {
             Self::BuiltIn(fault) => fault.targets(),
             Self::GracefulStop(target)

@@ -90,6 +90,8 @@ pub(crate) struct CustomKind {
     pub name: FaultName,
     /// As in [`PlanConfig::kinds`](super::PlanConfig::kinds), for a kind with a sequence of its own.
     pub weight: u32,
+    /// The mean number of occurrences in a run, in millionths. With it, the weight only says whether the kind is drawn.
+    pub per_million_runs: Option<u64>,
     pub parameters: OrderedMap<String, RangeInclusive<u64>>,
     /// Replaces the durations of the plan.
     pub lasts_us: Option<RangeInclusive<u64>>,
@@ -113,6 +115,7 @@ impl CustomKind {
         Self {
             name,
             weight: 50,
+            per_million_runs: None,
             parameters: OrderedMap::new(),
             lasts_us: None,
             aims: Vec::new(),

@@ -11,6 +11,7 @@
 //! | `target` | [`Target`] and [`Links`]: the nodes and links that a fault strikes |
 //! | [`faults`], `properties` | the built-in faults; their impact, counters and weights |
 //! | `config` | [`PlanConfig`]: the settings from which plans are drawn |
+//! | `reach` | the nodes that each kind may strike |
 //! | `custom` | the names, definitions and values of a program's own faults |
 //! | `action`, `entry`, `full_plan` | [`Action`], [`Entry`] with its [`Trigger`], [`FullPlan`] |
 //! | `table` | the kinds of faults that a simulation knows |
@@ -24,6 +25,7 @@ mod target;
 pub mod faults;
 mod properties;
 mod config;
+mod reach;
 mod custom;
 mod action;
 mod entry;
@@ -34,7 +36,7 @@ mod simpler;
 mod concrete;
 mod words;
 
-pub use action::PROBING;
+pub use action::{IDLE, PROBING};
 pub use config::{Aim, Incident, PlanConfig};
 pub use custom::FaultName;
 pub use faults::{Fault, FaultKind};
@@ -45,5 +47,6 @@ pub(crate) use custom::{Custom, CustomKind, Values};
 pub(crate) use entry::{Entry, Spelling, Trigger};
 pub(crate) use full_plan::{Edit, FullPlan};
 pub(crate) use properties::Impact;
+pub(crate) use reach::Reach;
 pub(crate) use table::{Kind, Table};
 pub(crate) use words::{describe, describe_custom, percent, speed};

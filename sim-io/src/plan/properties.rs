@@ -141,14 +141,12 @@ impl FaultKind {
     pub(super) fn counters_in(self, servers: u16, clients: u16) -> impl Iterator<Item = &'static str> {
         let counters = self.counters();
         let nodes = servers + clients;
-        let Properties { impact, condition, .. } = self.properties();
-        let is_of_links = impact == Impact::CutOff || condition.is_some() || self == Self::ResetConnections;
         let is_possible = move |at: usize| match (counters.len(), at) {
             // One server, several, all.
             (3, 1) => servers > 2,
             (3, 2) => servers > 1,
             _ if self == Self::Bridge => nodes > 2,
-            _ => !is_of_links || nodes > 1,
+            _ => !self.is_of_links() || nodes > 1,
         };
         counters.iter().enumerate().filter(move |(at, _)| is_possible(*at)).map(|(_, counter)| *counter)
     }
@@ -181,6 +179,12 @@ impl FaultKind {
     /// Whether disks return errors or wrong data, on which a correct process may end.
     pub fn fails_disks(self) -> bool {
         self.properties().impact == Impact::DiskErrors
+    }
+
+    /// Whether it strikes links, and not nodes.
+    pub(crate) fn is_of_links(self) -> bool {
+        let Properties { impact, condition, .. } = self.properties();
+        impact == Impact::CutOff || condition.is_some() || self == Self::ResetConnections
     }
 
     /// Whether it makes this condition worse.

@@ -5,12 +5,14 @@ use std::ops::RangeInclusive;
 use super::action::{Action, MomentFault, PROBING};
 use super::custom::{CustomKind, FaultName};
 use super::faults::FaultKind;
+use super::reach::Reach;
 
 /// All kinds of faults. The default has none of a program's own.
 #[derive(Clone, Default)]
 pub(crate) struct Table {
     /// In the order of their definition, on which the ids of their faults depend.
     pub custom: Vec<CustomKind>,
+    pub reach: Reach,
 }
 
 impl Table {

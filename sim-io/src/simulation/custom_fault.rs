@@ -107,6 +107,19 @@ impl<P> CustomFault<P> {
         self
     }
 
+    /// Sets how often it is due in a run on average, in place of a weight: with 0.5, once in half of the runs, and with 2, twice in
+    /// each. A swarm does not vary that.
+    ///
+    /// # Panics
+    /// If it is not between 0 and 1,000.
+    #[track_caller]
+    pub fn per_run(mut self, times: f64) -> Self {
+        let fault = self.kind.name;
+        assert!((0.0..=1e3).contains(&times), "invalid rate {times} of `{fault}`: expected 0 to 1000");
+        self.kind.per_million_runs = Some((times * 1e6).round() as u64);
+        self
+    }
+
     /// Sets how long it lasts. Swarms and shrinking stay in this range, but every fault ends with the phase of faults.
     ///
     /// # Panics
@@ -175,10 +188,8 @@ impl<P> CustomFault<P> {
     }
 
     /// Draws targets only among these nodes, which follow from the seed and its number of processes.
-    pub(crate) fn among(
-        mut self,
-        candidates: impl Fn(&Draws, u16) -> Vec<NodeId> + Send + Sync + 'static,
-    ) -> Self {
+    #[doc(hidden)]
+    pub fn among(mut self, candidates: impl Fn(&Draws, u16) -> Vec<NodeId> + Send + Sync + 'static) -> Self {
         self.candidates = Some(Arc::new(candidates));
         self
     }

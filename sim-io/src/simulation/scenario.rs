@@ -33,8 +33,13 @@ impl Scenario for Core {
     }
 
     fn plan(&self, seed: u64, config: &CoreConfig) -> Plan {
-        let draws = self.configured(seed).draws;
-        self.choices.timeline(Configured { draws, config: config.clone(), table: Table::default() }).plan
+        let drawn = self.configured(seed);
+        let table = Table { custom: Vec::new(), reach: drawn.table.reach };
+        let long_outage =
+            drawn.long_outage.filter(|_| config.faults.heal_at_ms == drawn.config.faults.heal_at_ms);
+        self.choices
+            .timeline(Configured { draws: drawn.draws, config: config.clone(), table, long_outage })
+            .plan
     }
 
     fn timeline(&self, seed: u64) -> CoreTimeline {

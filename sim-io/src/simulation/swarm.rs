@@ -72,6 +72,14 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
+    /// [`Simulation::draw_faults`], also for seeds without built-in faults.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn draw_any_faults(mut self, draw: fn(&Draws, &mut SimulationTimeline<P>)) -> Self {
+        self.core.choices.always_draws_faults = true;
+        self.draw_faults(draw)
+    }
+
     /// How long the program waits before it takes silence for a failure: an election timeout, a lease. Programs read it from
     /// [`SimulationConfig::timeout_ms`]. A [`Simulation::swarm`] draws it from a third to five times as long, and makes
     /// latencies, syncs and faults longer or shorter in proportion.

@@ -27,6 +27,7 @@ mod probes;
 mod progress;
 mod rare_moments;
 mod real;
+mod services;
 mod shrinking;
 mod spans;
 mod start_date;

@@ -15,7 +15,7 @@ use std::future::Future;
 pub use sim_io::*;
 /// A test of a program under many seeds; see [`sim_runner::test`](macro@sim_runner::test).
 pub use sim_macros::sim_tokio_test as test;
-pub use sim_process::{Container, Image, ImageError, Process, ProcessError, exec, process};
+pub use sim_process::{Container, Image, ImageError, Process, ProcessError, exec, kill_process, process};
 
 use sim_io::simulation::Outcome;
 

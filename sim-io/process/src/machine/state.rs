@@ -70,6 +70,11 @@ impl Machine {
         machines.borrow_mut().entry(world.owner().node).or_insert_with(boot).clone()
     }
 
+    /// `None` if no program has run on `node` since its boot.
+    pub(crate) fn of(node: NodeId) -> Option<Rc<Self>> {
+        Handle::current().device::<Machines>().0.borrow().get(&node).cloned()
+    }
+
     /// Gives the node a new address if it has restarted, and no process has run since.
     pub(crate) fn renew_address(&self) {
         let world = Handle::current();

@@ -1,5 +1,7 @@
 //! [`Activity`]: a measure of a node's work that does not depend on the real machine.
 
+use sim_runtime::{Handle, NodeId};
+
 use crate::machine::Machine;
 
 /// The work of all programs of a node since its boot.
@@ -14,7 +16,12 @@ pub struct Activity {
 impl Activity {
     /// Of the node whose code runs.
     pub fn of_node() -> Self {
-        let machine = Machine::current();
+        Self::of(Handle::current().owner().node)
+    }
+
+    /// Of any node.
+    pub fn of(node: NodeId) -> Self {
+        let machine = Machine::of(node).unwrap_or_default();
         Self { calls: machine.calls.get(), programs: machine.executions.get() }
     }
 }

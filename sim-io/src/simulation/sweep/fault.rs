@@ -13,8 +13,8 @@ use sim_runtime::NodeId;
 use super::pilot::PilotMoment;
 use crate::draw::{Added, Enabled, Search};
 use crate::moments::MomentKind;
-use crate::plan::{FaultKind, MOST_CALLERS, MomentFault, PlanConfig};
-use crate::simulation::{CoreConfig, CoreTimeline};
+use crate::plan::{FaultKind, MOST_CALLERS, MomentFault, PlanConfig, Reach};
+use crate::simulation::{Core, CoreConfig, CoreTimeline};
 
 /// A fault that a sweep tries.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
@@ -113,13 +113,14 @@ pub(super) struct Choice {
     writes_fail: bool,
     syncs_fail: bool,
     failing_disks: OrderedSet<NodeId>,
+    reach: Reach,
 }
 
 impl Choice {
-    /// `usual` are the faults of the simulation, of which a swarm gives a timeline only some.
-    pub fn new(usual: &PlanConfig, timeline: &CoreTimeline, named: Option<OrderedSet<SweepFault>>) -> Self {
+    /// A swarm gives a timeline only some of the faults of its simulation.
+    pub fn new(simulation: &Core, timeline: &CoreTimeline, named: Option<OrderedSet<SweepFault>>) -> Self {
         let config = &timeline.config;
-        let plans = [usual, &config.faults];
+        let plans = [&simulation.config.faults, &config.faults];
         let mut enabled = plans.map(Enabled::by).concat();
         if enabled.is_empty() {
             enabled = Enabled::by(&PlanConfig::all());
@@ -138,6 +139,7 @@ impl Choice {
             writes_fail,
             syncs_fail: writes_fail || enabled.contains(&Enabled::Kind(FaultKind::FsyncErrors)),
             failing_disks,
+            reach: simulation.custom_faults.table.reach.clone(),
         }
     }
 
@@ -145,6 +147,16 @@ impl Choice {
     pub fn ways(&self, fault: SweepFault, moment: &PilotMoment) -> usize {
         let (is_process, kind) = (moment.node.0 <= self.processes, moment.aim.kind);
         let may_stop = is_process || self.strikes_clients;
+        let is_reached = match fault.added() {
+            Added::ToNode(kind) if fault == SweepFault::PowerOffAll => {
+                self.reach.targets(kind, self.processes).len() > 1 || !self.reach.is_limited(kind)
+            }
+            Added::ToNode(kind) => self.reach.is_target(kind, moment.node),
+            Added::AtMoment(fault) => self.reach.has_call(fault.whole(), moment.node, moment.peer),
+        };
+        if !is_reached {
+            return 0;
+        }
         usize::from(match fault {
             SweepFault::Kill | SweepFault::PowerOff | SweepFault::Pause => may_stop,
             SweepFault::PowerOffAll => {

@@ -235,7 +235,7 @@ impl CoreSweep {
             // Every strike would be blamed for that.
             (pilot.moments, pilot.classes) = Default::default();
         }
-        let faults = fault::Choice::new(&self.simulation.config.faults, &self.timeline, self.faults);
+        let faults = fault::Choice::new(&self.simulation, &self.timeline, self.faults);
         let has_probes = self.simulation.probes.is_some();
         let strikes = Arc::new(Strikes::new(self.timeline, pilot, faults, self.lasts, has_probes));
 

@@ -20,6 +20,7 @@ pub(super) struct PilotMoment {
     /// Among all moments of the run.
     pub ordinal: u64,
     pub node: NodeId,
+    pub peer: Option<NodeId>,
     pub at_ns: u64,
     /// Counted from `at_ns`.
     pub aim: MomentAim<'static>,
@@ -94,6 +95,7 @@ impl Recorder {
         let aim = MomentAim { kind: call.kind, nth: *nth, object };
         let (class, next) = (self.nodes.class(world, call, object, callers), self.classes.len());
         let class = *self.classes.entry(class).or_insert(next);
-        self.moments.push(PilotMoment { ordinal, node, at_ns, aim, class, may_fail: call.may_fail, callers });
+        let (peer, may_fail) = (call.peer, call.may_fail);
+        self.moments.push(PilotMoment { ordinal, node, peer, at_ns, aim, class, may_fail, callers });
     }
 }

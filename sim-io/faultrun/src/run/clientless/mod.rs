@@ -20,7 +20,7 @@ pub(super) mod scope;
 
 use std::time::Duration;
 
-use sim_io::nemesis::spare;
+use sim_io::nemesis::treat_as_client;
 use sim_io::time::{Instant, sleep};
 use sim_io::{Category, NodeId, Phase};
 use sim_runtime::Handle;
@@ -43,7 +43,7 @@ pub(crate) const KEEPS_FAILING: &str = "a server keeps failing";
 
 /// The main task of the client node.
 pub(super) async fn run(context: &Context, me: &Node) {
-    spare(me.id);
+    treat_as_client(me.id);
     let mut composer = Composer::new(context);
     context.all_hosts_healthy().await;
     if let Some(composer) = &composer {
@@ -55,7 +55,7 @@ pub(super) async fn run(context: &Context, me: &Node) {
     }
     ports::remember(context).await;
     let spared = testing_hosts(context);
-    spared.iter().copied().for_each(spare);
+    spared.iter().copied().for_each(treat_as_client);
     scope::report(context, &spared);
     advance(context, me, Stage::Working);
     context.until(|state| state.ready_ns.is_some()).await;

@@ -92,6 +92,11 @@ pub(crate) struct Service {
 }
 
 impl Service {
+    /// Its name without a final number. `etcd1` and `etcd-2` do the same job.
+    pub(crate) fn family(&self) -> &str {
+        self.name.trim_end_matches(|end: char| end.is_ascii_digit()).trim_end_matches(['-', '_', '.'])
+    }
+
     /// False for a spare that never starts and could not.
     pub(crate) fn has_program(&self) -> bool {
         !self.words_of_image.is_empty() || !self.command.is_empty()
@@ -256,6 +261,8 @@ pub(crate) struct OperatorCommand {
     pub(crate) service: Option<ServiceId>,
     /// A spare service that starts when the command has succeeded.
     pub(crate) starts: Option<ServiceId>,
+    /// `None`: about as often as other faults.
+    pub(crate) per_run: Option<f64>,
 }
 
 impl Cluster {

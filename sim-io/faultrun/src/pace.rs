@@ -1,7 +1,7 @@
 //! Fits the faults to the system. A pilot run measures when the cluster is ready and how long it takes to recover.
 //!
 //! ```text
-//!   ready ──► all hosts are killed ──► a write ──► one host is frozen ──► a write ──► .. the next host
+//!   ready ──► all hosts are killed ──► a write ──► one host is frozen ──► a write ──► .. the next host ──► idle
 //! ```
 //!
 //! Invariant: the pace is a function of the file and the programs, and a timeline holds all that follows from it.
@@ -15,11 +15,13 @@ use sim_cli::out::print_error;
 use sim_images::{Cache, Tree};
 use sim_io::simulation::Draws;
 use sim_io::time::{Instant, sleep, timeout};
-use sim_io::{NodeId, Scenario};
+use sim_io::{FaultKind, NodeId, Scenario};
+use sim_process::Activity;
 use sim_runtime::Handle;
 use sim_runtime::verdict::KILLED_FROM_OUTSIDE;
 
-use crate::cluster::{Cluster, Test};
+use crate::cluster::{Cluster, Host, Test};
+use crate::faults::Fault;
 use crate::run::{Context, Mode, Stage, clientless, deadlines};
 use crate::saved::{Outcome, Runs};
 use crate::simulation::{self, SimulationConfig};
@@ -39,6 +41,17 @@ const FROZEN_HOSTS: usize = 3;
 const LONGEST_CLIENT: Duration = Duration::from_secs(60);
 /// After the faults, a client that is known to take longer than that has this time.
 const OUTLASTING_CLIENT: Duration = Duration::from_secs(600);
+/// Libraries give up after 6 to 300 s.
+const LONGEST_OUTAGE: Duration = Duration::from_secs(600);
+/// The limit of a cluster whose pilot has ended early.
+const UNMEASURED_OUTAGE: Duration = Duration::from_secs(30);
+/// The pilot counts the calls of the idle cluster for this time.
+const IDLE_TIME: Duration = Duration::from_secs(5);
+/// The longest outage may cost the calls of so many pilot runs, or this number if that is more. One seed in four has an outage, which
+/// lasts half as long on average.
+const OUTAGE_BUDGET: (u64, u64) = (1, 50_000);
+/// The start of a program costs about as much as so many calls.
+const CALLS_PER_PROGRAM: u64 = 200;
 
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Pace {
@@ -48,6 +61,8 @@ pub(crate) struct Pace {
     recovery: Duration,
     /// How long faults go on.
     duration: Duration,
+    /// How long the cluster can be idle within [`OUTAGE_BUDGET`].
+    affordable: Duration,
 }
 
 /// How long faults go on for a workload.
@@ -71,6 +86,12 @@ pub(crate) fn client_allowance(test: &Test, healed: Duration) -> Duration {
     }
 }
 
+/// The time by which a long outage has extended faults that have `lasted` so long. Retries may have backed off for as long.
+pub(crate) fn outage_allowance(test: &Test, recovery: Duration, lasted: Duration) -> Duration {
+    let excess = lasted.saturating_sub(duration(test, recovery));
+    if test.faults.has(&Fault::LongOutage) && excess > recovery { excess } else { Duration::ZERO }
+}
+
 pub(crate) fn settle(test: &Test, recovery: Duration) -> Duration {
     test.settle.unwrap_or((recovery * 5).max(Duration::from_secs(10)))
 }
@@ -83,6 +104,7 @@ impl Pace {
             ready: Duration::ZERO,
             recovery: SHORTEST_RECOVERY,
             duration: duration(test, SHORTEST_RECOVERY),
+            affordable: Duration::ZERO,
         }
     }
 
@@ -99,6 +121,7 @@ impl Pace {
             ready: longest(|pace| pace.ready),
             recovery: longest(|pace| pace.recovery),
             duration: longest(|pace| pace.duration),
+            affordable: longest(|pace| pace.affordable),
         })
     }
 
@@ -164,6 +187,12 @@ impl Pace {
         self
     }
 
+    /// Zero if seeds have no long outages.
+    pub(crate) fn longest_outage(self, test: &Test) -> Duration {
+        let longest = test.faults.longest_outage.unwrap_or(self.affordable);
+        if test.faults.has(&Fault::LongOutage) { longest } else { Duration::ZERO }
+    }
+
     /// One line for the user.
     pub(crate) fn describe(self, test: &Test) -> String {
         let [ready, recovery] = [self.ready, self.recovery].map(|time| time.as_secs_f64());
@@ -172,21 +201,33 @@ impl Pace {
             format!("{:.2}", pace.duration.as_secs_f64())
         });
         let duration = if shortest == longest { longest } else { format!("{shortest} to {longest}") };
+        let outage = match self.longest_outage(test) {
+            longest if longest > self.recovery => {
+                format!(", every fourth up to {:.0} s more", longest.as_secs_f64())
+            }
+            _ => String::new(),
+        };
         format!(
-            "ready after {ready:.2} s, recovers within {recovery:.2} s; each run has {duration} s of faults"
+            "ready after {ready:.2} s, recovers within {recovery:.2} s; each run has {duration} s of faults{outage}"
         )
     }
 }
 
 impl Outcome for Pace {
     fn save(&self, _: &Cache, _: &mut Vec<Tree>) -> Option<Value> {
-        let Self { settled, ready, recovery, duration } = self;
-        Some(json!([settled, ready, recovery, duration].map(|time| time.as_nanos() as u64)))
+        let Self { settled, ready, recovery, duration, affordable } = self;
+        Some(json!([settled, ready, recovery, duration, affordable].map(|time| time.as_nanos() as u64)))
     }
 
     fn load(data: &Value, _: &[Tree], _: &Cluster) -> Option<Self> {
         let time = |index: usize| data[index].as_u64().map(Duration::from_nanos);
-        Some(Self { settled: time(0)?, ready: time(1)?, recovery: time(2)?, duration: time(3)? })
+        Some(Self {
+            settled: time(0)?,
+            ready: time(1)?,
+            recovery: time(2)?,
+            duration: time(3)?,
+            affordable: time(4)?,
+        })
     }
 }
 
@@ -200,12 +241,13 @@ async fn pilot(context: Context, report: impl Fn(Pace)) {
     let ready = Duration::from_nanos(world.now_ns());
     let mut client_time = None;
     let mut recovery = SHORTEST_RECOVERY;
-    let settled = Cell::new(Duration::ZERO);
+    let (settled, affordable) = (Cell::new(Duration::ZERO), Cell::new(UNMEASURED_OUTAGE));
     let report = |recovery: Duration, client_time: Option<Duration>| {
         let (settled, ready) = (settled.get(), ready + settled.get());
         let recovery = Duration::from_millis(recovery.as_millis().next_multiple_of(100) as u64);
         let duration = test.duration.or(client_time).unwrap_or_else(|| duration(test, recovery));
-        report(Pace { settled, ready, recovery, duration: duration.max(Duration::from_millis(10)) });
+        let duration = duration.max(Duration::from_millis(10));
+        report(Pace { settled, ready, recovery, duration, affordable: affordable.get() });
     };
     report(recovery, client_time);
     if test.client.is_none() && test.templates.is_empty() {
@@ -224,8 +266,13 @@ async fn pilot(context: Context, report: impl Fn(Pace)) {
         client_time = Some(began.elapsed());
         report(recovery, client_time);
     }
-    let running: Vec<NodeId> =
-        context.run.processes().into_iter().filter(|node| world.is_up(*node)).collect();
+    // A mock need not survive a restart.
+    let may_stop = |host: &&Host| {
+        [FaultKind::Kill, FaultKind::PowerOff].iter().any(|kind| !test.faults.spares(*kind, host.service))
+    };
+    let hosts = context.cluster.hosts.iter().filter(may_stop);
+    let running: Vec<NodeId> = hosts.map(|host| host.node).filter(|node| world.is_up(*node)).collect();
+    let before_kill = work(running.iter().copied());
     running.iter().for_each(|node| world.kill(*node, 0));
     running.iter().for_each(|node| world.boot(*node));
     recovery = recovery.max(time_to_serve(&context, test.recovery_timeout, true).await.unwrap_or_default());
@@ -237,7 +284,27 @@ async fn pilot(context: Context, report: impl Fn(Pace)) {
         world.resume(*node);
         sleep(recovery / 2).await;
     }
+    if test.faults.has(&Fault::LongOutage) && test.faults.longest_outage.is_none() {
+        affordable.set(affordable_idle_time(&context, before_kill).await);
+        report(recovery, client_time);
+    }
     world.end_run();
+}
+
+/// The cost of what these nodes have done since their boots, in system calls.
+fn work(nodes: impl Iterator<Item = NodeId>) -> u64 {
+    nodes.map(Activity::of).map(|activity| activity.calls + activity.programs * CALLS_PER_PROGRAM).sum()
+}
+
+/// Stops the clients, and measures the hosts. `earlier` is the work of the pilot run before their last boot.
+async fn affordable_idle_time(context: &Context, earlier: u64) -> Duration {
+    let (world, of_hosts) = (Handle::current(), || work(context.run.processes().into_iter()));
+    context.clients().for_each(|client| world.pause(client));
+    let before = of_hosts();
+    let budget = ((earlier + before + work(context.clients())) * OUTAGE_BUDGET.0).max(OUTAGE_BUDGET.1);
+    sleep(IDLE_TIME).await;
+    let seconds = IDLE_TIME.as_secs() * budget / of_hosts().saturating_sub(before).max(1);
+    Duration::from_secs(seconds).min(LONGEST_OUTAGE)
 }
 
 /// The time until a new write is acknowledged. `None` after `limit`.

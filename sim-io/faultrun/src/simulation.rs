@@ -1,5 +1,6 @@
 //! A cluster as an ordinary [`Simulation`]: hosts are its processes, and clients its workloads.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -9,13 +10,14 @@ use sim_io::simulation::{Draws, SimulationTimeline};
 use sim_io::{FaultKind, PlanConfig};
 use sim_process::METADATA_CHANGED;
 
-use crate::cluster::{Cluster, Test};
+use crate::cluster::{Cluster, Condition, ServiceId, Test};
+use crate::faults::Fault;
 use crate::pace::Pace;
 use crate::prepare;
 use crate::run::first_start::{self, FreshStart};
 use crate::run::{
-    Context, LastLines, Mode, antithesis, client, clientless, deadlines, devices, driver, history, host,
-    operator, probes,
+    Context, LastLines, Mode, antithesis, client, client_pauses, clientless, deadlines, devices, driver,
+    history, host, losses, operator, probes,
 };
 use crate::saved::Steps;
 
@@ -82,6 +84,15 @@ impl Subject {
         if test.workload.is_some() {
             simulation = simulation.probes(probes::definition(context));
         }
+        simulation = losses::faults(cluster).into_iter().fold(simulation, Simulation::custom_fault);
+        simulation = simulation.custom_fault(client_pauses::definition());
+        if test.faults.has(&Fault::PauseClient) {
+            simulation = simulation.draw_any_faults(client_pauses::draw);
+        }
+        let subject = self.clone();
+        let longest =
+            move || subject.pace().map_or(Duration::ZERO, |pace| pace.longest_outage(&subject.cluster.test));
+        simulation = aimed(cluster, simulation).long_outages_of(Arc::new(longest));
         let (hosts, clients) = (cluster.hosts.len() as u16, test.clients);
         simulation.also_checking(move |timeline: &SimulationTimeline<Parameters>| {
             if let Some(FreshStart::Interrupted { node, .. }) = timeline.config.parameters
@@ -100,6 +111,31 @@ impl Subject {
             }
         })
     }
+}
+
+/// Tells the simulation which hosts each kind of fault may strike, and which do the same job.
+fn aimed(cluster: &Cluster, mut simulation: Simulation) -> Simulation {
+    let faults = &cluster.test.faults;
+    let hosts = |fits: &dyn Fn(ServiceId) -> bool| -> Vec<_> {
+        cluster.hosts.iter().filter(|host| fits(host.service)).map(|host| host.node).collect()
+    };
+    for kind in FaultKind::ALL {
+        let struck = hosts(&|service| faults.strikes(&Fault::Kind(kind), service));
+        let spared = hosts(&|service| faults.spares(kind, service));
+        if !struck.is_empty() && struck.len() + spared.len() < cluster.hosts.len() {
+            simulation = simulation.strike_only(&struck, &[kind]);
+        }
+        simulation = simulation.spare(&spared, &[kind]);
+    }
+    // A job that ends before the faults would waste the seeds that strike only it.
+    let is_awaited =
+        |id| cluster.services.iter().any(|other| other.depends_on.contains(&(id, Condition::Completed)));
+    let lasting =
+        cluster.services.iter().enumerate().filter(|(id, service)| !service.is_spare && !is_awaited(*id));
+    for family in lasting.map(|(_, service)| service.family()).collect::<BTreeSet<_>>() {
+        simulation = simulation.service(&hosts(&|service| cluster.services[service].family() == family));
+    }
+    simulation
 }
 
 fn contexts(cluster: &Arc<Cluster>, mode: Mode) -> impl Fn(&Run) -> Context + Clone + use<> {

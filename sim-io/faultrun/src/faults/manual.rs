@@ -5,7 +5,7 @@ use std::{env, fs};
 
 use sim_io::{FaultKind, Incident, PlanConfig};
 
-use super::{DEFAULT, Faults, GROUPS, ROLLING_DEPLOY};
+use super::{DEFAULT, Fault, FaultSet, GROUPS};
 use crate::file::{self, ClusterFlags};
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/faults.md");
@@ -193,7 +193,8 @@ fn code_list(names: impl Iterator<Item = &'static str>) -> String {
 }
 
 fn kinds_of(name: &str) -> impl Iterator<Item = FaultKind> {
-    Faults::named(name, &[]).into_iter().flat_map(|faults| faults.kinds)
+    let faults = super::named(name, &FaultSet::new()).unwrap_or_default();
+    FaultKind::ALL.into_iter().filter(move |kind| faults.contains(&Fault::Kind(*kind)))
 }
 
 /// `names` and `plan` select the fault in a cluster file and in Rust.
@@ -209,13 +210,15 @@ fn kind_entry(kind: FaultKind) -> String {
     let (_, effect, bug) = kind_text(kind);
     let kinds = if kind == FaultKind::BitRot { vec![kind, FaultKind::PowerOff] } else { vec![kind] };
     let list = |word: fn(&FaultKind) -> String| kinds.iter().map(word).collect::<Vec<_>>().join(", ");
-    let names = Faults::names().any(|name| name == kind.name()).then(|| list(|kind| kind.name().to_owned()));
+    let names = Fault::built_in()
+        .any(|fault| fault == Fault::Kind(kind))
+        .then(|| list(|kind| kind.name().to_owned()));
     let plan = format!("PlanConfig::only(&[{}])", list(|kind| format!("FaultKind::{kind:?}")));
     entry(kind.name(), (effect, bug), names, &plan)
 }
 
 fn incident_entry(incident: Incident) -> String {
-    let name = (incident == Incident::RollingDeploy).then_some(ROLLING_DEPLOY);
+    let name = (incident == Incident::RollingDeploy).then_some(Fault::RollingDeploy.name());
     let variant = format!("Incident::{incident:?}");
     let names = name.map(|name| format!("{DEFAULT}, {name}"));
     entry(
@@ -224,6 +227,51 @@ fn incident_entry(incident: Incident) -> String {
         names,
         &format!("PlanConfig::all().with({variant})"),
     )
+}
+
+fn application_entry(fault: &Fault) -> Option<String> {
+    let (effect, bug, in_file, in_rust) = match fault {
+        Fault::Kind(_) | Fault::RollingDeploy | Fault::Own(_) => return None,
+        Fault::KillProcess => (
+            "One child process of a server gets `SIGKILL`, as from the OOM killer, and the others go on. If the server then \
+             exits, its `restart` policy applies. One without a policy is restarted, as after a `kill`.",
+            "a pool of workers exits with status 0 when one of them dies, so `restart: on-failure` leaves it down.",
+            "in `default`",
+            "`.custom_fault(sim_process::kill_process())`",
+        ),
+        Fault::PauseClient => (
+            "A client stands still in the middle of an operation, as in a long garbage collection, and then goes on. That \
+             time does not count towards `operation_timeout`.",
+            "a client takes a lock, is paused until the lock has expired, and then writes.",
+            "in `default`, with a workload",
+            "`.faults(PlanConfig::all().strike_clients())`",
+        ),
+        Fault::LongOutage => (
+            "Every fourth seed ends its faults with one [long outage](#long-outages), or with a long time in which nothing \
+             happens.",
+            "a worker stops reconnecting after 20 attempts, and stays alive without ever taking a job again.",
+            "in `default`, except for test templates and for a client without a workload",
+            "`.long_outages(Duration::from_secs(600))`",
+        ),
+        Fault::LostDisk => (
+            "A host loses power, and returns with the disk of its first start. A run has at most one lost disk or host. \
+             Without the name of a service, it strikes only services with several hosts.",
+            "a primary returns empty, and its replicas copy that state.",
+            "`faults: [default, lost_disk]`, or `[default, lost_disk:db]`",
+            "`.lost_disks(50)`",
+        ),
+        Fault::LostHost => (
+            "A host loses power and never returns. After the faults, its clients turn to the next of `servers`. It strikes \
+             the same hosts as `lost_disk`.",
+            "a primary acknowledges writes that no replica has yet.",
+            "`faults: [default, lost_host]`, or `[default, lost_host:db]`",
+            "`.lasting_faults(50)`",
+        ),
+    };
+    let name = fault.name();
+    Some(format!(
+        "\n### `{name}`\n\n{effect}\n\nA bug that it finds: {bug}\n\n- In a cluster file: {in_file}\n- In Rust: {in_rust}\n"
+    ))
 }
 
 fn overview(kinds: &[FaultKind]) -> String {
@@ -251,6 +299,8 @@ fn generated() -> String {
     }
     text += "\n## Incidents\n\nAn incident happens once in each run, in addition to the other faults.\n";
     text.extend(INCIDENTS.map(incident_entry));
+    text += "\n## Applications\n";
+    text.extend(Fault::built_in().filter_map(|fault| application_entry(&fault)));
     text
 }
 
@@ -266,7 +316,7 @@ fn the_manual_lists_the_faults() {
         fs::read_to_string(PATH).unwrap() == current,
         "{PATH} is outdated: run this test with UPDATE_MANUAL=1"
     );
-    for name in Faults::names() {
+    for name in super::names() {
         assert!(current.contains(&format!("`{name}`")), "the manual lacks `{name}`");
     }
 }

@@ -13,10 +13,10 @@ use super::scalar::is_day;
 use super::value::{Dialect, Fields, Value};
 use super::{Environment, Reader};
 use crate::cluster::{CLUSTER_FOLDER, FirstStarts, Host, OperatorCommand, Service, ServiceId, Test, Words};
-use crate::faults::{Faults, UPGRADE};
+use crate::faults::{self, Faults, UPGRADE};
 use crate::workload::{Kind, Workload};
 
-pub(super) const KEYS: [&str; 26] = [
+pub(super) const KEYS: [&str; 27] = [
     "check",
     "client",
     "clients",
@@ -29,6 +29,7 @@ pub(super) const KEYS: [&str; 26] = [
     "faults",
     "first_start",
     "image",
+    "longest_outage",
     "operation_timeout",
     "operations",
     "operator",
@@ -109,7 +110,7 @@ impl Reader<'_> {
         let limit = |key, seconds| {
             Ok(fields.read(key, Value::positive_duration)?.unwrap_or(Duration::from_secs(seconds)))
         };
-        let mut test = Test {
+        Ok(Test {
             templates: self.templates(services, client.is_some()),
             client,
             clients: fields.read("clients", |count| count.number(1..=MAX_CLIENTS))?.unwrap_or(usual_clients),
@@ -137,9 +138,7 @@ impl Reader<'_> {
             start_timeout: limit("start_timeout", patience)?,
             recovery_timeout: limit("recovery_timeout", patience)?,
             environment,
-        };
-        test.faults = faults(fields.get("faults"), &own_faults(&test))?;
-        Ok(test)
+        })
     }
 
     /// Without one, clients get the `PATH` of this machine.
@@ -205,7 +204,7 @@ impl Reader<'_> {
         if !is_plain
             || name.starts_with("no_")
             || name == UPGRADE
-            || Faults::names().any(|known| known == name)
+            || faults::names().iter().any(|known| known == name)
         {
             let help = "use at most 40 letters, digits, `_` and `-`, and not the name of a built-in fault";
             return Err(Problem::new(
@@ -214,11 +213,16 @@ impl Reader<'_> {
                 help,
             ));
         }
-        let (mut command, mut service, mut starts) = (value, None, None);
+        let (mut command, mut service, mut starts, mut per_run) = (value, None, None, None);
         if value.is_map() {
-            let fields = value.fields(&["command", "service", "starts"])?;
+            let fields = value.fields(&["command", "per_run", "service", "starts"])?;
             command = fields.get("command").ok_or_else(|| value.invalid("add `command`"))?;
             service = fields.read("service", |name| self.service_named(name))?;
+            per_run = fields.read("per_run", |rate| {
+                let times = rate.text()?.parse().ok().filter(|times| *times > 0.0 && *times <= 1e3);
+                times
+                    .ok_or_else(|| rate.invalid("expected a number above 0 and up to 1000, such as 2 or 0.5"))
+            })?;
             starts = fields.read("starts", |name| match self.service_named(name)? {
                 id if services[id].is_spare => Ok(id),
                 _ => Err(name.invalid(
@@ -232,31 +236,12 @@ impl Reader<'_> {
             command: self.resolved(command.words(Dialect::Faultrun)?, command, place.as_ref())?,
             service,
             starts,
+            per_run,
         })
     }
 }
 
 const MAX_CLIENTS: u16 = 32;
-
-/// The names of the faults that the file defines.
-pub(super) fn own_faults(test: &Test) -> Vec<&str> {
-    let upgrade = (!test.upgrades.is_empty()).then_some(UPGRADE);
-    test.operator.iter().map(|command| command.name.as_str()).chain(upgrade).collect()
-}
-
-/// A list in the file does not switch off the faults that the file defines.
-fn faults(names: Option<Value<'_>>, own: &[&str]) -> Result<Faults> {
-    let Some(names) = names else { return Ok(Faults::default_with(own)) };
-    let mut faults = Faults::default();
-    for name in names.items() {
-        faults.add(&name.text()?, own).map_err(|help| name.invalid(help))?;
-    }
-    let texts = names.texts()?;
-    faults.own.extend(
-        own.iter().filter(|name| !texts.contains(&format!("no_{name}"))).map(|name| (*name).to_owned()),
-    );
-    Ok(faults)
-}
 
 fn workload(fields: &Fields<'_>) -> Result<Option<Workload>> {
     let Some(kind) = fields.read("workload", |name| name.choice(&Kind::NAMES))? else {

@@ -14,6 +14,7 @@
 //! | `networks`, `sharing` | how services are connected, and which volumes they share |
 //! | `released` | whether a file may be meant for programs of this machine |
 //! | `extension` | the keys of `x-faultrun` |
+//! | `faults` | the lists of faults |
 //! | `templates` | the test templates in images and mounts |
 //! | `programs` | where the programs of commands are |
 //! | `problem` | mistakes, with line and suggestion |
@@ -43,6 +44,7 @@ mod networks;
 mod sharing;
 mod released;
 mod extension;
+mod faults;
 mod templates;
 mod programs;
 mod problem;
@@ -61,7 +63,6 @@ pub(crate) use programs::{Place, Programs};
 pub(crate) use variables::Environment;
 
 use crate::cluster::{Cluster, Service, ServiceId, Test, Words, braced_words};
-use crate::faults::Faults;
 use problem::{Problem, Result};
 use project::{EXTENSION, Project};
 use reading::{Reading, VALUE_BYTES};
@@ -150,9 +151,7 @@ impl Reader<'_> {
             return Err(Problem::new(similar.line, "the file has no `x-faultrun`", help));
         }
         let mut test = self.test(extension, &services, &hosts)?;
-        if !flags.faults.is_empty() {
-            test.faults = chosen_faults(&flags.faults, &test)?;
-        }
+        test.faults = self.faults(&test, &services, &entries)?;
         for (id, service) in services.iter_mut().enumerate() {
             self.fit_to_test(id, service, entries[id], &test)?;
         }
@@ -286,15 +285,6 @@ fn all_services<'a>(project: &Project, root: &Fields<'a>) -> Result<Vec<Value<'a
 
 fn path_length(environment: &Environment) -> usize {
     environment.get("PATH").map_or(0, |path| path.split(':').count())
-}
-
-fn chosen_faults(names: &[String], test: &Test) -> Result<Faults> {
-    let mut faults = Faults::default();
-    for name in names {
-        let unknown = |help| Problem::without_place(format!("unknown fault `{name}` in `--faults`"), help);
-        faults.add(name, &extension::own_faults(test)).map_err(unknown)?;
-    }
-    Ok(faults)
 }
 
 /// Refuses a `--set` without an effect, and notes the variables that are inherited or missing.

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use super::images::Lookup;
 use super::problem::{Problem, Result};
-use super::project::EXTENSION;
 use super::topology::Role;
 use super::tree::Line;
 use super::value::{Dialect, Fields, Value};
@@ -252,9 +251,6 @@ impl<'a> EnvFile<'a> {
 pub(super) fn profiles(service: Value<'_>) -> Result<Vec<String>> {
     check_host_name(service.key, service.line)?;
     let fields = Fields(service.entries()?);
-    if let Some(misplaced) = fields.get(EXTENSION) {
-        misplaced.note(format!("`{EXTENSION}` has no effect inside a service; move it to the top level"));
-    }
     let is_known = |key: &str| {
         let mut known = KEYS
             .into_iter()

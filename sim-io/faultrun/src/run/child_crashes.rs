@@ -1,6 +1,6 @@
 //! Notes on the processes that die of a crash signal. Their parent or a restart policy may replace them, so it is no failure.
 
-use sim_process::Process;
+use sim_process::{Process, signal_number};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 
@@ -14,10 +14,14 @@ pub(super) fn count(process: Process, host: String) -> Process {
 
 /// Counts the restart of the program of `host`, if its exit `status` is that of a crash signal.
 pub(super) fn count_restart(host: &str, status: Option<u8>) {
-    const SIGNALS: [(u8, &str); 7] =
-        [(4, "ILL"), (5, "TRAP"), (6, "ABRT"), (7, "BUS"), (8, "FPE"), (11, "SEGV"), (31, "SYS")];
-    if let Some((_, name)) = SIGNALS.iter().find(|(number, _)| status == Some(128 + number)) {
+    if let Some(name) = signal_of(status, &["ILL", "TRAP", "ABRT", "BUS", "FPE", "SEGV", "SYS"]) {
         let note = format!("{host} was restarted after it died of SIG{name}");
         Handle::current().count(Counter::Note(&note).interned(), 1);
     }
+}
+
+/// The one of `signals` for which a shell reports `status`.
+pub(super) fn signal_of<'a>(status: Option<u8>, signals: &[&'a str]) -> Option<&'a str> {
+    let number = i32::from(status?) - 128;
+    signals.iter().copied().find(|name| signal_number(name) == Some(number))
 }

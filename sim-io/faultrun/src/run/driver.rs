@@ -14,6 +14,7 @@ use sim_runtime::counter::Counter;
 use sim_runtime::rng::{Stream, mix};
 use sim_runtime::{Handle, Owner};
 
+use super::client_pauses::CALLED;
 use super::probes::{Access, Request, Requests};
 use super::session::{Outcome, Session, Silence};
 use super::state::Context;
@@ -167,6 +168,7 @@ impl<'a> Driver<'a> {
         let invocation =
             Invocation::begin_at(process, operation.name(), operation.in_history(), &server, is_final);
         let entry = context.change(|state| state.ledger.begin(operation));
+        point(CALLED);
         let outcome = self.session.call(operation).await;
         self.keep_trouble(operation, &outcome);
         let first_line = |reason: &str| reason.lines().next().unwrap_or_default().to_owned();

@@ -18,6 +18,7 @@ use sim_runtime::verdict::NOTE;
 use super::launch::server;
 use super::state::Context;
 use crate::cluster::{Cluster, FirstStarts, Host};
+use crate::faults::Fault;
 use crate::saved::Disks;
 use crate::simulation::SimulationConfig;
 
@@ -54,10 +55,15 @@ pub(crate) fn draw(cluster: &Cluster, draws: &Draws, config: &mut SimulationConf
     config.parameters = Some(FreshStart::Fresh);
     if !outages.is_empty() && stream.chance(INTERRUPTED_PER_MILLION) {
         let (node, time) = *stream.pick(&times);
-        let at_us = stream.range(1, time.as_micros() as u64);
-        let loses_power = *stream.pick(&outages) == FaultKind::PowerOff;
-        config.parameters = Some(FreshStart::Interrupted { node, at_us, loses_power });
-        delay_ms += at_us.div_ceil(1_000);
+        let (at_us, kind) = (stream.range(1, time.as_micros() as u64), *stream.pick(&outages));
+        if cluster
+            .host(node)
+            .is_some_and(|host| cluster.test.faults.strikes(&Fault::Kind(kind), host.service))
+        {
+            config.parameters =
+                Some(FreshStart::Interrupted { node, at_us, loses_power: kind == FaultKind::PowerOff });
+            delay_ms += at_us.div_ceil(1_000);
+        }
     }
     if config.work_from_ms > 0 {
         config.work_from_ms += delay_ms;

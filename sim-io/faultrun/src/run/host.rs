@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use sim_io::net::Tcp;
 use sim_io::time::{Instant, sleep, timeout};
-use sim_io::{Category, NodeId, select};
+use sim_io::{Category, FaultKind, NodeId, select};
 use sim_process::{Explanation, ProcessError};
 use sim_runtime::counter::Counter;
 use sim_runtime::verdict::NOTE;
@@ -20,6 +20,7 @@ use super::first_start;
 use super::launch::{self, error_text, exit_without_error};
 use super::state::{Context, HostState, Mode, State};
 use crate::cluster::{Condition, HealthCheck, Host, Restart, Service};
+use crate::faults::Fault;
 
 /// Docker's delays between restarts, and the time after which it returns to the first.
 const FIRST_DELAY: Duration = Duration::from_millis(100);
@@ -79,7 +80,8 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
         let restarts_it = match service.restart {
             Restart::Always => true,
             // A correct server stops when its disk fails.
-            _ if cluster.test.faults.fail_disks() => error.is_some(),
+            _ if cluster.test.faults.fail_disks_of(host.service) && error.is_some() => true,
+            _ if matches!(exit, Exit::AfterProcessKill) => true,
             Restart::OnFailure(most) => error.is_some() && most.is_none_or(|most| restarts < u32::from(most)),
             Restart::Never => false,
         };
@@ -273,8 +275,33 @@ fn fail(context: &Context, host: &Host, was_healthy: bool, mut error: Explanatio
         Category::Crash,
         property,
         &shape,
-        format!("{} {verb} {error}{help}{}", host.name, first_start::note(context)),
+        format!(
+            "{} {verb} {error}{help}{}{}",
+            host.name,
+            first_start::note(context),
+            how_to_spare(context, host)
+        ),
     );
+}
+
+/// A note for the evidence of a host that has failed under faults. The user may be testing something else.
+pub(super) fn how_to_spare(context: &Context, host: &Host) -> String {
+    let (faults, name) = (&context.cluster.test.faults, &context.cluster.service_of(host).name);
+    if faults.services[host.service].struck.is_empty() || context.read(|state| state.ready_ns.is_none()) {
+        return String::new();
+    }
+    let strikes = |kind| {
+        Handle::current().incarnation(host.node) > 1 && faults.strikes(&Fault::Kind(kind), host.service)
+    };
+    let list = match [FaultKind::PowerOff, FaultKind::Kill].map(strikes) {
+        [true, _] => "no_power_off",
+        [false, true] if faults.spares(FaultKind::PowerOff, host.service) => "no_power_off, no_kill",
+        [false, true] => "no_kill",
+        [false, false] => "none",
+    };
+    format!(
+        "{NOTE}if `{name}` is not what you test, spare it: give that service `x-faultrun: {{faults: [{list}]}}`"
+    )
 }
 
 /// The plain words of the line that most likely names the cause of an exit. Failures that share them count as one kind.

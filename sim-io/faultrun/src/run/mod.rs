@@ -21,6 +21,8 @@
 //! | `history` | the check of the history |
 //! | `probes` | further operations of clients after outages |
 //! | `operator` | commands and upgrades as faults |
+//! | `losses` | a process, a disk or a host is lost |
+//! | `client_pauses` | a client stands still during an operation |
 //! | `devices` | links and disks, which are slow only while faults occur |
 //! | `deadlines` | ends runs that do not start or recover |
 //! | `antithesis` | assertions of the Antithesis SDKs, and the commands of test templates |
@@ -40,6 +42,8 @@ mod tally;
 pub(crate) mod history;
 pub(crate) mod probes;
 pub(crate) mod operator;
+pub(crate) mod losses;
+pub(crate) mod client_pauses;
 pub(crate) mod devices;
 pub(crate) mod deadlines;
 pub(crate) mod antithesis;

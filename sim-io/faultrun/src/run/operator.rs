@@ -11,12 +11,12 @@ use sim_runtime::{Handle, Owner};
 use super::launch::on_host;
 use super::state::{Context, Mode};
 use crate::cluster::{Cluster, ServiceId};
-use crate::faults::UPGRADE;
+use crate::faults::{Fault, UPGRADE};
 use crate::simulation::CustomFault;
 
 /// The definitions of the faults that the file has added.
 pub(crate) fn faults(cluster: &Arc<Cluster>) -> Vec<CustomFault> {
-    let is_on = |name: &str| cluster.test.faults.own.contains(name);
+    let is_on = |name: &str| cluster.test.faults.has(&Fault::Own(name.to_owned()));
     let commands = cluster.test.operator.iter().enumerate().filter(|(_, command)| is_on(&command.name));
     let commands = commands.map(|(index, _)| command(cluster, index));
     let all = commands.chain(is_on(UPGRADE).then(|| upgrade(cluster)));
@@ -48,9 +48,15 @@ fn command(cluster: &Arc<Cluster>, index: usize) -> CustomFault {
     let [failed, succeeded] =
         ["failed", "succeeded"].map(|end| Counter::Note(&format!("the command `{name}` {end}")).interned());
     let fits = move |cluster: &Cluster, service| {
-        cluster.test.operator[index].service.is_none_or(|own| own == service)
+        let is_struck = || cluster.test.faults.strikes(&Fault::Own(name.to_owned()), service);
+        cluster.test.operator[index].service.map_or_else(is_struck, |own| own == service)
     };
-    let fault = on_running_hosts(name, cluster, fits).lasts(INSTANT..=INSTANT);
+    let mut fault = on_running_hosts(name, cluster, fits).lasts(INSTANT..=INSTANT);
+    if let Some(times) = cluster.test.operator[index].per_run {
+        let hosts: Vec<_> =
+            cluster.hosts.iter().filter(|host| fits(cluster, host.service)).map(|host| host.node).collect();
+        fault = fault.per_run(times).among(move |_, _| hosts.clone());
+    }
     let cluster = cluster.clone();
     fault.describe(move |_| format!("is given the command `{name}`")).on_begin(move |run, fault| {
         let (context, node, world) = (Context::new(&cluster, Mode::Test, run), fault.node, Handle::current());

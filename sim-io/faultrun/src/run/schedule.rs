@@ -15,6 +15,7 @@
 use std::time::Duration;
 
 use sim_io::Phase;
+use sim_io::simulation::IDLE;
 use sim_io::time::sleep;
 use sim_runtime::Handle;
 use sim_runtime::rng::Stream;
@@ -33,9 +34,12 @@ const LONGEST_BACKOFF: u64 = 4;
 /// Operations that are overdue when the faults end have so many recovery times. A replica may refuse them for ever.
 const RECOVERIES_TO_CATCH_UP: u32 = 2;
 
+const IDLE_POLL: Duration = Duration::from_millis(100);
+
 pub(super) struct Schedule<'a> {
     context: &'a Context,
     me: &'a Node,
+    /// Later by the time for which the client has been idle.
     ready_ns: u64,
     gap_ns: u64,
     /// An operation is due at most this long after the beginning of its gap.
@@ -60,10 +64,19 @@ impl<'a> Schedule<'a> {
     pub(super) async fn follow(&mut self, driver: &mut Driver<'_>) {
         for number in self.remaining() {
             driver.probe_until(sleep(time_until(self.due_ns(driver, number).max(self.earliest_ns())))).await;
+            self.wait_while_idle(driver).await;
             if self.me.phase() != Phase::Faults {
                 return;
             }
             self.send(driver, number).await;
+        }
+    }
+
+    /// The remaining operations move behind the idle time of a long outage.
+    async fn wait_while_idle(&mut self, driver: &mut Driver<'_>) {
+        while IDLE.is_active() {
+            driver.idle(sleep(IDLE_POLL)).await;
+            self.ready_ns += IDLE_POLL.as_nanos() as u64;
         }
     }
 

@@ -4,6 +4,7 @@
 mod project;
 
 mod after_faults;
+mod application_faults;
 mod assertions;
 mod cache;
 mod child_crashes;

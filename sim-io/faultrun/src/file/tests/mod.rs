@@ -7,6 +7,7 @@ mod networks;
 mod volumes;
 mod limits;
 mod random;
+mod faults;
 mod fuzz;
 mod differential;
 

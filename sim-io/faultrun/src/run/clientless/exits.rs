@@ -1,15 +1,18 @@
-//! Where the exit of a server means something else than its `restart` policy says. With a client, the policy alone decides.
+//! Where the exit of a server means something else than its `restart` policy says. With a client, only a fault
+//! that has killed one of its processes does that.
 
 use sim_io::time::Instant;
 use sim_process::ProcessError;
 use sim_runtime::Handle;
 
-use crate::cluster::Host;
+use crate::cluster::{Host, Restart};
+use crate::run::child_crashes::signal_of;
 use crate::run::host::STABLE_AFTER;
+use crate::run::losses;
 use crate::run::state::Context;
 
-/// SIGILL, SIGBUS, SIGFPE and SIGSEGV, as a shell reports them. SIGABRT is not among them, since programs abort on purpose.
-const STATUSES_OF_CRASHES: [u8; 4] = [132, 135, 136, 139];
+/// SIGABRT is not among them, since programs abort on purpose.
+const CRASHES: [&str; 4] = ["ILL", "BUS", "FPE", "SEGV"];
 
 pub(in crate::run) enum Exit {
     /// The policy decides.
@@ -23,6 +26,8 @@ pub(in crate::run) enum Exit {
     /// We have restarted it after a fault, while a service that it may need was away. An operator would try again, and
     /// `docker compose up` would have waited for `depends_on`.
     RestartedEarly,
+    /// A fault has killed one of its processes, and it has no policy. It is restarted, as after the fault `kill`.
+    AfterProcessKill,
 }
 
 impl Exit {
@@ -36,13 +41,16 @@ impl Exit {
     ) -> Self {
         let is_restarting =
             Handle::current().incarnation(host.node) > 1 && (!was_healthy || began.elapsed() < STABLE_AFTER);
+        let is_crash = signal_of(error.and_then(ProcessError::status), &CRASHES).is_some();
+        let has_policy = context.cluster.service_of(host).restart != Restart::Never;
         match error {
+            _ if losses::take_process_kill(context, host.node) && !has_policy && !is_crash => {
+                Self::AfterProcessKill
+            }
             _ if context.cluster.test.client.is_some() => Self::Usual,
             None if has_served(context, host) => Self::EndOfService,
             None => Self::EndOfJob,
-            Some(error) if error.status().is_some_and(|status| STATUSES_OF_CRASHES.contains(&status)) => {
-                Self::Crash
-            }
+            Some(_) if is_crash => Self::Crash,
             Some(_) if is_restarting && may_have_missed_others(context, host, began) => Self::RestartedEarly,
             Some(_) => Self::Usual,
         }

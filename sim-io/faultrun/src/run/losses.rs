@@ -1,0 +1,97 @@
+//! The faults that take one process of a host, its disk, or the whole host for good.
+//!
+//! Invariant: a run loses at most one disk or host, so a system with two copies of its data can keep them.
+
+use std::cell::{Cell, RefCell};
+use std::sync::Arc;
+use std::time::Duration;
+
+use sim_io::fs::Disks;
+use sim_io::{FaultName, NodeId};
+use sim_runtime::Handle;
+
+use super::state::{Context, Mode};
+use crate::cluster::Cluster;
+use crate::faults::Fault;
+use crate::simulation::CustomFault;
+
+/// For each host. Those with one process lose none.
+const PROCESS_KILLS_PER_RUN: f64 = 0.4;
+const LOSSES_PER_RUN: f64 = 0.6;
+
+#[derive(Default)]
+struct Losses {
+    has_occurred: Cell<bool>,
+    lost_host: Cell<Option<NodeId>>,
+    /// The hosts whose program has lost a process, with their incarnations.
+    process_kills: RefCell<Vec<(NodeId, u32)>>,
+}
+
+/// Their definitions. One that is off is not drawn, but a stored timeline can have it.
+pub(crate) fn faults(cluster: &Arc<Cluster>) -> [CustomFault; 3] {
+    let on_hosts = |definition: CustomFault, fault: Fault, per_run: fn(usize) -> f64| {
+        let hosts = cluster.hosts.iter().filter(|host| cluster.test.faults.strikes(&fault, host.service));
+        let hosts: Vec<_> = hosts.map(|host| host.node).collect();
+        let (weight, permitted) = (u32::from(!hosts.is_empty()), hosts.clone());
+        let definition = definition.weight(weight).per_run(per_run(hosts.len()));
+        definition.only_on(move |_, node| permitted.contains(&node)).among(move |_, _| hosts.clone())
+    };
+    [
+        on_hosts(kill_process(), Fault::KillProcess, |hosts| PROCESS_KILLS_PER_RUN * hosts as f64),
+        on_hosts(lost_disk(), Fault::LostDisk, |_| LOSSES_PER_RUN),
+        on_hosts(lost_host(cluster.clone()), Fault::LostHost, |_| LOSSES_PER_RUN),
+    ]
+}
+
+fn kill_process() -> CustomFault {
+    sim_process::kill_process().on_begin(|run, fault| {
+        let host = (fault.node, Handle::current().incarnation(fault.node));
+        run.shared::<Losses>().process_kills.borrow_mut().push(host);
+    })
+}
+
+/// Whether the program of a host has lost a process since the last such question.
+pub(super) fn take_process_kill(context: &Context, node: NodeId) -> bool {
+    let (losses, host) = (context.run.shared::<Losses>(), (node, Handle::current().incarnation(node)));
+    losses.process_kills.borrow_mut().extract_if(.., |struck| *struck == host).count() > 0
+}
+
+/// The first loss of a run, on a host that no other fault will restart.
+fn loss(fault: &Fault) -> CustomFault {
+    CustomFault::new(FaultName::from(fault.name().to_owned()))
+        .only_on(|run, node| Handle::current().is_up(node) && !run.shared::<Losses>().has_occurred.get())
+        .on_begin(|run, _| run.shared::<Losses>().has_occurred.set(true))
+}
+
+fn lost_disk() -> CustomFault {
+    loss(&Fault::LostDisk)
+        .describe(|_| "loses its disk, and is down".to_owned())
+        .on_begin(|_, fault| {
+            let world = Handle::current();
+            world.device::<Disks>().lose(&world, fault.node, fault.id);
+        })
+        .on_end(|_, fault| Handle::current().boot(fault.node))
+}
+
+fn lost_host(cluster: Arc<Cluster>) -> CustomFault {
+    const INSTANT: Duration = Duration::from_millis(1);
+    loss(&Fault::LostHost).lasts(INSTANT..=INSTANT).describe(|_| "is lost for good".to_owned()).on_begin(
+        move |run, fault| {
+            run.shared::<Losses>().lost_host.set(Some(fault.node));
+            Handle::current().power_off(&[fault.node], fault.id);
+            // Nothing waits for its health any more.
+            Context::new(&cluster, Mode::Test, run).change_host(fault.node, |host| host.has_completed = true);
+        },
+    )
+}
+
+pub(super) fn is_lost(context: &Context, node: NodeId) -> bool {
+    context.run.shared::<Losses>().lost_host.get() == Some(node)
+}
+
+/// `server`, or the next one if it is lost.
+pub(super) fn in_place_of(context: &Context, server: NodeId) -> NodeId {
+    let servers = &context.cluster.test.servers;
+    let from_it = servers.iter().chain(servers).skip_while(|other| **other != server);
+    from_it.copied().find(|other| !is_lost(context, *other)).unwrap_or(server)
+}

@@ -1,0 +1,133 @@
+//! The faults that applications meet: aimed ones, long outages, and the loss of a process, a disk or a host.
+
+use test_needs::needs;
+
+use crate::project::Project;
+
+/// A client of the workload `set` that keeps the values in its own file, so that no fault of a service loses them. With an argument, it
+/// first connects to that host. It notes an `add` that was held up.
+const OWN_SET: &str = r#"
+import json, socket, sys, time
+values = open("/tmp/set", "a+")
+for request in map(json.loads, sys.stdin):
+    try:
+        if sys.argv[1:]:
+            socket.create_connection((sys.argv[1], 7000), timeout=0.2).close()
+    except OSError:
+        print('{"type":"fail"}', flush=True)
+        continue
+    if request["f"] == "add":
+        began = time.monotonic()
+        time.sleep(0.04)
+        if time.monotonic() - began > 0.5:
+            open("/tmp/paused", "w")
+        print(request["value"], file=values, flush=True)
+    values.seek(0)
+    print(json.dumps({"type": "ok", "value": list(map(int, values))}), flush=True)
+"#;
+
+/// It exits with 1 if it is started a second time.
+const ONCE: &str =
+    "command: sh -c 'test ! -e /home/user/ran && echo >/home/user/ran && sync && exec sleep 9999'";
+
+fn with_set(services: &str, keys: &str) -> Project {
+    Project::new(&format!("services:\n  {services}\nx-faultrun: {{client: python3 -S client.py, clients: 1, workload: set, operations: 10, {keys}}}"))
+        .with("client.py", OWN_SET)
+}
+
+#[needs(python3)]
+#[test]
+fn a_service_that_fails_by_itself_can_be_spared_as_the_report_says() {
+    let project = with_set(&format!("app: {{command: sleep 9999}}\n  mock: {{{ONCE}}}"), "faults: kill");
+    let advice = "x-faultrun: {faults: [no_kill]}";
+    project.run("campaign --seeds 3").expect(1, &["mock-1 cannot restart", advice]);
+    project.run("campaign --seeds 3 --faults kill:app").expect(0, &["faults: crashes"]);
+    project
+        .edited("mock: {", &format!("mock: {{{advice}, "))
+        .run("campaign --seeds 4")
+        .expect(0, &["faults: crashes"]);
+}
+
+#[needs(python3)]
+#[test]
+fn the_kill_of_a_child_finds_a_pool_that_its_policy_does_not_restart() {
+    let pool = |status, policy| {
+        let service = format!("pool: {{command: sh -c 'sleep 9999; exit {status}', restart: '{policy}'}}");
+        with_set(&service, "faults: kill_process").run("campaign --seeds 6")
+    };
+    let exits = "pool exited by itself";
+    pool(1, "on-failure").expect(0, &[exits, "kill_process"]);
+    pool(1, "no").expect(0, &[exits]);
+    let project = Project::new(
+        "services:\n  pool: {command: sh -c 'sleep 9999; exit 0', restart: on-failure, healthcheck: {test: 'true'}}",
+    );
+    let ended = project
+        .run("campaign --seeds 6 --faults kill_process")
+        .expect(1, &["pool-1 exits with exit status 0"]);
+    project.run(&format!("{} --trace", ended.reproduction())).expect(1, &["(`sleep`) to SIGKILL"]);
+}
+
+#[needs(python3)]
+#[test]
+fn a_long_outage_reaches_a_limit_that_the_others_do_not() {
+    // It gives up if it has not run for a minute.
+    let worker = r#"exec python3 -Sc "
+import time
+while True:
+    began = time.monotonic()
+    time.sleep(5)
+    assert time.monotonic() - began < 60, 'gave up'""#;
+    let project = with_set("worker: {command: sh /cluster/worker.sh}", "faults: [pause, long_outage]")
+        .with("worker.sh", worker);
+    project.run("campaign --seeds 3,7,11,15").expect(1, &["every fourth up to 600 s more", "gave up"]);
+    let project = project.edited("faults: [pause, long_outage]", "faults: pause, longest_outage: 40s");
+    project.run("campaign --seeds 3,7,11,15").expect(0, &["up to 40 s more", "100 %"]);
+}
+
+#[needs(python3)]
+#[test]
+fn a_busy_cluster_gets_shorter_outages() {
+    let busy = "app: {command: \"python3 -Sc 'import os, time\\nwhile True: time.sleep(0.01); [os.listdir() for _ in range(3)]'\"}";
+    let ended = with_set(busy, "faults: [pause, long_outage]").run("campaign --seeds 1").expect(0, &[]);
+    let seconds =
+        ended.stderr.split("up to ").nth(1).and_then(|rest| rest.split(' ').next()?.parse::<u32>().ok());
+    assert!(seconds.is_some_and(|seconds| (10..=110).contains(&seconds)), "{}", ended.stderr);
+}
+
+#[needs(python3)]
+#[test]
+fn a_paused_client_finishes_its_operation() {
+    let keys = "faults: pause_client, operation_timeout: 300ms, check: test ! -e /tmp/paused";
+    let project = with_set("app: {command: sleep 9999}", keys);
+    let ended = project.run("campaign --seeds 5").expect(1, &["the final check", "pause_client"]);
+    assert!(!ended.stdout.contains("operation_timeout"), "{}", ended.stdout);
+}
+
+#[needs(python3)]
+#[test]
+fn a_lost_disk_is_empty() {
+    let project = with_set(&format!("db: {{{ONCE}, scale: 2}}"), "faults: lost_disk");
+    // The pilot run, which restarts all hosts, ends early.
+    project.run("campaign --seeds 5").expect(0, &["lost_disk"]);
+    project.run("campaign --seeds 5 --faults power_off").expect(1, &["cannot restart"]);
+}
+
+#[needs(python3)]
+#[test]
+fn after_the_loss_of_a_host_its_clients_turn_to_another() {
+    let server =
+        "import socket\nport = socket.create_server(('', 7000))\nwhile True: port.accept()[0].close()";
+    let project = with_set("db: {command: python3 -S /cluster/db.py, scale: 2}", "faults: lost_host");
+    let project =
+        project.with("db.py", server).edited("python3 -S client.py", "'python3 -S client.py {server}'");
+    project.run("campaign --seeds 6 --idle-allowed 1000000").expect(0, &["lost_host"]);
+}
+
+#[needs(python3)]
+#[test]
+fn an_operator_command_has_its_rate() {
+    let services = "app: {command: sleep 9999}\n  db: {command: sleep 9999}";
+    let project =
+        with_set(services, "faults: none, operator: {compact: {command: 'true', service: db, per_run: 2}}");
+    project.run("campaign --seeds 5").expect(0, &["`compact` succeeded 10 times"]);
+}

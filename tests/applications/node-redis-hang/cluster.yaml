@@ -1,0 +1,13 @@
+services:
+  redis:
+    command: redis-server --protected-mode no --appendonly yes --appendfsync always --save "" --dir /data
+    volumes: ["data:/data"]
+    x-faultrun: {faults: [no_power_off]}
+
+x-faultrun:
+  client: node client.js
+  environment: {NODE_PATH: "${MODULES:?}"}
+  reads: ["${MODULES:?}"]
+  clients: 2
+  workload: set
+  recovery_timeout: 3m

@@ -7,7 +7,7 @@ services:
     command: redis-server --protected-mode no --save ""
     x-faultrun: {faults: none}
   worker:
-    command: python3 /cluster/worker.py
+    command: python3 /cluster/worker.py ${DURABLE:-no}
     restart: always
     depends_on: [nats, results]
 

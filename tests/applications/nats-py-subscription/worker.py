@@ -1,6 +1,7 @@
-"""Subscribes to a stream, and records the value of each message in Redis."""
+"""Subscribes to a stream, and records the value of each message in Redis. With "yes", its consumer is durable."""
 
 import asyncio
+import sys
 
 import nats
 import redis.asyncio
@@ -17,7 +18,7 @@ async def main():
     connection = await nats.connect("nats://nats:4222", max_reconnect_attempts=-1)
     stream = connection.jetstream()
     await stream.add_stream(name="jobs", subjects=["jobs"])
-    await stream.subscribe("jobs", cb=work, manual_ack=True)
+    await stream.subscribe("jobs", cb=work, manual_ack=True, durable="worker" if sys.argv[1] == "yes" else None)
     await asyncio.Event().wait()
 
 

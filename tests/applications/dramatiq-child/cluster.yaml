@@ -1,0 +1,16 @@
+services:
+  redis:
+    command: redis-server --protected-mode no --appendonly yes --appendfsync always --save "" --dir /data
+    volumes: ["data:/data"]
+    x-faultrun: {faults: [no_power_off]}
+  worker:
+    command: python3 -m dramatiq tasks --processes 2 --threads 1
+    working_dir: /cluster
+    restart: on-failure
+    depends_on: [redis]
+
+x-faultrun:
+  client: python3 client.py
+  clients: 1
+  workload: jobs
+  recovery_timeout: 3m

@@ -1,0 +1,15 @@
+services:
+  db:
+    command: postgres -D /data -h 0.0.0.0 -k /home/user -c shared_buffers=16MB -c deadlock_timeout=20ms -c idle_in_transaction_session_timeout=10s
+    environment: {PATH: "/usr/lib/postgresql/15/bin:/usr/bin:/bin"}
+    volumes: ["data:/data"]
+
+x-faultrun:
+  prepare:
+    db: sh -c 'initdb -D /data -U test -A trust --no-locale --wal-segsize 1 && echo host all all all trust >>/data/pg_hba.conf'
+  setup: psql -h db -U test postgres -c 'create table if not exists accounts as select generate_series(0, 4) id, 20 balance'
+  client: node client.js ${DISCARD:-no}
+  environment: {NODE_PATH: "${MODULES:?}"}
+  reads: ["${MODULES:?}"]
+  clients: 2
+  workload: bank

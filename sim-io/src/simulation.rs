@@ -33,6 +33,7 @@
 //! | `operator` | restarts processes that a failing disk has stopped |
 //! | `workload_watch` | whether workloads make progress after the faults, and so how long a run goes on |
 //! | `idle` | runs in which nothing was tested |
+//! | `known` | failures that fail no campaign |
 //! | `swarm` | the settings from which seeds draw |
 //! | `lasting` | faults that are never repaired |
 //! | `reduce` | simpler timelines, for shrinking |
@@ -60,6 +61,7 @@ mod play;
 mod operator;
 mod workload_watch;
 mod idle;
+mod known;
 mod swarm;
 mod lasting;
 mod reduce;

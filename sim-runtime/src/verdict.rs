@@ -176,6 +176,8 @@ pub struct Findings {
     harms: OrderedMap<u64, u64>,
     /// Fingerprints of failures, with their [abridged evidence](Findings::abridged_evidence).
     abridged: Vec<(u64, String)>,
+    /// Fingerprints of the failures that the program has marked as known.
+    known: Vec<u64>,
     /// Of the next violation.
     measured: Option<u64>,
     /// A premise was broken in the current step.
@@ -309,9 +311,36 @@ impl Findings {
         self.premise_ns.iter().map(|(property, at_ns)| (*property, *at_ns))
     }
 
-    /// The failure that is the run's verdict: the first of the lowest [`Category::rank`].
+    /// The failure that is the run's verdict: the first of the lowest [`Category::rank`]. One that is marked as known comes after
+    /// all other failures.
     pub fn first(&self) -> Option<&Failure> {
-        self.failures.iter().min_by_key(|failure| failure.category.rank())
+        let order = |failure: &&Failure| {
+            (!failure.category.is_failure(), self.is_known(failure), failure.category.rank())
+        };
+        self.failures.iter().min_by_key(order)
+    }
+
+    /// Marks the failures for which `is_known` holds.
+    #[doc(hidden)]
+    pub fn mark_known(&mut self, is_known: &dyn Fn(&Failure) -> bool) {
+        self.known =
+            self.failures.iter().filter(|failure| is_known(failure)).map(Failure::fingerprint).collect();
+    }
+
+    /// Whether the run has failed, and all its failures are marked as known.
+    #[doc(hidden)]
+    pub fn are_all_known(&self) -> bool {
+        self.first().is_some_and(|first| self.is_known(first))
+    }
+
+    /// Whether the run has a failure that is not marked as known.
+    #[doc(hidden)]
+    pub fn has_new_failure(&self) -> bool {
+        self.category().is_failure() && !self.are_all_known()
+    }
+
+    fn is_known(&self, failure: &Failure) -> bool {
+        !self.known.is_empty() && self.known.contains(&failure.fingerprint())
     }
 
     /// The verdict.

@@ -16,9 +16,11 @@ use clap::{ArgAction, ArgMatches};
 use sim_io::simulation::Core;
 use sim_runner::scenario::Scenario;
 
+use crate::conventions::Conventions;
 use crate::files::Outputs;
+use crate::files::files_read::{Tracer, Watch};
 use crate::files::input::read_text;
-use crate::files::inputs::Inputs;
+use crate::files::inputs::{Digests, Inputs};
 use crate::files::processor::Processor;
 use crate::files::timeline::{CoreFile, Origin, arguments_of};
 use crate::out::{escaped, print_error};
@@ -53,11 +55,14 @@ pub trait Recipe {
     /// Whether its nodes run executables, which can tell one processor from another.
     fn runs_executables(&self) -> bool;
 
-    /// The names and digests of the container images that the simulation depends on.
-    fn images(&self) -> Vec<(String, String)>;
+    /// Finds the real files that its runs read, if it can.
+    fn tracer(&self) -> Option<Tracer>;
 
-    /// Takes the names of the images that a timeline file records. It is called before `build`.
-    fn recall_images(&mut self, names: Vec<String>);
+    /// The container images that the simulation depends on.
+    fn images(&self) -> Digests;
+
+    /// Takes the images that a timeline file records. It is called before `build`.
+    fn recall_images(&mut self, images: Digests);
 }
 
 /// A program with the flags of the command line.
@@ -70,6 +75,7 @@ pub(crate) struct Configured<'a> {
     pub(crate) words: Vec<String>,
     /// Called with `--quiet` before a campaign, once its files are checked. It can end the command.
     pub(crate) preparation: Option<&'a dyn Fn(bool) -> ControlFlow<Status>>,
+    pub(crate) conventions: Conventions,
 }
 
 impl Configured<'_> {
@@ -85,15 +91,16 @@ impl Configured<'_> {
 
     /// The flags, with the inputs as they are now.
     pub(crate) fn origin(&self) -> Origin {
+        let (inputs, secrets) = (self.recipe.inputs(), self.recipe.secrets());
         Origin {
             arguments: self.words.clone(),
-            inputs: Inputs::read(&self.recipe.inputs(), &self.recipe.secrets())
-                .with_images(self.recipe.images()),
+            inputs: Inputs::read(&inputs, &secrets).with_images(self.recipe.images()),
+            watch: Watch::new(self.recipe.tracer(), inputs.iter().chain(&secrets)),
             processor: self.recipe.runs_executables().then(Processor::here).flatten(),
         }
     }
 
-    /// The timeline of a seed, or of a file, which admits no flags but its own; its simulation, and the inputs as they are now.
+    /// The timeline of a seed, or of a file; its simulation, and the flags and inputs as they are now.
     pub(crate) fn timeline_of(
         &self,
         what: &SeedOrFile,
@@ -105,12 +112,13 @@ impl Configured<'_> {
                 let saved = origin.file(&simulation, simulation.timeline(*seed));
                 Ok((simulation, saved, origin))
             }
-            SeedOrFile::File(path) if !self.words.is_empty() && self.words != arguments_of(path) => {
-                Err(Error::FlagsWithFile(self.words.join(" ")))
-            }
             SeedOrFile::File(path) => {
+                let has_other_flags = !self.words.is_empty() && self.words != arguments_of(path);
+                if has_other_flags && self.conventions.combine_flags.is_none() {
+                    return Err(Error::FlagsWithFile(self.words.join(" ")));
+                }
                 outputs.spare(path)?;
-                let (simulation, saved, program) = self.read(path)?;
+                let (simulation, saved, program) = self.read_with(path, &self.words)?;
                 program.spare_inputs(outputs)?;
                 Ok((simulation, saved, program.origin()))
             }
@@ -119,6 +127,11 @@ impl Configured<'_> {
 
     /// Reads and checks a timeline file. Returns its simulation, its contents, and the program with the flags in it.
     pub(crate) fn read(&self, file: &Path) -> Result<(Core, CoreFile, Self), Error> {
+        self.read_with(file, &[])
+    }
+
+    /// The same, with the flags in the file changed by those that are `given`.
+    fn read_with(&self, file: &Path, given: &[String]) -> Result<(Core, CoreFile, Self), Error> {
         let text = read_text(file).map_err(|error| Error::Read(file.to_owned(), error))?;
         let invalid = |why| Error::Timeline(file.to_owned(), why);
         let saved = match CoreFile::parse(&text) {
@@ -129,7 +142,11 @@ impl Configured<'_> {
         let mut program = self.with_flags(&saved.arguments).map_err(|error| {
             invalid(Unreadable::Arguments(saved.arguments.join(" "), error.kind().to_string()))
         })?;
-        program.recipe.recall_images(saved.inputs.image_names());
+        if let Some(combine) = self.conventions.combine_flags.filter(|_| !given.is_empty()) {
+            let words = combine(&program.words, given).map_err(Error::Other)?;
+            program = self.with_flags(&words).map_err(|_| Error::FlagsWithFile(given.join(" ")))?;
+        }
+        program.recipe.recall_images(saved.inputs.images());
         let simulation = (program.recipe.build())
             .map_err(|why| Error::Other(format!("cannot run {}: {why}", file.display())))?;
         if !saved.simulation.is_empty() && saved.simulation != simulation.name() {
@@ -155,6 +172,7 @@ impl Configured<'_> {
             recipe: self.program.recipe(&matches)?,
             words: given(&self.definition, &matches),
             preparation: None,
+            conventions: self.conventions,
         })
     }
 }

@@ -26,7 +26,12 @@ pub(crate) fn reproduce(seed: u64, flags: &[String]) -> String {
 
 /// The command that reproduces the run of a timeline file.
 pub(crate) fn reproduce_file(file: &Path) -> String {
-    command_line(&["replay", &file.display().to_string()], &[])
+    reproduce_file_with(file, &[])
+}
+
+/// The same with flags that change those in the file.
+pub(crate) fn reproduce_file_with(file: &Path, flags: &[String]) -> String {
+    command_line(&["replay", &file.display().to_string()], flags)
 }
 
 /// Whether Cargo has started this process, or the working directory is in the project that contains `executable`.

@@ -50,6 +50,7 @@
 //! | `status` | exit statuses and errors |
 //! | [`signals`], `background` | ending a command early |
 //! | [`files`] | writing results; the formats of timelines, corpora and results |
+//! | `conventions` | how a program marks failures, and changes the flags of a timeline |
 //! | `report` | what is printed of a run or a campaign |
 //! | `configured` | the program under test, without type parameters |
 //! | `searches` | searches that are compiled once, for the commands of other crates |
@@ -72,6 +73,7 @@ mod status;
 pub mod signals;
 mod background;
 pub mod files;
+mod conventions;
 mod report;
 mod configured;
 #[doc(hidden)]

@@ -8,6 +8,7 @@ use sim_io::simulation::{Core, CoreConfig, CoreTimeline};
 use sim_runner::explore::{self, Explored};
 use sim_runner::shrink::{self, Shrunk};
 
+use crate::files::files_read::Watch;
 use crate::files::timeline::CoreFile;
 
 /// See [`explore::explore`].
@@ -30,5 +31,5 @@ pub fn shrink(
 
 /// Runs a timeline that a search has found, and returns the text of its file.
 pub fn file_text(simulation: &Core, flags: &[String], timeline: CoreTimeline) -> String {
-    CoreFile::of(simulation.name(), flags, timeline).surveyed(simulation).to_text()
+    CoreFile::of(simulation.name(), flags, timeline).surveyed(simulation, &Watch::default()).to_text()
 }

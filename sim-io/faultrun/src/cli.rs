@@ -8,7 +8,8 @@ use std::process::ExitCode;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use clap::Command;
-use sim_cli::app::{self, App, Examples, OwnCommand, Selector};
+use sim_cli::app::{self, App, Conventions, Examples, OwnCommand, Selector};
+use sim_cli::files::{Digests, Tracer};
 use sim_cli::out::{escaped, print_error};
 use sim_cli::{Program, Status};
 use sim_engines::EngineFlags;
@@ -18,7 +19,8 @@ use crate::exec::ExecArgs;
 use crate::file::{self, ClusterFlags};
 use crate::images::{ListArgs, LoadArgs, PruneArgs, PullArgs};
 use crate::init::InitArgs;
-use crate::simulation::{Parameters, Subject};
+use crate::saved::opened_by;
+use crate::simulation::{Parameters, Simulation, Subject};
 
 const ABOUT: &str = "Tests a cluster of real servers under simulated faults: finds, replays, shrinks and explains its failures";
 
@@ -41,7 +43,13 @@ const EXAMPLES: Examples = &[
          # Explain the failure of seed 6\n\
          faultrun replay 6 --trace",
     ),
-    ("init", "# Write a cluster of etcd servers to a new folder\nfaultrun init etcd-test --example etcd"),
+    (
+        "init",
+        "# Beside a Compose file: write a section and a client to fill in\n\
+         faultrun init --language go --workload register\n\
+         # Write a cluster of etcd servers to a new folder\n\
+         faultrun init etcd-test --example etcd",
+    ),
     (
         "pull",
         "# Get the images of the Compose file in this folder\n\
@@ -78,7 +86,9 @@ const EXAMPLES: Examples = &[
          # Write the logs and disks of all servers to a folder\n\
          faultrun replay 6 --export logs\n\
          # After a fix: run a saved failure and 200 similar timelines\n\
-         faultrun replay shrunk-6.json --nearby 200",
+         faultrun replay shrunk-6.json --nearby 200\n\
+         # The same with another version of the programs\n\
+         faultrun replay shrunk-6.json --nearby 200 --path fixed/bin",
     ),
     ("shrink", "# Save the smallest run with the failure of seed 6 as shrunk-6.json\nfaultrun shrink 6"),
     (
@@ -117,7 +127,7 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
 pub fn app() -> App {
     let root = Command::new("faultrun").version(env!("CARGO_PKG_VERSION"));
     let root = root.about(ABOUT).long_about(format!("{ABOUT}.\n\n{DETAILS}"));
-    let init = "Write a working example: a cluster file and its client";
+    let init = "Write a client to fill in for a Compose project, or else a working example";
     let exec = "Run one program in a node, with its output and its exit status";
     let pull = "Get images from the local docker or podman command, or else from their registries";
     let load = "Put the images of archives into the cache";
@@ -140,6 +150,10 @@ fn cluster() -> app::Subject {
     let subjects = Subjects::default();
     app::Subject::new("Clusters", Selector::Default, Box::new(subjects.program()))
         .adjusting(with_defaults_for_servers)
+        .with_conventions(Conventions {
+            marking: Some(file::known_advice),
+            combine_flags: Some(file::combine_flags),
+        })
         .stopping_at_first_failure()
         .before_campaign(move |flags, words, quiet| subjects.measure_pace(flags, words, quiet))
 }
@@ -168,16 +182,45 @@ fn with_defaults_for_servers(command: Command) -> Command {
     if is_campaign { command.long_about(stop) } else { command }
 }
 
+/// The images of `cluster`, and those in whose place it has programs of this machine.
+fn digests(cluster: &Cluster, flags: &ClusterFlags) -> Digests {
+    let replaces = cluster.services.iter().any(|service| service.warning.is_some());
+    let named = if replaces { file::images(flags).unwrap_or_default() } else { Vec::new() };
+    let replaced =
+        named.into_iter().map(|image| image.name).filter(|name| !cluster.images.contains_key(name));
+    let used = cluster.images.iter().map(|(name, image)| (name.clone(), Some(image.digest().to_string())));
+    used.chain(replaced.map(|name| (name, None))).collect()
+}
+
+fn recall_images(flags: &mut ClusterFlags, images: Digests) {
+    let names = |is_used| {
+        images.iter().filter(move |(_, digest)| digest.is_some() == is_used).map(|(name, _)| name.clone())
+    };
+    flags.recorded_images = Some(names(true).collect());
+    flags.replaced_images = names(false).collect();
+}
+
 /// The clusters that this process has read. Each is read, noted and measured once.
 #[derive(Clone, Default)]
-struct Subjects(Arc<Mutex<BTreeMap<ClusterFlags, Loaded>>>);
+struct Subjects(Arc<Mutex<BTreeMap<ClusterFlags, Result<Loaded, String>>>>);
 
-type Loaded = Result<Arc<Subject>, String>;
+#[derive(Clone)]
+struct Loaded {
+    subject: Arc<Subject>,
+    /// The real files that `prepare` and the saved first starts have opened.
+    opened: Arc<BTreeSet<PathBuf>>,
+}
 
 impl Subjects {
-    fn get(&self, flags: &ClusterFlags) -> Loaded {
+    fn get(&self, flags: &ClusterFlags) -> Result<Arc<Subject>, String> {
+        self.load(flags).map(|loaded| loaded.subject)
+    }
+
+    fn load(&self, flags: &ClusterFlags) -> Result<Loaded, String> {
         let load = || {
-            let subject = Subject::new(file::load(flags)?)?;
+            let mut subject = None;
+            let opened = opened_by(&mut || subject = Some(file::load(flags).and_then(Subject::new))).into();
+            let subject = subject.expect("the function was called")?;
             for note in &subject.cluster.notes {
                 print_error(&escaped(&format!("note: {}: {note}", subject.cluster.file.display())));
             }
@@ -188,7 +231,7 @@ impl Subjects {
                 };
                 print_error(&escaped(&format!("warning: {warning}; {cure}")));
             }
-            Ok(subject)
+            Ok(Loaded { subject, opened })
         };
         self.0
             .lock()
@@ -215,17 +258,32 @@ impl Subjects {
         };
         let subjects = self.clone();
         let digests = move |flags: &ClusterFlags| {
-            let images =
-                subjects.get(flags).map(|subject| subject.cluster.images.clone()).unwrap_or_default();
-            images.into_iter().map(|(name, image)| (name, image.digest().to_string())).collect()
+            subjects.get(flags).map(|subject| digests(&subject.cluster, flags)).unwrap_or_default()
         };
         let subjects = self.clone();
-        Program::try_new(move |flags| Ok(subjects.get(flags)?.simulation()))
+        let tracer = move |flags: &ClusterFlags| {
+            let Loaded { subject, opened } = subjects.load(flags).ok()?;
+            Some(Tracer {
+                project: subject.cluster.folder.clone(),
+                earlier: (*opened).clone(),
+                trace: opened_by,
+            })
+        };
+        let subjects = self.clone();
+        let simulation = move |flags: &ClusterFlags| {
+            let subject = subjects.get(flags)?;
+            Ok(subject
+                .cluster
+                .test
+                .known
+                .iter()
+                .map(String::as_str)
+                .fold(subject.simulation(), Simulation::known_failure))
+        };
+        Program::try_new(simulation)
             .with_inputs(paths(|cluster| &cluster.inputs))
             .with_secrets(paths(|cluster| &cluster.secrets))
-            .running_executables(digests, |flags, names| {
-                flags.recorded_images = Some(names.into_iter().collect())
-            })
+            .running_executables(digests, recall_images, tracer)
     }
 
     /// Runs the cluster without faults. A campaign ends if it does not serve then.

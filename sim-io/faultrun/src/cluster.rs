@@ -218,6 +218,7 @@ pub(crate) struct Test {
     pub(crate) reads: Vec<PathBuf>,
     pub(crate) setup: Option<Words>,
     pub(crate) check: Option<Words>,
+    pub(crate) known: Vec<String>,
     pub(crate) faults: Faults,
     pub(crate) operator: Vec<OperatorCommand>,
     pub(crate) prepare: Vec<(ServiceId, Words)>,

@@ -18,6 +18,7 @@
 //! | `pace` | the pilot run, which fits the faults to the system |
 //! | `simulation` | all that as a [`sim_io::Simulation`] |
 //! | `images` | gets images into the cache, and the commands for that |
+//! | `scaffold` | a section and a client to fill in, for a Compose project |
 //! | `relay` | the output of a program on its way to a terminal |
 //! | `cli`, `init`, `exec` | the commands |
 
@@ -34,6 +35,7 @@ mod first_start;
 mod pace;
 mod simulation;
 mod images;
+mod scaffold;
 mod init;
 mod relay;
 mod exec;

@@ -15,6 +15,8 @@ pub enum Aspect {
     Entry,
     /// The names in a folder.
     Names,
+    /// The bytes of a file that a program opens or executes. Its `Entry` was reported before.
+    Contents,
 }
 
 /// Hears of a path, perhaps many times.
@@ -38,7 +40,8 @@ pub fn listen<T>(listener: Listener, run: impl FnOnce() -> T) -> T {
     run()
 }
 
-pub(crate) fn note(path: &Path, aspect: Aspect) {
+/// Reports a path. A caller that has kept the result of a run reports its paths again.
+pub fn note(path: &Path, aspect: Aspect) {
     unwatched(|| {
         LISTENERS
             .read()

@@ -18,6 +18,7 @@ use futures::FutureExt;
 use futures::future::LocalBoxFuture;
 use sim_ordered::OrderedSet;
 use sim_runner::explore::{General, Signature};
+use sim_runner::known::KnownFailures;
 use sim_runtime::{NodeId, World};
 
 use super::custom_fault::Definitions;
@@ -71,6 +72,7 @@ pub struct Core {
     pub(super) node_names: Option<NodeNames>,
     pub(super) check: Check,
     pub(super) further_checks: Vec<Check>,
+    pub(super) known: KnownFailures,
     pub(super) panic_ends_run: bool,
     /// Since the Unix epoch.
     pub(super) start_time: Option<Duration>,
@@ -111,6 +113,7 @@ impl Core {
             node_names: None,
             check: Arc::new(|timeline| check::values(timeline, None)),
             further_checks: Vec::new(),
+            known: KnownFailures::default(),
             panic_ends_run: true,
             start_time: None,
             shutdown_grace: None,

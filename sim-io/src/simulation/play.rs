@@ -151,6 +151,7 @@ impl Core {
         world.run(async move { director.lead(plan, table, deploy).await });
         let mut report = world.finish();
         idle::judge(&mut report, config.processes.saturating_add(config.workloads));
+        self.known.mark(&mut report, run.phase() == Phase::End);
         let struck = begun.in_place_of(planned);
         let faults = || struck.clone().built_in().faults;
         let tape = recording.map(|recording| recording.into_tape(faults())).unwrap_or_default();

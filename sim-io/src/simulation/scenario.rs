@@ -3,6 +3,7 @@
 use serde_json::Value;
 use sim_runner::explore::Signature;
 use sim_runner::isolation::isolated;
+use sim_runner::known::KnownFailures;
 use sim_runner::scenario::{Scenario, run_in};
 use sim_runner::shrink::LargeReduction;
 use sim_runner::testing::{self, Test};
@@ -52,6 +53,10 @@ impl Scenario for Core {
 
     fn run_seed(&self, seed: u64) -> RunReport {
         isolated(|context| run_in(self, &self.timeline(seed), &context))
+    }
+
+    fn known_failures(&self) -> Option<&KnownFailures> {
+        Some(&self.known)
     }
 
     fn run_as_test(self, test: &Test) {

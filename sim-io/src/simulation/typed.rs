@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 use sim_runner::explore::Signature;
+use sim_runner::known::KnownFailures;
 use sim_runner::scenario::Scenario;
 use sim_runner::shrink::LargeReduction;
 use sim_runner::testing::Test;
@@ -46,6 +47,10 @@ impl<P: Parameters> Scenario for Simulation<P> {
 
     fn run_seed(&self, seed: u64) -> RunReport {
         self.core.run_seed(seed)
+    }
+
+    fn known_failures(&self) -> Option<&KnownFailures> {
+        Some(&self.core.known)
     }
 
     fn run_as_test(self, test: &Test) {

@@ -24,6 +24,7 @@ use sim_runtime::verdict::{Category, Failure, RunReport};
 
 use crate::determinism::Repeater;
 use crate::isolation::{hung_after, isolated_with};
+use crate::known::HARNESS_PANIC;
 use crate::scenario::{Scenario, run_in};
 pub use crate::workers::MOST_JOBS;
 use crate::workers::{InFlight, News, Work, Workers};
@@ -47,7 +48,7 @@ pub struct Settings {
     /// Set from outside to stop after the runs that are under way.
     pub stop: Arc<AtomicBool>,
     /// Set when a run has failed, by the worker that ran it, before that takes another seed: a supply of seeds that
-    /// looks here ends with the failure.
+    /// looks here ends with the failure. A failure that is marked as known does not set it.
     pub failed: Arc<AtomicBool>,
     /// Names of counters of which the summary keeps every run's value.
     pub distributions: Vec<&'static str>,
@@ -153,7 +154,7 @@ impl Summary {
 
     /// Adds a run that the harness did not survive.
     pub(crate) fn add_broken(&mut self, seed: u64, evidence: String) {
-        self.add_lost(lost(seed, Category::Crash, "panic in the harness", evidence));
+        self.add_lost(lost(seed, Category::Crash, HARNESS_PANIC, evidence));
     }
 
     fn add_lost(&mut self, lost: FailedRun) {
@@ -236,12 +237,15 @@ fn run_all(
     let run = move |seed, progress: &Arc<RunMonitor>| {
         let run = |context: &RunContext| run_one(seed, context);
         let report = isolated_with(progress, |context| run(&context));
-        if report.findings.category().is_failure() {
+        if report.findings.has_new_failure() {
             failed.store(true, Ordering::Relaxed);
         }
         match failures {
-            Failures::Trusted => report,
-            Failures::Confirmed => Repeater { run: &run, monitor: Some(progress) }.confirm(report),
+            // Known failures can be frequent, and nobody has to act on them.
+            Failures::Confirmed if !report.findings.are_all_known() => {
+                Repeater { run: &run, monitor: Some(progress) }.confirm(report)
+            }
+            Failures::Confirmed | Failures::Trusted => report,
         }
     };
     let work = Work {

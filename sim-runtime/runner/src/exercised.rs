@@ -133,7 +133,8 @@ pub(crate) fn vacuous(summary: &Summary) -> Option<String> {
     if summary.runs < MANY_RUNS {
         return None;
     }
-    if summary.count(Category::Pass) == 0 {
+    // Any failures are known ones, and the caller has judged how much their runs have tested.
+    if summary.count(Category::Pass) + summary.failed() == 0 {
         let verdicts = summary.verdicts.iter().map(|(category, runs)| (category.name(), *runs));
         let first = summary.failures.first().map(|run| run.first.evidence.as_str()).unwrap_or_default();
         return Some(format!("none of {} passed: {}: {first}", counted(summary.runs, "run"), list(verdicts)));

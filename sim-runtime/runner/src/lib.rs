@@ -11,6 +11,7 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `known` | failures that fail no campaign |
 //! | [`scenario`] | timelines, and the trait for programs that run them |
 //! | `variables` | the environment variables of tests and commands |
 //! | [`isolation`] | a new thread for each run |
@@ -30,6 +31,8 @@
 //!
 //! Not here: anything that happens within a run.
 
+#[doc(hidden)]
+pub mod known;
 pub mod scenario;
 #[doc(hidden)]
 pub mod variables;

@@ -61,7 +61,7 @@ pub(crate) fn forward(test: &str, line: &str) {
     if line.contains(&format!("{test}: warning: ")) { print_uncaptured(line) } else { eprint!("{line}") }
 }
 
-fn print_uncaptured(line: &str) {
+pub(crate) fn print_uncaptured(line: &str) {
     // A closed standard error does not fail a test.
     let _ = io::stderr().write_all(printable(line).as_bytes());
 }

@@ -20,6 +20,7 @@ use sim_runtime::verdict::{Failure, RunReport};
 
 use crate::explore::{General, Signature};
 use crate::isolation::isolated;
+use crate::known::KnownFailures;
 use crate::refused;
 use crate::shrink::LargeReduction;
 use crate::testing::{self, Test};
@@ -222,6 +223,12 @@ pub trait Scenario: Sync {
     /// As [`Scenario::replay`].
     fn run_seed(&self, seed: u64) -> RunReport {
         isolated(|context| run_in(self, &self.timeline(seed), &context))
+    }
+
+    /// The patterns with which it marks the reports of its runs. `None` if it cannot have any.
+    #[doc(hidden)]
+    fn known_failures(&self) -> Option<&KnownFailures> {
+        None
     }
 
     /// The body of the attribute `test`. A scenario that wraps another one passes it on, so that tests do not compile the

@@ -33,10 +33,11 @@ use sim_runtime::verdict::{Category, RunReport};
 use sim_runtime::words::{counted, printable};
 
 use crate::alone;
-use crate::campaign::{self, by_seed};
+use crate::campaign::{self, FailedRun, Summary, by_seed};
 use crate::determinism::{self, Fresh};
 use crate::exercised::{print_if_asked, vacuous};
 use crate::isolation::as_repeat;
+use crate::known::{self, KnownFailures};
 use crate::page::is_page;
 use crate::refused::{self, Collector};
 use crate::scenario::{Scenario, Timeline};
@@ -218,8 +219,11 @@ where
     });
     print_if_asked(&test.path(), &*scenario, &summary);
     refused::warn(&test.path(), &summary.coverage);
-    let Some(run) = summary.first_failure() else {
-        return if let Some(why) = vacuous(&summary) {
+    // One seed is run to look at its failure, even if that is known.
+    let known = scenario.known_failures().filter(|_| matches!(wanted, Wanted::Many(_)));
+    let Some(run) = first_new_failure(test, &summary, known) else {
+        let cut_short = known::too_little_tested(known::cut_short(&summary.coverage), summary.runs);
+        return if let Some(why) = cut_short.or_else(|| vacuous(&summary)) {
             fail(why.to_string())
         };
     };
@@ -232,7 +236,31 @@ where
     } else if matches!(wanted, Wanted::One(_)) || page.is_some() || summary.is_some() {
         as_repeat(|| explain(&*scenario, run.seed, test, &what, page, summary));
     }
-    fail(format!("seed {}: {what}\n  reproduce: {}", run.seed, test.reproduce(run.seed)));
+    let message = format!("seed {}: {what}\n  reproduce: {}", run.seed, test.reproduce(run.seed));
+    eprintln!("{}", printable(&message));
+    if let Some(pattern) = known.and(known::pattern_of(first)) {
+        eprintln!("{}", known::advice_line(&known::advice_for_rust(&pattern)));
+    }
+    resume_unwind(Box::new(message))
+}
+
+/// The failure that ends the test. Prints how often the `known` ones have occurred.
+fn first_new_failure<'a>(
+    test: &Test,
+    summary: &'a Summary,
+    known: Option<&KnownFailures>,
+) -> Option<&'a FailedRun> {
+    let Some(known) = known else { return summary.first_failure() };
+    let failed = summary.failures.iter().filter(|run| run.first.category.is_failure());
+    let new = failed.filter(|run| !known.contains(&run.first)).min_by_key(|run| run.first.category.rank());
+    // A test that has stopped early cannot tell that a failure is gone.
+    for (pattern, runs) in known::counts(&summary.coverage).filter(|(_, runs)| *runs > 0 || new.is_none()) {
+        let example = summary.failures.iter().find(|run| known::matches(pattern, &run.first));
+        let reproduce = example.map(|run| format!(", as in: {}", test.reproduce(run.seed)));
+        let (path, line) = (test.path(), known::count_line(pattern, runs));
+        refused::print_uncaptured(&format!("{path}: {line}{}\n", reproduce.unwrap_or_default()));
+    }
+    new
 }
 
 /// Ends a test as a panic does, without a backtrace of this file.

@@ -25,6 +25,7 @@ use std::process::ExitCode;
 
 use clap::{Arg, ArgMatches};
 
+pub use crate::conventions::Conventions;
 pub use own_command::OwnCommand;
 pub use subject::{Selector, Subject};
 

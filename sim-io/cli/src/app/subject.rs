@@ -12,6 +12,7 @@ use super::own_command::OwnCommand;
 use crate::command::Command;
 use crate::command::campaign::{CampaignOptions, ShrinkTime};
 use crate::configured::{AnyProgram, Configured, given};
+use crate::conventions::Conventions;
 use crate::status::Status;
 
 /// Its arguments: those of the command, the program's flags as words, and `--quiet`.
@@ -39,6 +40,7 @@ pub struct Subject {
     pub(super) quick_command: Option<clap::Command>,
     stops_at_first_failure: bool,
     preparation: Option<Preparation>,
+    conventions: Conventions,
 }
 
 impl Subject {
@@ -53,6 +55,7 @@ impl Subject {
             quick_command: None,
             stops_at_first_failure: false,
             preparation: None,
+            conventions: Conventions::default(),
         }
     }
 
@@ -73,6 +76,12 @@ impl Subject {
     #[must_use]
     pub fn quick_command(self, command: clap::Command) -> Self {
         Self { quick_command: Some(command), ..self }
+    }
+
+    /// Says how users configure this subject.
+    #[must_use]
+    pub fn with_conventions(self, conventions: Conventions) -> Self {
+        Self { conventions, ..self }
     }
 
     /// A campaign without `--seeds`, `--time` and `--shard` stops at the first failure.
@@ -176,7 +185,9 @@ impl Subject {
             None => ControlFlow::Continue(()),
         };
         let (words, preparation) = (words.clone(), Some(&prepare as _));
-        let program = Configured { program: &*self.program, definition, recipe, words, preparation };
+        let conventions = self.conventions;
+        let program =
+            Configured { program: &*self.program, definition, recipe, words, preparation, conventions };
         Ok(finish(&command.results(), |out| command.run(&program, out).map(ExitCode::from)))
     }
 }

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use sim_io::nemesis::{Plan, PlanEdit};
 use sim_io::simulation::{Core, CoreConfig};
 use sim_runner::explore::{self, Change, Edit, EditScript, Exploration, Explored, Settings};
+use sim_runner::known::{self, KnownFailures};
 use sim_runner::scenario::Scenario;
 use sim_runtime::condition::Set;
 use sim_runtime::verdict::Category;
@@ -26,6 +27,7 @@ use crate::files::timeline::Origin;
 use crate::files::{Kind, Outputs, save, write_json};
 use crate::invocation::reproduce_file;
 use crate::out::{Out, escaped, print_error};
+use crate::report::summary::known_mark;
 use crate::seeds::duration;
 use crate::status::{Error, Status};
 use crate::{say, searches, signals};
@@ -135,10 +137,15 @@ impl ExploreOptions {
                 ));
             }
         });
+        let is_new = |finding: &Finding| !scenario.known().contains(&finding.failure);
         let mut files = Vec::new();
         for (at, finding) in explored.findings.iter().enumerate() {
             files.push(keep(self, &scenario, &origin, at, finding, out)?);
+            if let Some(advice) = program.conventions.advice(&finding.failure).filter(|_| is_new(finding)) {
+                say!(out, "{}", known::advice_line(&advice));
+            }
         }
+        let is_cut_short = report_known(scenario.known(), &explored, out);
         if !files.is_empty() {
             let folder = escaped(&self.out.display().to_string());
             say!(out, "{} saved in {folder}", counted(files.len() as u64, "timeline"));
@@ -151,17 +158,16 @@ impl ExploreOptions {
             let stop = settings.stop.clone();
             let settings = sim_runner::shrink::Settings { stop, ..shrinking::settings(self.workers, None) };
             // A run that hangs would hang again, and take this process with it.
-            let is_shrunk = |finding: &Finding| finding.failure.category != Category::Hung;
+            let is_shrunk = |finding: &Finding| finding.failure.category != Category::Hung && is_new(finding);
             for (finding, file) in
                 explored.findings.iter().zip(&files).filter(|(finding, _)| is_shrunk(finding))
             {
                 if settings.stop.load(Ordering::Relaxed) {
                     break;
                 }
-                let start = origin.file(&scenario, finding.timeline.clone());
                 shrinking::shrink_to(
                     &scenario,
-                    &start,
+                    (&origin, &finding.timeline),
                     &settings,
                     None,
                     shrinking::Target::Beside(file),
@@ -170,15 +176,30 @@ impl ExploreOptions {
                 )?;
             }
         }
-        write_json(file, &as_json(&explored, &scenario.asserting(), &files))?;
-        Ok(if !explored.findings.is_empty() {
+        write_json(file, &as_json(&explored, &scenario, &files))?;
+        Ok(if explored.findings.iter().any(is_new) {
             Status::Failed
-        } else if explored.stopped.is_abort() || explored.pruned == explored.runs {
+        } else if explored.stopped.is_abort() || explored.pruned == explored.runs || is_cut_short {
             Status::NotAPass
         } else {
             Status::Clean
         })
     }
+}
+
+/// Prints how often each pattern has matched. Returns whether too little was tested: a search follows no run beyond its failure.
+fn report_known(known: &KnownFailures, explored: &Explored<CoreConfig, Plan>, out: &mut Out) -> bool {
+    let runs = |holds: &dyn Fn(&Finding) -> bool| -> u64 {
+        explored.findings.iter().filter(|finding| holds(finding)).map(|finding| finding.times).sum()
+    };
+    for pattern in known.patterns() {
+        let matched = runs(&|finding| known::matches(pattern, &finding.failure));
+        if matched > 0 || explored.stopped != explore::Stopped::Finding {
+            say!(out, "{}", known::count_line(pattern, matched));
+        }
+    }
+    let cut_short = runs(&|finding| known.contains(&finding.failure));
+    known::too_little_tested(cut_short, explored.runs).inspect(|why| say!(out, "{why}")).is_some()
 }
 
 /// Saves the timeline of a finding and prints a summary.
@@ -192,12 +213,13 @@ fn keep(
 ) -> Result<PathBuf, Error> {
     let Finding { failure, root, edits, runs_before, times, .. } = finding;
     std::fs::create_dir_all(&args.out).map_err(|error| Error::Write(args.out.clone(), error))?;
-    let saved = origin.file(simulation, finding.timeline.clone()).surveyed(simulation);
+    let saved = origin.file(simulation, finding.timeline.clone()).surveyed(simulation, &origin.watch);
     let path = free_path(&args.out, &format!("{:016x}-{root}", failure.fingerprint()), &saved.to_text());
     save(&path, Kind::Timeline, &saved.to_text())?;
     let number = at + 1;
     let evidence = escaped(&failure.evidence);
-    say!(out, "finding {number}: {}: {}: {evidence}", failure.category, escaped(&failure.property));
+    let mark = known_mark(simulation.known().matching(failure));
+    say!(out, "finding {number}: {mark}{}: {}: {evidence}", failure.category, escaped(&failure.property));
     let (after, met) = (counted(*runs_before, "run"), counted(*times, "time"));
     say!(out, "  after {after}, found {met}; root {root}");
     if !edits.0.is_empty() {
@@ -243,13 +265,14 @@ fn free_path(folder: &Path, name: &str, text: &str) -> PathBuf {
     names.map(|name| folder.join(name)).find(is_free).expect("there are more numbers than files")
 }
 
-fn as_json(explored: &Explored<CoreConfig, Plan>, crates: &[&str], files: &[PathBuf]) -> Value {
+fn as_json(explored: &Explored<CoreConfig, Plan>, simulation: &Core, files: &[PathBuf]) -> Value {
     let finding = |(finding, file): (&Finding, &PathBuf)| {
         let Finding { root, edits, failure, runs_before, times, .. } = finding;
         json!({
             "timeline": file,
             "verdict": failure.category.name(),
             "property": failure.property,
+            "known": simulation.known().matching(failure),
             "runs_before": runs_before,
             "times": times,
             "root": root,
@@ -279,7 +302,7 @@ fn as_json(explored: &Explored<CoreConfig, Plan>, crates: &[&str], files: &[Path
         "first_hits": explored.first_hits.iter().map(|hit| {
             json!({ "site": hit.site.to_string(), "root": hit.root, "run": hit.run })
         }).collect::<Vec<_>>(),
-        "unreached": explored.assertions.gaps(crates),
+        "unreached": explored.assertions.gaps(&simulation.asserting()),
         "limits_met": explored.assertions.limits_met(),
         "frontier": explored.frontier,
         "evicted": explored.evicted,

@@ -85,9 +85,15 @@ impl ShrinkOptions {
         outputs.open(Some(&file), Kind::Timeline)?;
         let began = Instant::now();
         let before = Size::of(&start.timeline());
-        let current = origin.file(&simulation, start.timeline());
-        let Some((shrunk, story)) =
-            shrink_to(&simulation, &current, &settings, time, Target::File(&file), false, out)?
+        let Some((shrunk, story)) = shrink_to(
+            &simulation,
+            (&origin, &start.timeline()),
+            &settings,
+            time,
+            Target::File(&file),
+            false,
+            out,
+        )?
         else {
             let passes = Error::Passes(self.what.clone());
             if start.is_failure() && start.simulator_changed() {

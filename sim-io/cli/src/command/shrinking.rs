@@ -68,7 +68,7 @@ impl Target<'_> {
 #[expect(clippy::disallowed_methods, reason = "limits are about real time")]
 pub(super) fn shrink_to(
     simulation: &Arc<Core>,
-    start: &CoreFile,
+    (origin, start): (&Origin, &CoreTimeline),
     settings: &Settings,
     time: Option<Duration>,
     target: Target<'_>,
@@ -76,11 +76,6 @@ pub(super) fn shrink_to(
     out: &mut Out,
 ) -> Result<Option<Explained>, Error> {
     let file = &target.file(simulation, &|_| false);
-    let origin = Origin {
-        arguments: start.arguments.clone(),
-        inputs: start.inputs.clone(),
-        processor: start.processor.clone(),
-    };
     let (began, watch, stop) = (Instant::now(), Arc::new(Watch::default()), Arc::<AtomicBool>::default());
     let save = |saved: &CoreFile| files::save(file, Kind::Timeline, &saved.to_text());
     let save_best = || {
@@ -93,7 +88,7 @@ pub(super) fn shrink_to(
     let mut has_time = || !is_signalled() || signalled_at.get_or_insert_with(Instant::now).elapsed() < GRACE;
 
     let shrinking = {
-        let (simulation, timeline, watch) = (simulation.clone(), start.timeline(), watch.clone());
+        let (simulation, timeline, watch) = (simulation.clone(), start.clone(), watch.clone());
         let settings = Settings { stop: stop.clone(), ..settings.clone() };
         Background::start(move || shrink::shrink_large_first(&*simulation, timeline, &settings, &watch))?
     };
@@ -127,7 +122,7 @@ pub(super) fn shrink_to(
         let (simulation, timeline, origin) = (simulation.clone(), shrunk.timeline.clone(), origin.clone());
         Background::start(move || {
             let (timeline, report, story) = simulation.tell_shrunk(&timeline);
-            (origin.file(&simulation, timeline).surveyed(&simulation), report, story)
+            (origin.file(&simulation, timeline).surveyed(&simulation, &origin.watch), report, story)
         })?
     };
     let is_explained = explaining.wait_while(|| {
@@ -150,7 +145,7 @@ pub(super) fn shrink_to(
     } else {
         file
     };
-    summarise(&start.timeline(), &shrunk, cut_short, file, out);
+    summarise(start, &shrunk, cut_short, file, out);
     if !is_explained {
         say!(out, "  explain: {} --trace", reproduce_file(file));
     }

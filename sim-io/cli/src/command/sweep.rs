@@ -15,6 +15,7 @@ use serde_json::json;
 use sim_io::nemesis::PlannedCustomFault;
 use sim_io::simulation::{AnyParameters, Core, CoreTimeline};
 use sim_io::sweep::{Sweep, SweepFault, SweepFinding, SweepProgress, SweepReport};
+use sim_runner::known;
 use sim_runtime::verdict::Category;
 
 use super::options::{ResultFile, Workers, heading};
@@ -23,7 +24,7 @@ use crate::configured::Configured;
 use crate::files::sweep_result::Setup;
 use crate::files::timeline::{CoreFile, Origin, free_path, program_version};
 use crate::files::{Kind, Outputs, save, write_json, write_text};
-use crate::invocation::{reproduce, reproduce_file};
+use crate::invocation::{reproduce, reproduce_file, reproduce_file_with};
 use crate::numbers::grouped;
 use crate::out::Out;
 use crate::progress::Progress;
@@ -136,6 +137,9 @@ impl SweepOptions {
             let path = self.save(&simulation, &origin, finding)?;
             finding.reproduce = Some(reproduce_file(&path));
             finding.lines().iter().for_each(|line| say!(out, "{line}"));
+            if let Some(advice) = program.conventions.advice(&finding.failure).filter(|_| !finding.is_known) {
+                say!(out, "{}", known::advice_line(&advice));
+            }
             paths.push(path);
         }
         let shard = self.shard.unwrap_or(Shard::WHOLE);
@@ -153,7 +157,7 @@ impl SweepOptions {
         }
         report.summary().iter().for_each(|line| say!(out, "{line}"));
         if report.pilot_failure.is_some() {
-            self.reproduce_pilot(&simulation, &origin, saved.timeline(), out)?;
+            self.reproduce_pilot(&simulation, &origin, &program.words, saved.timeline(), out)?;
         }
         Ok(if report.has_failure() {
             Status::Failed
@@ -202,6 +206,7 @@ impl SweepOptions {
         &self,
         simulation: &Core,
         origin: &Origin,
+        given: &[String],
         mut timeline: CoreTimeline,
         out: &mut Out,
     ) -> Result<(), Error> {
@@ -213,7 +218,7 @@ impl SweepOptions {
                 reproduce_file(&self.write(simulation, &name, &origin.file(simulation, timeline))?)
             }
             SeedOrFile::Seed(seed) => reproduce(*seed, &origin.arguments),
-            SeedOrFile::File(path) => reproduce_file(path),
+            SeedOrFile::File(path) => reproduce_file_with(path, given),
         };
         say!(out, "  reproduce: {command}");
         Ok(())
@@ -227,7 +232,11 @@ impl SweepOptions {
     ) -> Result<PathBuf, Error> {
         let file = origin.file(simulation, finding.timeline.clone());
         // A run that hangs would hang again, and take this process with it.
-        let file = if finding.failure.category == Category::Hung { file } else { file.surveyed(simulation) };
+        let file = if finding.failure.category == Category::Hung {
+            file
+        } else {
+            file.surveyed(simulation, &origin.watch)
+        };
         let name = format!("{:016x}-{}", finding.failure.fingerprint(), finding.timeline.seed);
         self.write(simulation, &name, &file)
     }
@@ -252,12 +261,14 @@ impl SweepOptions {
     ) -> Result<(), Error> {
         let settings = sim_runner::shrink::Settings { stop, ..shrinking::settings(self.workers.jobs, None) };
         for (finding, path) in report.findings.iter().zip(paths) {
-            if finding.failure.category == Category::Hung || settings.stop.load(Ordering::Relaxed) {
+            if finding.failure.category == Category::Hung
+                || finding.is_known
+                || settings.stop.load(Ordering::Relaxed)
+            {
                 continue;
             }
-            let (start, file) =
-                (origin.file(simulation, finding.timeline.clone()), shrinking::Target::Beside(path));
-            let shrunk = shrinking::shrink_to(simulation, &start, &settings, None, file, self.quiet, out)?;
+            let (start, file) = ((origin, &finding.timeline), shrinking::Target::Beside(path));
+            let shrunk = shrinking::shrink_to(simulation, start, &settings, None, file, self.quiet, out)?;
             if let Some((_, Some(story))) = shrunk.filter(|_| !self.quiet) {
                 tell_briefly(&story, out);
             }

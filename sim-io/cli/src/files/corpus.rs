@@ -1,4 +1,4 @@
-//! A folder of timelines of known failures: the names of its files, and the results of their runs.
+//! A folder of timelines of past failures: the names of its files, and the results of their runs.
 //!
 //! Not here: running them (`command/campaign/corpus.rs`).
 
@@ -25,6 +25,9 @@ pub struct FailedFile {
     pub evidence: String,
     /// The command that reproduces it.
     pub reproduce: String,
+    /// The pattern that marks the failure as known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub known: Option<String>,
 }
 
 /// A file that is not a valid timeline.
@@ -77,9 +80,14 @@ impl From<StoredOutcome> for CorpusOutcome {
 }
 
 impl CorpusOutcome {
-    /// Number of files whose run failed.
+    /// Number of files whose run has a failure that is not known.
     pub fn failed(&self) -> usize {
-        self.failures.iter().filter(|failed| failed.verdict.is_failure()).count()
+        self.failures.iter().filter(|failed| failed.verdict.is_failure()).count() - self.known()
+    }
+
+    /// Number of files whose run has only known failures.
+    pub fn known(&self) -> usize {
+        self.failures.iter().filter(|failed| failed.verdict.is_failure() && failed.known.is_some()).count()
     }
 
     /// Adds the results of other files.

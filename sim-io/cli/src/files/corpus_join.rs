@@ -80,7 +80,7 @@ impl Entry {
         let name = PathBuf::from(file.file_name().unwrap_or_default());
         let arguments = fields.get("arguments").and_then(|words| serde_json::from_value(words.clone()).ok());
         let found = Found::of(&name.to_string_lossy(), &arguments.unwrap_or_else(Vec::new), campaign);
-        for of_the_build in ["program", "target", "processor", "inputs", "expected"] {
+        for of_the_build in ["program", "target", "processor", "inputs", "files_read", "expected"] {
             fields.remove(of_the_build);
         }
         Ok(Self { name, text, run: Value::Object(fields).to_string(), found })

@@ -13,10 +13,16 @@ use crc32fast::Hasher;
 use serde::{Deserialize, Serialize};
 
 /// Stands in place of the checksum of a secret.
-const SECRET: &str = "secret";
+pub(super) const SECRET: &str = "secret";
 
 /// Precedes the name of a container image, whose checksum is its digest. The paths of a program with images start with `.` or `/`.
 const IMAGE: &str = "image ";
+
+/// Stands in place of the digest of an image whose programs came from the machine.
+const NOT_USED: &str = "not used";
+
+/// The names of container images, with the digests of those that are used.
+pub type Digests = Vec<(String, Option<String>)>;
 
 /// The checksum of each input, by its path as the program names it.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
@@ -33,13 +39,18 @@ impl Inputs {
         Self(all.map(|(path, checksum)| (path.display().to_string(), checksum)).collect())
     }
 
-    pub(crate) fn with_images(mut self, digests: Vec<(String, String)>) -> Self {
-        self.0.extend(digests.into_iter().map(|(name, digest)| (format!("{IMAGE}{name}"), digest)));
+    pub(crate) fn with_images(mut self, digests: Digests) -> Self {
+        for (name, digest) in digests {
+            self.0.insert(format!("{IMAGE}{name}"), digest.unwrap_or_else(|| NOT_USED.to_owned()));
+        }
         self
     }
 
-    pub(crate) fn image_names(&self) -> Vec<String> {
-        self.0.keys().filter_map(|key| key.strip_prefix(IMAGE)).map(str::to_owned).collect()
+    pub(crate) fn images(&self) -> Digests {
+        let image = |(key, digest): (&String, &String)| {
+            Some((key.strip_prefix(IMAGE)?.to_owned(), (digest != NOT_USED).then(|| digest.clone())))
+        };
+        self.0.iter().filter_map(image).collect()
     }
 
     pub(crate) fn has_secrets(&self) -> bool {
@@ -52,18 +63,35 @@ impl Inputs {
 
     /// How these differ from the `recorded` ones, a phrase for each path.
     pub(crate) fn changes_since(&self, recorded: &Self) -> Vec<String> {
+        let (new, gone) = (self.only_image_beyond(recorded), recorded.only_image_beyond(self));
+        let replaced = new.zip(gone);
         let changed = self.0.iter().filter_map(|(path, now)| match recorded.0.get(path) {
             _ if now == SECRET => None,
             Some(was) if was == now || was == SECRET => None,
             Some(was) => Some(format!("{path} has changed (was {was}, is {now})")),
-            None => Some(format!("{path} is a new input")),
+            None if now == NOT_USED => None,
+            None => Some(match replaced {
+                Some((new, gone)) if new == path => format!("{new} takes the place of {gone}"),
+                _ => format!("{path} is a new input"),
+            }),
         });
-        let gone = recorded.0.keys().filter(|path| !self.0.contains_key(*path));
-        changed.chain(gone.map(|path| format!("{path} is no longer an input"))).collect()
+        let is_gone =
+            |path: &&String| !self.0.contains_key(*path) && replaced.is_none_or(|(_, gone)| gone != *path);
+        changed
+            .chain(recorded.0.keys().filter(is_gone).map(|path| format!("{path} is no longer an input")))
+            .collect()
+    }
+
+    /// The image that these use and `other` lacks, if there is exactly one.
+    fn only_image_beyond(&self, other: &Self) -> Option<&String> {
+        let mut images = self.0.iter().filter(|(key, digest)| {
+            key.starts_with(IMAGE) && *digest != NOT_USED && !other.0.contains_key(*key)
+        });
+        images.next().filter(|_| images.next().is_none()).map(|(key, _)| key)
     }
 }
 
-fn checksum(path: &Path, unread: &[PathBuf]) -> String {
+pub(super) fn checksum(path: &Path, unread: &[PathBuf]) -> String {
     let mut hasher = Hasher::new();
     match add(&path.canonicalize().unwrap_or_else(|_| path.to_owned()), unread, &mut hasher) {
         Ok(()) => format!("{:08x}", hasher.finalize()),

@@ -130,8 +130,10 @@ fn json_file(value: &Value) -> Option<(Kind, &'static str)> {
 /// Whether `text` is a summary to which nobody has added anything. Released summaries have no mark, only their form: a heading
 /// with the verdict, and failures with their blocks of code.
 fn is_summary(text: &str) -> bool {
-    const VERDICTS: [&str; 5] = [
+    const VERDICTS: [&str; 7] = [
         ": no failure in ",
+        ": no new failure in ",
+        ": a known failure cut ",
         ": no seeds run",
         ": interrupted: ",
         " corpus timeline",

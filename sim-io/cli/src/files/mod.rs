@@ -17,8 +17,9 @@ pub(crate) mod kind;
 mod identity;
 mod destination;
 mod outputs;
-// Timelines: checksums of a program's files, the processor, digests along a run, the file, and a folder of them.
+// Timelines: checksums of a program's files and of those that a run reads, the processor, digests along a run, the file, and a folder of them.
 pub(crate) mod inputs;
+pub(crate) mod files_read;
 pub(crate) mod processor;
 pub(crate) mod milestones;
 pub(crate) mod timeline;
@@ -35,7 +36,9 @@ pub(crate) use destination::is_stdout;
 pub use destination::{Destination, check_folder, create, write_json, write_text};
 #[doc(hidden)]
 pub use {
+    files_read::Tracer,
     identity::resolved,
+    inputs::Digests,
     kind::Kind,
     outputs::{Outputs, save},
 };

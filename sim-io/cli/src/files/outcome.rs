@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use sim_io::simulation::Core;
 use sim_runner::campaign::{FailedRun, Summary};
 use sim_runner::exercised::unreached;
+use sim_runner::known;
 use sim_runner::scenario::Scenario;
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
@@ -69,6 +70,12 @@ pub struct Failed {
     pub evidence: String,
     /// The command that reproduces it.
     pub reproduce: String,
+    /// The pattern that marks the failure as known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub known: Option<String>,
+    /// Otherwise, how to mark it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to_mark_as_known: Option<String>,
 }
 
 /// The distribution of a counter over runs.
@@ -197,6 +204,8 @@ impl Outcome {
             fingerprint: hex(run.first.fingerprint()),
             evidence: run.first.evidence.clone(),
             reproduce: reproduce(run.seed, flags),
+            known: scenario.known().matching(&run.first).map(str::to_owned),
+            to_mark_as_known: None,
         };
         let distribution = |values: &Vec<u64>| {
             let mut runs = BTreeMap::new();
@@ -316,19 +325,39 @@ impl Outcome {
         self.verdicts.get(&category).copied().unwrap_or(0)
     }
 
-    /// Number of failed runs.
+    /// Number of runs with a failure that is not known.
     pub fn failed(&self) -> u64 {
-        self.verdicts.iter().filter(|(category, _)| category.is_failure()).map(|(_, n)| n).sum()
+        let all: u64 =
+            self.verdicts.iter().filter(|(category, _)| category.is_failure()).map(|(_, n)| n).sum();
+        all.saturating_sub(self.known())
     }
 
-    /// Runs that were not a pass, by kind: the gravest verdicts first, then the most frequent kinds.
+    /// Number of runs whose failures are all known.
+    pub(crate) fn known(&self) -> u64 {
+        self.failures.iter().filter(|failed| failed.known.is_some()).count() as u64
+    }
+
+    /// A line for each pattern of known failures: how often it has matched.
+    pub(crate) fn known_lines(&self) -> Vec<String> {
+        let files = || self.corpus.iter().flat_map(|corpus| &corpus.failures);
+        let is_in_corpus = |pattern| files().any(|file| file.known.as_deref() == Some(pattern));
+        // A campaign that has stopped at a failure cannot tell that another is gone.
+        let may_be_gone = |pattern| self.stopped != Some(Stopped::Failure) && !is_in_corpus(pattern);
+        let counts =
+            known::counts(&self.coverage).filter(|(pattern, runs)| *runs > 0 || may_be_gone(*pattern));
+        counts.map(|(pattern, runs)| known::count_line(pattern, runs)).collect()
+    }
+
+    /// Runs that were not a pass, by kind: the gravest verdicts first, then the most frequent kinds. Known failures come last.
     pub(crate) fn kinds(&self) -> Vec<Vec<&Failed>> {
         let mut kinds: BTreeMap<_, Vec<&Failed>> = BTreeMap::new();
         for failed in &self.failures {
-            kinds.entry((failed.verdict, &failed.fingerprint)).or_default().push(failed);
+            kinds.entry((failed.verdict, &failed.fingerprint, &failed.known)).or_default().push(failed);
         }
         let mut kinds: Vec<_> = kinds.into_values().collect();
-        kinds.sort_by_key(|runs| (runs[0].verdict.rank(), std::cmp::Reverse(runs.len()), runs[0].seed));
+        kinds.sort_by_key(|runs| {
+            (runs[0].known.is_some(), runs[0].verdict.rank(), std::cmp::Reverse(runs.len()), runs[0].seed)
+        });
         kinds
     }
 
@@ -346,10 +375,19 @@ impl Outcome {
                 0 => String::new(),
                 idle => format!(", {} of them idle", grouped(idle)),
             };
-            reasons.push(format!("no failure in {}{idle}", counted(self.runs, "run")));
+            let has_known = self.known() > 0 || self.corpus.as_ref().is_some_and(|corpus| corpus.known() > 0);
+            let new = if has_known { "new " } else { "" };
+            reasons.push(format!("no {new}failure in {}{idle}", counted(self.runs, "run")));
             if !self.not_checked.is_empty() {
                 reasons.push(format!("{} not checked", counted(self.not_checked.len() as u64, "item")));
             }
+        }
+        if self.known() > 0 {
+            let cut_short = match known::cut_short(&self.coverage) {
+                0 => String::new(),
+                runs => format!(", {} of them cut short", grouped(runs)),
+            };
+            reasons.push(format!("{} with a known failure{cut_short}", counted(self.known(), "run")));
         }
         if !self.refused_calls.is_empty() {
             reasons.push(format!("{} refused", counted(self.refused_calls.values().sum(), "system call")));
@@ -360,7 +398,11 @@ impl Outcome {
     fn failure_counts(&self) -> Vec<String> {
         let mut counts = Vec::new();
         if self.failed() > 0 {
-            let kinds = self.kinds().iter().filter(|runs| runs[0].verdict.is_failure()).count();
+            let kinds = self
+                .kinds()
+                .iter()
+                .filter(|runs| runs[0].verdict.is_failure() && runs[0].known.is_none())
+                .count();
             let (failed, runs) = (grouped(self.failed()), counted(self.runs, "run"));
             counts.push(format!("{failed} of {runs} failed: {}", counted(kinds as u64, "kind")));
         }
@@ -383,6 +425,7 @@ impl Outcome {
             let (idle, allowed) = (grouped(idle), grouped(idle_allowed_per_million.into()));
             gaps.push(format!("{idle} of {runs} idle, more than {allowed} per million"));
         }
+        gaps.extend(known::too_little_tested(known::cut_short(&self.coverage), self.runs));
         if self.interrupted {
             let share = self.share();
             gaps.push(format!("interrupted: {} of {} run", grouped(self.runs), counted(share, "seed")));
@@ -390,7 +433,7 @@ impl Outcome {
             gaps.push("no seeds run".to_owned());
         }
         if let Some(corpus) = &self.corpus {
-            let undecided = corpus.failures.len() - corpus.failed();
+            let undecided = corpus.failures.len() - corpus.failed() - corpus.known();
             if undecided > 0 {
                 let timelines = counted(corpus.files, "corpus timeline");
                 gaps.push(format!("{undecided} of {timelines} idle or undecided"));

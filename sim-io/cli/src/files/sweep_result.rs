@@ -10,6 +10,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use sim_io::sweep::StrikeCounts;
+use sim_runner::known;
 use sim_runtime::verdict::Category;
 
 use super::input::read_text;
@@ -48,6 +49,9 @@ pub(crate) struct SweepResult {
     interrupted: bool,
     classes: Vec<Class>,
     findings: Vec<Finding>,
+    /// The patterns of known failures that have matched in no run.
+    #[serde(default)]
+    known_unmatched: Vec<String>,
     /// One for each finding.
     timelines: Vec<PathBuf>,
     shard: Shard,
@@ -80,6 +84,15 @@ struct Failure {
     property: String,
     evidence: String,
     fingerprint: String,
+    /// The pattern that marks it as known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    known: Option<String>,
+}
+
+impl Failure {
+    fn is_like(&self, other: &Self) -> bool {
+        self.fingerprint == other.fingerprint && self.known.is_some() == other.known.is_some()
+    }
 }
 
 impl SweepResult {
@@ -88,15 +101,19 @@ impl SweepResult {
         let (mut sum, mut failed) = (StrikeCounts::default(), 0_u64);
         for counts in result.classes.iter().flat_map(|class| class.faults.values()) {
             let runs = counts.tried.saturating_add(counts.missed);
+            let not_passed = counts.failed.saturating_add(counts.undecided).saturating_add(counts.known);
             let is_possible =
-                counts.failed.saturating_add(counts.undecided) <= runs && runs <= counts.possible;
+                not_passed <= runs && runs <= counts.possible && counts.cut_short <= counts.known;
             if !is_possible || sum.possible.saturating_add(counts.possible) > MOST_STRIKES {
                 return Err("a class has impossible counts".to_owned());
             }
             sum += *counts;
         }
         result.findings.iter().for_each(|finding| failed = failed.saturating_add(finding.times));
-        if sum != result.total || failed != sum.failed || result.findings.len() != result.timelines.len() {
+        if sum != result.total
+            || failed != sum.failed + sum.known
+            || result.findings.len() != result.timelines.len()
+        {
             return Err("its classes, findings and totals contradict each other".to_owned());
         }
         Ok(result)
@@ -110,26 +127,33 @@ impl SweepResult {
     pub(crate) fn print_findings(&self, out: &mut Out) {
         for Finding { failure, times, reproduce, .. } in &self.findings {
             let Failure { verdict, property, evidence, .. } = failure;
-            say!(out, "{verdict}: {}: {}", escaped(property), escaped_lines(evidence));
+            let mark = if failure.known.is_some() { "known: " } else { "" };
+            say!(out, "{mark}{verdict}: {}: {}", escaped(property), escaped_lines(evidence));
             say!(out, "  in {}; reproduce: {}", counted(*times, "run"), escaped(reproduce));
         }
+        self.known_unmatched.iter().for_each(|pattern| say!(out, "{}", known::count_line(pattern, 0)));
     }
 
     /// The exit status, and the verdict in one line.
     pub(crate) fn status(&self) -> (Status, String) {
         let Self { total, interrupted, .. } = self;
         if let Some(pilot) = &self.pilot_failure {
-            let status = if pilot.verdict.is_failure() { Status::Failed } else { Status::NotAPass };
+            let status = if pilot.verdict.is_failure() && pilot.known.is_none() {
+                Status::Failed
+            } else {
+                Status::NotAPass
+            };
             return (status, "nothing was tried: the run does not pass without a strike".to_owned());
         }
+        let too_little = total.too_little_tested().map(|why| format!("; {why}")).unwrap_or_default();
         let status = if total.failed > 0 {
             Status::Failed
-        } else if total.undecided > 0 || total.tried == 0 || *interrupted {
+        } else if total.undecided > 0 || total.tried == 0 || *interrupted || !too_little.is_empty() {
             Status::NotAPass
         } else {
             Status::Clean
         };
-        (status, format!("{total}{}", if *interrupted { " (interrupted)" } else { "" }))
+        (status, format!("{total}{}{too_little}", if *interrupted { " (interrupted)" } else { "" }))
     }
 
     fn moments(&self) -> impl Iterator<Item = (&Value, u64)> {
@@ -197,13 +221,18 @@ impl Part for SweepResult {
     }
 
     fn failure_missing_in(&self, later: &Self) -> Option<String> {
-        let is_lost = |finding: &&Finding| {
-            later.findings.iter().all(|other| other.failure.fingerprint != finding.failure.fingerprint)
-        };
+        let is_lost =
+            |finding: &&Finding| later.findings.iter().all(|other| !other.failure.is_like(&finding.failure));
         self.findings.iter().find(is_lost).map(|lost| format!("strike {} failed", lost.strike))
     }
 
     fn add(&mut self, other: Self) {
+        // A part without runs does not know the patterns.
+        match (self.runs(), other.runs()) {
+            (0, _) => self.known_unmatched = other.known_unmatched,
+            (_, 0) => {}
+            _ => self.known_unmatched.retain(|pattern| other.known_unmatched.contains(pattern)),
+        }
         self.total += other.total;
         self.interrupted |= other.interrupted;
         for (ours, theirs) in self.classes.iter_mut().zip(other.classes) {
@@ -213,9 +242,11 @@ impl Part for SweepResult {
         }
         let ours = self.findings.drain(..).zip(self.timelines.drain(..));
         let mut all: Vec<_> = ours.chain(other.findings.into_iter().zip(other.timelines)).collect();
-        all.sort_by_key(|(finding, _)| (finding.failure.verdict.rank(), finding.strike));
+        all.sort_by_key(|(finding, _)| {
+            (finding.failure.known.is_some(), finding.failure.verdict.rank(), finding.strike)
+        });
         for (finding, timeline) in all {
-            let is_same = |first: &&mut Finding| first.failure.fingerprint == finding.failure.fingerprint;
+            let is_same = |first: &&mut Finding| first.failure.is_like(&finding.failure);
             if let Some(first) = self.findings.iter_mut().find(is_same) {
                 first.times += finding.times;
             } else {

@@ -1,7 +1,7 @@
 //! Timeline files: a timeline and its expected result.
 //!
-//!   { format, simulator, program, inputs, target, processor, arguments, expected { verdict, property, fingerprint, digests, milestones }, seed, config,
-//!     plan, custom_faults, overrides }
+//!   { format, simulator, program, inputs, files_read, target, processor, arguments, expected { verdict, property, fingerprint, digests,
+//!     milestones }, seed, config, plan, custom_faults, overrides }
 //!
 //! A file contains everything that the run depends on, so it needs no options. `expected` is missing in files that
 //! were not run yet, such as the output of `replay SEED --plan`.
@@ -23,6 +23,7 @@ use sim_runner::scenario::Timeline;
 use sim_runtime::condition::Override;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
+use super::files_read::{FilesRead, Watch};
 use super::input::read_text;
 use super::inputs::Inputs;
 use super::kind::{TIMELINE, other_kind};
@@ -63,6 +64,9 @@ pub struct TimelineFile<P> {
     /// The checksums of the other files that the run depended on.
     #[serde(default, skip_serializing_if = "Inputs::is_empty")]
     pub(crate) inputs: Inputs,
+    /// The checksums of the further files that the run has read.
+    #[serde(default, skip_serializing_if = "FilesRead::is_empty")]
+    pub(crate) files_read: FilesRead,
     /// The platform that it ran on, as [`sim_runner::target`] names it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<String>,
@@ -142,6 +146,7 @@ impl<P: Parameters> TimelineFile<P> {
             simulation: simulation.to_owned(),
             program: program_version().to_owned(),
             inputs: Inputs::default(),
+            files_read: FilesRead::default(),
             target: Some(sim_runner::target()),
             processor: None,
             arguments: arguments.to_vec(),
@@ -157,7 +162,7 @@ impl<P: Parameters> TimelineFile<P> {
     /// The same with the result of a run by this version of the simulator.
     pub(crate) fn with_report(self, report: &RunReport, milestones: Milestones) -> Self {
         let mut expected = Expected::of(report, milestones);
-        if self.inputs.has_secrets() && !expected.evidence.is_empty() {
+        if self.has_secrets() && !expected.evidence.is_empty() {
             "not recorded, since it may quote a secret".clone_into(&mut expected.evidence);
         }
         Self { expected: Some(expected), simulator: Some(SIMULATOR.to_owned()), ..self }
@@ -172,6 +177,7 @@ impl<P: Parameters> TimelineFile<P> {
             simulation: self.simulation,
             program: self.program,
             inputs: self.inputs,
+            files_read: self.files_read,
             target: self.target,
             processor: self.processor,
             arguments: self.arguments,
@@ -182,6 +188,11 @@ impl<P: Parameters> TimelineFile<P> {
             custom_faults: self.custom_faults,
             overrides: self.overrides,
         }
+    }
+
+    /// Whether the run has depended on something that the file must not reveal.
+    pub(crate) fn has_secrets(&self) -> bool {
+        self.inputs.has_secrets() || self.files_read.has_secrets()
     }
 
     /// Whether it failed when it was written.
@@ -229,19 +240,22 @@ impl CoreFile {
         Ok(Self { config: timeline.config, ..self })
     }
 
-    /// Runs the timeline, and adds the result.
-    pub(crate) fn surveyed(self, simulation: &Core) -> Self {
-        let (report, milestones) = survey(simulation, &self.timeline());
-        self.with_report(&report, milestones)
+    /// Runs the timeline, and adds the result and the files that `watch` has seen.
+    pub(crate) fn surveyed(self, simulation: &Core, watch: &Watch) -> Self {
+        let mut surveyed = None;
+        let files_read =
+            watch.during(&mut || surveyed = Some(survey(simulation, &self.timeline()))).summary();
+        let (report, milestones) = surveyed.expect("the function was called");
+        Self { files_read, ..self }.with_report(&report, milestones)
     }
 
     /// The same for a run with this failure, where running it again is safe: a run that hangs would block this thread, and
     /// one that panicked outside its world may do so again.
-    pub(crate) fn surveyed_if_safe(self, simulation: &Core, failure: &Failure) -> Self {
+    pub(crate) fn surveyed_if_safe(self, simulation: &Core, watch: &Watch, failure: &Failure) -> Self {
         if failure.category == Category::Hung {
             return self;
         }
-        catch_unwind(AssertUnwindSafe(|| self.clone().surveyed(simulation))).unwrap_or(self)
+        catch_unwind(AssertUnwindSafe(|| self.clone().surveyed(simulation, watch))).unwrap_or(self)
     }
 }
 
@@ -251,6 +265,7 @@ pub(crate) struct Origin {
     /// The flags of the program.
     pub(crate) arguments: Vec<String>,
     pub(crate) inputs: Inputs,
+    pub(crate) watch: Watch,
     pub(crate) processor: Option<Processor>,
 }
 

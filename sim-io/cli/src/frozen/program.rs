@@ -14,6 +14,9 @@ use clap::{ArgMatches, Args, FromArgMatches};
 use sim_io::simulation::{Core, Parameters, Simulation, erase_timeline};
 
 use crate::configured::{AnyProgram, Configured, Recipe, given};
+use crate::conventions::Conventions;
+use crate::files::files_read::Tracer;
+use crate::files::inputs::Digests;
 use crate::files::timeline::{CoreFile, TimelineFile};
 use crate::status::{Error, Unreadable};
 
@@ -69,10 +72,13 @@ type InputPaths<F> = Box<dyn Fn(&F) -> Vec<PathBuf> + Send + Sync>;
 /// See [`Program::running_executables`].
 struct Executables<F> {
     images: ImageDigests<F>,
-    recall_images: fn(&mut F, Vec<String>),
+    recall_images: fn(&mut F, Digests),
+    tracer: TracerOf<F>,
 }
 
-type ImageDigests<F> = Box<dyn Fn(&F) -> Vec<(String, String)> + Send + Sync>;
+type ImageDigests<F> = Box<dyn Fn(&F) -> Digests + Send + Sync>;
+
+type TracerOf<F> = Box<dyn Fn(&F) -> Option<Tracer> + Send + Sync>;
 
 /// Reads the text of a timeline file of format 1.
 type Migration<P> = fn(&str) -> Result<TimelineFile<P>, Unreadable>;
@@ -126,16 +132,18 @@ impl<F: ProgramFlags, P: Parameters> Program<F, P> {
         Self { secrets: Box::new(names), ..self }
     }
 
-    /// Says that the nodes run executables. Timeline files then record the processor, and the names and digests of `images`.
-    /// `recall_images` adds the names in a timeline file to its flags.
+    /// Says that the nodes run executables. Timeline files then record the processor, the names and digests of `images`, and
+    /// the files that the `tracer` sees. `recall_images` adds the images of a timeline file to its flags.
     #[doc(hidden)]
     #[must_use]
     pub fn running_executables(
         self,
-        images: impl Fn(&F) -> Vec<(String, String)> + Send + Sync + 'static,
-        recall_images: fn(&mut F, Vec<String>),
+        images: impl Fn(&F) -> Digests + Send + Sync + 'static,
+        recall_images: fn(&mut F, Digests),
+        tracer: impl Fn(&F) -> Option<Tracer> + Send + Sync + 'static,
     ) -> Self {
-        Self { executables: Some(Executables { images: Box::new(images), recall_images }), ..self }
+        let executables = Executables { images: Box::new(images), recall_images, tracer: Box::new(tracer) };
+        Self { executables: Some(executables), ..self }
     }
 
     /// Reads timeline files of format 1, whose configuration belongs to one program, with `migration`.
@@ -168,6 +176,7 @@ impl<F: ProgramFlags, P: Parameters> Program<F, P> {
             recipe: Box::new(TypedRecipe { program: self, values: flags.values.clone() }),
             words: flags.words.clone(),
             preparation: None,
+            conventions: Conventions::RUST,
         }
     }
 }
@@ -211,13 +220,17 @@ impl<F, P: Parameters> Recipe for TypedRecipe<'_, F, P> {
         self.program.executables.is_some()
     }
 
-    fn images(&self) -> Vec<(String, String)> {
+    fn tracer(&self) -> Option<Tracer> {
+        (self.program.executables.as_ref()?.tracer)(&self.values)
+    }
+
+    fn images(&self) -> Digests {
         self.program.executables.as_ref().map_or(Vec::new(), |executables| (executables.images)(&self.values))
     }
 
-    fn recall_images(&mut self, names: Vec<String>) {
+    fn recall_images(&mut self, images: Digests) {
         if let Some(executables) = &self.program.executables {
-            (executables.recall_images)(&mut self.values, names);
+            (executables.recall_images)(&mut self.values, images);
         }
     }
 }

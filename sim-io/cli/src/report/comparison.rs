@@ -9,11 +9,12 @@
 //! | no failure | another verdict | the verdict differs | that of the run |
 //! | nothing | any | none | that of the run |
 //!
-//! Inputs that have changed are named, and a file from another platform or processor is said to be one, whatever its run does here.
+//! If anything has changed (`changes.rs`), it also says so when the failure still occurs. And a file from another platform or processor is said to be one, whatever its run does here.
 
 use sim_io::simulation::Core;
 use sim_runtime::verdict::{Failure, RunReport};
 
+use super::changes::Changes;
 use crate::files::milestones::{Milestones, survey};
 use crate::files::timeline::{CoreFile, Expected, Origin, program_version};
 use crate::out::escaped;
@@ -30,16 +31,30 @@ pub(crate) struct Comparison {
 
 impl Comparison {
     /// Of the run of `saved` with the report `report`.
-    pub(crate) fn new(simulation: &Core, saved: &CoreFile, origin: &Origin, report: &RunReport) -> Self {
-        let Self { mut lines, status } = Self::unescaped(simulation, saved, origin, report);
-        lines.extend(changed_inputs(saved, origin).iter().map(|change| format!("note: {change}")));
+    pub(crate) fn new(
+        simulation: &Core,
+        saved: &CoreFile,
+        origin: &Origin,
+        changes: &Changes,
+        report: &RunReport,
+    ) -> Self {
+        let Self { mut lines, status } =
+            Self::unescaped(simulation, saved, &by_program(saved, origin, changes), report);
+        if recorded_failure_occurs(saved, report) == Some(true) {
+            let is_verdict = report.findings.first().map(Failure::fingerprint)
+                == saved.expected.as_ref().map(|was| was.fingerprint);
+            if !is_verdict || !changes.is_empty() {
+                lines.insert(0, "the recorded failure still occurs".to_owned());
+            }
+        }
+        lines.extend(changes.lines());
         lines.extend(other_target(saved));
         lines.extend(other_processor(saved, origin).map(|difference| format!("note: {difference}")));
         Self { lines: lines.iter().map(|line| escaped(line)).collect(), status }
     }
 
-    /// With the strings of the file as they are.
-    fn unescaped(simulation: &Core, saved: &CoreFile, origin: &Origin, report: &RunReport) -> Self {
+    /// With the strings of the file as they are. `cause` is that of [`by_program`].
+    fn unescaped(simulation: &Core, saved: &CoreFile, cause: &str, report: &RunReport) -> Self {
         let Some(expected) = &saved.expected else {
             return Self { lines: Vec::new(), status: None };
         };
@@ -47,7 +62,7 @@ impl Comparison {
         let was = format!("{}: {}", expected.verdict, expected.property);
         match first {
             _ if !expected.verdict.is_failure() => {
-                let mut lines = notes(saved, origin, expected, report);
+                let mut lines = notes(cause, expected, report);
                 let is = report.findings.category();
                 if is != expected.verdict {
                     let property = first.map(|now| format!(": {}", now.property)).unwrap_or_default();
@@ -65,11 +80,11 @@ impl Comparison {
                 if now.fingerprint() == expected.fingerprint
                     && format!("{}: {}", now.category, now.property) == was =>
             {
-                Self { lines: notes(saved, origin, expected, report), status: Some(Status::Failed) }
+                Self { lines: notes(cause, expected, report), status: Some(Status::Failed) }
             }
             Some(now) => {
                 let mut lines = vec![another(&was, now, expected)];
-                lines.extend(notes(saved, origin, expected, report));
+                lines.extend(notes(cause, expected, report));
                 Self { lines, status: Some(Status::Failed) }
             }
             None => {
@@ -78,7 +93,7 @@ impl Comparison {
                     "the failure no longer occurs: the file records {was}, but this run has {verdict}"
                 )];
                 lines.extend(saved.simulator_changed().then(|| SIMULATOR_CHANGED.to_owned()));
-                lines.extend(difference(simulation, saved, origin, expected));
+                lines.extend(difference(simulation, saved, cause, expected));
                 Self { lines, status: Some(Status::NotAPass) }
             }
         }
@@ -106,9 +121,9 @@ fn another(was: &str, now: &Failure, expected: &Expected) -> String {
 }
 
 /// What differs where the failure is the same.
-fn notes(saved: &CoreFile, origin: &Origin, expected: &Expected, report: &RunReport) -> Vec<String> {
+fn notes(cause: &str, expected: &Expected, report: &RunReport) -> Vec<String> {
     if report.behaviour != expected.behaviour {
-        vec![format!("note: the run differs from the recorded one{}", by_program(saved, origin))]
+        vec![format!("note: the run differs from the recorded one{cause}")]
     } else if report.draws != expected.draws {
         vec!["note: same behaviour, but other random draws".to_owned()]
     } else {
@@ -116,20 +131,24 @@ fn notes(saved: &CoreFile, origin: &Origin, expected: &Expected, report: &RunRep
     }
 }
 
-/// The inputs that are not as the file records them. A file without checksums says nothing about them.
-pub(crate) fn changed_inputs(saved: &CoreFile, origin: &Origin) -> Vec<String> {
-    if saved.inputs.is_empty() { Vec::new() } else { origin.inputs.changes_since(&saved.inputs) }
+/// Whether the failure in the file is among those of the run. `None` if the file records no failure.
+pub(crate) fn recorded_failure_occurs(saved: &CoreFile, report: &RunReport) -> Option<bool> {
+    let expected = saved.expected.as_ref().filter(|_| saved.is_failure())?;
+    Some(report.findings.failures.iter().any(|failure| failure.fingerprint() == expected.fingerprint))
 }
 
-fn by_program(saved: &CoreFile, origin: &Origin) -> String {
+/// The likely cause of a difference, as the end of a sentence about the recorded run.
+fn by_program(saved: &CoreFile, origin: &Origin, changes: &Changes) -> String {
     let here = program_version();
     if saved.program == here && saved.inputs.is_empty() && !origin.inputs.is_empty() {
         ", whose inputs the file does not record".to_owned()
-    } else if saved.program == here && saved.inputs != origin.inputs {
+    } else if saved.program == here && !changes.inputs.is_empty() {
         ", which had other inputs".to_owned()
+    } else if saved.program == here && changes.flags.is_some() {
+        ", which had other flags".to_owned()
     } else if saved.program == here && other_processor(saved, origin).is_some() {
         ", which ran on another processor".to_owned()
-    } else if saved.program == here && saved.inputs.has_secrets() {
+    } else if saved.program == here && saved.has_secrets() {
         ", whose secret inputs the file does not record".to_owned()
     } else if saved.program == here {
         ", although the program is the same: the file was edited, or the run depends on something outside the timeline"
@@ -140,8 +159,8 @@ fn by_program(saved: &CoreFile, origin: &Origin) -> String {
 }
 
 /// The first difference between the run and the recorded one.
-fn difference(simulation: &Core, saved: &CoreFile, origin: &Origin, expected: &Expected) -> Vec<String> {
-    let why = format!("the run differs from the recorded one{}", by_program(saved, origin));
+fn difference(simulation: &Core, saved: &CoreFile, cause: &str, expected: &Expected) -> Vec<String> {
+    let why = format!("the run differs from the recorded one{cause}");
     if expected.milestones == Milestones::default() {
         return vec![why];
     }

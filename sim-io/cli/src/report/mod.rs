@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `notes` | the remarks on runs that are no failure |
 //! | `run` | the verdict and the story of one run |
+//! | `changes` | how the flags and files of a replay differ from those in its timeline file |
 //! | `comparison` | how a run differs from the result in its timeline file |
 //! | `table` | all counters of a campaign |
 //! | `summary` | its failures and totals |
@@ -11,6 +12,7 @@
 
 pub(crate) mod notes;
 pub(crate) mod run;
+pub(crate) mod changes;
 pub(crate) mod comparison;
 pub(crate) mod table;
 pub(crate) mod summary;

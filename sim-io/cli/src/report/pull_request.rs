@@ -9,6 +9,7 @@ use sim_runner::summary::{FailureSummary, inline};
 use sim_runtime::verdict::Category;
 
 use super::notes;
+use super::summary::known_mark;
 use crate::files::outcome::{Failed, Outcome};
 use crate::out::escaped;
 
@@ -21,7 +22,7 @@ pub(crate) fn summary(simulation: &Core, outcome: &Outcome, verdict: &str) -> St
     if let Some(warning) = outcome.coverage.refused_calls_warning() {
         text += &format!("    {}\n\n", escaped(&warning));
     }
-    for line in notes::lines(&outcome.coverage) {
+    for line in outcome.known_lines().into_iter().chain(notes::lines(&outcome.coverage)) {
         text += &format!("    {line}\n\n");
     }
     let mut add = |failure: FailureSummary| write!(text, "{failure}").expect("a string takes it");
@@ -30,20 +31,27 @@ pub(crate) fn summary(simulation: &Core, outcome: &Outcome, verdict: &str) -> St
         add(FailureSummary {
             program: program.clone(),
             run: format!("the past failure {}", failed.file.display()),
-            what: format!("{}: {}: {}", failed.verdict, failed.property, failed.evidence),
+            what: format!(
+                "{}{}: {}: {}",
+                known_mark(failed.known.as_deref()),
+                failed.verdict,
+                failed.property,
+                failed.evidence
+            ),
             reproduce: failed.reproduce.clone(),
             story: Vec::new(),
         });
     }
     for runs in outcome.kinds().iter().take(KINDS) {
-        let Failed { seed, verdict, property, evidence, reproduce, .. } = runs[0];
-        // A run that hangs would hang again.
-        let told = (*verdict != Category::Hung).then(|| simulation.tell(&simulation.timeline(*seed)).1);
+        let Failed { seed, verdict, property, evidence, reproduce, known, .. } = runs[0];
+        // A run that hangs would hang again, and a known failure needs no explanation.
+        let told = (*verdict != Category::Hung && known.is_none())
+            .then(|| simulation.tell(&simulation.timeline(*seed)).1);
         let lines = |story: sim_io::story::Story| story.lines(Limit::default(), Style::default());
         add(FailureSummary {
             program: program.clone(),
             run: format!("seed {seed}"),
-            what: format!("{verdict}: {property}: {evidence}"),
+            what: format!("{}{verdict}: {property}: {evidence}", known_mark(known.as_deref())),
             reproduce: reproduce.clone(),
             story: told.map(lines).unwrap_or_default(),
         });

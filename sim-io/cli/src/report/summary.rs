@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use sim_io::FaultKind;
 use sim_io::checks::OPERATIONS_OK;
+use sim_runner::known;
 use sim_runtime::counter::{self, Counter};
 use sim_runtime::device::Coverage;
 
@@ -28,20 +29,22 @@ const KINDS: usize = 10;
 /// Prints the first run of each kind that was not a pass.
 pub(crate) fn print_failures(outcome: &Outcome, out: &mut Out) {
     for failed in outcome.corpus.iter().flat_map(|corpus| &corpus.failures) {
-        let FailedFile { file, verdict, property, evidence, reproduce } = failed;
+        let FailedFile { file, verdict, property, evidence, reproduce, known } = failed;
         let (file, evidence) = (escaped(&file.display().to_string()), escaped_lines(evidence));
-        say!(out, "{file}: {verdict}: {}: {evidence}", escaped(property));
+        say!(out, "{file}: {}{verdict}: {}: {evidence}", known_mark(known.as_deref()), escaped(property));
         say!(out, "  reproduce: {reproduce}");
     }
     let kinds = outcome.kinds();
     for runs in kinds.iter().take(KINDS) {
-        let Failed { seed, verdict, property, evidence, reproduce, .. } = runs[0];
+        let Failed { seed, verdict, property, evidence, reproduce, known, to_mark_as_known, .. } = runs[0];
         let more = match runs.len() as u64 - 1 {
             0 => String::new(),
             more => format!(" (and {} more)", grouped(more)),
         };
-        say!(out, "seed {seed}{more}: {verdict}: {}: {}", escaped(property), escaped_lines(evidence));
+        let mark = known_mark(known.as_deref());
+        say!(out, "seed {seed}{more}: {mark}{verdict}: {}: {}", escaped(property), escaped_lines(evidence));
         say!(out, "  reproduce: {reproduce}");
+        to_mark_as_known.iter().for_each(|advice| say!(out, "{}", known::advice_line(advice)));
     }
     let more_kinds = match kinds.len().saturating_sub(KINDS) as u64 {
         0 => String::new(),
@@ -51,9 +54,15 @@ pub(crate) fn print_failures(outcome: &Outcome, out: &mut Out) {
     if more > 0 {
         say!(out, "{} did not pass{more_kinds}; `--json FILE` lists all", counted(more as u64, "more run"));
     }
+    outcome.known_lines().iter().for_each(|line| say!(out, "{line}"));
     if !kinds.is_empty() {
         say!(out);
     }
+}
+
+/// Precedes the verdict of a failure that has such a pattern.
+pub(crate) fn known_mark(pattern: Option<&str>) -> &'static str {
+    if pattern.is_some() { "known: " } else { "" }
 }
 
 /// Prints totals of the campaign. With `has_table`, the table above lists what was not covered.
@@ -99,9 +108,13 @@ pub(crate) fn print(outcome: &Outcome, elapsed: Duration, jobs: usize, has_table
             0 => String::new(),
             files => format!(", {files} not reproduced after a change of the simulator"),
         };
+        let known = match corpus.known() {
+            0 => String::new(),
+            files => format!(", {files} with a known failure"),
+        };
         say!(
             out,
-            "corpus: {timelines}, {} failed, {} fixed{not_reproduced}",
+            "corpus: {timelines}, {} failed{known}, {} fixed{not_reproduced}",
             corpus.failed(),
             corpus.fixed.len()
         );

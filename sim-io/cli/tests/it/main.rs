@@ -2,6 +2,7 @@
 #![allow(clippy::disallowed_methods, reason = "the commands run in real processes")]
 
 mod inputs;
+mod known;
 mod replaying;
 mod sweep;
 mod shards;

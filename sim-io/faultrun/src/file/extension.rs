@@ -16,7 +16,7 @@ use crate::cluster::{CLUSTER_FOLDER, FirstStarts, Host, OperatorCommand, Service
 use crate::faults::{Faults, UPGRADE};
 use crate::workload::{Kind, Workload};
 
-pub(super) const KEYS: [&str; 26] = [
+pub(super) const KEYS: [&str; 27] = [
     "check",
     "client",
     "clients",
@@ -29,6 +29,7 @@ pub(super) const KEYS: [&str; 26] = [
     "faults",
     "first_start",
     "image",
+    "known",
     "operation_timeout",
     "operations",
     "operator",
@@ -120,6 +121,7 @@ impl Reader<'_> {
             reads,
             setup,
             check,
+            known: super::known::patterns(&fields)?,
             faults: Faults::default(),
             operator,
             prepare: self.commands_by_service(fields.get("prepare"), services)?,

@@ -20,10 +20,11 @@ pub(crate) struct ClusterFlags {
     /// Faults in place of those in the file, for example `kill,partitions`, `no_power_off` or `none`.
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub(super) faults: Vec<String>,
-    /// Set a variable of the file.
+    /// Set a variable of the file, also one that a timeline file records.
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
     pub(super) set: Vec<(String, String)>,
-    /// Look for programs in FOLDER first, for example to test another version of a server.
+    /// Look for programs in FOLDER first, for example to test another version of a server. It replaces the folders that a timeline
+    /// file records.
     #[arg(long, value_name = "FOLDER")]
     pub(super) path: Vec<PathBuf>,
     /// Also start the services that have NAME in their `profiles`; `*` starts all.
@@ -32,6 +33,9 @@ pub(crate) struct ClusterFlags {
     /// For a timeline file: the names of the images that it has used.
     #[arg(skip)]
     pub(crate) recorded_images: Option<BTreeSet<String>>,
+    /// And of those in whose place it has used programs of this machine.
+    #[arg(skip)]
+    pub(crate) replaced_images: BTreeSet<String>,
 }
 
 /// Those of [`ClusterFlags`] that decide which images a cluster has.
@@ -121,6 +125,44 @@ impl TypedValueParser for FileNameParser {
             self.parse_ref(command, arg, value)
         }
     }
+}
+
+/// The flags for a timeline file that has `recorded` ones: a `given` `--path` replaces all of them, and `--set` that of its variable.
+/// Other flags may only be repeated.
+pub(crate) fn combine(recorded: &[String], given: &[String]) -> Result<Vec<String>, String> {
+    const CHANGEABLE: [&str; 2] = ["--path", "--set"];
+    let (mut flags, given) = (pairs(recorded), pairs(given));
+    for (flag, value) in &given {
+        if !CHANGEABLE.contains(flag) && values(&flags, flag) != values(&given, flag) {
+            return Err(format!(
+                "`{flag} {value}` cannot be combined with a timeline file\n\
+                 help: only `--path` and `--set` can change its flags; to change the cluster, edit its file"
+            ));
+        }
+    }
+    flags.retain(|(flag, _)| *flag != "--path" || values(&given, flag).is_empty());
+    for (flag, value) in given {
+        let has_variable = |old: &str| old.split('=').next() == value.split('=').next();
+        match flags.iter_mut().rfind(|(other, old)| flag == "--set" && *other == flag && has_variable(old)) {
+            Some((_, old)) => *old = value,
+            None if CHANGEABLE.contains(&flag) => flags.push((flag, value)),
+            None => {}
+        }
+    }
+    Ok(flags.iter().map(|(flag, value)| format!("{flag}={value}")).collect())
+}
+
+/// Each flag has a value, in the next word or behind `=`.
+fn pairs(words: &[String]) -> Vec<(&str, &str)> {
+    let mut words = words.iter().map(String::as_str);
+    std::iter::from_fn(|| {
+        words.next().and_then(|word| word.split_once('=').or_else(|| Some((word, words.next()?))))
+    })
+    .collect()
+}
+
+fn values<'a>(pairs: &[(&str, &'a str)], flag: &str) -> Vec<&'a str> {
+    pairs.iter().filter(|(name, _)| *name == flag).map(|(_, value)| *value).collect()
 }
 
 pub(crate) fn assignment(text: &str) -> Result<(String, String), &'static str> {

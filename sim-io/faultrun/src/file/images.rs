@@ -77,8 +77,7 @@ impl Reader<'_> {
     /// Looks in the cache. A timeline file decides whether an image is used, but not which version: a replay checks a fix.
     pub(super) fn look_up_image(&mut self, owner: Value<'_>) -> Result<Lookup> {
         let Some((name, line)) = name_of(owner, self.variables)? else { return Ok(Lookup::NoImage) };
-        let recorded = self.flags.recorded_images.as_ref().map(|recorded| recorded.contains(&name));
-        if recorded == Some(false) && self.has_released_form {
+        if self.was_replaced(&name) && self.has_released_form {
             return Ok(Lookup::Missing(name));
         }
         let found = match &self.reading.cache {
@@ -102,8 +101,16 @@ impl Reader<'_> {
 
     /// Whether programs of this machine may take the place of the missing image `name`.
     pub(super) fn may_replace_image(&self, name: &str) -> bool {
-        self.has_released_form
-            && self.flags.recorded_images.as_ref().is_none_or(|recorded| !recorded.contains(name))
+        self.has_released_form && (self.flags.recorded_images.is_none() || self.was_replaced(name))
+    }
+
+    /// Whether a timeline file was recorded with programs of this machine in place of the image `name`. Those of release 48ba09c name
+    /// no image. In others, an unknown name is that of an image with a fix.
+    fn was_replaced(&self, name: &str) -> bool {
+        let ClusterFlags { recorded_images, replaced_images, .. } = self.flags;
+        recorded_images.as_ref().is_some_and(|used| {
+            replaced_images.contains(name) || used.is_empty() && replaced_images.is_empty()
+        })
     }
 
     /// Remembers the image for [`Reader::check_images`], so that one error names all.

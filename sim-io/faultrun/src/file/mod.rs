@@ -14,6 +14,8 @@
 //! | `networks`, `sharing` | how services are connected, and which volumes they share |
 //! | `released` | whether a file may be meant for programs of this machine |
 //! | `extension` | the keys of `x-faultrun` |
+//! | `known` | the failures that it marks as known |
+//! | `outline` | the names and ports of services, for `init` |
 //! | `templates` | the test templates in images and mounts |
 //! | `programs` | where the programs of commands are |
 //! | `problem` | mistakes, with line and suggestion |
@@ -43,6 +45,8 @@ mod networks;
 mod sharing;
 mod released;
 mod extension;
+mod known;
+mod outline;
 mod templates;
 mod programs;
 mod problem;
@@ -54,8 +58,10 @@ use std::rc::Rc;
 
 use sim_images::Image;
 
-pub(crate) use flags::{ClusterFlags, ProjectFlags, assignment};
+pub(crate) use flags::{ClusterFlags, ProjectFlags, assignment, combine as combine_flags};
 pub(crate) use images::NeededImage;
+pub(crate) use known::advice as known_advice;
+pub(crate) use outline::{Outline, ServiceOutline};
 pub(crate) use problem::suggestion;
 pub(crate) use programs::{Place, Programs};
 pub(crate) use variables::Environment;
@@ -84,6 +90,11 @@ pub(crate) fn images(flags: &ClusterFlags) -> std::result::Result<Vec<NeededImag
         images::needed(&project, &Value::root(&project.root).fields(&project::KEYS)?, flags)
     });
     needed.map_err(|problem| problem.to_string())
+}
+
+/// A value in a cluster file that means `text`.
+pub(crate) fn yaml_text(text: &str) -> String {
+    serde_json::Value::from(text.replace('$', "$$")).to_string()
 }
 
 fn reading(flags: &ClusterFlags) -> Reading {
@@ -266,6 +277,7 @@ impl Reader<'_> {
             name if name.contains('=') => "set variables under `environment`".to_owned(),
             name if is_beside && name.contains('/') => format!("make it executable: chmod +x {name}"),
             name if is_beside => format!("for the file beside the cluster file, write `./{name}`"),
+            name if name.starts_with("./") => "build it, or correct its path, which starts at the folder of the cluster file".to_owned(),
             _ => "without `image`, programs come from this machine: install it, or name its folder with `--path`".to_owned(),
         };
         Err(Problem::new(command.line, format!("cannot find the program `{}`", words[0]), help))

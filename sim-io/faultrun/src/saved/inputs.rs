@@ -7,7 +7,7 @@
 //! another time.
 #![expect(clippy::disallowed_methods, reason = "these files and their times are real")]
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Metadata};
 use std::io;
 use std::os::unix::fs::MetadataExt;
@@ -23,6 +23,9 @@ use sim_process::consulted::{self, Aspect};
 const TICK: Duration = Duration::from_millis(20);
 /// The tick of a file system that stores whole seconds, or pairs of them.
 const COARSE_TICK: Duration = Duration::from_secs(2);
+
+/// In the cache, an aspect is its index here.
+const ASPECTS: [Aspect; 3] = [Aspect::Entry, Aspect::Names, Aspect::Contents];
 
 /// A state is `None` if it cannot show every change.
 #[derive(Default)]
@@ -42,10 +45,15 @@ impl Inputs {
         (result, std::mem::take(&mut all.lock().unwrap_or_else(PoisonError::into_inner)))
     }
 
+    /// Reports them as the runs would have that a result from the cache stands for.
+    pub(super) fn report(&self) {
+        self.0.keys().for_each(|(path, aspect)| consulted::note(path, *aspect));
+    }
+
     /// `None` if a change of one of them could be missed.
     pub(super) fn to_json(&self) -> Option<Value> {
         let item = |((path, aspect), state): (&(PathBuf, Aspect), &Option<String>)| {
-            Some(json!([path.to_str()?, *aspect == Aspect::Names, state.as_ref()?]))
+            Some(json!([path.to_str()?, ASPECTS.iter().position(|known| known == aspect)?, state.as_ref()?]))
         };
         self.0.iter().map(item).collect()
     }
@@ -53,7 +61,7 @@ impl Inputs {
     /// The inputs of [`Inputs::to_json`], unless one has changed.
     pub(super) fn unchanged(json: &Value) -> Option<Self> {
         let item = |item: &Value| {
-            let aspect = if item[1].as_bool()? { Aspect::Names } else { Aspect::Entry };
+            let aspect = *ASPECTS.get(usize::try_from(item[1].as_u64()?).ok()?)?;
             let path = PathBuf::from(item[0].as_str()?);
             let state = state(&path, aspect).filter(|state| item[2] == state.as_str())?;
             Some(((path, aspect), Some(state)))
@@ -62,11 +70,26 @@ impl Inputs {
     }
 }
 
+/// Calls `run`, and returns the files that its runs open. Those of a folder that they only list are not among them.
+pub(crate) fn opened_by(run: &mut dyn FnMut()) -> BTreeSet<PathBuf> {
+    let all = Arc::new(Mutex::new(BTreeSet::new()));
+    let noted = all.clone();
+    let note = move |path: &Path, aspect| {
+        if aspect == Aspect::Contents {
+            noted.lock().unwrap_or_else(PoisonError::into_inner).extend(std::path::absolute(path));
+        }
+    };
+    consulted::listen(Arc::new(note), run);
+    std::mem::take(&mut all.lock().unwrap_or_else(PoisonError::into_inner))
+}
+
 fn state(path: &Path, aspect: Aspect) -> Option<String> {
     match aspect {
         // Their files change without a new time.
         _ if path.starts_with("/proc") || path.starts_with("/sys") => None,
-        Aspect::Entry => Some(format!("{:?} {}", fs::read_link(path).ok(), state_of_file(path)?)),
+        Aspect::Entry | Aspect::Contents => {
+            Some(format!("{:?} {}", fs::read_link(path).ok(), state_of_file(path)?))
+        }
         Aspect::Names => {
             let mut names: Vec<_> =
                 fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.file_name()).collect();

@@ -26,6 +26,7 @@ use sim_runtime::verdict::{Category, KILLED_FROM_OUTSIDE, RunReport};
 use crate::cluster::Cluster;
 pub(crate) use disks::Disks;
 use inputs::Inputs;
+pub(crate) use inputs::opened_by;
 
 /// The result of a step.
 pub(crate) trait Outcome: Sized {
@@ -81,6 +82,7 @@ impl Steps {
             && let Some(inputs) = Inputs::unchanged(&data["inputs"])
             && let Some(result) = T::load(&data["result"], &trees, cluster)
         {
+            inputs.report();
             *state = Some((cache, inputs));
             return Ok(result);
         }

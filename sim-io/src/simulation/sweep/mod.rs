@@ -31,10 +31,11 @@ use std::time::{Duration, Instant};
 
 use sim_ordered::OrderedSet;
 use sim_runner::campaign::{self, MOST_JOBS, Settings, Summary};
+use sim_runner::known;
 use sim_runner::scenario::Scenario;
 use sim_runtime::World;
 use sim_runtime::observer::RunContext;
-use sim_runtime::verdict::{Category, RunReport};
+use sim_runtime::verdict::{Category, Failure, RunReport};
 
 #[doc(inline)]
 pub use crate::moments::{MomentClass, MomentKind};
@@ -250,14 +251,27 @@ impl CoreSweep {
         });
         let missed = Arc::new(Mutex::new(OrderedSet::new()));
         let run_one = runner(self.simulation.clone(), strikes.clone(), missed.clone());
-        let summary = campaign::run_confirmed(run_one, queue, &self.settings, |_, summary| {
-            on_run(SweepProgress { runs: summary.runs, planned: planned as u64, failed: summary.failed() });
+        let (mut known_runs, mut cut_short) = (0, OrderedSet::new());
+        let summary = campaign::run_confirmed(run_one, queue, &self.settings, |report, summary| {
+            if let Some(report) = report.filter(|report| report.findings.are_all_known()) {
+                known_runs += 1;
+                cut_short.extend((known::cut_short(&report.coverage) > 0).then_some(report.seed));
+            }
+            let failed = summary.failed() - known_runs;
+            on_run(SweepProgress { runs: summary.runs, planned: planned as u64, failed });
         });
 
-        let (made, is_interrupted) = counted_runs(&own[..planned], &summary, is_fail_fast);
+        let is_last = |failure: &Failure| is_fail_fast && !self.simulation.known.contains(failure);
+        let (made, is_interrupted) = counted_runs(&own[..planned], &summary, &is_last);
         let missed = missed.lock().unwrap_or_else(PoisonError::into_inner);
-        let runs =
-            report::Runs { own: &own, made, missed: &missed, not_passed: &summary.failures, is_interrupted };
+        let runs = report::Runs {
+            own: &own,
+            made,
+            missed: &missed,
+            cut_short: &cut_short,
+            summary: &summary,
+            is_interrupted,
+        };
         SweepReport::new(self.simulation, &strikes, &runs)
     }
 }
@@ -287,8 +301,8 @@ fn runner(
 ///
 /// Workers take runs in order and finish them, so those that were made are the first. Runs after the first failure of a sweep
 /// that fails fast are ignored, because their number depends on the workers.
-fn counted_runs(planned: &[u64], summary: &Summary, is_fail_fast: bool) -> (usize, bool) {
-    match summary.failures.iter().find(|run| is_fail_fast && run.first.category.is_failure()) {
+fn counted_runs(planned: &[u64], summary: &Summary, is_last: &dyn Fn(&Failure) -> bool) -> (usize, bool) {
+    match summary.failures.iter().find(|run| run.first.category.is_failure() && is_last(&run.first)) {
         Some(first) => (planned.partition_point(|index| *index <= first.seed), false),
         None => (summary.runs as usize, (summary.runs as usize) < planned.len()),
     }

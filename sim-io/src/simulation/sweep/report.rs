@@ -11,8 +11,9 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sim_ordered::{CompactSort, OrderedSet};
-use sim_runner::campaign::FailedRun;
+use sim_runner::campaign::Summary;
 use sim_runner::isolation::as_repeat;
+use sim_runner::known;
 use sim_runner::scenario::Scenario;
 use sim_runtime::NodeId;
 use sim_runtime::verdict::{Category, Failure};
@@ -38,6 +39,25 @@ pub struct StrikeCounts {
     pub failed: u64,
     /// Runs that neither passed nor failed.
     pub undecided: u64,
+    /// Runs whose failures are all [known](Simulation::known_failure). They do not count as failed.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub known: u64,
+    /// Those of them that did not make all their checks.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub cut_short: u64,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks for it")]
+fn is_zero(count: &u64) -> bool {
+    *count == 0
+}
+
+impl StrikeCounts {
+    /// Says why the runs are no pass, if known failures have cut most of them short.
+    #[doc(hidden)]
+    pub fn too_little_tested(&self) -> Option<String> {
+        known::too_little_tested(self.cut_short, self.tried + self.missed)
+    }
 }
 
 impl AddAssign for StrikeCounts {
@@ -47,6 +67,8 @@ impl AddAssign for StrikeCounts {
         self.missed += other.missed;
         self.failed += other.failed;
         self.undecided += other.undecided;
+        self.known += other.known;
+        self.cut_short += other.cut_short;
     }
 }
 
@@ -70,6 +92,8 @@ pub struct SweepFinding<P = ()> {
     pub timeline: SimulationTimeline<P>,
     /// Its failure.
     pub failure: Failure,
+    /// Whether that is [known](Simulation::known_failure).
+    pub is_known: bool,
     /// The fault that the sweep added.
     pub fault: SweepFault,
     /// The class of the moment.
@@ -108,6 +132,8 @@ pub struct SweepReport<P = ()> {
     pub findings: Vec<SweepFinding<P>>,
     /// Whether the time limit or a request has ended the sweep.
     pub is_interrupted: bool,
+    /// The patterns of known failures that have matched in no run.
+    pub(super) unmatched: Vec<String>,
     /// In any shard.
     pub(super) has_strikes: bool,
     pub(super) simulation: Arc<Core>,
@@ -131,8 +157,9 @@ pub(super) struct Runs<'a> {
     /// How many of them, from the first, were run.
     pub made: usize,
     pub missed: &'a OrderedSet<u64>,
-    /// Sorted.
-    pub not_passed: &'a [FailedRun],
+    /// Those that a known failure has kept from making all their checks.
+    pub cut_short: &'a OrderedSet<u64>,
+    pub summary: &'a Summary,
     pub is_interrupted: bool,
 }
 
@@ -145,6 +172,7 @@ impl SweepReport<AnyParameters> {
             faults: BTreeMap::new(),
         };
         let is_disabled = |fault: &SweepFault| !choice.is_explicit && !choice.faults.contains(fault);
+        let (not_passed, patterns) = (&runs.summary.failures, known::counts(&runs.summary.coverage));
         let mut report = Self {
             seed: strikes.base.seed,
             pilot_digest: pilot.report.digest(),
@@ -155,6 +183,10 @@ impl SweepReport<AnyParameters> {
             total: StrikeCounts::default(),
             findings: Vec::new(),
             is_interrupted: runs.is_interrupted,
+            unmatched: patterns
+                .filter(|(_, runs)| *runs == 0)
+                .map(|(pattern, _)| pattern.to_owned())
+                .collect(),
             has_strikes: !strikes.order.is_empty(),
             simulation,
             parts: PhantomData,
@@ -164,11 +196,13 @@ impl SweepReport<AnyParameters> {
             let mut counts = StrikeCounts { possible: 1, ..StrikeCounts::default() };
             if place < runs.made {
                 *if runs.missed.contains(index) { &mut counts.missed } else { &mut counts.tried } = 1;
-                let at = runs.not_passed.binary_search_by_key(index, |run| run.seed).ok();
-                match at.map(|at| &runs.not_passed[at].first) {
+                let at = not_passed.binary_search_by_key(index, |run| run.seed).ok();
+                match at.map(|at| &not_passed[at].first) {
                     Some(failure) if failure.category.is_failure() => {
-                        counts.failed = 1;
-                        report.add_failure(strikes, *index, failure);
+                        let is_known = report.simulation.known.contains(failure);
+                        *if is_known { &mut counts.known } else { &mut counts.failed } = 1;
+                        counts.cut_short = runs.cut_short.contains(index).into();
+                        report.add_failure(strikes, *index, failure, is_known);
                     }
                     Some(_) => counts.undecided = 1,
                     None => {}
@@ -178,15 +212,16 @@ impl SweepReport<AnyParameters> {
             *report.classes[strikes.moment(strike).class].faults.entry(strike.fault).or_default() += counts;
         }
         report.classes.compact_sort_by_key(|row| row.moments);
-        report.findings.compact_sort_by_key(|finding| finding.failure.category.rank());
+        report.findings.compact_sort_by_key(|finding| (finding.is_known, finding.failure.category.rank()));
         report
     }
 
-    fn add_failure(&mut self, strikes: &Strikes, index: u64, failure: &Failure) {
-        let fingerprint = failure.fingerprint();
-        if let Some(known) = self.findings.iter_mut().find(|known| known.failure.fingerprint() == fingerprint)
+    fn add_failure(&mut self, strikes: &Strikes, index: u64, failure: &Failure, is_known: bool) {
+        let kind = (failure.fingerprint(), is_known);
+        if let Some(first) =
+            self.findings.iter_mut().find(|first| (first.failure.fingerprint(), first.is_known) == kind)
         {
-            known.times += 1;
+            first.times += 1;
             return;
         }
         let strike = strikes.order[index as usize];
@@ -194,6 +229,7 @@ impl SweepReport<AnyParameters> {
         self.findings.push(SweepFinding {
             timeline: strikes.timeline(strike).0,
             failure: failure.clone(),
+            is_known,
             fault: strike.fault,
             class: strikes.pilot.classes[moment.class].clone(),
             node: moment.node,
@@ -206,10 +242,20 @@ impl SweepReport<AnyParameters> {
 
     pub(super) fn typed<P: Parameters>(self) -> SweepReport<P> {
         let finding = |finding: SweepFinding<AnyParameters>| {
-            let SweepFinding { timeline, failure, fault, class, node, at_ns, times, strike, reproduce } =
-                finding;
+            let SweepFinding {
+                timeline,
+                failure,
+                is_known,
+                fault,
+                class,
+                node,
+                at_ns,
+                times,
+                strike,
+                reproduce,
+            } = finding;
             let timeline = typed_timeline(&timeline);
-            SweepFinding { timeline, failure, fault, class, node, at_ns, times, strike, reproduce }
+            SweepFinding { timeline, failure, is_known, fault, class, node, at_ns, times, strike, reproduce }
         };
         SweepReport {
             seed: self.seed,
@@ -221,6 +267,7 @@ impl SweepReport<AnyParameters> {
             total: self.total,
             findings: self.findings.into_iter().map(finding).collect(),
             is_interrupted: self.is_interrupted,
+            unmatched: self.unmatched,
             has_strikes: self.has_strikes,
             simulation: self.simulation,
             parts: PhantomData,
@@ -229,16 +276,19 @@ impl SweepReport<AnyParameters> {
 }
 
 impl<P: Parameters> SweepReport<P> {
-    /// Whether the pilot run or a strike has failed.
+    /// Whether the pilot run or a strike has a failure that is not known.
     pub fn has_failure(&self) -> bool {
-        self.total.failed > 0 || self.pilot_failure.as_ref().is_some_and(|pilot| pilot.category.is_failure())
+        let is_new = |pilot: &Failure| pilot.category.is_failure() && !self.simulation.known.contains(pilot);
+        self.total.failed > 0 || self.pilot_failure.as_ref().is_some_and(is_new)
     }
 
-    /// Whether every run has passed, and there is a fault that struck. Only a shard without any strike needs none.
+    /// Whether every run has passed, and there is a fault that struck. Only a shard without any strike needs none. A known
+    /// failure counts as a pass, unless such failures have cut most runs short.
     pub fn is_clean(&self) -> bool {
         let is_empty_shard = self.total.possible == 0 && self.has_strikes;
         self.pilot_failure.is_none()
             && self.total.failed + self.total.undecided == 0
+            && self.total.too_little_tested().is_none()
             && (self.total.tried > 0 || is_empty_shard)
     }
 
@@ -261,12 +311,16 @@ impl<P: Parameters> SweepReport<P> {
     /// The report as data, without the timelines of findings.
     pub fn to_json(&self) -> Value {
         let failure = |failure: &Failure| {
-            json!({
+            let mut value = json!({
                 "verdict": failure.category.name(),
                 "property": failure.property,
                 "evidence": failure.evidence,
                 "fingerprint": format!("{:016x}", failure.fingerprint()),
-            })
+            });
+            if let Some(pattern) = self.simulation.known.matching(failure) {
+                value["known"] = json!(pattern);
+            }
+            value
         };
         let finding = |finding: &SweepFinding<P>| {
             json!({
@@ -290,6 +344,7 @@ impl<P: Parameters> SweepReport<P> {
             "total": self.total,
             "interrupted": self.is_interrupted,
             "classes": self.classes,
+            "known_unmatched": self.unmatched,
             "findings": self.findings.iter().map(finding).collect::<Vec<_>>(),
         })
     }

@@ -5,6 +5,7 @@
 use std::fmt;
 
 use sim_ordered::CompactSort;
+use sim_runner::known;
 use sim_runtime::words::{counted, escaped};
 
 use super::fault::SweepFault;
@@ -75,6 +76,8 @@ impl<P: Parameters> SweepReport<P> {
         if never > 0 {
             lines.push(format!("never tried: {never} of {} pairs of class and fault", cells().count()));
         }
+        lines.extend(self.unmatched.iter().map(|pattern| known::count_line(pattern, 0)));
+        lines.extend(self.total.too_little_tested());
         lines.push(format!("{}{}", self.total, if self.is_interrupted { " (interrupted)" } else { "" }));
         lines
     }
@@ -99,10 +102,11 @@ impl<P: Parameters> SweepReport<P> {
 /// `3,180 of 3,180 tried, 2 fail`
 impl fmt::Display for StrikeCounts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { possible, tried, missed, failed, undecided } = *self;
+        let Self { possible, tried, missed, failed, undecided, known, .. } = *self;
         let verb = if failed == 1 { "fails" } else { "fail" };
         write!(f, "{} of {} tried, {} {verb}", grouped(tried), grouped(possible), grouped(failed))?;
-        let others = [(missed, "missed their moment"), (undecided, "undecided")];
+        let others =
+            [(missed, "missed their moment"), (undecided, "undecided"), (known, "with a known failure")];
         others.iter().filter(|(n, _)| *n > 0).try_for_each(|(n, what)| write!(f, ", {} {what}", grouped(*n)))
     }
 }
@@ -112,8 +116,9 @@ impl<P> SweepFinding<P> {
     pub fn lines(&self) -> Vec<String> {
         let Self { failure, fault, class, node, at_ns, times, .. } = self;
         let at = format!("{}.{:03} ms", at_ns / 1_000_000, at_ns / 1_000 % 1_000);
+        let mark = if self.is_known { "known: " } else { "" };
         let lines = [
-            format!("{}: {}: {}", failure.category, failure.property, failure.evidence),
+            format!("{mark}{}: {}: {}", failure.category, failure.property, failure.evidence),
             format!("  in {}; first with {fault} at {at}, {node} as {class}", counted(*times, "run")),
         ];
         let reproduce = self.reproduce.iter().map(|command| format!("  reproduce: {command}"));

@@ -23,6 +23,7 @@ use super::coverage::{CoverageKind, NewCoverage, VIOLATION};
 use super::edit_script::{Change, Edit, EditScript, changed};
 use super::frontier::{Entry, Frontier};
 use super::report::{Explored, Finding, FirstHit, RootReport, Stopped};
+use crate::known::HARNESS_PANIC;
 use crate::scenario::{Scenario, Timeline};
 
 /// How far a search goes.
@@ -71,7 +72,7 @@ pub struct Settings {
     pub max_runs: u64,
     /// A run ends after so many steps.
     pub most_steps: u64,
-    /// The search ends with the first finding.
+    /// The search ends with the first finding that is not marked as known.
     pub stops_at_first: bool,
     /// The whole search is aborted after so long in real time.
     pub deadline: Option<Duration>,
@@ -117,8 +118,8 @@ struct Search<S: Scenario> {
     stream: Stream,
     frontier: Frontier<TimelineOf<S>>,
     known: Explored<S::Config, S::Plan>,
-    /// By fingerprint, which findings there are.
-    kinds: OrderedMap<u64, usize>,
+    /// Which findings there are, by fingerprint and by whether they are marked as known.
+    kinds: OrderedMap<(u64, bool), usize>,
     /// Sites that some run has reached.
     hit: OrderedMap<&'static Site, ()>,
     /// Roots that were begun in a row and showed nothing new.
@@ -183,16 +184,17 @@ where
             return Some(self.why_nothing_is_left());
         }
         let timelines = batch.iter().map(|job| (*job.timeline).clone()).collect();
-        let is_last: fn(&Ran) -> bool = if self.settings.stops_at_first { is_found } else { |_| false };
+        let is_last: fn(&Ran) -> bool = if self.settings.stops_at_first { is_new_finding } else { |_| false };
         let ran = match batch::run(&self.scenario, timelines, &self.limits, is_last) {
             Ok(ran) => ran,
             Err(aborted) => return Some(aborted),
         };
         for (job, ran) in batch.into_iter().zip(ran) {
+            let ends_search = is_last(&ran);
             if let Err(aborted) = self.take(job, ran) {
                 return Some(aborted);
             }
-            if self.settings.stops_at_first && !self.known.findings.is_empty() {
+            if ends_search {
                 return Some(Stopped::Finding);
             }
         }
@@ -332,7 +334,8 @@ where
         };
         let Some(failure) = failure else { return Ok(()) };
         self.known.roots[job.root].failed += 1;
-        let kind = failure.fingerprint();
+        let kind =
+            (failure.fingerprint(), report.as_ref().is_ok_and(|report| report.findings.are_all_known()));
         if let Some(at) = self.kinds.get(&kind) {
             self.known.findings[*at].times += 1;
             return Ok(());
@@ -360,8 +363,12 @@ fn is_found(ran: &Ran) -> bool {
     ran.report.as_ref().map_or(true, |report| report.findings.category().is_failure() && !ran.coverage.pruned)
 }
 
+fn is_new_finding(ran: &Ran) -> bool {
+    is_found(ran) && !ran.report.as_ref().is_ok_and(|report| report.findings.are_all_known())
+}
+
 fn harness_panic(text: &str) -> Failure {
-    let (property, shape) = ("panic in the harness".to_owned(), String::new());
+    let (property, shape) = (HARNESS_PANIC.to_owned(), String::new());
     Failure { category: Category::Crash, property, shape, evidence: text.to_owned(), time_ns: 0, record: 0 }
 }
 

@@ -1,4 +1,4 @@
-//! A folder of timelines of known failures. A campaign runs them first and adds the new failures that it finds.
+//! A folder of timelines of past failures. A campaign runs them first and adds the new failures that it finds.
 //!
 //! ```text
 //!   FOLDER/*.json ──► run each, in order of name ──────► CorpusOutcome
@@ -92,10 +92,11 @@ impl Corpus {
         fixed.sort_unstable();
         not_reproduced.sort_unstable();
         let failed = |run: &campaign::FailedRun| {
-            let file = files.timelines[run.seed as usize].0.clone();
+            let (file, simulation, _) = &files.timelines[run.seed as usize];
             FailedFile {
-                reproduce: reproduce_file(&file),
-                file,
+                reproduce: reproduce_file(file),
+                file: file.clone(),
+                known: simulation.known().matching(&run.first).map(str::to_owned),
                 verdict: run.first.category,
                 property: run.first.property.clone(),
                 evidence: run.first.evidence.clone(),
@@ -111,7 +112,7 @@ impl Corpus {
     }
 }
 
-/// Saves one timeline of each kind of failure in `folder`, that of the lowest seed.
+/// Saves one timeline of each kind of failure in `folder`, that of the lowest seed. Known failures are left out.
 ///
 /// # Errors
 /// [`Error::Write`].
@@ -123,13 +124,21 @@ pub(super) fn keep_failures(
 ) -> Result<Vec<PathBuf>, Error> {
     let mut kinds = BTreeSet::new();
     let mut kept = Vec::new();
-    for run in summary.failures.iter().filter(|run| run.first.category.is_failure()) {
+    for run in summary
+        .failures
+        .iter()
+        .filter(|run| run.first.category.is_failure() && !simulation.known().contains(&run.first))
+    {
         let kind = run.first.fingerprint();
         if kinds.insert(kind) {
             let file = folder.join(file_name(kind, &origin.arguments, run.seed));
             let timeline = origin.file(simulation, simulation.timeline(run.seed));
             let file = free_path(simulation, &file, &|old| old.timeline() == timeline.timeline());
-            save(&file, Kind::Timeline, &timeline.surveyed_if_safe(simulation, &run.first).to_text())?;
+            save(
+                &file,
+                Kind::Timeline,
+                &timeline.surveyed_if_safe(simulation, &origin.watch, &run.first).to_text(),
+            )?;
             kept.push(file);
         }
     }

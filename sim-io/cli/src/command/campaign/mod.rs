@@ -25,6 +25,7 @@ pub(crate) use options::{CampaignOptions, ShrinkTime};
 
 use super::{replay, shrinking};
 use crate::configured::Configured;
+use crate::conventions::Conventions;
 use crate::files::corpus::{CorpusOutcome, UnreadableFile, file_name};
 use crate::files::outcome::{Direction, Outcome, Stopped};
 use crate::files::timeline::{Origin, program_version};
@@ -93,7 +94,7 @@ pub(crate) fn run(
     }
     campaign.print_totals(&outcome, elapsed, out);
     let (status, verdict) = outcome.status(options.idle_allowed);
-    if !options.quiet || status != Status::Clean {
+    if !options.quiet || options.time.is_some() || status != Status::Clean {
         say!(out, "{verdict}");
     }
     if summary_file.is_some() {
@@ -113,6 +114,7 @@ struct Campaign<'a> {
     options: &'a CampaignOptions,
     simulation: Arc<Core>,
     origin: Origin,
+    conventions: Conventions,
     settings: Settings,
     /// The checksum of the executable. Reading that takes time, and only results in files need it.
     build: Option<String>,
@@ -125,6 +127,7 @@ impl<'a> Campaign<'a> {
             options,
             simulation: Arc::new(simulation),
             origin: program.origin(),
+            conventions: program.conventions,
             settings: Settings {
                 jobs: options.workers.count(),
                 hung_after: Duration::from_secs(options.hung_after_s),
@@ -151,11 +154,15 @@ impl<'a> Campaign<'a> {
         stopped: Option<Stopped>,
     ) -> Outcome {
         let (CampaignOptions { seeds, shard, .. }, flags) = (self.options, &self.origin.arguments);
-        Outcome {
+        let mut outcome = Outcome {
             program: self.build.clone(),
             inputs: self.origin.inputs.clone(),
             ..Outcome::of(seeds, *shard, flags, &self.simulation, summary, digests, elapsed, stopped)
+        };
+        for (failed, run) in outcome.failures.iter_mut().zip(&summary.failures) {
+            failed.to_mark_as_known = self.conventions.advice(&run.first).filter(|_| failed.known.is_none());
         }
+        outcome
     }
 
     /// The result that `--resume-from` names, if there is one.
@@ -186,13 +193,15 @@ impl<'a> Campaign<'a> {
         let mut progress = Progress::of_seeds(share, options.quiet);
         let started = Instant::now();
         let condition = StopCondition::new(options, started, settings);
-        let mut digests = BTreeMap::new();
+        let (mut digests, mut known) = (BTreeMap::new(), 0);
         let seeds = condition.limit(options.seeds.of_shard(self.shard(), options.reverse, done));
         let run_one = by_seed(self.simulation.clone());
         let summary = campaign::run_confirmed(run_one, seeds, settings, |report, summary| {
             let kept = report.filter(|_| total <= DIGESTS_KEPT);
             digests.extend(kept.map(|report| (report.seed, report.digest())));
-            let failures = || match summary.failed() {
+            known += u64::from(report.is_some_and(|report| report.findings.are_all_known()));
+            let failures = || match summary.failed() - known {
+                0 if known > 0 => "no new failures".to_owned(),
                 0 => "no failures".to_owned(),
                 failed => counted(failed, "failure"),
             };
@@ -231,6 +240,7 @@ impl<'a> Campaign<'a> {
         let is_shrunk =
             |run: &&FailedRun| run.first.category.is_failure() && run.first.category != Category::Hung;
         let mut shrunk: Vec<&FailedRun> = summary.failures.iter().filter(is_shrunk).collect();
+        shrunk.retain(|run| !simulation.known().contains(&run.first));
         shrunk.sort_by_key(|run| run.first.category.rank());
         for run in shrunk {
             let kind = run.first.fingerprint();
@@ -239,10 +249,9 @@ impl<'a> Campaign<'a> {
             }
             std::fs::create_dir_all(&folder).map_err(|error| Error::Write(folder.clone(), error))?;
             let file = folder.join(file_name(kind, &origin.arguments, run.seed));
-            let start = origin.file(simulation, simulation.timeline(run.seed));
             let shrunk = shrinking::shrink_to(
                 simulation,
-                &start,
+                (origin, &simulation.timeline(run.seed)),
                 &settings,
                 time,
                 shrinking::Target::Beside(&file),

@@ -47,7 +47,7 @@ pub(crate) struct CampaignOptions {
     pub(crate) shrink_seeds: Option<u32>,
     #[command(flatten)]
     pub(crate) result: ResultFile,
-    /// Print failures only.
+    /// Print failures only; with `--time`, also the last line, which has the number of runs.
     #[arg(long, help_heading = heading::OUTPUT)]
     pub(crate) quiet: bool,
     /// Print how often each fault and event occurred, and which enabled ones did not.

@@ -15,6 +15,7 @@ use serde_json::json;
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_io::story::Limit;
 use sim_runner::determinism::confirm;
+use sim_runner::known;
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
@@ -23,12 +24,14 @@ pub use options::StoryFormat;
 pub(crate) use options::{ReplayExtras, ReplayOptions};
 
 use crate::configured::Configured;
-use crate::files::timeline::{CoreFile, program_version};
+use crate::files::files_read::Files;
+use crate::files::timeline::{CoreFile, Origin, program_version};
 use crate::files::{Destination, Kind, Outputs, write_json, write_text};
-use crate::invocation::{command_line, reproduce, reproduce_file};
-use crate::out::Out;
+use crate::invocation::{command_line, reproduce, reproduce_file_with};
+use crate::out::{Out, escaped};
 use crate::report;
-use crate::report::comparison::{Comparison, changed_inputs};
+use crate::report::changes::Changes;
+use crate::report::comparison::{Comparison, recorded_failure_occurs};
 use crate::say;
 use crate::seed_or_file::SeedOrFile;
 use crate::status::{Error, Status};
@@ -51,19 +54,29 @@ pub(crate) fn run(
     nearby.check()?;
     let (simulation, saved, origin) = program.timeline_of(what, &mut outputs)?;
     if options.plan {
-        out.verbatim(saved.to_text().trim_end());
+        let has_other_flags = !program.words.is_empty() && origin.arguments != saved.arguments;
+        let file = if has_other_flags { origin.file(&simulation, saved.timeline()) } else { saved };
+        out.verbatim(file.to_text().trim_end());
         return Ok(Status::Clean);
     }
     let (simulation, timeline) = (Arc::new(simulation), saved.timeline());
-    let report =
-        confirm(&*simulation, &timeline, play(options, &simulation, &timeline, page, trace_events, out)?);
+    let told = tell(options, &simulation, &timeline, page, trace_events, out)?;
+    let (report, files) = play(&simulation, &saved, &origin, told);
+    let report = confirm(&*simulation, &timeline, report);
     let verdict = report.findings.category();
 
     let mut quiet = Out::none();
     let out = if options.trace && options.format == StoryFormat::Json { &mut quiet } else { out };
     report::run::print(what, &report, out);
     print_next_commands(options, verdict, &program.words, out);
-    let comparison = Comparison::new(&simulation, &saved, &origin, &report);
+    let pattern = report.findings.first().and_then(|first| simulation.known().matching(first));
+    if let Some(pattern) = pattern {
+        say!(out, "  the failure is marked as known by `{}`, so it fails no campaign", escaped(pattern));
+    } else if let Some(advice) = report.findings.first().and_then(|first| program.conventions.advice(first)) {
+        say!(out, "{}", known::advice_line(&advice));
+    }
+    let changes = Changes::new(&saved, &origin, !program.words.is_empty(), &files);
+    let comparison = Comparison::new(&simulation, &saved, &origin, &changes, &report);
     for line in &comparison.lines {
         say!(out, "  {line}");
     }
@@ -74,7 +87,10 @@ pub(crate) fn run(
 
     let mut value = report::run::to_json(timeline.seed, &report);
     value["compared_with_file"] = json!(comparison.lines);
-    value["changed_inputs"] = json!(changed_inputs(&saved, &origin));
+    value["changed_inputs"] = json!(changes.inputs);
+    value["changed_flags"] = json!(changes.flags.is_some());
+    value["recorded_failure_occurs"] = json!(recorded_failure_occurs(&saved, &report));
+    value["known"] = json!(pattern);
     value["changed_executable"] = json!(saved.program != program_version());
     if let Some(exported) = export.write(&simulation, &timeline, what, out)? {
         value["export"] = exported;
@@ -82,24 +98,37 @@ pub(crate) fn run(
     let mut status = comparison.status.unwrap_or(status_of(verdict));
     let kind = failure_in_question(&saved, &report);
     if let Some((of_nearby, tried)) = nearby.run(&simulation, &timeline, kind, &origin, what, out)? {
-        status = if verdict.is_failure() { Status::Failed } else { of_nearby };
+        let is_in_question =
+            report.findings.failures.iter().any(|failure| Some(failure.fingerprint()) == kind);
+        status = if report.findings.has_new_failure() || is_in_question { Status::Failed } else { of_nearby };
         value["nearby"] = tried;
     }
     write_json(file, &value)?;
     Ok(status)
 }
 
-/// Runs the timeline, and tells its story in the forms that were asked for.
-fn play(
+/// Runs the timeline, and finds the files that it reads if those can be compared. Telling a story makes further runs, which can read
+/// other files, so its report is enough only if they cannot.
+fn play(simulation: &Core, saved: &CoreFile, origin: &Origin, told: Option<RunReport>) -> (RunReport, Files) {
+    let (timeline, mut report) = (saved.timeline(), None);
+    if saved.files_read.is_empty() {
+        return (told.unwrap_or_else(|| simulation.replay(&timeline)), Files::default());
+    }
+    let files = origin.watch.during(&mut || report = Some(simulation.replay(&timeline)));
+    (told.or(report).expect("the function was called"), files)
+}
+
+/// Runs the timeline and tells its story, if that was asked for in any form.
+fn tell(
     options: &ReplayOptions,
     simulation: &Core,
     timeline: &CoreTimeline,
     page: Option<Destination>,
     trace_events: Option<Destination>,
     out: &mut Out,
-) -> Result<RunReport, Error> {
+) -> Result<Option<RunReport>, Error> {
     if !options.trace && page.is_none() && trace_events.is_none() {
-        return Ok(simulation.replay(timeline));
+        return Ok(None);
     }
     let (report, story) = simulation.tell(timeline);
     write_text(page, &story.page(&format!("{}, {}", simulation.name(), options.what)))?;
@@ -112,7 +141,7 @@ fn play(
         };
         lines.iter().for_each(|line| out.verbatim(line));
     }
-    Ok(report)
+    Ok(Some(report))
 }
 
 fn print_next_commands(options: &ReplayOptions, verdict: Category, flags: &[String], out: &mut Out) {
@@ -130,7 +159,7 @@ fn print_next_commands(options: &ReplayOptions, verdict: Category, flags: &[Stri
 fn reproduction(what: &SeedOrFile, flags: &[String]) -> String {
     match what {
         SeedOrFile::Seed(seed) => reproduce(*seed, flags),
-        SeedOrFile::File(path) => reproduce_file(path),
+        SeedOrFile::File(path) => reproduce_file_with(path, flags),
     }
 }
 

@@ -10,6 +10,7 @@ use clap::Args;
 use serde_json::{Value, json};
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_runner::campaign::{self, FailedRun, Settings, Summary};
+use sim_runner::known;
 use sim_runner::scenario::{Scenario, run_in};
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, RunReport};
@@ -64,23 +65,35 @@ impl NearbyArgs {
         let Some(count) = self.nearby else { return Ok(None) };
         let settings = Settings { jobs: Workers { jobs: self.jobs }.count(), ..Settings::default() };
         signals::install(&settings.stop)?;
-        let summary = run_all(simulation.clone(), timeline.clone(), count, &settings);
-        let (runs, failed) = (summary.runs, summary.failed());
-        let inconclusive = runs - failed - summary.count(Category::Pass);
+        let summary = run_all(simulation.clone(), timeline.clone(), kind, count, &settings);
         let is_alike = |run: &&FailedRun| Some(run.first.fingerprint()) == kind;
+        // A known failure counts only if it is the one in question.
+        let is_excused = |run: &&FailedRun| !is_alike(run) && simulation.known().contains(&run.first);
+        let known = summary.failures.iter().filter(is_excused).count() as u64;
+        let (runs, failed) = (summary.runs, summary.failed() - known);
+        let inconclusive = runs - summary.failed() - summary.count(Category::Pass);
+        let too_little =
+            known::too_little_tested(known::cut_short(&summary.coverage), runs).filter(|_| failed == 0);
         let alike = summary.failures.iter().filter(is_alike).count() as u64;
         let remarks = [
             (kind.is_some() && failed > 0).then(|| format!(", {} in the same way", grouped(alike))),
             (inconclusive > 0).then(|| format!("; {} idle or undecided", grouped(inconclusive))),
+            (known > 0).then(|| format!("; {} with a known failure", grouped(known))),
+            too_little.as_ref().map(|why| format!("; {why}")),
             summary.interrupted.then(|| " (interrupted)".to_owned()),
         ];
         let remarks: String = remarks.into_iter().flatten().collect();
         say!(out, "nearby timelines: {} of {} fail{remarks}", grouped(failed), grouped(runs));
         let mut file = None;
-        if let Some(run) = summary.failures.iter().find(is_alike).or(summary.first_failure()) {
+        let counted =
+            || summary.failures.iter().filter(|run| run.first.category.is_failure() && !is_excused(run));
+        if let Some(run) =
+            counted().find(is_alike).or_else(|| counted().min_by_key(|run| run.first.category.rank()))
+        {
             let nearby = simulation.nearby(timeline, run.seed);
             let path = free_path(simulation, &file_for(what), &|old| old.timeline() == nearby);
-            let saved = origin.file(simulation, nearby).surveyed_if_safe(simulation, &run.first);
+            let saved =
+                origin.file(simulation, nearby).surveyed_if_safe(simulation, &origin.watch, &run.first);
             save(&path, Kind::Timeline, &saved.to_text())?;
             let (property, evidence) = (escaped(&run.first.property), escaped_lines(&run.first.evidence));
             say!(out, "  {}: {property}: {evidence}", run.first.category);
@@ -94,13 +107,14 @@ impl NearbyArgs {
         }
         let status = match failed {
             1.. => Status::Failed,
-            0 if inconclusive > 0 || summary.interrupted => Status::NotAPass,
+            0 if inconclusive > 0 || summary.interrupted || too_little.is_some() => Status::NotAPass,
             0 => Status::Clean,
         };
         let value = json!({
             "runs": runs,
             "failed": failed,
             "failed_alike": alike,
+            "known": known,
             "inconclusive": inconclusive,
             "interrupted": summary.interrupted,
             "file": file,
@@ -110,13 +124,25 @@ impl NearbyArgs {
 }
 
 /// In the summary, the number of each timeline stands in place of its seed.
-fn run_all(simulation: Arc<Core>, timeline: CoreTimeline, count: u64, settings: &Settings) -> Summary {
+fn run_all(
+    simulation: Arc<Core>,
+    timeline: CoreTimeline,
+    kind: Option<u64>,
+    count: u64,
+    settings: &Settings,
+) -> Summary {
     let lacks_operations = timeline.config.operations == 0 && simulation.config(timeline.seed).operations > 0;
     let run_one = move |number: u64, context: &RunContext| {
         let mut report = run_in(&*simulation, &simulation.nearby(&timeline, number), context);
         if lacks_operations {
             // Shrinking has shown that the failure needs no operation.
             report.findings.failures.retain(|failure| failure.category != Category::Idle);
+        }
+        if report.findings.are_all_known() {
+            // Another known failure must not hide the one in question.
+            report.findings.mark_known(&|failure| {
+                Some(failure.fingerprint()) != kind && simulation.known().contains(failure)
+            });
         }
         RunReport { seed: number, ..report }
     };

@@ -60,3 +60,22 @@ fn a_timeline_without_the_image_keeps_the_program_of_the_host() {
         "{replayed}"
     );
 }
+
+#[test]
+fn a_replay_uses_an_image_with_another_name() {
+    let user = user().with("cluster.yaml", CLUSTER.replace("app:1", "app:${TAG:-1}"));
+    let user = user.with("fixed.tar", app("new").saved(&["app:2"]));
+    user.run("load old.tar").expect(0, &[]);
+    let timeline = plan(&user);
+    let user = user.with("timeline.json", timeline.to_string());
+    user.run("replay timeline.json --set TAG=2").expect(2, &["`app:2` is not in the cache", "pull --set"]);
+    user.run("load fixed.tar").expect(0, &[]);
+    let by_flag = user.run("replay timeline.json --set TAG=2");
+    let by_edit = replay(&user.with("cluster.yaml", CLUSTER.replace("app:1", "app:2")), &timeline);
+    for text in [by_flag.stdout + &by_flag.stderr, by_edit] {
+        assert!(
+            text.contains("image app:2 takes the place of image app:1") && !text.contains("warning"),
+            "{text}"
+        );
+    }
+}

@@ -4,7 +4,7 @@
 //! and the order of entries are made up; [`cached_time`] is the one exception.
 //! Not here: which files are visible (`native::grants`).
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::ffi::OsStr;
 use std::ffi::OsString;
@@ -35,6 +35,7 @@ pub(crate) struct RealFile {
     pub(super) mode: u32,
     pub(super) size: u64,
     pub(super) modified: Option<Duration>,
+    was_opened: Cell<bool>,
 }
 
 /// A real file that a program has looked for and may not see.
@@ -114,6 +115,9 @@ impl RealFiles {
     pub(crate) fn open(&self, file: &RealFile) -> Result<Rc<File>> {
         // Pipes, sockets and devices lead to other processes and to hardware.
         require(file.mode & libc::S_IFMT == libc::S_IFREG, libc::EACCES)?;
+        if !file.was_opened.replace(true) {
+            consulted::note(&file.path, Aspect::Contents);
+        }
         self.open_path(&file.path)
     }
 
@@ -170,6 +174,7 @@ fn describe(path: PathBuf, real: &Metadata) -> RealFile {
         mode: real.mode() & libc::S_IFMT | permissions,
         size,
         modified: cached_time(&path, real),
+        was_opened: Cell::new(false),
         path,
     }
 }

@@ -1,0 +1,26 @@
+//! What the commands need to know of how a program is configured.
+
+use sim_runner::known;
+use sim_runtime::verdict::Failure;
+
+/// Takes the flags in a timeline file and those of the command line, and returns the flags of the run.
+type CombineFlags = fn(&[String], &[String]) -> Result<Vec<String>, String>;
+
+/// By default, users cannot mark failures as known, and a timeline file admits no other flags than its own.
+#[derive(Copy, Clone, Default, Debug)]
+pub struct Conventions {
+    /// Says how to mark the failures with a pattern as known.
+    pub marking: Option<fn(&str) -> String>,
+    /// Applies flags to a timeline file. The error can have further lines that begin with `help: `.
+    pub combine_flags: Option<CombineFlags>,
+}
+
+impl Conventions {
+    /// For a program whose user builds its simulation.
+    pub(crate) const RUST: Self = Self { marking: Some(known::advice_for_rust), combine_flags: None };
+
+    /// Says how to mark `failure` as known, if that is possible.
+    pub(crate) fn advice(self, failure: &Failure) -> Option<String> {
+        Some(self.marking?(&known::pattern_of(failure)?))
+    }
+}

@@ -1,0 +1,166 @@
+//! Failures that a program has marked as known. They are counted and shown, but fail no campaign.
+//!
+//! ```text
+//!   patterns ──mark──► RunReport { its verdict is a new failure, if it has one; counters } ──► Summary ──► remarks
+//! ```
+//!
+//! Invariants: patterns change no run and no digest; all counts are counters of the coverage, so those of shards add up.
+//! Not here: known causes of nondeterminism (`determinism`).
+
+use sim_runtime::device::Coverage;
+use sim_runtime::verdict::{Category, Failure, RunReport};
+use sim_runtime::words::{counted, escaped, without_numbers};
+
+/// Precedes a pattern in the name of its counter, which counts runs.
+const MATCHED: &str = "known failure: ";
+
+/// Runs whose failures are all known, and that did not make all their checks.
+const CUT_SHORT: &str = "runs cut short by a known failure";
+
+/// The property of a run that has no report.
+pub(crate) const HARNESS_PANIC: &str = "panic in the harness";
+
+/// The patterns of one program.
+#[derive(Clone, Default, Debug)]
+pub struct KnownFailures(Vec<String>);
+
+impl KnownFailures {
+    /// Adds a pattern.
+    ///
+    /// # Errors
+    /// If it is blank, since every failure would contain it.
+    pub fn add(&mut self, pattern: &str) -> Result<(), &'static str> {
+        if pattern.trim().is_empty() {
+            return Err(
+                "expected a part of the failure's message, since an empty text matches every failure",
+            );
+        }
+        if !self.0.iter().any(|known| known == pattern) {
+            self.0.push(pattern.to_owned());
+        }
+        Ok(())
+    }
+
+    /// The patterns, in the order in which they were added.
+    pub fn patterns(&self) -> &[String] {
+        &self.0
+    }
+
+    /// Whether a pattern matches `failure`.
+    pub fn contains(&self, failure: &Failure) -> bool {
+        self.matching(failure).is_some()
+    }
+
+    /// The first pattern that does.
+    pub fn matching(&self, failure: &Failure) -> Option<&str> {
+        self.0.iter().map(String::as_str).find(|pattern| matches(pattern, failure))
+    }
+
+    /// Marks and counts the known failures of a run. `is_complete` says whether it has reached its last checks.
+    pub fn mark(&self, report: &mut RunReport, is_complete: bool) {
+        if self.0.is_empty() {
+            return;
+        }
+        let RunReport { findings, coverage, .. } = report;
+        for pattern in &self.0 {
+            let has_matched = findings.failures.iter().any(|failure| matches(pattern, failure));
+            coverage.add(&format!("{MATCHED}{pattern}"), has_matched.into());
+        }
+        findings.mark_known(&|failure| self.contains(failure));
+        let is_inconclusive = findings.failures.iter().any(|failure| !failure.category.is_failure());
+        if findings.are_all_known() && (!is_complete || is_inconclusive) {
+            coverage.add(CUT_SHORT, 1);
+        }
+    }
+}
+
+/// Whether `failure` contains `pattern`, in its line of a report or in the name of its kind.
+pub fn matches(pattern: &str, failure: &Failure) -> bool {
+    let Failure { category, property, evidence, .. } = failure;
+    pattern_of(failure).is_some_and(|kind| {
+        format!("{category}: {kind}").contains(pattern)
+            || format!("{category}: {property}: {evidence}").contains(pattern)
+    })
+}
+
+/// The pattern that matches all failures of this kind. `None` if it cannot be known: a run that hangs, differs from its repetition
+/// or breaks the harness puts all results in doubt.
+pub fn pattern_of(failure: &Failure) -> Option<String> {
+    let Failure { category, property, shape, evidence, .. } = failure;
+    let is_uncontrolled = matches!(category, Category::Hung | Category::Nondeterministic);
+    let shape = if shape.is_empty() { without_numbers(evidence) } else { shape.clone() };
+    (category.is_failure() && !is_uncontrolled && property != HARNESS_PANIC)
+        .then(|| format!("{property}: {shape}"))
+}
+
+/// How a Rust program marks the failures with this pattern.
+pub fn advice_for_rust(pattern: &str) -> String {
+    format!("add `.known_failure({pattern:?})` to the simulation")
+}
+
+/// The line of a report with such advice.
+pub fn advice_line(advice: &str) -> String {
+    format!("  to mark it as known: {}", escaped(advice))
+}
+
+/// Each pattern, with the number of runs in which it has matched.
+pub fn counts(coverage: &Coverage) -> impl Iterator<Item = (&str, u64)> {
+    coverage.iter().filter_map(|(name, runs)| Some((name.strip_prefix(MATCHED)?, runs)))
+}
+
+/// The line of a report for one of the [`counts`].
+pub fn count_line(pattern: &str, runs: u64) -> String {
+    match runs {
+        0 => format!(
+            "warning: the known failure `{}` did not occur; remove it if it is fixed",
+            escaped(pattern)
+        ),
+        _ => {
+            format!("warning: the known failure `{}` occurred in {}", escaped(pattern), counted(runs, "run"))
+        }
+    }
+}
+
+/// The number of runs that a known failure has kept from making all their checks.
+pub fn cut_short(coverage: &Coverage) -> u64 {
+    coverage.get(CUT_SHORT)
+}
+
+/// Says why `runs` runs are no pass, if most of them were cut short.
+pub fn too_little_tested(cut_short: u64, runs: u64) -> Option<String> {
+    (cut_short > runs / 2).then(|| {
+        format!("a known failure cut {cut_short} of {} short, so too little was tested", counted(runs, "run"))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn failure(category: Category, shape: &str) -> Failure {
+        let (property, evidence) = ("set".to_owned(), "value 17 is gone".to_owned());
+        Failure { category, property, shape: shape.to_owned(), evidence, time_ns: 0, record: 0 }
+    }
+
+    #[test]
+    fn a_pattern_is_a_part_of_the_reported_line_or_of_the_kind() {
+        let lost = failure(Category::Invariant, "lost");
+        for pattern in ["set", "set: lost", "17 is gone", "invariant: set: value"] {
+            assert!(matches(pattern, &lost), "{pattern}");
+        }
+        assert!(!matches("set: duplicated", &lost) && !matches("Set", &lost));
+        assert_eq!(pattern_of(&failure(Category::Crash, "")).as_deref(), Some("set: value is gone"));
+        assert!(KnownFailures::default().add(" ").is_err());
+    }
+
+    #[test]
+    fn doubts_about_a_run_cannot_be_known() {
+        for category in [Category::Hung, Category::Nondeterministic, Category::Undecided, Category::Idle] {
+            assert!(!matches("set", &failure(category, "lost")), "{category}");
+        }
+        assert!(!matches(
+            "panic",
+            &Failure { property: HARNESS_PANIC.to_owned(), ..failure(Category::Crash, "") }
+        ));
+    }
+}

@@ -33,6 +33,7 @@
 //! | `operator` | restarts processes that a failing disk has stopped |
 //! | `workload_watch` | whether workloads make progress after the faults, and so how long a run goes on |
 //! | `idle` | runs in which nothing was tested |
+//! | `known` | failures that fail no campaign |
 //! | `swarm` | the settings from which seeds draw |
 //! | `services` | whom faults strike, and long outages |
 //! | `lasting` | faults that are never repaired |
@@ -61,6 +62,7 @@ mod play;
 mod operator;
 mod workload_watch;
 mod idle;
+mod known;
 mod swarm;
 mod services;
 mod lasting;

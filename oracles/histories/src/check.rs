@@ -3,7 +3,9 @@
 use linearizability::read::File;
 use sim_ordered::OrderedMap;
 
-use crate::models::{bank, counter, isolation, linearizable, long_fork, observed, queue, set};
+use crate::models::{
+    bank, counter, isolation, jobs, linearizable, lock, long_fork, observed, queue, set, unique_ids,
+};
 use crate::note::{Note, Notes};
 use crate::operation::{Operation, are_pairs, operations, take_keys};
 use crate::value::key_name;
@@ -42,6 +44,10 @@ pub fn report(model: Model, events: &[Event], options: &Options) -> Result<Repor
             by_key(&|operations, notes| isolation::check(model, operations, options, notes))?
         }
         Model::LongFork => by_key(&|operations, _| long_fork::check(operations))?,
+        Model::Jobs => by_key(&|operations, notes| jobs::check(operations, options, notes))?,
+        Model::Lock => by_key(&|operations, _| Ok(lock::check(operations)))?,
+        Model::FencedLock => by_key(&|operations, _| lock::check_tokens(operations))?,
+        Model::UniqueIds => by_key(&|operations, _| unique_ids::check(operations))?,
         Model::Register
         | Model::CasRegister
         | Model::Kv

@@ -64,6 +64,8 @@ pub struct Event {
     pub node: Option<String>,
     /// Whether the operation is a final read, Jepsen's `final?`: all writes and faults have ended, and the read is repeated
     /// until it has all acknowledged writes or the time is up. Either event of an operation may say so.
+    ///
+    /// On an `add` of `set` or a `submit` of `jobs`, it says that the write began after the faults had ended.
     pub is_final: bool,
     /// The line of the file that it was read from.
     pub(crate) line: Option<usize>,

@@ -27,6 +27,10 @@ pub fn models(events: &[Event]) -> Result<Vec<Model>, Malformed> {
     let some_read_is = |test: fn(&Value) -> bool| reads().any(|read| test(read.result));
     Ok(if has(&["acquire", "release"]) {
         vec![Model::Mutex]
+    } else if has(&["submit"]) {
+        vec![Model::Jobs]
+    } else if has(&["generate"]) {
+        vec![Model::UniqueIds]
     } else if has(&["drain"]) {
         vec![Model::TotalQueue]
     } else if has(&["enqueue", "dequeue"]) {

@@ -47,6 +47,17 @@ pub enum Model {
     RwRegister,
     /// `long-fork`: as `rw-register`, with one write for each key. No two reads see two writes in opposite orders.
     LongFork,
+    /// `jobs`: `submit 7`, `read` -> `[7, 7]`, the job of each run so far. As in `set`, the final reads have every acknowledged job.
+    /// A job may run more than once, unless [`Options::exactly_once`](crate::Options::exactly_once) is set.
+    Jobs,
+    /// `lock`: `acquire` and `release`. A process holds the lock from the `ok` of an `acquire` until it invokes `release` as its next
+    /// operation, and no other `acquire` succeeds meanwhile. Unlike a `mutex`, the lock may become free when its holder has ended.
+    Lock,
+    /// `fenced-lock`: `acquire` -> `17`, and `release`. No two processes get the same token, and no token is less than one that was
+    /// returned before its `acquire` began. Holders may overlap, as they do when a lease expires.
+    FencedLock,
+    /// `unique-ids`: `generate` -> any value but `null`. No value is returned twice.
+    UniqueIds,
 }
 
 impl Model {
@@ -67,6 +78,10 @@ impl Model {
         Model::ListAppend,
         Model::RwRegister,
         Model::LongFork,
+        Model::Jobs,
+        Model::Lock,
+        Model::FencedLock,
+        Model::UniqueIds,
     ];
 
     /// The name in reports and on the command line.
@@ -87,6 +102,10 @@ impl Model {
             Model::ListAppend => "list-append",
             Model::RwRegister => "rw-register",
             Model::LongFork => "long-fork",
+            Model::Jobs => "jobs",
+            Model::Lock => "lock",
+            Model::FencedLock => "fenced-lock",
+            Model::UniqueIds => "unique-ids",
         }
     }
 
@@ -97,7 +116,9 @@ impl Model {
             Model::CasRegister => &["read", "write", "cas"],
             Model::Kv => &["get", "put", "append", "cas", "delete", "read", "write"],
             Model::List => &["get", "put", "append", "delete", "read", "write"],
-            Model::Mutex => &["acquire", "release"],
+            Model::Mutex | Model::Lock | Model::FencedLock => &["acquire", "release"],
+            Model::Jobs => &["submit", "read"],
+            Model::UniqueIds => &["generate"],
             Model::LinearizableSet => &["add", "remove", "contains"],
             Model::FifoQueue => &["enqueue", "dequeue"],
             Model::Set | Model::SetFull | Model::Counter => &["add", "read"],

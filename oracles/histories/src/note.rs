@@ -22,6 +22,7 @@ pub enum NoteKind {
     Undelivered,
     Redelivered,
     OutOfBudget,
+    RepeatedJob,
 }
 
 impl NoteKind {
@@ -36,6 +37,7 @@ impl NoteKind {
             Self::Undelivered => "an acknowledged value was missing after dequeues with unknown outcomes",
             Self::Redelivered => "a value was delivered more than once",
             Self::OutOfBudget => "the search gave up on a read",
+            Self::RepeatedJob => "a history had a job that ran more than once",
         })
     }
 }

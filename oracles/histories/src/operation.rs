@@ -93,7 +93,7 @@ impl<'h> Operation<'h> {
 /// `add 7 (process 2, 1.250000 s to 1.300000 s)`
 impl fmt::Display for Operation<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.is_read() {
+        if self.is_read() || self.argument.is_null() && ["acquire", "release", "generate"].contains(&self.f) {
             write!(f, "{} ({})", self.f, self.origin())
         } else {
             write!(f, "{} {} ({})", self.f, brief(self.argument), self.origin())

@@ -75,7 +75,7 @@ impl Options {
         Self { linearizable, ..self }
     }
 
-    /// `total-queue`: whether a second delivery of a value is an anomaly. By default it is not.
+    /// `total-queue` and `jobs`: whether a second delivery of a value, or a second run of a job, is an anomaly. By default it is not.
     #[must_use]
     pub fn exactly_once(self, exactly_once: bool) -> Self {
         Self { exactly_once, ..self }

@@ -29,14 +29,23 @@ pub struct Anomaly {
     pub events: Vec<usize>,
     /// How many elements are affected, where the model counts them; otherwise 1.
     pub count: usize,
-    /// Anomalies of other kinds in the same history, one of each. Only the checkers of transactions look for them.
+    /// Anomalies of other kinds in the same history, one of each. Only the checkers of transactions and of jobs look for them.
     pub others: Vec<Anomaly>,
 }
 
 impl Anomaly {
-    /// The name for a read that lacks acknowledged writes at the end. It is the only anomaly that a later read can undo.
+    /// The name for a read that lacks acknowledged writes at the end.
     #[doc(hidden)]
     pub const LOST: &'static str = "lost";
+
+    /// The same, if the read has none of the writes after the faults.
+    pub(crate) const STOPPED: &'static str = "stopped";
+
+    /// Whether an anomaly of this name is about missing writes. Only those can be undone by a later read.
+    #[doc(hidden)]
+    pub fn is_loss(name: &str) -> bool {
+        [Self::LOST, Self::STOPPED].contains(&name)
+    }
 
     pub(crate) fn new<'a, 'h: 'a>(
         name: &str,

@@ -133,15 +133,30 @@ impl Drop for Invocation {
 
 /// The history of a run.
 #[derive(Default)]
-struct Log {
-    events: Vec<histories::Event>,
-    /// The trace record of each event.
-    records: Vec<u64>,
+pub(super) struct Log {
+    pub(super) events: Vec<histories::Event>,
+    /// The trace record of each event. The end of an operation whose client was restarted has that of its invocation.
+    pub(super) records: Vec<u64>,
     /// By process: the index of its open invocation, and the incarnation that made it.
-    pending: OrderedMap<u64, (usize, (NodeId, u32))>,
+    pub(super) pending: OrderedMap<u64, (usize, (NodeId, u32))>,
 }
 
 impl Log {
+    /// Adds the events since `seen`, which has a cursor for each kind. Returns whether all could be read.
+    pub(super) fn observe(&mut self, view: &View<'_>, seen: &mut [Cursor; 4], found: &mut Findings) -> bool {
+        let [invoke, ok, fail, info] = seen;
+        let expected = view.since(Kind::Invoke.name(), invoke).chain(view.since(Kind::Ok.name(), ok));
+        let optional =
+            view.unexpected(Kind::Fail.name(), fail).chain(view.unexpected(Kind::Info.name(), info));
+        let mut events: Vec<&Event> = expected.chain(optional).collect();
+        events.compact_sort_by_key(|event| event.record);
+        let mut are_read = true;
+        for event in events {
+            are_read &= found.field(self.add(event)).is_some();
+        }
+        are_read
+    }
+
     /// Adds an event, unless it is a message such as "ok" that has nothing to do with operations.
     fn add(&mut self, event: &Event) -> Result<(), FieldError> {
         let has = |field| event.value(field).is_ok();
@@ -205,16 +220,8 @@ impl Invariant for HistoryCheck {
     }
 
     fn observe(&mut self, view: &View<'_>, found: &mut Findings) {
-        let [invoke, ok, fail, info] = &mut self.seen;
-        let expected = view.since(Kind::Invoke.name(), invoke).chain(view.since(Kind::Ok.name(), ok));
-        let optional =
-            view.unexpected(Kind::Fail.name(), fail).chain(view.unexpected(Kind::Info.name(), info));
-        let mut events: Vec<&Event> = expected.chain(optional).collect();
-        events.compact_sort_by_key(|event| event.record);
         let known = self.log.events.len();
-        for event in events {
-            self.is_broken |= found.field(self.log.add(event)).is_none();
-        }
+        self.is_broken |= !self.log.observe(view, &mut self.seen, found);
         for event in &self.log.events[known..] {
             match event.kind {
                 Kind::Invoke => {}
@@ -240,10 +247,11 @@ impl Invariant for HistoryCheck {
                 view.count(Counter::Note(event).interned(), note.count as u64);
             }
         }
+        // The last read of a run that was cut short may be stale.
+        let is_certain = |anomaly: &&Anomaly| view.has_finished() || !Anomaly::is_loss(&anomaly.name);
         match report.map(|report| report.verdict) {
             Ok(Verdict::Valid) => {}
-            // The last read of a run that was cut short may be stale.
-            Ok(Verdict::Invalid(anomaly)) if anomaly.name == Anomaly::LOST && !view.has_finished() => {
+            Ok(Verdict::Invalid(anomaly)) if !is_certain(&&anomaly) => {
                 let evidence = "the run ended before the clients had made their final reads".to_owned();
                 found.failure(Category::Undecided, property, "undecided", evidence);
             }
@@ -251,7 +259,7 @@ impl Invariant for HistoryCheck {
                 let is_linearizability = self.model.is_linearizability();
                 let category =
                     if is_linearizability { Category::Linearizability } else { Category::Invariant };
-                for anomaly in std::iter::once(&anomaly).chain(&anomaly.others) {
+                for anomaly in std::iter::once(&anomaly).chain(&anomaly.others).filter(is_certain) {
                     let evidence = format!("{}: {}", anomaly.name, anomaly.explanation);
                     let involved = anomaly.events.iter().map(|event| records[*event]);
                     found.because(involved).with_harm(anomaly.count as u64).failure(

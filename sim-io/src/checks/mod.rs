@@ -10,7 +10,8 @@
 //! | [`acknowledged_stays`] | an acknowledged value is missing at the end |
 //! | [`Linearizable`] | no order of the recorded operations explains all answers |
 //! | [`linearizable`] | the same, where clients are processes of their own |
-//! | [`history()`] | the operations of clients contradict a model of Jepsen: register, set, counter, queue, bank, transactions |
+//! | [`history()`] | the operations of clients contradict a model of Jepsen: register, set, counter, queue, bank, transactions, jobs, lock, unique ids |
+//! | [`returns_within`] | an operation of a client takes too long after the faults, or never returns |
 //!
 //! That everything finishes after the faults needs no check: a run without progress is `stuck`.
 //!
@@ -30,11 +31,13 @@ pub use linearizability;
 
 mod events;
 mod history;
+mod latency;
 mod operations;
 mod reported_operations;
 
 pub use events::{acknowledged_stays, at_most_once, exclusive, never_decreases, never_twice, unique};
 pub use history::{Invocation, history, recorded_history};
+pub use latency::returns_within;
 pub(crate) use operations::KeptOperations;
 pub use operations::{
     Linearizable, OPERATIONS_FAILED, OPERATIONS_OK, OPERATIONS_UNKNOWN, Operation, Operations,

@@ -258,3 +258,34 @@ mod history {
         assert_eq!(category(|| tracing::info!(client = 0, f = "add", value = 1, "invoke")), Category::Crash);
     }
 }
+
+#[test]
+fn operations_must_return_within_their_limit_after_an_event() {
+    // The event is at 100 ms, the limit is 50 ms, and the run ends at 300 ms.
+    let shapes = |from_ms: u64, lasts_ms: u64, is_final: bool| {
+        let client = move |_: Node| async move {
+            drop(sim_io::spawn(async move {
+                sleep(Duration::from_millis(from_ms)).await;
+                let call = checks::Invocation::begin_at(0, "read", (), "db", is_final);
+                sleep(Duration::from_millis(lasts_ms)).await;
+                call.fail("refused");
+            }));
+            sleep(Duration::from_millis(100)).await;
+            tracing::info!("recovered");
+            sleep(Duration::from_millis(200)).await;
+        };
+        let simulation = Simulation::new("calls").workloads(1, client).duration(Duration::ZERO);
+        let simulation =
+            simulation.invariant(|| checks::returns_within(Duration::from_millis(50), "recovered"));
+        simulation
+            .run_seed(1)
+            .findings
+            .failures
+            .iter()
+            .map(|failure| failure.shape.clone())
+            .collect::<String>()
+    };
+    assert_eq!([shapes(0, 140, false), shapes(0, 160, false)], ["", "slow"]);
+    assert_eq!([shapes(120, 40, false), shapes(120, 60, false), shapes(120, 60, true)], ["", "slow", ""]);
+    assert_eq!([shapes(270, 9_000, false), shapes(0, 9_000, false)], ["", "no answer"]);
+}

@@ -26,7 +26,7 @@ impl Read<'_> {
 }
 
 /// The successful reads in the order of their invocations, or the first element that was not added.
-fn reads<'a>(
+pub(super) fn reads<'a>(
     operations: &'a [Operation<'a>],
     elements: &Elements<'_>,
 ) -> Result<Result<Vec<Read<'a>>, Anomaly>, Malformed> {
@@ -55,7 +55,8 @@ pub fn check(operations: &[Operation<'_>], notes: &mut Notes) -> Result<Verdict,
     if let Some(anomaly) = duplicate(&elements, &reads) {
         return Ok(Verdict::Invalid(anomaly));
     }
-    Ok(match final_states(&FinalReads::new(operations), &elements, &reads, notes) {
+    let closing = writes_after_faults(operations);
+    Ok(match final_states(&FinalReads::new(operations), &elements, &reads, &closing, notes) {
         Verdict::Valid if elements.all.iter().all(|element| element.acknowledged().is_none()) => {
             Verdict::Undecided("no add was acknowledged".to_owned())
         }
@@ -63,17 +64,34 @@ pub fn check(operations: &[Operation<'_>], notes: &mut Notes) -> Result<Verdict,
     })
 }
 
-fn final_states(
+/// The acknowledged writes that are marked as having begun after the faults.
+pub(super) fn writes_after_faults<'a>(operations: &'a [Operation<'a>]) -> Vec<&'a Operation<'a>> {
+    operations.iter().filter(|write| !write.is_read() && write.is_ok() && write.is_marked_final()).collect()
+}
+
+/// A final read that has none of the `closing` writes shows that the system has stopped, and not only lost some.
+pub(super) fn final_states(
     finals: &FinalReads<'_>,
     elements: &Elements<'_>,
     reads: &[Read<'_>],
+    closing: &[&Operation<'_>],
     notes: &mut Notes,
 ) -> Verdict {
     let read_of = |read: &Operation<'_>| {
         &reads[reads.partition_point(|earlier| earlier.operation.invoked < read.invoked)]
     };
     let verdict = finals.judge(notes, &mut |read| {
-        lost(elements, reads, read_of(read)).map_or(Verdict::Valid, Verdict::Invalid)
+        let Some(mut anomaly) = lost(elements, reads, read_of(read)) else { return Verdict::Valid };
+        let has_arrived =
+            |write: &&Operation<'_>| elements.index(write.argument).is_some_and(|at| read_of(read).has(at));
+        if let Some(first) = closing.first().filter(|_| !closing.iter().any(has_arrived)) {
+            anomaly.name = Anomaly::STOPPED.to_owned();
+            anomaly.explanation = format!(
+                "the last writes, from {first} on, were acknowledged and have no effect. The first that is lost: {}",
+                anomaly.explanation
+            );
+        }
+        Verdict::Invalid(anomaly)
     });
     let mut is_seen = vec![false; elements.all.len()];
     reads.iter().flat_map(|read| &read.elements).for_each(|element| is_seen[*element] = true);
@@ -202,11 +220,11 @@ pub fn check_full(
     notes.add(NoteKind::UnreadWrite, unread.len(), text);
     // This model needs no final reads, but it judges those that the history has.
     let finals = FinalReads::new(operations);
-    Ok(if finals.were_made() { final_states(&finals, &elements, &reads, notes) } else { Verdict::Valid })
+    Ok(if finals.were_made() { final_states(&finals, &elements, &reads, &[], notes) } else { Verdict::Valid })
 }
 
 /// An element that a read has more often than it was added.
-fn duplicate(elements: &Elements<'_>, reads: &[Read<'_>]) -> Option<Anomaly> {
+pub(super) fn duplicate(elements: &Elements<'_>, reads: &[Read<'_>]) -> Option<Anomaly> {
     reads.iter().find_map(|read| {
         let mut runs = read.elements.chunk_by(|a, b| a == b).map(|run| (&elements.all[run[0]], run.len()));
         let (element, copies) =

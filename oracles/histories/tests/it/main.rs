@@ -1,6 +1,7 @@
 //! Tests of the checkers, the readers and the writers.
 
 mod common;
+mod applications;
 mod brute_force;
 mod exports;
 mod files;

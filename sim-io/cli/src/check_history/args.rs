@@ -24,7 +24,7 @@ pub struct CheckHistoryArgs {
     #[arg(required = true)]
     pub files: Vec<PathBuf>,
     /// Data type: register, cas-register, kv, list, mutex, linearizable-set, fifo-queue, set, set-full, counter, total-queue,
-    /// bank, list-append, rw-register or long-fork [default: derived from the operations]
+    /// bank, list-append, rw-register, long-fork, jobs, lock, fenced-lock or unique-ids [default: derived from the operations]
     #[arg(long, short, help_heading = MODEL)]
     pub model: Option<ModelName>,
     /// Isolation of transactions: read-uncommitted, read-committed, snapshot-isolation, repeatable-read, serializable,
@@ -49,7 +49,7 @@ pub struct CheckHistoryArgs {
     /// For set-full and counter: require one order of all operations that respects real time.
     #[arg(long, help_heading = MODEL)]
     pub linearizable: bool,
-    /// For total-queue: report values that are delivered twice.
+    /// For total-queue and jobs: report values that are delivered twice, and jobs that run twice.
     #[arg(long, help_heading = MODEL)]
     pub exactly_once: bool,
     /// For bank: the number of accounts, which are numbered from 0 [default: any accounts]
@@ -125,7 +125,7 @@ impl CheckHistoryArgs {
                 self.linearizable,
                 is_linearizability || matches!(model, Model::SetFull | Model::Counter),
             ),
-            ("--exactly-once", self.exactly_once, model == Model::TotalQueue),
+            ("--exactly-once", self.exactly_once, matches!(model, Model::TotalQueue | Model::Jobs)),
             ("--accounts", self.accounts.is_some(), is_bank),
             ("--total-amount", self.total_amount.is_some(), is_bank),
             ("--allow-negative-balances", self.allow_negative_balances, is_bank),

@@ -1,0 +1,107 @@
+//! A bound on the time that the operations of clients take.
+//!
+//! Not here: how clients report operations (`history.rs`).
+
+use std::time::Duration;
+
+use histories::Kind;
+use sim_ordered::OrderedMap;
+use sim_runtime::Owner;
+use sim_runtime::invariant::{Cursor, Invariant, View};
+use sim_runtime::verdict::Findings;
+
+use super::history::Log;
+
+/// After the first `tracing` event named `from`, each operation ends within `limit`, with any outcome. The time of an operation that
+/// began earlier counts from that event.
+///
+/// Clients report operations as for [`history()`](super::history()). [Final reads](histories::Event::is_final) have no limit, and
+/// neither has an operation whose client was killed. The property of a failure is `latency`. Its shape is `slow`, or `no answer` for
+/// an operation whose outcome is unknown.
+///
+/// ```
+/// use std::time::Duration;
+///
+/// use sim_io::checks::{self, Invocation};
+/// use sim_io::simulation::{Node, Phase, Simulation};
+/// use sim_io::{Scenario, time};
+///
+/// async fn client(me: Node) {
+///     me.until(Phase::Recovery).await;
+///     tracing::info!("recovered");
+///     let call = Invocation::begin(0, "generate", ());
+///     time::sleep(Duration::from_secs(2)).await;
+///     call.ok(7);
+/// }
+///
+/// let simulation = Simulation::new("ids")
+///     .workloads(1, client)
+///     .invariant(|| checks::returns_within(Duration::from_secs(1), "recovered"));
+/// assert_eq!(simulation.run_seed(1).findings.failures[0].shape, "slow");
+/// ```
+pub fn returns_within(limit: Duration, from: &'static str) -> impl Invariant {
+    let (seen_from, log, seen) = Default::default();
+    Latency { limit, from, from_ns: None, seen_from, log, seen }
+}
+
+struct Latency {
+    limit: Duration,
+    from: &'static str,
+    from_ns: Option<u64>,
+    seen_from: Cursor,
+    log: Log,
+    seen: [Cursor; 4],
+}
+
+impl Latency {
+    /// Judges the invocation with the index `invoked`, which ends with the event `ended` or is open at `until_ns`.
+    fn judge(&self, invoked: usize, ended: Option<usize>, until_ns: u64, found: &mut Findings) {
+        let (call, Self { limit, from, .. }) = (&self.log.events[invoked], self);
+        let Some((from_ns, began_ns)) = self.from_ns.zip(call.time_ns) else { return };
+        let took = Duration::from_nanos(until_ns.saturating_sub(began_ns.max(from_ns)));
+        if took <= *limit || call.is_final && ["read", "drain", "txn"].contains(&call.f.as_str()) {
+            return;
+        }
+        let argument = if call.value.is_null() { String::new() } else { format!(" {}", call.value) };
+        let is_answered = ended.is_some_and(|ended| self.log.events[ended].kind != Kind::Info);
+        let (shape, verb) = if is_answered { ("slow", "took") } else { ("no answer", "had no result after") };
+        let evidence = format!(
+            "{}{argument} of process {} {verb} {took:.3?}; the limit after {from:?} is {limit:?}",
+            call.f, call.process
+        );
+        let records = std::iter::once(invoked).chain(ended).map(|event| self.log.records[event]);
+        found.because(records).violation(self.name(), shape, evidence);
+    }
+}
+
+impl Invariant for Latency {
+    fn name(&self) -> &'static str {
+        "latency"
+    }
+
+    fn observe(&mut self, view: &View<'_>, found: &mut Findings) {
+        let first = view.since(self.from, &mut self.seen_from).next();
+        self.from_ns = self.from_ns.or(first.map(|event| event.time_ns));
+        self.log.observe(view, &mut self.seen, found);
+    }
+
+    fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
+        self.observe(view, found);
+        let Log { events, records, pending } = &self.log;
+        let mut open = OrderedMap::new();
+        for (at, event) in events.iter().enumerate() {
+            if event.kind == Kind::Invoke {
+                open.insert(event.process, at);
+            } else if let Some(invoked) = open.remove(&event.process)
+                && records[invoked] != records[at]
+            {
+                self.judge(invoked, Some(at), event.time_ns.unwrap_or_default(), found);
+            }
+        }
+        for &(invoked, (node, incarnation)) in pending.values() {
+            if view.is_live(Owner { node, incarnation }) {
+                self.judge(invoked, None, view.now_ns(), found);
+            }
+        }
+    }
+}

@@ -15,5 +15,6 @@ x-faultrun:
   operations: ${OPERATIONS:-60}
   workload: list-append
   consistency: serializable
+  hanging_calls: allow   # the client has no keepalive
   operator:
     checkpoint: psql -h /tmp -U test -c checkpoint postgres

@@ -200,7 +200,7 @@ pub(crate) struct Host {
 #[derive(Debug)]
 pub(crate) struct Test {
     /// `None`: only the health of the services and the `templates` are checked.
-    pub(crate) client: Option<Words>,
+    pub(crate) client: Option<Vec<Client>>,
     /// Empty if there is a client.
     pub(crate) templates: Vec<Template>,
     pub(crate) clients: u16,
@@ -232,8 +232,19 @@ pub(crate) struct Test {
     pub(crate) duration: Option<Duration>,
     pub(crate) settle: Option<Duration>,
     pub(crate) operation_timeout: Duration,
+    /// Whether a call need not return after `operation_timeout`.
+    pub(crate) allows_hanging_calls: bool,
+    pub(crate) max_latency: Option<Duration>,
     pub(crate) start_timeout: Duration,
     pub(crate) recovery_timeout: Duration,
+}
+
+/// The program of a client node. The nodes take the entries of [`Test::client`] in turn.
+#[derive(Clone, Debug)]
+pub(crate) struct Client {
+    /// Its key, if `client` is a mapping.
+    pub(crate) kind: Option<String>,
+    pub(crate) command: Words,
 }
 
 /// Which runs begin with saved first starts.
@@ -289,12 +300,28 @@ impl Cluster {
         self.test.servers[usize::from(self.client_number(client) - 1) % self.test.servers.len()]
     }
 
-    /// Whether the program `client` learns which host it is given.
-    pub(crate) fn gives_servers(&self) -> bool {
-        self.test
-            .client
+    /// The program of a client, in a cluster that has any.
+    pub(crate) fn program_of(&self, client: NodeId) -> &Client {
+        let programs = self.test.client.as_ref().expect("the cluster has a client");
+        &programs[usize::from(self.client_number(client) - 1) % programs.len()]
+    }
+
+    /// `text`, followed by the kind of the client if the file names kinds.
+    pub(crate) fn with_kind(&self, text: &str, client: NodeId) -> String {
+        let kind = self.test.client.as_ref().and_then(|_| self.program_of(client).kind.as_ref());
+        kind.map_or_else(|| text.to_owned(), |kind| format!("{text} ({kind})"))
+    }
+
+    /// The name of a client in the evidence of a failure.
+    pub(crate) fn client_title(&self, client: NodeId) -> String {
+        self.with_kind(&self.name_of(client), client)
+    }
+
+    /// Whether the program of a client learns which host it is given.
+    pub(crate) fn gives_server_to(&self, client: NodeId) -> bool {
+        self.program_of(client)
+            .command
             .iter()
-            .flatten()
             .chain(self.test.environment.values())
             .flat_map(|text| braced_words(text))
             .any(|(_, word)| word == SERVER)

@@ -150,7 +150,7 @@ fn start_alone(
     };
     let grace = cluster.service_of(cluster.host(node)?).stop_grace.unwrap_or(STOP_GRACE);
     let watched = cost.clone();
-    let simulation = Simulation::with_parameters("first start", None)
+    let simulation = Simulation::with_parameters("first start", Default::default())
         .processes(cluster.hosts.len() as u16, program)
         .faults_after(move |_| stop(node, watched.clone(), grace));
     let mut simulation = surroundings(cluster, simulation);

@@ -16,6 +16,7 @@
 //! | `prepare` | commands that run once, before all runs |
 //! | `first_start` | expensive first starts, which are made once |
 //! | `pace` | the pilot run, which fits the faults to the system |
+//! | `parameters` | what a timeline holds besides its faults |
 //! | `simulation` | all that as a [`sim_io::Simulation`] |
 //! | `images` | gets images into the cache, and the commands for that |
 //! | `relay` | the output of a program on its way to a terminal |
@@ -32,6 +33,7 @@ mod saved;
 mod prepare;
 mod first_start;
 mod pace;
+mod parameters;
 mod simulation;
 mod images;
 mod init;

@@ -82,7 +82,9 @@ fn one(
     };
     let simulation = surroundings(
         cluster,
-        Simulation::with_parameters("prepare", None).workloads(1, program).duration(Duration::ZERO),
+        Simulation::with_parameters("prepare", Default::default())
+            .workloads(1, program)
+            .duration(Duration::ZERO),
     );
     let mut snapshot = simulation.snapshot(&simulation.timeline(1), None, Side::Visible);
     let report = snapshot.report.as_ref().expect("a snapshot has a report");

@@ -11,6 +11,8 @@ use sim_process::METADATA_CHANGED;
 
 use crate::cluster::{Cluster, Test};
 use crate::pace::Pace;
+pub(crate) use crate::parameters::Parameters;
+use crate::parameters::Rules;
 use crate::prepare;
 use crate::run::first_start::{self, FreshStart};
 use crate::run::{
@@ -19,8 +21,6 @@ use crate::run::{
 };
 use crate::saved::Steps;
 
-/// The parameters of a timeline. `None` is written as the `()` of a simulation without any.
-pub(crate) type Parameters = Option<FreshStart>;
 pub(crate) type Simulation = sim_io::Simulation<Parameters>;
 pub(crate) type SimulationConfig = sim_io::simulation::SimulationConfig<Parameters>;
 pub(crate) type Run = sim_io::simulation::Run<Parameters>;
@@ -76,7 +76,7 @@ impl Subject {
             let context = context.clone();
             simulation = simulation
                 .operations(test.operations.into())
-                .observe(move |run, world| world.watch(history::check(context(run), workload)));
+                .observe(move |run, world| history::watch(context(run), workload, world));
         }
         simulation = operator::faults(cluster).into_iter().fold(simulation, Simulation::custom_fault);
         if test.workload.is_some() {
@@ -84,7 +84,7 @@ impl Subject {
         }
         let (hosts, clients) = (cluster.hosts.len() as u16, test.clients);
         simulation.also_checking(move |timeline: &SimulationTimeline<Parameters>| {
-            if let Some(FreshStart::Interrupted { node, .. }) = timeline.config.parameters
+            if let Some(FreshStart::Interrupted { node, .. }) = timeline.config.parameters.fresh_start
                 && !(1..=hosts).contains(&node.0)
             {
                 return Err(format!("it interrupts the first start of {node}, which is no host"));
@@ -115,7 +115,10 @@ pub(crate) fn nodes(cluster: &Arc<Cluster>, mode: Mode) -> Simulation {
     let exits: Vec<&'static str> =
         cluster.hosts.iter().map(|host| host::exit_counter(cluster.service_of(host))).collect();
     let network = devices::usual_network();
-    let simulation = Simulation::with_parameters("cluster", None)
+    // Shrinking tries these parameters in place of those of a timeline, so they have the rules.
+    let rules =
+        if mode == Mode::Test && test.workload.is_some() { Rules::Applications } else { Rules::Databases };
+    let simulation = Simulation::with_parameters("cluster", Parameters { rules, ..Parameters::default() })
         .processes(cluster.hosts.len() as u16, move |me| {
             host::run(of_host(&me), me.id, exits[me.id.index() - 1])
         })

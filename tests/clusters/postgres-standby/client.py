@@ -9,7 +9,9 @@ open_ = {}
 
 def run(host, *query):
     if host not in open_:
-        open_[host] = psycopg2.connect(host=host, user="test", dbname="postgres", connect_timeout=2, tcp_user_timeout=1000)
+        open_[host] = psycopg2.connect(
+            host=host, user="test", dbname="postgres", connect_timeout=2, tcp_user_timeout=1000, keepalives_idle=1
+        )
         open_[host].autocommit = True
     cursor = open_[host].cursor()
     cursor.execute(*query)

@@ -6,6 +6,7 @@ use std::time::Duration;
 use sim_images::Image;
 use sim_io::NodeId;
 
+use super::clients::{Clients, MAX_CLIENTS};
 use super::images::Lookup;
 use super::problem::{Problem, Result};
 use super::programs::Place;
@@ -16,7 +17,7 @@ use crate::cluster::{CLUSTER_FOLDER, FirstStarts, Host, OperatorCommand, Service
 use crate::faults::{Faults, UPGRADE};
 use crate::workload::{Kind, Workload};
 
-pub(super) const KEYS: [&str; 26] = [
+pub(super) const KEYS: [&str; 29] = [
     "check",
     "client",
     "clients",
@@ -28,7 +29,10 @@ pub(super) const KEYS: [&str; 26] = [
     "fast",
     "faults",
     "first_start",
+    "hanging_calls",
     "image",
+    "longest_hold",
+    "max_latency",
     "operation_timeout",
     "operations",
     "operator",
@@ -49,7 +53,8 @@ const FIRST_STARTS: [(&str, FirstStarts); 3] =
     [("mixed", FirstStarts::Mixed), ("saved", FirstStarts::Saved), ("fresh", FirstStarts::Fresh)];
 
 /// Keys that mean nothing without a workload.
-const OF_WORKLOADS: [&str; 3] = ["consistency", "operations", "operation_timeout"];
+const OF_WORKLOADS: [&str; 6] =
+    ["consistency", "hanging_calls", "longest_hold", "max_latency", "operations", "operation_timeout"];
 
 impl Reader<'_> {
     pub(super) fn test(
@@ -69,16 +74,15 @@ impl Reader<'_> {
         };
         self.check_images()?;
         let place = Place { environment: &environment, working_dir: Path::new(CLUSTER_FOLDER), volumes: &[] };
-        let mut command = |key| {
-            fields.read(key, |command| {
-                let words = command.words(Dialect::Faultrun)?;
-                if image.is_some() {
-                    self.programs.read_named_files(&words);
-                }
-                self.resolved(words, command, image.is_none().then_some(&place))
-            })
+        let mut command = |command: Value<'_>| {
+            let words = command.words(Dialect::Faultrun)?;
+            if image.is_some() {
+                self.programs.read_named_files(&words);
+            }
+            self.resolved(words, command, image.is_none().then_some(&place))
         };
-        let (client, setup, check) = (command("client")?, command("setup")?, command("check")?);
+        let client = fields.read("client", |client| Clients::read(client, &mut command))?;
+        let (setup, check) = (fields.read("setup", &mut command)?, fields.read("check", &mut command)?);
         if let (None, Some(key)) = (&client, fields.get("workload").or(fields.get("clients"))) {
             let help = "add the command of a client; `faultrun init` writes an example";
             return Err(Problem::new(
@@ -109,10 +113,20 @@ impl Reader<'_> {
         let limit = |key, seconds| {
             Ok(fields.read(key, Value::positive_duration)?.unwrap_or(Duration::from_secs(seconds)))
         };
+        let clients = match &client {
+            Some(client) => client.count(fields.get("clients"), usual_clients)?,
+            None => usual_clients,
+        };
+        let operation_timeout = limit("operation_timeout", 5)?;
+        let max_latency = fields.read("max_latency", |bound| match bound.positive_duration()? {
+            latency if latency < operation_timeout => Ok(latency),
+            _ => Err(bound
+                .invalid(format!("lower it, or raise `operation_timeout`, which is {operation_timeout:?}"))),
+        })?;
         let mut test = Test {
             templates: self.templates(services, client.is_some()),
-            client,
-            clients: fields.read("clients", |count| count.number(1..=MAX_CLIENTS))?.unwrap_or(usual_clients),
+            client: client.map(|client| client.programs),
+            clients,
             workload,
             operations: fields.read("operations", |count| count.number(1..=10_000))?.unwrap_or(60),
             servers,
@@ -133,7 +147,11 @@ impl Reader<'_> {
             date: fields.read("date", date)?,
             duration: fields.read("duration", Value::positive_duration)?,
             settle: fields.read("settle", Value::duration)?,
-            operation_timeout: limit("operation_timeout", 5)?,
+            operation_timeout,
+            allows_hanging_calls: fields
+                .read("hanging_calls", |choice| choice.choice(&[("fail", false), ("allow", true)]))?
+                .unwrap_or(false),
+            max_latency,
             start_timeout: limit("start_timeout", patience)?,
             recovery_timeout: limit("recovery_timeout", patience)?,
             environment,
@@ -236,8 +254,6 @@ impl Reader<'_> {
     }
 }
 
-const MAX_CLIENTS: u16 = 32;
-
 /// The names of the faults that the file defines.
 pub(super) fn own_faults(test: &Test) -> Vec<&str> {
     let upgrade = (!test.upgrades.is_empty()).then_some(UPGRADE);
@@ -269,12 +285,20 @@ fn workload(fields: &Fields<'_>) -> Result<Option<Workload>> {
             None => Ok(None),
         };
     };
-    match fields.get("consistency") {
-        Some(level) => {
-            Workload::new(kind, Some(&level.text()?)).map(Some).map_err(|help| level.invalid(help))
+    let mut workload = match fields.get("consistency") {
+        Some(level) => Some(Workload::new(kind, Some(&level.text()?)).map_err(|help| level.invalid(help))?),
+        None => Workload::new(kind, None).ok(),
+    };
+    match (&mut workload, fields.get("longest_hold")) {
+        (Some(Workload::Lock { longest_hold, .. }), Some(time)) => {
+            *longest_hold = time.positive_duration()?
         }
-        None => Ok(Workload::new(kind, None).ok()),
+        (_, Some(time)) => {
+            return Err(Problem::new(time.line, "`longest_hold` needs the workload `lock`", "remove it"));
+        }
+        (_, None) => {}
     }
+    Ok(workload)
 }
 
 fn date(value: Value<'_>) -> Result<(i32, u32, u32)> {

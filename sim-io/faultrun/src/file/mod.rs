@@ -14,6 +14,7 @@
 //! | `networks`, `sharing` | how services are connected, and which volumes they share |
 //! | `released` | whether a file may be meant for programs of this machine |
 //! | `extension` | the keys of `x-faultrun` |
+//! | `clients` | its keys `client` and `clients` |
 //! | `templates` | the test templates in images and mounts |
 //! | `programs` | where the programs of commands are |
 //! | `problem` | mistakes, with line and suggestion |
@@ -43,6 +44,7 @@ mod networks;
 mod sharing;
 mod released;
 mod extension;
+mod clients;
 mod templates;
 mod programs;
 mod problem;

@@ -8,7 +8,8 @@ use super::tree::{Entry, Node};
 /// Keys that the release refuses.
 const SERVICE_KEYS: &str = "configs extra_hosts ipc links network_mode pid post_start pre_stop secrets stop_signal tmpfs uts \
     volumes_from";
-const EXTENSION_KEYS: &str = "first_start image placeholders shared_volumes";
+const EXTENSION_KEYS: &str =
+    "first_start hanging_calls image longest_hold max_latency placeholders shared_volumes";
 
 /// One file with a client, in which each service has a command, and no key is newer than the release.
 pub(super) fn has_released_form(project: &Project) -> bool {
@@ -24,7 +25,7 @@ pub(super) fn has_released_form(project: &Project) -> bool {
         return false;
     };
     project.is_one_document
-        && has_any(&extension.value, "client")
+        && extension.value.get("client").is_some_and(|client| client.value.entries().is_empty())
         && !has_any(&extension.value, EXTENSION_KEYS)
         && services.value.entries().iter().all(is_released)
 }

@@ -15,8 +15,7 @@ use super::driver::{Driver, RETRY};
 use super::launch::{error_text, on_client};
 use super::schedule::Schedule;
 use super::state::{Context, Mode, Stage};
-use super::{clientless, devices, final_reads, host};
-use crate::cluster::Words;
+use super::{clientless, devices, final_reads, host, latency, open_calls};
 use crate::simulation::Node;
 use crate::workload::Workload;
 
@@ -25,7 +24,9 @@ const SETUP_RETRY: Duration = Duration::from_millis(500);
 /// The main task of a client node. An aimed fault can restart it, so its progress is in the [`Context`].
 pub(crate) async fn run(context: Context, me: Node) {
     let (cluster, is_first) = (context.cluster.clone(), me.workload() == 1);
-    let Some(client) = &cluster.test.client else { return clientless::run(&context, &me).await };
+    if cluster.test.client.is_none() {
+        return clientless::run(&context, &me).await;
+    }
     if !context.read(|state| state.is_set_up) {
         context.all_hosts_healthy().await;
         if is_first {
@@ -35,7 +36,7 @@ pub(crate) async fn run(context: Context, me: Node) {
     }
     match cluster.test.workload {
         Some(workload) => run_workload(&context, &me, workload).await,
-        None => run_program(&context, &me, client).await,
+        None => run_program(&context, &me).await,
     }
     advance(&context, &me, Stage::Finished);
     if is_first {
@@ -70,17 +71,19 @@ pub(super) async fn set_up(context: &Context, me: &Node) {
 }
 
 /// A client without a workload.
-async fn run_program(context: &Context, me: &Node, client: &Words) {
+async fn run_program(context: &Context, me: &Node) {
     if context.change_client(me.id, |client| client.stage == Stage::Finished) {
         return;
     }
     advance(context, me, Stage::Working);
     context.until(|state| state.ready_ns.is_some()).await;
     let cluster = &context.cluster;
-    if let (Err(error), Mode::Test) = (on_client(cluster, me.id, client).await, context.mode) {
-        let evidence = format!("{} ends with {}", cluster.name_of(me.id), error_text(&error));
+    let command = &cluster.program_of(me.id).command;
+    if let (Err(error), Mode::Test) = (on_client(cluster, me.id, command).await, context.mode) {
+        let evidence = format!("{} ends with {}", cluster.client_title(me.id), error_text(&error));
         let evidence = evidence + &devices::slow_settings(context);
-        give_up(Category::Invariant, "the client's exit status", &host::cause(&error.to_string()), evidence);
+        let shape = cluster.with_kind(&host::cause(&error.to_string()), me.id);
+        give_up(Category::Invariant, "the client's exit status", &shape, evidence);
     }
 }
 
@@ -104,9 +107,25 @@ async fn run_workload(context: &Context, me: &Node, workload: Workload) {
     let healed_ns = Handle::current().now_ns();
     write_after(healed_ns, &mut driver).await;
     schedule.catch_up(healed_ns, &mut driver).await;
+    write_more(&mut driver).await;
+    latency::measure(&mut driver).await;
     advance(context, me, Stage::Reading);
     driver.idle(context.until(|state| context.client_before(Stage::Reading, state).is_none())).await;
     final_reads::at_each_server(driver).await;
+    open_calls::judge(context, me.id).await;
+}
+
+/// Tries to reach the number of writes that the workload wants after the faults. A replica may refuse all, so the attempts are limited.
+async fn write_more(driver: &mut Driver<'_>) {
+    let (context, wanted) = (driver.context, driver.workload.writes_after_faults());
+    for _ in 0..3 * (wanted - 1) {
+        if context.read(|state| state.writes_after_faults >= wanted) {
+            return;
+        }
+        context.allow(RETRY + context.cluster.test.operation_timeout * 2);
+        driver.write().await;
+        driver.pause(RETRY).await;
+    }
 }
 
 /// Returns when a write that began after `healed_ns` is acknowledged. Replicas may refuse all writes, so that of any client is enough.

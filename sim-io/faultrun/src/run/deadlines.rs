@@ -10,10 +10,12 @@ use sim_runtime::verdict::NOTE;
 use super::clientless::scope;
 use super::devices;
 use super::first_start;
+use super::open_calls;
 use super::state::{ClientState, Context, Stage, State};
 use super::tally;
 use crate::cluster::Host;
 use crate::pace;
+use crate::workload::Workload;
 
 /// Reports a failure after which the run can show nothing more.
 pub(super) fn give_up(category: Category, property: &str, shape: &str, evidence: String) {
@@ -69,7 +71,7 @@ pub(crate) fn at_phase(context: Context, phase: Phase) {
 
 async fn watch_recovery(context: Context) {
     let test = &context.cluster.test;
-    let limit = test.recovery_timeout;
+    let limit = context.patience();
     let allowance = pace::client_allowance(test, Duration::from_nanos(Handle::current().now_ns()));
     context.allow(allowance);
     let deadline = || Duration::from_nanos(context.read(|state| state.waits_from_ns)) + limit;
@@ -86,7 +88,9 @@ async fn watch_recovery(context: Context) {
     };
     // Without a client, slow faults leave no backlog.
     let slowness = test.client.as_ref().map(|_| devices::slow_settings(&context)).unwrap_or_default();
-    let evidence = format!("{limit:?} after the faults (`recovery_timeout`{for_client}), {cause}{slowness}");
+    let open_call = open_calls::note(&context);
+    let evidence =
+        format!("{limit:?} after the faults (`recovery_timeout`{for_client}), {cause}{open_call}{slowness}");
     give_up(Category::Stuck, "recovery", &shape, evidence);
 }
 
@@ -131,13 +135,20 @@ fn obstacle(context: &Context, state: &State) -> (String, String) {
         return ("check".to_owned(), "the final check does not end".to_owned());
     };
     let further_server = state.clients.get(&client).and_then(|client| client.further_server);
-    let (name, server) = (cluster.name_of(client), further_server.unwrap_or(cluster.server_of(client)));
+    let (name, server) = (cluster.client_title(client), further_server.unwrap_or(cluster.server_of(client)));
     if cluster.test.workload.is_none() {
         let help = format!("{NOTE}if it only needs more time, raise `recovery_timeout`");
-        return ("client".to_owned(), format!("{name} does not end{}{help}", context.last_lines(client)));
+        return (
+            cluster.with_kind("client", client),
+            format!("{name} does not end{}{help}", context.last_lines(client)),
+        );
     }
-    let what =
-        if stage == Stage::Reading { "no write is acknowledged" } else { "a server does not answer reads" };
+    let what = match (cluster.test.workload, stage) {
+        (Some(Workload::Lock { .. }), _) => "the lock cannot be taken",
+        (Some(Workload::UniqueIds), _) => "no id is generated",
+        (_, Stage::Reading) => "no write is acknowledged",
+        _ => "a server does not answer reads",
+    };
     let (trouble, has_no_answer) = match state.clients.get(&client) {
         Some(ClientState { trouble: Some(trouble), has_timed_out, .. }) => (trouble.as_str(), *has_timed_out),
         _ => ("no answer yet", true),

@@ -2,6 +2,7 @@
 //!
 //! Not here: the lines to and from the program (`session`), and when operations are due (`schedule`).
 
+use std::mem::replace;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -9,14 +10,17 @@ use serde_json::Value;
 use sim_io::checks::Invocation;
 use sim_io::checks::histories::Kind;
 use sim_io::probe::{Moment, point};
+use sim_io::time::sleep;
 use sim_io::{NodeId, Phase, select};
 use sim_runtime::counter::Counter;
 use sim_runtime::rng::{Stream, mix};
 use sim_runtime::{Handle, Owner};
 
+use super::open_calls;
 use super::probes::{Access, Request, Requests};
 use super::session::{Outcome, Session, Silence};
 use super::state::Context;
+use crate::parameters::Rules;
 use crate::simulation::Node;
 use crate::workload::{Operation, Slot, Workload};
 
@@ -44,20 +48,24 @@ pub(super) struct Driver<'a> {
 impl<'a> Driver<'a> {
     /// For the server that the client is given.
     pub(super) fn new(context: &'a Context, me: &'a Node, workload: Workload) -> Self {
-        let cluster = &context.cluster;
-        let session = Session::new(cluster.clone(), me.id, cluster.server_of(me.id), workload);
+        open_calls::forget(context, me.id);
+        let session = Session::new(context.clone(), me.id, context.cluster.server_of(me.id), workload);
         Self { context, me, workload, process: me.workload(), session }
     }
 
     /// Ends the program, and gives the next one `server`. That is a new session, so it is a new `process` of the history.
     pub(super) fn turn_to(&mut self, server: NodeId, process: u16) {
-        self.session = Session::new(self.context.cluster.clone(), self.me.id, server, self.workload);
+        self.session = Session::new(self.context.clone(), self.me.id, server, self.workload);
         self.process = process;
         self.context.change_client(self.me.id, |client| client.further_server = Some(server));
     }
 
     pub(super) fn server(&self) -> NodeId {
         self.session.server
+    }
+
+    pub(super) fn has_program(&self) -> bool {
+        self.session.has_program()
     }
 
     pub(super) async fn idle(&mut self, event: impl Future<Output = ()>) {
@@ -68,18 +76,28 @@ impl<'a> Driver<'a> {
         self.session.pause(usual).await;
     }
 
-    /// Repeats a read until it shows that the server is set up. These reads are not in the history.
+    /// Repeats the first requests until they show that the server is set up. They are not in the history.
     pub(super) async fn until_served(&mut self) {
-        let read = self.workload.final_reads(Handle::current().seed(), 0).remove(0);
+        let requests = self.workload.first_requests(Handle::current().seed());
         loop {
-            let outcome = match self.session.call(&read).await {
-                Outcome::Ok(result) => {
-                    self.workload.is_set_up(&result).map_or_else(Outcome::Fail, |()| Outcome::Ok(result))
+            let mut is_served = true;
+            for request in &requests {
+                let outcome = match self.session.call(request, &drop).await {
+                    Outcome::Ok(result) => {
+                        self.workload.is_set_up(&result).map_or_else(Outcome::Fail, |()| Outcome::Ok(result))
+                    }
+                    outcome => outcome,
+                };
+                if is_served {
+                    self.keep_trouble(request, &outcome);
                 }
-                outcome => outcome,
-            };
-            self.keep_trouble(&read, &outcome);
-            if let Outcome::Ok(_) = outcome {
+                is_served &= matches!(outcome, Outcome::Ok(_));
+                // An `acquire` with an unknown outcome needs its `release`.
+                if let Outcome::Fail(_) = outcome {
+                    break;
+                }
+            }
+            if is_served {
                 return;
             }
             self.pause(RETRY).await;
@@ -143,42 +161,98 @@ impl<'a> Driver<'a> {
 
     /// An operation of the history. Returns its result if it is `ok`.
     pub(super) async fn perform(&mut self, operation: &Operation) -> Option<Value> {
-        let (world, node) = (Handle::current(), self.server());
+        match operation {
+            Operation::Acquire { hold } => self.use_lock(operation, *hold).await,
+            _ => self.send(operation).await.ok(),
+        }
+    }
+
+    /// Acquires the lock, keeps it for `hold` or until the faults end, and releases it.
+    ///
+    /// The history shows a hold as an `acquire` with a `release` right after it, so none is sent if the program has ended in between. A
+    /// lock without a lease stays taken until its `release` succeeds, so that is sent again after each later `acquire`.
+    async fn use_lock(&mut self, acquire: &Operation, hold: Duration) -> Option<Value> {
+        let (context, me) = (self.context, self.me);
+        let may_hold =
+            |may_hold| context.change_client(me.id, |client| replace(&mut client.may_hold_lock, may_hold));
+        let may_have_held = may_hold(true);
+        let outcome = self.send(acquire).await;
+        match outcome {
+            Ok(_) => {
+                self.idle(async {
+                    select! {
+                        () = sleep(hold) => {},
+                        () = me.until(Phase::Recovery) => {},
+                    }
+                })
+                .await;
+                if !self.has_program() {
+                    return outcome.ok();
+                }
+            }
+            Err(Kind::Fail) if !may_have_held => {
+                may_hold(false);
+                return None;
+            }
+            Err(_) => {}
+        }
+        let trouble = context.change_client(me.id, |client| (client.trouble.clone(), client.has_timed_out));
+        let is_released = self.record(&Operation::Release, false).await.is_ok();
+        // An `acquire` with an unknown outcome can take effect after its `release`.
+        may_hold(!is_released || outcome.is_err());
+        if outcome.is_err() {
+            context.change_client(me.id, |client| (client.trouble, client.has_timed_out) = trouble);
+        }
+        outcome.ok()
+    }
+
+    /// One request of the history, with the consequences of an acknowledged write.
+    async fn send(&mut self, operation: &Operation) -> Result<Value, Kind> {
+        let (world, node, context) = (Handle::current(), self.server(), self.context);
         let invoked_ns = world.now_ns();
-        let result = self.record(operation, false).await?;
+        let follows_faults = operation.is_write() && self.me.phase() == Phase::Recovery;
+        let is_marked = follows_faults && self.workload.can_stop() && context.rules() >= Rules::Applications;
+        let result = self.record(operation, is_marked).await?;
         if operation.is_write() {
-            self.context.change(|state| state.last_write_ns = state.last_write_ns.max(Some(invoked_ns)));
+            context.change(|state| {
+                state.last_write_ns = state.last_write_ns.max(Some(invoked_ns));
+                state.writes_after_faults += u64::from(follows_faults);
+            });
             if world.is_up(node) && !world.is_paused(node) {
                 let server = Owner { node, incarnation: world.incarnation(node) };
                 drop(world.spawn_on(server, "acknowledged", 0, async { point(ACKNOWLEDGED) }));
             }
         }
-        Some(result)
+        Ok(result)
     }
 
     /// The same for a read that begins after all writes have ended.
     pub(super) async fn read_finally(&mut self, read: &Operation) -> Option<Value> {
-        self.record(read, true).await
+        self.record(read, true).await.ok()
     }
 
-    async fn record(&mut self, operation: &Operation, is_final: bool) -> Option<Value> {
+    /// The error is `fail` or `info`.
+    async fn record(&mut self, operation: &Operation, is_final: bool) -> Result<Value, Kind> {
         let (context, process) = (self.context, self.process.into());
         let server = context.cluster.name_of(self.server());
         let invocation =
             Invocation::begin_at(process, operation.name(), operation.in_history(), &server, is_final);
         let entry = context.change(|state| state.ledger.begin(operation));
-        let outcome = self.session.call(operation).await;
+        let (client, server, sent_ns) = (self.me.id, self.server(), Handle::current().now_ns());
+        let set_aside = |program| open_calls::keep(context, client, server, operation, sent_ns, program);
+        let outcome = self.session.call(operation, &set_aside).await;
         self.keep_trouble(operation, &outcome);
         let first_line = |reason: &str| reason.lines().next().unwrap_or_default().to_owned();
         match outcome {
             Outcome::Ok(result) => {
                 invocation.ok(&result);
                 context.change(|state| state.ledger.end(entry, Kind::Ok, &result));
-                return Some(result);
+                return Ok(result);
             }
             Outcome::Fail(reason) => {
                 invocation.fail(&first_line(&reason));
                 context.change(|state| state.ledger.end(entry, Kind::Fail, &Value::Null));
+                return Err(Kind::Fail);
             }
             Outcome::Info(reason) => invocation.info(&first_line(&reason)),
             Outcome::Unanswered(silence) => {
@@ -188,7 +262,7 @@ impl<'a> Driver<'a> {
                 Handle::current().count(note.interned(), 1);
             }
         }
-        None
+        Err(Kind::Info)
     }
 
     /// For the evidence of a run that gets stuck.

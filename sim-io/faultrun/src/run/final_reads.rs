@@ -27,9 +27,13 @@ const NO_CHOICE: Counter<'_> =
 /// Reads the server of the client, and then its share of those without a client.
 pub(super) async fn at_each_server(mut driver: Driver<'_>) {
     let (cluster, me, began) = (&driver.context.cluster, driver.me, Instant::now());
+    if driver.workload.final_reads(Handle::current().seed(), 0).is_empty() {
+        return;
+    }
     read_all(&mut driver, began).await;
-    if !cluster.gives_servers() {
-        if cluster.test.servers.len() > 1 && me.workload() == 1 {
+    if !cluster.gives_server_to(me.id) {
+        let first = driver.context.clients().find(|client| !cluster.gives_server_to(*client));
+        if cluster.test.servers.len() > 1 && first == Some(me.id) {
             Handle::current().count(NO_CHOICE.interned(), 1);
         }
         return;
@@ -76,7 +80,7 @@ async fn until_complete(
 ) -> Value {
     let (context, workload) = (driver.context, driver.workload);
     let settle = pace::settle(&context.cluster.test, context.recovery());
-    let limit = settle + context.cluster.test.recovery_timeout;
+    let limit = settle + context.patience();
     let mut missing_after_settle = 0_usize;
     loop {
         let (sent, result) = until_answered(driver, read).await;
@@ -86,6 +90,14 @@ async fn until_complete(
         let (age, shortfall) =
             (sent - began, context.read(|state| state.ledger.shortfall(workload, &result)));
         *late += missing_after_settle.saturating_sub(shortfall.writes);
+        if shortfall.writes == 0 && age < limit && workload == (Workload::Jobs { is_exactly_once: true }) {
+            // A job runs again when its lease or its acknowledgement times out, which can be long after all have run once.
+            missing_after_settle = 0;
+            let pause = limit.saturating_sub(began.elapsed());
+            context.allow(pause);
+            driver.idle(sleep(pause)).await;
+            continue;
+        }
         if shortfall.writes == 0 || shortfall.is_explained && age >= settle {
             return result;
         }

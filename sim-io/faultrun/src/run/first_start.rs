@@ -51,12 +51,12 @@ pub(crate) fn draw(cluster: &Cluster, draws: &Draws, config: &mut SimulationConf
         *time + check.map_or(Duration::ZERO, |check| check.interval.min(*time))
     };
     let mut delay_ms = times.iter().map(until_healthy).max().unwrap_or_default().as_millis() as u64;
-    config.parameters = Some(FreshStart::Fresh);
+    config.parameters.fresh_start = Some(FreshStart::Fresh);
     if !outages.is_empty() && stream.chance(INTERRUPTED_PER_MILLION) {
         let (node, time) = *stream.pick(&times);
         let at_us = stream.range(1, time.as_micros() as u64);
         let loses_power = *stream.pick(&outages) == FaultKind::PowerOff;
-        config.parameters = Some(FreshStart::Interrupted { node, at_us, loses_power });
+        config.parameters.fresh_start = Some(FreshStart::Interrupted { node, at_us, loses_power });
         delay_ms += at_us.div_ceil(1_000);
     }
     if config.work_from_ms > 0 {
@@ -72,13 +72,13 @@ pub(super) fn saved_disks(context: &Context) -> Option<&Disks> {
         .cluster
         .saved_starts
         .get()
-        .filter(|_| context.run.parameters().is_none())
+        .filter(|_| context.run.parameters().fresh_start.is_none())
         .map(|saved| &saved.disks)
 }
 
 /// The beginning of a host's task. It returns when the outage is over, if the run has one.
 pub(super) async fn until_interrupted(context: &Context, host: &Host) {
-    let Some(FreshStart::Interrupted { node, .. }) = *context.run.parameters() else { return };
+    let Some(FreshStart::Interrupted { node, .. }) = context.run.parameters().fresh_start else { return };
     if node == host.node && Handle::current().incarnation(node) == 1 {
         // The next start shows why it has ended, if it has.
         _ = server(&context.cluster, host, None, None).await;
@@ -88,7 +88,8 @@ pub(super) async fn until_interrupted(context: &Context, host: &Host) {
 
 /// Makes the outage, if the run has one.
 pub(super) async fn interrupt(context: &Context) {
-    let Some(FreshStart::Interrupted { node, at_us, loses_power }) = *context.run.parameters() else {
+    let Some(FreshStart::Interrupted { node, at_us, loses_power }) = context.run.parameters().fresh_start
+    else {
         return;
     };
     let (world, name) = (Handle::current(), context.cluster.name_of(node));
@@ -106,7 +107,7 @@ pub(super) async fn interrupt(context: &Context) {
 
 /// A note for the evidence of a server that fails or does not become ready.
 pub(super) fn note(context: &Context) -> String {
-    let Some(FreshStart::Interrupted { node, loses_power, .. }) = *context.run.parameters() else {
+    let Some(FreshStart::Interrupted { node, loses_power, .. }) = context.run.parameters().fresh_start else {
         return String::new();
     };
     let (name, outage) =

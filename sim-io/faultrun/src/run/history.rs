@@ -5,12 +5,20 @@ use std::cell::OnceCell;
 use sim_io::checks::histories::Anomaly;
 use sim_io::checks::histories::export::Promise;
 use sim_io::{Findings, Invariant, View, checks};
+use sim_runtime::World;
 
 use super::state::Context;
-use super::tally;
+use super::{latency, tally};
 use crate::workload::Workload;
 
-pub(crate) fn check(context: Context, workload: Workload) -> impl Invariant {
+pub(crate) fn watch(context: Context, workload: Workload, world: &mut World) {
+    if let Some(limit) = context.cluster.test.max_latency {
+        world.watch(checks::returns_within(limit, latency::BOUNDED));
+    }
+    world.watch(check(context, workload));
+}
+
+fn check(context: Context, workload: Workload) -> impl Invariant {
     let (model, options) = workload.model();
     // An export names the commands that repeat the check.
     context.run.shared::<OnceCell<Promise>>().get_or_init(|| Promise { model, options: options.clone() });
@@ -34,7 +42,7 @@ impl<I: Invariant> Invariant for Check<I> {
     fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
         let known = found.failures.len();
         self.history.finish(view, found);
-        for failure in found.failures[known..].iter_mut().filter(|failure| failure.shape == Anomaly::LOST) {
+        for failure in found.failures[known..].iter_mut().filter(|failure| Anomaly::is_loss(&failure.shape)) {
             failure.evidence.extend(self.context.read(|state| state.overdue.clone()));
         }
         tally::counters(&self.context).into_iter().for_each(|(name, count)| view.count(name, count));

@@ -233,7 +233,7 @@ pub(super) fn on_client(cluster: &Cluster, client: NodeId, words: &[String]) -> 
 /// The program `client`, with `server` in place of `{server}`.
 pub(super) fn client_of(cluster: &Cluster, client: NodeId, server: NodeId) -> Process {
     let given = |text: &String| replace_placeholders(text, &[(SERVER, cluster.name_of(server))]);
-    let words: Vec<_> = cluster.test.client.iter().flatten().map(given).collect();
+    let words: Vec<_> = cluster.program_of(client).command.iter().map(given).collect();
     let mut launch = Launch::on_client(cluster, client, &words);
     launch.environment.values_mut().for_each(|value| *value = given(value));
     launch.process(cluster)

@@ -12,8 +12,10 @@
 //! | `host` | the life of a server: dependencies, health, its own exits |
 //! | `first_start` | whether a run makes first starts itself, and their interruption |
 //! | `session` | the lines to and from a client program |
+//! | `open_calls` | calls that go on after `operation_timeout`, and must return after the faults |
 //! | `driver` | one operation, from its request to the history |
 //! | `schedule` | when the planned operations are carried out |
+//! | `latency` | the calls after the faults that `max_latency` bounds |
 //! | `final_reads` | the state of each server after the faults |
 //! | `client` | the life of a client node |
 //! | `clientless` | the checks of a run without a client |
@@ -31,6 +33,8 @@ mod launch;
 pub(crate) mod host;
 pub(crate) mod first_start;
 mod session;
+mod open_calls;
+mod latency;
 pub(crate) mod driver;
 mod schedule;
 mod final_reads;

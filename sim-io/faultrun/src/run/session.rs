@@ -1,28 +1,41 @@
 //! The lines to and from a client program: one request, one answer.
 //!
-//! Invariant: an answer belongs to the last request. A program that misses its time is killed, so it cannot answer late.
+//! Invariant: an answer belongs to the last request. A program that misses its time leaves the session, so it cannot answer late.
 
 use std::cell::{Cell, RefCell};
 use std::future::pending;
-use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use sim_io::sync::mpsc::{Receiver, bounded};
-use sim_io::time::sleep;
+use sim_io::time::{Instant, sleep};
 use sim_io::{Category, NodeId, select};
 use sim_process::{Explanation, Process, Stdin};
 
 use super::deadlines::give_up;
 use super::launch::{client_of, error_text, exit_without_error};
-use crate::cluster::Cluster;
+use super::state::Context;
+use crate::parameters::Rules;
 use crate::workload::{Operation, Workload};
 
 /// More output without a line break is taken for a line.
 const MAX_LINE_BYTES: usize = 16 << 20;
 /// Lines of a client that are no answers go to its log, up to this number.
 const MAX_OTHER_LINES: u32 = 100_000;
+
+/// `operation_timeout` is measured in so many parts.
+const SLICES: u32 = 10;
+
+/// Sleeps until the node has run for `limit`. A slice that ends late has had a pause of the node in it, and does not count.
+async fn sleep_while_running(limit: Duration) {
+    let (slice, mut slept) = (limit / SLICES, 0);
+    while slept < SLICES {
+        let began = Instant::now();
+        sleep(slice).await;
+        slept += u32::from(began.elapsed() <= slice * 2 || slice.is_zero());
+    }
+}
 
 /// Splits the bytes that a program writes into lines.
 fn by_line(receive: impl Fn(&str) + 'static) -> impl Fn(&[u8]) + 'static {
@@ -96,14 +109,25 @@ fn present<'a, D: Deserializer<'a>>(value: D) -> Result<Option<Value>, D::Error>
     Value::deserialize(value).map(Some)
 }
 
-struct Program {
+/// It is killed when it is dropped.
+pub(super) struct Program {
     process: Process,
     stdin: Stdin,
     answers: Receiver<String>,
 }
 
+impl Program {
+    /// Waits for an answer, or for the end of the program.
+    pub(super) async fn returns(&mut self) {
+        select! {
+            _ = self.answers.recv() => {},
+            _ = &mut self.process => {},
+        }
+    }
+}
+
 pub(super) struct Session {
-    cluster: Arc<Cluster>,
+    context: Context,
     node: NodeId,
     /// The host that the program is given.
     pub(super) server: NodeId,
@@ -114,15 +138,19 @@ pub(super) struct Session {
 }
 
 impl Session {
-    pub(super) fn new(cluster: Arc<Cluster>, node: NodeId, server: NodeId, workload: Workload) -> Self {
-        Self { cluster, node, server, workload, program: None, unanswered: 0 }
+    pub(super) fn new(context: Context, node: NodeId, server: NodeId, workload: Workload) -> Self {
+        Self { context, node, server, workload, program: None, unanswered: 0 }
+    }
+
+    pub(super) fn has_program(&self) -> bool {
+        self.program.is_some()
     }
 
     fn start(&self) -> Program {
         // One answer too many is enough to report it.
         let (sender, answers) = bounded(2);
         let (mut process, room) =
-            (client_of(&self.cluster, self.node, self.server), Cell::new(MAX_OTHER_LINES));
+            (client_of(&self.context.cluster, self.node, self.server), Cell::new(MAX_OTHER_LINES));
         let stdin = process.piped_stdin();
         let process = process.on_stdout(by_line(move |line| {
             if line.starts_with('{') {
@@ -154,9 +182,10 @@ impl Session {
     }
 
     /// Starts the program if it is not running. Does not return after an invalid answer, which ends the run.
-    pub(super) async fn call(&mut self, operation: &Operation) -> Outcome {
+    /// A program that misses `operation_timeout` is given to `set_aside`.
+    pub(super) async fn call(&mut self, operation: &Operation, set_aside: &dyn Fn(Program)) -> Outcome {
         let mut program = self.program.take().unwrap_or_else(|| self.start());
-        let (request, limit) = (operation.request(), self.cluster.test.operation_timeout);
+        let (request, limit) = (operation.request(), self.context.cluster.test.operation_timeout);
         if let Some(extra) = program.answers.try_recv() {
             return self
                 .reject(format!(
@@ -166,18 +195,29 @@ impl Session {
                 .await;
         }
         program.stdin.write(format!("{request}\n").as_bytes());
+        let timer = async {
+            match self.context.rules() {
+                Rules::Databases => sleep(limit).await,
+                Rules::Applications => sleep_while_running(limit).await,
+            }
+        };
         let (line, goes_on) = select! {
             line = program.answers.recv() => (line.ok_or(Silence::Closed), true),
             ended = &mut program.process => {
                 let error = ended.err().map_or_else(exit_without_error, |error| error_text(&error));
                 (program.answers.try_recv().ok_or(Silence::Ended(error)), false)
             },
-            () = sleep(limit) => (Err(Silence::TimedOut(limit)), false),
+            () = timer => (Err(Silence::TimedOut(limit)), false),
         };
         self.unanswered = if line.is_ok() { 0 } else { self.unanswered.saturating_add(1) };
         let line = match line {
             Ok(line) => line,
-            Err(silence) => return Outcome::Unanswered(silence),
+            Err(silence) => {
+                if let Silence::TimedOut(_) = silence {
+                    set_aside(program);
+                }
+                return Outcome::Unanswered(silence);
+            }
         };
         self.program = goes_on.then_some(program);
         match self.outcome(operation, &line) {
@@ -203,7 +243,7 @@ impl Session {
     }
 
     async fn reject(&self, complaint: String) -> Outcome {
-        let evidence = format!("{} {complaint}", self.cluster.name_of(self.node));
+        let evidence = format!("{} {complaint}", self.context.cluster.client_title(self.node));
         give_up(Category::Crash, "invalid answer of the client", "protocol", evidence);
         pending().await
     }

@@ -13,8 +13,10 @@ use sim_runtime::device::DeviceApi;
 use sim_runtime::trace::{EventCaptured, Kind, Payload};
 use sim_runtime::{Handle, Owner};
 
+use super::open_calls::OpenCall;
 use super::tally::Tally;
 use crate::cluster::{Cluster, Host, ServiceId};
+use crate::parameters::Rules;
 use crate::simulation::Run;
 use crate::workload::Ledger;
 
@@ -45,6 +47,10 @@ pub(crate) struct State {
     pub(crate) ledger: Ledger,
     /// When the newest acknowledged write was invoked.
     pub(crate) last_write_ns: Option<u64>,
+    /// The acknowledged writes that began after the faults.
+    pub(crate) writes_after_faults: u64,
+    /// Whether `max_latency` applies from now on.
+    pub(crate) is_latency_bounded: bool,
     pub(crate) tally: Tally,
     /// `recovery_timeout` counts from this time, if that is after the faults; see [`Context::allow`].
     pub(crate) waits_from_ns: u64,
@@ -91,6 +97,8 @@ pub(crate) enum Stage {
     Working,
     /// It needs one acknowledged write after the faults.
     Writing,
+    /// It is ready for the calls that `max_latency` bounds.
+    Recovered,
     Reading,
     Finished,
 }
@@ -108,6 +116,10 @@ pub(crate) struct ClientState {
     pub(crate) trouble: Option<String>,
     /// Its last operation had no answer in time.
     pub(crate) has_timed_out: bool,
+    /// It has asked for the lock since its last successful `release`, and was not refused.
+    pub(super) may_hold_lock: bool,
+    /// The calls of earlier programs that have not returned, oldest first.
+    pub(super) open_calls: Vec<OpenCall>,
 }
 
 #[derive(Default)]
@@ -169,6 +181,15 @@ impl Context {
     /// The measured time in which the cluster recovers from an outage. A timeline keeps it as its timeout.
     pub(crate) fn recovery(&self) -> Duration {
         Duration::from_millis(self.run.config().timeout_ms)
+    }
+
+    /// How long each step after the faults may take.
+    pub(crate) fn patience(&self) -> Duration {
+        self.cluster.test.recovery_timeout
+    }
+
+    pub(super) fn rules(&self) -> Rules {
+        self.run.parameters().rules
     }
 
     /// The recovery has made a step, and the next one begins after `pause`. It has the whole `recovery_timeout`.

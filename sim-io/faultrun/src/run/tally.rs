@@ -9,7 +9,7 @@ use sim_runtime::counter::Counter;
 
 use super::devices;
 use super::state::Context;
-use crate::workload::Operation;
+use crate::workload::{Operation, Workload};
 
 /// A run is idle if fewer than one in so many writes were acknowledged.
 const IDLE_BELOW_ONE_IN: u64 = 20;
@@ -50,7 +50,14 @@ impl Tally {
 /// Marks a run in which almost no write was acknowledged as idle.
 pub(super) fn judge(context: &Context) {
     let (sent, acknowledged) = context.read(|state| (state.tally.writes, state.tally.acknowledged_writes));
-    if acknowledged * IDLE_BELOW_ONE_IN < sent || sent == 0 && context.cluster.test.workload.is_some() {
+    // Of clients that ask for a lock at the same time, only one gets it.
+    let rivals = match context.cluster.test.workload {
+        Some(Workload::Lock { .. }) => context.clients().count() as u64,
+        _ => 1,
+    };
+    if acknowledged * IDLE_BELOW_ONE_IN.max(2 * rivals) < sent
+        || sent == 0 && context.cluster.test.workload.is_some()
+    {
         let evidence =
             format!("only {acknowledged} of {sent} writes were acknowledged before the faults ended");
         Handle::current().fail(

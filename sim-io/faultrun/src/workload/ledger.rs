@@ -71,14 +71,14 @@ impl Ledger {
     /// For the `result` of a final read.
     pub(crate) fn shortfall(&self, workload: Workload, result: &Value) -> Shortfall {
         let writes = match workload {
-            Workload::Register => 0,
+            Workload::Register | Workload::Lock { .. } | Workload::UniqueIds => 0,
             Workload::ListAppend(_) => self.lost_appends(workload, result).len(),
             Workload::Queue { .. } => self.undelivered(),
-            Workload::Set { .. } | Workload::Counter { .. } | Workload::Bank => {
-                match self.verdict(workload, &Operation::Read, result) {
-                    Some(Verdict::Invalid(anomaly)) if anomaly.name == Anomaly::LOST => anomaly.count,
-                    _ => 0,
-                }
+            Workload::Set { .. } | Workload::Counter { .. } | Workload::Bank | Workload::Jobs { .. } => {
+                let verdict = self.verdict(workload, &Operation::Read, result);
+                let first = verdict.as_ref().and_then(Verdict::anomaly);
+                let mut anomalies = first.into_iter().chain(first.iter().flat_map(|first| &first.others));
+                anomalies.find(|anomaly| Anomaly::is_loss(&anomaly.name)).map_or(0, |loss| loss.count)
             }
         };
         // The result of a drain is among the changes.

@@ -12,6 +12,8 @@
 mod operation;
 mod ledger;
 
+use std::time::Duration;
+
 use serde_json::Value;
 use sim_io::checks::histories::{Level, Model, Options};
 use sim_runtime::rng::Stream;
@@ -31,6 +33,12 @@ const ACTIVE_LISTS: u64 = 3;
 const OPERATIONS_PER_LIST: [u64; 3] = [8, 2, 1];
 /// A client may take a round trip for each, within the timeout of one operation.
 const LISTS_PER_FINAL_READ: usize = 12;
+/// The default of `longest_hold`: longer than many outages, and shorter than usual leases.
+const LONGEST_HOLD: Duration = Duration::from_secs(1);
+/// A hold is `longest_hold`, halved fewer than `HALVINGS` times. Long holds span outages, but leave time for few others, so a seed
+/// may first halve all holds.
+const HALVINGS: u64 = 10;
+const HALVINGS_OF_SEED: [u64; 2] = [0, 4];
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Kind {
@@ -40,16 +48,22 @@ pub(crate) enum Kind {
     Queue,
     Bank,
     ListAppend,
+    Jobs,
+    Lock,
+    UniqueIds,
 }
 
 impl Kind {
-    pub(crate) const NAMES: [(&str, Self); 6] = [
+    pub(crate) const NAMES: [(&str, Self); 9] = [
         ("register", Self::Register),
         ("set", Self::Set),
         ("counter", Self::Counter),
         ("queue", Self::Queue),
         ("bank", Self::Bank),
         ("list-append", Self::ListAppend),
+        ("jobs", Self::Jobs),
+        ("lock", Self::Lock),
+        ("unique-ids", Self::UniqueIds),
     ];
 }
 
@@ -62,6 +76,9 @@ pub(crate) enum Workload {
     Queue { is_exactly_once: bool },
     Bank,
     ListAppend(Level),
+    Jobs { is_exactly_once: bool },
+    Lock { is_fenced: bool, longest_hold: Duration },
+    UniqueIds,
 }
 
 /// The place of an operation in a run.
@@ -94,6 +111,15 @@ impl Workload {
                     ("exactly-once", Self::Queue { is_exactly_once: true }),
                 ]
             }
+            Kind::Jobs => vec![
+                ("at-least-once", Self::Jobs { is_exactly_once: false }),
+                ("exactly-once", Self::Jobs { is_exactly_once: true }),
+            ],
+            Kind::Lock => vec![
+                ("mutual-exclusion", Self::Lock { is_fenced: false, longest_hold: LONGEST_HOLD }),
+                ("fencing", Self::Lock { is_fenced: true, longest_hold: LONGEST_HOLD }),
+            ],
+            Kind::UniqueIds => vec![("unique", Self::UniqueIds)],
             Kind::Bank => vec![("snapshot-isolation", Self::Bank), ("serializable", Self::Bank)],
             Kind::ListAppend => {
                 let others = Level::ALL.iter().filter(|level| **level != Level::Serializable);
@@ -122,6 +148,10 @@ impl Workload {
                 options.accounts(ACCOUNTS).initial(FIRST_BALANCE).total(ACCOUNTS as i64 * FIRST_BALANCE),
             ),
             Self::ListAppend(level) => (Model::ListAppend, options.level(level)),
+            Self::Jobs { is_exactly_once } => (Model::Jobs, options.exactly_once(is_exactly_once)),
+            Self::Lock { is_fenced: false, .. } => (Model::Lock, options),
+            Self::Lock { is_fenced: true, .. } => (Model::FencedLock, options),
+            Self::UniqueIds => (Model::UniqueIds, options),
         }
     }
 
@@ -150,6 +180,11 @@ impl Workload {
                 };
                 Operation::Transaction((0..=(percent % 4) as i64).map(step).collect())
             }
+            Self::Lock { longest_hold, .. } => {
+                let of_seed = *Stream::derive(slot.seed, "holds").pick(&HALVINGS_OF_SEED);
+                let most_ns = longest_hold.as_nanos() as u64 >> (of_seed + stream.below(HALVINGS));
+                Operation::Acquire { hold: Duration::from_nanos(stream.range(most_ns / 2, most_ns)) }
+            }
             _ => self.write(slot, stream),
         }
     }
@@ -169,6 +204,9 @@ impl Workload {
                 }
             }
             Self::ListAppend(_) => Operation::Transaction(vec![(0, Some(slot.unique * 10))]),
+            Self::Jobs { .. } => Operation::Submit(slot.unique),
+            Self::Lock { .. } => Operation::Acquire { hold: Duration::ZERO },
+            Self::UniqueIds => Operation::Generate,
         }
     }
 
@@ -181,7 +219,7 @@ impl Workload {
                 is_linearizable.then_some(Operation::Read)
             }
             Self::Bank => Some(Operation::Read),
-            Self::Queue { .. } => None,
+            Self::Queue { .. } | Self::Jobs { .. } | Self::Lock { .. } | Self::UniqueIds => None,
         }
     }
 
@@ -189,7 +227,8 @@ impl Workload {
     pub(crate) fn final_reads(self, seed: u64, operations: u64) -> Vec<Operation> {
         match self {
             Self::Register => (0..REGISTERS).map(|key| Operation::ReadKey { key }).collect(),
-            Self::Set { .. } | Self::Counter { .. } | Self::Bank => vec![Operation::Read],
+            Self::Set { .. } | Self::Counter { .. } | Self::Bank | Self::Jobs { .. } => vec![Operation::Read],
+            Self::Lock { .. } | Self::UniqueIds => Vec::new(),
             Self::Queue { .. } => vec![Operation::Drain],
             Self::ListAppend(_) => {
                 let keys = 0..operations / operations_per_list(seed) + ACTIVE_LISTS;
@@ -200,6 +239,25 @@ impl Workload {
                     .collect()
             }
         }
+    }
+
+    /// The requests that must succeed in a row before the cluster is ready.
+    pub(crate) fn first_requests(self, seed: u64) -> Vec<Operation> {
+        match self {
+            Self::Lock { .. } => vec![Operation::Acquire { hold: Duration::ZERO }, Operation::Release],
+            Self::UniqueIds => vec![Operation::Generate],
+            _ => vec![self.final_reads(seed, 0).remove(0)],
+        }
+    }
+
+    /// How many writes are wanted after the faults. One job that is missing can have been dropped, and one id can be new by chance.
+    pub(crate) fn writes_after_faults(self) -> u64 {
+        if matches!(self, Self::Jobs { .. } | Self::Lock { .. } | Self::UniqueIds) { 5 } else { 1 }
+    }
+
+    /// Whether the checker tells a system that has stopped from one that has lost some writes, if the writes after the faults are marked.
+    pub(crate) fn can_stop(self) -> bool {
+        matches!(self, Self::Jobs { .. } | Self::Set { is_linearizable: false })
     }
 
     /// Whether the result of a read shows all that `setup` creates. A replica can have a snapshot from before.

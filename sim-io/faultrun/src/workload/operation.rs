@@ -1,5 +1,7 @@
 //! One request to a client: its line, its value in the history, and the answers that fit it.
 
+use std::time::Duration;
+
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -32,6 +34,13 @@ pub(crate) enum Operation {
     },
     /// A key with a value is an append, one without is a read.
     Transaction(Vec<(u64, Option<i64>)>),
+    Submit(i64),
+    /// The driver follows it with a `Release`, so that shrinking cannot separate the two.
+    Acquire {
+        hold: Duration,
+    },
+    Release,
+    Generate,
 }
 
 impl Operation {
@@ -46,12 +55,16 @@ impl Operation {
             Self::Drain => "drain",
             Self::Transfer { .. } => "transfer",
             Self::Transaction(_) => "txn",
+            Self::Submit(_) => "submit",
+            Self::Acquire { .. } => "acquire",
+            Self::Release => "release",
+            Self::Generate => "generate",
         }
     }
 
     pub(crate) fn is_write(&self) -> bool {
         match self {
-            Self::Read | Self::ReadKey { .. } | Self::Dequeue | Self::Drain => false,
+            Self::Read | Self::ReadKey { .. } | Self::Dequeue | Self::Drain | Self::Release => false,
             Self::Transaction(steps) => steps.iter().any(|(_, appended)| appended.is_some()),
             _ => true,
         }
@@ -68,7 +81,10 @@ impl Operation {
     fn argument(&self) -> Value {
         match self {
             Self::Read | Self::ReadKey { .. } | Self::Dequeue | Self::Drain => Value::Null,
-            Self::Write { value, .. } | Self::Add(value) | Self::Enqueue(value) => json!(value),
+            Self::Acquire { .. } | Self::Release | Self::Generate => Value::Null,
+            Self::Write { value, .. } | Self::Add(value) | Self::Enqueue(value) | Self::Submit(value) => {
+                json!(value)
+            }
             Self::Cas { old, new, .. } => json!([old, new]),
             Self::Transfer { from, to, amount } => json!({"from": from, "to": to, "amount": amount}),
             Self::Transaction(steps) => steps
@@ -112,6 +128,10 @@ impl Workload {
             (Operation::Dequeue, _) => {
                 checked::<Option<i64>>(answer, "an integer, or null for an empty queue")
             }
+            (Operation::Acquire { .. }, Self::Lock { is_fenced: true, .. }) => {
+                checked::<i64>(answer, "the fencing token, an integer")
+            }
+            (Operation::Generate, _) => answer.filter(|id| !id.is_null()).ok_or("an id other than null"),
             (Operation::Read, Self::Counter { .. }) => checked::<i64>(answer, "an integer"),
             (Operation::Read, Self::Bank) => checked::<Vec<i64>>(answer, "the list of all balances"),
             (Operation::Read | Operation::Drain, _) => checked::<Vec<i64>>(answer, "a list of integers"),

@@ -4,8 +4,10 @@
 mod project;
 
 mod after_faults;
+mod applications;
 mod assertions;
 mod cache;
+mod calls;
 mod child_crashes;
 mod clientless;
 mod commands;

@@ -45,6 +45,14 @@ impl Project {
         self.with("cluster.yaml", &cluster.replace(old, new))
     }
 
+    /// Adds `timeline.json`: the timeline of the command `replay`, with the parameters that release 48ba09c writes.
+    pub fn with_released_rules(self, replay: &str) -> Self {
+        let mut timeline: serde_json::Value =
+            serde_json::from_str(&self.run(&format!("{replay} --plan")).stdout).unwrap();
+        timeline["config"]["parameters"].take();
+        self.with("timeline.json", &timeline.to_string())
+    }
+
     pub fn with(self, name: &str, text: &str) -> Self {
         fs::write(self.path(name), text).unwrap();
         self

@@ -209,6 +209,7 @@ fn a_mistake_has_its_line_its_cause_and_a_suggestion() {
         ("worklaod: set", "unknown key `worklaod`", "did you mean `workload`?"),
         ("workload: sets", "invalid value of `workload`", "did you mean `set`?"),
         ("consistency: eventual", "`consistency` needs a workload", "add `workload`"),
+        ("max_latency: 1s", "`max_latency` needs a workload", "add `workload`"),
         ("faults: [kil]", "invalid value of `faults`", "did you mean `kill`?"),
         ("date: 2023-02-29", "invalid value of `date`", "2026-06-01"),
         ("setup: sh a && sh b", "no shell runs it", "sh -c"),

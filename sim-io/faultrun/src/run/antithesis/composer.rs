@@ -158,7 +158,7 @@ impl<'a> Composer<'a> {
     /// Ends the commands that the faults have left running, and chooses the last one.
     async fn conclude(&mut self) {
         self.collect_ended().await;
-        let (template, limit) = (self.selection.template, self.context.cluster.test.recovery_timeout);
+        let (template, limit) = (self.selection.template, self.context.patience());
         let [eventually, finally] = [Timing::Eventually, Timing::Finally]
             .map(|timing| template.draw(&[timing], &mut self.stream).filter(|_| self.has_started_any));
         let awaits_commands =

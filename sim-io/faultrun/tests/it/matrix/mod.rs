@@ -74,6 +74,7 @@ x-faultrun:
   settle: 1s
   operation_timeout: 200ms
   recovery_timeout: 5s
+  hanging_calls: allow # the client has no timeouts
 ";
 
 /// The cluster of the matrix, with its program.

@@ -17,6 +17,7 @@
 //! | `faults` | the lists of faults |
 //! | `known` | the failures that it marks as known |
 //! | `outline` | the names and ports of services, for `init` |
+//! | `clients` | its keys `client` and `clients` |
 //! | `templates` | the test templates in images and mounts |
 //! | `programs` | where the programs of commands are |
 //! | `problem` | mistakes, with line and suggestion |
@@ -49,6 +50,7 @@ mod extension;
 mod faults;
 mod known;
 mod outline;
+mod clients;
 mod templates;
 mod programs;
 mod problem;

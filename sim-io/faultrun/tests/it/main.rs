@@ -5,8 +5,10 @@ mod project;
 
 mod after_faults;
 mod application_faults;
+mod applications;
 mod assertions;
 mod cache;
+mod calls;
 mod child_crashes;
 mod clientless;
 mod commands;

@@ -21,6 +21,8 @@ enum Example {
     Store,
     Etcd,
     Nats,
+    /// A web service and a worker with PostgreSQL and Redis, with a bug
+    Orders,
     Postgres,
     RedisSentinel,
     Zookeeper,
@@ -38,6 +40,7 @@ impl Example {
             Self::Store => files!("store": "cluster.yaml", "client.py", "server.py"),
             Self::Etcd => files!("etcd": "cluster.yaml", "client.py"),
             Self::Nats => files!("nats": "cluster.yaml", "client.py"),
+            Self::Orders => files!("orders": "cluster.yaml", "client.py", "stores.py", "web.py", "worker.py"),
             Self::Postgres => files!("postgres": "cluster.yaml", "client.py"),
             Self::RedisSentinel => files!("redis-sentinel": "cluster.yaml", "client.py"),
             Self::Zookeeper => files!("zookeeper": "cluster.yaml", "client.py"),

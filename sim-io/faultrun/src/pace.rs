@@ -89,7 +89,11 @@ pub(crate) fn client_allowance(test: &Test, healed: Duration) -> Duration {
 /// The time by which a long outage has extended faults that have `lasted` so long. Retries may have backed off for as long.
 pub(crate) fn outage_allowance(test: &Test, recovery: Duration, lasted: Duration) -> Duration {
     let excess = lasted.saturating_sub(duration(test, recovery));
-    if test.faults.has(&Fault::LongOutage) && excess > recovery { excess } else { Duration::ZERO }
+    if test.faults.has(&Fault::LongOutage) && excess > recovery {
+        Duration::from_secs(excess.as_secs())
+    } else {
+        Duration::ZERO
+    }
 }
 
 pub(crate) fn settle(test: &Test, recovery: Duration) -> Duration {

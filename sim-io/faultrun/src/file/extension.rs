@@ -261,7 +261,6 @@ impl Reader<'_> {
     }
 }
 
-
 fn workload(fields: &Fields<'_>) -> Result<Option<Workload>> {
     let Some(kind) = fields.read("workload", |name| name.choice(&Kind::NAMES))? else {
         return match OF_WORKLOADS.into_iter().find_map(|key| fields.get(key)) {

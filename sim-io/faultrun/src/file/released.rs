@@ -9,7 +9,7 @@ use super::tree::{Entry, Node};
 const SERVICE_KEYS: &str = "configs extra_hosts ipc links network_mode pid post_start pre_stop secrets stop_signal tmpfs uts \
     volumes_from";
 const EXTENSION_KEYS: &str =
-    "first_start hanging_calls image longest_hold max_latency placeholders shared_volumes";
+    "first_start hanging_calls image longest_hold longest_outage max_latency placeholders shared_volumes";
 
 /// One file with a client, in which each service has a command, and no key is newer than the release.
 pub(super) fn has_released_form(project: &Project) -> bool {

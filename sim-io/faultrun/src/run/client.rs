@@ -15,7 +15,8 @@ use super::driver::{Driver, RETRY};
 use super::launch::{error_text, on_client};
 use super::schedule::Schedule;
 use super::state::{Context, Mode, Stage};
-use super::{clientless, devices, final_reads, host, latency, open_calls};
+use super::{clientless, devices, final_reads, host, latency, losses, open_calls};
+use crate::parameters::Rules;
 use crate::simulation::Node;
 use crate::workload::Workload;
 
@@ -105,6 +106,11 @@ async fn run_workload(context: &Context, me: &Node, workload: Workload) {
     driver.probe_until(pending()).await;
     advance(context, me, Stage::Writing);
     let healed_ns = Handle::current().now_ns();
+    let server = losses::in_place_of(context, driver.server());
+    if server != driver.server() && context.cluster.gives_server_to(me.id) {
+        // Lower numbers are those of clients, and of the final reads of servers.
+        driver.turn_to(server, 100 + me.workload());
+    }
     write_after(healed_ns, &mut driver).await;
     schedule.catch_up(healed_ns, &mut driver).await;
     write_more(&mut driver).await;
@@ -143,7 +149,10 @@ async fn write_after(healed_ns: u64, driver: &mut Driver<'_>) {
         if is_ok {
             unread.pop();
         } else {
-            driver.pause(RETRY).await;
+            // A cluster that is stuck would otherwise cost thousands of attempts.
+            let waited = Duration::from_nanos(Handle::current().now_ns() - healed_ns);
+            let slows_down = driver.context.rules() >= Rules::Applications;
+            driver.pause(if slows_down { RETRY.max(waited / 16) } else { RETRY }).await;
         }
     }
 }

@@ -10,6 +10,7 @@ use sim_runtime::verdict::NOTE;
 use super::clientless::scope;
 use super::devices;
 use super::first_start;
+use super::host::how_to_spare;
 use super::open_calls;
 use super::state::{ClientState, Context, Stage, State};
 use super::tally;
@@ -89,8 +90,8 @@ async fn watch_recovery(context: Context) {
     // Without a client, slow faults leave no backlog.
     let slowness = test.client.as_ref().map(|_| devices::slow_settings(&context)).unwrap_or_default();
     let open_call = open_calls::note(&context);
-    let evidence =
-        format!("{limit:?} after the faults (`recovery_timeout`{for_client}), {cause}{open_call}{slowness}");
+    let source = context.source_of_patience();
+    let evidence = format!("{limit:?} after the faults ({source}{for_client}), {cause}{open_call}{slowness}");
     give_up(Category::Stuck, "recovery", &shape, evidence);
 }
 
@@ -116,7 +117,7 @@ fn obstacle(context: &Context, state: &State) -> (String, String) {
         };
         return (
             format!("{} is not healthy", cluster.service_of(host).name),
-            format!("{} is not healthy: {trouble}", host.name),
+            format!("{} is not healthy: {trouble}{}", host.name, how_to_spare(context, host)),
         );
     }
     if let Some(evidence) = &state.awaited {

@@ -18,6 +18,7 @@ use sim_runtime::counter::Counter;
 use sim_runtime::verdict::NOTE;
 
 use super::driver::{Driver, RETRY};
+use super::losses;
 use crate::pace;
 use crate::workload::{Operation, Workload};
 
@@ -41,6 +42,9 @@ pub(super) async fn at_each_server(mut driver: Driver<'_>) {
     // Of five servers and two clients, the first client reads 1, 3 and 5.
     let share = cluster.test.servers.iter().zip(1..).skip(usize::from(me.workload()) - 1);
     for (server, process) in share.step_by(me.config().workloads.into()).skip(1) {
+        if losses::is_lost(driver.context, *server) {
+            continue;
+        }
         driver.turn_to(*server, process);
         if driver.workload == Workload::Bank {
             driver.until_served().await;
@@ -104,7 +108,8 @@ async fn until_complete(
         if age >= limit {
             let name = context.cluster.name_of(driver.server());
             let note = format!(
-                "{NOTE}lost, not late: {name} still lacked acknowledged writes after {limit:?} (`settle` and `recovery_timeout`)"
+                "{NOTE}lost, not late: {name} still lacked acknowledged writes after {limit:?} (`settle` and {})",
+                context.source_of_patience()
             );
             context.change(|state| state.overdue = state.overdue.take().or(Some(note)));
             return result;

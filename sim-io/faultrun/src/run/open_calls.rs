@@ -122,9 +122,10 @@ pub(super) async fn judge(context: &Context, client: NodeId) {
         return;
     };
     let evidence = format!(
-        "a call never returns: {call}, although it had {:?} without faults (`recovery_timeout`){NOTE}a call without a timeout waits for \
+        "a call never returns: {call}, although it had {:?} without faults ({}){NOTE}a call without a timeout waits for \
          ever if its peer has lost power. Give it one; to accept such calls, set `hanging_calls: allow` in `x-faultrun`",
-        context.patience()
+        context.patience(),
+        context.source_of_patience()
     );
     Handle::current().fail(
         Category::Stuck,

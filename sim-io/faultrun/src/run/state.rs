@@ -16,6 +16,7 @@ use sim_runtime::{Handle, Owner};
 use super::open_calls::OpenCall;
 use super::tally::Tally;
 use crate::cluster::{Cluster, Host, ServiceId};
+use crate::pace;
 use crate::parameters::Rules;
 use crate::simulation::Run;
 use crate::workload::Ledger;
@@ -185,7 +186,24 @@ impl Context {
 
     /// How long each step after the faults may take.
     pub(crate) fn patience(&self) -> Duration {
-        self.cluster.test.recovery_timeout
+        self.cluster.test.recovery_timeout + self.outage_allowance()
+    }
+
+    /// The part of [`Context::patience`] that a long outage has added.
+    pub(super) fn outage_allowance(&self) -> Duration {
+        let lasted_ns = self.read(|state| state.healed_ns?.checked_sub(state.ready_ns?));
+        let lasted =
+            Duration::from_nanos(lasted_ns.filter(|_| self.rules() >= Rules::Applications).unwrap_or(0));
+        pace::outage_allowance(&self.cluster.test, self.recovery(), lasted)
+    }
+
+    /// The words for [`Context::patience`].
+    pub(super) fn source_of_patience(&self) -> &'static str {
+        if self.outage_allowance().is_zero() {
+            "`recovery_timeout`"
+        } else {
+            "`recovery_timeout` plus the long outage"
+        }
     }
 
     pub(super) fn rules(&self) -> Rules {

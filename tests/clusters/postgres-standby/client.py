@@ -10,7 +10,8 @@ open_ = {}
 def run(host, *query):
     if host not in open_:
         open_[host] = psycopg2.connect(
-            host=host, user="test", dbname="postgres", connect_timeout=2, tcp_user_timeout=1000, keepalives_idle=1
+            host=host, user="test", dbname="postgres", connect_timeout=2, tcp_user_timeout=1000,
+            keepalives_idle=1, keepalives_interval=1,
         )
         open_[host].autocommit = True
     cursor = open_[host].cursor()

@@ -9,7 +9,8 @@ APPEND = "INSERT INTO lists VALUES (%s, %s) ON CONFLICT (key) DO UPDATE SET list
 
 def connect():
     return psycopg2.connect(
-        host=sys.argv[1], user="test", dbname="postgres", connect_timeout=2, tcp_user_timeout=1000, keepalives_idle=1
+        host=sys.argv[1], user="test", dbname="postgres", connect_timeout=2, tcp_user_timeout=1000,
+        keepalives_idle=1, keepalives_interval=1,
     )
 
 

@@ -8,11 +8,8 @@ use sim_runtime::Handle;
 use sim_runtime::verdict::NOTE;
 
 use super::clientless::scope;
-use super::devices;
-use super::first_start;
-use super::open_calls;
 use super::state::{ClientState, Context, Stage, State};
-use super::tally;
+use super::{devices, first_start, open_calls, tally};
 use crate::cluster::Host;
 use crate::pace;
 use crate::workload::Workload;
@@ -60,6 +57,7 @@ pub(crate) fn at_phase(context: Context, phase: Phase) {
         devices::ease(&context);
         context
             .change(|state| (state.has_faults, state.healed_ns) = (false, Some(Handle::current().now_ns())));
+        // The line of this call is the identity of the task, which enters the digest of the draws.
         drop(spawn(watch_recovery(context)));
     } else if phase == Phase::End {
         match context.cluster.test.client {

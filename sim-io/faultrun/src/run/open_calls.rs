@@ -11,9 +11,10 @@
 use std::time::Duration;
 
 use sim_io::time::sleep;
-use sim_io::{Category, NodeId, select, spawn};
+use sim_io::{Category, NodeId, select};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
+use sim_runtime::task::task;
 use sim_runtime::verdict::NOTE;
 
 use super::session::Program;
@@ -61,7 +62,7 @@ pub(super) fn keep(
     let call = OpenCall { request: call.request(), server, sent_ns, is_overdue: false };
     context.change_client(client, |client| client.open_calls.push(call));
     let context = context.clone();
-    drop(spawn(async move {
+    drop(task("open call").key(sent_ns).spawn(async move {
         let deadline = async {
             context.until(|state| state.healed_ns.is_some()).await;
             sleep(time_left(&context, sent_ns)).await;
@@ -123,7 +124,7 @@ pub(super) async fn judge(context: &Context, client: NodeId) {
     };
     let evidence = format!(
         "a call never returns: {call}, although it had {:?} without faults (`recovery_timeout`){NOTE}a call without a timeout waits for \
-         ever if its peer has lost power. Give it one; to accept such calls, set `hanging_calls: allow` in `x-faultrun`",
+         ever if its peer vanishes, as in a power loss. Give it one; to accept such calls, set `hanging_calls: allow` in `x-faultrun`",
         context.patience()
     );
     Handle::current().fail(

@@ -47,15 +47,18 @@ impl Tally {
     }
 }
 
+/// Of so many operations, a correct system may refuse all but one: only one client gets a lock that all ask for.
+fn rivals(context: &Context) -> u64 {
+    match context.cluster.test.workload {
+        Some(Workload::Lock { .. }) => context.clients().count() as u64,
+        _ => 1,
+    }
+}
+
 /// Marks a run in which almost no write was acknowledged as idle.
 pub(super) fn judge(context: &Context) {
     let (sent, acknowledged) = context.read(|state| (state.tally.writes, state.tally.acknowledged_writes));
-    // Of clients that ask for a lock at the same time, only one gets it.
-    let rivals = match context.cluster.test.workload {
-        Some(Workload::Lock { .. }) => context.clients().count() as u64,
-        _ => 1,
-    };
-    if acknowledged * IDLE_BELOW_ONE_IN.max(2 * rivals) < sent
+    if acknowledged * IDLE_BELOW_ONE_IN.max(2 * rivals(context)) < sent
         || sent == 0 && context.cluster.test.workload.is_some()
     {
         let evidence =
@@ -83,8 +86,8 @@ pub(super) fn counters(context: &Context) -> Vec<(&'static str, u64)> {
             (planned::ALL, all),
             (planned::ACKNOWLEDGED, acknowledged),
             (planned::ACKNOWLEDGED_AFTER_FAULTS, acknowledged - early),
-            (FEW.interned(), (acknowledged * 3 < all).into()),
-            (FEW_UNDER_FAULTS.interned(), (early * 10 < all).into()),
+            (FEW.interned(), (acknowledged * 3 * rivals(context) < all).into()),
+            (FEW_UNDER_FAULTS.interned(), (early * 10 * rivals(context) < all).into()),
             (LATE.interned(), state.tally.late_writes),
         ];
         for (name, _) in by_name.iter().filter(|(_, count)| **count == 0) {

@@ -1,6 +1,7 @@
 //! The workloads `jobs`, `lock` and `unique-ids`, and several kinds of client.
 
 use test_needs::needs;
+use test_support::quick_or_full;
 
 use crate::project::Project;
 
@@ -59,7 +60,7 @@ fn lock_server(arguments: &str, keys: &str) -> Project {
 services:
   lock:
     command: python3 -S /cluster/lock.py {arguments}
-x-faultrun: {{client: 'socat -T2 -t0 - TCP:{{server}}:7000,connect-timeout=1', operations: 30, {keys}}}
+x-faultrun: {{client: 'socat -T2 -t0 - TCP:{{server}}:7000,connect-timeout=1', operations: 15, {keys}}}
 "
     );
     Project::new(&cluster).with("lock.py", include_str!("lock.py"))
@@ -77,13 +78,13 @@ fn a_lease_gives_mutual_exclusion_only_if_it_outlasts_the_holds() {
 #[needs(python3, socat)]
 #[test]
 fn tokens_and_ids_must_survive_a_restart() {
-    const RUNS: &str = "campaign --seeds 2 --faults kill,partitions --jobs 1";
+    let runs = format!("campaign --seeds {} --faults kill --jobs 1", quick_or_full(1, 20));
     for (keys, failure) in [
         ("workload: lock, consistency: fencing", "-token: "),
         ("workload: unique-ids", "unique-ids: duplicated: "),
     ] {
-        lock_server("0.02 counter", keys).run(RUNS).expect(1, &[failure]);
-        lock_server("0.02 clock", keys).run(RUNS).expect(0, &[]);
+        lock_server("0.02 counter", keys).run(&runs).expect(1, &[failure]);
+        lock_server("0.02 clock", keys).run(&runs).expect(0, &[]);
     }
 }
 

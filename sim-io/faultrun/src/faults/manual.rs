@@ -236,7 +236,7 @@ fn application_entry(fault: &Fault) -> Option<String> {
             "One child process of a server gets `SIGKILL`, as from the OOM killer, and the others go on. If the server then \
              exits, its `restart` policy applies. One without a policy is restarted, as after a `kill`.",
             "a pool of workers exits with status 0 when one of them dies, so `restart: on-failure` leaves it down.",
-            "in `default`",
+            "in `default`; `no_kill` removes it, too",
             "`.custom_fault(sim_process::kill_process())`",
         ),
         Fault::PauseClient => (

@@ -4,6 +4,8 @@
 
 use std::time::Duration;
 
+use sim_io::FaultKind;
+
 use super::Reader;
 use super::problem::{Problem, Result, suggestion};
 use super::project::EXTENSION;
@@ -51,6 +53,10 @@ impl Selection<'_> {
         }
         if !removes && !self.has_workload && faults.contains(&Fault::PauseClient) {
             return Err("it pauses a client during an operation, so it needs a `workload`".to_owned());
+        }
+        // A server may exit when it loses a process, and is then restarted as after a kill.
+        if removes && faults.contains(&Fault::Kind(FaultKind::Kill)) {
+            faults.insert(Fault::KillProcess);
         }
         faults.retain(|fault| !is_for_service || fault.is_of_services());
         Ok(Change { faults, removes })

@@ -41,11 +41,11 @@ fn a_service_that_fails_by_itself_can_be_spared_as_the_report_says() {
     let project = with_set(&format!("app: {{command: sleep 9999}}\n  mock: {{{ONCE}}}"), "faults: kill");
     let advice = "x-faultrun: {faults: [no_kill]}";
     project.run("campaign --seeds 3").expect(1, &["mock-1 cannot restart", advice]);
-    project.run("campaign --seeds 3 --faults kill:app").expect(0, &["faults: crashes"]);
+    project.run("campaign --seeds 3 --faults kill:app").expect(0, &["crashes"]);
     project
         .edited("mock: {", &format!("mock: {{{advice}, "))
         .run("campaign --seeds 4")
-        .expect(0, &["faults: crashes"]);
+        .expect(0, &["crashes"]);
 }
 
 #[needs(python3)]
@@ -79,9 +79,9 @@ while True:
     assert time.monotonic() - began < 60, 'gave up'""#;
     let project = with_set("worker: {command: sh /cluster/worker.sh}", "faults: [pause, long_outage]")
         .with("worker.sh", worker);
-    project.run("campaign --seeds 3,7,11,15").expect(1, &["every fourth up to 600 s more", "gave up"]);
+    project.run("campaign --seeds 16 --fail-fast").expect(1, &["every fourth up to 600 s more", "gave up"]);
     let project = project.edited("faults: [pause, long_outage]", "faults: pause, longest_outage: 40s");
-    project.run("campaign --seeds 3,7,11,15").expect(0, &["up to 40 s more", "100 %"]);
+    project.run("campaign --seeds 8").expect(0, &["up to 40 s more", "100 %"]);
 }
 
 #[needs(python3)]

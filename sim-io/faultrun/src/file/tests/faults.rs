@@ -27,6 +27,7 @@ fn names_choose_the_services_of_each_fault() {
         ("", "network", "", "kill", "S-"),
         ("", "no_power_off", "", "power_off", "S-"),
         ("", "no_power_off", "", "kill", "SS"),
+        ("", "no_kill", "", "kill_process", "S-"),
         ("", "[default, clock]", "", "drift", ".S"),
         ("faults: [kill:db1, partitions]", "", "", "kill", "S."),
         ("faults: [kill:db1, partitions]", "", "", "isolate", "SS"),

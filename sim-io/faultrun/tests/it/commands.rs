@@ -100,7 +100,7 @@ fn a_sweep_strikes_between_two_calls_of_a_server() {
 fn a_shrunk_failure_replays_and_notices_a_changed_cluster() {
     let project = Project::new(LOCKING);
     let line = format!(
-        "campaign --shrink --shrink-time 5m --corpus found{}",
+        "campaign --faults no_kill_process --shrink --shrink-time 5m --corpus found{}",
         quick_or_full(" --shrink-seeds 1", "")
     );
     let ended = project.run(&line).expect(1, &["cannot restart"]);

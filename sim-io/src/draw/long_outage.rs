@@ -24,11 +24,13 @@ const MS: u64 = 1_000_000;
 const PERCENT_OF_SEEDS: u32 = 25;
 /// The others of these seeds are only idle.
 const OUTAGE_PER_MILLION: u32 = 850_000;
-/// A library sees a refusal, silence, or a connection that stays open. The milder faults of links add nothing to that.
-const KINDS: [FaultKind; 6] = {
+/// A library sees refusals or silence, about equally often. The milder faults of links add nothing to that.
+const KINDS: [FaultKind; 9] = {
     use FaultKind::*;
-    [Kill, PowerOff, Pause, Freeze, Isolate, Partition]
+    [Kill, Kill, Kill, Kill, PowerOff, Pause, Freeze, Isolate, Partition]
 };
+/// At most so many wait for a moment, which may never come.
+const AIMED_PER_MILLION: u32 = 250_000;
 
 /// The limit of a simulation. It is asked for only when a seed is drawn.
 pub(crate) type Longest = Arc<dyn Fn() -> Duration + Send + Sync>;
@@ -61,9 +63,13 @@ impl LongOutage {
 
     /// Adds it to a plan whose other faults are due before it. `faults` has the real end.
     pub(super) fn add_to(self, plan: &mut FullPlan, draws: &Draws, faults: &PlanConfig) {
+        let faults = &PlanConfig {
+            aimed_per_million: faults.aimed_per_million.min(AIMED_PER_MILLION),
+            ..faults.clone()
+        };
         let (mut stream, mut quiet_from_ms) = (draws.stream("long outage"), self.from_ms);
         let end_ms = self.from_ms + self.lasts_ms;
-        let kinds: Vec<_> = faults.enabled().filter(|kind| KINDS.contains(kind)).collect();
+        let kinds: Vec<_> = KINDS.into_iter().filter(|kind| faults.enabled().any(|on| on == *kind)).collect();
         plan.heal_at_ns = faults.heal_at_ms * MS;
         if !kinds.is_empty() && stream.chance(OUTAGE_PER_MILLION) {
             // Workloads spend at most half of their remaining time in the outage.

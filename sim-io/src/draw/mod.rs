@@ -57,6 +57,7 @@ pub(crate) use permitted::{Added, Enabled, Search};
 pub(crate) use probing::probe_from;
 
 use crate::config::{CoreConfig, CoreTimeline};
+use crate::net::TcpConfig;
 use crate::plan::{PlanConfig, Table};
 use long_outage::LongOutage;
 
@@ -98,6 +99,11 @@ impl Choices {
             .longest_outage
             .as_ref()
             .and_then(|longest| LongOutage::draw(&draws, longest, &mut config.faults));
+        if long_outage.is_some() {
+            // With shorter waits, TCP would give up in an outage that it outlasts on Linux.
+            let TcpConfig { rto_min_ms, rto_max_ms, syn_retry_ms, .. } = usual.network.tcp;
+            config.network.tcp = TcpConfig { rto_min_ms, rto_max_ms, syn_retry_ms, ..config.network.tcp };
+        }
         if self.clock_drift_percent > 0 {
             lasting::draw_clocks(&draws, &mut config, self.clock_drift_percent);
         }

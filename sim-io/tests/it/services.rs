@@ -172,6 +172,13 @@ fn every_fourth_seed_ends_with_a_long_outage_or_idle_time() {
 }
 
 #[test]
+fn tcp_has_its_usual_timers_in_a_long_outage() {
+    let swarm = simulation(PlanConfig::all(), Duration::from_secs(600)).swarm(&[3]);
+    let is_usual = |seed| swarm.config(seed).network.tcp.rto_max_ms == NetConfig::reliable().tcp.rto_max_ms;
+    assert!((3..100).step_by(4).all(is_usual) && !(2..100).step_by(4).all(is_usual));
+}
+
+#[test]
 fn a_fault_with_a_rate_has_it_in_a_swarm() {
     let counts = |times| -> Vec<usize> {
         let fault = CustomFault::new(FaultName::new("compact")).per_run(times);

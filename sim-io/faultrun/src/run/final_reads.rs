@@ -18,7 +18,7 @@ use sim_runtime::counter::Counter;
 use sim_runtime::verdict::NOTE;
 
 use super::driver::{Driver, RETRY};
-use super::losses;
+use super::{dead_calls, losses};
 use crate::pace;
 use crate::workload::{Operation, Workload};
 
@@ -111,7 +111,10 @@ async fn until_complete(
                 "{NOTE}lost, not late: {name} still lacked acknowledged writes after {limit:?} (`settle` and {})",
                 context.source_of_patience()
             );
-            context.change(|state| state.overdue = state.overdue.take().or(Some(note)));
+            if context.read(|state| state.overdue.is_none()) {
+                let dead_call = dead_calls::note(context);
+                context.change(|state| (state.overdue, state.dead_call) = (Some(note), dead_call));
+            }
             return result;
         }
         let next = if age < settle {

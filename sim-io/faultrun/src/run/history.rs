@@ -8,7 +8,7 @@ use sim_io::{Findings, Invariant, View, checks};
 use sim_runtime::World;
 
 use super::state::Context;
-use super::{latency, tally};
+use super::{dead_calls, latency, tally};
 use crate::workload::Workload;
 
 pub(crate) fn watch(context: Context, workload: Workload, world: &mut World) {
@@ -44,6 +44,11 @@ impl<I: Invariant> Invariant for Check<I> {
         self.history.finish(view, found);
         for failure in found.failures[known..].iter_mut().filter(|failure| Anomaly::is_loss(&failure.shape)) {
             failure.evidence.extend(self.context.read(|state| state.overdue.clone()));
+            let dead_call = self.context.read(|state| state.dead_call.clone());
+            if let Some(note) = dead_call.filter(|_| failure.shape != Anomaly::LOST) {
+                failure.shape += dead_calls::SHAPE;
+                failure.evidence += &note;
+            }
         }
         tally::counters(&self.context).into_iter().for_each(|(name, count)| view.count(name, count));
     }

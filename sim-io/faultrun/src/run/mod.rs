@@ -19,6 +19,7 @@
 //! | `final_reads` | the state of each server after the faults |
 //! | `client` | the life of a client node |
 //! | `clientless` | the checks of a run without a client |
+//! | `dead_calls` | a server that waits on a half-open connection |
 //! | `tally` | how many operations were acknowledged; marks runs that tested little or nothing |
 //! | `history` | the check of the history |
 //! | `probes` | further operations of clients after outages |
@@ -42,6 +43,7 @@ mod schedule;
 mod final_reads;
 pub(crate) mod client;
 pub(crate) mod clientless;
+mod dead_calls;
 mod tally;
 pub(crate) mod history;
 pub(crate) mod probes;

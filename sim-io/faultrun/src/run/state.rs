@@ -57,6 +57,8 @@ pub(crate) struct State {
     pub(crate) waits_from_ns: u64,
     /// The first server that lacked acknowledged writes when its time was up, as a note for the evidence.
     pub(crate) overdue: Option<String>,
+    /// The note of `dead_calls` at that time.
+    pub(super) dead_call: Option<String>,
     last_lines: BTreeMap<NodeId, VecDeque<String>>,
 }
 

@@ -81,7 +81,7 @@ while True:
         .with("worker.sh", worker);
     project.run("campaign --seeds 16 --fail-fast").expect(1, &["every fourth up to 600 s more", "gave up"]);
     let project = project.edited("faults: [pause, long_outage]", "faults: pause, longest_outage: 40s");
-    project.run("campaign --seeds 8").expect(0, &["up to 40 s more", "100 %"]);
+    project.run("campaign --seeds 8").expect(0, &["up to 40 s more", "80 of 80 planned"]);
 }
 
 #[needs(python3)]
@@ -130,4 +130,51 @@ fn an_operator_command_has_its_rate() {
     let project =
         with_set(services, "faults: none, operator: {compact: {command: 'true', service: db, per_run: 2}}");
     project.run("campaign --seeds 5").expect(0, &["`compact` succeeded 10 times"]);
+}
+
+#[needs(python3)]
+#[test]
+fn a_worker_on_a_dead_connection_is_another_kind_than_one_that_gives_up() {
+    const QUEUE: &str = r#"
+import socket, threading
+done, waiting = [], threading.Semaphore(0)
+jobs = []
+def serve(peer):
+    for word in peer.makefile():
+        if word == "take\n":
+            waiting.acquire()
+            done.append(jobs.pop(0))
+        elif word != "read\n":
+            jobs.append(int(word))
+            waiting.release()
+        peer.sendall(f"{done}\n".encode())
+port = socket.create_server(("", 7000))
+while True: threading.Thread(target=serve, args=(port.accept()[0],)).start()"#;
+    const WORKER: &str = r#"
+import socket, time
+time.sleep(0.5)
+queue = socket.create_connection(("queue", 7000))
+try:
+    while queue.sendall(b"take\n") or queue.recv(9999): pass
+finally:
+    time.sleep(9999)"#;
+    const CLIENT: &str = r#"
+import json, socket, sys
+for request in map(json.loads, sys.stdin):
+    try:
+        with socket.create_connection(("queue", 7000), timeout=0.2) as queue:
+            queue.sendall(f"{request.get('value') or 'read'}\n".encode())
+            print(json.dumps({"type": "ok", "value": json.loads(queue.makefile().readline())}), flush=True)
+    except (OSError, ValueError):
+        print('{"type":"info"}', flush=True)"#;
+    let services =
+        "queue: {command: python3 -S /cluster/broker.py}\n  worker: {command: python3 -S /cluster/worker.py}";
+    let project = with_set(services, "recovery_timeout: 5s").edited("workload: set", "workload: jobs");
+    let project = project.with("broker.py", QUEUE).with("worker.py", WORKER).with("client.py", CLIENT);
+    let note = "worker-1 waits for an answer on a dead connection: queue-1, port 7000";
+    project
+        .run("campaign --faults power_off:queue --jobs 1")
+        .expect(1, &["stopped on a dead connection", note]);
+    let killed = project.run("campaign --faults kill:queue --jobs 1").expect(1, &["jobs: stopped"]);
+    assert!(!killed.stdout.contains("dead connection"), "{}", killed.stdout);
 }

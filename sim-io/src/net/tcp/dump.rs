@@ -4,6 +4,7 @@ use std::fmt::Write;
 use std::net::SocketAddr;
 
 use sim_ordered::CompactSort;
+use sim_runtime::NodeId;
 
 use super::Tcp;
 use super::connection::{CLIENT, Connection, Phase, SERVER};
@@ -12,6 +13,26 @@ use super::connection::{CLIENT, Connection, Phase, SERVER};
 const SHOWN: usize = 40;
 
 impl Tcp {
+    /// The half-open connections whose client waits for an answer: the server's kernel has forgotten them, and the client was not
+    /// told. Each has its client, its server and the server's port.
+    #[doc(hidden)]
+    pub fn dead_calls(&self) -> Vec<(NodeId, NodeId, u16)> {
+        let network = self.network.borrow();
+        let dead = network.streams.connections.iter().filter_map(|(_, connection)| {
+            let [client, server] = &connection.sides;
+            let is_half_open =
+                client.end.held && client.end.phase == Phase::Open && server.end.phase == Phase::Gone;
+            let is_waiting = client.half.last_arrival_ns > server.half.last_arrival_ns
+                || server.half.delivered < server.half.written;
+            (is_half_open && is_waiting && !server.half.is_ended()).then_some((
+                client.end.owner.node,
+                server.end.owner.node,
+                server.end.port,
+            ))
+        });
+        dead.collect()
+    }
+
     /// All sockets of streams, a line each: protocol, state, own and peer's address, bytes to be read, bytes
     /// not acknowledged, owner, and what its kernel waits for.
     pub fn sockets(&self) -> String {

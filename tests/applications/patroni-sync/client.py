@@ -11,6 +11,8 @@ for line in sys.stdin:
     try:
         db = db or psycopg.connect(
             "host=pg-1,pg-2 user=test dbname=postgres target_session_attrs=read-write connect_timeout=2 tcp_user_timeout=1000",
+            keepalives_idle=1,
+            keepalives_interval=1,
             autocommit=True,
         )
         if request["f"] == "add":

@@ -24,6 +24,7 @@ x-faultrun:
   prepare:
     db: sh -c 'initdb -D /data -U shop -A trust --no-locale --wal-segsize 1 && echo host all all all trust >>/data/pg_hba.conf'
   setup: psql -h db -U shop postgres -c 'create table if not exists orders (id int primary key, is_shipped bool default false)'
+  servers: [web]
   client: python3 client.py
   clients: 1
   operations: 30

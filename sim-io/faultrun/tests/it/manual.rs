@@ -116,6 +116,30 @@ fn the_tutorial_leads_from_init_to_a_checked_fix() {
 }
 
 #[test]
+#[ignore = "takes a minute, and needs the packages that the guide names"]
+fn the_guide_for_applications_leads_to_a_checked_fix() {
+    let page = fs::read_to_string(format!("{MANUAL}/guides/applications.md")).unwrap();
+    let (mut project, mut ran) = (Project::empty(), Vec::<Ended>::new());
+    for (language, block) in blocks(&page) {
+        match language {
+            "diff" => project = edit(project, block),
+            "yaml" => assert!(project.read("cluster.yaml").contains(block), "{block}"),
+            "console" => {
+                let (command, shown) = block.strip_prefix("$ faultrun ").unwrap().split_once('\n').unwrap();
+                let own_seed = ran.get(1).map_or("", Ended::reproduction).trim_start_matches("replay ");
+                let ended = project.run(&replace_all(command, &BUDGETS).replace(" 5 --", &format!(" {own_seed} --")));
+                assert_prints(&ended, shown);
+                ran.push(ended);
+            }
+            _ => {}
+        }
+    }
+    assert_eq!(ran.iter().map(|ended| ended.status).collect::<Vec<_>>(), [0, 1, 1, 1, 0]);
+    assert!(project.read("logs/web-1/log.txt").contains("failed: "));
+    project.run("campaign --seeds 12").expect(0, &[]);
+}
+
+#[test]
 fn the_guide_shows_the_client_of_the_tutorial() {
     let page = fs::read_to_string(format!("{MANUAL}/guides/servers.md")).unwrap();
     let (_, client) = blocks(&page).find(|(language, _)| *language == "python").expect("a client");

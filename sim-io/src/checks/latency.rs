@@ -66,7 +66,7 @@ impl Latency {
         let is_answered = ended.is_some_and(|ended| self.log.events[ended].kind != Kind::Info);
         let (shape, verb) = if is_answered { ("slow", "took") } else { ("no answer", "had no result after") };
         let evidence = format!(
-            "{}{argument} of process {} {verb} {took:.3?}; the limit after {from:?} is {limit:?}",
+            "{}{argument} of process {} {verb} {took:.3?}; since the event {from:?}, the limit is {limit:?}",
             call.f, call.process
         );
         let records = std::iter::once(invoked).chain(ended).map(|event| self.log.records[event]);

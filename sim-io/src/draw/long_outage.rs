@@ -55,7 +55,8 @@ impl LongOutage {
         let is_longest = draws.chance("long outage: at its limit", 400_000);
         let least_ms = if is_longest { usual_ms.max(longest_ms / 2) } else { usual_ms };
         let lasts_ms = draws.doubling("long outage: duration", least_ms, longest_ms);
-        let percent = draws.stream("long outage: begin").range(50, 85);
+        // The seed keeps most of its other faults, and the workloads some operations.
+        let percent = draws.stream("long outage: begin").range(75, 92);
         let from_ms = faults.first_ms + (faults.heal_at_ms - faults.first_ms) * percent / 100;
         faults.heal_at_ms += lasts_ms;
         Some(Self { from_ms, lasts_ms })

@@ -234,14 +234,16 @@ fn application_entry(fault: &Fault) -> Option<String> {
         Fault::Kind(_) | Fault::RollingDeploy | Fault::Own(_) => return None,
         Fault::KillProcess => (
             "One child process of a server gets `SIGKILL`, as from the OOM killer, and the others go on. If the server then \
-             exits, its `restart` policy applies. One without a policy is restarted, as after a `kill`.",
+             exits, its `restart` policy applies. One without a policy is restarted, as after a `kill`. With `on-failure`, an \
+             exit with status 0 fails the run.",
             "a pool of workers exits with status 0 when one of them dies, so `restart: on-failure` leaves it down.",
             "in `default`; `no_kill` removes it, too",
             "`.custom_fault(sim_process::kill_process())`",
         ),
         Fault::PauseClient => (
             "A client stands still in the middle of an operation, as in a long garbage collection, and then goes on. That \
-             time does not count towards `operation_timeout`.",
+             time does not count towards `operation_timeout`. It is at most four recovery times, but in a seed with a \
+             `long_outage`, a pause can last for all of that.",
             "a client takes a lock, is paused until the lock has expired, and then writes.",
             "in `default`, with a workload",
             "`.faults(PlanConfig::all().strike_clients())`",

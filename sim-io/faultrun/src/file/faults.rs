@@ -41,10 +41,8 @@ impl Selection<'_> {
         };
         let Some(mut faults) = faults::named(plain, &self.usual) else {
             let known = faults::names();
-            return Err(suggestion(
-                plain,
-                known.iter().map(String::as_str).chain(self.usual.iter().map(Fault::name)),
-            ));
+            let own = self.usual.iter().filter(|fault| matches!(fault, Fault::Own(_)));
+            return Err(suggestion(plain, known.iter().map(String::as_str).chain(own.map(Fault::name))));
         };
         if is_for_service && faults.iter().any(|fault| fault.name() == plain && !fault.is_of_services()) {
             return Err(format!(
@@ -67,6 +65,9 @@ impl Selection<'_> {
         let (name, service) =
             word.split_once(':').map_or((word, None), |(name, service)| (name, Some(service)));
         let change = self.change(name, service.is_some())?;
+        if let Some(service) = service.filter(|_| change.faults.is_empty()) {
+            return Err(format!("to spare that service, write `no_default:{service}`"));
+        }
         if change.removes && self.general.is_empty() && self.aimed.iter().all(FaultSet::is_empty) {
             self.add(DEFAULT)?;
         }
@@ -169,7 +170,7 @@ impl Reader<'_> {
             aimed: vec![FaultSet::new(); services.len()],
         };
         add_list_of_file(&mut selection, key("faults"), longest_outage.is_some())?;
-        let has_flag = !self.flags.faults.is_empty();
+        let (has_flag, of_file) = (!self.flags.faults.is_empty(), selection.exposures.clone());
         if has_flag {
             selection.general.clear();
             selection.exposures.fill(Exposure::default());
@@ -180,7 +181,13 @@ impl Reader<'_> {
                 |help| Problem::without_place(format!("unknown fault `{name}` in `--faults`"), help);
             selection.add(name).map_err(unknown)?;
         }
+        if let Some(key) = key("longest_outage").filter(|_| !selection.general.contains(&Fault::LongOutage)) {
+            key.note("`longest_outage` has no effect, since the faults do not include `long_outage`");
+        }
         for (id, entry) in entries.iter().enumerate() {
+            // What the file spares stays spared, unless the flag names that service.
+            let faults = of_file[id].spared.difference(&selection.aimed[id]).cloned().collect();
+            selection.apply(&Change { faults, removes: true }, id);
             let fields =
                 entry.get(EXTENSION).map(|extension| extension.entries()).transpose()?.unwrap_or_default();
             for field in fields {
@@ -192,7 +199,7 @@ impl Reader<'_> {
         }
         selection.keep_losses_to_replicas().map_err(|loss| {
             let name = loss.name();
-            let help = format!("name the service that may lose a host, as in `{name}:{}`", services[0].name);
+            let help = format!("give a service `replicas`, or name one that the others can do without, as in `{name}:SERVICE`");
             Problem::without_place(format!("`{name}` finds no service with several hosts"), help)
         })?;
         Ok(selection.into_faults(longest_outage))
@@ -213,6 +220,9 @@ fn add_list_of_file(
         return Err(list.invalid("expected a list, such as `[partitions, kill:worker]`"));
     }
     for name in list.items() {
+        if name.is_map() {
+            return Err(name.invalid("write no space after the colon, as in `kill:worker`"));
+        }
         selection.add(&name.text()?).map_err(|help| name.invalid(help))?;
     }
     let (texts, usual) = (list.texts()?, selection.usual.clone());

@@ -32,7 +32,8 @@ pub(crate) fn definition() -> CustomFault {
         .on_end(|_, fault| Handle::current().resume(fault.node))
 }
 
-/// Adds the pauses of a seed. With a long outage, one lasts as long as the clients are idle.
+/// Adds the pauses of a seed. With a long outage, one lasts until the faults end, so that the other clients go on
+/// without that one after its leases have expired.
 pub(crate) fn draw(draws: &Draws, timeline: &mut SimulationTimeline<Parameters>) {
     let faults = timeline.config.faults.clone();
     let idle = PlannedCustomFault::all_in(timeline).into_iter().find(|fault| fault.name == IDLE);
@@ -45,8 +46,9 @@ pub(crate) fn draw(draws: &Draws, timeline: &mut SimulationTimeline<Parameters>)
         let name = |what: &str| format!("client pause {nth}: {what}");
         let mut after_ns = times.range(faults.first_ms * MS, until_ns - 1);
         let mut lasts_us = draws.doubling(&name("duration"), faults.lasts_max_us / 8, faults.lasts_max_us);
-        if let Some(idle) = idle.as_ref().filter(|_| nth == 0) {
-            (after_ns, lasts_us) = (until_ns - (until_ns - after_ns) / 4, idle.lasts_us);
+        if idle.is_some() && nth == 0 {
+            after_ns = until_ns - (until_ns - after_ns) / 4;
+            lasts_us = (faults.heal_at_ms * MS - after_ns) / 1_000;
         }
         let when = When::Point {
             name: CALLED,

@@ -8,7 +8,7 @@ use sim_runtime::Handle;
 use sim_runtime::verdict::NOTE;
 
 use super::clientless::scope;
-use super::host::how_to_spare;
+use super::host::{absent, how_to_spare};
 use super::state::{ClientState, Context, Stage, State};
 use super::{dead_calls, devices, first_start, open_calls, tally};
 use crate::cluster::Host;
@@ -87,7 +87,8 @@ async fn watch_recovery(context: Context) {
     };
     // Without a client, slow faults leave no backlog.
     let slowness = test.client.as_ref().map(|_| devices::slow_settings(&context)).unwrap_or_default();
-    let open_call = open_calls::note(&context) + &dead_calls::note(&context).unwrap_or_default();
+    let open_call =
+        absent(&context) + &open_calls::note(&context) + &dead_calls::note(&context).unwrap_or_default();
     let source = context.source_of_patience();
     let evidence = format!("{limit:?} after the faults ({source}{for_client}), {cause}{open_call}{slowness}");
     give_up(Category::Stuck, "recovery", &shape, evidence);

@@ -18,7 +18,7 @@ use sim_runtime::counter::Counter;
 use sim_runtime::verdict::NOTE;
 
 use super::driver::{Driver, RETRY};
-use super::{dead_calls, losses};
+use super::{dead_calls, host, losses};
 use crate::pace;
 use crate::workload::{Operation, Workload};
 
@@ -112,6 +112,7 @@ async fn until_complete(
                 context.source_of_patience()
             );
             if context.read(|state| state.overdue.is_none()) {
+                let note = note + &host::absent(context);
                 let dead_call = dead_calls::note(context);
                 context.change(|state| (state.overdue, state.dead_call) = (Some(note), dead_call));
             }

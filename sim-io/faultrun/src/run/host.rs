@@ -18,6 +18,7 @@ use super::clientless::exits::{Exit, advice_on_start};
 use super::clientless::ports;
 use super::first_start;
 use super::launch::{self, error_text, exit_without_error};
+use super::losses;
 use super::state::{Context, HostState, Mode, State};
 use crate::cluster::{Condition, HealthCheck, Host, Restart, Service};
 use crate::faults::Fault;
@@ -90,6 +91,11 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
             (None, false, Exit::EndOfService) => {
                 return fail(&context, host, was_healthy, exit_without_error(), Some(intended("always")));
             }
+            (None, false, Exit::Unnoticed) => {
+                let advice =
+                    "a fault has killed one of its processes, and `restart: on-failure` needs another status";
+                return fail(&context, host, true, exit_without_error(), Some(advice.to_owned()));
+            }
             (Some(error), false, Exit::RestartedEarly) => {
                 tracing::warn!(status = error.summary.as_str(), "cannot restart yet, and is tried again");
                 let note = format!(
@@ -112,6 +118,7 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
             (None, false, _) => {
                 if context.read(|state| state.ready_ns.is_some()) {
                     Handle::current().count(exits, 1);
+                    context.change_host(node, |state| state.has_left = true);
                 }
                 return context.change_host(node, |state| state.has_completed = true);
             }
@@ -282,6 +289,20 @@ fn fail(context: &Context, host: &Host, was_healthy: bool, mut error: Explanatio
             how_to_spare(context, host)
         ),
     );
+}
+
+/// A note on each host that has gone for good since the cluster was ready.
+pub(super) fn absent(context: &Context) -> String {
+    let note = |host: &Host| {
+        if losses::is_lost(context, host.node) {
+            Some(format!("{NOTE}{} was lost for good (`lost_host`)", host.name))
+        } else {
+            let has_left =
+                context.read(|state| state.hosts.get(&host.node).is_some_and(|host| host.has_left));
+            has_left.then(|| format!("{NOTE}{} has exited with status 0, and is not restarted", host.name))
+        }
+    };
+    context.cluster.hosts.iter().filter_map(note).collect()
 }
 
 /// A note for the evidence of a host that has failed under faults. The user may be testing something else.

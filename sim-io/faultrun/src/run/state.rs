@@ -79,6 +79,8 @@ pub(crate) struct HostState {
     pub(crate) was_healthy: bool,
     /// It has exited with 0, and is not restarted.
     pub(crate) has_completed: bool,
+    /// That was after the cluster was ready.
+    pub(super) has_left: bool,
     /// It has exited with 0, is restarted, and has not become healthy since. Only set without a client.
     pub(crate) is_periodic: bool,
     /// Where it listened before the faults. Only noted without a client.

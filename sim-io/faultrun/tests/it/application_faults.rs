@@ -58,12 +58,11 @@ fn the_kill_of_a_child_finds_a_pool_that_its_policy_does_not_restart() {
     let exits = "pool exited by itself";
     pool(1, "on-failure").expect(0, &[exits, "kill_process"]);
     pool(1, "no").expect(0, &[exits]);
-    let project = Project::new(
-        "services:\n  pool: {command: sh -c 'sleep 9999; exit 0', restart: on-failure, healthcheck: {test: 'true'}}",
-    );
+    let project =
+        with_set("pool: {command: sh -c 'sleep 9999; exit 0', restart: on-failure}", "faults: kill_process");
     let ended = project
-        .run("campaign --seeds 6 --faults kill_process")
-        .expect(1, &["pool-1 exits with exit status 0"]);
+        .run("campaign --seeds 6")
+        .expect(1, &["pool-1 exits with exit status 0", "needs another status"]);
     project.run(&format!("{} --trace", ended.reproduction())).expect(1, &["(`sleep`) to SIGKILL"]);
 }
 
@@ -121,6 +120,8 @@ fn after_the_loss_of_a_host_its_clients_turn_to_another() {
     let project =
         project.with("db.py", server).edited("python3 -S client.py", "'python3 -S client.py {server}'");
     project.run("campaign --seeds 6 --idle-allowed 1000000").expect(0, &["lost_host"]);
+    let alone = project.edited("scale: 2", "scale: 1");
+    alone.run("campaign --faults lost_host:db --jobs 1").expect(1, &["db-1 was lost for good"]);
 }
 
 #[needs(python3)]

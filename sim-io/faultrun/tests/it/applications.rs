@@ -77,6 +77,18 @@ fn a_lease_gives_mutual_exclusion_only_if_it_outlasts_the_holds() {
 
 #[needs(python3, socat)]
 #[test]
+fn a_long_pause_of_a_holder_outlasts_its_lease() {
+    let search = format!(
+        "campaign --faults pause_client,long_outage --seeds {}..200 --fail-fast --jobs 1",
+        quick_or_full(3, 1)
+    );
+    lock_server("20 clock", "workload: lock, longest_outage: 2m")
+        .run(&search)
+        .expect(1, &["lock: two-holders: "]);
+}
+
+#[needs(python3, socat)]
+#[test]
 fn tokens_and_ids_must_survive_a_restart() {
     let runs = format!("campaign --seeds {} --faults kill --jobs 1", quick_or_full(1, 20));
     for (keys, failure) in [

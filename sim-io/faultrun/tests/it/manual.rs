@@ -127,7 +127,8 @@ fn the_guide_for_applications_leads_to_a_checked_fix() {
             "console" => {
                 let (command, shown) = block.strip_prefix("$ faultrun ").unwrap().split_once('\n').unwrap();
                 let own_seed = ran.get(1).map_or("", Ended::reproduction).trim_start_matches("replay ");
-                let ended = project.run(&replace_all(command, &BUDGETS).replace(" 5 --", &format!(" {own_seed} --")));
+                let ended =
+                    project.run(&replace_all(command, &BUDGETS).replace(" 5 --", &format!(" {own_seed} --")));
                 assert_prints(&ended, shown);
                 ran.push(ended);
             }

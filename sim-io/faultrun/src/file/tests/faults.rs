@@ -35,6 +35,8 @@ fn names_choose_the_services_of_each_fault() {
         ("faults: [no_kill:mock]", "default", "", "kill", "S-"),
         ("faults: [kill:mock]", "", "pause", "kill", ".."),
         ("", "none", "kill", "kill", "S-"),
+        ("faults: [no_default:mock]", "", "kill", "kill", "S-"),
+        ("faults: [no_default:mock]", "", "kill:mock", "kill", ".S"),
         ("", "default", "none", "kill", ".."),
         ("", "none", "kill:mock", "kill", ".S"),
         ("", "", "no_power_off:db1", "power_off", "-S"),
@@ -73,12 +75,14 @@ fn a_client_without_a_workload_has_long_outages_only_on_request() {
 fn mistakes_are_explained() {
     let cases = [
         ("", "", "kill:mok", "did you mean `mock`"),
+        ("faults: [none:mock]", "", "", "write `no_default:mock`"),
+        ("faults: [kill: mock]", "", "", "no space after the colon"),
         ("", "kil", "", "did you mean `kill`"),
         ("", "long_outage", "", "concerns the whole cluster"),
         ("faults: [rolling_deploy:db1]", "", "", "concerns the whole cluster"),
         ("faults: pause_client", "", "", "needs a `workload`"),
         ("faults: {mock: [kill]}", "", "", "such as `[partitions, kill:worker]`"),
-        ("faults: [lost_host, no_lost_host:db1, no_lost_host:db2]", "", "", "as in `lost_host:db1`"),
+        ("faults: [lost_host, no_lost_host:db1, no_lost_host:db2]", "", "", "as in `lost_host:SERVICE`"),
         ("longest_outage: 7h", "", "", "at most an hour"),
         ("operator: {a: {command: sh, per_run: NaN}}", "", "", "such as 2 or 0.5"),
     ];

@@ -28,6 +28,8 @@ pub(in crate::run) enum Exit {
     RestartedEarly,
     /// A fault has killed one of its processes, and it has no policy. It is restarted, as after the fault `kill`.
     AfterProcessKill,
+    /// After such a fault, status 0 keeps `on-failure` from restarting it.
+    Unnoticed,
 }
 
 impl Exit {
@@ -42,11 +44,11 @@ impl Exit {
         let is_restarting =
             Handle::current().incarnation(host.node) > 1 && (!was_healthy || began.elapsed() < STABLE_AFTER);
         let is_crash = signal_of(error.and_then(ProcessError::status), &CRASHES).is_some();
-        let has_policy = context.cluster.service_of(host).restart != Restart::Never;
+        let policy = context.cluster.service_of(host).restart;
+        let has_lost_process = losses::take_process_kill(context, host.node);
         match error {
-            _ if losses::take_process_kill(context, host.node) && !has_policy && !is_crash => {
-                Self::AfterProcessKill
-            }
+            _ if has_lost_process && policy == Restart::Never && !is_crash => Self::AfterProcessKill,
+            None if has_lost_process && matches!(policy, Restart::OnFailure(_)) => Self::Unnoticed,
             _ if context.cluster.test.client.is_some() => Self::Usual,
             None if has_served(context, host) => Self::EndOfService,
             None => Self::EndOfJob,

@@ -86,9 +86,13 @@ impl Subject {
         }
         simulation = losses::faults(cluster).into_iter().fold(simulation, Simulation::custom_fault);
         simulation = simulation.custom_fault(client_pauses::definition());
-        if test.faults.has(&Fault::PauseClient) {
-            simulation = simulation.draw_any_faults(client_pauses::draw);
-        }
+        let drawn = cluster.clone();
+        simulation = simulation.draw_any_faults(move |draws, timeline| {
+            if drawn.test.faults.has(&Fault::PauseClient) {
+                client_pauses::draw(draws, timeline);
+            }
+            losses::draw_absent_peers(&drawn, draws, timeline);
+        });
         let subject = self.clone();
         let longest =
             move || subject.pace().map_or(Duration::ZERO, |pace| pace.longest_outage(&subject.cluster.test));

@@ -12,9 +12,13 @@ use crate::machine::{Machine, Process};
 /// Chooses among the processes of a node, in the order of their ids.
 const NTH: &str = "process";
 
+/// A start script puts servers into the background, and nobody expects it to restart them.
+const SHELLS: [&str; 6] = ["ash", "bash", "busybox", "dash", "sh", "zsh"];
+
 /// The custom fault `kill_process`: one process of a node gets `SIGKILL`, as from the OOM killer. The others go on.
 ///
-/// It strikes the descendants of a program. The end of the program itself is the fault [`Kill`](sim_io::FaultKind::Kill).
+/// It strikes a process whose parent could replace it, such as a worker of a pool. So it spares daemons, the commands of shell
+/// scripts, and the program itself, whose end is the fault [`Kill`](sim_io::FaultKind::Kill).
 ///
 /// ```
 /// let simulation = sim_io::Simulation::new("workers").custom_fault(sim_process::kill_process().per_run(0.5));
@@ -24,19 +28,29 @@ pub fn kill_process<P>() -> CustomFault<P> {
     CustomFault::new(FaultName::new("kill_process"))
         .parameter(NTH, 0..=59)
         .lasts(INSTANT..=INSTANT)
-        .only_on(|_, node| !Handle::current().is_paused(node) && !descendants(node).is_empty())
+        .only_on(|_, node| !Handle::current().is_paused(node) && !supervised(node).is_empty())
         .describe(describe)
         .on_begin(|_, fault| kill(fault))
 }
 
-fn descendants(node: NodeId) -> Vec<Rc<Process>> {
+fn supervised(node: NodeId) -> Vec<Rc<Process>> {
     let mut processes = Machine::of(node).map(|machine| machine.processes()).unwrap_or_default();
-    processes.retain(|process| !process.has_ended() && process.launch.first.get() != Some(process.id));
+    processes.retain(|process| !process.has_ended() && is_supervised(process));
     processes
 }
 
+/// Whether the program that has started it is still its parent, and could replace it.
+fn is_supervised(process: &Process) -> bool {
+    let (Some(creator), Some(parent)) = (&process.creator_image, process.parent_process()) else {
+        return false;
+    };
+    let name = creator.executable.as_ref().and_then(|path| path.file_name());
+    Rc::ptr_eq(creator, &parent.space().image)
+        && !name.is_some_and(|name| SHELLS.iter().any(|shell| name == *shell))
+}
+
 fn victim(fault: &ActiveFault) -> Rc<Process> {
-    let mut processes = descendants(fault.node);
+    let mut processes = supervised(fault.node);
     processes.swap_remove(fault.value(NTH) as usize % processes.len())
 }
 

@@ -75,7 +75,10 @@ impl<P: Parameters> Simulation<P> {
     /// [`Simulation::draw_faults`], also for seeds without built-in faults.
     #[doc(hidden)]
     #[must_use]
-    pub fn draw_any_faults(mut self, draw: fn(&Draws, &mut SimulationTimeline<P>)) -> Self {
+    pub fn draw_any_faults(
+        mut self,
+        draw: impl Fn(&Draws, &mut SimulationTimeline<P>) + Send + Sync + 'static,
+    ) -> Self {
         self.core.choices.always_draws_faults = true;
         self.draw_faults(draw)
     }

@@ -233,7 +233,8 @@ fn application_entry(fault: &Fault) -> Option<String> {
     let (effect, bug, in_file, in_rust) = match fault {
         Fault::Kind(_) | Fault::RollingDeploy | Fault::Own(_) => return None,
         Fault::KillProcess => (
-            "One child process of a server gets `SIGKILL`, as from the OOM killer, and the others go on. If the server then \
+            "One child process of a server gets `SIGKILL`, as from the OOM killer, and the others go on. It spares daemons and the \
+             commands of shell scripts, which no parent would replace. If the server then \
              exits, its `restart` policy applies. One without a policy is restarted, as after a `kill`. With `on-failure`, an \
              exit with status 0 fails the run.",
             "a pool of workers exits with status 0 when one of them dies, so `restart: on-failure` leaves it down.",
@@ -257,6 +258,7 @@ fn application_entry(fault: &Fault) -> Option<String> {
         ),
         Fault::LostDisk => (
             "A host loses power, and returns with the disk of its first start. A run has at most one lost disk or host. \
+             Most losses end a kill or an isolation of another replica, which is then behind. \
              Without the name of a service, it strikes only services with several hosts.",
             "a primary returns empty, and its replicas copy that state.",
             "`faults: [default, lost_disk]`, or `[default, lost_disk:db]`",

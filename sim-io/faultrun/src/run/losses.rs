@@ -7,17 +7,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sim_io::fs::Disks;
+use sim_io::nemesis::faults::{Isolate, Kill};
+use sim_io::nemesis::{self, PlannedCustomFault, PlannedFault, Target, When};
+use sim_io::simulation::{Draws, SimulationTimeline};
 use sim_io::{FaultName, NodeId};
 use sim_runtime::Handle;
 
 use super::state::{Context, Mode};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Host};
 use crate::faults::Fault;
-use crate::simulation::CustomFault;
+use crate::simulation::{CustomFault, Parameters};
 
 /// For each host. Those with one process lose none.
 const PROCESS_KILLS_PER_RUN: f64 = 0.4;
 const LOSSES_PER_RUN: f64 = 0.6;
+const ABSENT_PEER_PER_MILLION: u32 = 666_000;
+const MS: u64 = 1_000_000;
 
 #[derive(Default)]
 struct Losses {
@@ -41,6 +46,41 @@ pub(crate) fn faults(cluster: &Arc<Cluster>) -> [CustomFault; 3] {
         on_hosts(lost_disk(), Fault::LostDisk, |_| LOSSES_PER_RUN),
         on_hosts(lost_host(cluster.clone()), Fault::LostHost, |_| LOSSES_PER_RUN),
     ]
+}
+
+/// A loss does most harm while another copy is behind. So in most seeds, a peer is killed or isolated for some time before it.
+pub(crate) fn draw_absent_peers(
+    cluster: &Cluster,
+    draws: &Draws,
+    timeline: &mut SimulationTimeline<Parameters>,
+) {
+    let names = [Fault::LostDisk, Fault::LostHost];
+    let faults = PlannedCustomFault::all_in(timeline);
+    let losses = faults.iter().filter(|fault| names.iter().any(|name| name.name() == fault.name.as_str()));
+    let Some(loss) = losses.min_by_key(|loss| loss.when.earliest_ns()) else { return };
+    let Target::Nodes(lost) = &loss.target else { return };
+    let family = |host: &Host| cluster.service_of(host).family();
+    let is_peer =
+        |host: &&Host| host.node != lost[0] && cluster.host(lost[0]).map(family) == Some(family(host));
+    let mut outages: Vec<nemesis::Fault> = Vec::new();
+    for peer in cluster.hosts.iter().filter(is_peer) {
+        let target = || Target::Nodes(vec![peer.node]);
+        let both: [nemesis::Fault; 2] =
+            [Kill { target: target() }.into(), Isolate { target: target() }.into()];
+        let is_enabled =
+            |outage: &nemesis::Fault| cluster.test.faults.strikes(&Fault::Kind(outage.kind()), peer.service);
+        outages.extend(both.into_iter().filter(is_enabled));
+    }
+    let mut stream = draws.stream("peer before a loss");
+    if outages.is_empty() || !stream.chance(ABSENT_PEER_PER_MILLION) {
+        return;
+    }
+    let (end_ns, recovery_ns) = (loss.when.earliest_ns(), timeline.config.timeout_ms * MS);
+    let at_ns = end_ns
+        .saturating_sub(stream.range(recovery_ns, 4 * recovery_ns))
+        .max(timeline.config.faults.first_ms * MS);
+    let (what, lasts_us) = (stream.pick(&outages).clone(), end_ns.saturating_sub(at_ns) / 1_000 + 1);
+    PlannedFault { id: 0, when: When::At { at_ns }, what, lasts_us }.add_to(timeline);
 }
 
 fn kill_process() -> CustomFault {

@@ -1,5 +1,6 @@
 //! The faults that applications meet: aimed ones, long outages, and the loss of a process, a disk or a host.
 
+use serde_json::Value;
 use test_needs::needs;
 
 use crate::project::Project;
@@ -52,18 +53,45 @@ fn a_service_that_fails_by_itself_can_be_spared_as_the_report_says() {
 #[test]
 fn the_kill_of_a_child_finds_a_pool_that_its_policy_does_not_restart() {
     let pool = |status, policy| {
-        let service = format!("pool: {{command: sh -c 'sleep 9999; exit {status}', restart: '{policy}'}}");
-        with_set(&service, "faults: kill_process").run("campaign --seeds 6")
+        let service = format!("pool: {{command: python3 -S /cluster/pool.py, restart: '{policy}'}}");
+        let script =
+            format!("import os\nos.spawnlp(os.P_WAIT, 'sleep', 'sleep', '9999')\nos._exit({status})");
+        with_set(&service, "faults: kill_process").with("pool.py", &script)
     };
-    let exits = "pool exited by itself";
-    pool(1, "on-failure").expect(0, &[exits, "kill_process"]);
-    pool(1, "no").expect(0, &[exits]);
-    let project =
-        with_set("pool: {command: sh -c 'sleep 9999; exit 0', restart: on-failure}", "faults: kill_process");
-    let ended = project
-        .run("campaign --seeds 6")
-        .expect(1, &["pool-1 exits with exit status 0", "needs another status"]);
+    let (search, exits) = ("campaign --seeds 3", "pool exited by itself");
+    pool(1, "on-failure").run(search).expect(0, &[exits, "kill_process"]);
+    pool(1, "no").run(search).expect(0, &[exits]);
+    let project = pool(0, "on-failure");
+    let ended = project.run(search).expect(1, &["pool-1 exits with exit status 0", "needs another status"]);
     project.run(&format!("{} --trace", ended.reproduction())).expect(1, &["(`sleep`) to SIGKILL"]);
+}
+
+#[needs(python3)]
+#[test]
+fn the_background_servers_of_a_script_lose_no_process() {
+    let services =
+        "a: {command: sh -c 'sleep 9999 & wait'}\n  b: {command: sh -c 'sleep 9999 & exec sleep 9999'}";
+    let project = with_set(services, "faults: kill_process");
+    assert!(project.run("replay 1 --plan").stdout.contains("\"kill_process\""));
+    let ended = project.run("campaign --seeds 4").expect(0, &[]);
+    assert!(!ended.stdout.contains("faults: kill_process"), "{}", ended.stdout);
+}
+
+#[needs(python3)]
+#[test]
+fn a_loss_can_end_the_outage_of_a_peer() {
+    let project = with_set("db: {command: sleep 9999, scale: 2}", "faults: [kill, lost_host]");
+    let has_absent_peer = |seed| {
+        let timeline: Value =
+            serde_json::from_str(&project.run(&format!("replay {seed} --plan")).stdout).unwrap();
+        let mut custom = timeline["custom_faults"].as_array()?.iter();
+        let loss = custom.find(|fault| fault["name"] == "lost_host")?;
+        let kill = timeline["plan"]["faults"].as_array()?.last()?;
+        let end_us = kill["when"]["at"]["at_ns"].as_u64()? / 1_000 + kill["lasts_us"].as_u64()?;
+        let is_at_end = end_us.abs_diff(loss["when"]["at"]["at_ns"].as_u64()? / 1_000) <= 2;
+        Some(is_at_end && kill["what"]["kill"]["target"] != loss["target"])
+    };
+    assert!((1..=10).filter_map(has_absent_peer).any(|has_it| has_it));
 }
 
 #[needs(python3)]

@@ -54,7 +54,6 @@ impl Machine {
 
     /// Makes the new first process of a program the command, if its role says so.
     pub(super) fn enter_container(&self, first: &Rc<Process>) {
-        first.launch.first.set(Some(first.id));
         if first.launch.role == Role::Ordinary {
             return;
         }

@@ -10,7 +10,7 @@ use super::container::Role;
 use super::pace::CallPace;
 use super::run_queue::RunQueue;
 use super::timing::Timing;
-use crate::abi::{Credentials, Pid, Signal};
+use crate::abi::{Credentials, Signal};
 use crate::objects::clock::TimerQueues;
 use crate::output::Output;
 use crate::tap::Tap;
@@ -25,8 +25,6 @@ pub(crate) struct Launch {
     /// Those of its first thread, at the start.
     pub(crate) credentials: Rc<Credentials>,
     pub(crate) role: Role,
-    /// The process of the program itself.
-    pub(crate) first: Cell<Option<Pid>>,
     /// In place of SIGTERM.
     pub(crate) stop_signal: Option<Signal>,
     pub(crate) timing: Timing,

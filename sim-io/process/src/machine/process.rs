@@ -94,6 +94,8 @@ pub(crate) struct Process {
     pub(crate) parent: Cell<Pid>,
     /// The thread of the parent that has made it.
     pub(crate) creator: Cell<Option<Tid>>,
+    /// The program that its parent ran then.
+    pub(crate) creator_image: Option<Rc<Image>>,
     pub(super) children: RefCell<OrderedSet<Pid>>,
     pub(crate) group: Cell<Pid>,
     pub(crate) session: Cell<Pid>,
@@ -151,6 +153,7 @@ impl Process {
             limits: parent.map(|parent| parent.limits.clone()).unwrap_or_default(),
             parent: Cell::new(machine.outside_parent()),
             creator: Cell::default(),
+            creator_image: parent.map(|parent| parent.space().image.clone()),
             children: RefCell::default(),
             group: Cell::new(parent.map_or(id, |parent| parent.group.get())),
             session: Cell::new(parent.map_or(id, |parent| parent.session.get())),

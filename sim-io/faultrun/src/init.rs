@@ -1,5 +1,4 @@
 //! `init`: writes a client to fill in beside a Compose file, or else a working example.
-#![expect(clippy::disallowed_methods, reason = "the example is for the real disk")]
 
 use std::fs::{self, File};
 use std::io::Write;

@@ -100,22 +100,22 @@ fn no_fault_strikes_a_spared_node_or_its_links() {
 #[test]
 fn a_kind_strikes_only_its_nodes_and_the_others_strike_all() {
     let kinds = [FaultKind::Kill, FaultKind::Partition];
-    let all = simulation(PlanConfig::only(&kinds), Duration::ZERO);
-    let kills = all.clone().strike_only(&[NODES[0]], &kinds[..1]);
+    let all = || simulation(PlanConfig::only(&kinds), Duration::ZERO);
+    let kills = all().strike_only(&[NODES[0]], &kinds[..1]);
     assert_eq!(struck_by_seeds(&kills), [vec![1], vec![1, 2, 3]]);
-    assert_eq!(struck_by_seeds(&all.strike_only(&[NODES[1]], &kinds)), [[2], [2]]);
+    assert_eq!(struck_by_seeds(&all().strike_only(&[NODES[1]], &kinds)), [[2], [2]]);
 }
 
 #[test]
 fn a_stored_timeline_and_a_sweep_keep_the_limits() {
     let spared =
-        simulation(PlanConfig::only(&[FaultKind::Kill]), Duration::ZERO).spare(&[MOCK], &FaultKind::ALL);
-    let mut timeline = spared.timeline(1);
+        || simulation(PlanConfig::only(&[FaultKind::Kill]), Duration::ZERO).spare(&[MOCK], &FaultKind::ALL);
+    let mut timeline = spared().timeline(1);
     timeline.plan.faults.clear();
     let strikes =
         |simulation: Simulation| Sweep::new(simulation, timeline.clone()).max_runs(1).run().total.possible;
-    assert!(strikes(spared.clone()) > 0);
-    assert_eq!(strikes(spared.clone().spare(&NODES, &FaultKind::ALL)), 0);
+    assert!(strikes(spared()) > 0);
+    assert_eq!(strikes(spared().spare(&NODES, &FaultKind::ALL)), 0);
     let faults: [Fault; 2] = [
         Kill { target: Target::AllServers }.into(),
         Isolate { target: Target::Nodes(vec![NodeId(4)]) }.into(),
@@ -124,20 +124,20 @@ fn a_stored_timeline_and_a_sweep_keep_the_limits() {
         PlannedFault { id: 0, when: When::At { at_ns: 500_000_000 }, what, lasts_us: 500_000 }
             .add_to(&mut timeline);
     }
-    assert_eq!(struck(&spared, [timeline].into_iter()), [[1, 2], [1, 2]]);
+    assert_eq!(struck(&spared(), [timeline].into_iter()), [[1, 2], [1, 2]]);
 }
 
 #[test]
 fn half_of_the_seeds_strike_only_some_services() {
     let all =
-        simulation(PlanConfig::only(&[FaultKind::Kill]), Duration::ZERO).duration(Duration::from_secs(8));
-    let services = all.clone().service(&NODES[..2]).service(&[MOCK]);
+        || simulation(PlanConfig::only(&[FaultKind::Kill]), Duration::ZERO).duration(Duration::from_secs(8));
+    let services = all().service(&NODES[..2]).service(&[MOCK]);
     let mut counts = [0; 3];
     for seed in 1..=40 {
         let [restarted, _] = struck(&services, [services.timeline(seed)].into_iter());
         let choice = [&[1, 2][..], &[3], &[1, 2, 3]].iter().position(|nodes| *nodes == restarted);
         counts[choice.unwrap_or_else(|| panic!("seed {seed}: {restarted:?}"))] += 1;
-        assert!(restarted.len() < 3 || services.timeline(seed) == all.timeline(seed), "seed {seed}");
+        assert!(restarted.len() < 3 || services.timeline(seed) == all().timeline(seed), "seed {seed}");
     }
     assert!(counts[0] >= 5 && counts[1] >= 5 && counts[2] >= 13, "{counts:?}");
 }

@@ -9,7 +9,6 @@
 //!
 //! Invariants: there are at most [`MOST_ENTRIES`] of each class, however many files a run reads; no checksum depends on a secret, or
 //! on where the project is.
-#![expect(clippy::disallowed_methods, reason = "these files are real")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

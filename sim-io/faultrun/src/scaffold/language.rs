@@ -1,5 +1,4 @@
 //! The languages of clients. A template is a whole client, apart from its lines `@NAME`.
-#![expect(clippy::disallowed_methods, reason = "the project is real")]
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -17,6 +17,7 @@ const LAYERS: &[&str] = &[
     "output",
     "objects",
     "machine",
+    "faults",
     "vfs",
     "syscalls",
     "run",

@@ -179,7 +179,7 @@ fn tokens_are_fetched_with_the_users_credentials_and_renewed() {
     assert!(podman.command(&pull).env("REGISTRY_AUTH_FILE", "auth.json").output().unwrap().status.success());
 
     User::new().run(&pull).expect(2, &["help: no credentials were found", &format!("docker login {host}")]);
-    let failing = User::new().with_script("docker-credential-test", "echo secret; exit 1");
+    let failing = User::new().with_script("docker-credential-test", "read -r host; echo secret; exit 1");
     let ended = failing.with(DOCKER, r#"{"credsStore": "test"}"#).run(&pull);
     assert!(!ended.expect(2, &["`docker-credential-test` gave no credentials"]).stderr.contains("secret"));
 }

@@ -18,7 +18,7 @@ struct Selection<'a> {
     services: &'a [Service],
     /// The members of `default` that depend on the file.
     usual: FaultSet,
-    has_workload: bool,
+    test: &'a Test,
     /// Those that were named without a service.
     general: FaultSet,
     exposures: Vec<Exposure>,
@@ -49,7 +49,12 @@ impl Selection<'_> {
                 "`{plain}` concerns the whole cluster; name it in the top-level `{EXTENSION}`, without a service"
             ));
         }
-        if !removes && !self.has_workload && faults.contains(&Fault::PauseClient) {
+        let has_service =
+            self.test.operator.iter().any(|command| command.name == plain && command.service.is_some());
+        if is_for_service && (has_service || plain == UPGRADE) {
+            return Err(format!("the definition of `{plain}` names its service; change it there"));
+        }
+        if !removes && self.test.workload.is_none() && faults.contains(&Fault::PauseClient) {
             return Err("it pauses a client during an operation, so it needs a `workload`".to_owned());
         }
         // A server may exit when it loses a process, and is then restarted as after a kill.
@@ -164,7 +169,7 @@ impl Reader<'_> {
         let mut selection = Selection {
             services,
             usual: usual(test, longest_outage.is_some()),
-            has_workload: test.workload.is_some(),
+            test,
             general: FaultSet::new(),
             exposures: vec![Exposure::default(); services.len()],
             aimed: vec![FaultSet::new(); services.len()],

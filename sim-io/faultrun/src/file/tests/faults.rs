@@ -77,6 +77,8 @@ fn mistakes_are_explained() {
         ("", "", "kill:mok", "did you mean `mock`"),
         ("faults: [none:mock]", "", "", "write `no_default:mock`"),
         ("faults: [kill: mock]", "", "", "no space after the colon"),
+        ("operator: {a: {command: sh, service: db1}}", "", "a:db2", "names its service"),
+        ("upgrade: {db1: sh}", "no_upgrade", "", "names its service"),
         ("", "kil", "", "did you mean `kill`"),
         ("", "long_outage", "", "concerns the whole cluster"),
         ("faults: [rolling_deploy:db1]", "", "", "concerns the whole cluster"),

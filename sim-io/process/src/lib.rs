@@ -21,6 +21,7 @@
 //! | `program` | [`Process`], the main future of a node, and [`Container`] |
 //! | `faults` | [`kill_process`] |
 //! | `run` | the loop that runs one thread at a time |
+//! | `inspect` | a read-only view of processes, for stacks, core files and debuggers |
 //! | `syscalls` | the table of system calls, and their handlers |
 //! | `vfs` | path lookup over the disk, `/dev`, `/proc` and readable real files |
 //! | `machine` | the machine of a node, its processes and threads |
@@ -47,6 +48,8 @@ use sim_runtime::probe::Moment;
 mod program;
 #[cfg(supported)]
 mod run;
+#[doc(hidden)]
+pub mod inspect;
 #[cfg(supported)]
 mod syscalls;
 #[cfg(supported)]

@@ -73,7 +73,10 @@ fn denied(node: NodeId, machine: &Machine, text: &str) -> String {
 pub(super) fn state(node: NodeId, machine: &Machine) -> Option<String> {
     let wait = |thread: &Thread| {
         let name = String::from_utf8_lossy(&thread.name.borrow()).into_owned();
-        format!("{name} in {}", thread.real.pending_call().map_or("no call".to_owned(), |call| call.name()))
+        format!(
+            "{name} in {}",
+            thread.real.unfinished_call().map_or("no call".to_owned(), |call| call.name())
+        )
     };
     let waits: OrderedSet<_> = machine.threads.borrow().values().map(|thread| wait(thread)).collect();
     let more = if waits.len() > SHOWN_THREADS { ", ..." } else { "" };

@@ -45,6 +45,8 @@ pub(crate) enum Change {
 pub(crate) struct Image {
     /// Its path in the node. `None` for the test's own executable, before any `execve`.
     pub(crate) executable: Option<PathBuf>,
+    /// The program and its linker with their paths, if they were copied from the disk. Debuggers read them.
+    pub(crate) copies: Vec<(PathBuf, Rc<std::fs::File>)>,
 }
 
 /// The memory of a process. `fork` copies it, `vfork` shares it, and `execve` replaces it.

@@ -49,6 +49,7 @@ impl Tracee {
     /// Ends the thread's call, and leaves the thread stopped.
     pub(crate) fn answer_and_hold(&self, call: &SystemCall, answer: Answer) -> Result<()> {
         self.hold()?;
+        self.held_call.take();
         let result = match answer {
             Answer::Value(value) => value,
             Answer::Error(number) => -i64::from(number),

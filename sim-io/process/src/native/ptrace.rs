@@ -83,6 +83,16 @@ pub(super) fn vector_registers(thread: c_int) -> Result<Vec<u8>> {
     Ok(bytes)
 }
 
+/// The register set `NT_PRFPREG`.
+pub(super) fn float_registers(thread: c_int) -> Result<Vec<u8>> {
+    let mut bytes = vec![0_u8; 1_024];
+    let mut vector = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
+    // SAFETY: the request writes only the memory that the vector names, and its length.
+    unsafe { ptrace(libc::PTRACE_GETREGSET, thread, libc::NT_PRFPREG as usize, &raw mut vector as usize) }?;
+    bytes.truncate(vector.iov_len);
+    Ok(bytes)
+}
+
 /// Writes a word, also to memory that is not writable.
 pub(super) fn poke(thread: c_int, address: u64, word: [u8; 8]) -> Result<()> {
     // SAFETY: the address is in the other process.

@@ -65,13 +65,16 @@ pub(crate) struct Tracee {
     /// `execve` changes it to that of the process.
     id: Cell<c_int>,
     pub(super) state: Cell<State>,
+    /// The call from which `hold` has taken it, until that call is answered.
+    pub(super) held_call: Cell<Option<SystemCall>>,
     /// It is in a real `execve`.
     pub(super) is_executing: Cell<bool>,
 }
 
 impl Tracee {
     pub(super) fn new(tree: Rc<RealTree>, process: c_int, id: c_int, state: State) -> Self {
-        Self { tree, process, id: Cell::new(id), state: Cell::new(state), is_executing: Cell::new(false) }
+        let (held_call, is_executing) = Default::default();
+        Self { tree, process, id: Cell::new(id), state: Cell::new(state), held_call, is_executing }
     }
 
     /// The main thread of a new tree. It waits in its first call.
@@ -96,6 +99,11 @@ impl Tracee {
         if let State::InCall(call) = self.state.get() { Some(call) } else { None }
     }
 
+    /// The same, also while it is held.
+    pub(crate) fn unfinished_call(&self) -> Option<SystemCall> {
+        self.pending_call().or(self.held_call.get())
+    }
+
     /// The signal of which it is known to have died.
     pub(crate) fn fatal_signal(&self) -> Option<Signal> {
         if let State::Killed(signal) = self.state.get() { Some(signal) } else { None }
@@ -104,6 +112,10 @@ impl Tracee {
     /// Of a stopped thread.
     pub(crate) fn registers(&self) -> Result<Registers> {
         ptrace::registers(self.id())
+    }
+
+    pub(crate) fn float_registers(&self) -> Result<Vec<u8>> {
+        ptrace::float_registers(self.id())
     }
 
     pub(crate) fn set_registers(&self, registers: Registers) -> Result<()> {
@@ -176,6 +188,7 @@ impl Tracee {
         let State::InCall(call) = self.state.get() else { return Ok(()) };
         ptrace::interrupt(self.id())?;
         self.answer(&call, Answer::Value(0)).map_err(|denial| denial.errno())?;
+        self.held_call.set(Some(call));
         self.next_stop().map(drop)
     }
 

@@ -90,7 +90,13 @@ pub(super) fn execveat(
     }
     mutexes.iter().for_each(|mutex| mutex.wake_waiter());
     ctx.thread.set_name(path.file_name().or(program.path.file_name()).unwrap_or_default().as_bytes());
-    ctx.process.executed(&ctx.thread, Image { executable: Some(program.path.clone()) }, program.set_ids);
+    let copies = linker.iter().chain([&program]).filter(|it| it.is_copy);
+    let copies = copies.map(|it| (it.path.clone(), it.file.clone())).collect();
+    ctx.process.executed(
+        &ctx.thread,
+        Image { executable: Some(program.path.clone()), copies },
+        program.set_ids,
+    );
     let mut random = [0; 16];
     rand_core::Rng::fill_bytes(&mut sim_runtime::rng(), &mut random);
     let name = if path.as_os_str().is_empty() { &program.path } else { &path };

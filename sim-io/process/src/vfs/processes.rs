@@ -316,7 +316,7 @@ impl Subject {
                 .file_of(&mapping)
                 .map(|inode| Location { node: Node::Stored(inode), path: "/memfd:".into() });
             let of_image = files.image_file_of(&mapping.name);
-            let Mapping { addresses, permissions, offset, name } = mapping;
+            let Mapping { addresses, permissions, offset, name, .. } = mapping;
             let real = || {
                 Some(Location {
                     node: Node::Real(files.real.find(name.starts_with('/').then(|| name.clone().into())?)?),

@@ -20,6 +20,7 @@ const LAYERS: &[&str] = &[
     "faults",
     "vfs",
     "syscalls",
+    "inspect",
     "run",
     "program",
 ];

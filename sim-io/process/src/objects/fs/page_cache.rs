@@ -45,6 +45,7 @@ pub(crate) struct Mapping {
     /// As `rw-s`.
     pub(crate) permissions: String,
     pub(crate) offset: u64,
+    pub(crate) inode: u64,
     pub(crate) name: String,
 }
 
@@ -54,8 +55,9 @@ impl Mapping {
         let mut fields = line.splitn(6, ' ');
         let (start, end) = fields.next()?.split_once('-')?;
         let (permissions, offset) = (fields.next()?.to_owned(), number(fields.next()?)?);
-        let name = fields.nth(2).unwrap_or_default().trim_start().to_owned();
-        Some(Self { addresses: number(start)?..number(end)?, permissions, offset, name })
+        let inode = fields.nth(1)?.parse().ok()?;
+        let name = fields.next().unwrap_or_default().trim_start().to_owned();
+        Some(Self { addresses: number(start)?..number(end)?, permissions, offset, inode, name })
     }
 
     pub(crate) fn is_shared(&self) -> bool {
@@ -135,7 +137,7 @@ impl Mirror {
         })
     }
 
-    pub(super) fn memory(&self) -> &File {
+    pub(crate) fn memory(&self) -> &File {
         &self.pages.memory
     }
 
@@ -252,6 +254,23 @@ impl PageCache {
     /// The file that `mapping` shows.
     pub(crate) fn file_of(&self, mapping: &Mapping) -> Option<Inode> {
         self.mirrors.borrow().get(&mapping.file()?).map(|mirror| mirror.inode.clone())
+    }
+
+    /// The mirror that `mapping` shows.
+    pub(crate) fn mirror_of(&self, mapping: &Mapping) -> Option<Rc<Mirror>> {
+        self.mirrors.borrow().get(&mapping.file()?).cloned()
+    }
+
+    /// Whether a write-back compares any mirror.
+    pub(crate) fn expects_stores(&self) -> bool {
+        self.mirrors.borrow().values().any(|mirror| mirror.pages.may_differ.get())
+    }
+
+    /// Whether `mapping` shows a hole of a mirror at `address`, which no process has touched.
+    pub(crate) fn is_hole(&self, mapping: &Mapping, address: u64) -> bool {
+        let offset = mapping.offset + (address - mapping.addresses.start);
+        self.mirror_of(mapping)
+            .is_some_and(|mirror| seek(mirror.memory(), SeekFrom::Hole(offset)) == Ok(offset))
     }
 
     /// The mirror of a file that is about to be mapped.

@@ -220,6 +220,8 @@ pub(crate) struct Executable {
     pub(crate) file: Rc<fs::File>,
     /// Whether `path` is also its path on the real machine.
     pub(crate) is_real: bool,
+    /// It is a memory file with the bytes of a file on the disk.
+    pub(crate) is_copy: bool,
     pub(crate) set_ids: SetIds,
 }
 
@@ -231,11 +233,12 @@ pub(crate) fn open_executable(ctx: &Context, folder: Fd, path: &Path, flags: c_i
     require(found.kind() == libc::S_IFREG, libc::EACCES)?;
     found.permit(&ctx.credentials, libc::X_OK)?;
     let files = &ctx.machine.files;
-    let (file, is_real) = match &found.node {
-        Node::Real(real) => (files.real.open(real)?, !files.has_image()),
-        Node::Stored(inode) => {
-            (files.cached_file(&found).map_or_else(|| copy_to_memory(ctx, inode), Ok)?, false)
-        }
+    let (file, is_real, is_copy) = match &found.node {
+        Node::Real(real) => (files.real.open(real)?, !files.has_image(), false),
+        Node::Stored(inode) => match files.cached_file(&found) {
+            Some(file) => (file, false, false),
+            None => (copy_to_memory(ctx, inode)?, false, true),
+        },
         Node::Generated(_) | Node::Open(_) => return Err(Errno(libc::EACCES)),
     };
     let path = match &found.node {
@@ -243,7 +246,7 @@ pub(crate) fn open_executable(ctx: &Context, folder: Fd, path: &Path, flags: c_i
         Node::Real(real) if is_real && !real.path.starts_with("/proc") => real.path.clone(),
         _ => found.current_path(),
     };
-    Ok(Executable { path, file, is_real, set_ids: found.set_ids() })
+    Ok(Executable { path, file, is_real, is_copy, set_ids: found.set_ids() })
 }
 
 fn copy_to_memory(ctx: &Context, inode: &Inode) -> Result<Rc<fs::File>> {

@@ -1,0 +1,25 @@
+//! A read-only view of node processes, for stacks, core files and debuggers.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `mapping` | a range of a process's memory, and its file |
+//! | `view` | [`ProcessView`] and [`ThreadView`] |
+//! | `other_systems` | the same interface for systems on which node processes cannot run |
+//!
+//! Invariant: looking does not change the run. It draws nothing, records nothing and leaves the node's files as they are.
+//! Not here: the meaning of the bytes (the crate `sim-debug`).
+
+mod mapping;
+#[cfg(supported)]
+mod view;
+#[cfg(not(supported))]
+mod other_systems;
+
+pub use mapping::Mapping;
+#[cfg(not(supported))]
+pub use other_systems::*;
+#[cfg(supported)]
+pub use view::{ProcessView, ThreadView, processes};
+
+/// The words of `user_regs_struct`.
+pub type Registers = [u64; if cfg!(target_arch = "aarch64") { 34 } else { 27 }];

@@ -1,0 +1,189 @@
+//! A process and its threads, while none of them runs.
+//!
+//! A view may outlive its process. It then has no threads, mappings or memory.
+#![expect(clippy::disallowed_methods, reason = "the process is real")]
+
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+use std::rc::Rc;
+use std::{env, fs};
+
+use sim_guard::unwatched;
+use sim_runtime::NodeId;
+
+use super::{Mapping, Registers};
+use crate::machine::{Machine, Process, Thread};
+use crate::native::memory::page_bytes;
+use crate::native::vdso;
+use crate::objects::fs::{self as files, mappings_of};
+
+/// The living processes of a node of the current run, in the order of their ids.
+pub fn processes(node: NodeId) -> Vec<ProcessView> {
+    let all = Machine::of(node).map(|machine| machine.processes()).unwrap_or_default();
+    all.into_iter().map(ProcessView).filter(ProcessView::exists).collect()
+}
+
+/// A process of a node.
+#[derive(Clone)]
+pub struct ProcessView(pub(crate) Rc<Process>);
+
+impl ProcessView {
+    /// Its id in the node.
+    pub fn id(&self) -> u32 {
+        self.0.id.0.unsigned_abs()
+    }
+
+    /// The name of its first thread.
+    pub fn name(&self) -> String {
+        let last_name = || String::from_utf8_lossy(&self.0.last_name.borrow()).into_owned();
+        self.threads().first().map_or_else(last_name, ThreadView::name)
+    }
+
+    /// Its arguments, with the name of the program. A fork of the test has only its name.
+    pub fn command_line(&self) -> Vec<String> {
+        if !self.exists() || self.0.space().image.executable.is_none() {
+            return vec![self.name()];
+        }
+        let bytes = unwatched(|| fs::read(self.in_proc("cmdline"))).unwrap_or_default();
+        String::from_utf8_lossy(&bytes).trim_end_matches('\0').split('\0').map(String::from).collect()
+    }
+
+    /// Its program, as the node names it. For a fork of the test, the real file of the test.
+    pub fn executable(&self) -> PathBuf {
+        let own = || unwatched(env::current_exe).unwrap_or_default();
+        self.0.space().image.executable.clone().unwrap_or_else(own)
+    }
+
+    /// In the order of their ids.
+    pub fn threads(&self) -> Vec<ThreadView> {
+        self.0.threads().into_iter().map(ThreadView).collect()
+    }
+
+    /// Copies its memory from `address` on, up to the first page that cannot be read. Returns the number of bytes.
+    pub fn read(&self, address: u64, into: &mut [u8]) -> usize {
+        if !self.exists() {
+            return 0;
+        }
+        let (memory, machine) = (self.0.memory, self.0.machine());
+        let end = address.saturating_add(into.len() as u64);
+        // A load would fill a hole of a mapped file, and the write-back would then take longer.
+        let mut stored = Vec::new();
+        if machine.files.cache.expects_stores() {
+            stored = mappings_of(memory).unwrap_or_default();
+            stored.retain(|it| it.file().is_some() && it.addresses.start < end && address < it.addresses.end);
+        }
+        if stored.is_empty() && memory.read(address, into).is_ok() {
+            return into.len();
+        }
+        let mut at = address;
+        while at < end {
+            let next = (at | (page_bytes() - 1)).saturating_add(1).min(end);
+            let part = &mut into[(at - address) as usize..(next - address) as usize];
+            if stored.iter().any(|it| it.addresses.contains(&at) && machine.files.cache.is_hole(it, at)) {
+                part.fill(0);
+            } else if memory.read(at, part).is_err() {
+                break;
+            }
+            at = next;
+        }
+        (at - address) as usize
+    }
+
+    /// In the order of their addresses.
+    pub fn mappings(&self) -> Vec<Mapping> {
+        let real = self.exists().then(|| mappings_of(self.0.memory).ok()).flatten().unwrap_or_default();
+        let describe = |mapping: files::Mapping| {
+            let (path, real) = self.file_of(&mapping).unzip();
+            let has = |letter| mapping.permissions.contains(letter);
+            Mapping {
+                range: mapping.addresses.clone(),
+                offset: mapping.offset,
+                is_readable: has('r'),
+                is_writable: has('w'),
+                is_executable: has('x'),
+                is_shared: mapping.is_shared(),
+                path,
+                real: real.flatten(),
+            }
+        };
+        real.into_iter().map(describe).collect()
+    }
+
+    /// The content of its `/proc/self/auxv`.
+    pub fn auxiliary_vector(&self) -> Vec<u8> {
+        self.exists().then(|| vdso::auxiliary_vector(self.0.memory).ok()).flatten().unwrap_or_default()
+    }
+
+    /// A process that has just ended still exists. Afterwards, Linux can reuse its real id.
+    fn exists(&self) -> bool {
+        self.0.thread_count() > 0
+    }
+
+    fn in_proc(&self, name: &str) -> PathBuf {
+        format!("/proc/{}/{name}", self.0.memory.0).into()
+    }
+
+    /// The node's path and the real path of a mapped file.
+    fn file_of(&self, mapping: &files::Mapping) -> Option<(PathBuf, Option<PathBuf>)> {
+        let (machine, name) = (self.0.machine(), &mapping.name);
+        let of_descriptor = |number| Some(PathBuf::from(format!("/proc/self/fd/{number}")));
+        if let Some(mirror) = machine.files.cache.mirror_of(mapping) {
+            let path = PathBuf::from("/").join(mirror.inode.path().unwrap_or_else(|| "(deleted)".into()));
+            return Some((path, of_descriptor(mirror.memory().as_raw_fd())));
+        }
+        if let Some((_, path)) = machine.files.image_file_of(name) {
+            return Some((path, Some(name.into())));
+        }
+        let Some(old_name) = name.strip_suffix(" (deleted)") else {
+            return name.starts_with('/').then(|| (name.into(), Some(name.into())));
+        };
+        let is_mapped = |file: std::io::Result<fs::Metadata>| file.is_ok_and(|it| it.ino() == mapping.inode);
+        let image = self.0.space().image.clone();
+        if name.starts_with("/memfd:") {
+            let (path, file) =
+                image.copies.iter().find(|(_, file)| is_mapped(unwatched(|| file.metadata())))?;
+            return Some((path.clone(), of_descriptor(file.as_raw_fd())));
+        }
+        // Anonymous shared memory appears as a deleted file. So does a program that a build has replaced.
+        let program = Some(self.in_proc("exe")).filter(|path| is_mapped(unwatched(|| path.metadata())));
+        (!mapping.is_shared()).then(|| (old_name.into(), program))
+    }
+}
+
+/// A thread of a node.
+#[derive(Clone)]
+pub struct ThreadView(pub(crate) Rc<Thread>);
+
+impl ThreadView {
+    /// Its id in the node.
+    pub fn id(&self) -> u32 {
+        self.0.id().0.unsigned_abs()
+    }
+
+    /// At most 15 bytes, which the program has chosen.
+    pub fn name(&self) -> String {
+        String::from_utf8_lossy(&self.0.name.borrow()).into_owned()
+    }
+
+    /// A thread in a system call is just after its instruction, with the result 0. `None` if it has ended.
+    pub fn registers(&self) -> Option<Registers> {
+        self.hold()?;
+        Some(self.0.real.registers().ok()?.0)
+    }
+
+    /// The register set `NT_PRFPREG`.
+    pub fn float_registers(&self) -> Option<Vec<u8>> {
+        self.hold()?;
+        self.0.real.float_registers().ok()
+    }
+
+    /// The name of the system call in which it waits.
+    pub fn call(&self) -> Option<String> {
+        self.0.real.unfinished_call().map(|call| call.name())
+    }
+
+    fn hold(&self) -> Option<()> {
+        self.0.process.threads().iter().find(|thread| Rc::ptr_eq(thread, &self.0))?.real.hold().ok()
+    }
+}

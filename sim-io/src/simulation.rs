@@ -71,6 +71,8 @@ mod nearby;
 mod scenario;
 #[cfg(unix)]
 mod snapshot;
+#[doc(hidden)]
+pub mod debugging;
 mod search;
 pub mod sweep;
 mod stories;

@@ -115,6 +115,8 @@ pub mod frames;
 pub mod words;
 mod deprecated;
 
+#[doc(hidden)]
+pub use executor::Occasion;
 pub use executor::WAKE_HOLD;
 pub use handle::Handle;
 pub use node::{NodeId, Owner};

@@ -1,6 +1,7 @@
 //! The report of a run.
 
 use crate::context;
+use crate::executor::Occasion;
 use crate::verdict::{Failure, RunReport};
 use crate::world::World;
 
@@ -30,6 +31,7 @@ impl World {
             self.handle.end_as_forbidden();
         }
         self.ask_invariants(|invariant, view, findings| invariant.finish(view, findings));
+        self.inspect(Occasion::End);
         let mut coverage = core.refused.borrow().coverage();
         core.holds.coverage(&mut coverage);
         core.counters.borrow().iter().for_each(|(name, count)| coverage.add(name, *count));

@@ -406,6 +406,11 @@ impl Timers {
         }
     }
 
+    /// The deadline of the earliest pending timer. Looks at all timers.
+    pub(crate) fn earliest_ns(&self) -> Option<u64> {
+        self.slots.iter().filter(|slot| slot.action.is_some()).map(|slot| slot.deadline_ns).min()
+    }
+
     /// Whether a pending timer wakes the task of `waker`. Looks at all timers.
     pub(crate) fn any_wakes(&self, waker: &Waker) -> bool {
         self.slots.iter().any(|slot| slot.wakes(waker))

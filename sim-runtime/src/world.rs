@@ -135,6 +135,7 @@ impl Core {
 pub struct World {
     pub(crate) handle: Handle,
     pub(crate) invariants: Vec<Box<dyn Invariant>>,
+    pub(crate) inspector: Option<crate::executor::Inspector>,
     pub(crate) steps: u64,
     /// How many steps had been taken when time last moved.
     /// The steps at the beginning of a window of virtual time, and its end.
@@ -202,6 +203,7 @@ impl World {
         Self {
             handle: Handle { core: Rc::new(core) },
             invariants: Vec::new(),
+            inspector: None,
             steps: 0,
             window_began: 0,
             window_ends_ns: 0,

@@ -90,6 +90,15 @@ const EXAMPLES: Examples = &[
          # The same with another version of the programs\n\
          faultrun replay shrunk-6.json --nearby 200 --path fixed/bin",
     ),
+    (
+        "debug",
+        "# Open a shell at the failure of seed 6\n\
+         faultrun debug 6\n\
+         # List the files of a host at a moment\n\
+         faultrun debug 6 --host db-2 --at 4006ms -- ls -l /data\n\
+         # Serve gdb at a crash, and go back from there\n\
+         faultrun debug shrunk-6.json --gdb",
+    ),
     ("shrink", "# Save the smallest run with the failure of seed 6 as shrunk-6.json\nfaultrun shrink 6"),
     (
         "sweep",

@@ -9,6 +9,7 @@ use clap::Args;
 use sim_cli::Error;
 use sim_cli::out::{escaped, print_error};
 use sim_cli::seeds::duration;
+use sim_debug::relay;
 use sim_io::fs::DiskConfig;
 use sim_io::time::timeout;
 use sim_io::{Scenario, Simulation};
@@ -18,7 +19,7 @@ use sim_runtime::device::Coverage;
 
 use crate::cluster::CLUSTER_FOLDER;
 use crate::file::{Environment, Place, Programs, assignment};
-use crate::relay::relay;
+
 use crate::run::{antithesis, base_process, explained};
 
 /// The statuses of `timeout` and `env` for a time limit, a failure of their own, and a missing program.

@@ -20,7 +20,6 @@
 //! | `simulation` | all that as a [`sim_io::Simulation`] |
 //! | `images` | gets images into the cache, and the commands for that |
 //! | `scaffold` | a section and a client to fill in, for a Compose project |
-//! | `relay` | the output of a program on its way to a terminal |
 //! | `cli`, `init`, `exec` | the commands |
 
 mod file;
@@ -39,7 +38,6 @@ mod simulation;
 mod images;
 mod scaffold;
 mod init;
-mod relay;
 mod exec;
 mod cli;
 

@@ -33,6 +33,7 @@
 //! | `mounts` | [`Tmpfs`] and [`Volume`] |
 //! | `consulted` | reports the real paths that runs depend on |
 //! | `tap` | a listener to files of reports |
+//! | `watchpoint`, `effect` | types for debuggers |
 //! | `signal_names` | the names of signals |
 //! | `explanation` | the parts of the error of a program |
 //! | `other_systems` | the same interface for systems on which node processes cannot run |
@@ -72,6 +73,10 @@ pub mod tap;
 mod faults;
 #[cfg(supported)]
 pub use faults::kill_process;
+mod watchpoint;
+mod effect;
+#[doc(hidden)]
+pub use effect::Effect;
 mod signal_names;
 pub use signal_names::signal_number;
 #[doc(hidden)]
@@ -89,7 +94,7 @@ pub use sim_images::{Error as ImageError, Image};
 #[doc(hidden)]
 pub use {
     objects::fs::{image_entry_of, origin_of},
-    program::Activity,
+    program::{Activity, forget_surroundings, guest},
 };
 #[cfg(not(supported))]
 mod other_systems;

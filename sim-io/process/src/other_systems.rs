@@ -105,6 +105,13 @@ impl Process {
         self
     }
 
+    /// On Linux with glibc: tells a debugger that a crash fails the run.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn crash_is_failure(self) -> Self {
+        self
+    }
+
     /// On Linux with glibc: passes the crashes of descendants to a function.
     #[doc(hidden)]
     #[must_use]
@@ -363,3 +370,18 @@ impl Future for Process {
         Poll::Ready(Err(ProcessError))
     }
 }
+
+/// On Linux with glibc: a debugger's command.
+#[doc(hidden)]
+pub fn guest(
+    _node: sim_runtime::NodeId,
+    _words: &[String],
+    _variables: &[(&str, &str)],
+    _on_effect: Box<dyn Fn(crate::Effect)>,
+) -> Option<Process> {
+    None
+}
+
+/// On Linux with glibc: drops the settings for [`guest`].
+#[doc(hidden)]
+pub fn forget_surroundings() {}

@@ -65,6 +65,7 @@ impl Scenario for Core {
     }
 
     fn run_as_test(self, test: &Test) {
+        super::debugging::debug_test_if_asked(&self);
         testing::run_seeds(test, self);
     }
 

@@ -69,11 +69,14 @@ fn run_alone(path: &str, Starter(start): &Starter) {
     let mut command = Command::new(env::current_exe().expect("the executable has a name"));
     command.args([path, "--exact", "--include-ignored", "--nocapture"]).env(FAILURE, &file);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    if crate::variables::debug().is_some() {
+        // A shell reads commands, and its prompt is no whole line.
+        command.stdin(Stdio::inherit()).stderr(Stdio::inherit());
+    }
     let mut child = start(&mut command).unwrap_or_else(|error| panic!("cannot start the test anew: {error}"));
     // Printed here, so that the test harness captures it.
-    let errors = child.stderr.take().expect("it was asked for");
-    let test = path.to_owned();
-    let errors = thread::spawn(move || forward(errors, |line| refused::forward(&test, line)));
+    let (errors, test) = (child.stderr.take(), path.to_owned());
+    let errors = thread::spawn(move || errors.map(|errors| forward(errors, |line| refused::forward(&test, line))));
     let (mut begins, mut is_missing) = (true, false);
     forward(child.stdout.take().expect("it was asked for"), |line| {
         is_missing |= begins && line == "running 0 tests\n";

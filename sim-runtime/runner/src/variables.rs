@@ -29,7 +29,16 @@ pub(crate) fn check_for_tests() -> Result<(), String> {
     seed().and(seeds()).and(shrink()).and(check_for_runs())
 }
 
-pub(crate) fn seed() -> Result<Option<u64>, String> {
+/// Reads `SIM_DEBUG`, whose text the debugger checks.
+pub fn debug() -> Option<String> {
+    read("SIM_DEBUG", "", |text| Some(text.to_owned())).ok().flatten()
+}
+
+/// Reads `SIM_SEED`.
+///
+/// # Errors
+/// The message for an invalid value.
+pub fn seed() -> Result<Option<u64>, String> {
     number("SIM_SEED", 0, "a whole number")
 }
 

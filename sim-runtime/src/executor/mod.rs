@@ -14,6 +14,7 @@
 //! | `state.rs` | timers, run queue, task table, nodes |
 //! | `run_queue.rs` | the choice of the next task |
 //! | `held_wakes.rs` | wakes that are held back for a while |
+//! | `inspection.rs` | stops for a debugger |
 //! | `limits.rs` | runs that are stuck, in a livelock or at the time limit |
 //!
 //! Invariants: time moves only while no task is ready, or by code that blocks (`blocking.rs`); tasks of a dead
@@ -21,6 +22,7 @@
 //! Not here: the order of ready tasks (`schedule.rs`), timers (`timer.rs`).
 
 mod held_wakes;
+mod inspection;
 mod limits;
 mod run_queue;
 mod state;
@@ -33,6 +35,8 @@ use std::thread;
 
 pub(crate) use self::held_wakes::Holds;
 pub use self::held_wakes::WAKE_HOLD;
+pub(crate) use self::inspection::Inspector;
+pub use self::inspection::Occasion;
 pub(crate) use self::state::ExecutorState;
 use crate::context;
 use crate::device::DeviceApi;
@@ -120,8 +124,18 @@ impl World {
         }
     }
 
-    /// Handles rare events: dead tasks, new records, time that moved in a poll. Returns whether the run is over.
+    /// Handles rare events. Returns whether the run is over.
     fn attend(&mut self, main: &JoinHandle<()>) -> bool {
+        self.tidy();
+        if self.inspector.is_some() {
+            self.inspect(Occasion::BetweenSteps);
+        }
+        main.is_finished() || self.handle.core.ended.get()
+    }
+
+    /// Handles dead tasks, new records, and time that moved in a poll.
+    #[inline]
+    fn tidy(&mut self) {
         if self.handle.core.blocking.take_moved() {
             self.time_moved_in_a_poll();
         }
@@ -131,7 +145,6 @@ impl World {
         if self.handle.core.trace.borrow().wants_look() {
             self.observe();
         }
-        main.is_finished() || self.handle.core.ended.get()
     }
 
     #[cold]

@@ -11,9 +11,13 @@ use super::execution::finish;
 use super::own_command::OwnCommand;
 use crate::command::Command;
 use crate::command::campaign::{CampaignOptions, ShrinkTime};
+use crate::command::debug::{self, DebugOptions};
 use crate::configured::{AnyProgram, Configured, given};
 use crate::conventions::Conventions;
 use crate::status::Status;
+
+/// The command that only an executable with a debugger has.
+const DEBUG: &str = "debug";
 
 /// Its arguments: those of the command, the program's flags as words, and `--quiet`.
 type Preparation = Box<dyn Fn(&ArgMatches, &[String], bool) -> ControlFlow<Status>>;
@@ -113,7 +117,11 @@ impl Subject {
             Command::augment_subcommands(clap::Command::new("usual").next_display_order(1)),
             self.flags(choice),
         );
-        let usual = usual.get_subcommands().map(|command| with_flags(command.clone(), &flags));
+        let debug = sim_io::simulation::debugging::is_available().then(|| {
+            let after = usual.find_subcommand("shrink").map_or(0, clap::Command::get_display_order);
+            DebugOptions::augment_args(clap::Command::new(DEBUG)).about(debug::ABOUT).long_about(None).display_order(after)
+        });
+        let usual = usual.get_subcommands().cloned().chain(debug).map(|command| with_flags(command, &flags));
         usual.chain(self.commands.iter().map(|own| own.definition.clone().args(choice))).collect()
     }
 
@@ -142,6 +150,11 @@ impl Subject {
         choice: Option<&Arg>,
         matches: &ArgMatches,
     ) -> Result<ExitCode, clap::Error> {
+        if let Some(matches) = matches.subcommand_matches(DEBUG) {
+            let options = DebugOptions::from_arg_matches(matches)?;
+            let program = self.configured(choice, given(&self.flags(choice), matches), matches)?;
+            return Ok(finish(&[], |out| options.run(&program, out).map(ExitCode::from)));
+        }
         let (command, (_, matches)) =
             (Command::from_arg_matches(matches)?, matches.subcommand().expect("it was parsed"));
         let words = given(&self.flags(choice), matches);
@@ -179,16 +192,18 @@ impl Subject {
             let has_end = has_seeds || options.time.is_some() || options.shard.is_some();
             options.fail_fast |= self.stops_at_first_failure && !has_end;
         }
-        let (definition, recipe) = (self.flags(choice), self.program.recipe(matches)?);
         let prepare = |quiet| match &self.preparation {
             Some(prepare) => prepare(matches, &words, quiet),
             None => ControlFlow::Continue(()),
         };
-        let (words, preparation) = (words.clone(), Some(&prepare as _));
-        let conventions = self.conventions;
-        let program =
-            Configured { program: &*self.program, definition, recipe, words, preparation, conventions };
+        let program = Configured { preparation: Some(&prepare), ..self.configured(choice, words.clone(), matches)? };
         Ok(finish(&command.results(), |out| command.run(&program, out).map(ExitCode::from)))
+    }
+
+    fn configured(&self, choice: Option<&Arg>, words: Vec<String>, matches: &ArgMatches) -> Result<Configured<'_>, clap::Error> {
+        let (definition, recipe) = (self.flags(choice), self.program.recipe(matches)?);
+        let conventions = self.conventions;
+        Ok(Configured { program: &*self.program, definition, recipe, words, preparation: None, conventions })
     }
 }
 

@@ -13,6 +13,7 @@ pub(crate) mod options;
 mod shrinking;
 pub(crate) mod campaign;
 pub(crate) mod replay;
+pub(crate) mod debug;
 pub(crate) mod shrink;
 pub(crate) mod sweep;
 pub(crate) mod explore;

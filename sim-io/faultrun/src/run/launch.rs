@@ -14,7 +14,7 @@ use sim_runtime::rng::Stream;
 
 use super::{antithesis, child_crashes};
 use crate::cluster::{
-    CLUSTER_FOLDER, Cluster, Contents, HealthCheck, Hook, Host, SERVER, Service, Storage, Volume, Words,
+    CLUSTER_FOLDER, Cluster, Contents, HealthCheck, Hook, Host, Restart, SERVER, Service, Storage, Volume, Words,
     replace_placeholders,
 };
 use crate::file::Environment;
@@ -199,6 +199,9 @@ pub(crate) async fn server(
     process = saved.into_iter().fold(process, |process, disks| disks.give(host.node, process));
     if service.has_init {
         process = process.init();
+    }
+    if service.restart == Restart::Never {
+        process = process.crash_is_failure();
     }
     let _input = service.keeps_input_open.then(|| process.piped_stdin());
     process.await

@@ -3,6 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `mapping` | a range of a process's memory, and its file |
+//! | `control` | [`Debugger`] |
 //! | `view` | [`ProcessView`] and [`ThreadView`] |
 //! | `other_systems` | the same interface for systems on which node processes cannot run |
 //!
@@ -10,11 +11,16 @@
 //! Not here: the meaning of the bytes (the crate `sim-debug`).
 
 mod mapping;
+mod control;
 #[cfg(supported)]
 mod view;
 #[cfg(not(supported))]
 mod other_systems;
 
+pub use crate::watchpoint::Watchpoint;
+#[cfg(supported)]
+pub(crate) use control::with_debugger;
+pub use control::{Approach, Arrival, Debugger, Ending, Move, debug_with};
 pub use mapping::Mapping;
 #[cfg(not(supported))]
 pub use other_systems::*;

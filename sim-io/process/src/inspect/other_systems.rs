@@ -43,6 +43,14 @@ impl ProcessView {
         match *self {}
     }
 
+    pub fn can_be_followed(&self) -> bool {
+        match *self {}
+    }
+
+    pub fn instruction_before(&self, _address: u64) -> Option<u64> {
+        match *self {}
+    }
+
     pub fn auxiliary_vector(&self) -> Vec<u8> {
         match *self {}
     }

@@ -115,6 +115,16 @@ impl ProcessView {
         self.exists().then(|| vdso::auxiliary_vector(self.0.memory).ok()).flatten().unwrap_or_default()
     }
 
+    /// Whether a debugger can stop it at instructions. With switches at atomic instructions, the run itself uses the means for that.
+    pub fn can_be_followed(&self) -> bool {
+        cfg!(target_arch = "x86_64") && !self.0.launch.timing.switches_at_atomics
+    }
+
+    /// The likely address of the instruction that ends at `address`.
+    pub fn instruction_before(&self, address: u64) -> Option<u64> {
+        self.exists().then(|| crate::native::traps::instruction_before(self.0.memory, address))?
+    }
+
     /// A process that has just ended still exists. Afterwards, Linux can reuse its real id.
     fn exists(&self) -> bool {
         self.0.thread_count() > 0

@@ -41,6 +41,10 @@ pub(crate) struct Launch {
     pub(crate) output: Rc<RefCell<Output>>,
     pub(crate) tap: Option<Box<dyn Tap>>,
     pub(crate) crash_listener: Option<CrashListener>,
+    /// Set for a debugger's command.
+    pub(crate) effect_listener: Option<Box<dyn Fn(crate::effect::Effect)>>,
+    /// See [`crate::Process::crash_is_failure`].
+    pub(crate) crash_is_failure: bool,
     pub(crate) queue: RunQueue,
 }
 

@@ -28,6 +28,7 @@
 //! | `inherited` | removes the descriptors and file mappings that a fork inherits |
 //! | `seccomp` | the filter, and system calls of another process |
 //! | `stack` | the position of a thread that hangs |
+//! | `traps` | a debugger's breakpoints and watchpoints |
 //! | `policy` | first barrier: the calls that Linux may run for a node |
 //! | `grants` | the real files that a node may read or execute |
 //! | `interpreter` | the interpreters that Linux loads for a program |
@@ -52,6 +53,7 @@ pub(crate) mod tsc;
 pub(crate) mod tsc_switch;
 pub(crate) mod spin;
 pub(crate) mod atomics;
+pub(crate) mod traps;
 mod fresh;
 mod node;
 mod tree;

@@ -106,6 +106,27 @@ pub(super) fn set_debug_register(thread: c_int, number: usize, value: u64) -> Re
     unsafe { ptrace(libc::PTRACE_POKEUSER, thread, offset, value as usize) }
 }
 
+#[cfg(target_arch = "x86_64")]
+pub(super) fn debug_register(thread: c_int, number: usize) -> Result<u64> {
+    let offset = std::mem::offset_of!(libc::user, u_debugreg) + number * size_of::<u64>();
+    let mut value = 0_u64;
+    // SAFETY: unlike the function of libc, the system call stores the word at the address that it is given.
+    match unsafe { libc::syscall(libc::SYS_ptrace, libc::PTRACE_PEEKUSER, thread, offset, &raw mut value) } {
+        -1 => Err(io::Error::last_os_error().into()),
+        _ => Ok(value),
+    }
+}
+
+#[cfg(not(target_arch = "x86_64"))]
+pub(super) fn set_debug_register(_thread: c_int, _number: usize, _value: u64) -> Result<()> {
+    Err(crate::abi::Errno(libc::ENOTSUP))
+}
+
+#[cfg(not(target_arch = "x86_64"))]
+pub(super) fn debug_register(_thread: c_int, _number: usize) -> Result<u64> {
+    Err(crate::abi::Errno(libc::ENOTSUP))
+}
+
 pub(super) fn signal_info(thread: c_int) -> Result<SigInfo> {
     let mut info = SigInfo::default();
     // SAFETY: `SigInfo` has the size of `siginfo_t`.

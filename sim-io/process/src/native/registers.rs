@@ -58,6 +58,11 @@ impl Registers {
         self.0[layout::INSTRUCTION]
     }
 
+    pub(super) fn with_instruction_pointer(mut self, address: u64) -> Self {
+        self.0[layout::INSTRUCTION] = address;
+        self
+    }
+
     pub(crate) fn stack_pointer(&self) -> u64 {
         self.0[layout::STACK]
     }

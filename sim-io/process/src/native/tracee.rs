@@ -9,7 +9,7 @@
 //! Invariants: at most one thread of a tree is running. The real signal mask of a running thread is empty.
 //! Not here: calls and signal handlers that the simulator starts in a thread (`injection`).
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::ffi::c_int;
 use std::os::fd::AsFd;
 use std::rc::Rc;
@@ -23,6 +23,7 @@ use super::policy::Denial;
 use super::ptrace::{self, Resume};
 use super::registers::Registers;
 use super::seccomp::{Answer, SystemCall};
+use super::traps::HardwareTraps;
 use super::tree::{RealTree, fatal_signal};
 use crate::abi::{Errno, Result, SigInfo, SigSet, Signal, require};
 
@@ -67,14 +68,15 @@ pub(crate) struct Tracee {
     pub(super) state: Cell<State>,
     /// The call from which `hold` has taken it, until that call is answered.
     pub(super) held_call: Cell<Option<SystemCall>>,
+    pub(super) traps: RefCell<HardwareTraps>,
     /// It is in a real `execve`.
     pub(super) is_executing: Cell<bool>,
 }
 
 impl Tracee {
     pub(super) fn new(tree: Rc<RealTree>, process: c_int, id: c_int, state: State) -> Self {
-        let (held_call, is_executing) = Default::default();
-        Self { tree, process, id: Cell::new(id), state: Cell::new(state), held_call, is_executing }
+        let (held_call, traps, is_executing) = Default::default();
+        Self { tree, process, id: Cell::new(id), state: Cell::new(state), held_call, traps, is_executing }
     }
 
     /// The main thread of a new tree. It waits in its first call.
@@ -165,10 +167,13 @@ impl Tracee {
         sim_runtime::external::note_progress();
         loop {
             self.resume_as(Resume::OneInstruction, 0)?;
-            if let Some(info) = self.fault(self.next_stop()?) {
-                return Ok(
-                    Some(info).filter(|info| (info.number, info.code) != (libc::SIGTRAP, libc::TRAP_TRACE))
-                );
+            if let Some(mut info) = self.fault(self.next_stop()?) {
+                if (info.number, info.code) != (libc::SIGTRAP, libc::TRAP_TRACE) {
+                    return Ok(Some(info));
+                }
+                // Linux reports only the step if it also hits a watchpoint.
+                info.code = libc::TRAP_HWBKPT;
+                return Ok((!self.touched().is_empty()).then_some(info));
             }
         }
     }

@@ -4,11 +4,13 @@
 
 mod activity;
 mod container;
+mod guest;
 mod mounts;
 mod supervision;
 mod user;
 
 use std::cell::RefCell;
+use std::ffi::OsString;
 use std::fmt;
 use std::io;
 use std::mem;
@@ -25,6 +27,7 @@ use sim_io::simulation::Outcome;
 
 use self::user::UserSettings;
 use crate::abi::Signal;
+use crate::effect::Effect;
 use crate::explanation::Explanation;
 use crate::input::Input;
 use crate::machine::timing::{MAX_PROCESSORS, TimingOptions};
@@ -39,6 +42,7 @@ use crate::tap::Tap;
 use crate::vfs::{self, FileSettings, Source};
 pub use activity::Activity;
 pub use container::Container;
+pub use guest::{forget_surroundings, guest};
 
 /// Runs `main` as the program of a node, in a process of its own.
 ///
@@ -68,6 +72,7 @@ pub fn exec(command: &mut Command) -> Process {
     if let Some(folder) = command.get_current_dir() {
         copy.current_dir(folder);
     }
+    let environment = copy.get_envs().filter_map(|(name, value)| Some((name.into(), value?.into()))).collect();
     let default_variables = DefaultVariables::default();
     let defaults = default_variables.clone();
     let mut node = process(move || -> io::Result<()> {
@@ -81,6 +86,7 @@ pub fn exec(command: &mut Command) -> Process {
         Err(io::Error::new(error.kind(), format!("cannot start {program}: {error}")))
     });
     node.settings.default_variables = default_variables;
+    node.settings.environment = environment;
     node.settings.files.program = Some(Program::of(command));
     node
 }
@@ -97,6 +103,7 @@ type DefaultVariables = Rc<RefCell<Vec<(&'static str, String)>>>;
 #[derive(Default)]
 pub(crate) struct Settings {
     default_variables: DefaultVariables,
+    environment: Vec<(OsString, OsString)>,
     files: FileSettings,
     user: UserSettings,
     role: Role,
@@ -108,6 +115,8 @@ pub(crate) struct Settings {
     sinks: [Option<Sink>; 2],
     tap: Option<Box<dyn Tap>>,
     crash_listener: Option<CrashListener>,
+    effect_listener: Option<Box<dyn Fn(Effect)>>,
+    crash_is_failure: bool,
     host_name: Option<String>,
     input_pipe: Option<PipeEnd>,
     pub(crate) input: Input,
@@ -451,7 +460,7 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
         Machine::current().renew_address();
     }
     if settings.host_name.is_some() {
-        Machine::current().host_name.replace(settings.host_name);
+        Machine::current().host_name.replace(settings.host_name.clone());
     }
     let traces_calls =
         call_trace::is_wanted(settings.traces_calls).map_err(|error| ProcessError::new(error.to_string()))?;
@@ -464,6 +473,8 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
         traces_calls,
         tap: settings.tap,
         crash_listener: settings.crash_listener,
+        effect_listener: settings.effect_listener,
+        crash_is_failure: settings.crash_is_failure,
         ..Launch::default()
     };
     launch.output.borrow_mut().limit_bytes = settings.output_limit_bytes;
@@ -482,5 +493,6 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
             Running::start(main, launch, settings.input, settings.input_pipe)
                 .inspect(|running| drop(running.first.folder.replace(home)))
         })
+        .inspect(|_| guest::note_start(settings.files, settings.user, settings.environment, settings.host_name))
         .map_err(|error| ProcessError::new(format!("cannot start a node process: {error}")))
 }

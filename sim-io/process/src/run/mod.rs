@@ -9,6 +9,8 @@
 //! | `preemption` | switches at atomic instructions |
 //! | `parking` | keeps idle threads from slowing the others |
 //! | `hang` | a thread that makes no call for too long |
+//! | `debugged` | stops for a debugger |
+//! | `guest` | the effects of a debugger's command |
 //! | `call_trace` | prints the calls |
 //!
 //! Invariant: while the simulation runs, all threads sleep, and the other way round.
@@ -20,6 +22,8 @@ mod watch;
 pub(crate) mod preemption;
 mod parking;
 mod hang;
+mod debugged;
+mod guest;
 pub(crate) mod call_trace;
 
 pub(crate) use scheduler::Running;

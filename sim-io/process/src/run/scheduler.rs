@@ -9,7 +9,7 @@ use sim_io::fs::Disks;
 use sim_ordered::OrderedMap;
 use sim_runtime::Handle;
 
-use super::call_trace;
+use super::{call_trace, debugged};
 use super::parking::Parking;
 use super::thread::live;
 use crate::abi::{Fd, SigSet, Signal};
@@ -113,6 +113,7 @@ impl Running {
             Work::Remove(task) => drop(self.threads.remove(&task)),
             Work::Release(process) => {
                 call_trace::exit(&process);
+                debugged::note_exit(&self.machine, &process, process.id == self.first.id);
                 let threads = process.threads();
                 // Their calls hold open files and places in queues.
                 threads.iter().for_each(|thread| drop(self.threads.remove(&thread.task)));

@@ -16,7 +16,7 @@ use syscalls::Sysno;
 
 use super::parking::Parking;
 use super::watch::next_event;
-use super::{call_trace, hang, preemption};
+use super::{call_trace, debugged, guest, hang, preemption};
 use crate::abi::{Disposition, Errno, Result, SigInfo, Signal};
 use crate::machine::{Ended, Machine, Thread};
 use crate::native::host_call::HostCall;
@@ -45,7 +45,10 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
                 let (machine, thread) = (machine.clone(), thread.clone());
                 let (credentials, memory) = (thread.credentials(), process.memory);
                 let ctx = Context { machine, process: process.clone(), thread, credentials, memory, call };
+                guest::note_call(&ctx);
                 let result = handle(&ctx).await;
+                guest::note_result(&ctx, &result);
+                debugged::note_result(&ctx, &result);
                 preparation = preemption::draw(&ctx.thread);
                 is_stopped = finish(&ctx, result, preparation.is_some()).await;
             }
@@ -98,7 +101,7 @@ async fn finish(ctx: &Context, result: Result<Answer>, must_stop: bool) -> bool 
         Err(Errno(number)) => Answer::Error(number),
     };
     thread.show_clocks();
-    let stops = must_stop || signal.is_some();
+    let stops = must_stop || signal.is_some() || debugged::must_stop(thread);
     let send = |answer| {
         if stops {
             thread.real.answer_and_hold(call, answer)

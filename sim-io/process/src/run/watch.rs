@@ -12,7 +12,7 @@ use rand_core::Rng;
 use sim_runtime::time::sleep;
 use sim_runtime::{Handle, rng};
 
-use super::hang;
+use super::{debugged, hang};
 use super::preemption::{self, Preparation};
 use crate::abi::Signal;
 use crate::machine::pace::Probe;
@@ -62,18 +62,36 @@ async fn run(
     if let Some(preparation) = preparation {
         preemption::prepare(thread, preparation)?;
     }
+    let halt = match debugged::run(machine, thread).await {
+        Some(halt) => halt,
+        None => until_halt(machine, thread).await,
+    };
+    match halt? {
+        Halt::Event(event) => Ok(Some(event)),
+        Halt::Spin(cycle) => hold(machine, thread, cycle).await.map(|()| None),
+    }
+}
+
+/// The reason why a thread has stopped running.
+pub(super) enum Halt {
+    Event(Event),
+    Spin(Cycle),
+}
+
+/// No other thread runs meanwhile.
+pub(super) async fn until_halt(machine: &Machine, thread: &Thread) -> Result<Halt, Interruption> {
     thread.real.resume();
     let mut detector = Detector::default();
     let mut patience = if thread.polling.spun.get().is_some() { detector.interval() } else { LOOK_EVERY };
     loop {
         if let Some(event) = thread.real.wait(patience) {
-            return Ok(Some(event));
+            return Ok(Halt::Event(event));
         }
         hang::note_silence(thread, patience).await;
         // Otherwise nothing could end a spin, and the thread is reported as hung, with its stack.
         if machine.thread_count() > 1 || !thread.process.launch.timers.is_empty() || has_cpu_timers(thread) {
             if let Some(cycle) = detector.look(&thread.real)? {
-                return hold(machine, thread, cycle).await.map(|()| None);
+                return Ok(Halt::Spin(cycle));
             }
             thread.real.resume();
             patience = detector.interval();

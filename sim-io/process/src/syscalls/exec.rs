@@ -24,6 +24,7 @@ use crate::native::interpreter::Format;
 use crate::native::loader::LinkedProgram;
 use crate::native::seccomp::Answer;
 use crate::objects::refuse_with;
+use crate::vfs::tools;
 
 const WORKING_FOLDER: Fd = Fd(libc::AT_FDCWD);
 /// Linux runs at most so many nested scripts.
@@ -133,6 +134,11 @@ fn resolve(ctx: &Context, folder: Fd, path: &Path, flags: c_int) -> Result<Resol
             }
             Format::Elf { linker: None } => return Ok(Resolved { program, linker: None, prefix }),
             Format::Elf { linker: Some(name) } => {
+                if let Some(words) = tools::command(&program.path) {
+                    prefix.splice(..prefix.len().min(1), words);
+                    let program = open_executable(ctx, WORKING_FOLDER, tools::LINKER.as_ref(), 0)?;
+                    return Ok(Resolved { program, linker: None, prefix });
+                }
                 let linker = open_executable(ctx, WORKING_FOLDER, &name, 0)?;
                 if is_same_file(&name, &linker) {
                     return Ok(Resolved { program, linker: None, prefix });

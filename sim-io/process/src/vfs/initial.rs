@@ -66,6 +66,7 @@ pub(crate) struct FileSettings {
     /// By the name of a volume. A later one counts.
     pub(crate) volume_disks: Vec<(String, InitialDisk)>,
     pub(crate) limit_bytes: Option<u64>,
+    pub(crate) has_tools: bool,
 }
 
 /// Prepares the machine for a program, and returns the home folder.
@@ -100,6 +101,9 @@ pub(crate) fn prepare(machine: &Rc<Machine>, settings: &FileSettings) -> io::Res
     }
     if files.has_image() { vfs.mount_over_image(settings, folder) } else { vfs.add_files(settings, folder) }?;
     vfs.mount_all(settings, folder)?;
+    if settings.has_tools {
+        super::tools::add(machine);
+    }
     Ok(vfs.entry_at(Path::new(HOME)).filter(Location::is_folder).unwrap_or_else(|| files.root()))
 }
 

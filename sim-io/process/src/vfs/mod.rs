@@ -10,6 +10,7 @@
 //! | `initial` | the folders and files that a disk starts with |
 //! | `image` | an image as the root folder, and the mounts over it |
 //! | `mounts` | tmpfs and volumes |
+//! | `tools` | the real machine's programs for a debugger's command |
 //!
 //! Invariant: whether a hidden real file exists has no effect on a run.
 
@@ -21,6 +22,7 @@ mod missing;
 mod initial;
 mod image;
 mod mounts;
+pub(crate) mod tools;
 
 use std::rc::Rc;
 

@@ -7,6 +7,8 @@ use std::{env, fs};
 /// From the bottom.
 const LAYERS: &[&str] = &[
     "signal_names",
+    "watchpoint",
+    "effect",
     "abi",
     "explanation",
     "tap",

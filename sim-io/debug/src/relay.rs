@@ -1,4 +1,4 @@
-//! Passes the output of `exec` on: unchanged to a file or a pipe, and without control characters to a terminal.
+//! Passes the output of a node's program on: unchanged to a file or a pipe, and without control characters to a terminal.
 
 use std::cell::RefCell;
 use std::io::{IsTerminal, Write};
@@ -6,7 +6,7 @@ use std::io::{IsTerminal, Write};
 use sim_runtime::words::is_unprintable;
 
 /// Writes the bytes that it is given to `stream`. When the reader is gone, this process ends as by SIGPIPE, and the node with it.
-pub(crate) fn relay(stream: impl Write + IsTerminal) -> impl Fn(&[u8]) {
+pub fn relay(stream: impl Write + IsTerminal) -> impl Fn(&[u8]) {
     let screen = stream.is_terminal().then(Screen::default);
     let state = RefCell::new((stream, screen));
     move |bytes| {

@@ -1,0 +1,178 @@
+//! Serves gdb's remote protocol for one process, on the loopback interface.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `registers` | their order in the protocol |
+//! | `traveller` | moves forward and back |
+//! | `target` | answers gdb's requests |
+#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "gdb is a real program")]
+
+mod registers;
+mod traveller;
+mod target;
+
+use std::io::{self, BufRead, BufReader, BufWriter, Write};
+use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::path::PathBuf;
+
+use gdbstub::common::{Signal, Tid};
+use gdbstub::conn::Connection;
+use gdbstub::stub::state_machine::GdbStubStateMachine as Stub;
+use gdbstub::stub::{DisconnectReason, GdbStub, MultiThreadStopReason as StopReason};
+use gdbstub::target::ext::base::reverse_exec::ReplayLogPosition;
+use gdbstub::target::ext::breakpoints::WatchKind;
+use sim_io::simulation::debugging::{Debugged, Request};
+use sim_io::simulation::{Core, CoreTimeline};
+
+use crate::session::files::gdb_command;
+use crate::session::{Moment, say};
+use target::{Debuggee, Motion};
+use traveller::{Event, Traveller};
+
+const PACKET_BYTES: usize = 64 << 10;
+
+pub(crate) fn listen(port: u16) -> Result<TcpListener, String> {
+    TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map_err(|error| format!("cannot listen on port {port}: {error}"))
+}
+
+/// A folder that is removed at the end of the session.
+struct Sysroot(PathBuf);
+
+impl Sysroot {
+    fn new() -> io::Result<Self> {
+        let paths = (0..100).map(|number| std::env::temp_dir().join(format!("sim-gdb-{}-{number}", std::process::id())));
+        let mut created = paths.map(|path| std::fs::create_dir(&path).map(|()| Self(path)));
+        let is_taken = |it: &io::Result<_>| it.as_ref().is_err_and(|it| it.kind() == io::ErrorKind::AlreadyExists);
+        created.find(|it| !is_taken(it)).unwrap_or_else(|| Err(io::ErrorKind::AlreadyExists.into()))
+    }
+}
+
+impl Drop for Sysroot {
+    fn drop(&mut self) {
+        let _ = std::fs::remove_dir_all(&self.0);
+    }
+}
+
+/// Serves one connection.
+pub(crate) fn serve(
+    listener: &TcpListener,
+    core: &Core,
+    timeline: &CoreTimeline,
+    moment: Moment,
+    request: &Request,
+) -> Result<Debugged, String> {
+    let program = moment.program(request)?;
+    let thread = moment.thread_of(&program);
+    let traveller = Traveller::new(core, timeline, moment.replay, moment.stop, program, thread);
+    if traveller.look(|process| process.can_be_followed()) != Some(true) {
+        return Err("gdb is served only on x86-64, and not with `switches_at_atomics`\nhelp: use `--core FILE`".to_owned());
+    }
+    let failed = |error: io::Error| format!("cannot serve gdb: {error}");
+    let sysroot = Sysroot::new().map_err(failed)?;
+    let folder = sysroot.0.clone();
+    let command = traveller.look(move |process| gdb_command(process, &folder)).expect("it exists").map_err(failed)?;
+    // Otherwise Ctrl-C would leave it behind.
+    let _ = std::fs::remove_dir(&sysroot.0);
+    let address = listener.local_addr().map_err(failed)?;
+    say(&format!("waiting for: {command} -ex 'target remote {address}'"));
+    let mut debuggee = Debuggee::new(traveller);
+    let has_detached = listener.accept().and_then(|(stream, _)| converse(stream, &mut debuggee)).map_err(failed)?;
+    Ok(if has_detached { Debugged::Finished(Box::new(debuggee.traveller.finish())) } else { Debugged::Left(0) })
+}
+
+struct Output(BufWriter<TcpStream>);
+
+impl Connection for Output {
+    type Error = io::Error;
+
+    fn write(&mut self, byte: u8) -> io::Result<()> {
+        Write::write_all(&mut self.0, &[byte])
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Write::flush(&mut self.0)
+    }
+}
+
+/// Returns whether gdb has detached, rather than killed the program or gone.
+fn converse(stream: TcpStream, debuggee: &mut Debuggee) -> io::Result<bool> {
+    fn invalid(error: impl ToString) -> io::Error {
+        io::Error::other(error.to_string())
+    }
+    stream.set_nodelay(true)?;
+    let mut input = BufReader::new(stream.try_clone()?);
+    let stub = GdbStub::builder(Output(BufWriter::new(stream))).packet_buffer_size(PACKET_BYTES).build();
+    let mut stub = stub.map_err(invalid)?.run_state_machine(debuggee).map_err(invalid)?;
+    loop {
+        let next = match stub {
+            Stub::Idle(mut idle) => {
+                if input.buffer().is_empty() {
+                    idle.borrow_conn().flush()?;
+                }
+                let Some(&byte) = input.fill_buf().ok().and_then(<[u8]>::first) else { return Ok(false) };
+                input.consume(1);
+                idle.incoming_data(debuggee, byte)
+            }
+            Stub::Running(mut running) => {
+                running.borrow_conn().flush()?;
+                input.get_ref().set_nonblocking(true)?;
+                let reason = perform(debuggee, &mut || is_interrupted(&mut input));
+                input.get_ref().set_nonblocking(false)?;
+                running.report_stop(debuggee, reason)
+            }
+            // It has come after the stop.
+            Stub::CtrlCInterrupt(interrupt) => interrupt.interrupt_handled(debuggee, None::<StopReason<u64>>),
+            Stub::Disconnected(gone) => return Ok(gone.get_reason() == DisconnectReason::Disconnect),
+        };
+        stub = next.map_err(invalid)?;
+    }
+}
+
+/// While the program runs, gdb sends nothing but acknowledgements and Ctrl-C. It may also have gone.
+fn is_interrupted(input: &mut BufReader<TcpStream>) -> bool {
+    const CTRL_C: u8 = 3;
+    let (len, is_interrupted) = match input.fill_buf() {
+        Ok(bytes) => (bytes.len(), bytes.is_empty() || bytes.contains(&CTRL_C)),
+        Err(error) => (0, error.kind() != io::ErrorKind::WouldBlock),
+    };
+    input.consume(len);
+    is_interrupted
+}
+
+fn perform(debuggee: &mut Debuggee, interrupt: &mut dyn FnMut() -> bool) -> StopReason<u64> {
+    let (traveller, traps) = (&mut debuggee.traveller, debuggee.traps.clone());
+    let event = match debuggee.motion {
+        Motion::Forward { step, is_alone } => traveller.forward(traps, step, is_alone, interrupt),
+        Motion::ReverseStep(thread) => traveller.reverse_step(thread, &traps, interrupt),
+        Motion::ReverseContinue => traveller.reverse_continue(traps, interrupt),
+    };
+    let Some(&tid) = debuggee.threads().first() else {
+        say("error: the process is not there in the new replay; `check-determinism` finds out why runs differ");
+        return StopReason::Terminated(Signal::SIGKILL);
+    };
+    stop_reason(event, tid)
+}
+
+fn stop_reason(event: Event, tid: Tid) -> StopReason<u64> {
+    let signal = |signal| StopReason::SignalWithThread { tid, signal };
+    match event {
+        Event::Breakpoint => StopReason::SwBreak(tid),
+        Event::Watchpoint(watchpoint) => {
+            let kind = if watchpoint.includes_reads { WatchKind::ReadWrite } else { WatchKind::Write };
+            StopReason::Watch { tid, kind, addr: watchpoint.address }
+        }
+        Event::Step => signal(Signal::SIGTRAP),
+        Event::Interrupted => signal(Signal::SIGINT),
+        // gdb has numbers of its own.
+        Event::Signal(number) => signal(match number {
+            7 => Signal::SIGBUS,
+            10 => Signal::SIGUSR1,
+            12 => Signal::SIGUSR2,
+            31 => Signal::SIGSYS,
+            1..=15 | 24..=27 => Signal(number as u8),
+            _ => Signal::UNKNOWN,
+        }),
+        Event::Beginning => StopReason::ReplayLog { tid: Some(tid), pos: ReplayLogPosition::Begin },
+        Event::End => StopReason::ReplayLog { tid: Some(tid), pos: ReplayLogPosition::End },
+    }
+}

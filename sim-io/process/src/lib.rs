@@ -78,7 +78,7 @@ mod effect;
 #[doc(hidden)]
 pub use effect::Effect;
 mod signal_names;
-pub use signal_names::signal_number;
+pub use signal_names::{signal_name, signal_number};
 #[doc(hidden)]
 pub mod consulted;
 mod mounts;

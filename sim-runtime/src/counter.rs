@@ -113,6 +113,8 @@ pub enum Counter<'a> {
     Note(&'a str),
     /// Runs that did not check this property, although a reader of their result might expect that.
     NotChecked(&'a str),
+    /// Crashes with this [stack](crate::stacks) that no failure shows.
+    Stack(&'a str),
     /// What the simulator has declared.
     Declared(&'static Declaration),
     /// Anything else: a counter of the program.
@@ -126,6 +128,7 @@ const CUSTOM_FAULT: &str = "custom fault: ";
 const CUSTOM_FAULT_SEEN: &str = "custom fault seen by the program: ";
 const PROBING: &str = "probing: ";
 const NOT_CHECKED: &str = "not checked: ";
+const STACK: &str = "stack of ";
 /// Programs form the names of their notes with this prefix themselves.
 pub const NOTE: &str = "note: ";
 
@@ -141,6 +144,7 @@ impl<'a> Counter<'a> {
             Self::Probing(success) => [PROBING, success],
             Self::Note(event) => [NOTE, event],
             Self::NotChecked(property) => [NOT_CHECKED, property],
+            Self::Stack(text) => [STACK, text],
             Self::Declared(declared) => ["", declared.name],
             Self::Other(name) => ["", name],
         };
@@ -159,6 +163,7 @@ impl<'a> Counter<'a> {
             .or(after(PROBING).map(Self::Probing))
             .or(after(NOTE).map(Self::Note))
             .or(after(NOT_CHECKED).map(Self::NotChecked))
+            .or(after(STACK).filter(|text| text.contains('\n')).map(Self::Stack))
             .or_else(|| declared.find(|declared| declared.name == name).map(Self::Declared))
             .unwrap_or(Self::Other(name))
     }
@@ -176,7 +181,7 @@ impl<'a> Counter<'a> {
             Self::CustomFault(_) | Self::CustomFaultSeen(_) => Some(Section::Faults),
             Self::Probing(_) => Some(Section::FaultPlan),
             Self::Declared(declared) => Some(declared.section),
-            Self::Note(_) | Self::NotChecked(_) | Self::Other(_) => None,
+            Self::Note(_) | Self::NotChecked(_) | Self::Stack(_) | Self::Other(_) => None,
         }
     }
 

@@ -2,6 +2,7 @@
 //!
 //! Unlike a task, such a program always hears a request to shut down, and it can be stopped when it hangs.
 
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -77,6 +78,16 @@ impl Drop for ExternalProgram {
 /// Tells the watchdog that the run on this thread goes on, although the executor takes no step.
 pub fn note_progress() {
     context::with(|world| world.core.progress.as_ref().map(|monitor| monitor.note_progress()));
+}
+
+/// Calls `work`, which is the simulator's own and may take any time. Watchdogs see progress meanwhile.
+pub fn without_watchdog<T>(work: impl FnOnce() -> T) -> T {
+    let monitor = Handle::try_current().and_then(|world| world.core.progress.clone());
+    let excuse = |is| monitor.as_ref().is_some_and(|it| it.is_excused.swap(is, Ordering::Relaxed));
+    let was_excused = excuse(true);
+    let result = work();
+    excuse(was_excused);
+    result
 }
 
 impl Handle {

@@ -55,6 +55,7 @@
 //! | [`subscriptions`] | events that invariants look for, and whether they occurred |
 //! | [`verdict`] | verdicts and failures |
 //! | `counter` | what the counters of a run mean, and their sections in reports |
+//! | `stacks` | the stacks of processes that crashed, as notes of a report |
 //! | `refused` | system calls that are not simulated, counted by name |
 //! | `report` | the report of a run |
 //! | `panics` | panics of simulated code as failures |
@@ -105,6 +106,8 @@ pub mod subscriptions;
 pub mod verdict;
 #[doc(hidden)]
 pub mod counter;
+#[doc(hidden)]
+pub mod stacks;
 mod refused;
 mod report;
 mod panics;

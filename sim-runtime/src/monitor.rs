@@ -9,7 +9,7 @@
 use std::backtrace::Backtrace;
 use std::cell::Cell;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 use std::time::Duration;
 
@@ -29,6 +29,8 @@ pub struct RunMonitor {
     started_by: Option<String>,
     /// 0 while no run is under way, else its steps plus one. Progress within a step counts in the upper half.
     mark: AtomicU64,
+    /// The run does work of the simulator's own, which may take any time.
+    pub(crate) is_excused: AtomicBool,
     seed: AtomicU64,
     thread: Arc<ThreadSlot>,
     hung_after: Option<Duration>,
@@ -40,6 +42,7 @@ impl Default for RunMonitor {
         Self {
             started_by: thread::current().name().map(str::to_owned),
             mark: AtomicU64::default(),
+            is_excused: AtomicBool::default(),
             seed: AtomicU64::default(),
             thread: Arc::default(),
             hung_after: None,
@@ -58,11 +61,14 @@ impl RunMonitor {
     }
 
     pub(crate) fn note_progress(&self) {
-        self.mark.store(self.mark().wrapping_add(1 << 32), Ordering::Relaxed);
+        self.mark.store(self.mark.load(Ordering::Relaxed).wrapping_add(1 << 32), Ordering::Relaxed);
     }
 
     /// Changes with every step; 0 while no run is under way.
     pub fn mark(&self) -> u64 {
+        if self.is_excused.load(Ordering::Relaxed) {
+            return self.mark.fetch_add(1 << 32, Ordering::Relaxed).wrapping_add(1 << 32);
+        }
         self.mark.load(Ordering::Relaxed)
     }
 

@@ -36,7 +36,7 @@ impl World {
         self.handle.devices().for_each(|device| device.coverage(&mut coverage));
         core.windows.borrow().coverage(&mut coverage);
         let trace = core.trace.borrow();
-        RunReport {
+        let mut report = RunReport {
             seed: core.seed,
             behaviour: trace.digest(),
             library_events: trace.digest_of_library_events(),
@@ -49,6 +49,8 @@ impl World {
             events: self.event_coverage(),
             findings: core.findings.borrow().clone(),
             host_calls: core.ambient.uses(),
-        }
+        };
+        crate::stacks::attach(&mut report);
+        report
     }
 }

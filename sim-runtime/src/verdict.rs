@@ -178,6 +178,8 @@ pub struct Findings {
     abridged: Vec<(u64, String)>,
     /// Fingerprints of the failures that the program has marked as known.
     known: Vec<u64>,
+    /// Until the report is made.
+    pub(crate) stacks: Vec<crate::stacks::NotedStack>,
     /// Of the next violation.
     measured: Option<u64>,
     /// A premise was broken in the current step.

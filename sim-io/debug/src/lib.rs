@@ -1,7 +1,28 @@
 //! Stacks, core files and debuggers for the processes of simulated nodes.
 //!
-//! This crate serves `faultrun` and `sim-tokio`. Its interface is not stable.
+//! | module | contents |
+//! |---|---|
+//! | `bytes` | numbers and strings in bytes that may be damaged |
+//! | `binary` | programs and libraries: their unwind tables, symbols and lines |
+//! | `stack` | [`stack()`] and [`stacks`] |
+//! | `core_file` | [`write_core`] |
+//! | `sysroot` | [`write_sysroot`]: the files that a debugger needs beside a core file |
+//!
+//! This crate serves `faultrun` and `sim-tokio`. Its interface is not stable. A program that links it shows the stacks of
+//! processes that crash or hang.
 //!
 //! It sees processes only through `sim_process::inspect`, which compiles on every system and finds no process where node
 //! processes cannot run.
 #![doc(hidden)]
+
+mod bytes;
+mod binary;
+mod stack;
+mod core_file;
+mod sysroot;
+#[cfg(all(test, target_os = "linux", target_env = "gnu"))]
+mod tests;
+
+pub use core_file::write_core;
+pub use stack::{Frame, FrameKind, Stack, stack, stacks};
+pub use sysroot::{needs_sysroot, write_sysroot};

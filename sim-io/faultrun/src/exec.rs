@@ -15,6 +15,7 @@ use sim_io::{Scenario, Simulation};
 use sim_process::HOME;
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
+use sim_runtime::stacks::as_note;
 
 use crate::cluster::CLUSTER_FOLDER;
 use crate::file::{Environment, Place, Programs, assignment};
@@ -110,7 +111,7 @@ impl ExecArgs {
             complain(&format!("error: {}: {}", failure.property, failure.evidence));
             return Ok(FAILED);
         }
-        Ok(match ended.get().expect("a run without a failure has ended") {
+        let status = match ended.get().expect("a run without a failure has ended") {
             Ok(Ok(())) => 0,
             Ok(Err(error)) => {
                 let explanation = explained(error, "add `--reads PATH`");
@@ -128,7 +129,9 @@ impl ExecArgs {
                 ));
                 TIMED_OUT
             }
-        })
+        };
+        complain(&stacks(&report.coverage));
+        Ok(status)
     }
 }
 
@@ -136,6 +139,12 @@ impl ExecArgs {
 pub(crate) fn notes(coverage: &Coverage) -> Vec<String> {
     let notes = coverage.counters().filter(|(counter, _)| matches!(counter, Counter::Note(_)));
     notes.map(|(counter, _)| counter.shown().to_string()).collect()
+}
+
+/// The stacks of the crashes in a run without a failure, as notes for the end of an error.
+pub(crate) fn stacks(coverage: &Coverage) -> String {
+    let note = |(counter, _)| if let Counter::Stack(text) = counter { Some(as_note(text)) } else { None };
+    coverage.counters().filter_map(note).collect()
 }
 
 fn read_input() -> Result<Vec<u8>, Error> {

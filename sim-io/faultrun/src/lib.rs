@@ -43,6 +43,9 @@ mod relay;
 mod exec;
 mod cli;
 
+// It registers the reader of stacks.
+use sim_debug as _;
+
 #[doc(hidden)]
 pub use cli::app;
 pub use cli::main;

@@ -95,7 +95,9 @@ fn one(
     }
     match ended.get() {
         Some(Ok(Ok(()))) => {}
-        Some(Ok(Err(error))) => return Err(format!("ends with {}", error_text(error))),
+        Some(Ok(Err(error))) => {
+            return Err(format!("ends with {}{}", error_text(error), crate::exec::stacks(&report.coverage)));
+        }
         Some(Err(_)) => return Err(format!("does not end within {limit:?} (`start_timeout`)")),
         None => return Err("hangs without a system call, or was killed from outside".to_owned()),
     }

@@ -8,6 +8,7 @@
 use sim_ordered::CompactSort;
 use sim_runtime::NodeId;
 use sim_runtime::event::{Event, Value};
+use sim_runtime::stacks::without_stacks;
 use sim_runtime::verdict::{Category, Failure, Findings};
 
 use super::description::without_middle;
@@ -22,6 +23,7 @@ const LONGEST_QUOTED: usize = 290;
 
 /// The property and the evidence of a failure, as one sentence or as lines.
 pub(super) fn sentences(found: &Findings, failure: &Failure, entries: &TimelineEntries) -> Vec<String> {
+    let failure = &failure.without_stacks();
     let in_one_line = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let is_simulators = failure.category == Category::Crash || failure.category.is_about_progress();
     let text = if is_simulators { with_names(&failure.evidence, entries) } else { failure.evidence.clone() };
@@ -85,6 +87,7 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 }
 
 pub(super) fn named_nodes(evidence: &str, entries: &TimelineEntries) -> Vec<NodeId> {
+    let evidence = without_stacks(evidence);
     let is_named = |(node, name): &(&NodeId, &String)| {
         let is_name = |word: &str| word == *name || word == node.to_string();
         // A host name may have a hyphen.
@@ -102,6 +105,7 @@ pub(super) fn crashed_node(failure: &Failure, entries: &TimelineEntries) -> Opti
 
 /// Whether a field of the event stands in the evidence.
 pub(super) fn has_value_of(event: &Event, evidence: &str) -> bool {
+    let evidence = without_stacks(evidence);
     event.fields().iter().any(|(_, value)| match value {
         Value::Bool(_) => false,
         Value::Text(text) => !text.is_empty() && evidence.contains(text.as_str()),

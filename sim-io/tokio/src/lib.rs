@@ -17,6 +17,8 @@ pub use sim_io::*;
 pub use sim_macros::sim_tokio_test as test;
 pub use sim_process::{Container, Image, ImageError, Process, ProcessError, exec, kill_process, process};
 
+// It registers the reader of stacks.
+use sim_debug as _;
 use sim_io::simulation::Outcome;
 
 /// Runs the future `main` as the program of a node, in a process with a tokio runtime.

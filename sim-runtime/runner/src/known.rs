@@ -77,6 +77,7 @@ impl KnownFailures {
 /// Whether `failure` contains `pattern`, in its line of a report or in the name of its kind.
 pub fn matches(pattern: &str, failure: &Failure) -> bool {
     let Failure { category, property, evidence, .. } = failure;
+    let evidence = sim_runtime::stacks::without_stacks(evidence);
     pattern_of(failure).is_some_and(|kind| {
         format!("{category}: {kind}").contains(pattern)
             || format!("{category}: {property}: {evidence}").contains(pattern)

@@ -24,6 +24,8 @@ const REQUIREMENTS: &[Requirement] = &[
         is_met: || succeeds("chromium", &["--version"]),
     },
     Requirement { name: "ext4", description: "root, mkfs.ext4 and loop devices", is_met: can_mount_ext4 },
+    Requirement { name: "gdb", description: "gdb", is_met: || succeeds("gdb", &["--version"]) },
+    Requirement { name: "go", description: "golang-go", is_met: || succeeds("go", &["version"]) },
     Requirement {
         name: "ipv6",
         description: "IPv6 on loopback",

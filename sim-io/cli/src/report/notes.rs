@@ -26,7 +26,25 @@ pub(crate) fn lines(coverage: &Coverage) -> Vec<String> {
         notes.map(|(counter, count)| format!("{} {}", escaped(&counter.shown()), counted(count, "time")));
     let gaps =
         not_checked(coverage).into_iter().map(|property| format!("not checked: {}", escaped(&property)));
-    acknowledged(coverage).into_iter().chain(notes).chain(gaps).collect()
+    acknowledged(coverage).into_iter().chain(notes).chain(stacks(coverage)).chain(gaps).collect()
+}
+
+/// The most frequent stacks of crashes that no failure shows.
+fn stacks(coverage: &Coverage) -> Vec<String> {
+    const SHOWN: usize = 3;
+    let mut stacks: Vec<_> = coverage.counters().filter(|(it, _)| matches!(it, Counter::Stack(_))).collect();
+    stacks.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+    let mut lines = Vec::new();
+    for (stack, count) in stacks.iter().take(SHOWN) {
+        let text = stack.shown();
+        let (title, frames) = text.split_once('\n').unwrap_or_default();
+        lines.push(format!("note: {} ({})", escaped(title), counted(*count, "time")));
+        lines.extend(frames.lines().map(|frame| format!("  {}", escaped(frame))));
+    }
+    if stacks.len() > SHOWN {
+        lines.push(format!("note: `--json` has {}", counted((stacks.len() - SHOWN) as u64, "more stack")));
+    }
+    lines
 }
 
 fn acknowledged(coverage: &Coverage) -> Option<String> {

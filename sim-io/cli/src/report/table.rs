@@ -21,7 +21,10 @@ pub(crate) fn print_coverage(scenario: &impl Scenario, outcome: &Outcome, out: &
         rows.add_row([indented(category.name()), right(outcome.count(category).to_string())]);
     }
     let mut sections = Vec::new();
-    for (section, counters) in by_section(scenario, outcome.coverage.iter()) {
+    let is_stack = |name| matches!(Counter::of_stored_name(name), Counter::Stack(_));
+    for (section, counters) in
+        by_section(scenario, outcome.coverage.iter().filter(|(name, _)| !is_stack(name)))
+    {
         let mut counters: Vec<_> =
             counters.into_iter().map(|(name, total)| (in_words(name), total)).collect();
         counters.sort_unstable();

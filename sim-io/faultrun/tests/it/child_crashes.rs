@@ -38,3 +38,32 @@ fn other_signals_and_our_own_kills_are_no_crashes() {
     let ended = with_workers("TERM KILL", "[kill]").run("campaign --seeds 2").expect(0, &["faults: crashes"]);
     assert!(!ended.stdout.contains("child process"), "{}", ended.stdout);
 }
+
+#[test]
+fn a_crash_shows_its_stack_with_or_without_a_failure() {
+    const SOURCE: &str = "void append(long address) {\n*(int *)address = 1;\n}\nint main() { append(24); }";
+    const STACK: [&str; 2] = ["at SIGSEGV (address 0x18)", "server.c:2\n"];
+    let project = with_workers("", "none").with("server.c", SOURCE);
+    let mut compile = std::process::Command::new("cc");
+    assert!(
+        compile
+            .args(["-g", "server.c", "-o", "server"])
+            .current_dir(project.path(""))
+            .status()
+            .unwrap()
+            .success()
+    );
+    project.run("exec -- ./server").expect(139, &STACK);
+
+    let project = project.with("db.sh", "/cluster/server; exec sleep 1000");
+    project.run("replay 1").expect(0, &STACK).expect(0, &["note: stack of `server` on db-1, at"]);
+    project
+        .run("campaign --seeds 2 --jobs 1")
+        .expect(0, &STACK)
+        .expect(0, &["0x18) (2 times)\n  #0 append at "]);
+
+    let project = project.with("db.sh", "sleep 3; exec /cluster/server");
+    for command in ["replay 1", "campaign --seeds 1"] {
+        project.run(command).expect(1, &STACK).expect(1, &["a server exited"]);
+    }
+}

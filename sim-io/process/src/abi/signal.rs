@@ -13,6 +13,11 @@ use crate::signal_names::NAMES;
 pub(crate) struct Signal(pub(crate) c_int);
 
 impl Signal {
+    /// Whether a process that dies of it has crashed.
+    pub(crate) fn is_crash(self) -> bool {
+        self.0 == libc::SIGABRT || SigSet::SYNCHRONOUS.contains(self)
+    }
+
     pub(crate) const LAST: c_int = 64;
 
     pub(crate) fn new(number: c_int) -> Result<Self> {
@@ -157,6 +162,12 @@ pub(crate) struct SigInfo {
 }
 
 impl SigInfo {
+    /// The memory that an instruction could not access.
+    pub(crate) fn fault_address(&self) -> Option<u64> {
+        let has_one = matches!(self.number, libc::SIGSEGV | libc::SIGBUS) && self.code != libc::SI_KERNEL;
+        has_one.then(|| u64::from(self.pid as u32) | u64::from(self.uid) << 32)
+    }
+
     /// A signal without a sender, such as that of `alarm`.
     pub(crate) fn from_kernel(signal: Signal) -> Self {
         Self { number: signal.0, code: libc::SI_KERNEL, ..Self::default() }

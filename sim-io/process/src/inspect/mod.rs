@@ -4,6 +4,8 @@
 //! |---|---|
 //! | `mapping` | a range of a process's memory, and its file |
 //! | `view` | [`ProcessView`] and [`ThreadView`] |
+//! | `stacks` | the function by which `sim-debug` reads a stack for this crate |
+//! | `crash` | describes a thread that has crashed or hangs |
 //! | `other_systems` | the same interface for systems on which node processes cannot run |
 //!
 //! Invariant: looking does not change the run. It draws nothing, records nothing and leaves the node's files as they are.
@@ -12,12 +14,16 @@
 mod mapping;
 #[cfg(supported)]
 mod view;
+mod stacks;
+#[cfg(supported)]
+pub(crate) mod crash;
 #[cfg(not(supported))]
 mod other_systems;
 
 pub use mapping::Mapping;
 #[cfg(not(supported))]
 pub use other_systems::*;
+pub use stacks::{Fault, FrameReader, Frames};
 #[cfg(supported)]
 pub use view::{ProcessView, ThreadView, processes};
 

@@ -43,6 +43,14 @@ impl ProcessView {
         match *self {}
     }
 
+    pub fn own_pages(&self, _mapping: &Mapping) -> Vec<std::ops::Range<u64>> {
+        match *self {}
+    }
+
+    pub fn file_of_image(&self, _path: &str) -> Option<PathBuf> {
+        match *self {}
+    }
+
     pub fn auxiliary_vector(&self) -> Vec<u8> {
         match *self {}
     }

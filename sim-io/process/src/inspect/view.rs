@@ -3,8 +3,9 @@
 //! A view may outlive its process. It then has no threads, mappings or memory.
 #![expect(clippy::disallowed_methods, reason = "the process is real")]
 
+use std::ops::Range;
 use std::os::fd::AsRawFd;
-use std::os::unix::fs::MetadataExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::{env, fs};
@@ -108,6 +109,42 @@ impl ProcessView {
             }
         };
         real.into_iter().map(describe).collect()
+    }
+
+    /// The parts of a private mapping that the process has touched and that no file holds. The rest is zeros, or is in the file.
+    pub fn own_pages(&self, mapping: &Mapping) -> Vec<Range<u64>> {
+        /// Bits of an entry of `pagemap`.
+        const PRESENT_OR_SWAPPED: u64 = 3 << 62;
+        const OF_FILE: u64 = 1 << 61;
+        const ENTRIES: u64 = 8_192;
+        let (page, Range { start, end }) = (page_bytes(), mapping.range.clone());
+        let read = || {
+            let table = fs::File::open(self.in_proc("pagemap"))?;
+            let mut own: Vec<Range<u64>> = Vec::new();
+            for first in (start..end).step_by((ENTRIES * page) as usize) {
+                let mut entries = vec![0; ((end - first) / page).min(ENTRIES) as usize * 8];
+                table.read_exact_at(&mut entries, first / page * 8)?;
+                for (entry, at) in entries.as_chunks().0.iter().zip((first..).step_by(page as usize)) {
+                    let entry = u64::from_ne_bytes(*entry);
+                    match own.last_mut() {
+                        _ if entry & PRESENT_OR_SWAPPED == 0 || entry & OF_FILE != 0 => {}
+                        Some(last) if last.end == at => last.end += page,
+                        _ => own.push(at..at + page),
+                    }
+                }
+            }
+            std::io::Result::Ok(own)
+        };
+        if self.exists() {
+            unwatched(read).unwrap_or_else(|_| vec![mapping.range.clone()])
+        } else {
+            Vec::new()
+        }
+    }
+
+    /// The real file behind a file of the image that the node began with.
+    pub fn file_of_image(&self, path: &str) -> Option<PathBuf> {
+        self.exists().then(|| self.0.machine().files.image_tree()?.get(path)?.contents_path())?
     }
 
     /// The content of its `/proc/self/auxv`.

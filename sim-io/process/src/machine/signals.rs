@@ -95,6 +95,8 @@ pub(crate) struct ThreadSignals {
     pub(crate) pending: Pending,
     /// The set of its `sigtimedwait`.
     pub(crate) awaited: Cell<SigSet>,
+    /// Its latest fault, and the address of that instruction.
+    pub(crate) last_fault: Cell<Option<(SigInfo, u64)>>,
     mask: Cell<SigSet>,
     /// The mask to restore after a call with a temporary one.
     saved_mask: Cell<Option<SigSet>>,
@@ -184,6 +186,11 @@ impl Thread {
         if self.process.enqueue(info, &self.signals.pending) && self.accepts(info.signal()) {
             self.alert();
         }
+    }
+
+    /// It is stopped at an instruction that has raised a signal. The report of a crash begins there, whatever a handler does.
+    pub(crate) fn note_fault(&self, info: SigInfo) {
+        self.signals.last_fault.set(self.real.registers().ok().map(|it| (info, it.instruction_pointer())));
     }
 
     pub(crate) fn mask(&self) -> SigSet {

@@ -9,6 +9,7 @@ use futures::FutureExt;
 use sim_runtime::{Handle, external};
 
 use crate::abi::Errno;
+use crate::inspect::crash;
 use crate::machine::{Launch, Thread};
 use crate::native::host_call::HostCall;
 use crate::native::seccomp::{Answer, SystemCall};
@@ -47,32 +48,46 @@ pub(super) async fn note_silence(thread: &Thread, waited: Duration) {
     launch.silent_for.set(silent_for);
     let limit = launch.with_program(|program| program.hung_after()).flatten();
     let Some(limit) = limit.filter(|limit| silent_for >= *limit) else { return };
+    let stopped = stop(thread);
+    let stack = stopped.as_ref().and_then(crash::stack_note);
+    let position = match stack {
+        Some(_) => String::new(),
+        None => format!(
+            "\n{}",
+            stopped.as_ref().and_then(position).as_deref().unwrap_or("its stack is not known")
+        ),
+    };
     let evidence = format!(
-        "a node process runs without a system call for {} s of real time: {}, thread {} ({})\n{}\n  help: if it only needs more \
-         time, set `SIM_HUNG_AFTER` (tests) or `--hung-after-s` (campaigns)",
+        "a node process runs without a system call for {} s of real time: {}, thread {} ({}){}\n  help: if it only needs more \
+         time, set `SIM_HUNG_AFTER` (tests) or `--hung-after-s` (campaigns){}",
         limit.as_secs(),
         Handle::current().owner().node,
         thread.id().0,
         String::from_utf8_lossy(&thread.name.borrow().clone()),
-        position(thread).as_deref().unwrap_or("its stack is not known").trim_end(),
+        position.trim_end(),
+        stack.unwrap_or_default(),
     );
     launch.with_program(|program| program.end_run_as_hung(evidence));
     launch.has_ended_run.set(true);
     std::future::pending().await
 }
 
-fn position(thread: &Thread) -> Option<String> {
+fn stop(thread: &Thread) -> Option<Rc<Thread>> {
     match thread.real.pending_call() {
         Some(_) => thread.real.hold().ok()?,
         None => thread.real.stop().map(drop).ok()?,
     }
+    thread.process.threads().into_iter().find(|other| other.id() == thread.id())
+}
+
+/// For a program that does not link `sim-debug`.
+fn position(thread: &Rc<Thread>) -> Option<String> {
     let instruction = stack::instruction(&thread.real).map(|(file, offset)| {
         let in_image = thread.process.machine().files.image_file_of(&file);
         format!("at offset {offset:#x} of {}", in_image.map_or(file.into(), |(_, path)| path).display())
     });
     let has_our_code = thread.process.space().image.executable.is_none();
-    let thread = thread.process.threads().into_iter().find(|other| other.id() == thread.id())?;
-    has_our_code.then(|| backtrace(&thread)).flatten().or(instruction)
+    has_our_code.then(|| backtrace(thread)).flatten().or(instruction)
 }
 
 /// Runs the thread alone until it has sent its stack. `None` if it needs a lock that is held.

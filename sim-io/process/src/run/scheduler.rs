@@ -12,7 +12,7 @@ use sim_runtime::Handle;
 use super::call_trace;
 use super::parking::Parking;
 use super::thread::live;
-use crate::abi::{Fd, SigSet, Signal};
+use crate::abi::{Fd, Signal};
 use crate::input::Input;
 use crate::machine::{Ended, Launch, Machine, Process, Role, Task, Thread, Work};
 use crate::native::start::{Main, start};
@@ -113,6 +113,7 @@ impl Running {
             Work::Remove(task) => drop(self.threads.remove(&task)),
             Work::Release(process) => {
                 call_trace::exit(&process);
+                crate::inspect::crash::note_crash(&process);
                 let threads = process.threads();
                 // Their calls hold open files and places in queues.
                 threads.iter().for_each(|thread| drop(self.threads.remove(&thread.task)));
@@ -126,7 +127,7 @@ impl Running {
     fn note_end(&mut self, process: &Process) {
         if let Some(Ended::Killed(signal)) = process.ended()
             && process.id != self.first.id
-            && (signal == libc::SIGABRT || SigSet::SYNCHRONOUS.contains(Signal(signal)))
+            && Signal(signal).is_crash()
         {
             tracing::warn!(pid = process.id.0, signal, "a child process crashed");
             if let Some(receive) = &self.launch.crash_listener {

@@ -127,6 +127,7 @@ async fn next_signal(thread: &Thread) -> Option<Signal> {
 /// A fault cannot be blocked or ignored.
 fn fault(thread: &Thread, info: SigInfo) {
     let signal = info.signal();
+    thread.note_fault(info);
     if thread.process.actions.disposition(signal) == Disposition::Handle && !thread.mask().contains(signal) {
         start_handler(thread, info);
     } else {

@@ -70,7 +70,11 @@ impl Repeater<'_> {
             return report;
         }
         let how = match second.as_ref().map(|second| (second.findings.first(), second.digest())) {
-            Some((Some(other), digest)) if other == first && digest == report.digest() => return report,
+            Some((Some(other), digest))
+                if other.without_stacks() == first.without_stacks() && digest == report.digest() =>
+            {
+                return report;
+            }
             Some((Some(other), _)) if other.fingerprint() == first.fingerprint() => {
                 "the seed fails in the same way in a second run, but not with the same details".to_owned()
             }

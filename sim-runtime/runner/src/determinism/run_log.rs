@@ -14,6 +14,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 use sim_ordered::OrderedMap;
 use sim_runtime::ambient::HostCall;
+use sim_runtime::counter::Counter;
 use sim_runtime::event::Event;
 use sim_runtime::observer::{ConditionRead, FiredTimer, RunObserver, SpawnedTask};
 use sim_runtime::rng::{hash_bytes, hash_name, mix};
@@ -166,7 +167,7 @@ impl RunLog {
     pub(super) fn conclude(&self, report: &RunReport) {
         self.end("verdict", report.findings.category().name().to_owned());
         for failure in &report.findings.failures {
-            self.end("failure", format!("{failure:?}"));
+            self.end("failure", format!("{:?}", failure.without_stacks()));
         }
         self.end("broken premises", format!("{:?}", report.findings.premise));
         self.end("evidence of premises", format!("{:?}", report.findings.premise_evidence));
@@ -175,7 +176,8 @@ impl RunLog {
         self.end("records", report.records.to_string());
         self.end(BEHAVIOUR, format!("{:016x}", report.behaviour));
         self.end(DRAWS, format!("{:016x}", report.draws));
-        for (name, count) in report.coverage.iter() {
+        let is_stack = |name| matches!(Counter::of_stored_name(name), Counter::Stack(_));
+        for (name, count) in report.coverage.iter().filter(|(name, _)| !is_stack(name)) {
             self.end("count", format!("{name}: {count}"));
         }
     }

@@ -1,0 +1,115 @@
+//! The names of functions from a symbol table, and their demangling.
+
+use std::fmt::{self, Write};
+
+use cpp_demangle::DemangleOptions;
+
+use super::elf::Elf;
+use crate::bytes::{string_at, text_at, u32_at, u64_at};
+
+const ENTRY_BYTES: usize = 24;
+/// `STT_FUNC` and `STT_GNU_IFUNC`.
+const FUNCTIONS: [u8; 2] = [2, 10];
+/// Names with templates can have thousands of characters, and a damaged one can expand without bound.
+const MAX_NAME_BYTES: usize = 160;
+
+pub(super) struct Symbols {
+    /// The address, the length and the offset of the name of each function, in that order.
+    functions: Vec<[u64; 3]>,
+    names: Vec<u8>,
+}
+
+impl Symbols {
+    pub(super) fn new(elf: &Elf, described: &Elf) -> Self {
+        let full = |elf: &Elf| elf.section(".symtab").zip(elf.section(".strtab"));
+        let exported = || elf.section(".dynsym").zip(elf.section(".dynstr"));
+        let (table, names) = full(described).or_else(|| full(elf)).or_else(exported).unwrap_or_default();
+        let function = |entry: &[u8]| {
+            let fields = [u64_at(entry, 8)?, u64_at(entry, 16)?, u32_at(entry, 0)?];
+            (FUNCTIONS.contains(&(entry[4] & 0xf)) && fields[1] > 0).then_some(fields)
+        };
+        let mut functions: Vec<_> = table.chunks(ENTRY_BYTES).filter_map(function).collect();
+        functions.sort_unstable_by_key(|function| function[0]);
+        Self { functions, names }
+    }
+
+    pub(super) fn name(&self, address: u64) -> Option<String> {
+        let before = &self.functions[..self.functions.partition_point(|function| function[0] <= address)];
+        let start = before.last()?[0];
+        let aliases = before.iter().rev().take_while(|function| function[0] == start);
+        // glibc has names such as `__GI_raise` beside `raise`.
+        let plainness = |[.., name]: &&[u64; 3]| {
+            string_at(&self.names, *name).map(|name| (name.starts_with(b"_"), name.len(), name))
+        };
+        let [.., name] = aliases.filter(|function| address - start < function[1]).min_by_key(plainness)?;
+        let name = text_at(&self.names, *name)?;
+        Some(demangled(name.split('@').next()?)).filter(|name| !name.is_empty())
+    }
+}
+
+/// A name of Rust or C++ as in the source, without parameters. Any name is cut to a bounded length.
+pub(super) fn demangled(name: &str) -> String {
+    let mut text = Bounded::default();
+    let options = DemangleOptions::new().no_params().no_return_type();
+    let of_cpp = || name.starts_with("_Z").then(|| cpp_demangle::Symbol::new(name.as_bytes()).ok())?;
+    let is_complete = match rustc_demangle::try_demangle(name) {
+        Ok(name) => write!(text, "{name:#}").is_ok(),
+        Err(_) => of_cpp().is_some_and(|symbol| symbol.structured_demangle(&mut text, &options).is_ok()),
+    };
+    if !is_complete && !text.is_cut {
+        text = Bounded::default();
+        _ = text.write_str(name);
+    }
+    if text.is_cut { text.text + "..." } else { text.text }
+}
+
+#[derive(Default)]
+struct Bounded {
+    text: String,
+    is_cut: bool,
+}
+
+impl Write for Bounded {
+    fn write_str(&mut self, part: &str) -> fmt::Result {
+        for letter in part.chars() {
+            if self.text.len() >= MAX_NAME_BYTES {
+                self.is_cut = true;
+                return Err(fmt::Error);
+            }
+            self.text.push(letter);
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use sim_runtime::rng::hash_bytes;
+
+    use super::*;
+
+    const NAMES: [(&str, &str); 5] = [
+        ("_ZN5store3Log6append17h0123456789abcdefE", "store::Log::append"),
+        ("_RNvCs1234_5store6append", "store::append"),
+        ("_ZN7leveldb6DBImpl3PutERKNS_12WriteOptionsEi", "leveldb::DBImpl::Put"),
+        ("_Znot a name", "_Znot a name"),
+        ("i", "i"),
+    ];
+
+    #[test]
+    fn names_of_rust_and_cpp_are_demangled_and_long_ones_are_cut() {
+        NAMES.iter().for_each(|(name, plain)| assert_eq!(demangled(name), *plain));
+        assert_eq!(demangled(&"é".repeat(999)), "é".repeat(MAX_NAME_BYTES / 2) + "...");
+    }
+
+    #[test]
+    fn a_damaged_name_stays_short() {
+        for seed in 0..3_000 {
+            let random = |draw: u8| hash_bytes(seed, &[draw]) as usize;
+            let mut name = NAMES[random(0) % 3].0.as_bytes().to_vec();
+            let len = name.len();
+            (1..4).for_each(|draw| name[random(draw) % len] = b"_0129BEINSTZv"[random(draw + 4) % 13]);
+            assert!(demangled(&String::from_utf8_lossy(&name)).len() < MAX_NAME_BYTES + 8, "seed {seed}");
+        }
+    }
+}

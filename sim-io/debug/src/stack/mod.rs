@@ -1,0 +1,115 @@
+//! The stack of a thread.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `walk` | finds the frames |
+//! | `text` | shows them |
+
+pub(crate) mod walk;
+mod text;
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use sim_guard::unwatched;
+use sim_process::inspect::{Fault, FrameReader, Frames, Mapping, ProcessView, ThreadView};
+
+use crate::binary::registers::Registers;
+use crate::binary::{Binary, cache};
+use crate::bytes::u64_at;
+pub use text::stacks;
+use walk::Space;
+
+/// The calls that a thread is in. It prints as a bounded number of lines.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct Stack {
+    /// The innermost first.
+    pub frames: Vec<Frame>,
+    /// There are more frames than were read.
+    pub is_cut: bool,
+}
+
+/// One call.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Frame {
+    /// How it has come about.
+    pub kind: FrameKind,
+    /// Its next instruction.
+    pub address: u64,
+    /// The program or library, as the node names it, and the address within it.
+    pub binary: Option<(PathBuf, u64)>,
+    /// Demangled.
+    pub function: Option<String>,
+    /// The source file and its line.
+    pub source: Option<(String, u32)>,
+}
+
+/// How a frame has come about.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum FrameKind {
+    /// A function was called.
+    Call,
+    /// The compiler has put the function into that of the next frame.
+    Inlined,
+    /// A signal has interrupted the next frame.
+    Signal,
+}
+
+/// The stack of a thread that does not run. It is empty if the thread has ended.
+pub fn stack(process: &ProcessView, thread: &ThreadView) -> Stack {
+    let Some(registers) = thread.registers() else { return Stack::default() };
+    let (mappings, pages) = (process.mappings(), RefCell::default());
+    let space = ProcessSpace { process, mappings, pages, cache: RefCell::new(cache::lock()) };
+    unwatched(|| walk::walk(&space, Registers::of_thread(&registers)))
+}
+
+inventory::submit! { FrameReader(frames) }
+
+fn frames(process: &ProcessView, thread: &ThreadView, fault: Option<Fault>) -> Frames {
+    let mut stack = stack(process, thread);
+    let is_fault = |at: &usize| {
+        let is_interrupted = *at == 0 || stack.frames[at - 1].kind == FrameKind::Signal;
+        is_interrupted && fault.is_some_and(|fault| fault.instruction == stack.frames[*at].address)
+    };
+    let start = (0..stack.frames.len()).find(is_fault);
+    stack.frames.drain(..start.unwrap_or(0));
+    Frames { lines: stack.lines(), begin_at_fault: start.is_some() }
+}
+
+/// No page is smaller.
+const PAGE_BYTES: u64 = 4_096;
+
+struct ProcessSpace<'a> {
+    process: &'a ProcessView,
+    mappings: Vec<Mapping>,
+    /// Each with the first word of the next page.
+    pages: RefCell<BTreeMap<u64, Vec<u8>>>,
+    cache: RefCell<std::sync::MutexGuard<'static, cache::Cache>>,
+}
+
+impl Space for ProcessSpace<'_> {
+    fn word(&self, address: u64) -> Option<u64> {
+        let start = address - address % PAGE_BYTES;
+        let read = || {
+            let mut page = vec![0; PAGE_BYTES as usize + 8];
+            let len = self.process.read(start, &mut page);
+            page.truncate(len);
+            page
+        };
+        u64_at(self.pages.borrow_mut().entry(start).or_insert_with(read), address - start)
+    }
+
+    fn code_at(&self, address: u64) -> Option<&Mapping> {
+        self.mappings.iter().find(|mapping| mapping.is_executable && mapping.range.contains(&address))
+    }
+
+    fn with_binary(&self, mapping: &Mapping, look: &mut dyn FnMut(&Binary)) {
+        let mut cache = self.cache.borrow_mut();
+        if let Some(real) = &mapping.real
+            && let Some(binary) = cache.get(self.process, real)
+        {
+            look(binary);
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! The stacks of processes that crashed during a run.
+//!
+//! ```text
+//!   crash ──► Handle::note_stack ──► World::report ──► notes at the end of the evidence, if a failure follows
+//!                                                  └─► otherwise counters
+//! ```
+//!
+//! Invariant: a stack depends on the debug files of the real machine. So the program never sees it, and it decides no digest,
+//! fingerprint, known failure or comparison of runs.
+//! Not here: taking a stack (the crates `sim-process` and `sim-debug`).
+
+use crate::Handle;
+use crate::counter::Counter;
+use crate::verdict::{Failure, RunReport};
+
+/// The beginning of a stack in evidence.
+const MARK: &str = "\n  note: stack of ";
+/// A failure shows so many different stacks, the latest ones.
+const SHOWN: usize = 3;
+
+/// One crash.
+#[derive(Clone, Debug)]
+pub(crate) struct NotedStack {
+    time_ns: u64,
+    text: String,
+}
+
+impl Handle {
+    /// Keeps the stack of a crash for the report. `text` goes on from the words "stack of", and has a line for each frame.
+    #[doc(hidden)]
+    pub fn note_stack(&self, text: String) {
+        self.core.findings.borrow_mut().stacks.push(NotedStack { time_ns: self.now_ns(), text });
+    }
+}
+
+/// Such a text as a note, for the end of evidence.
+pub fn as_note(text: &str) -> String {
+    format!("{MARK}{}", text.replace('\n', "\n    "))
+}
+
+/// `evidence` without its stacks.
+pub fn without_stacks(evidence: &str) -> &str {
+    evidence.split_once(MARK).map_or(evidence, |(before, _)| before)
+}
+
+impl Failure {
+    /// The same without the stacks in its evidence.
+    #[doc(hidden)]
+    pub fn without_stacks(&self) -> Self {
+        Self { evidence: without_stacks(&self.evidence).to_owned(), ..self.clone() }
+    }
+}
+
+/// Moves the stacks that were noted to the failure that gives the verdict, or to the counters.
+pub(crate) fn attach(report: &mut RunReport) {
+    let findings = &mut report.findings;
+    let stacks = std::mem::take(&mut findings.stacks);
+    if stacks.is_empty() {
+        return;
+    }
+    let first = findings.first().and_then(|first| findings.failures.iter().position(|it| it == first));
+    let mut failure = first.map(|at| &mut findings.failures[at]);
+    let mut shown: Vec<&str> = Vec::new();
+    for NotedStack { time_ns, text } in stacks.iter().rev() {
+        match &mut failure {
+            Some(_) if shown.contains(&&**text) => {}
+            Some(failure) if *time_ns <= failure.time_ns && shown.len() < SHOWN => {
+                failure.evidence += &as_note(text);
+                shown.push(text);
+            }
+            _ => report.coverage.add(&Counter::Stack(text).stored_name(), 1),
+        }
+    }
+}

@@ -41,6 +41,9 @@ mod init;
 mod exec;
 mod cli;
 
+// It registers the reader of stacks.
+use sim_debug as _;
+
 #[doc(hidden)]
 pub use cli::app;
 pub use cli::main;

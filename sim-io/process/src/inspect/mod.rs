@@ -5,6 +5,8 @@
 //! | `mapping` | a range of a process's memory, and its file |
 //! | `control` | [`Debugger`] |
 //! | `view` | [`ProcessView`] and [`ThreadView`] |
+//! | `stacks` | the function by which `sim-debug` reads a stack for this crate |
+//! | `crash` | describes a thread that has crashed or hangs |
 //! | `other_systems` | the same interface for systems on which node processes cannot run |
 //!
 //! Invariant: looking does not change the run. It draws nothing, records nothing and leaves the node's files as they are.
@@ -14,6 +16,9 @@ mod mapping;
 mod control;
 #[cfg(supported)]
 mod view;
+mod stacks;
+#[cfg(supported)]
+pub(crate) mod crash;
 #[cfg(not(supported))]
 mod other_systems;
 
@@ -24,6 +29,7 @@ pub use control::{Approach, Arrival, Debugger, Ending, Move, debug_with};
 pub use mapping::Mapping;
 #[cfg(not(supported))]
 pub use other_systems::*;
+pub use stacks::{Fault, FrameReader, Frames};
 #[cfg(supported)]
 pub use view::{ProcessView, ThreadView, processes};
 

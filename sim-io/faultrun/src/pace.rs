@@ -49,7 +49,7 @@ const UNMEASURED_OUTAGE: Duration = Duration::from_secs(30);
 const IDLE_TIME: Duration = Duration::from_secs(5);
 /// The longest outage may cost the calls of so many pilot runs, or this number if that is more. One seed in four has an outage, which
 /// lasts half as long on average.
-const OUTAGE_BUDGET: (u64, u64) = (1, 50_000);
+const OUTAGE_BUDGET: (u64, u64) = (1, 15_000);
 /// The start of a program costs about as much as so many calls.
 const CALLS_PER_PROGRAM: u64 = 200;
 

@@ -118,7 +118,7 @@ fn a_busy_cluster_gets_shorter_outages() {
     let ended = with_set(busy, "faults: [pause, long_outage]").run("campaign --seeds 1").expect(0, &[]);
     let seconds =
         ended.stderr.split("up to ").nth(1).and_then(|rest| rest.split(' ').next()?.parse::<u32>().ok());
-    assert!(seconds.is_some_and(|seconds| (10..=110).contains(&seconds)), "{}", ended.stderr);
+    assert!(seconds.is_some_and(|seconds| (5..=55).contains(&seconds)), "{}", ended.stderr);
 }
 
 #[needs(python3)]

@@ -86,6 +86,7 @@ const EXAMPLES: Examples = &[
          # Print the faults of seed 1\n\
          raft-sim replay 1 --plan",
     ),
+    ("logs", "# Print the faults, restarts and operations of seed 1\nraft-sim logs 1"),
     (
         "shrink",
         "# Save the smallest run with the failure of seed 1 as shrunk-1.json\n\

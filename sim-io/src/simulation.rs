@@ -44,6 +44,7 @@
 //! | `search` | shortcuts for searches and checks of determinism |
 //! | [`sweep`] | every single fault at every moment of one run |
 //! | `stories` | the explanation of a run |
+//! | `logs` | the log of a run |
 //! | `check` | validation of timelines from files |
 //! | `deprecated` | functions and timelines of release 97254d4 |
 //!
@@ -74,6 +75,7 @@ mod snapshot;
 mod search;
 pub mod sweep;
 mod stories;
+mod logs;
 mod check;
 mod deprecated;
 

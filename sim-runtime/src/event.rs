@@ -414,6 +414,7 @@ impl Handle {
         };
         let digest = event.digest();
         let ordinal = self.core.events.borrow().own;
+        self.core.status.note_event(&event);
         self.core.events.borrow_mut().push(event);
         if is_of_library {
             self.emit(LibraryEvent { digest });

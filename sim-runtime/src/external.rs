@@ -23,6 +23,7 @@ impl ExternalProgram {
     pub fn register(world: Handle) -> Self {
         let owner = world.owner();
         world.core.executor.borrow_mut().nodes[owner.node.index()].shutdown.external_programs += 1;
+        world.core.status.note_program();
         world.core.observed(|observer| observer.on_external_program());
         Self { world, owner }
     }

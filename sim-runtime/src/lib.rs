@@ -60,6 +60,8 @@
 //! | `panics` | panics of simulated code as failures |
 //! | `wait_reasons` | what tasks wait for, for reports of stuck runs |
 //! | [`monitor`] | steps of a run, for watchdogs on other threads |
+//! | `status` | the state of the nodes of a slow run, for the person who waits |
+//! | `remark` | facts for the log of a run that are no records |
 //! | `process_exit` | report when the process exits during a run |
 //! | [`frames`] | finds the program's own line in a backtrace |
 //! | [`words`] | text of reports |
@@ -110,6 +112,10 @@ mod report;
 mod panics;
 mod wait_reasons;
 pub mod monitor;
+#[doc(hidden)]
+pub mod status;
+#[doc(hidden)]
+pub mod remark;
 mod process_exit;
 pub mod frames;
 pub mod words;

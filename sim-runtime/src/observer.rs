@@ -23,6 +23,7 @@ use crate::handle::Handle;
 use crate::monitor::RunMonitor;
 use crate::node::{NodeId, NodeSnapshot, Owner};
 use crate::options::Options;
+use crate::remark::{Remark, Topic};
 use crate::task::TaskTable;
 use crate::timer::TimerAction;
 use crate::trace::Record;
@@ -115,6 +116,19 @@ pub trait RunObserver {
     /// The run has this result, beside records and verdict; see [`Handle::note_output`].
     fn on_output(&self, name: &str, text: &dyn Fn() -> String) {
         let _ = (name, text);
+    }
+
+    /// Whether [`RunObserver::on_remark`] is called for this node and topic.
+    #[doc(hidden)]
+    fn keeps_remarks(&self, node: NodeId, topic: Topic) -> bool {
+        let _ = (node, topic);
+        false
+    }
+
+    /// A fact for the log of the run.
+    #[doc(hidden)]
+    fn on_remark(&self, remark: Remark) {
+        let _ = remark;
     }
 }
 

@@ -143,6 +143,7 @@ impl World {
         let waiters = core.windows.borrow_mut().clear();
         self.drop_for(Owner::HOST, end, waiters);
         self.drop_for(Owner::HOST, end, core.nested_waits.take());
+        self.drop_for(Owner::HOST, end, core.status.end());
         self.drop_invariants();
     }
 

@@ -34,6 +34,7 @@ use crate::probe::Windows;
 use crate::refused::RefusedCalls;
 use crate::rng::{Draws, Stream, hash_name, mix};
 use crate::schedule::{Ranking, Scheduler, TaskInfo};
+use crate::status::Status;
 use crate::subscriptions::Subscriptions;
 use crate::task::WorldNumber;
 use crate::trace::Trace;
@@ -98,6 +99,7 @@ pub(crate) struct Core {
     pub(crate) windows: RefCell<Windows>,
     pub(crate) counters: RefCell<BTreeMap<&'static str, u64>>,
     pub(crate) refused: RefCell<RefusedCalls>,
+    pub(crate) status: Status,
     pub(crate) holds: Holds,
     /// What happened at the assertions.
     pub(crate) sites: RefCell<Sites>,
@@ -189,6 +191,7 @@ impl World {
             windows: RefCell::default(),
             counters: RefCell::default(),
             refused: RefCell::default(),
+            status: Status::default(),
             holds: Holds::default(),
             sites: RefCell::new(Sites::new(has_assertion_steps)),
             findings: RefCell::default(),

@@ -9,6 +9,24 @@
 //! `cargo run` works only inside the project. Outside it, an executable that Cargo has not started is named as it was started.
 
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use sim_runtime::status;
+
+/// The commands of the first release lack `logs`.
+static HAS_LOGS: AtomicBool = AtomicBool::new(false);
+
+/// Notes that this program has the command `logs`.
+pub(crate) fn offer_logs() {
+    HAS_LOGS.store(true, Ordering::Relaxed);
+}
+
+/// The command that prints the log of the run that `reproduce` repeats, if the runs of this process have had node processes.
+pub(crate) fn logs_of(reproduce: &str) -> Option<String> {
+    let run = reproduce.strip_prefix(&command_line(&["replay"], &[]))?;
+    (HAS_LOGS.load(Ordering::Relaxed) && status::has_run_programs())
+        .then(|| command_line(&["logs"], &[]) + run)
+}
 
 /// The command that runs this program with `arguments` and then `flags`.
 pub fn command_line(arguments: &[&str], flags: &[String]) -> String {

@@ -75,6 +75,11 @@ impl Out {
         }
     }
 
+    /// Whether nobody reads any more, as after `| head`.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.to.is_none()
+    }
+
     /// Reports errors of writing.
     ///
     /// # Errors
@@ -137,7 +142,7 @@ fn wrapped(text: &str, columns: usize) -> String {
 
 fn wrapped_line(line: &str, columns: usize) -> String {
     let content = line.trim_start();
-    let is_command = content.starts_with("reproduce: ");
+    let is_command = ["reproduce: ", "logs: "].iter().any(|start| content.starts_with(start));
     // Within quotes, a backslash would be part of the argument.
     if line.chars().count() <= columns || is_command && line.contains('\'') {
         return line.to_owned();

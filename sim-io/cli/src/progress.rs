@@ -4,6 +4,7 @@ use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
+use sim_runner::variables;
 
 use crate::out::{escaped, print_error};
 
@@ -12,7 +13,7 @@ const PLAIN_EVERY: Duration = Duration::from_secs(10);
 pub(crate) enum Progress {
     Silent,
     Live(ProgressBar),
-    Plain(Instant),
+    Plain { last: Instant, every: Duration },
 }
 
 #[expect(clippy::disallowed_methods, reason = "progress is about real time")]
@@ -35,7 +36,10 @@ impl Progress {
             bar.enable_steady_tick(Duration::from_millis(100));
             Self::Live(bar)
         } else {
-            Self::Plain(Instant::now())
+            Self::Plain {
+                last: Instant::now(),
+                every: variables::progress_after().ok().flatten().unwrap_or(PLAIN_EVERY),
+            }
         }
     }
 
@@ -52,8 +56,8 @@ impl Progress {
                 bar.set_position(position);
                 bar.set_message(escaped(&message()));
             }
-            Self::Plain(last) => {
-                if last.elapsed() >= PLAIN_EVERY {
+            Self::Plain { last, every } => {
+                if last.elapsed() >= *every {
                     *last = Instant::now();
                     print_error(&line());
                 }

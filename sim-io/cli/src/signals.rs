@@ -6,15 +6,18 @@
 //! | SIGTERM | `kill`, CI, containers | the same | status 143 |
 //! | SIGHUP | a closed terminal | the same, unless `nohup` ignores it | status 129 |
 //!
+//! While runs are watched (`watch`), an [`Interception`] takes the first signal, so that their state can be shown.
+//!
 //! On an abort (a panic while panicking, a stack overflow) no report can be written any more, so the handler
 //! writes the seeds in flight, byte by byte: a signal handler must not allocate.
 
 use std::io;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, AtomicI32, Ordering::SeqCst};
 use std::sync::{Arc, OnceLock};
 
 use signal_hook::consts::{SIGABRT, SIGHUP, SIGINT, SIGTERM};
 use sim_runner::campaign::in_flight;
+use sim_runtime::status;
 
 use crate::invocation::command_line;
 use crate::status::Error;
@@ -35,11 +38,89 @@ pub(crate) fn install_stop(stop: &Arc<AtomicBool>) -> Result<(), Error> {
 fn register_stop(stop: &Arc<AtomicBool>) -> io::Result<()> {
     let ending = [SIGINT, SIGTERM].into_iter().chain((!is_ignored(SIGHUP)?).then_some(SIGHUP));
     for signal in ending {
-        // The exit status of shells for a process that a signal ended.
-        signal_hook::flag::register_conditional_shutdown(signal, 128 + signal, stop.clone())?;
-        signal_hook::flag::register(signal, stop.clone())?;
+        let stop = stop.clone();
+        let handler = move || {
+            if stop.swap(true, SeqCst) {
+                exit_for(signal);
+            }
+        };
+        // SAFETY: the handler only uses an atomic and calls `exit_for`.
+        #[expect(unsafe_code, reason = "a signal handler is unsafe to install")]
+        unsafe {
+            signal_hook::low_level::register(signal, handler)?;
+        }
     }
+    HAS_HANDLERS.store(true, SeqCst);
     Ok(())
+}
+
+/// Ends the process with the status of shells for one that `signal` has ended. It is async-signal-safe.
+fn exit_for(signal: i32) -> ! {
+    // The handler may run on the thread of a run, where the guard would take this for an exit of the simulated program.
+    status::unwatched(|| signal_hook::low_level::exit(128 + signal))
+}
+
+/// Whether the handlers of the signals are those of this module.
+static HAS_HANDLERS: AtomicBool = AtomicBool::new(false);
+/// The signal that an [`Interception`] has taken, or 0.
+static INTERCEPTED: AtomicI32 = AtomicI32::new(0);
+static IS_HANDLED_BY_WORK: AtomicBool = AtomicBool::new(false);
+
+/// Until it is dropped, the first signal only notes an [interruption](status::interrupt). If nothing would notice that, it ends the
+/// process. Signals that are ignored, or that the program handles itself, stay so.
+pub(crate) struct Interception {
+    previous: Vec<(i32, libc::sigaction)>,
+    was_handled_by_work: bool,
+}
+
+impl Interception {
+    /// `is_handled_by_work`: the caller looks for an interruption, and not only the runs of node processes.
+    pub(crate) fn begin(is_handled_by_work: bool) -> Self {
+        let was_handled_by_work = IS_HANDLED_BY_WORK.swap(is_handled_by_work, SeqCst);
+        let intercept = |signal| {
+            let previous = exchange_action(signal, None).ok()?;
+            let is_ours = previous.sa_sigaction != libc::SIG_IGN && HAS_HANDLERS.load(SeqCst);
+            let sa_sigaction = on_intercepted as extern "C" fn(i32) as libc::sighandler_t;
+            let mut action = previous;
+            (action.sa_sigaction, action.sa_flags) = (sa_sigaction, libc::SA_RESTART);
+            (is_ours || previous.sa_sigaction == libc::SIG_DFL)
+                .then(|| exchange_action(signal, Some(&action)))?
+                .ok()?;
+            Some((signal, previous))
+        };
+        Self {
+            previous: [SIGINT, SIGTERM, SIGHUP].into_iter().filter_map(intercept).collect(),
+            was_handled_by_work,
+        }
+    }
+}
+
+impl Drop for Interception {
+    fn drop(&mut self) {
+        for (signal, action) in &self.previous {
+            // The same call has succeeded before.
+            let _ = exchange_action(*signal, Some(action));
+        }
+        IS_HANDLED_BY_WORK.store(self.was_handled_by_work, SeqCst);
+    }
+}
+
+extern "C" fn on_intercepted(signal: i32) {
+    INTERCEPTED.store(signal, SeqCst);
+    if status::is_interrupted() {
+        exit_for(signal);
+    }
+    status::interrupt();
+    if !IS_HANDLED_BY_WORK.load(SeqCst) && !status::is_offered() {
+        end_by_intercepted();
+    }
+}
+
+/// Ends the process as the intercepted signal would have. It is async-signal-safe.
+pub(crate) fn end_by_intercepted() -> ! {
+    let signal = INTERCEPTED.load(SeqCst);
+    let _ = status::unwatched(|| signal_hook::low_level::emulate_default_handler(signal));
+    exit_for(signal)
 }
 
 fn register(stop: &Arc<AtomicBool>) -> io::Result<()> {
@@ -56,12 +137,18 @@ fn register(stop: &Arc<AtomicBool>) -> io::Result<()> {
 
 /// Whether the parent process, like `nohup`, has left `signal` ignored.
 fn is_ignored(signal: i32) -> io::Result<bool> {
-    // SAFETY: all bytes of a `sigaction` may be zero; the call changes no handler and fills the live `action`.
-    #[expect(unsafe_code, reason = "neither std nor signal-hook reads the disposition of a signal")]
+    exchange_action(signal, None).map(|action| action.sa_sigaction == libc::SIG_IGN)
+}
+
+/// Returns the action of `signal`, and sets the `new` one if there is one.
+fn exchange_action(signal: i32, new: Option<&libc::sigaction>) -> io::Result<libc::sigaction> {
+    // SAFETY: all bytes of a `sigaction` may be zero. A new action is one that was installed before, or has `on_intercepted`, which
+    // is async-signal-safe.
+    #[expect(unsafe_code, reason = "neither std nor signal-hook reads or restores the action of a signal")]
     unsafe {
         let mut action: libc::sigaction = std::mem::zeroed();
-        match libc::sigaction(signal, std::ptr::null(), &raw mut action) {
-            0 => Ok(action.sa_sigaction == libc::SIG_IGN),
+        match libc::sigaction(signal, new.map_or(std::ptr::null(), std::ptr::from_ref), &raw mut action) {
+            0 => Ok(action),
             _ => Err(io::Error::last_os_error()),
         }
     }

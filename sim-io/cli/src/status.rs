@@ -83,7 +83,9 @@ pub(crate) struct Diagnostic {
 impl Diagnostic {
     /// Prints it to standard error, and returns the exit status.
     pub(crate) fn report(&self) -> ExitCode {
-        print_error(&escaped(&format!("error: {}", self.cause)));
+        // Indented lines are details, such as the output of a program.
+        let lines: Vec<_> = self.cause.split("\n  ").map(escaped).collect();
+        print_error(&format!("error: {}", lines.join("\n  ")));
         self.help.iter().for_each(|help| print_help(&escaped(&format!("help: {help}"))));
         Status::Unusable.into()
     }

@@ -90,6 +90,15 @@ const EXAMPLES: Examples = &[
          # The same with another version of the programs\n\
          faultrun replay shrunk-6.json --nearby 200 --path fixed/bin",
     ),
+    (
+        "logs",
+        "# Print what all hosts printed in seed 6, with its faults and operations\n\
+         faultrun logs 6\n\
+         # Only one service, in the last second before the failure\n\
+         faultrun logs 6 --host db --last 1s\n\
+         # The system calls of one host in one millisecond\n\
+         faultrun logs 6 --host db-2 --strace --from 4006ms --until 4007ms",
+    ),
     ("shrink", "# Save the smallest run with the failure of seed 6 as shrunk-6.json\nfaultrun shrink 6"),
     (
         "sweep",
@@ -99,7 +108,10 @@ const EXAMPLES: Examples = &[
     ("explore", "# Stop at the first finding, or after 500 runs\nfaultrun explore --runs 500 --fail-fast"),
     (
         "check-determinism",
-        "# Repeat seeds 1 to 3, and compare their runs\nfaultrun check-determinism --seeds 3",
+        "# Run each of the seeds 1 to 10 twice, and compare their runs\n\
+         faultrun check-determinism --seeds 10 --twice\n\
+         # Repeat seeds 1 to 3 under 13 different conditions\n\
+         faultrun check-determinism --seeds 3",
     ),
     ("bench", "# Measure with ten seeds\nfaultrun bench --seeds 10 --rounds 3"),
     (
@@ -292,7 +304,7 @@ impl Subjects {
         let does_not_serve = |evidence| {
             format!(
                 "the cluster does not serve, even without faults: {evidence}\n\
-                 help: for all logs: faultrun replay 1 --export logs {words}"
+                 help: for all logs: faultrun logs 1 {words}"
             )
         };
         let describe = |subject: Arc<Subject>| {

@@ -152,6 +152,10 @@ fn start_alone(
     let watched = cost.clone();
     let simulation = Simulation::with_parameters("first start", Default::default())
         .processes(cluster.hosts.len() as u16, program)
+        .node_names({
+            let cluster = cluster.clone();
+            move |_, node| cluster.name_of(node)
+        })
         .faults_after(move |_| stop(node, watched.clone(), grace));
     let mut simulation = surroundings(cluster, simulation);
     if is_first {

@@ -11,13 +11,15 @@ use sim_cli::out::print_error;
 use sim_images::{Cache, Tree};
 use sim_io::fs::Side;
 use sim_io::time::timeout;
-use sim_io::{NodeId, Scenario};
+use sim_io::{Category, Findings, Invariant, NodeId, Scenario, View};
+use sim_runtime::Handle;
+use sim_runtime::trace::Kind;
 
 use crate::cluster::{Cluster, Words};
 use crate::exec::notes;
-use crate::run::{error_text, on_host};
+use crate::run::{error_text, on_host, status};
 use crate::saved::{Disks, Outcome, Runs, Steps};
-use crate::simulation::{Simulation, surroundings};
+use crate::simulation::{Node, Simulation, surroundings};
 
 #[derive(Default)]
 struct Prepared {
@@ -53,7 +55,7 @@ pub(crate) fn all(cluster: &Arc<Cluster>, steps: &Steps) -> Result<(), String> {
             for host in cluster.hosts_of(*service) {
                 if let Err(why) = one(cluster, host.node, command, &mut prepared, runs) {
                     print(&prepared);
-                    return Err(format!("`prepare` of {} {why}", host.name));
+                    return Err(format!("`prepare` of {} {}", host.name, indented(&why)));
                 }
             }
         }
@@ -62,6 +64,11 @@ pub(crate) fn all(cluster: &Arc<Cluster>, steps: &Steps) -> Result<(), String> {
     print(&prepared);
     cluster.prepared.set(prepared.disks).expect("a cluster is prepared once");
     Ok(())
+}
+
+/// Indents the later lines of an error, so that every command prints them as lines.
+fn indented(text: &str) -> String {
+    text.replace("\n  ", "\n").replace('\n', "\n  ")
 }
 
 fn one(
@@ -74,31 +81,63 @@ fn one(
     let (limit, ended) = (cluster.test.start_timeout, Arc::new(OnceLock::new()));
     let program = {
         let (cluster, command, ended) = (cluster.clone(), command.clone(), ended.clone());
-        move |_| {
-            let (process, ended) =
+        move |me: Node| {
+            let (mut process, ended) =
                 (on_host(&cluster, cluster.host(node).expect("it is a host"), &command), ended.clone());
-            async move { drop(ended.set(timeout(limit, process).await)) }
+            // The process is kept, so that the error can say what it waits for.
+            async move { drop(ended.set(timeout(limit, &mut process).await.map_err(|_| status::waits(me.id)))) }
         }
     };
-    let simulation = surroundings(
-        cluster,
-        Simulation::with_parameters("prepare", Default::default())
-            .workloads(1, program)
-            .duration(Duration::ZERO),
-    );
+    let (name, last_words) = (cluster.name_of(node), Arc::new(OnceLock::new()));
+    let kept = last_words.clone();
+    let simulation = Simulation::with_parameters("prepare", Default::default())
+        .workloads(1, program)
+        .node_names(move |_, _| name.clone())
+        .observe(move |_, world| world.attach(LastWords { world: world.handle(), notes: kept.clone() }))
+        .duration(Duration::ZERO);
+    let simulation = surroundings(cluster, simulation);
     let mut snapshot = simulation.snapshot(&simulation.timeline(1), None, Side::Visible);
     let report = snapshot.report.as_ref().expect("a snapshot has a report");
     runs.note(report);
     prepared.notes.extend(notes(&report.coverage));
-    if let (Some(failure), Some(_)) = (report.findings.first(), ended.get()) {
-        return Err(format!("fails: {}: {}", failure.property, failure.evidence));
+    let last_words = last_words.get().map_or("", String::as_str);
+    match (report.findings.first(), ended.get()) {
+        (Some(failure), _) if failure.category == Category::Hung => {
+            Err(format!("hangs: {}{last_words}", failure.evidence))
+        }
+        (Some(failure), _) => Err(format!("fails: {}: {}{last_words}", failure.property, failure.evidence)),
+        (None, Some(Ok(Ok(())))) => {
+            prepared.disks.add(node, snapshot.disks.swap_remove(0).1);
+            Ok(())
+        }
+        (None, Some(Ok(Err(error)))) => Err(format!("ends with {}", error_text(error))),
+        (None, Some(Err(waits))) => {
+            Err(format!("does not end within {limit:?} (`start_timeout`){waits}{last_words}"))
+        }
+        (None, None) => Err(format!("was stopped before its end{last_words}")),
     }
-    match ended.get() {
-        Some(Ok(Ok(()))) => {}
-        Some(Ok(Err(error))) => return Err(format!("ends with {}", error_text(error))),
-        Some(Err(_)) => return Err(format!("does not end within {limit:?} (`start_timeout`)")),
-        None => return Err("hangs without a system call, or was killed from outside".to_owned()),
+}
+
+/// Keeps the last lines and the refused calls of the command, however its run ends.
+struct LastWords {
+    world: Handle,
+    notes: Arc<OnceLock<String>>,
+}
+
+impl Invariant for LastWords {
+    fn name(&self) -> &'static str {
+        "last words"
     }
-    prepared.disks.add(node, snapshot.disks.swap_remove(0).1);
-    Ok(())
+
+    fn concerns(&self, _kind: Kind) -> bool {
+        false
+    }
+
+    fn observe(&mut self, _view: &View<'_>, _found: &mut Findings) {}
+
+    fn finish(&mut self, _view: &View<'_>, _found: &mut Findings) {
+        let nodes = (1..self.world.node_count()).map(NodeId);
+        let lines: String = nodes.map(|node| status::last_lines(&self.world, node)).collect();
+        _ = self.notes.set(lines + &status::refused_calls(&self.world));
+    }
 }

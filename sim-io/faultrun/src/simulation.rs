@@ -18,8 +18,8 @@ use crate::parameters::Rules;
 use crate::prepare;
 use crate::run::first_start::{self, FreshStart};
 use crate::run::{
-    Context, LastLines, Mode, antithesis, client, client_pauses, clientless, deadlines, devices, driver,
-    history, host, losses, operator, probes,
+    Context, Mode, antithesis, client, client_pauses, clientless, deadlines, devices, driver, history, host,
+    losses, operator, probes, status,
 };
 use crate::saved::Steps;
 
@@ -164,7 +164,7 @@ pub(crate) fn nodes(cluster: &Arc<Cluster>, mode: Mode) -> Simulation {
         })
         .workloads(test.clients, move |me| client::run(of_client(&me), me))
         .node_names(move |_, node| named.name_of(node))
-        .observe(move |run, world| world.watch(LastLines::new(context(run))))
+        .observe(move |run, world| status::describe_nodes(context(run), &world.handle()))
         .observe(move |run, world| {
             let context = of_activity(run);
             if context.cluster.test.client.is_none() {

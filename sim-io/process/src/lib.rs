@@ -87,6 +87,7 @@ pub use sim_images::{Error as ImageError, Image};
 pub use {
     objects::fs::{image_entry_of, origin_of},
     program::Activity,
+    run::waits_of,
 };
 #[cfg(not(supported))]
 mod other_systems;

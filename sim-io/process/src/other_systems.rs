@@ -232,6 +232,12 @@ impl Process {
     }
 }
 
+/// On Linux with glibc: what the processes of a node wait for. Here it has none.
+#[doc(hidden)]
+pub fn waits_of(_node: sim_io::NodeId) -> Vec<String> {
+    Vec::new()
+}
+
 /// On Linux with glibc: the work of a node.
 #[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]

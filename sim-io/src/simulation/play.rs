@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use sim_runner::isolation::isolated;
 use sim_runtime::observer::RunContext;
+use sim_runtime::remark::Topic;
 use sim_runtime::sync::Notify;
 use sim_runtime::time::{Instant, sleep};
 use sim_runtime::verdict::{Category, RunReport};
@@ -124,6 +125,10 @@ impl Core {
         self.publish_settings(&world.handle(), timeline);
         self.custom_faults.install(&world.handle(), &run);
         self.allow_twins(&run);
+        if self.node_names.is_some() {
+            let run = run.clone();
+            world.handle().describe_nodes(move |node, summary| summary.name = run.node_name(node));
+        }
         let recording = is_recorded.then(|| Recording::start(&mut world));
         self.observers.iter().for_each(|observer| observer(&run, &mut world));
         world.attach(watch);
@@ -234,7 +239,13 @@ impl Core {
 }
 
 fn note_returned(id: NodeId, error: Option<&String>) {
-    Handle::current().note_output("returned", || format!("{id}: {error:?}"));
+    let world = Handle::current();
+    world.note_output("returned", || format!("{id}: {error:?}"));
+    if let Some(error) = error {
+        world.remark(Topic::Error, &|| {
+            format!("exited with an error: {}", error.lines().next().unwrap_or_default())
+        });
+    }
 }
 
 fn configure_devices(world: &Handle, run: &CoreRun) {

@@ -7,6 +7,7 @@ use sim_runner::known::KnownFailures;
 use sim_runner::scenario::{Scenario, run_in};
 use sim_runner::shrink::LargeReduction;
 use sim_runner::testing::{self, Test};
+use sim_runner::variables::Logged;
 use sim_runtime::NodeId;
 use sim_runtime::counter::{Counter, Section};
 use sim_runtime::observer::RunContext;
@@ -83,6 +84,10 @@ impl Scenario for Core {
 
     fn page(&self, timeline: &CoreTimeline) -> Option<String> {
         Some(self.tell(timeline).1.page(&format!("{}, seed {}", self.name(), timeline.seed)))
+    }
+
+    fn log_lines(&self, timeline: &CoreTimeline, logged: &Logged) -> Result<Vec<String>, String> {
+        self.log_for_test(timeline, logged)
     }
 
     fn without_faults(&self, timeline: &CoreTimeline) -> Option<CoreTimeline> {

@@ -6,6 +6,7 @@ use sim_runner::known::KnownFailures;
 use sim_runner::scenario::Scenario;
 use sim_runner::shrink::LargeReduction;
 use sim_runner::testing::Test;
+use sim_runner::variables::Logged;
 use sim_runtime::NodeId;
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
@@ -68,6 +69,10 @@ impl<P: Parameters> Scenario for Simulation<P> {
 
     fn page(&self, timeline: &SimulationTimeline<P>) -> Option<String> {
         self.core.page(&erase_timeline(timeline))
+    }
+
+    fn log_lines(&self, timeline: &SimulationTimeline<P>, logged: &Logged) -> Result<Vec<String>, String> {
+        self.core.log_lines(&erase_timeline(timeline), logged)
     }
 
     fn without_faults(&self, timeline: &SimulationTimeline<P>) -> Option<SimulationTimeline<P>> {

@@ -23,6 +23,7 @@
 //! | [`spans`](mod@spans) | what lasts: lives, roles, syncs, operations, faults |
 //! | `page` | one HTML file, to look at and to search |
 //! | [`perfetto`] | the trace event format of Chrome and Perfetto |
+//! | `log`, `log_filter` | what all nodes printed and what happened to them, one line each |
 //! | `account` | [`Story`]: all of it, ready to be written |
 //!
 //! A program that says nothing of itself gets the story of its `tracing` events, messages, crashes and faults
@@ -56,6 +57,8 @@ pub mod lines;
 pub mod spans;
 mod page;
 pub mod perfetto;
+mod log;
+mod log_filter;
 mod account;
 mod deprecated;
 
@@ -66,6 +69,10 @@ pub use description::{Description, Origin, Program, Seen, Span, Weight};
 pub use entries::{Passage, TimelineEntries, TimelineEntry};
 pub use frames::Frame;
 pub use lines::{as_json_lines, as_plain_lines};
+#[doc(hidden)]
+pub use log::{LineKind, Log, LogLine};
+#[doc(hidden)]
+pub use log_filter::{LogBound, LogFilter};
 pub use necessity::{Need, Rerun, explain};
 pub use operations::{FAILED_MARK, UNKNOWN_MARK};
 pub use perfetto::as_trace_events;

@@ -16,6 +16,7 @@ use std::cell::Cell;
 use std::io::Write;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread;
 use std::time::Duration;
@@ -31,12 +32,24 @@ use crate::variables;
 /// The stack of a thread that runs a simulation.
 pub(crate) const STACK_BYTES: usize = 8 << 20;
 
-/// How long a run may go without a step, in real time: `SIM_HUNG_AFTER` in seconds, or 20 s.
+/// The seconds of [`set_hung_after`]; 0 before.
+static HUNG_AFTER_S: AtomicU64 = AtomicU64::new(0);
+
+/// Sets the limit of all later runs of this process that have none of their own. It takes precedence over `SIM_HUNG_AFTER`.
+#[doc(hidden)]
+pub fn set_hung_after(seconds: u64) {
+    HUNG_AFTER_S.store(seconds, Ordering::Relaxed);
+}
+
+/// How long a run may go without a step, in real time: [`set_hung_after`], `SIM_HUNG_AFTER` in seconds, or 20 s.
 ///
 /// # Panics
 /// If the variable is invalid. Tests and commands have checked it before.
 pub(crate) fn hung_after() -> Duration {
-    variables::hung_after().unwrap_or_else(|error| panic!("{error}"))
+    match HUNG_AFTER_S.load(Ordering::Relaxed) {
+        0 => variables::hung_after().unwrap_or_else(|error| panic!("{error}")),
+        seconds => Duration::from_secs(seconds),
+    }
 }
 
 /// Calls `run` on a new thread and returns its result. The run makes its world in the context that it is given.

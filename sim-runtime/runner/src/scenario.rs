@@ -24,6 +24,7 @@ use crate::known::KnownFailures;
 use crate::refused;
 use crate::shrink::LargeReduction;
 use crate::testing::{self, Test};
+use crate::variables::Logged;
 
 /// Everything that a run is a function of.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
@@ -77,6 +78,20 @@ pub trait Scenario: Sync {
     fn page(&self, timeline: &Timeline<Self::Config, Self::Plan>) -> Option<String> {
         let _ = timeline;
         None
+    }
+
+    /// Runs `timeline`, and returns the lines of its log.
+    ///
+    /// # Errors
+    /// If it has no log, or no node of a given name.
+    #[doc(hidden)]
+    fn log_lines(
+        &self,
+        timeline: &Timeline<Self::Config, Self::Plan>,
+        logged: &Logged,
+    ) -> Result<Vec<String>, String> {
+        let _ = (timeline, logged);
+        Err("this test has no log: expected a test that returns a `Simulation`".to_owned())
     }
 
     /// The timeline with nothing that goes wrong, by plan, configuration or override, and with everything else as it is.

@@ -8,6 +8,7 @@
 //! | `SIM_SHRINK=1` | with `SIM_SEED`: the story of the smallest run found in two minutes that fails in the same way |
 //! | `SIM_SHRINK=600` | the same, in 600 seconds |
 //! | `SIM_HTML=run.html` | write the first failing run, made smaller with `SIM_SHRINK=1`, as an HTML page to this file |
+//! | `SIM_LOGS=1` | print the log of the run of `SIM_SEED`, or of the first failing run; `SIM_LOGS=n1,calls` has one node, with its system calls |
 //! | `SIM_SUMMARY=FILE` | add the first failure of each test to this file, as Markdown |
 //! | `SIM_REPORT=1` | print which faults and events occurred, and which did not (with `--nocapture`) |
 //! | `SIM_STRACE=n1,n3` | print the system calls of these node processes, or of `all` |
@@ -29,6 +30,7 @@ use futures::FutureExt;
 use futures::future::LocalBoxFuture;
 use sim_runtime::Options;
 use sim_runtime::observer::RunContext;
+use sim_runtime::status;
 use sim_runtime::verdict::{Category, RunReport};
 use sim_runtime::words::{counted, printable};
 
@@ -221,7 +223,12 @@ where
     refused::warn(&test.path(), &summary.coverage);
     // One seed is run to look at its failure, even if that is known.
     let known = scenario.known_failures().filter(|_| matches!(wanted, Wanted::Many(_)));
-    let Some(run) = first_new_failure(test, &summary, known) else {
+    let failing = first_new_failure(test, &summary, known);
+    let is_logged = match (wanted, failing) {
+        (Wanted::One(seed), _) | (_, Some(&FailedRun { seed, .. })) => print_log(&*scenario, seed, failing),
+        (Wanted::Many(_), None) => false,
+    };
+    let Some(run) = failing else {
         let cut_short = known::too_little_tested(known::cut_short(&summary.coverage), summary.runs);
         return if let Some(why) = cut_short.or_else(|| vacuous(&summary)) {
             fail(why.to_string())
@@ -238,10 +245,28 @@ where
     }
     let message = format!("seed {}: {what}\n  reproduce: {}", run.seed, test.reproduce(run.seed));
     eprintln!("{}", printable(&message));
+    if status::has_run_programs() && !is_logged {
+        eprintln!("  logs: SIM_LOGS=1 {}", test.reproduce(run.seed));
+    }
     if let Some(pattern) = known.and(known::pattern_of(first)) {
         eprintln!("{}", known::advice_line(&known::advice_for_rust(&pattern)));
     }
     resume_unwind(Box::new(message))
+}
+
+/// Prints the log of a seed, and returns whether `SIM_LOGS` asks for that.
+fn print_log<S: Scenario>(scenario: &S, seed: u64, failing: Option<&FailedRun>) -> bool {
+    let Some(logged) = variables::logged() else { return false };
+    // A node process that hangs can be stopped. A task would end the process of the tests.
+    if failing.is_some_and(|run| run.first.category == Category::Hung) && !status::has_run_programs() {
+        println!("no log: the run would hang again");
+        return true;
+    }
+    let lines = as_repeat(|| scenario.log_lines(&scenario.timeline(seed), &logged));
+    for line in valid(lines.map_err(|error| format!("invalid SIM_LOGS: {error}"))) {
+        println!("{line}");
+    }
+    true
 }
 
 /// The failure that ends the test. Prints how often the `known` ones have occurred.

@@ -21,7 +21,7 @@ pub enum Traced {
 /// # Errors
 /// The message for an invalid one.
 pub fn check_for_runs() -> Result<(), String> {
-    hung_after().and(traced()).map(drop)
+    hung_after().and(progress_after()).and(traced()).map(drop)
 }
 
 /// The same with those that only tests read.
@@ -46,6 +46,34 @@ pub(crate) fn hung_after() -> Result<Duration, String> {
     let seconds = number("SIM_HUNG_AFTER", 1, "a number of seconds without a unit, 1 or more")?;
     // More could overflow an instant.
     Ok(Duration::from_secs(seconds.unwrap_or(20).min(u32::MAX.into())))
+}
+
+/// The real time after which a command first shows its progress, if the user has set it.
+///
+/// # Errors
+/// The message for an invalid value.
+pub fn progress_after() -> Result<Option<Duration>, String> {
+    let seconds = number("SIM_PROGRESS_AFTER", 0, "a number of seconds without a unit")?;
+    Ok(seconds.map(|seconds| Duration::from_secs(seconds.min(u32::MAX.into()))))
+}
+
+/// The part of the log that a test prints.
+#[derive(Debug)]
+pub struct Logged {
+    /// Names of nodes or services; all nodes if there is none.
+    pub hosts: Vec<String>,
+    /// With their system calls.
+    pub has_calls: bool,
+}
+
+/// Reads `SIM_LOGS`. Only the simulation knows which names are valid.
+pub(crate) fn logged() -> Option<Logged> {
+    let parse = |text: &str| {
+        let words = || text.split(',').map(str::trim);
+        let hosts = words().filter(|word| !["1", "all", "calls"].contains(word)).map(str::to_owned);
+        Some(Logged { hosts: hosts.collect(), has_calls: words().any(|word| word == "calls") })
+    };
+    read("SIM_LOGS", "", parse).ok().flatten()
 }
 
 /// Reads `SIM_STRACE`.

@@ -2,24 +2,28 @@
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
+use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use clap::Args;
 use serde_json::{Value, json};
-use sim_runner::determinism::{self, Checked, Divergence, Fresh, KnownCause, Settings, Side};
+use sim_runner::determinism::{
+    self, Checked, Divergence, Fresh, KnownCause, Perturbation, Settings, Side, Step,
+};
 use sim_runner::scenario::Scenario;
 use sim_runtime::ambient::GuardSupport;
 use sim_runtime::verdict::Failure;
 use sim_runtime::words::counted;
 
-use super::options::{ResultFile, Workers, heading};
+use super::options::{HungAfter, ResultFile, Workers, heading};
 use crate::configured::Configured;
 use crate::files::{Kind, Outputs, write_json};
 use crate::invocation::command_line;
-use crate::out::{Out, print_error};
+use crate::out::Out;
+use crate::progress::Progress;
 use crate::seeds::Seeds;
 use crate::status::{Error, Status};
-use crate::{say, signals};
+use crate::{say, signals, watch};
 
 /// The options of `check-determinism`.
 #[derive(Args, Clone, Debug)]
@@ -32,6 +36,11 @@ pub(crate) struct CheckDeterminismOptions {
     /// their name, for example "std::time::SystemTime: hyper". May be repeated.
     #[arg(long, value_name = "CAUSE")]
     pub(crate) accept: Vec<KnownCause>,
+    /// Only run each seed twice, and compare the runs. By default, each is run 14 times under different conditions.
+    #[arg(id = "later:twice", long = "twice")]
+    is_twice: bool,
+    #[command(flatten)]
+    hung_after: HungAfter,
     #[command(flatten)]
     pub(crate) workers: Workers,
     #[command(flatten)]
@@ -47,12 +56,17 @@ impl CheckDeterminismOptions {
     /// # Errors
     /// When a file cannot be written, or signal handlers cannot be installed.
     pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
+        self.hung_after.apply();
+        watch::set_quiet(self.quiet);
         let mut outputs = Outputs::default();
         let file = outputs.open(self.result.json.as_deref(), Kind::Result)?;
         // The fresh process runs this command too; it receives its task through a file.
         let mut words: Vec<OsString> = ["check-determinism", "--seeds", "1"].map(Into::into).to_vec();
         words.extend(program.words.iter().map(Into::into));
+        words.extend(self.hung_after.seconds.map(|seconds| format!("--hung-after-s={seconds}").into()));
         let settings = Settings {
+            perturbations: if self.is_twice { vec![Perturbation::Again] } else { Perturbation::ALL.to_vec() },
+            shrink: !self.is_twice,
             jobs: self.workers.count(),
             fresh: Fresh::Command(words),
             accept: self.accept.clone(),
@@ -79,12 +93,23 @@ where
     S::Plan: PartialEq + Send + Sync,
 {
     let (started, total) = (Instant::now(), args.seeds.count());
-    let told = |done: u64| {
-        if !args.quiet && done.is_multiple_of(PLAIN_EVERY) && done < total {
-            print_error(&format!("{done} of {} checked", counted(total, "seed")));
-        }
+    let progress = Mutex::new((Progress::of_seeds(total, args.quiet), 0));
+    let show = |step| {
+        let (progress, done) = &mut *progress.lock().unwrap_or_else(PoisonError::into_inner);
+        let doing = match step {
+            Step::Comparing { seed, perturbation, number, count } => {
+                format!("seed {seed}: run {} of {} ({perturbation})", number + 1, count + 1)
+            }
+            Step::Explaining { seed } => format!("seed {seed}: its runs differ; looking for the cause"),
+            Step::Finished { seeds } => return *done = seeds,
+        };
+        let line = || format!("{done} of {} checked; {doing}", counted(total, "seed"));
+        progress.show(*done, || doing.clone(), line);
     };
-    let checked = determinism::check(scenario, args.seeds.iter(false), settings, told);
+    let checked = watch::until_interrupted("check-determinism", || {
+        determinism::check_in_steps(scenario, args.seeds.iter(false).collect(), settings, &show)
+    });
+    progress.into_inner().unwrap_or_else(PoisonError::into_inner).0.finish();
     let wall_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
     if !args.quiet || !checked.divergences.is_empty() {
         say!(out, "{}", checked.to_string().trim_end());
@@ -130,9 +155,6 @@ fn not_explained(divergences: &[Divergence]) -> Option<String> {
     (!others.is_empty())
         .then(|| format!("also nondeterministic, not explained here: {shown}; `--json FILE` lists all"))
 }
-
-/// Seeds between two progress lines.
-const PLAIN_EVERY: u64 = 50;
 
 fn reproduce(flags: &[String], seed: u64) -> String {
     let seeds = format!("{seed}..{}", seed + 1);
@@ -194,7 +216,6 @@ fn side(side: &Side) -> Value {
 mod tests {
     use std::sync::atomic::{AtomicU64, Ordering};
 
-    use sim_runner::determinism::Perturbation;
     use sim_runner::scenario::Timeline;
     use sim_runtime::observer::RunContext;
     use sim_runtime::verdict::{Category, RunReport};

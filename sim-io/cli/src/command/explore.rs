@@ -225,7 +225,7 @@ fn keep(
     if !edits.0.is_empty() {
         say!(out, "  changes to the root: {}", in_words(edits));
     }
-    say!(out, "  reproduce: {}", reproduce_file(&path));
+    crate::report::run::print_reproduction(&reproduce_file(&path), out);
     Ok(path)
 }
 

@@ -13,6 +13,7 @@ pub(crate) mod options;
 mod shrinking;
 pub(crate) mod campaign;
 pub(crate) mod replay;
+pub(crate) mod logs;
 pub(crate) mod shrink;
 pub(crate) mod sweep;
 pub(crate) mod explore;
@@ -27,10 +28,13 @@ use clap::Subcommand;
 use crate::configured::Configured;
 use crate::out::Out;
 use crate::status::{Error, Status};
+use crate::{invocation, watch};
 use bench::BenchOptions;
 use campaign::{CampaignOptions, ShrinkTime};
 use check_determinism::CheckDeterminismOptions;
 use explore::ExploreOptions;
+use logs::LogsOptions;
+use options::HungAfter;
 use replay::{ReplayExtras, ReplayOptions};
 use shrink::{ShrinkOptions, TimeLimit};
 use sweep::SweepOptions;
@@ -39,6 +43,8 @@ use sweep::SweepOptions;
 pub(crate) mod about {
     pub(crate) const CAMPAIGN: &str = "Run many seeds, and report failures";
     pub(crate) const REPLAY: &str = "Repeat one seed or timeline file; --trace explains its failure";
+    pub(crate) const LOGS: &str =
+        "Print what all nodes printed in one run, with its faults, exits and operations";
     pub(crate) const SHRINK: &str =
         "Find the smallest run with the same failure as a seed or timeline file, and explain it";
     pub(crate) const SWEEP: &str = "Try every single fault at every moment of one seed or timeline file";
@@ -65,6 +71,8 @@ pub(crate) enum Command {
         #[command(flatten)]
         extras: ReplayExtras,
     },
+    #[command(about = about::LOGS)]
+    Logs(LogsOptions),
     #[command(about = about::SHRINK)]
     Shrink {
         #[command(flatten)]
@@ -88,6 +96,7 @@ impl Command {
         let files = match self {
             Self::Campaign { options, .. } => vec![&options.result.json, &options.summary],
             Self::Replay { options, .. } => vec![&options.result.json, &options.html, &options.perfetto],
+            Self::Logs(_) => Vec::new(),
             Self::Shrink { options, .. } => vec![&options.result.json, &options.html],
             Self::Sweep(options) => vec![&options.result.json, &options.html],
             Self::Explore(options) => vec![&options.result.json],
@@ -98,14 +107,32 @@ impl Command {
     }
 
     pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
+        invocation::offer_logs();
+        self.configure_preparation();
         match self {
             Self::Campaign { options, limit } => campaign::run(options, *limit, program, out),
             Self::Replay { options, extras } => replay::run(options, extras, program, out),
+            Self::Logs(options) => options.run(program, out),
             Self::Shrink { options, limit } => options.run(*limit, program, out),
             Self::Sweep(options) => options.run(program, out),
             Self::Explore(options) => options.run(program, out),
             Self::CheckDeterminism(options) => options.run(program, out),
             Self::Bench(options) => options.run(program, out),
+        }
+    }
+
+    /// Passes the options of a search to the runs that prepare its simulation.
+    fn configure_preparation(&self) {
+        match self {
+            Self::Campaign { options, .. } => {
+                // The default leaves the limit to `SIM_HUNG_AFTER`.
+                let seconds = Some(options.hung_after_s).filter(|seconds| *seconds != 20);
+                HungAfter { seconds }.apply();
+                watch::set_quiet(options.quiet);
+            }
+            Self::Sweep(options) => watch::set_quiet(options.quiet),
+            Self::Explore(options) => watch::set_quiet(options.quiet),
+            _ => {}
         }
     }
 }

@@ -4,6 +4,62 @@ use std::path::PathBuf;
 
 use clap::Args;
 use sim_runner::campaign::Settings;
+use sim_runner::isolation;
+
+/// Begins the id of an option that came after a release, in a command that released programs have. Where such a program has a flag
+/// `--NAME` of its own, the option is spelt `--sim-NAME`.
+const LATER: &str = "later:";
+
+/// Renames the [later](LATER) options of `command` that have the name of one of the program's `flags`.
+pub(crate) fn yield_to(flags: &clap::Command, command: clap::Command) -> clap::Command {
+    let is_taken = |name: &str| {
+        flags.get_arguments().any(|flag| {
+            flag.get_long() == Some(name) || flag.get_all_aliases().is_some_and(|all| all.contains(&name))
+        })
+    };
+    command.mut_args(|option| match option.get_long() {
+        Some(name) if option.get_id().as_str().starts_with(LATER) && is_taken(name) => {
+            let name = format!("sim-{name}");
+            option.long(name)
+        }
+        _ => option,
+    })
+}
+
+/// The limit of real time for the single runs of a command.
+#[derive(Args, Copy, Clone, Default, Debug)]
+#[group(skip)]
+pub(crate) struct HungAfter {
+    /// Report a run as hung after this many seconds of real time without progress [default: 20]
+    #[arg(id = "later:hung-after-s", long = "hung-after-s", value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..=86_400))]
+    pub(crate) seconds: Option<u64>,
+}
+
+impl HungAfter {
+    /// Sets it for all later runs, also for those that prepare the simulation.
+    pub(crate) fn apply(self) {
+        self.seconds.into_iter().for_each(isolation::set_hung_after);
+    }
+}
+
+/// The options of a command that waits for one run.
+#[derive(Args, Copy, Clone, Default, Debug)]
+#[group(skip)]
+pub(crate) struct Waiting {
+    #[command(flatten)]
+    hung_after: HungAfter,
+    /// Do not show the state of the nodes while a run takes long.
+    #[arg(id = "later:quiet", long = "quiet", help_heading = heading::OUTPUT)]
+    pub(crate) quiet: bool,
+}
+
+impl Waiting {
+    /// Sets both for all later runs.
+    pub(crate) fn apply(self) {
+        self.hung_after.apply();
+        crate::watch::set_quiet(self.quiet);
+    }
+}
 
 pub(crate) mod heading {
     pub(crate) const SEARCH: &str = "Search";

@@ -158,7 +158,7 @@ fn summarise(start: &CoreTimeline, shrunk: &ShrunkTimeline, cut_short: &str, fil
     say!(out, "  {}, {}{cut_short}", counted(shrunk.tried, "run"), counted(shrunk.steps, "step"));
     say!(out, "  from {}", Size::of(start));
     say!(out, "  to   {}", Size::of(&shrunk.timeline));
-    say!(out, "  reproduce: {}", reproduce_file(file));
+    crate::report::run::print_reproduction(&reproduce_file(file), out);
     if shrunk.interrupted {
         say!(out, "  continue: {}", command_line(&["shrink", &file.display().to_string()], &[]));
     }

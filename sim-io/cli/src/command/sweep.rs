@@ -90,7 +90,7 @@ pub(crate) struct SweepOptions {
     pub(crate) result: ResultFile,
     /// Print only failures and totals.
     #[arg(long, help_heading = heading::OUTPUT)]
-    quiet: bool,
+    pub(super) quiet: bool,
 }
 
 fn fault_parser() -> impl TypedValueParser<Value = SweepFault> {
@@ -220,7 +220,7 @@ impl SweepOptions {
             SeedOrFile::Seed(seed) => reproduce(*seed, &origin.arguments),
             SeedOrFile::File(path) => reproduce_file_with(path, given),
         };
-        say!(out, "  reproduce: {command}");
+        crate::report::run::print_reproduction(&command, out);
         Ok(())
     }
 

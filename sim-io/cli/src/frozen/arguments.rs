@@ -16,7 +16,8 @@ use crate::command::bench::BenchOptions;
 use crate::command::campaign::{self, CampaignOptions, ShrinkTime};
 use crate::command::check_determinism::CheckDeterminismOptions;
 use crate::command::explore::ExploreOptions;
-use crate::command::options::{ResultFile, Workers};
+use crate::command::logs::LogsOptions;
+use crate::command::options::{ResultFile, Workers, yield_to};
 use crate::command::replay::{self, ReplayExtras, ReplayOptions, StoryFormat};
 use crate::command::shrink::{ShrinkOptions, TimeLimit};
 use crate::command::sweep::SweepOptions;
@@ -29,6 +30,7 @@ use crate::status::{Error, Status};
 
 /// Adds the flags of a program under a heading of their own.
 fn add_flags(command: clap::Command, add: fn(clap::Command) -> clap::Command) -> clap::Command {
+    let command = yield_to(&add(clap::Command::new("flags")), command);
     add(command.next_help_heading("Program")).next_help_heading(None)
 }
 
@@ -50,7 +52,7 @@ macro_rules! arguments {
         impl<F: ProgramFlags> $name<F> {
             /// The options, with any changes to the public fields.
             pub(super) fn options(&self) -> $options {
-                #[allow(unused_mut, reason = "`sweep` has no public field")]
+                #[allow(unused_mut, reason = "some commands have no public field")]
                 let mut options = (*self.parsed).clone();
                 $(options.$field.clone_from(&self.$field);)*
                 options
@@ -134,6 +136,8 @@ arguments!(ShrinkArgs: ShrinkOptions, pub flags, {
     workers: Workers,
     result: ResultFile,
 }, |options, program, out| options.run(TimeLimit::default(), program, out));
+
+arguments!(LogsArgs: LogsOptions, pub(super) flags, {});
 
 arguments!(SweepArgs: SweepOptions, pub(super) flags, {});
 

@@ -8,11 +8,13 @@ use clap::Subcommand;
 use sim_io::simulation::Parameters;
 
 use super::arguments::{
-    BenchArgs, CampaignCommand, CheckDeterminismArgs, ExploreArgs, ReplayCommand, ShrinkCommand, SweepArgs,
+    BenchArgs, CampaignCommand, CheckDeterminismArgs, ExploreArgs, LogsArgs, ReplayCommand, ShrinkCommand,
+    SweepArgs,
 };
 use super::program::{Flags, Program, ProgramFlags};
 use crate::command::merge::MergeArgs;
 use crate::command::{about, campaign, replay};
+use crate::invocation;
 use crate::out::Out;
 use crate::status::{Error, Status};
 
@@ -45,6 +47,9 @@ pub enum SimulationCommand<F: ProgramFlags> {
     /// `bench`
     #[command(about = about::BENCH)]
     Bench(BenchArgs<F>),
+    /// `logs`
+    #[command(about = about::LOGS)]
+    Logs(LogsArgs<F>),
 }
 
 impl<F: ProgramFlags> SimulationCommand<F> {
@@ -59,6 +64,7 @@ impl<F: ProgramFlags> SimulationCommand<F> {
             Self::CheckDeterminism(args) => Some(&args.flags),
             Self::Merge(_) => None,
             Self::Bench(args) => Some(&args.flags),
+            Self::Logs(args) => Some(&args.flags),
         }
     }
 
@@ -73,6 +79,7 @@ impl<F: ProgramFlags> SimulationCommand<F> {
             Self::CheckDeterminism(args) => vec![&args.result.json],
             Self::Merge(args) => vec![&args.json],
             Self::Bench(args) => vec![&args.result.json],
+            Self::Logs(_) => Vec::new(),
         };
         files.into_iter().filter_map(Option::as_deref).collect()
     }
@@ -82,6 +89,7 @@ impl<F: ProgramFlags> SimulationCommand<F> {
     /// # Errors
     /// When arguments or input cannot be used, or a file cannot be written.
     pub fn run<P: Parameters>(&self, program: &Program<F, P>, out: &mut Out) -> Result<Status, Error> {
+        invocation::offer_logs();
         match self {
             Self::Campaign(CampaignCommand { args, limit }) => {
                 campaign::run(&args.options(), *limit, &program.configured(&args.flags), out)
@@ -97,6 +105,7 @@ impl<F: ProgramFlags> SimulationCommand<F> {
             Self::CheckDeterminism(args) => args.run(program, out),
             Self::Merge(args) => args.run(out),
             Self::Bench(args) => args.run(program, out),
+            Self::Logs(args) => args.options().run(&program.configured(&args.flags), out),
         }
     }
 }

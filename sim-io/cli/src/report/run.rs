@@ -7,6 +7,7 @@ use sim_runtime::words::counted;
 
 use super::notes;
 use crate::files::outcome::{not_checked, refused_calls};
+use crate::invocation::logs_of;
 use crate::out::{Out, escaped, escaped_lines};
 use crate::say;
 use crate::seed_or_file::SeedOrFile;
@@ -37,6 +38,14 @@ pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
     }
     if let Some(warning) = report.coverage.refused_calls_warning() {
         say!(out, "  {}", escaped(&warning));
+    }
+}
+
+/// Prints the command that repeats a failure, and for node processes the one that prints its log.
+pub(crate) fn print_reproduction(reproduce: &str, out: &mut Out) {
+    say!(out, "  reproduce: {reproduce}");
+    if let Some(logs) = logs_of(reproduce) {
+        say!(out, "  logs: {logs}");
     }
 }
 

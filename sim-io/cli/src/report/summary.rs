@@ -32,7 +32,7 @@ pub(crate) fn print_failures(outcome: &Outcome, out: &mut Out) {
         let FailedFile { file, verdict, property, evidence, reproduce, known } = failed;
         let (file, evidence) = (escaped(&file.display().to_string()), escaped_lines(evidence));
         say!(out, "{file}: {}{verdict}: {}: {evidence}", known_mark(known.as_deref()), escaped(property));
-        say!(out, "  reproduce: {reproduce}");
+        super::run::print_reproduction(reproduce, out);
     }
     let kinds = outcome.kinds();
     for runs in kinds.iter().take(KINDS) {
@@ -43,7 +43,7 @@ pub(crate) fn print_failures(outcome: &Outcome, out: &mut Out) {
         };
         let mark = known_mark(known.as_deref());
         say!(out, "seed {seed}{more}: {mark}{verdict}: {}: {}", escaped(property), escaped_lines(evidence));
-        say!(out, "  reproduce: {reproduce}");
+        super::run::print_reproduction(reproduce, out);
         to_mark_as_known.iter().for_each(|advice| say!(out, "{}", known::advice_line(advice)));
     }
     let more_kinds = match kinds.len().saturating_sub(KINDS) as u64 {

@@ -3,6 +3,7 @@
 
 mod inputs;
 mod known;
+mod logs;
 mod replaying;
 mod sweep;
 mod shards;

@@ -105,6 +105,13 @@ fn an_export_has_the_disk_of_the_moment_and_the_log_and_history_of_the_run() {
 }
 
 #[test]
+fn a_log_has_the_data_that_a_power_loss_has_destroyed() {
+    let temporary = tempdir().unwrap();
+    let text = output("replaying", temporary.path(), &format!("logs {SEED} --kind disk"), 1);
+    assert!(text.contains("  disk    ") && text.contains("/value"), "{text}");
+}
+
+#[test]
 fn nearby_timelines_fail_until_the_defect_is_fixed() {
     let temporary = tempdir().unwrap();
     let folder = temporary.path();

@@ -10,7 +10,7 @@ use sim_runtime::verdict::NOTE;
 use super::clientless::scope;
 use super::host::{absent, how_to_spare};
 use super::state::{ClientState, Context, Stage, State};
-use super::{dead_calls, devices, first_start, open_calls, tally};
+use super::{dead_calls, devices, first_start, open_calls, status, tally};
 use crate::cluster::Host;
 use crate::pace;
 use crate::workload::Workload;
@@ -31,11 +31,12 @@ pub(crate) async fn start(context: &Context) {
         .is_err()
     {
         let (shape, cause) = context.read(|state| obstacle(context, state));
+        let notes = status::notes_on_start(context) + &first_start::note(context);
         give_up(
             Category::Stuck,
             "start",
             &shape,
-            format!("not ready within {limit:?} (`start_timeout`): {cause}{}", first_start::note(context)),
+            format!("not ready within {limit:?} (`start_timeout`): {cause}{notes}"),
         );
         return std::future::pending().await;
     }
@@ -112,7 +113,10 @@ fn obstacle(context: &Context, state: &State) -> (String, String) {
             None if has_started(host.node) => {
                 format!("it has passed no check{}", context.last_lines(host.node))
             }
-            None => "it waits for `depends_on`".to_owned(),
+            None => {
+                let awaited = status::awaited_dependencies(context, host, state);
+                format!("it waits for {}", awaited.as_deref().unwrap_or("`depends_on`"))
+            }
         };
         return (
             format!("{} is not healthy", cluster.service_of(host).name),

@@ -237,8 +237,9 @@ async fn pass_check(context: &Context, host: &Host, check: &HealthCheck, began: 
             Err(_) => format!("its health check takes more than {:?}", check.timeout),
         };
         if began.elapsed() >= check.allowance && is_awaited(context, host) {
+            let notes = context.last_lines(host.node) + &super::status::notes_on_start(context);
             let evidence =
-                format!("{} is unhealthy, and another service depends on it: {trouble}", host.name);
+                format!("{} is unhealthy, and another service depends on it: {trouble}{notes}", host.name);
             super::deadlines::give_up(Category::Stuck, "start", "unhealthy dependency", evidence);
         }
         context.change_host(host.node, |state| state.trouble = Some(trouble));

@@ -27,6 +27,7 @@
 //! | `losses` | a process, a disk or a host is lost |
 //! | `client_pauses` | a client stands still during an operation |
 //! | `devices` | links and disks, which are slow only while faults occur |
+//! | `status` | what each node waits for, while a start is slow and when it has failed |
 //! | `deadlines` | ends runs that do not start or recover |
 //! | `antithesis` | assertions of the Antithesis SDKs, and the commands of test templates |
 //! | `child_crashes` | notes on the child processes that crash |
@@ -51,9 +52,10 @@ pub(crate) mod operator;
 pub(crate) mod losses;
 pub(crate) mod client_pauses;
 pub(crate) mod devices;
+pub(crate) mod status;
 pub(crate) mod deadlines;
 pub(crate) mod antithesis;
 mod child_crashes;
 
 pub(crate) use launch::{base_process, error_text, explained, health_check, on_host, server};
-pub(crate) use state::{Context, LastLines, Mode, Stage};
+pub(crate) use state::{Context, Mode, Stage};

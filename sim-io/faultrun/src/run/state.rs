@@ -2,18 +2,18 @@
 //! touches it.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use sim_io::NodeId;
 use sim_io::sync::Notify;
-use sim_io::{Cursor, Findings, Invariant, NodeId, View};
 use sim_runtime::device::DeviceApi;
-use sim_runtime::trace::{EventCaptured, Kind, Payload};
 use sim_runtime::{Handle, Owner};
 
 use super::open_calls::OpenCall;
+use super::status;
 use super::tally::Tally;
 use crate::cluster::{Cluster, Host, ServiceId};
 use crate::pace;
@@ -59,7 +59,6 @@ pub(crate) struct State {
     pub(crate) overdue: Option<String>,
     /// The note of `dead_calls` at that time.
     pub(super) dead_call: Option<String>,
-    last_lines: BTreeMap<NodeId, VecDeque<String>>,
 }
 
 impl State {
@@ -259,48 +258,6 @@ impl Context {
 
     /// A note for the evidence of a failure; empty if the node has printed nothing.
     pub(crate) fn last_lines(&self, node: NodeId) -> String {
-        let lines = self
-            .read(|state| state.last_lines.get(&node).map(|lines| Vec::from(lines.clone()).join("\n    ")));
-        let name = self.cluster.name_of(node);
-        lines
-            .map(|lines| format!("{}{name} last printed:\n    {lines}", sim_runtime::verdict::NOTE))
-            .unwrap_or_default()
-    }
-}
-
-/// Keeps the last lines that each node has printed.
-pub(crate) struct LastLines {
-    context: Context,
-    cursor: Cursor,
-}
-
-impl LastLines {
-    pub(crate) fn new(context: Context) -> Self {
-        Self { context, cursor: Cursor::default() }
-    }
-}
-
-impl Invariant for LastLines {
-    fn name(&self) -> &'static str {
-        "last lines"
-    }
-
-    fn concerns(&self, kind: Kind) -> bool {
-        kind == EventCaptured::KIND
-    }
-
-    fn observe(&mut self, view: &View<'_>, _found: &mut Findings) {
-        const LINES: usize = 3;
-        const CHARACTERS: usize = 300;
-        for event in view.events(&mut self.cursor) {
-            if let ("stdout" | "stderr", Ok(line)) = (event.name.as_str(), event.text("line")) {
-                let mut state = self.context.shared.state.borrow_mut();
-                let lines = state.last_lines.entry(event.node).or_default();
-                if lines.len() == LINES {
-                    lines.pop_front();
-                }
-                lines.push_back(line.chars().take(CHARACTERS).collect());
-            }
-        }
+        status::last_lines(&Handle::current(), node)
     }
 }

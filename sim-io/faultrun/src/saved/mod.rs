@@ -20,6 +20,7 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 
 use serde_json::{Value, json};
+use sim_cli::watch;
 use sim_images::{Cache, Digest, Saved, Tree};
 use sim_runtime::verdict::{Category, KILLED_FROM_OUTSIDE, RunReport};
 
@@ -74,6 +75,7 @@ impl Steps {
         step: &str,
         run: impl FnOnce(&mut Runs) -> Result<T, String>,
     ) -> Result<T, String> {
+        let run = |runs: &mut Runs| watch::during(step, || run(runs));
         let (mut state, mut runs) =
             (self.cache.lock().unwrap_or_else(PoisonError::into_inner), Runs::default());
         let Some((cache, earlier)) = state.take() else { return run(&mut runs) };

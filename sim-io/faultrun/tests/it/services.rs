@@ -95,7 +95,7 @@ x-faultrun:
     project.run("campaign --seeds 2").expect(0, &["no failure in 2 runs"]);
     project
         .run("campaign --set 'THEN=ls missing'")
-        .expect(2, &["`prepare` of s-1 ends with exit status 2", "\nls: "]);
+        .expect(2, &["`prepare` of s-1 ends with exit status 2", "\n  ls: "]);
 }
 
 #[test]

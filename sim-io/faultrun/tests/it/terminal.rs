@@ -31,6 +31,8 @@ fn no_report_has_a_control_character() {
         "replay 1 --trace --all",
         "replay 1 --trace --format json",
         "replay 1 --json -",
+        "logs 1 --strace",
+        "logs 1 --format json",
         "shrink 1 --time 1ms --out '\u{1b}[2J.json'",
         "campaign --seeds 1 --summary -",
         "sweep 1 --runs 1",

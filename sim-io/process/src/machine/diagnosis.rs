@@ -2,15 +2,14 @@
 //!
 //! Invariant: the first line, which gives the fingerprint, has no output and no note.
 
-use std::path::{Path, PathBuf};
-
-use sim_ordered::{CompactSort, OrderedSet};
+use sim_ordered::OrderedSet;
 use sim_runtime::verdict::NOTE;
 use sim_runtime::{Handle, NodeId};
 
+use super::hidden_files::hidden_files;
 use super::{Ended, Launch, Machine, Thread};
 use crate::abi::Signal;
-use crate::explanation::{Explanation, HiddenFiles};
+use crate::explanation::Explanation;
 use crate::output::Stream;
 
 /// How many of the last lines of a stream are shown, and how many earlier ones that report an error.
@@ -18,21 +17,6 @@ const LAST_LINES: usize = 4;
 const ERROR_LINES: usize = 3;
 
 const SHOWN_THREADS: usize = 8;
-const SHOWN_FILES: usize = 5;
-
-/// Beginnings of paths that common libraries try, and do not need.
-const OPTIONAL_FILES: [&str; 10] = [
-    "/etc/gai.conf",
-    "/etc/host.conf",
-    "/etc/ld.so.",
-    "/etc/locale.alias",
-    "/etc/localtime",
-    "/etc/selinux",
-    "/etc/timezone",
-    "/proc/",
-    "/sys/",
-    "/usr/share/locale",
-];
 
 /// The error of a program that has ended; `None` if it has succeeded.
 pub(crate) fn error_of(ended: &Ended, machine: &Machine, launch: &Launch) -> Option<Explanation> {
@@ -102,28 +86,4 @@ fn refused_calls(node: NodeId) -> String {
         calls if calls.is_empty() => String::new(),
         calls => format!("{NOTE}refused system calls (not simulated): {}", calls.join(", ")),
     }
-}
-
-/// The hidden files that `text` names, or else the last ones that the node looked for.
-fn hidden_files(machine: &Machine, text: &str) -> Option<HiddenFiles> {
-    let mut files = machine.files.real.hidden();
-    // A path that was only examined is often one of a search.
-    files.compact_sort_by_key(|file| file.was_opened);
-    let mut paths: Vec<PathBuf> = files.into_iter().rev().map(|file| file.path).collect();
-    if paths.iter().any(|path| is_named(path, text)) {
-        paths.retain(|path| is_named(path, text));
-    } else {
-        paths.retain(|path| {
-            !OPTIONAL_FILES.iter().any(|optional| path.to_string_lossy().starts_with(optional))
-        });
-    }
-    let first = paths.first()?.clone();
-    let names: Vec<_> = paths.iter().take(SHOWN_FILES).map(|path| path.to_string_lossy()).collect();
-    Some(HiddenFiles { names: names.join(", "), advice: format!("add `.reads({first:?})`"), first })
-}
-
-/// By its path, or by a file name that is no plain word.
-fn is_named(path: &Path, text: &str) -> bool {
-    let name = path.file_name().filter(|_| path.extension().is_some()).unwrap_or(path.as_os_str());
-    text.contains(&*name.to_string_lossy())
 }

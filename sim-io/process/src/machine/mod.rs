@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `state` | [`Machine`]: the state that all processes of a node share |
 //! | `diagnosis` | why a program has failed or is stuck |
+//! | `hidden_files` | the real files whose absence may have caused that |
 //! | `launch` | the state that one program shares with its descendants |
 //! | `process` | a process and its address space |
 //! | `family` | exits, orphans and the reports to a parent |
@@ -27,6 +28,7 @@
 mod state;
 mod launch;
 pub(crate) mod diagnosis;
+mod hidden_files;
 mod process;
 mod family;
 mod container;

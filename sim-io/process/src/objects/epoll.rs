@@ -83,6 +83,11 @@ pub(crate) struct Epoll {
 }
 
 impl Epoll {
+    /// The open files in which it has an interest.
+    pub(crate) fn watched_files(&self) -> Vec<Rc<OpenFile>> {
+        self.interests.borrow().values().flatten().filter_map(|interest| interest.file.upgrade()).collect()
+    }
+
     /// `epoll_ctl`. An exclusive interest wakes every instance, which epoll_ctl(2) permits.
     pub(crate) fn control(
         self: &Rc<Self>,

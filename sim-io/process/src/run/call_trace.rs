@@ -1,4 +1,4 @@
-//! Prints the system calls, signals and exits of a program, as strace does.
+//! Prints the system calls, signals and exits of a program, as strace does, or passes them to the log of the run.
 //!
 //! ```text
 //!   [seed 1 n2 1000] 0.002113 openat(AT_FDCWD, "data", O_RDONLY|O_CLOEXEC, 0) = -1 ENOENT (No such file or directory)
@@ -16,6 +16,7 @@ use futures::future::poll_immediate;
 use sim_runner::isolation::is_repeat;
 use sim_runner::variables::{self, Traced};
 use sim_runtime::Handle;
+use sim_runtime::remark::Topic;
 
 use crate::abi::{Errno, Ptr, Result, Signal};
 use crate::machine::{Ended, Process, Thread};
@@ -27,14 +28,14 @@ use crate::syscalls::table::{Kind, Row};
 const SHOWN_BYTES: usize = 64;
 const SHOWN_ITEMS: usize = 32;
 
-/// Whether the calls of the current node are printed, by its own setting or by the environment.
+/// Whether the calls of the current node are traced: by its own setting, by the environment, or for the log.
 pub(crate) fn is_wanted(by_setting: bool) -> io::Result<bool> {
     let is_listed = match sim_guard::unwatched(variables::traced) {
         Ok(Traced::All) => true,
         Ok(Traced::Nodes(nodes)) => nodes.contains(&Handle::current().owner().node),
         Err(error) => return Err(io::Error::new(ErrorKind::InvalidInput, error)),
     };
-    Ok((by_setting || is_listed) && !is_repeat())
+    Ok((by_setting || is_listed) && !is_repeat() || Handle::current().keeps_remarks(Topic::Call))
 }
 
 /// Runs the `handler` of a call. A call that waits is printed twice: when it begins, and with its result.
@@ -83,7 +84,31 @@ pub(super) fn signal(thread: &Thread, signal: Signal) {
     }
 }
 
+/// Tells the log how a process that was released has ended.
+pub(super) fn log_exit(process: &Process, ended: &Ended) {
+    let Some(world) = Handle::try_current().filter(|_| !is_dropped(process)) else { return };
+    world.remark(Topic::Exit, &|| {
+        let how = match ended {
+            Ended::Killed(signal) => format!("was killed by signal {signal} ({})", Signal(*signal)),
+            Ended::Exited(status) => format!("exited with status {status}"),
+            Ended::Returned(None) => "exited with status 0".to_owned(),
+            Ended::Returned(Some(error)) => {
+                format!("exited with an error: {}", error.lines().next().unwrap_or_default())
+            }
+        };
+        format!("{} (process {}) {how}", String::from_utf8_lossy(&process.last_name.borrow()), process.id.0)
+    });
+}
+
+/// Whether the process ends because the simulation no longer runs its program. The log has the cause of that.
+fn is_dropped(process: &Process) -> bool {
+    process.launch.program.borrow().is_none() || process.launch.has_ended_run.get()
+}
+
 pub(super) fn exit(process: &Process) {
+    if is_dropped(process) && Handle::try_current().is_some_and(|world| world.keeps_remarks(Topic::Call)) {
+        return;
+    }
     let status = match process.ended().filter(|_| process.launch.traces_calls) {
         None => return,
         Some(Ended::Killed(signal)) => {
@@ -97,6 +122,9 @@ pub(super) fn exit(process: &Process) {
 
 fn print(id: c_int, text: impl Display) {
     let Some(world) = Handle::try_current() else { return };
+    if world.keeps_remarks(Topic::Call) {
+        return world.remark(Topic::Call, &|| format!("[{id}] {text}"));
+    }
     let (seed, node, us) = (world.seed(), world.owner().node, world.now_ns() / 1_000);
     let line = format!("[seed {seed} {node} {id}] {}.{:06} {text}\n", us / 1_000_000, us % 1_000_000);
     // A closed standard error must not fail the run.

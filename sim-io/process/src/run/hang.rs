@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures::FutureExt;
 use sim_runtime::{Handle, external};
 
+use super::status;
 use crate::abi::Errno;
 use crate::machine::{Launch, Thread};
 use crate::native::host_call::HostCall;
@@ -26,6 +27,7 @@ const MESSAGE_TAKES: Duration = Duration::from_micros(50);
 
 /// The thread has stopped. A message is no progress: it takes no virtual time, so a loop that only logs would never end.
 pub(super) async fn note_event(thread: &Thread, event: Option<&Event>) {
+    status::offer(thread).await;
     match event {
         Some(Event::Call(call)) if HostCall::of(call) == Some(HostCall::Exported) => {
             note_silence(thread, MESSAGE_TAKES).await;
@@ -41,6 +43,7 @@ fn note_progress(launch: &Launch) {
 
 /// `thread` has made no call for `waited` more. At the limit, this ends the run and never returns.
 pub(super) async fn note_silence(thread: &Thread, waited: Duration) {
+    status::offer(thread).await;
     let launch = &thread.process.launch;
     let silent_for = launch.silent_for.get() + waited;
     note_progress(launch);
@@ -49,7 +52,7 @@ pub(super) async fn note_silence(thread: &Thread, waited: Duration) {
     let Some(limit) = limit.filter(|limit| silent_for >= *limit) else { return };
     let evidence = format!(
         "a node process runs without a system call for {} s of real time: {}, thread {} ({})\n{}\n  help: if it only needs more \
-         time, set `SIM_HUNG_AFTER` (tests) or `--hung-after-s` (campaigns)",
+         time, set `SIM_HUNG_AFTER` (tests) or `--hung-after-s` (`campaign`, `replay`)",
         limit.as_secs(),
         Handle::current().owner().node,
         thread.id().0,

@@ -10,6 +10,7 @@
 //! | `parking` | keeps idle threads from slowing the others |
 //! | `hang` | a thread that makes no call for too long |
 //! | `call_trace` | prints the calls |
+//! | `status`, `waits` | the state of all nodes of a slow run, and what their threads wait for |
 //!
 //! Invariant: while the simulation runs, all threads sleep, and the other way round.
 
@@ -21,6 +22,9 @@ pub(crate) mod preemption;
 mod parking;
 mod hang;
 pub(crate) mod call_trace;
+mod status;
+mod waits;
 
 pub(crate) use scheduler::Running;
 pub(crate) use shutdown::Supervised;
+pub use waits::waits_of;

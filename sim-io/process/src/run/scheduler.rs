@@ -124,6 +124,13 @@ impl Running {
 
     /// The crash of a descendant is an event, since its parent may hide it.
     fn note_end(&mut self, process: &Process) {
+        // A program that fails takes its descendants with it, and has a line of its own.
+        let has_failed = self.first.ended().is_some_and(|ended| ended != Ended::Exited(0));
+        if let Some(ended @ Ended::Killed(_)) =
+            process.ended().filter(|_| process.id != self.first.id && !has_failed)
+        {
+            call_trace::log_exit(process, &ended);
+        }
         if let Some(Ended::Killed(signal)) = process.ended()
             && process.id != self.first.id
             && (signal == libc::SIGABRT || SigSet::SYNCHRONOUS.contains(Signal(signal)))

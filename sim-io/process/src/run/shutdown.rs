@@ -5,6 +5,7 @@ use std::task::{Context, Poll, ready};
 use sim_runtime::Handle;
 use sim_runtime::external::ExternalProgram;
 
+use super::call_trace;
 use super::scheduler::Running;
 use crate::abi::{Pid, ROOT, SigInfo, Signal, USER};
 use crate::explanation::Explanation;
@@ -38,6 +39,7 @@ impl Supervised {
         }
         let ended = ready!(running.poll(cx));
         launch.output.borrow_mut().finish();
+        call_trace::log_exit(&running.first, &ended);
         self.status = match ended {
             Ended::Returned(_) => None,
             Ended::Exited(status) => Some(status as u8),

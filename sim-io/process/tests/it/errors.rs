@@ -93,6 +93,41 @@ fn a_hidden_file_is_named_however_the_program_fails() {
 }
 
 #[sim_io::test]
+fn a_hidden_file_is_not_blamed_for_another_error() {
+    fn after_much_work(error: &str) -> Process {
+        shell(&format!(
+            "test -f '{HIDDEN}'; for i in $(seq 200); do echo >/dev/null; done; echo '{error}' >&2; exit 1"
+        ))
+    }
+    let blames = |node| failure(node).evidence.contains(".reads(");
+    assert!(!blames(|| after_much_work("TypeError: x is undefined")));
+    assert!(!blames(|| after_much_work("/data/log: No such file or directory")));
+    assert!(!blames(|| shell("cat /etc/ssl/openssl.cnf 2>/dev/null; exit 1")));
+    assert!(!blames(|| shell("cd /var/cache && cd /var/log; exit 1")));
+    assert!(blames(|| after_much_work("cannot load the settings: No such file or directory")));
+    assert!(blames(|| after_much_work("cannot load Cargo.toml")));
+}
+
+#[sim_io::test(seeds = 2)]
+#[ignore = "the test below starts it"]
+fn fails_after_some_output() -> Simulation {
+    Simulation::new("talk")
+        .workloads(2, |me| shell(&format!("echo from {}; sleep {0}; exit $(({0} - 1))", me.workload())))
+}
+
+#[test]
+fn a_test_prints_its_log_on_request() {
+    let run = |logs| run_test("errors::fails_after_some_output", &["--nocapture"], &[("SIM_LOGS", logs)]).1;
+    expect_words(&run(""), &["\n  logs: SIM_LOGS=1 SIM_SEED="]);
+    let exit = "n2   exit    sh (process 1000) exited with status 1";
+    expect_words(&run("1"), &["n1   stdout  from 1", "n2   stdout  from 2", exit, "failure crash: "]);
+    let with_calls = run("n2,calls");
+    expect_words(&with_calls, &[r#"n2   call    [1000] write(1, "from 2\n", 7) = 7"#, exit]);
+    assert!(!with_calls.contains("from 1"), "{with_calls}");
+    expect_words(&run("n3"), &["invalid SIM_LOGS: unknown host `n3`", "n1, n2"]);
+}
+
+#[sim_io::test]
 fn a_failure_names_the_refused_calls_of_its_node() {
     let fails_on = |node| {
         let simulation = Simulation::new("refused").workloads(2, move |me| {

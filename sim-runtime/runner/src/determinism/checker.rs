@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use serde_json::Value;
 use sim_ordered::OrderedSet;
 use sim_runtime::ambient::{HostCall, HostVariation, Variables};
+use sim_runtime::status;
 
 use super::cause::{Cause, Evidence, explain};
 use super::divergence::{ANYTHING, Answer, Difference, Divergence, Side};
@@ -25,7 +26,7 @@ use super::perturbation::Perturbation;
 use super::process::{Children, Surroundings};
 use super::run_log::Recording;
 use super::smaller::{Smaller, smaller};
-use super::{CauseKind, Settings};
+use super::{CauseKind, Settings, Step};
 use crate::scenario::{Scenario, Timeline};
 
 /// Seeds whose divergences are explained.
@@ -125,18 +126,26 @@ where
         (self.runs.into_inner(), self.accepted.into_inner().unwrap_or_else(PoisonError::into_inner))
     }
 
-    pub(super) fn check_seed(&self, seed: u64) -> OfSeed {
+    pub(super) fn check_seed(&self, seed: u64, progress: &dyn Fn(Step)) -> OfSeed {
         let timeline = self.scenario.timeline(seed);
         let mut baseline = self.baseline(&timeline);
         let mut of_seed = OfSeed::default();
         let mut parted = Vec::new();
-        for perturbation in self.perturbations {
-            match self.compare(&timeline, &baseline, *perturbation) {
+        for (number, &perturbation) in (1..).zip(self.perturbations) {
+            if status::is_interrupted() {
+                return of_seed;
+            }
+            progress(Step::Comparing { seed, perturbation, number, count: self.perturbations.len() });
+            match self.compare(&timeline, &baseline, perturbation) {
                 Compared::Alike => {}
                 Compared::Parted(difference) => parted.push(*difference),
-                Compared::Silent => drop(of_seed.silent.insert(*perturbation)),
+                Compared::Silent => drop(of_seed.silent.insert(perturbation)),
             }
         }
+        if parted.is_empty() || status::is_interrupted() {
+            return of_seed;
+        }
+        progress(Step::Explaining { seed });
         let has_left_out = self.leave_out_known(&timeline, &mut baseline, &mut parted);
         if !parted.is_empty() {
             let is_explained = self.diverging.fetch_add(1, Ordering::Relaxed) < EXPLAINED_SEEDS;

@@ -41,6 +41,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 
 use sim_ordered::{CompactSort, OrderedSet};
+use sim_runtime::status;
 use sim_runtime::verdict::Category;
 
 use crate::scenario::Scenario;
@@ -162,6 +163,38 @@ where
     S::Config: PartialEq + Send + Sync,
     S::Plan: PartialEq + Send + Sync,
 {
+    check_in_steps(scenario, seeds.into_iter().collect(), settings, &|step| {
+        if let Step::Finished { seeds } = step {
+            progress(seeds);
+        }
+    })
+}
+
+/// How far a check has come.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug)]
+pub enum Step {
+    /// Comparison `number` of `count` begins. Each follows the first run of the seed.
+    Comparing { seed: u64, perturbation: Perturbation, number: usize, count: usize },
+    /// The runs of the seed differ, and further ones look for the cause.
+    Explaining { seed: u64 },
+    /// So many seeds are done.
+    Finished { seeds: u64 },
+}
+
+/// [`check`] with more progress. After [`status::interrupt`], it leaves out the seeds that are under way.
+#[doc(hidden)]
+pub fn check_in_steps<S>(
+    scenario: &S,
+    seeds: Vec<u64>,
+    settings: &Settings,
+    progress: &(dyn Fn(Step) + Sync),
+) -> Checked
+where
+    S: Scenario,
+    S::Config: PartialEq + Send + Sync,
+    S::Plan: PartialEq + Send + Sync,
+{
     let call = process::count_call();
     match process::part(call) {
         Part::Parent => {}
@@ -170,6 +203,9 @@ where
             let timeline =
                 serde_json::from_value(request.timeline.clone()).expect("it was written by `check`");
             let recording = perform(scenario, &timeline, &request.conditions);
+            if status::is_interrupted() {
+                return Checked { interrupted: true, ..Checked::default() };
+            }
             process::answer(&path, &Answer::of(recording, &expected));
         }
     }
@@ -182,7 +218,6 @@ where
             None => checked.perturbations.push(*perturbation),
         }
     }
-    let seeds: Vec<u64> = seeds.into_iter().collect();
     let next = AtomicU64::new(0);
     let checker = Checker::new(scenario, children, settings, &checked.perturbations);
     let found = Mutex::new((OfSeed::default(), 0_u64));
@@ -192,11 +227,14 @@ where
         }
         let place = next.fetch_add(1, Ordering::Relaxed) as usize;
         let Some(seed) = seeds.get(place) else { return };
-        let of_seed = checker.check_seed(*seed);
+        let of_seed = checker.check_seed(*seed, progress);
+        if status::is_interrupted() {
+            return;
+        }
         let mut found = found.lock().unwrap_or_else(PoisonError::into_inner);
         found.0.add(of_seed);
         found.1 += 1;
-        progress(found.1);
+        progress(Step::Finished { seeds: found.1 });
     };
     thread::scope(|scope| {
         for _ in 1..settings.jobs.max(1) {

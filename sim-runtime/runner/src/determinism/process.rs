@@ -26,6 +26,7 @@ use std::time::{Duration, Instant};
 use std::{env, io, process, thread};
 
 use serde::{Deserialize, Serialize};
+use sim_runtime::status;
 
 use super::divergence::Answer;
 use super::perform::Conditions;
@@ -221,7 +222,7 @@ impl Children<'_> {
         let mut child = command.spawn()?;
         let since = Instant::now();
         while child.try_wait()?.is_none() {
-            if since.elapsed() > PATIENCE {
+            if since.elapsed() > PATIENCE || status::is_interrupted() {
                 child.kill()?;
                 child.wait()?;
                 break;

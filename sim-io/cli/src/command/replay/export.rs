@@ -20,11 +20,10 @@ use serde_json::{Value, json};
 use sim_io::checks::histories::export::Promise;
 use sim_io::fs::Side;
 use sim_io::simulation::{Core, CoreTimeline};
-use sim_io::story::Tape;
+use sim_io::story::{LineKind, Log, Tape};
 use sim_runner::isolation::as_repeat;
 use sim_runtime::NodeId;
-use sim_runtime::event::{self, Event};
-use sim_runtime::trace::{Down, NodeDown, NodePaused, NodeUp, Record};
+use sim_runtime::trace::{Down, NodeDown, NodeUp, Record};
 
 use super::export_history::{self, write_history};
 use crate::files::{Kind, Outputs, resolved, save};
@@ -35,6 +34,8 @@ use crate::status::Error;
 
 const HEADING: &str = "Export";
 const README: &str = "README.txt";
+/// In a log, it stands where the output of a program has its stream.
+const CHANGE: &str = "------";
 
 /// Options of `replay` for an export.
 #[derive(Args, Clone, Default, Debug)]
@@ -51,7 +52,7 @@ pub(crate) struct ExportArgs {
 }
 
 /// Unlike a duration, a time can be 0 and has the fractions that explanations print.
-fn virtual_time_ns(text: &str) -> Result<u64, String> {
+pub(crate) fn virtual_time_ns(text: &str) -> Result<u64, String> {
     let unit = text.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
     let unit_ns = [("ns", 1.0), ("us", 1e3), ("ms", 1e6), ("s", 1e9), ("m", 60e9), ("h", 3_600e9)];
     let unit_ns = unit_ns.into_iter().find(|(name, _)| *name == unit.trim_start());
@@ -95,13 +96,14 @@ impl ExportArgs {
         let side = if self.export_durable { Side::Durable } else { Side::Visible };
         let snapshot = simulation.snapshot(timeline, self.export_at, side);
         let nodes: Vec<NodeId> = snapshot.disks.iter().map(|(node, _)| *node).collect();
-        let (tape, end_ns, names, promise) = as_repeat(|| {
-            simulation.record(timeline, |recorded| {
+        let (tape, log, names, promise) = as_repeat(|| {
+            simulation.record_log(timeline, None, |recorded, log| {
                 let names = folder_names(nodes.iter().map(|node| recorded.run.node_name(*node)));
                 let promise = recorded.run.shared::<OnceCell<Promise>>().get().cloned();
-                (recorded.tape, recorded.report.virtual_ns, names, promise)
+                (recorded.tape, log, names, promise)
             })
         });
+        let end_ns = log.end_ns;
         let at_ns = self.export_at.map_or(end_ns, |at_ns| at_ns.min(end_ns));
         let moment =
             format!("{} ms{}", millis(at_ns), if at_ns == end_ns { " (the end of the run)" } else { "" });
@@ -114,7 +116,7 @@ impl ExportArgs {
         let mut lines = vec![format!("disks at {moment}: {contents}")];
 
         in_folder(folder, fs::create_dir_all(folder))?;
-        let (mut logs, mut states) = (logs(&tape, snapshot.records, at_ns), BTreeMap::new());
+        let (mut logs, mut states) = (logs(&log, at_ns), BTreeMap::new());
         for ((node, disk), name) in snapshot.disks.iter().zip(&names) {
             let (of_node, state) = (folder.join(name), state(&tape, *node, snapshot.records));
             in_folder(
@@ -175,41 +177,21 @@ fn state(tape: &Tape, node: NodeId, records: u64) -> &'static str {
     before.filter(|record| record.node == node).find_map(state).unwrap_or("not started")
 }
 
-/// The log of each node. A line marks the place of the disks, after `records` records.
-fn logs(tape: &Tape, records: u64, at_ns: u64) -> BTreeMap<NodeId, String> {
-    let line = |time_ns: u64, text: &str| format!("{:>12} ms  {text}\n", millis(time_ns));
+/// The log of each node. A line marks the moment of the disks.
+fn logs(log: &Log, at_ns: u64) -> BTreeMap<NodeId, String> {
+    let written =
+        |time_ns: u64, label: &str, text: &str| format!("{:>12} ms  {label:<6}  {text}\n", millis(time_ns));
     let mut logs = BTreeMap::<NodeId, String>::new();
-    for (ordinal, record) in (0..).zip(&tape.records) {
-        if ordinal == records {
-            logs.values_mut().for_each(|log| *log += &line(at_ns, "------  the disk was exported here"));
+    let mut mark = Some(written(at_ns, CHANGE, "the disk was exported here"));
+    for line in &log.lines {
+        if let Some(mark) = mark.take_if(|_| line.time_ns > at_ns) {
+            logs.values_mut().for_each(|log| *log += &mark);
         }
-        if let Some(text) = tape.event(ordinal).map(event_in_words).or_else(|| change_in_words(record)) {
-            *logs.entry(record.node).or_default() += &line(record.time_ns, &text);
-        }
+        let is_change = matches!(line.kind, LineKind::Node | LineKind::Exit);
+        let label = if is_change { CHANGE } else { line.kind.label() };
+        *logs.entry(line.node).or_default() += &written(line.time_ns, label, &line.printable_text());
     }
     logs
-}
-
-/// A line of a node process is an event named after its stream.
-fn event_in_words(event: &Event) -> String {
-    match (event.name.as_str(), event.fields()) {
-        (stream @ ("stdout" | "stderr"), [("line", event::Value::Text(line))]) => {
-            // Tabs indent the lines of stack traces.
-            format!("{stream}  {}", line.split('\t').map(escaped).collect::<Vec<_>>().join("\t"))
-        }
-        _ => format!("{:<6}  {}", event.level.as_str(), escaped(event.to_string().trim_end())),
-    }
-}
-
-fn change_in_words(record: &Record) -> Option<String> {
-    let up = record.get::<NodeUp>().map(|_| if record.incarnation > 1 { "restarted" } else { "started" });
-    let down = record.get::<NodeDown>().map(|down| match down.how {
-        Down::Kill => "killed",
-        Down::PowerOff => "power lost",
-        Down::Exit => "exited",
-    });
-    let pause = record.get::<NodePaused>().map(|pause| if pause.paused { "paused" } else { "resumed" });
-    up.or(down).or(pause).map(|change| format!("------  {change}"))
 }
 
 fn millis(ns: u64) -> String {

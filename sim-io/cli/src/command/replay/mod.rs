@@ -19,6 +19,7 @@ use sim_runner::known;
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
+pub(super) use export::virtual_time_ns;
 pub(super) use nearby::USUAL_COUNT;
 pub use options::StoryFormat;
 pub(crate) use options::{ReplayExtras, ReplayOptions};
@@ -32,9 +33,9 @@ use crate::out::{Out, escaped};
 use crate::report;
 use crate::report::changes::Changes;
 use crate::report::comparison::{Comparison, recorded_failure_occurs};
-use crate::say;
 use crate::seed_or_file::SeedOrFile;
 use crate::status::{Error, Status};
+use crate::{say, watch};
 
 /// Runs the timeline, or prints it.
 ///
@@ -42,10 +43,11 @@ use crate::status::{Error, Status};
 /// When a file cannot be read or written, or flags contradict a file.
 pub(crate) fn run(
     options: &ReplayOptions,
-    ReplayExtras { export, nearby }: &ReplayExtras,
+    ReplayExtras { export, nearby, waiting }: &ReplayExtras,
     program: &Configured<'_>,
     out: &mut Out,
 ) -> Result<Status, Error> {
+    waiting.apply();
     let (what, mut outputs) = (&options.what, Outputs::default());
     let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
     let page = outputs.open(options.html.as_deref(), Kind::Page)?;
@@ -60,9 +62,11 @@ pub(crate) fn run(
         return Ok(Status::Clean);
     }
     let (simulation, timeline) = (Arc::new(simulation), saved.timeline());
-    let told = tell(options, &simulation, &timeline, page, trace_events, out)?;
-    let (report, files) = play(&simulation, &saved, &origin, told);
-    let report = confirm(&*simulation, &timeline, report);
+    let (report, files) = watch::during("replay", || {
+        let told = tell(options, &simulation, &timeline, page, trace_events, out)?;
+        let (report, files) = play(&simulation, &saved, &origin, told);
+        Ok::<_, Error>((confirm(&*simulation, &timeline, report), files))
+    })?;
     let verdict = report.findings.category();
 
     let mut quiet = Out::none();
@@ -92,7 +96,7 @@ pub(crate) fn run(
     value["recorded_failure_occurs"] = json!(recorded_failure_occurs(&saved, &report));
     value["known"] = json!(pattern);
     value["changed_executable"] = json!(saved.program != program_version());
-    if let Some(exported) = export.write(&simulation, &timeline, what, out)? {
+    if let Some(exported) = watch::during("export", || export.write(&simulation, &timeline, what, out))? {
         value["export"] = exported;
     }
     let mut status = comparison.status.unwrap_or(status_of(verdict));
@@ -146,7 +150,7 @@ fn tell(
 
 fn print_next_commands(options: &ReplayOptions, verdict: Category, flags: &[String], out: &mut Out) {
     if verdict != Category::Pass {
-        say!(out, "  reproduce: {}", reproduction(&options.what, flags));
+        report::run::print_reproduction(&reproduction(&options.what, flags), out);
     }
     if let SeedOrFile::Seed(seed) = options.what
         && options.trace
@@ -163,7 +167,7 @@ fn reproduction(what: &SeedOrFile, flags: &[String]) -> String {
     }
 }
 
-fn status_of(verdict: Category) -> Status {
+pub(super) fn status_of(verdict: Category) -> Status {
     match verdict {
         Category::Pass => Status::Clean,
         category if category.is_failure() => Status::Failed,

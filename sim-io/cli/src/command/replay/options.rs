@@ -7,7 +7,7 @@ use sim_io::story::Limit;
 
 use super::export::ExportArgs;
 use super::nearby::NearbyArgs;
-use crate::command::options::{ResultFile, heading};
+use crate::command::options::{ResultFile, Waiting, heading};
 use crate::seed_or_file::SeedOrFile;
 
 const TRACE: &str = "Explanation";
@@ -55,6 +55,8 @@ pub(crate) struct ReplayExtras {
     pub(super) export: ExportArgs,
     #[command(flatten)]
     pub(super) nearby: NearbyArgs,
+    #[command(flatten)]
+    pub(super) waiting: Waiting,
 }
 
 /// Output format of `replay --trace`.

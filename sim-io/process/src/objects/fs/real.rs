@@ -45,6 +45,8 @@ pub(crate) struct HiddenFile {
     pub(crate) path: PathBuf,
     /// False if the program has only asked for its status.
     pub(crate) was_opened: bool,
+    /// The number of the machine's system call that looked for it last.
+    pub(crate) call: u64,
 }
 
 pub(crate) struct RealFiles {
@@ -135,7 +137,7 @@ impl RealFiles {
     }
 
     /// Notes that a program has not found `path`, if the real machine has it. This has no effect on the run.
-    pub(crate) fn note_missing(&self, path: &Path, mut was_opened: bool) {
+    pub(crate) fn note_missing(&self, path: &Path, mut was_opened: bool, call: u64) {
         // Backtraces look for separate debug information, and do without it.
         let is_for_debuggers =
             path.extension().is_some_and(|end| ["dwo", "dwp", "debug"].map(OsStr::new).contains(&end));
@@ -148,7 +150,7 @@ impl RealFiles {
         } else if hidden.len() == MAX_HIDDEN {
             hidden.remove(0);
         }
-        hidden.push(HiddenFile { path: path.to_owned(), was_opened });
+        hidden.push(HiddenFile { path: path.to_owned(), was_opened, call });
     }
 
     /// The hidden files that programs have looked for, the most recent last.

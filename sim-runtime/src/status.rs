@@ -1,0 +1,150 @@
+//! The status of a run with node processes, for a person who waits for it.
+//!
+//! ```text
+//!   node process makes a call ──offer──► Viewer of the command ──if it is time──► describes the nodes, prints
+//! ```
+//!
+//! The thread of the run does all of this, so no other thread holds a lock when the process forks.
+//!
+//! Invariant: a viewer only reads. It can give a run up, and then nobody uses its result.
+//! Not here: when a status is shown (crate `sim-cli`), and the threads of a node (crate `sim-process`).
+
+use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
+use std::ops::ControlFlow;
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
+
+pub use sim_guard::unwatched;
+use sim_ordered::OrderedMap;
+
+use crate::event::Event;
+use crate::handle::Handle;
+use crate::node::NodeId;
+
+const LAST_LINES: usize = 3;
+const LINE_CHARS: usize = 300;
+
+/// Takes the run and a function that describes its nodes. `Break` gives the run up.
+pub type Viewer = fn(&Handle, &dyn Fn() -> String) -> ControlFlow<()>;
+
+static VIEWER: OnceLock<Viewer> = OnceLock::new();
+static IS_VIEWED: AtomicBool = AtomicBool::new(false);
+static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
+static RUNS_WITH_PROGRAMS: AtomicUsize = AtomicUsize::new(0);
+static HAS_RUN_PROGRAMS: AtomicBool = AtomicBool::new(false);
+
+/// Shows the runs of this process to `viewer`. The first viewer counts.
+pub fn begin_viewing(viewer: Viewer) {
+    VIEWER.get_or_init(|| viewer);
+    IS_VIEWED.store(true, Relaxed);
+}
+
+/// Ends that, and forgets an interruption.
+pub fn end_viewing() {
+    IS_VIEWED.store(false, Relaxed);
+    IS_INTERRUPTED.store(false, Relaxed);
+}
+
+/// Notes that the user no longer waits for the runs under way. It is async-signal-safe.
+pub fn interrupt() {
+    IS_INTERRUPTED.store(true, Relaxed);
+}
+
+/// After [`interrupt`], runs may have been cut short.
+pub fn is_interrupted() -> bool {
+    IS_INTERRUPTED.load(Relaxed)
+}
+
+/// Whether a run with node processes is under way, which calls [`offer`] many times a second. It is async-signal-safe.
+pub fn is_offered() -> bool {
+    RUNS_WITH_PROGRAMS.load(Relaxed) > 0
+}
+
+/// Whether any run of this process has had a node process.
+pub fn has_run_programs() -> bool {
+    HAS_RUN_PROGRAMS.load(Relaxed)
+}
+
+/// Lets the viewer, if there is one, look at the current run.
+#[inline]
+pub fn offer(describe: fn(&Handle) -> String) -> ControlFlow<()> {
+    match VIEWER.get().filter(|_| IS_VIEWED.load(Relaxed)) {
+        Some(viewer) => {
+            let world = Handle::current();
+            unwatched(|| viewer(&world, &|| describe(&world)))
+        }
+        None => ControlFlow::Continue(()),
+    }
+}
+
+/// What the harness knows of a node.
+#[derive(Debug)]
+pub struct NodeSummary {
+    /// Its name for the user.
+    pub name: String,
+    /// Its state, as the rest of a sentence: `waits for its health check`.
+    pub state: Option<String>,
+}
+
+type Describer = Box<dyn Fn(NodeId, &mut NodeSummary)>;
+
+/// The part of a world that its status is made of.
+#[derive(Default)]
+pub(crate) struct Status {
+    describers: RefCell<Vec<Describer>>,
+    last_lines: RefCell<OrderedMap<NodeId, VecDeque<String>>>,
+    has_programs: Cell<bool>,
+}
+
+impl Status {
+    pub(crate) fn note_program(&self) {
+        if !self.has_programs.replace(true) {
+            RUNS_WITH_PROGRAMS.fetch_add(1, Relaxed);
+            HAS_RUN_PROGRAMS.store(true, Relaxed);
+        }
+    }
+
+    pub(crate) fn note_event(&self, event: &Event) {
+        if matches!(event.name.as_str(), "stdout" | "stderr")
+            && let Ok(line) = event.text("line")
+        {
+            let mut all = self.last_lines.borrow_mut();
+            let lines = all.entry(event.node).or_default();
+            if lines.len() == LAST_LINES {
+                lines.pop_front();
+            }
+            lines.push_back(line.chars().take(LINE_CHARS).collect());
+        }
+    }
+
+    /// The run is over. Returns everything that could hold a task.
+    pub(crate) fn end(&self) -> impl Sized + use<> {
+        if self.has_programs.take() {
+            RUNS_WITH_PROGRAMS.fetch_sub(1, Relaxed);
+        }
+        self.describers.take()
+    }
+}
+
+impl Handle {
+    /// Has `describe` complete the summary of each node. It must only read.
+    #[doc(hidden)]
+    pub fn describe_nodes(&self, describe: impl Fn(NodeId, &mut NodeSummary) + 'static) {
+        self.core.status.describers.borrow_mut().push(Box::new(describe));
+    }
+
+    /// The name and the state of `node`.
+    #[doc(hidden)]
+    pub fn node_summary(&self, node: NodeId) -> NodeSummary {
+        let mut summary = NodeSummary { name: node.to_string(), state: None };
+        self.core.status.describers.borrow().iter().for_each(|describe| describe(node, &mut summary));
+        summary
+    }
+
+    /// The last few lines that the programs of `node` have printed, shortened.
+    #[doc(hidden)]
+    pub fn last_lines(&self, node: NodeId) -> Vec<String> {
+        self.core.status.last_lines.borrow().get(&node).into_iter().flatten().cloned().collect()
+    }
+}

@@ -12,7 +12,7 @@ use libc::{Elf64_Ehdr, Elf64_Phdr};
 /// Linux reads this much of a script (`BINPRM_BUF_SIZE`).
 const HEAD_BYTES: usize = 256;
 
-pub(super) fn interpreter(file: &File) -> Option<PathBuf> {
+pub(crate) fn interpreter(file: &File) -> Option<PathBuf> {
     match Format::of(file)? {
         Format::Script { interpreter, .. } => Some(interpreter),
         Format::Elf { linker } => linker,

@@ -5,7 +5,6 @@
 use std::cell::RefCell;
 use std::ffi::OsString;
 use std::process::Command;
-use std::rc::Rc;
 
 use sim_ordered::OrderedMap;
 use sim_runtime::{Handle, NodeId};

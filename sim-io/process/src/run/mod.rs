@@ -12,6 +12,7 @@
 //! | `debugged` | stops for a debugger |
 //! | `guest` | the effects of a debugger's command |
 //! | `call_trace` | prints the calls |
+//! | `status`, `waits` | the state of all nodes of a slow run, and what their threads wait for |
 //!
 //! Invariant: while the simulation runs, all threads sleep, and the other way round.
 
@@ -25,6 +26,9 @@ mod hang;
 mod debugged;
 mod guest;
 pub(crate) mod call_trace;
+mod status;
+mod waits;
 
 pub(crate) use scheduler::Running;
 pub(crate) use shutdown::Supervised;
+pub use waits::waits_of;

@@ -67,6 +67,12 @@ pub struct Event {
     ///
     /// On an `add` of `set` or a `submit` of `jobs`, it says that the write began after the faults had ended.
     pub is_final: bool,
+    /// The name of the client, where it has one. Explanations use it in place of the process.
+    #[doc(hidden)]
+    pub client: Option<String>,
+    /// Its record in a simulated run. Explanations number operations by it.
+    #[doc(hidden)]
+    pub record: Option<u64>,
     /// The line of the file that it was read from.
     pub(crate) line: Option<usize>,
     /// The name of the process in that file, if it is no number.
@@ -87,6 +93,8 @@ impl Event {
             error: None,
             node: None,
             is_final: false,
+            client: None,
+            record: None,
             line: None,
             process_name: None,
         }
@@ -106,19 +114,18 @@ impl Event {
     pub(crate) fn process_name(&self) -> String {
         self.process_name.clone().unwrap_or_else(|| self.process.to_string())
     }
+
+    /// `client-2`, or else `process 2`.
+    #[doc(hidden)]
+    pub fn actor(&self) -> String {
+        let name = self.client.clone().unwrap_or_else(|| format!("process {}", self.process_name()));
+        name.escape_debug().to_string()
+    }
 }
 
 /// `process 2 ok read [1,2]`, with a long value shortened.
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let process = self.process_name();
-        write!(
-            f,
-            "process {} {} {} {}",
-            process.escape_debug(),
-            self.kind,
-            self.f.escape_debug(),
-            brief(&self.value)
-        )
+        write!(f, "{} {} {} {}", self.actor(), self.kind, self.f.escape_debug(), brief(&self.value))
     }
 }

@@ -71,6 +71,12 @@ impl<'h> Operation<'h> {
         Malformed::new(at, &self.history[at], format_args!("expected {expected} as the value"))
     }
 
+    /// `process 2 at db`.
+    pub fn actor_and_server(&self) -> String {
+        let server = self.node().map(|node| format!(" at {}", node.escape_debug())).unwrap_or_default();
+        self.invocation().actor() + &server
+    }
+
     /// `process 2 at db, 1.250 s to 1.300 s`; lines or indices where there are no times.
     pub fn origin(&self) -> String {
         let place = |at: usize| match (self.history[at].time_ns, self.history[at].line) {
@@ -78,14 +84,12 @@ impl<'h> Operation<'h> {
             (None, Some(line)) => format!("line {line}"),
             (None, None) => format!("event {at}"),
         };
-        let process = self.invocation().process_name();
-        let server = self.node().map(|node| format!(" at {}", node.escape_debug())).unwrap_or_default();
-        let (process, from) = (format!("{}{server}", process.escape_debug()), place(self.invoked));
+        let (actor, from) = (self.actor_and_server(), place(self.invoked));
         match (self.completed.map(place), self.outcome) {
-            (Some(until), Kind::Ok) if until == from => format!("process {process}, {from}"),
-            (Some(until), Kind::Ok) => format!("process {process}, {from} to {until}"),
-            (Some(until), Kind::Fail) => format!("process {process}, {from}, failed at {until}"),
-            _ => format!("process {process}, {from}, outcome unknown"),
+            (Some(until), Kind::Ok) if until == from => format!("{actor}, {from}"),
+            (Some(until), Kind::Ok) => format!("{actor}, {from} to {until}"),
+            (Some(until), Kind::Fail) => format!("{actor}, {from}, failed at {until}"),
+            _ => format!("{actor}, {from}, outcome unknown"),
         }
     }
 }

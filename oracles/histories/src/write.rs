@@ -1,6 +1,6 @@
 //! Writes histories for Elle, Knossos and elle-cli, one event a line.
 //!
-//! Those tools expect that a process ends with its first `info`. A process that goes on gets a new number here.
+//! Those tools expect that a process ends with its first `info`. A process that goes on gets a new number here, and keeps its `client`.
 //! The balances of a bank become a map, and a dequeue that found a `total-queue` empty becomes a `fail`. Keys stay in the
 //! values, as in Jepsen's own files.
 
@@ -66,6 +66,7 @@ fn members(events: &[Event]) -> impl Iterator<Item = Members> {
         ]);
         members.extend(event.key.clone().map(|key| ("key", key)));
         members.push(("value", value.clone()));
+        members.extend(event.client.as_ref().map(|client| ("client", json!(client))));
         members.extend(event.node.as_ref().map(|node| ("node", json!(node))));
         members.extend(event.is_final.then_some(("final?", json!(true))));
         members.extend(event.error.as_ref().map(|error| ("error", json!(error))));

@@ -2,6 +2,8 @@
 //!
 //! Not here: the models (crate `histories`), objects with a specification in Rust (`operations.rs`).
 
+use std::collections::BTreeMap;
+
 use histories::{Anomaly, Kind, Model, Options, Verdict};
 use serde::Serialize;
 use sim_ordered::{CompactSort, OrderedMap};
@@ -49,7 +51,14 @@ use crate::story::Tape;
 /// assert_eq!(simulation.run_seed(1).findings.failures[0].shape, "unexpected");
 /// ```
 pub fn history(model: Model, options: Options) -> impl Invariant {
-    HistoryCheck { model, options, log: Log::default(), seen: Default::default(), is_broken: false }
+    history_of_clients(model, options, BTreeMap::new())
+}
+
+/// As [`history()`], for nodes that are one client each. Its evidence calls them by these names, and not by their processes.
+#[doc(hidden)]
+pub fn history_of_clients(model: Model, options: Options, clients: BTreeMap<NodeId, String>) -> impl Invariant {
+    let log = Log { clients, ..Log::default() };
+    HistoryCheck { model, options, log, seen: Default::default(), is_broken: false }
 }
 
 /// The history that clients reported in a recorded run, for [`histories::write`].
@@ -57,10 +66,21 @@ pub fn history(model: Model, options: Options) -> impl Invariant {
 /// # Errors
 /// If an event lacks a field, or its value is not JSON.
 pub fn recorded_history(tape: &Tape) -> Result<Vec<histories::Event>, FieldError> {
-    let mut log = Log::default();
+    recorded_history_of_clients(tape, BTreeMap::new())
+}
+
+/// As [`recorded_history`], with the name of its node in each event.
+#[doc(hidden)]
+pub fn recorded_history_of_clients(
+    tape: &Tape,
+    clients: BTreeMap<NodeId, String>,
+) -> Result<Vec<histories::Event>, FieldError> {
+    let mut log = Log { clients, ..Log::default() };
     for event in &tape.events {
         log.add(event)?;
     }
+    // Records mean nothing outside the run.
+    log.events.iter_mut().for_each(|event| event.record = None);
     Ok(log.events)
 }
 
@@ -139,6 +159,8 @@ pub(super) struct Log {
     pub(super) records: Vec<u64>,
     /// By process: the index of its open invocation, and the incarnation that made it.
     pub(super) pending: OrderedMap<u64, (usize, (NodeId, u32))>,
+    /// The names of nodes that are one client each.
+    pub(super) clients: BTreeMap<NodeId, String>,
 }
 
 impl Log {
@@ -170,6 +192,7 @@ impl Log {
         added.error = event.text("error").ok().map(str::to_owned);
         added.node = event.text("server").ok().map(str::to_owned);
         added.is_final = event.bool("is_final").is_ok_and(|is_final| is_final);
+        (added.client, added.record) = (self.clients.get(&event.node).cloned(), Some(event.record));
         if let Some((open, (node, incarnation))) = self.pending.remove(&process)
             && kind == Kind::Invoke
             && node == event.node
@@ -234,7 +257,7 @@ impl Invariant for HistoryCheck {
 
     fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
         self.observe(view, found);
-        let (property, Log { events, records, pending }) = (self.model.name(), &self.log);
+        let (property, Log { events, records, pending, .. }) = (self.model.name(), &self.log);
         if !pending.is_empty() {
             view.count(OPERATIONS_UNKNOWN, pending.len() as u64);
         }

@@ -2,11 +2,12 @@
 //!
 //! Not here: how clients report operations (`history.rs`).
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use histories::Kind;
 use sim_ordered::OrderedMap;
-use sim_runtime::Owner;
+use sim_runtime::{NodeId, Owner};
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::verdict::Findings;
 
@@ -40,8 +41,14 @@ use super::history::Log;
 /// assert_eq!(simulation.run_seed(1).findings.failures[0].shape, "slow");
 /// ```
 pub fn returns_within(limit: Duration, from: &'static str) -> impl Invariant {
-    let (seen_from, log, seen) = Default::default();
-    Latency { limit, from, from_ns: None, seen_from, log, seen }
+    clients_return_within(limit, from, BTreeMap::new())
+}
+
+/// As [`returns_within`], for nodes that are one client each. Its evidence calls them by these names.
+#[doc(hidden)]
+pub fn clients_return_within(limit: Duration, from: &'static str, clients: BTreeMap<NodeId, String>) -> impl Invariant {
+    let (seen_from, seen) = Default::default();
+    Latency { limit, from, from_ns: None, seen_from, log: Log { clients, ..Log::default() }, seen }
 }
 
 struct Latency {
@@ -66,8 +73,9 @@ impl Latency {
         let is_answered = ended.is_some_and(|ended| self.log.events[ended].kind != Kind::Info);
         let (shape, verb) = if is_answered { ("slow", "took") } else { ("no answer", "had no result after") };
         let evidence = format!(
-            "{}{argument} of process {} {verb} {took:.3?}; since the event {from:?}, the limit is {limit:?}",
-            call.f, call.process
+            "{}{argument} of {} {verb} {took:.3?}; since the event {from:?}, the limit is {limit:?}",
+            call.f,
+            call.actor()
         );
         let records = std::iter::once(invoked).chain(ended).map(|event| self.log.records[event]);
         found.because(records).violation(self.name(), shape, evidence);
@@ -87,7 +95,7 @@ impl Invariant for Latency {
 
     fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
         self.observe(view, found);
-        let Log { events, records, pending } = &self.log;
+        let Log { events, records, pending, .. } = &self.log;
         let mut open = OrderedMap::new();
         for (at, event) in events.iter().enumerate() {
             if event.kind == Kind::Invoke {

@@ -36,8 +36,8 @@ mod operations;
 mod reported_operations;
 
 pub use events::{acknowledged_stays, at_most_once, exclusive, never_decreases, never_twice, unique};
-pub use history::{Invocation, history, recorded_history};
-pub use latency::returns_within;
+pub use history::{Invocation, history, history_of_clients, recorded_history, recorded_history_of_clients};
+pub use latency::{clients_return_within, returns_within};
 pub(crate) use operations::KeptOperations;
 pub use operations::{
     Linearizable, OPERATIONS_FAILED, OPERATIONS_OK, OPERATIONS_UNKNOWN, Operation, Operations,

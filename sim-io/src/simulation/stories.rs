@@ -20,11 +20,17 @@ use crate::checks::KeptOperations;
 use crate::plan::{self, FaultKind};
 use crate::story::diagnosis::{Case, Reruns, Subject, note_answers};
 use crate::story::necessity::explain_with;
+use crate::story::traffic::decode_sessions;
 use crate::story::{Framing, Plain, Proof, Reads, Removable, Rerun, Story, Tape, TimelineEntries, removable};
 
+/// A run of node processes with at least so many steps takes about a second or more.
+const COSTLY_STEPS: u64 = 2_000;
+/// Such a run is repeated without at most so many faults and conditions, unless it was shrunk.
+const MOST_TRIED: usize = 4;
+
 impl<P: Parameters> Simulation<P> {
-    /// What its messages say in words, for stories: datagrams, and the messages of streams. Text, HTTP/1, RESP and frames that
-    /// begin with their length are recognised in a stream without help; a message is given without that length.
+    /// What its messages say in words, for stories: datagrams, and the messages of streams. Text, HTTP/1, RESP, PostgreSQL and frames
+    /// that begin with their length are recognised in a stream without help; a message is given without that length.
     #[must_use]
     pub fn reading(mut self, message: Reads) -> Self {
         self.core.reads = Some(message);
@@ -100,14 +106,20 @@ impl<P: Parameters> Simulation<P> {
 impl Core {
     /// See [`Simulation::tell`].
     pub fn tell(&self, timeline: &CoreTimeline) -> (RunReport, Story) {
-        let (_, report, story) =
-            self.read_run(timeline).explained(|other| as_repeat(|| self.read_run(other)).into());
+        let mut told = self.read_run(timeline, false);
+        let is_costly = !told.tape.contents.disks.thread_ids.is_empty() && told.report.steps >= COSTLY_STEPS;
+        let has_untried_faults = is_costly && told.removable.iter().filter(|one| !one.is_condition).count() > MOST_TRIED;
+        if is_costly {
+            told.removable.truncate(if has_untried_faults { 0 } else { MOST_TRIED });
+        }
+        let (_, report, mut story) = told.explained(|other| as_repeat(|| self.read_run(other, false)).into());
+        story.diagnosis.has_untried_faults = has_untried_faults;
         (report, story)
     }
 
     /// See [`Simulation::tell_shrunk`].
     pub fn tell_shrunk(&self, timeline: &CoreTimeline) -> (CoreTimeline, RunReport, Story) {
-        let mut told = self.read_run(timeline);
+        let mut told = self.read_run(timeline, true);
         let mut next = 0;
         let mut reruns = 'smaller: loop {
             let mut reruns = Vec::new();
@@ -115,7 +127,7 @@ impl Core {
             // Those that have not been tried yet come first.
             for place in (next..count).chain(0..next.min(count)) {
                 let (_, without) = &told.removable[place].without[0];
-                let rerun = self.read_run(without);
+                let rerun = self.read_run(without, true);
                 if rerun.fails_like(&told) && rerun.report.findings.harm() <= told.report.findings.harm() {
                     (told, next) = (rerun, place);
                     continue 'smaller;
@@ -126,21 +138,27 @@ impl Core {
         };
         told.explained(|other| {
             let known = reruns.iter().position(|(timeline, _)| timeline == other);
-            known.map_or_else(|| self.read_run(other).into(), |at| reruns.swap_remove(at).1)
+            known.map_or_else(|| self.read_run(other, true).into(), |at| reruns.swap_remove(at).1)
         })
     }
 
-    fn read_run(&self, timeline: &CoreTimeline) -> Told {
+    fn read_run(&self, timeline: &CoreTimeline, is_shrunk: bool) -> Told {
         self.record(timeline, |recorded| {
             let subject = Subject {
                 last_server: NodeId(timeline.config.processes),
                 reads_messages: self.reads.is_some(),
                 has_own_words: self.story.is_some(),
+                is_shrunk,
             };
             let (recorded, mut story) = self.read(recorded, subject);
             story.operations = recorded.run.shared::<KeptOperations>().timed();
             let Recorded { timeline, report, tape, .. } = recorded;
-            let removable = removable_from(&timeline, &report, &tape, &|node| story.entries.name(node));
+            let before = |end: u64| removable_from(&timeline, end, &tape, &|node| story.entries.name(node));
+            // Faults between a violation and the check that finds it explain nothing, but a shrunk run should lose them.
+            let removable = report.findings.first().map_or_else(Vec::new, |failure| {
+                let all = is_shrunk.then(|| before(failure.record)).filter(|all| !all.is_empty());
+                all.unwrap_or_else(|| before(story.proof.noticed.unwrap_or(failure.record)))
+            });
             Told { timeline, report, tape, subject, story, removable }
         })
     }
@@ -156,6 +174,9 @@ impl Core {
         }
         let mut program = self.in_words().naming(recorded.run.node_names().clone());
         let mut entries = TimelineEntries::read(&recorded.tape, &mut program);
+        if self.reads.is_none() && self.framing.is_none() {
+            decode_sessions(&mut entries, &recorded.tape);
+        }
         note_answers(&mut entries, &recorded.tape, subject);
         let proof = Proof::of_first(&recorded.report.findings, &entries, &recorded.tape);
         (recorded, Story::new(entries, proof, program))
@@ -206,7 +227,8 @@ impl From<Told> for Rerun {
 impl<P: Parameters> Recorded<P> {
     /// The faults and conditions that a failure may have needed, each with the timeline that lacks it.
     pub fn removable(&self, name: impl Fn(NodeId) -> String) -> Vec<Removable<SimulationTimeline<P>>> {
-        let all = removable_from(&erase_timeline(&self.timeline), &self.report, &self.tape, &name);
+        let Some(failure) = self.report.findings.first() else { return Vec::new() };
+        let all = removable_from(&erase_timeline(&self.timeline), failure.record, &self.tape, &name);
         let typed = |Removable { fault, is_condition, without }: Removable<CoreTimeline>| {
             let without = without.iter().map(|(how, timeline)| (*how, typed_timeline(timeline))).collect();
             Removable { fault, is_condition, without }
@@ -217,11 +239,11 @@ impl<P: Parameters> Recorded<P> {
 
 fn removable_from(
     timeline: &CoreTimeline,
-    report: &RunReport,
+    end: u64,
     tape: &Tape,
     name: &dyn Fn(NodeId) -> String,
 ) -> Vec<Removable<CoreTimeline>> {
-    removable::all(timeline, &timeline.config.network, conditions(timeline, name), report, tape, name)
+    removable::all_before(timeline, &timeline.config.network, conditions(timeline, name), end, tape, name)
 }
 
 /// Clocks and disks that are bad throughout a run, and faults that are not repaired.

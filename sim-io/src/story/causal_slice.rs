@@ -85,6 +85,10 @@ pub(super) fn select_with(
             || !diagnosis.hidden.contains(entry)
                 && (*steps == 0 || entries[*entry].description.weight > Weight::Detail)
     });
+    // What lies further from the violation than the calls that explain it would only fill the room.
+    if diagnosis.follows_calls && diagnosis.is_opaque {
+        ranked.retain(|(steps, _)| *steps <= TURN);
+    }
     ranked.extend(diagnosis.chosen.iter().map(|(entry, steps)| (*steps, *entry)));
     ranked.retain(|(_, entry)| *entry < end);
     // Of what is equally far, the latest first.
@@ -93,13 +97,13 @@ pub(super) fn select_with(
     let (mut fits, mut too_many) = (certain, ranked.len() + 1);
     while too_many - fits > 1 {
         let guess = fits + (too_many - fits) / 2;
-        if height(&with_messages(entries, &ranked[..guess], end)) <= limit.lines {
+        if height(&with_messages(entries, diagnosis, &ranked[..guess], end)) <= limit.lines {
             fits = guess;
         } else {
             too_many = guess;
         }
     }
-    with_messages(entries, &ranked[..fits], end)
+    with_messages(entries, diagnosis, &ranked[..fits], end)
 }
 
 /// How many steps of reasons lie between each entry of the causal past and the roots.
@@ -161,9 +165,13 @@ fn ranked(entries: &TimelineEntries, proof: &Proof, steps: &OrderedMap<u64, u32>
 }
 
 /// A receipt without its sending, or a sending whose receipt matters, would be half a message.
-fn with_messages(entries: &TimelineEntries, ranked: &[(u32, u64)], end: u64) -> BTreeSet<u64> {
+fn with_messages(entries: &TimelineEntries, diagnosis: &Diagnosis, ranked: &[(u32, u64)], end: u64) -> BTreeSet<u64> {
     let mut shown: BTreeSet<u64> = ranked.iter().map(|(_, entry)| *entry).collect();
     for (_, entry) in ranked {
+        if let Some(caption) = diagnosis.captions.get(entry) {
+            shown.extend(&caption.covers);
+            continue;
+        }
         match &entries[*entry].passage {
             Passage::Received { sent: Some(sent), .. } => {
                 shown.insert(*sent);

@@ -72,14 +72,20 @@ pub(super) fn draw_with(
     limit: Limit,
     style: Style,
 ) -> Vec<String> {
-    let page = |shown: &BTreeSet<u64>| Page::new(entries, arrange(entries, shown, limit.all), proof, style);
-    let legend = wrap(&program.legend(), style.width);
+    let page = |shown: &BTreeSet<u64>| Page::new(entries, arrange(entries, shown, &diagnosis.captions, limit.all), proof, style);
+    let calls = if diagnosis.follows_calls && !limit.all { "  c7: connection 7  ⇒ its answer" } else { "" };
+    let legend = wrap(&(program.legend() + calls), style.width);
     // Counts of messages that mean nothing to a reader are not worth their lines.
     let (most_gaps, lines) =
         if diagnosis.is_opaque { (0, limit.lines - limit.lines / 6) } else { (MOST_GAPS, limit.lines) };
     let head = legend.len() + key(entries, entries.names().keys().copied(), style).len() + 2;
     let around = head + most_gaps + page(&BTreeSet::new()).proof(proof, &diagnosis.observations).len();
-    let least = if diagnosis.is_opaque { limit.lines / 3 } else { 0 };
+    // Long evidence must not displace the calls that explain it.
+    let least = match (diagnosis.follows_calls, diagnosis.is_opaque) {
+        (true, _) => limit.lines,
+        (false, true) => limit.lines / 3,
+        (false, false) => 0,
+    };
     let room = Limit { lines: lines.saturating_sub(around).max(least), ..limit };
     let shown = select_with(entries, proof, diagnosis, room, |shown| page(shown).height());
     let page = page(&shown);
@@ -97,7 +103,7 @@ pub(super) fn draw_with(
         let faults =
             entries.faults().take_while(|fault| proof.noticed.is_some_and(|noticed| *fault < noticed));
         let faults = faults.count();
-        if faults > FEW_FAULTS {
+        if !diagnosis.is_shrunk && (faults > FEW_FAULTS || diagnosis.has_untried_faults) {
             let line = format!(
                 "{faults} faults struck before the failure. It may need only a few of them: shrink the run to see which."
             );

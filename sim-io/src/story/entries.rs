@@ -19,6 +19,7 @@ use super::devices::{Devices, lost};
 use super::files::FileHistory;
 use super::frames::Frame;
 use super::labels::Label;
+use super::postgres::Decoded;
 use super::tape::Tape;
 use crate::net::Contents;
 use crate::records as io;
@@ -73,6 +74,8 @@ pub struct TimelineEntries {
     faults: Vec<u64>,
     pub(super) files: FileHistory,
     pub(super) connections: Connections,
+    /// What the sendings of a known binary protocol say.
+    pub(super) decoded: OrderedMap<u64, Decoded>,
 }
 
 impl Index<u64> for TimelineEntries {
@@ -120,7 +123,7 @@ impl TimelineEntries {
         let began = |(_, record): &(u64, &Record)| record.get::<io::FaultBegan>().is_some();
         let faults = (0..).zip(&tape.records).filter(began).map(|(ordinal, _)| ordinal).collect();
         let Devices { files, connections, .. } = reader.devices;
-        Self { all: reader.all, names, faults, files: files.history, connections }
+        Self { all: reader.all, names, faults, files: files.history, connections, decoded: OrderedMap::new() }
     }
 
     /// How many there are.

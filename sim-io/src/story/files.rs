@@ -70,6 +70,16 @@ pub(super) struct Loss {
     /// The records of the changes that are gone, oldest first; of a write also its first bytes.
     pub changes: Vec<(u64, Vec<u8>)>,
     pub paths: Vec<String>,
+    /// `None` for a loss of names.
+    pub contents: Option<Contents>,
+}
+
+/// A file whose contents a power loss changed.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct Contents {
+    pub file: u64,
+    pub len_before: u64,
+    pub len: u64,
 }
 
 /// The changes and losses of a run, by record.
@@ -351,7 +361,8 @@ impl<'a> Files<'a> {
         }
         text += &format!("; {}", self.missing_sync(node, file, first.unwrap_or(0), "the file"));
         let description = Description::new(Weight::Scene, text).after(changes.iter().map(|(at, _)| *at));
-        self.history.losses.insert(ordinal, Loss { changes, paths: vec![path] });
+        let contents = Some(Contents { file, len_before: changed.len_before, len: crashed.len });
+        self.history.losses.insert(ordinal, Loss { changes, paths: vec![path], contents });
         description
     }
 
@@ -418,7 +429,7 @@ impl<'a> Files<'a> {
         }
         let paths = undone.iter().map(|at| self.history.changes[at].path.clone()).collect();
         let changes = undone.iter().map(|at| (*at, Vec::new())).collect();
-        self.history.losses.insert(ordinal, Loss { changes, paths });
+        self.history.losses.insert(ordinal, Loss { changes, paths, contents: None });
         Description::new(Weight::Cause, text).after(undone)
     }
 

@@ -7,11 +7,12 @@
 //! | [`tape`] | all records, events and messages of a run |
 //! | [`description`] | what a record says in words; what a program adds to that ([`Program`]) |
 //! | `labels` | the labels and tracks that stories interpret |
-//! | [`frames`] | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `resp`: those of Redis |
+//! | [`frames`] | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `resp`: those of Redis; `postgres`: those of PostgreSQL |
 //! | `plain` | the words for a program that says nothing of itself |
 //! | `output`, `operations` | the words for printed lines, and for operations of clients |
 //! | `devices`, `files`, `connections` | the words for what runtime, network, disks and nemesis record |
 //! | [`entries`] | records with words, what each follows from, and which message arrived when |
+//! | `traffic`, `search` | whole messages, requests with their answers, and the values in them |
 //! | `evidence` | the text of a failure: its sentences, and the nodes and values that it names |
 //! | [`proof`] | the records that show a violation: the events that an invariant compared |
 //! | [`causal_slice`] | the causal past of the violation, as far as it fits |
@@ -36,6 +37,7 @@ pub mod description;
 mod labels;
 pub mod frames;
 mod resp;
+mod postgres;
 mod plain;
 mod output;
 pub(crate) mod operations;
@@ -43,6 +45,8 @@ pub(crate) mod devices;
 mod files;
 mod connections;
 pub mod entries;
+mod search;
+pub(crate) mod traffic;
 mod evidence;
 pub mod proof;
 pub mod causal_slice;

@@ -17,7 +17,7 @@ use super::description::Weight;
 use super::devices::millis;
 use super::entries::{Passage, TimelineEntries};
 use super::evidence::{self, crashed_node, has_value_of, named_nodes};
-use super::labels::Label;
+use super::labels::{Label, Track};
 use super::necessity::Need;
 use super::operations::operation_spans;
 use super::output::{self, Severity};
@@ -32,7 +32,8 @@ pub struct Proof {
     pub latest: Vec<u64>,
     /// The violation in plain sentences, which name the records.
     pub sentences: Vec<String>,
-    /// How many records there were when it was noticed.
+    /// How many records there were when it was noticed. For a violation by operations of clients, it is how many there were when the last
+    /// of them ended, even if a check found it later.
     pub noticed: Option<u64>,
     /// What the violation needs.
     pub needs: Vec<Need>,
@@ -56,6 +57,7 @@ impl Proof {
         let mut roots = compared(failure, found.compared(failure).unwrap_or(&unknown), entries, tape);
         ends_for_invocations(&mut roots, entries, noticed);
         roots.compact_sort();
+        let noticed = end_of_operations(failure, &roots, entries).unwrap_or(noticed);
         // The last one is usually the event that contradicts the others.
         roots.drain((MOST_COMPARED - 1).min(roots.len().saturating_sub(1))..roots.len().saturating_sub(1));
         if roots.is_empty() {
@@ -84,6 +86,16 @@ impl Proof {
         });
         Self { latest: latest.collect(), roots, sentences, noticed: Some(noticed), needs: Vec::new() }
     }
+}
+
+/// The record after the last of the operations that are a violation.
+fn end_of_operations(failure: &Failure, roots: &[u64], entries: &TimelineEntries) -> Option<u64> {
+    let is_violation = matches!(failure.category, Category::Invariant | Category::Linearizability);
+    let is_end = |root: &u64| entries[*root].description.is(Label::Operation);
+    let is_of_operation = |root: &u64| entries[*root].description.span.is_on(Track::Operation);
+    // An operation that has not ended may be wrong because it has not.
+    let last = roots.last().filter(|last| is_violation && is_end(last) && roots.iter().all(is_of_operation))?;
+    Some(last + 1)
 }
 
 /// The end of an operation tells its invocation too.

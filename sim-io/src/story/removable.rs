@@ -51,7 +51,19 @@ pub fn all<C: Clone>(
     name: impl Fn(NodeId) -> String,
 ) -> Vec<Removable<Timeline<C, Plan>>> {
     let Some(failure) = report.findings.first() else { return Vec::new() };
-    let before = tape.records.iter().take(failure.record as usize);
+    all_before(timeline, network, others, failure.record, tape, &name)
+}
+
+/// The same with the faults before the record `end`.
+pub(crate) fn all_before<C: Clone>(
+    timeline: &Timeline<C, Plan>,
+    network: &NetConfig,
+    others: Vec<Removable<Timeline<C, Plan>>>,
+    end: u64,
+    tape: &Tape,
+    name: &dyn Fn(NodeId) -> String,
+) -> Vec<Removable<Timeline<C, Plan>>> {
+    let before = tape.records.iter().take(end as usize);
     let began = before.filter_map(|record| Some((record.time_ns, record.get::<FaultBegan>()?.id)));
     let sentences = tape.fault_sentences(name);
     let struck = began.filter_map(|(at_ns, id)| {

@@ -13,6 +13,7 @@ use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::NodeId;
 
 use super::devices::millis;
+use super::diagnosis::Caption;
 use super::entries::{Passage, TimelineEntries, TimelineEntry};
 
 /// One line of an account.
@@ -44,7 +45,10 @@ const SLOW_NS: u64 = 10_000_000;
 const AT_ONCE_NS: u64 = 1_000_000;
 
 /// Puts the entries that are shown into rows.
-pub(super) fn arrange(entries: &TimelineEntries, shown: &BTreeSet<u64>, each_record: bool) -> Vec<Row> {
+pub(super) fn arrange(entries: &TimelineEntries, shown: &BTreeSet<u64>, captions: &OrderedMap<u64, Caption>, each_record: bool) -> Vec<Row> {
+    let caption = |ordinal: &u64| captions.get(ordinal).filter(|_| !each_record);
+    let covered: BTreeSet<u64> = shown.iter().filter_map(caption).flat_map(|caption| caption.covers.iter().copied()).collect();
+    let shown: &BTreeSet<u64> = &shown.iter().copied().filter(|ordinal| !covered.contains(ordinal)).collect();
     let at_node = by_node(entries, shown);
     let mut rows: Vec<Row> = Vec::new();
     // Receipts that were told with their sending.
@@ -54,12 +58,16 @@ pub(super) fn arrange(entries: &TimelineEntries, shown: &BTreeSet<u64>, each_rec
             continue;
         }
         let entry = &entries[ordinal];
-        let row = match &entry.passage {
-            Passage::None => plain(ordinal, entry),
-            Passage::Received { from, sent, alone } => {
+        let row = match (&entry.passage, caption(&ordinal)) {
+            (Passage::Sent { to, .. }, Some(Caption { text, .. })) => {
+                Row { body: Some(text.clone()), ..sent(entries, ordinal, entry, *to, (None, false), None) }
+            }
+            (Passage::None, Some(Caption { text, .. })) => Row { text: text.clone(), ..plain(ordinal, entry) },
+            (Passage::None, None) => plain(ordinal, entry),
+            (Passage::Received { from, sent, alone }, _) => {
                 received(entries, ordinal, entry, *from, sent.filter(|_| *alone))
             }
-            Passage::Sent { to, arrivals, lost } => {
+            (Passage::Sent { to, arrivals, lost }, None) => {
                 let arrival = arrivals.iter().find(|arrival| shown.contains(arrival)).copied();
                 let together = arrival.filter(|arrival| {
                     !each_record

@@ -39,22 +39,66 @@ pub fn check(
     let is_small = violation.operations.len() <= NAMED || violation.culprits.is_empty();
     let ids = if is_small { &violation.operations } else { &violation.culprits };
     let ids = &ids[ids.len().saturating_sub(NAMED)..];
-    let involved: Vec<&Operation<'_>> = ids.iter().map(|id| &operations[id.0 as usize]).collect();
-    let process =
-        |operation: &Operation<'_>| operation.invocation().process_name().escape_debug().to_string();
-    let processes: Vec<String> = ids
+    let mut involved: Vec<&Operation<'_>> = ids.iter().map(|id| &operations[id.0 as usize]).collect();
+    // In a simulated run, an operation has the number of its last record, as in the story of that run.
+    let number = |id: usize| events[operations.get(id)?.last_event()].record;
+    let actors: Vec<String> = ids
         .iter()
         .zip(&involved)
-        .map(|(id, operation)| format!("{id} by process {}", process(operation)))
+        .map(|(id, operation)| format!("{} by {}", renumbered(&id.to_string(), &number), operation.actor_and_server()))
         .collect();
     let key = if violation.key.is_empty() {
         String::new()
     } else {
         format!("key {}: ", violation.key.escape_debug())
     };
-    let explanation =
-        format!("{key}{} ({})", file.names.restore(&violation.explanation), processes.join(", "));
+    let mut sentences = file.names.restore(&renumbered(&violation.explanation, &number));
+    let last = &operations[violation.last.0 as usize];
+    if matches!(model, Model::Register | Model::CasRegister) && last.is_read() {
+        if let Some(write) = write_to_other_key(last, operations) {
+            let (value, key) = (brief(last.result), write.key.map(brief).unwrap_or_default());
+            sentences = sentences.replace(&format!("No operation writes {value}."), &format!("No operation writes {value} to this key."));
+            sentences += &format!(" {write} wrote {value} to key {key}.");
+            involved.push(write);
+        }
+        let is_named = |write: &Operation<'_>| involved.iter().any(|other| other.invoked == write.invoked);
+        if let Some(write) = last_write_before(last, operations).filter(|write| !is_named(write)) {
+            sentences += &format!(" The last write that was acknowledged before that read is {write}.");
+            involved.push(write);
+        }
+    }
+    let explanation = format!("{key}{sentences} ({})", actors.join(", "));
     Ok(Verdict::Invalid(Anomaly::new("not-linearizable", explanation, involved)))
+}
+
+/// `text` with another number after each `#`, where `number` has one.
+fn renumbered(text: &str, number: &dyn Fn(usize) -> Option<u64>) -> String {
+    let mut parts = text.split('#');
+    let mut result = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let rest = part.trim_start_matches(|c: char| c.is_ascii_digit());
+        result += &match part[..part.len() - rest.len()].parse().ok().and_then(number) {
+            Some(number) => format!("#{number}{rest}"),
+            None => format!("#{part}"),
+        };
+    }
+    result
+}
+
+/// The operation that wrote the result of a register's `read` to another key, if none wrote it to the key of the read.
+fn write_to_other_key<'a>(read: &Operation<'_>, operations: &'a [Operation<'a>]) -> Option<&'a Operation<'a>> {
+    let writes_it = |write: &&Operation<'_>| {
+        let swap = pair(write.argument).filter(|_| write.f == "cas");
+        !write.is_read() && swap.map_or(write.argument, |(_, new)| new) == read.result
+    };
+    let mut writes = operations.iter().filter(writes_it);
+    let is_foreign = !read.result.is_null() && writes.clone().all(|write| write.key != read.key);
+    writes.find(|write| is_foreign && write.outcome != Kind::Fail && write.invoked < read.last_event())
+}
+
+fn last_write_before<'a>(read: &Operation<'_>, operations: &'a [Operation<'a>]) -> Option<&'a Operation<'a>> {
+    let writes = operations.iter().filter(|write| !write.is_read() && write.is_ok() && write.key == read.key);
+    writes.filter(|write| write.last_event() < read.invoked).max_by_key(|write| write.last_event())
 }
 
 /// The verdict on each key; `None` for those after the first violation, unless `all_keys` is set.

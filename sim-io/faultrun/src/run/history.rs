@@ -1,10 +1,11 @@
 //! The check of a workload's history, with what only faultrun knows of the run: its plan, and how long it has waited for writes.
 
 use std::cell::OnceCell;
+use std::collections::BTreeMap;
 
 use sim_io::checks::histories::Anomaly;
 use sim_io::checks::histories::export::Promise;
-use sim_io::{Findings, Invariant, View, checks};
+use sim_io::{Findings, Invariant, NodeId, View, checks};
 use sim_runtime::World;
 
 use super::state::Context;
@@ -13,16 +14,21 @@ use crate::workload::Workload;
 
 pub(crate) fn watch(context: Context, workload: Workload, world: &mut World) {
     if let Some(limit) = context.cluster.test.max_latency {
-        world.watch(checks::returns_within(limit, latency::BOUNDED));
+        world.watch(checks::clients_return_within(limit, latency::BOUNDED, client_names(&context)));
     }
     world.watch(check(context, workload));
+}
+
+fn client_names(context: &Context) -> BTreeMap<NodeId, String> {
+    context.clients().map(|client| (client, context.cluster.name_of(client))).collect()
 }
 
 fn check(context: Context, workload: Workload) -> impl Invariant {
     let (model, options) = workload.model();
     // An export names the commands that repeat the check.
     context.run.shared::<OnceCell<Promise>>().get_or_init(|| Promise { model, options: options.clone() });
-    Check { context, history: checks::history(model, options) }
+    let clients = client_names(&context);
+    Check { context, history: checks::history_of_clients(model, options, clients) }
 }
 
 struct Check<I> {

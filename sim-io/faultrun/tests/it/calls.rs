@@ -57,7 +57,7 @@ fn a_kept_program_that_blocks_the_next_is_named() {
 #[test]
 fn max_latency_bounds_the_calls_after_recovery() {
     let keys = "max_latency: 200ms, settle: 20s";
-    ids(keys, "[ $id = 20 ] && sleep 0.3").run("replay 1").expect(1, &["generate of process 1 took 3"]);
+    ids(keys, "[ $id = 20 ] && sleep 0.3").run("replay 1").expect(1, &["generate of client-1 took 3"]);
     // Calls 2 to 16 are made during the faults and right after them.
     ids(keys, "[ $id -le 16 ] && sleep 0.3").run("replay 1").expect(0, &[]);
     let is_slow_for = |seconds| {

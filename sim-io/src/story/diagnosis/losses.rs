@@ -39,15 +39,13 @@ struct Rated<'a> {
 
 pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) {
     let all = || case.entries.files.losses.range(..case.end);
-    let matters =
-        |at: u64| !reruns.lossless_stops.contains(&(case.entries[at].node, case.entries[at].time_ns));
     let alarming: Vec<(u64, &str)> = case
         .events()
         .filter(|event| severity_of(event) > Severity::Normal)
         .filter_map(|event| Some((event.record, line_of(event)?)))
         .collect();
     let mut rated: Vec<Rated<'_>> =
-        all().filter(|(at, _)| matters(**at)).map(|(at, loss)| rate(case, *at, loss, &alarming)).collect();
+        all().filter(|(at, _)| reruns.may_need(case.entries, **at)).map(|(at, loss)| rate(case, *at, loss, &alarming)).collect();
     let is_of_names = |at: u64| case.record(at).get::<CrashedNames>().is_some();
     rated.compact_sort_by_key(|one| {
         Reverse((one.has_value, one.request.is_some(), one.named.is_some(), is_of_names(one.at), one.at))
@@ -96,7 +94,8 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
         diagnosis.choose(removal, TELLING);
         diagnosis.observe(sentence);
     }
-    let paths: OrderedSet<&str> = others.iter().flat_map(|one| &one.loss.paths).map(String::as_str).collect();
+    let others = others.iter().filter(|one| !diagnosis.chosen.contains_key(&one.at));
+    let paths: OrderedSet<&str> = others.flat_map(|one| &one.loss.paths).map(String::as_str).collect();
     if !paths.is_empty() && !case.subject.has_own_words {
         let first: Vec<&str> = paths.iter().copied().take(MOST_PATHS).collect();
         let more = if paths.len() > MOST_PATHS { ", .." } else { "" };

@@ -8,22 +8,34 @@
 //! |---|---|
 //! | `premises` | the rules of the protocol that the run broke |
 //! | `requests` | the requests and answers behind the events of the violation, and the work on files between them |
+//! | `damage` | files that a power loss damaged, and that were read afterwards |
 //! | `losses` | unsynced changes that a power loss destroyed |
-//! | `values` | the messages between servers that contain the value of an acknowledged write |
+//! | `values` | the messages that contain the value of an acknowledged write |
+//! | `sessions` | connections that carry a transaction or a request into a later operation |
+//! | `operations` | the calls of the operations in the violation, and of a slow one before it |
+//! | `workers` | hosts that fetch values, and did not get this one or have stopped |
+//! | `calls` | the rows of a request and its answer, for the four above |
 //! | `stops` | what a node had done last when it was stopped |
 //! | `connections` | connections that were closed early, reset, refused or left half-open |
 //! | `threads` | threads that overwrote each other's file |
+//! | `errors` | the errors and last lines of workers and clients, and exits |
 //! | `output` | printed lines that are alarming, or that runs without the failure lack |
 //!
 //! Invariants: an observation states what the records show, and no guess; nothing is known of any one program.
 
 mod premises;
 mod requests;
+mod damage;
 mod losses;
+mod calls;
 mod values;
+mod sessions;
+mod operations;
+mod workers;
 mod stops;
 mod connections;
 mod threads;
+mod errors;
 mod output;
 
 use std::collections::BTreeSet;
@@ -36,12 +48,17 @@ use sim_runtime::verdict::{Category, Failure, Findings};
 use sim_runtime::words::without_numbers;
 
 use super::causal_slice::{FEW_FAULTS, steps_back};
+use super::connections::{CLIENT, SERVER};
 use super::description::{Origin, Span, Weight};
 use super::devices::millis;
 use super::entries::{Passage, TimelineEntries};
 use super::labels::{Label, Track};
+use super::operations::operation_spans;
 use super::proof::Proof;
+use super::search::is_telling;
+use super::spans::TimelineSpan;
 use super::tape::Tape;
+use super::traffic::{self, Message};
 use requests::Request;
 
 pub(crate) use requests::note_answers;
@@ -54,10 +71,26 @@ pub(crate) struct Diagnosis {
     pub(super) chosen: OrderedMap<u64, u32>,
     /// Entries to leave out, unless they are chosen or prove the violation.
     pub(super) hidden: BTreeSet<u64>,
+    /// Texts in place of those of chosen entries.
+    pub(super) captions: OrderedMap<u64, Caption>,
     pub(super) is_opaque: bool,
+    /// Whether it shows requests with their connections and answers.
+    pub(super) follows_calls: bool,
+    pub(super) is_shrunk: bool,
+    /// The run was too costly to repeat without each fault.
+    pub(crate) has_untried_faults: bool,
+}
+
+/// The text of a row that tells several entries.
+#[derive(Clone, Debug)]
+pub(super) struct Caption {
+    pub text: String,
+    /// The other entries, which get no rows.
+    pub covers: Vec<u64>,
 }
 
 /// Steps from the violation at which chosen entries count.
+const CERTAIN: u32 = 0;
 const NEEDED: u32 = 1;
 const TELLING: u32 = 2;
 const HELPFUL: u32 = 3;
@@ -67,6 +100,8 @@ const IF_ROOM: u32 = 6;
 const MANY_LINES: usize = 40;
 const MANY_MESSAGES: usize = 150;
 const MANY_OPERATIONS: usize = 12;
+/// So many events do not explain even a short run.
+const FEW_EVENTS: usize = 3;
 /// Routine messages of a program that reports events are shown up to so many steps from the violation.
 const NEAR: u32 = 8;
 
@@ -79,6 +114,8 @@ pub(crate) struct Subject {
     pub reads_messages: bool,
     /// Whether it writes its own story.
     pub has_own_words: bool,
+    /// Whether the run is the result of shrinking, so that every fault matters.
+    pub is_shrunk: bool,
 }
 
 /// What the same run showed without one of its faults.
@@ -102,6 +139,11 @@ impl Reruns {
         );
         self.lossless_stops.extend(stops.map(|(at, _)| place(at)).filter(|stop| !lossy.contains(stop)));
     }
+
+    /// Whether the failure may need the loss of data that an entry tells.
+    fn may_need(&self, entries: &TimelineEntries, loss: u64) -> bool {
+        !self.lossless_stops.contains(&(entries[loss].node, entries[loss].time_ns))
+    }
 }
 
 /// A run that has failed.
@@ -120,6 +162,12 @@ pub(crate) struct Case<'a> {
     has_many_messages: bool,
     /// The servers report few events for their messages.
     has_silent_servers: bool,
+    has_few_events: bool,
+    /// Those that began before the failure.
+    operations: Vec<TimelineSpan>,
+    traffic: Vec<Message<'a>>,
+    /// The nodes that open connections to others, and accept none.
+    callers: OrderedSet<NodeId>,
 }
 
 impl<'a> Case<'a> {
@@ -136,7 +184,16 @@ impl<'a> Case<'a> {
         let reported =
             before().filter(|entry| entry.node <= subject.last_server && entry.description.is(Label::Event));
         let has_many_messages = sent > MANY_MESSAGES && !subject.reads_messages;
+        let reported = reported.count();
+        let mut operations = operation_spans(entries);
+        operations.retain(|operation| operation.begins < end);
+        let connections = || entries.connections.0.values().filter(|connection| connection.nodes[CLIENT] != connection.nodes[SERVER]);
+        let accepting: OrderedSet<NodeId> = connections().filter(|connection| connection.opened[SERVER].is_some()).map(|connection| connection.nodes[SERVER]).collect();
         Self {
+            operations,
+            traffic: if subject.has_own_words { Vec::new() } else { traffic::read(entries, tape, end) },
+            callers: connections().map(|connection| connection.nodes[CLIENT]).filter(|node| !accepting.contains(node)).collect(),
+            has_few_events: reported <= FEW_EVENTS,
             entries,
             tape,
             proof,
@@ -146,7 +203,7 @@ impl<'a> Case<'a> {
             requests: requests::behind(entries, proof, tape, subject),
             log_lines: output::log_lines(entries, tape, end),
             has_many_messages,
-            has_silent_servers: reported.count() * 20 < sent,
+            has_silent_servers: reported * 20 < sent,
         }
     }
 
@@ -156,9 +213,18 @@ impl<'a> Case<'a> {
             && (self.has_many_messages && self.has_silent_servers || self.log_lines.len() > MANY_LINES)
     }
 
+    /// Whether the requests on connections say more than the events of the program do.
+    fn follows_calls(&self) -> bool {
+        let has_calling_client = || self.operations.iter().any(|operation| self.callers.contains(&operation.node));
+        !self.subject.has_own_words
+            && !self.subject.reads_messages
+            && (self.has_silent_servers || self.has_few_events)
+            && (has_calling_client() || self.is_opaque() && self.workers().next().is_some())
+    }
+
     /// `needs_conditions`: the failure needs something that is bad throughout the run.
     pub(crate) fn diagnose(&self, found: &Findings, reruns: &Reruns, needs_conditions: bool) -> Diagnosis {
-        let mut diagnosis = Diagnosis { is_opaque: self.is_opaque(), ..Diagnosis::default() };
+        let mut diagnosis = Diagnosis { is_opaque: self.is_opaque(), follows_calls: self.follows_calls(), is_shrunk: self.subject.is_shrunk, ..Diagnosis::default() };
         premises::tell(self, found, &mut diagnosis);
         if self.subject.has_own_words {
             losses::tell(self, reruns, &mut diagnosis);
@@ -167,13 +233,23 @@ impl<'a> Case<'a> {
         self.hide_routine(&mut diagnosis);
         self.tell_faults(needs_conditions, &mut diagnosis);
         requests::choose(self, &mut diagnosis);
+        damage::tell(self, reruns, &mut diagnosis);
         losses::tell(self, reruns, &mut diagnosis);
         requests::tell(self, &mut diagnosis);
-        values::tell(self, &mut diagnosis);
+        let mut suspects = Vec::new();
+        if diagnosis.follows_calls {
+            let is_explained = sessions::tell(self, &mut diagnosis);
+            operations::tell(self, is_explained, &mut diagnosis);
+            suspects = workers::tell(self, &mut diagnosis);
+        }
+        values::tell(self, !suspects.is_empty(), &mut diagnosis);
         stops::tell(self, &mut diagnosis);
         connections::tell(self, &mut diagnosis);
         threads::tell(self, &mut diagnosis);
-        output::tell(self, reruns, &mut diagnosis);
+        if diagnosis.follows_calls || diagnosis.is_opaque {
+            errors::tell(self, &suspects, &mut diagnosis);
+        }
+        output::tell(self, reruns, !suspects.is_empty(), &mut diagnosis);
         diagnosis
     }
 
@@ -192,6 +268,9 @@ impl<'a> Case<'a> {
                         && entry.description.weight == Weight::Cause
                 }
                 _ if self.subject.reads_messages => false,
+                // The rules choose among the calls of clients and workers.
+                Passage::Sent { to: peer, .. } | Passage::Received { from: peer, .. }
+                    if diagnosis.follows_calls && [peer, entry.node].iter().any(|node| self.callers.contains(node)) => true,
                 _ => {
                     diagnosis.is_opaque && self.has_silent_servers
                         || self.has_many_messages && steps.get(&at).is_none_or(|steps| *steps > NEAR)
@@ -223,10 +302,46 @@ impl<'a> Case<'a> {
     }
 
     fn has_few_faults(&self) -> bool {
-        self.faults().count() <= FEW_FAULTS
+        self.subject.is_shrunk || self.faults().count() <= FEW_FAULTS
+    }
+
+    fn has_processes(&self) -> bool {
+        !self.tape.contents.disks.thread_ids.is_empty()
+    }
+
+    /// The servers among the callers.
+    fn workers(&self) -> impl Iterator<Item = NodeId> {
+        self.callers.iter().copied().filter(|node| *node <= self.subject.last_server)
+    }
+
+    /// The acknowledged write of the violation, if its value can be looked for. The last root contradicts it.
+    fn promise(&self) -> Option<&Request> {
+        let (_, earlier) = self.requests.split_last().filter(|_| self.is_violation())?;
+        let is_write = |request: &&Request| request.acknowledgement().is_some() && is_telling(&request.value);
+        earlier.iter().rfind(is_write)
+    }
+
+    /// The operations of the proof, in its order.
+    fn root_operations(&self) -> impl Iterator<Item = &TimelineSpan> {
+        let of = |root: &u64| self.operations.iter().find(|operation| operation.ends == Some(*root) || operation.begins == *root);
+        self.proof.roots.iter().filter_map(of)
+    }
+
+    /// The operation that a node has open at a record, unless it has several.
+    fn operation_at(&self, node: NodeId, at: u64) -> Option<&TimelineSpan> {
+        let mut open = self.operations.iter().filter(|operation| {
+            let last = operation.ends.unwrap_or(at);
+            operation.node == node && (operation.begins..=last).contains(&at) && self.entries[operation.begins].incarnation == self.entries[at].incarnation
+        });
+        open.next().filter(|_| open.next().is_none())
     }
 
     fn tell_faults(&self, needs_conditions: bool, diagnosis: &mut Diagnosis) {
+        if self.subject.is_shrunk {
+            let before = self.entries.iter().take(self.end as usize);
+            let faults = before.filter(|(_, entry)| entry.description.origin == Origin::Fault && entry.description.weight > Weight::Detail);
+            faults.for_each(|(at, _)| diagnosis.choose(at, CERTAIN));
+        }
         if self.faults().next().is_none() && self.failure.category.is_failure() {
             diagnosis.observe(match needs_conditions {
                 true => "No fault struck before the failure. It needs only the conditions below.",
@@ -275,6 +390,11 @@ impl Diagnosis {
     fn choose(&mut self, entry: u64, steps: u32) {
         let known = self.chosen.entry(entry).or_insert(steps);
         *known = steps.min(*known);
+    }
+
+    fn caption(&mut self, entry: u64, steps: u32, caption: Caption) {
+        self.choose(entry, steps);
+        self.captions.insert(entry, caption);
     }
 
     fn observe(&mut self, sentence: impl Into<String>) {

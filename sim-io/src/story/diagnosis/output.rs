@@ -9,6 +9,7 @@ use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 use sim_runtime::words::without_numbers;
 
+use super::errors::is_of_stack;
 use super::{Case, Diagnosis, HELPFUL, MANY_LINES, Reruns, TELLING, losses};
 use crate::story::entries::TimelineEntries;
 use crate::story::labels::Label;
@@ -48,7 +49,8 @@ pub(super) fn patterns(entries: &TimelineEntries, end: u64) -> impl Iterator<Ite
     lines.map(|(_, entry)| without_numbers(&entry.description.text))
 }
 
-pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) {
+/// With `has_suspects`, the failure is one of workers or clients, so only alarming lines of other hosts count.
+pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, has_suspects: bool, diagnosis: &mut Diagnosis) {
     let clients = clients(case.entries);
     let repetitions = case
         .events()
@@ -84,9 +86,12 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
         let line = line_of(event).unwrap_or(text);
         // The evidence quotes the last lines of a process that has failed.
         let is_quoted = case.failure.evidence.contains(line);
-        let is_frame = line.starts_with([' ', '\t']);
+        // The lines of callers that are alarming have been chosen with the errors.
+        let is_told = severity > Severity::Normal && case.callers.contains(&event.node);
         if is_quoted
-            || is_frame
+            || is_told
+            || is_of_stack(line)
+            || has_suspects && (severity < Severity::Error || case.callers.contains(&event.node))
             || usual.contains(&pattern)
             || first_fault.is_none() && severity < Severity::Error
         {
@@ -104,7 +109,7 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
     let mut shown = Vec::new();
     for mut group in groups.into_values() {
         group.compact_sort();
-        shown.extend(spread(&group, MOST_SHOWN - shown.len()));
+        shown.extend(spread(&group, if has_suspects { MOST_TELLING } else { MOST_SHOWN } - shown.len()));
     }
     for (place, at) in shown.into_iter().enumerate() {
         diagnosis.choose(at, if place < MOST_TELLING { TELLING } else { HELPFUL });

@@ -141,11 +141,15 @@ pub(super) fn choose(case: &Case<'_>, diagnosis: &mut Diagnosis) {
     for (_, (request, answer)) in ends {
         let is_operation = case.entries[request.root].description.is(Label::Operation);
         // An operation says what its messages say.
-        if !(is_operation && case.is_opaque()) {
+        if !(is_operation && (case.is_opaque() || diagnosis.follows_calls)) {
             let messages = answer.asked.into_iter().chain([answer.sent]);
             messages
                 .filter(|at| case.entries[*at].description.weight > Weight::Detail)
                 .for_each(|at| diagnosis.choose(at, HELPFUL));
+        }
+        // Where a worker had the value last, what its store wrote says nothing.
+        if diagnosis.follows_calls && case.workers().next().is_some() {
+            continue;
         }
         let is_work = |at: &u64| {
             let (entry, record) = (&case.entries[*at], case.record(*at));

@@ -1,6 +1,6 @@
 //! Nodes that were stopped: their restarts, and what each had done last.
 
-use sim_ordered::CompactSort;
+use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::trace::{Down, NodeDown, NodePaused, NodeUp};
 use sim_runtime::words::counted;
 
@@ -17,6 +17,11 @@ const MOST_TOLD: usize = 2;
 const RECENT_NS: u64 = 100_000_000;
 
 pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
+    if diagnosis.is_opaque || diagnosis.follows_calls {
+        let is_exit = |at: &u64| case.record(*at).get::<NodeDown>().is_some_and(|down| down.how == Down::Exit);
+        diagnosis.hidden.extend((0..case.end).filter(|at| case.entries[*at].node > case.subject.last_server && is_exit(at)));
+        still_down(case, diagnosis);
+    }
     if !case.has_few_faults() {
         return;
     }
@@ -32,9 +37,6 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
         if record.get::<NodePaused>().is_some() {
             diagnosis.choose(at, NEEDED);
         }
-        if how == Some(Down::Exit) && record.node > case.subject.last_server && case.is_opaque() {
-            diagnosis.hidden.insert(at);
-        }
         kills.extend((how == Some(Down::Kill)).then_some(at));
     }
     let mut observations: Vec<String> = Vec::new();
@@ -48,6 +50,26 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
     last_steps.compact_sort_by_key(|(leaves_empty_file, _)| !leaves_empty_file);
     observations.extend(last_steps.into_iter().map(|(_, sentence)| sentence));
     diagnosis.observations.extend(observations.into_iter().take(MOST_TOLD));
+}
+
+/// Servers that have gone down since the first fault, and are not up again at the failure.
+fn still_down(case: &Case<'_>, diagnosis: &mut Diagnosis) {
+    let mut down = OrderedMap::new();
+    for at in case.faults().next().unwrap_or(case.end)..case.end {
+        let record = case.record(at);
+        if record.get::<NodeUp>().is_some() {
+            down.remove(&record.node);
+        } else if let Some(NodeDown { how, .. }) = record.get().filter(|_| record.node <= case.subject.last_server) {
+            down.insert(record.node, (at, how));
+        }
+    }
+    // A server that exits ends the run at once, if that is the failure.
+    let earlier = down.into_values().filter(|(at, _)| case.entries[*at].time_ns < case.entries[case.end - 1].time_ns);
+    for (at, how) in earlier.take(MOST_TOLD) {
+        diagnosis.choose(at, NEEDED);
+        let verb = if how == Down::Exit { "ended" } else { "went down" };
+        diagnosis.observe(format!("{} {verb} at {}, and had not been started again at the failure.", case.who(at), case.when(at)));
+    }
 }
 
 /// A node that has not exited after SIGTERM when the failure comes.

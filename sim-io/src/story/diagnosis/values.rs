@@ -1,45 +1,45 @@
-//! Where the value of an acknowledged write went: the messages between servers that contain it, or that there is none.
+//! Where the value of an acknowledged write went: the messages that contain it, or that there is none.
 //!
-//! Invariant: a value that is found in no message is told only if other values of the run are found, so an encoding is not taken for a loss.
+//! Invariant: a value that is found in no message is told only if other values of the run are found, and never as certain, since any
+//! message may have it in an encoding.
 
-use sim_ordered::OrderedSet;
-use sim_runtime::NodeId;
+use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::requests::{Request, value_of};
-use super::{Case, Diagnosis, HELPFUL, IF_ROOM, TELLING};
-use crate::records as io;
-use crate::story::entries::Passage;
+use super::{Case, Diagnosis, HELPFUL, IF_ROOM, NEEDED, TELLING, calls};
+use crate::records::Ended;
 use crate::story::frames;
-use crate::story::operations::operation_spans;
+use crate::story::search::is_telling;
+use crate::story::traffic::Message;
 
-/// A shorter value occurs in many messages by chance.
-const SHORTEST_VALUE: usize = 3;
 const MOST_MESSAGES: usize = 3;
+const MOST_CALLS: usize = 8;
+/// So many messages of one kind between two nodes are shown. The second one shows a repetition.
+const MOST_ALIKE: usize = 2;
+const NEXT_CALLS: usize = 2;
 /// So many earlier values are looked for, to see whether values can be read in messages.
 const MOST_SAMPLES: usize = 8;
 
-/// Data that one server sends to another.
-struct Message<'a> {
-    at: u64,
-    from: NodeId,
-    to: NodeId,
-    bytes: &'a [u8],
-    /// Its first receipt before the failure.
-    arrival: Option<u64>,
-}
-
-pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
-    // The last root contradicts the others.
-    let promises = case.requests.split_last().map_or(&[][..], |(_, earlier)| earlier);
-    let promise =
-        promises.iter().rfind(|request| request.acknowledgement().is_some() && is_telling(&request.value));
-    let Some(request) = promise.filter(|_| case.is_violation()) else { return };
-    let messages = between_servers(case);
+/// With `has_workers`, it has been told whether the value reached them.
+pub(super) fn tell(case: &Case<'_>, has_workers: bool, diagnosis: &mut Diagnosis) {
+    let Some(request) = case.promise() else { return };
+    let is_server = |node| node <= case.subject.last_server;
+    let has_it = |message: &Message<'_>| message.at > request.during.start && message.has(&request.value);
+    if diagnosis.follows_calls {
+        // Later reads of clients say what their operations say.
+        let is_step = |message: &Message<'_>| is_server(message.to) || message.at < request.root;
+        let places: Vec<usize> = (0..case.traffic.len()).filter(|place| is_step(&case.traffic[*place]) && has_it(&case.traffic[*place])).collect();
+        show_calls(case, &places, diagnosis);
+        let observation = last_holder(case, request, &places, diagnosis);
+        diagnosis.observations.extend(observation);
+    }
+    if has_workers {
+        return;
+    }
+    let messages: Vec<&Message<'_>> = case.traffic.iter().filter(|message| is_server(message.from) && is_server(message.to)).collect();
     let mut ways = OrderedSet::new();
     let carrying: Vec<usize> = (0..messages.len())
-        .filter(|place| {
-            messages[*place].at > request.during.start && contains(messages[*place].bytes, &request.value)
-        })
+        .filter(|place| has_it(messages[*place]))
         .filter(|place| {
             ways.insert((messages[*place].from, messages[*place].to, messages[*place].arrival.is_some()))
         })
@@ -47,54 +47,64 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
     let Some(first) = carrying.first() else {
         return diagnosis.observations.extend(never_sent(case, request, &messages));
     };
-    if frames::as_text(messages[*first].bytes).is_some() {
+    if frames::as_text(messages[*first].bytes).is_some() && !diagnosis.captions.contains_key(&messages[*first].at) {
         carrying.iter().take(MOST_MESSAGES).for_each(|place| diagnosis.choose(messages[*place].at, TELLING));
         choose_neighbours(&messages, *first, diagnosis);
     }
-    let carrying: Vec<&Message<'_>> = carrying.into_iter().map(|place| &messages[place]).collect();
+    let carrying: Vec<&Message<'_>> = carrying.into_iter().map(|place| messages[place]).collect();
     diagnosis.observe(passed_on(case, request, &carrying));
 }
 
-fn is_telling(value: &str) -> bool {
-    value.len() >= SHORTEST_VALUE && value.contains(|c: char| c.is_ascii_digit())
-}
-
-/// Whether the bytes have the value, and not as part of a longer number.
-fn contains(bytes: &[u8], value: &str) -> bool {
-    let is_digit = |at: Option<usize>| at.and_then(|at| bytes.get(at)).is_some_and(u8::is_ascii_digit);
-    let is_alone = |at: usize| !is_digit(at.checked_sub(1)) && !is_digit(Some(at + value.len()));
-    bytes.windows(value.len()).enumerate().any(|(at, window)| window == value.as_bytes() && is_alone(at))
-}
-
-fn between_servers<'a>(case: &Case<'a>) -> Vec<Message<'a>> {
-    let (contents, is_server) = (&case.tape.contents, |node| node <= case.subject.last_server);
-    let message = |at: u64| {
-        let (from, record) = (case.entries[at].node, case.record(at));
-        let Passage::Sent { to, arrivals, .. } = &case.entries[at].passage else { return None };
-        let bytes = match record.get() {
-            // A stream's first byte has the place 1.
-            Some(io::FlightSent { connection, begin, len, .. }) => contents
-                .stream(connection, *to)
-                .get((begin as usize).checked_sub(1)?..)?
-                .get(..len as usize)?,
-            None => contents.datagram(record.get::<io::DatagramSent>()?.id)?,
-        };
-        let arrival = arrivals.first().copied().filter(|arrival| *arrival < case.end);
-        (is_server(from) && is_server(*to) && from != *to && !bytes.is_empty()).then_some(Message {
-            at,
-            from,
-            to: *to,
-            bytes,
-            arrival,
-        })
+fn show_calls(case: &Case<'_>, places: &[usize], diagnosis: &mut Diagnosis) {
+    let mut counts: OrderedMap<_, usize> = OrderedMap::new();
+    let is_new = |place: &usize| {
+        let message = &case.traffic[*place];
+        let count = counts.entry((message.from, message.to, message.pattern())).or_default();
+        *count += 1;
+        *count <= MOST_ALIKE && message.is_readable()
     };
-    (0..case.end).filter_map(message).collect()
+    let places: Vec<usize> = places.iter().copied().filter(is_new).collect();
+    calls::show_some(case, &places, MOST_CALLS, NEEDED, diagnosis);
+}
+
+/// What became of the last message with the value, if a worker sent it or was to get it.
+fn last_holder(case: &Case<'_>, request: &Request, places: &[usize], diagnosis: &mut Diagnosis) -> Option<String> {
+    let place = *places.last()?;
+    let last = &case.traffic[place];
+    let worker = case.workers().find(|worker| [last.from, last.to].contains(worker))?;
+    let later = (place + 1..case.traffic.len()).filter(|later| case.traffic[*later].from == worker);
+    let next = later.clone().next().map_or(case.end, |next| case.traffic[next].at);
+    let own = if last.from == worker { Some(last.at) } else { last.arrival };
+    let stop = own.and_then(|own| case.next_stop(own)).filter(|stop| *stop < next);
+    calls::show_faults(case, last.at..=next, diagnosis);
+    let course = last.connection.and_then(|connection| case.entries.connections.0.get(&connection));
+    let breaks = course.into_iter().flat_map(|course| course.ended).flatten();
+    breaks.filter(|(at, how)| *how != Ended::Closed && (last.at..next).contains(at)).for_each(|(at, _)| diagnosis.choose(at, TELLING));
+    let name = case.entries.name(worker);
+    let fate = match (last.arrival, stop) {
+        (None, _) => "It did not arrive".to_owned(),
+        (_, Some(stop)) => {
+            diagnosis.choose(stop, NEEDED);
+            format!("{name} went down at {}, before it sent anything else", case.when(stop))
+        }
+        (_, None) => {
+            later.take(NEXT_CALLS).for_each(|next| calls::show(case, next, HELPFUL, diagnosis));
+            if last.from == worker { format!("It reached {}", case.entries.name(last.to)) } else { format!("It reached the host of {name}") }
+        }
+    };
+    Some(format!(
+        "The last message in which {} can be read is {}, from {} to {}. {fate}.",
+        request.value,
+        calls::quoted(last),
+        case.entries.name(last.from),
+        case.entries.name(last.to)
+    ))
 }
 
 /// Chooses the receiver's next message to the sender, and the sender's previous one to the receiver.
-fn choose_neighbours(messages: &[Message<'_>], place: usize, diagnosis: &mut Diagnosis) {
-    let Message { from, to, arrival, .. } = messages[place];
-    let is_reply = |other: &&Message<'_>| {
+fn choose_neighbours(messages: &[&Message<'_>], place: usize, diagnosis: &mut Diagnosis) {
+    let Message { from, to, arrival, .. } = *messages[place];
+    let is_reply = |other: &&&Message<'_>| {
         (other.from, other.to) == (to, from) && arrival.is_some_and(|arrival| other.at > arrival)
     };
     if let Some(reply) = messages[place..].iter().find(is_reply) {
@@ -123,25 +133,24 @@ fn passed_on(case: &Case<'_>, request: &Request, carrying: &[&Message<'_>]) -> S
     format!("Servers passed {} on: {}{more}.{early}", request.value, ways.join(", "))
 }
 
-fn never_sent(case: &Case<'_>, request: &Request, messages: &[Message<'_>]) -> Option<String> {
+fn never_sent(case: &Case<'_>, request: &Request, messages: &[&Message<'_>]) -> Option<String> {
     let value = request.value.as_bytes();
     // In binary data, a digit can stand beside it by chance.
     let may_have_it =
-        |message: &Message<'_>| message.bytes.windows(value.len()).any(|window| window == value);
+        |message: &&Message<'_>| message.bytes.windows(value.len()).any(|window| window == value);
     if messages.iter().filter(|message| message.at > request.during.start).any(may_have_it) {
         return None;
     }
-    let operations = operation_spans(case.entries);
-    let earlier = operations.iter().rev().filter(|operation| operation.begins < request.during.start);
+    let earlier = case.operations.iter().rev().filter(|operation| operation.begins < request.during.start);
     let mut samples = earlier
         .map(|operation| value_of(&operation.name))
         .filter(|value| is_telling(value))
         .take(MOST_SAMPLES);
     let (sample, message) = samples.find_map(|sample| {
-        Some((sample, messages.iter().find(|message| contains(message.bytes, sample))?))
+        Some((sample, messages.iter().find(|message| message.has(sample))?))
     })?;
     Some(format!(
-        "{} acknowledged {} (#{}), but no message between servers contains it. They do contain other values, such as {sample} (#{}).",
+        "{} acknowledged {} (#{}), but no message between servers contains it as text. They do contain other values so, such as {sample} (#{}). It may have been sent in another form.",
         case.entries.name(request.answer?.server),
         request.value,
         request.root,

@@ -95,11 +95,11 @@ impl ExportArgs {
         let side = if self.export_durable { Side::Durable } else { Side::Visible };
         let snapshot = simulation.snapshot(timeline, self.export_at, side);
         let nodes: Vec<NodeId> = snapshot.disks.iter().map(|(node, _)| *node).collect();
-        let (tape, end_ns, names, promise) = as_repeat(|| {
+        let (tape, end_ns, names, promise, node_names) = as_repeat(|| {
             simulation.record(timeline, |recorded| {
                 let names = folder_names(nodes.iter().map(|node| recorded.run.node_name(*node)));
                 let promise = recorded.run.shared::<OnceCell<Promise>>().get().cloned();
-                (recorded.tape, recorded.report.virtual_ns, names, promise)
+                (recorded.tape, recorded.report.virtual_ns, names, promise, recorded.run.node_names().clone())
             })
         });
         let at_ns = self.export_at.map_or(end_ns, |at_ns| at_ns.min(end_ns));
@@ -125,7 +125,7 @@ impl ExportArgs {
             lines.push(format!("{name}: {state}"));
             states.insert(name, state);
         }
-        let of_history = write_history(folder, &tape, promise.as_ref())?;
+        let of_history = write_history(folder, &tape, node_names, promise.as_ref())?;
         let has_history = !of_history.is_empty();
         lines.push("logs of the whole run: NODE/log.txt; root of each disk: NODE/disk".to_owned());
         lines.extend(of_history);

@@ -1,11 +1,13 @@
 //! The history of operations in an export, and the commands that check it.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
+use sim_io::NodeId;
 use sim_io::checks::histories::export::Promise;
 use sim_io::checks::histories::write;
-use sim_io::checks::recorded_history;
+use sim_io::checks::recorded_history_of_clients;
 use sim_io::story::Tape;
 
 use super::export::{folder_names, in_folder};
@@ -24,9 +26,10 @@ pub(super) const NAMES: [&str; 3] = [EDN, JSON, KEYS];
 pub(super) fn write_history(
     folder: &Path,
     tape: &Tape,
+    node_names: BTreeMap<NodeId, String>,
     promise: Option<&Promise>,
 ) -> Result<Vec<String>, Error> {
-    let recorded = recorded_history(tape).unwrap_or_else(|error| {
+    let recorded = recorded_history_of_clients(tape, node_names).unwrap_or_else(|error| {
         print_error(&escaped(&format!("warning: the history of operations is not exported: {error}")));
         Vec::new()
     });

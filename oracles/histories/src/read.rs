@@ -42,7 +42,16 @@ pub fn events(text: &str, format: Format) -> Result<Vec<Event>, Unreadable> {
         let key = (!event.key.is_empty()).then_some(Value::String(event.key));
         let (f, time_ns, line) = (event.f, event.time_ns, Some(event.line));
         let (node, is_final) = (event.node, event.is_final);
-        Event { time_ns, key, error, node, is_final, line, process_name, ..Event::new(process, kind, f, value) }
+        Event {
+            time_ns,
+            key,
+            error,
+            node,
+            is_final,
+            line,
+            process_name,
+            ..Event::new(process, kind, f, value)
+        }
     };
     Ok(events.into_iter().map(convert).collect())
 }

@@ -56,7 +56,11 @@ pub fn history(model: Model, options: Options) -> impl Invariant {
 
 /// As [`history()`], for nodes that are one client each. Its evidence calls them by these names, and not by their processes.
 #[doc(hidden)]
-pub fn history_of_clients(model: Model, options: Options, clients: BTreeMap<NodeId, String>) -> impl Invariant {
+pub fn history_of_clients(
+    model: Model,
+    options: Options,
+    clients: BTreeMap<NodeId, String>,
+) -> impl Invariant {
     let log = Log { clients, ..Log::default() };
     HistoryCheck { model, options, log, seen: Default::default(), is_broken: false }
 }

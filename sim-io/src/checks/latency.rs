@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use histories::Kind;
 use sim_ordered::OrderedMap;
-use sim_runtime::{NodeId, Owner};
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::verdict::Findings;
+use sim_runtime::{NodeId, Owner};
 
 use super::history::Log;
 
@@ -46,7 +46,11 @@ pub fn returns_within(limit: Duration, from: &'static str) -> impl Invariant {
 
 /// As [`returns_within`], for nodes that are one client each. Its evidence calls them by these names.
 #[doc(hidden)]
-pub fn clients_return_within(limit: Duration, from: &'static str, clients: BTreeMap<NodeId, String>) -> impl Invariant {
+pub fn clients_return_within(
+    limit: Duration,
+    from: &'static str,
+    clients: BTreeMap<NodeId, String>,
+) -> impl Invariant {
     let (seen_from, seen) = Default::default();
     Latency { limit, from, from_ns: None, seen_from, log: Log { clients, ..Log::default() }, seen }
 }

@@ -108,7 +108,8 @@ impl Core {
     pub fn tell(&self, timeline: &CoreTimeline) -> (RunReport, Story) {
         let mut told = self.read_run(timeline, false);
         let is_costly = !told.tape.contents.disks.thread_ids.is_empty() && told.report.steps >= COSTLY_STEPS;
-        let has_untried_faults = is_costly && told.removable.iter().filter(|one| !one.is_condition).count() > MOST_TRIED;
+        let has_untried_faults =
+            is_costly && told.removable.iter().filter(|one| !one.is_condition).count() > MOST_TRIED;
         if is_costly {
             told.removable.truncate(if has_untried_faults { 0 } else { MOST_TRIED });
         }

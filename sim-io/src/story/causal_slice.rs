@@ -165,7 +165,12 @@ fn ranked(entries: &TimelineEntries, proof: &Proof, steps: &OrderedMap<u64, u32>
 }
 
 /// A receipt without its sending, or a sending whose receipt matters, would be half a message.
-fn with_messages(entries: &TimelineEntries, diagnosis: &Diagnosis, ranked: &[(u32, u64)], end: u64) -> BTreeSet<u64> {
+fn with_messages(
+    entries: &TimelineEntries,
+    diagnosis: &Diagnosis,
+    ranked: &[(u32, u64)],
+    end: u64,
+) -> BTreeSet<u64> {
     let mut shown: BTreeSet<u64> = ranked.iter().map(|(_, entry)| *entry).collect();
     for (_, entry) in ranked {
         if let Some(caption) = diagnosis.captions.get(entry) {

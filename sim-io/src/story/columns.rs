@@ -16,7 +16,7 @@ use sim_runtime::words::{escaped, printable};
 use super::causal_slice::{FEW_FAULTS, Limit, select_with};
 use super::description::Program;
 use super::diagnosis::Diagnosis;
-use super::entries::{TimelineEntries, TimelineEntry};
+use super::entries::TimelineEntries;
 use super::proof::Proof;
 use super::rows::{Row, arrange};
 
@@ -72,12 +72,17 @@ pub(super) fn draw_with(
     limit: Limit,
     style: Style,
 ) -> Vec<String> {
-    let page = |shown: &BTreeSet<u64>| Page::new(entries, arrange(entries, shown, &diagnosis.captions, limit.all), proof, style);
+    let page = |shown: &BTreeSet<u64>| {
+        Page::new(entries, arrange(entries, shown, &diagnosis.captions, limit.all), proof, style)
+    };
     let calls = if diagnosis.follows_calls && !limit.all { "  c7: connection 7  ⇒ its answer" } else { "" };
     let legend = wrap(&(program.legend() + calls), style.width);
     // Counts of messages that mean nothing to a reader are not worth their lines.
-    let (most_gaps, lines) =
-        if diagnosis.is_opaque { (0, limit.lines - limit.lines / 6) } else { (MOST_GAPS, limit.lines) };
+    let (most_gaps, lines) = if diagnosis.is_opaque || diagnosis.follows_calls {
+        (0, limit.lines - limit.lines / 6)
+    } else {
+        (MOST_GAPS, limit.lines)
+    };
     let head = legend.len() + key(entries, entries.names().keys().copied(), style).len() + 2;
     let around = head + most_gaps + page(&BTreeSet::new()).proof(proof, &diagnosis.observations).len();
     // Long evidence must not displace the calls that explain it.
@@ -167,8 +172,8 @@ struct Page {
     /// Characters a column.
     pitch: usize,
     roots: BTreeSet<u64>,
-    /// How each node's line is drawn at the first row.
-    first_lines: OrderedMap<NodeId, char>,
+    /// The records from which on a node's line is drawn otherwise, also those that get no row.
+    changes: Vec<(u64, NodeId, char)>,
     style: Style,
 }
 
@@ -185,14 +190,11 @@ impl Page {
         if columns.len() > MOST_COLUMNS || columns.len() * pitch > room {
             columns.clear();
         }
-        let first = rows.first().map_or(0, |row| row.ordinal);
-        let mut first_lines = OrderedMap::new();
-        for (_, TimelineEntry { node, description, .. }) in
-            entries.iter().take_while(|(ordinal, _)| *ordinal < first)
-        {
-            first_lines.extend(description.line.map(|line| (*node, line)));
-        }
-        Self { rows, columns, pitch, roots: proof.roots.iter().copied().collect(), first_lines, style }
+        let changes = entries
+            .iter()
+            .filter_map(|(at, entry)| Some((at, entry.node, entry.description.line?)))
+            .collect();
+        Self { rows, columns, pitch, roots: proof.roots.iter().copied().collect(), changes, style }
     }
 
     fn paint(&self, colour: &str, text: &str) -> String {
@@ -216,8 +218,11 @@ impl Page {
 
     fn body(&self, gaps: &BTreeMap<u64, String>) -> Vec<String> {
         let mut lines = Vec::new();
-        let mut drawn = self.first_lines.clone();
+        let (mut drawn, mut changes) = (OrderedMap::new(), self.changes.iter().peekable());
         for row in &self.rows {
+            while let Some((_, node, line)) = changes.next_if(|(at, ..)| *at < row.ordinal) {
+                drawn.insert(*node, *line);
+            }
             if let Some(gap) = gaps.get(&row.ordinal) {
                 let line = format!("{:LEFT$}{} {gap}", "", self.still(&drawn));
                 lines.push(self.paint(DIM, &line));

@@ -101,7 +101,8 @@ pub(super) fn decode(items: &[Item]) -> Decoded {
                 continue;
             }
             Meaning::Statement(query) => {
-                let is_bound = |later: &Item| matches!(&later.meaning, Meaning::Words(text) if text.starts_with(query));
+                let is_bound =
+                    |later: &Item| matches!(&later.meaning, Meaning::Words(text) if text.starts_with(query));
                 if items[at + 1..].iter().take(3).any(is_bound) {
                     continue;
                 }
@@ -151,7 +152,12 @@ impl<'a> Fields<'a> {
     /// A text that ends with a zero, in one line.
     fn text(&mut self) -> Option<String> {
         let bytes = self.bytes(self.0.iter().position(|byte| *byte == 0)? + 1)?;
-        Some(String::from_utf8_lossy(&bytes[..bytes.len() - 1]).split_whitespace().collect::<Vec<_>>().join(" "))
+        Some(
+            String::from_utf8_lossy(&bytes[..bytes.len() - 1])
+                .split_whitespace()
+                .collect::<Vec<_>>()
+                .join(" "),
+        )
     }
 
     /// A count, and so many parameters or columns.
@@ -206,7 +212,11 @@ fn startup(mut fields: Fields<'_>) -> Option<String> {
 }
 
 /// The messages from `start` on. Each has a letter, its length, and fields.
-fn items(stream: &[u8], mut start: usize, meaning: &mut dyn FnMut(u8, Fields<'_>) -> Option<Meaning>) -> Vec<Item> {
+fn items(
+    stream: &[u8],
+    mut start: usize,
+    meaning: &mut dyn FnMut(u8, Fields<'_>) -> Option<Meaning>,
+) -> Vec<Item> {
     let body = |start: usize| {
         let mut fields = Fields(stream.get(start + 1..)?);
         let len = fields.number(4)?.checked_sub(4)?;
@@ -222,7 +232,11 @@ fn items(stream: &[u8], mut start: usize, meaning: &mut dyn FnMut(u8, Fields<'_>
 }
 
 /// `statements` are by name: the query, and the types of its parameters.
-fn request(tag: u8, mut fields: Fields<'_>, statements: &mut OrderedMap<String, (String, Vec<u32>)>) -> Option<Meaning> {
+fn request(
+    tag: u8,
+    mut fields: Fields<'_>,
+    statements: &mut OrderedMap<String, (String, Vec<u32>)>,
+) -> Option<Meaning> {
     Some(Meaning::Words(match tag {
         b'Q' => fields.text()?,
         b'P' => {
@@ -232,13 +246,19 @@ fn request(tag: u8, mut fields: Fields<'_>, statements: &mut OrderedMap<String, 
         }
         b'B' => {
             let (_portal, name, formats) = (fields.text()?, fields.text()?, fields.numbers(2)?);
-            let (query, types) = statements.get(&name).cloned().unwrap_or_else(|| (format!("statement {name}"), Vec::new()));
+            let (query, types) =
+                statements.get(&name).cloned().unwrap_or_else(|| (format!("statement {name}"), Vec::new()));
             // A single format is that of all parameters.
             let column = |at: usize| Column {
                 oid: types.get(at).copied().unwrap_or(0),
                 is_binary: formats.get(at).or(formats.first()) == Some(&1),
             };
-            let values: Vec<String> = fields.values(&column)?.iter().zip(1..).map(|(value, nth)| format!("${nth}={value}")).collect();
+            let values: Vec<String> = fields
+                .values(&column)?
+                .iter()
+                .zip(1..)
+                .map(|(value, nth)| format!("${nth}={value}"))
+                .collect();
             if values.is_empty() { query } else { format!("{query} [{}]", values.join(", ")) }
         }
         b'p' => "authenticates".to_owned(),
@@ -349,12 +369,17 @@ mod tests {
         let rows = decode(&answered[1..8]);
         assert_eq!(rows.brief, "(-2); (2); (NULL); ..; SELECT 4 [in a transaction]");
         assert!(rows.full.contains("(10012)") && rows.transaction == Some(Transaction::Open));
-        assert_eq!(decode(&answered[8..]).brief, "ERROR 40001: could not serialize [in a failed transaction]");
+        assert_eq!(
+            decode(&answered[8..]).brief,
+            "ERROR 40001: could not serialize [in a failed transaction]"
+        );
     }
 
     #[test]
     fn other_protocols_and_encrypted_sessions_are_not_read() {
-        for requests in [&b""[..], b"GET / HTTP/1.1\r\n\r\n", b"\0\0\0\x08\0\x03\0\0", b"\0\0\0\x09\0\x03\0\0\0"] {
+        for requests in
+            [&b""[..], b"GET / HTTP/1.1\r\n\r\n", b"\0\0\0\x08\0\x03\0\0", b"\0\0\0\x09\0\x03\0\0\0"]
+        {
             assert!(read(requests, b"").is_none(), "{requests:?}");
         }
         assert!(read(&session()[0], b"S\x16\x03\x03").is_none());
@@ -378,7 +403,10 @@ mod tests {
                 }
             }
             for (items, stream) in read(&streams[0], &streams[1]).into_iter().flatten().zip(&streams) {
-                assert!(items.is_sorted_by(|a, b| a.start < b.start) && items.iter().all(|item| item.start < stream.len()));
+                assert!(
+                    items.is_sorted_by(|a, b| a.start < b.start)
+                        && items.iter().all(|item| item.start < stream.len())
+                );
                 assert!(!decode(&items).brief.is_empty());
                 read_ones += 1;
             }

@@ -94,7 +94,8 @@ fn end_of_operations(failure: &Failure, roots: &[u64], entries: &TimelineEntries
     let is_end = |root: &u64| entries[*root].description.is(Label::Operation);
     let is_of_operation = |root: &u64| entries[*root].description.span.is_on(Track::Operation);
     // An operation that has not ended may be wrong because it has not.
-    let last = roots.last().filter(|last| is_violation && is_end(last) && roots.iter().all(is_of_operation))?;
+    let last =
+        roots.last().filter(|last| is_violation && is_end(last) && roots.iter().all(is_of_operation))?;
     Some(last + 1)
 }
 

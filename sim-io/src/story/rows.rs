@@ -45,9 +45,15 @@ const SLOW_NS: u64 = 10_000_000;
 const AT_ONCE_NS: u64 = 1_000_000;
 
 /// Puts the entries that are shown into rows.
-pub(super) fn arrange(entries: &TimelineEntries, shown: &BTreeSet<u64>, captions: &OrderedMap<u64, Caption>, each_record: bool) -> Vec<Row> {
+pub(super) fn arrange(
+    entries: &TimelineEntries,
+    shown: &BTreeSet<u64>,
+    captions: &OrderedMap<u64, Caption>,
+    each_record: bool,
+) -> Vec<Row> {
     let caption = |ordinal: &u64| captions.get(ordinal).filter(|_| !each_record);
-    let covered: BTreeSet<u64> = shown.iter().filter_map(caption).flat_map(|caption| caption.covers.iter().copied()).collect();
+    let covered: BTreeSet<u64> =
+        shown.iter().filter_map(caption).flat_map(|caption| caption.covers.iter().copied()).collect();
     let shown: &BTreeSet<u64> = &shown.iter().copied().filter(|ordinal| !covered.contains(ordinal)).collect();
     let at_node = by_node(entries, shown);
     let mut rows: Vec<Row> = Vec::new();
@@ -62,7 +68,9 @@ pub(super) fn arrange(entries: &TimelineEntries, shown: &BTreeSet<u64>, captions
             (Passage::Sent { to, .. }, Some(Caption { text, .. })) => {
                 Row { body: Some(text.clone()), ..sent(entries, ordinal, entry, *to, (None, false), None) }
             }
-            (Passage::None, Some(Caption { text, .. })) => Row { text: text.clone(), ..plain(ordinal, entry) },
+            (Passage::None, Some(Caption { text, .. })) => {
+                Row { text: text.clone(), ..plain(ordinal, entry) }
+            }
             (Passage::None, None) => plain(ordinal, entry),
             (Passage::Received { from, sent, alone }, _) => {
                 received(entries, ordinal, entry, *from, sent.filter(|_| *alone))

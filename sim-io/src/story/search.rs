@@ -27,7 +27,11 @@ pub(super) fn has_text(bytes: &[u8], value: &str) -> bool {
             && !matches!(before, [.., b'0'..=b'9'] | [.., b'0'..=b'9', b'.'] | [.., b'\n', b'$'])
             && !after.first().is_some_and(u8::is_ascii_digit)
     };
-    !value.is_empty() && bytes.windows(value.len()).enumerate().any(|(at, window)| window == value.as_bytes() && is_alone(at))
+    !value.is_empty()
+        && bytes
+            .windows(value.len())
+            .enumerate()
+            .any(|(at, window)| window == value.as_bytes() && is_alone(at))
 }
 
 fn sextet(byte: u8) -> Option<u8> {
@@ -62,7 +66,9 @@ mod tests {
         for text in ["1012", "job:1012", "\x04a1012\x12", r#"{"body": "W1sxMDEyXSwge30sIHt9XQ=="}"#] {
             assert!(has_value(text.as_bytes(), "1012"), "{text}");
         }
-        for text in ["", "10120", "21012", "0.1012", "9fe1012abc", "*1\r\n$1012\r\n", "W1sxMDEzXSwge30sIHt9XQ=="] {
+        for text in
+            ["", "10120", "21012", "0.1012", "9fe1012abc", "*1\r\n$1012\r\n", "W1sxMDEzXSwge30sIHt9XQ=="]
+        {
             assert!(!has_value(text.as_bytes(), "1012"), "{text}");
         }
     }

@@ -59,7 +59,8 @@ impl Message<'_> {
 
     /// Whether its text says more than its length and some bytes.
     pub(super) fn is_readable(&self) -> bool {
-        !self.decoded.is_empty() || self.bytes.iter().take(4).all(|byte| matches!(byte, b' '..=b'~' | b'\r' | b'\n'))
+        !self.decoded.is_empty()
+            || self.bytes.iter().take(4).all(|byte| matches!(byte, b' '..=b'~' | b'\r' | b'\n'))
     }
 
     /// What messages of one kind have in common.
@@ -113,7 +114,11 @@ pub(super) fn read<'a>(entries: &TimelineEntries, tape: &'a Tape, end: u64) -> V
         let Some(io::FlightSent { connection, begin, len, .. }) = record.get() else {
             let bytes = record.get::<io::DatagramSent>().and_then(|sent| tape.contents.datagram(sent.id));
             let arrival = arrivals.first().copied().filter(|arrival| *arrival < end);
-            all.extend(bytes.filter(|bytes| !bytes.is_empty()).map(|bytes| Message { bytes, arrival, ..new }));
+            all.extend(bytes.filter(|bytes| !bytes.is_empty()).map(|bytes| Message {
+                bytes,
+                arrival,
+                ..new
+            }));
             continue;
         };
         let (bytes, start) = (tape.contents.stream(connection, *to), (begin as usize).saturating_sub(1));
@@ -125,7 +130,9 @@ pub(super) fn read<'a>(entries: &TimelineEntries, tape: &'a Tape, end: u64) -> V
             continue;
         }
         let is_rest = !entry.description.is(Label::Message);
-        let is_part = |(message, _): &(usize, Range<usize>)| is_rest || entry.time_ns - entries[all[*message].at].time_ns <= AT_ONCE_NS;
+        let is_part = |(message, _): &(usize, Range<usize>)| {
+            is_rest || entry.time_ns - entries[all[*message].at].time_ns <= AT_ONCE_NS
+        };
         let (place, range) = match stream.latest.clone().filter(is_part) {
             Some((place, range)) => {
                 let message = &mut all[place];
@@ -141,11 +148,19 @@ pub(super) fn read<'a>(entries: &TimelineEntries, tape: &'a Tape, end: u64) -> V
             None => {
                 let place = all.len();
                 new.connection = Some(connection);
-                new.is_request = entries.connections.0.get(&connection).is_some_and(|course| course.nodes[CLIENT] == entry.node);
+                new.is_request = entries
+                    .connections
+                    .0
+                    .get(&connection)
+                    .is_some_and(|course| course.nodes[CLIENT] == entry.node);
                 new.request = asked.filter(|_| !new.is_request);
                 if let Some(request) = new.request {
                     let first = all[request].answers.first().map(|first| entries[all[*first].at].time_ns);
-                    all[request].answers.extend(first.is_none_or(|first_ns| entry.time_ns - first_ns <= ONE_ANSWER_NS).then_some(place));
+                    all[request].answers.extend(
+                        first
+                            .is_none_or(|first_ns| entry.time_ns - first_ns <= ONE_ANSWER_NS)
+                            .then_some(place),
+                    );
                 }
                 all.push(new);
                 (place, known..limit)
@@ -165,7 +180,9 @@ pub(crate) fn decode_sessions(entries: &mut TimelineEntries, tape: &Tape) {
         let [client, server] = [CLIENT, SERVER].map(|side| connection.nodes[side]);
         let [requests, answers] = [server, client].map(|to| tape.contents.stream(*id, to));
         // Both directions of a connection within a node are in one stream.
-        if let Some([asked, answered]) = (client != server).then(|| postgres::read(requests, answers)).flatten() {
+        if let Some([asked, answered]) =
+            (client != server).then(|| postgres::read(requests, answers)).flatten()
+        {
             streams.extend([((*id, server), asked), ((*id, client), answered)]);
         }
     }
@@ -173,7 +190,8 @@ pub(crate) fn decode_sessions(entries: &mut TimelineEntries, tape: &Tape) {
         return;
     }
     for (at, record) in (0..).zip(&tape.records) {
-        let (stream, len, end) = if let Some(io::FlightSent { connection, to, begin, len, .. }) = record.get() {
+        let (stream, len, end) = if let Some(io::FlightSent { connection, to, begin, len, .. }) = record.get()
+        {
             ((connection, to), len, begin + u64::from(len))
         } else if let Some(io::FlightDelivered { connection, len, end, .. }) = record.get() {
             ((connection, record.node), len, end)
@@ -182,15 +200,18 @@ pub(crate) fn decode_sessions(entries: &mut TimelineEntries, tape: &Tape) {
         };
         let Some(items) = streams.get(&stream).filter(|_| len > 0) else { continue };
         let end = (end as usize).saturating_sub(1).min(tape.contents.stream(stream.0, stream.1).len());
-        let [first, limit] = [end.saturating_sub(len as usize), end].map(|place| items.partition_point(|item| item.start < place));
+        let [first, limit] = [end.saturating_sub(len as usize), end]
+            .map(|place| items.partition_point(|item| item.start < place));
         let description = entries.description_mut(at);
         if first == limit {
-            (description.text, description.weight) = (format!("{len} bytes of stream {}", stream.0), Weight::Detail);
+            (description.text, description.weight) =
+                (format!("{len} bytes of stream {}", stream.0), Weight::Detail);
             description.label = "";
             continue;
         }
         let decoded = postgres::decode(&items[first..limit]);
-        (description.text, description.weight, description.origin) = (decoded.brief.clone(), Weight::Cause, Origin::Program);
+        (description.text, description.weight, description.origin) =
+            (decoded.brief.clone(), Weight::Cause, Origin::Program);
         if record.get::<io::FlightSent>().is_some() {
             *description = std::mem::take(description).labelled(Label::Message);
             entries.decoded.insert(at, decoded);

@@ -33,6 +33,7 @@ mod spans;
 mod start_date;
 mod story;
 mod story_causes;
+mod story_of_applications;
 mod story_of_servers;
 mod story_of_values;
 mod story_reasons;

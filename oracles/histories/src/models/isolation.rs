@@ -28,7 +28,9 @@ impl Names for Words<'_> {
 
     fn process(&self, process: u64) -> String {
         let mut invocations = self.operations.iter().map(Operation::invocation);
-        let name = invocations.find(|event| event.process == process).map(|event| event.client.clone().unwrap_or_else(|| event.process_name()));
+        let name = invocations
+            .find(|event| event.process == process)
+            .map(|event| event.client.clone().unwrap_or_else(|| event.process_name()));
         name.unwrap_or_default().escape_debug().to_string()
     }
 }

@@ -45,7 +45,9 @@ pub fn check(
     let actors: Vec<String> = ids
         .iter()
         .zip(&involved)
-        .map(|(id, operation)| format!("{} by {}", renumbered(&id.to_string(), &number), operation.actor_and_server()))
+        .map(|(id, operation)| {
+            format!("{} by {}", renumbered(&id.to_string(), &number), operation.actor_and_server())
+        })
         .collect();
     let key = if violation.key.is_empty() {
         String::new()
@@ -57,7 +59,10 @@ pub fn check(
     if matches!(model, Model::Register | Model::CasRegister) && last.is_read() {
         if let Some(write) = write_to_other_key(last, operations) {
             let (value, key) = (brief(last.result), write.key.map(brief).unwrap_or_default());
-            sentences = sentences.replace(&format!("No operation writes {value}."), &format!("No operation writes {value} to this key."));
+            sentences = sentences.replace(
+                &format!("No operation writes {value}."),
+                &format!("No operation writes {value} to this key."),
+            );
             sentences += &format!(" {write} wrote {value} to key {key}.");
             involved.push(write);
         }
@@ -86,7 +91,10 @@ fn renumbered(text: &str, number: &dyn Fn(usize) -> Option<u64>) -> String {
 }
 
 /// The operation that wrote the result of a register's `read` to another key, if none wrote it to the key of the read.
-fn write_to_other_key<'a>(read: &Operation<'_>, operations: &'a [Operation<'a>]) -> Option<&'a Operation<'a>> {
+fn write_to_other_key<'a>(
+    read: &Operation<'_>,
+    operations: &'a [Operation<'a>],
+) -> Option<&'a Operation<'a>> {
     let writes_it = |write: &&Operation<'_>| {
         let swap = pair(write.argument).filter(|_| write.f == "cas");
         !write.is_read() && swap.map_or(write.argument, |(_, new)| new) == read.result

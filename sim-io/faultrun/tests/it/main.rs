@@ -12,6 +12,7 @@ mod calls;
 mod child_crashes;
 mod clientless;
 mod commands;
+mod explanations;
 mod exports;
 mod compose_files;
 mod fixes;

@@ -26,6 +26,7 @@ const LONGEST_ANSWER: usize = 130;
 const SHORTEST_PART: usize = 44;
 /// A hash or an id of at least this length is told by its beginning.
 const LONG_ID: usize = 24;
+const LONG_WORD: usize = 48;
 const KEPT_OF_ID: usize = 6;
 /// Of many faults, so many are shown for one period.
 const MOST_FAULTS: usize = 3;
@@ -38,7 +39,8 @@ pub(super) fn show(case: &Case<'_>, place: usize, steps: u32, diagnosis: &mut Di
     let Some(connection) = message.connection else { return diagnosis.choose(message.at, steps) };
     let took_ns = |arrival: u64| case.entries[arrival].time_ns - case.entries[message.at].time_ns;
     let answers: Vec<&Message<'_>> = message.answers.iter().map(|answer| &all[*answer]).collect();
-    let is_quick = answers.iter().all(|answer| answer.arrival.is_some_and(|arrival| took_ns(arrival) <= SLOW_NS));
+    let is_quick =
+        answers.iter().all(|answer| answer.arrival.is_some_and(|arrival| took_ns(arrival) <= SLOW_NS));
     let mut text = format!("c{connection}: {}{}", brief(case, message), fate(case, message));
     let mut covers: Vec<u64> = message.arrival.into_iter().collect();
     for answer in answers {
@@ -47,7 +49,11 @@ pub(super) fn show(case: &Case<'_>, place: usize, steps: u32, diagnosis: &mut Di
             covers.extend(answer.arrival.into_iter().chain([answer.at]));
         } else {
             let text = format!("c{connection}: ⇒ {}{}", brief(case, answer), fate(case, answer));
-            diagnosis.caption(answer.at, steps, Caption { text, covers: answer.arrival.into_iter().collect() });
+            diagnosis.caption(
+                answer.at,
+                steps,
+                Caption { text, covers: answer.arrival.into_iter().collect() },
+            );
         }
     }
     let is_reply = |later: &Message<'_>| later.connection == message.connection && !later.is_request;
@@ -58,7 +64,13 @@ pub(super) fn show(case: &Case<'_>, place: usize, steps: u32, diagnosis: &mut Di
 }
 
 /// Shows the first and the last of these calls, `most` in all.
-pub(super) fn show_some(case: &Case<'_>, places: &[usize], most: usize, steps: u32, diagnosis: &mut Diagnosis) {
+pub(super) fn show_some(
+    case: &Case<'_>,
+    places: &[usize],
+    most: usize,
+    steps: u32,
+    diagnosis: &mut Diagnosis,
+) {
     let is_shown = |nth: usize| nth < most.div_ceil(2) || nth + most / 2 >= places.len();
     for (_, place) in places.iter().enumerate().filter(|(nth, _)| is_shown(*nth)) {
         show(case, *place, steps, diagnosis);
@@ -88,14 +100,20 @@ pub(super) fn quoted(message: &Message<'_>) -> String {
 fn fate(case: &Case<'_>, message: &Message<'_>) -> String {
     match message.arrival.map(|arrival| case.entries[arrival].time_ns) {
         None => " [does not arrive]".to_owned(),
-        Some(at_ns) if at_ns - case.entries[message.at].time_ns > SLOW_NS => format!(" [arrives at {}]", millis(at_ns)),
+        Some(at_ns) if at_ns - case.entries[message.at].time_ns > SLOW_NS => {
+            format!(" [arrives at {}]", millis(at_ns))
+        }
         Some(_) => String::new(),
     }
 }
 
 /// The text of a message. If that omits the value of the violation, it says so.
 fn brief(case: &Case<'_>, message: &Message<'_>) -> String {
-    let (text, longest) = (without_ids(&message.text), if message.is_request { LONGEST_REQUEST } else { LONGEST_ANSWER });
+    let (text, longest) =
+        (without_ids(&message.text), if message.is_request { LONGEST_REQUEST } else { LONGEST_ANSWER });
+    if text.is_empty() {
+        return "empty".to_owned();
+    }
     let each = (longest / text.split("; ").count()).max(SHORTEST_PART);
     let mut brief = text.clone();
     if text.chars().count() > longest {
@@ -103,16 +121,27 @@ fn brief(case: &Case<'_>, message: &Message<'_>) -> String {
         brief = without_middle(&parts.join("; "), longest);
     }
     match case.promise().map(|request| request.value.as_str()) {
-        Some(value) if !has_text(brief.as_bytes(), value) && message.has(value) => format!("{brief} [contains {value}]"),
+        Some(value) if !has_text(brief.as_bytes(), value) && message.has(value) => {
+            format!("{brief} [contains {value}]")
+        }
         _ => brief,
     }
 }
 
+/// With only the beginnings of hashes, ids and base64.
 pub(super) fn without_ids(text: &str) -> String {
-    let is_of_id = |c: char| matches!(c, '0'..='9' | 'a'..='f' | '-');
+    let text = abbreviated(text, LONG_ID, |c| matches!(c, '0'..='9' | 'a'..='f' | '-'));
+    abbreviated(&text, LONG_WORD, |c| c.is_ascii_alphanumeric() || c == '+')
+}
+
+fn abbreviated(text: &str, long: usize, is_of_id: fn(char) -> bool) -> String {
     let shortened = |part: &str| {
         let id = part.trim_end_matches(|c| !is_of_id(c));
-        if id.len() < LONG_ID { part.to_owned() } else { format!("{}..{}", &id[..KEPT_OF_ID], &part[id.len()..]) }
+        if id.len() < long {
+            part.to_owned()
+        } else {
+            format!("{}..{}", &id[..KEPT_OF_ID], &part[id.len()..])
+        }
     };
     text.split_inclusive(|c| !is_of_id(c)).map(shortened).collect()
 }

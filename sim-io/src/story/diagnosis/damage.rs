@@ -17,28 +17,42 @@ const MOST_LISTED: usize = 4;
 pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) {
     let crashed = crashed_node(case.failure, case.entries);
     let losses = case.entries.files.losses.range(..case.end).filter(|(at, _)| {
-        reruns.may_need(case.entries, **at) && crashed.map_or(case.has_few_faults(), |node| case.entries[**at].node == node)
+        reruns.may_need(case.entries, **at)
+            && crashed.map_or(case.has_few_faults(), |node| case.entries[**at].node == node)
     });
     let losses: Vec<(u64, &Loss)> = losses.map(|(at, loss)| (*at, loss)).collect();
-    let mut read: Vec<(u64, u64, &Loss)> = losses.iter().filter_map(|(at, loss)| Some((last_read(case, *at, loss)?, *at, *loss))).collect();
+    let mut read: Vec<(u64, u64, &Loss)> =
+        losses.iter().filter_map(|(at, loss)| Some((last_read(case, *at, loss)?, *at, *loss))).collect();
     // The last file that a program reads before it fails is the most likely cause.
     read.compact_sort_by_key(|(read, ..)| std::cmp::Reverse(*read));
     for (read, at, loss) in read.iter().take(if crashed.is_some() { MOST_READ } else { 1 }) {
         choose(case, *at, diagnosis);
         let end = if crashed.is_some() { ", and then failed" } else { "" };
-        diagnosis.observe(format!("The power loss left {} (#{at}). {} read that file after its restart (before #{read}){end}.", states(case, loss).concat(), case.who(*at)));
+        diagnosis.observe(format!(
+            "The power loss left {} (#{at}). {} read that file after its restart (before #{read}){end}.",
+            states(case, loss).concat(),
+            case.who(*at)
+        ));
     }
     // The search for a missing file leaves no trace.
     let Some((last, _)) = losses.last().filter(|_| crashed.is_some() && case.has_processes()) else { return };
-    let is_unread = |(at, _): &&(u64, &Loss)| case.entries[*at].time_ns == case.entries[*last].time_ns && !read.iter().any(|(_, other, _)| other == at);
-    let mut others: Vec<String> = losses.iter().filter(is_unread).flat_map(|(_, loss)| states(case, loss)).collect();
+    let is_unread = |(at, _): &&(u64, &Loss)| {
+        case.entries[*at].time_ns == case.entries[*last].time_ns
+            && !read.iter().any(|(_, other, _)| other == at)
+    };
+    let mut others: Vec<String> =
+        losses.iter().filter(is_unread).flat_map(|(_, loss)| states(case, loss)).collect();
     if others.len() > MOST_LISTED {
         let more = others.split_off(MOST_LISTED).len();
         others.push(format!("{} damaged", counted(more as u64, "more file")));
     }
     if !others.is_empty() {
         let also = if read.is_empty() { "" } else { " also" };
-        diagnosis.observe(format!("The last power loss of {} before it failed{also} left {}.", case.who(*last), others.join(", ")));
+        diagnosis.observe(format!(
+            "The last power loss of {} before it failed{also} left {}.",
+            case.who(*last),
+            others.join(", ")
+        ));
     }
 }
 
@@ -55,7 +69,13 @@ fn last_read(case: &Case<'_>, at: u64, loss: &Loss) -> Option<u64> {
     let mut changes = case.entries.files.changes.range(at..case.end);
     let changed = changes.find(|(later, change)| change.file == file && case.entries[**later].node == node);
     let until = changed.map_or(case.end, |(later, _)| *later);
-    let reads = case.tape.contents.disks.reads.iter().filter(|((reader, _, id), _)| (*reader, *id) == (node, FileId(file)));
+    let reads = case
+        .tape
+        .contents
+        .disks
+        .reads
+        .iter()
+        .filter(|((reader, _, id), _)| (*reader, *id) == (node, FileId(file)));
     reads.filter_map(|(_, reads)| reads.range(at + 1..=until).next_back().copied()).max()
 }
 

@@ -9,13 +9,14 @@ use sim_runtime::event::Event;
 use sim_runtime::words::without_numbers;
 
 use super::output::patterns;
+use super::workers::Suspect;
 use super::{Caption, Case, Diagnosis, HELPFUL, NEEDED, TELLING};
 use crate::story::devices::millis;
 use crate::story::labels::Label;
 use crate::story::operations::{Completion, completion};
 use crate::story::output::{Severity, line_of, severity_of};
 
-const MOST_ERRORS: usize = 4;
+const MOST_ERRORS: usize = 6;
 const MOST_EVENTS: usize = 4;
 const MOST_OUTCOMES: usize = 2;
 const LAST_LINES: usize = 3;
@@ -25,79 +26,114 @@ const MOST_RARE: usize = 4;
 
 const TRACEBACK: &str = "Traceback (most recent call last)";
 /// Python prints these between the tracebacks of chained exceptions.
-const CHAINED: [&str; 2] = ["During handling of the above exception", "The above exception was the direct cause"];
+const CHAINED: [&str; 2] =
+    ["During handling of the above exception", "The above exception was the direct cause"];
 
-/// `suspects` are the hosts whose last lines matter.
-pub(super) fn tell(case: &Case<'_>, suspects: &[NodeId], diagnosis: &mut Diagnosis) {
+pub(super) fn tell(case: &Case<'_>, suspects: &[Suspect], diagnosis: &mut Diagnosis) {
     let first_fault = case.faults().next();
     let usual: OrderedSet<String> = patterns(case.entries, first_fault.unwrap_or(0)).collect();
     let lines = lines(case);
-    let is_new = |at: u64| Some(at) > first_fault && !usual.contains(&without_numbers(&case.entries[at].description.text));
+    let is_new = |at: u64| {
+        Some(at) > first_fault && !usual.contains(&without_numbers(&case.entries[at].description.text))
+    };
     let of_callers = |least: Severity| {
-        let own = lines.iter().filter(|(at, severity)| *severity >= least && case.callers.contains(&case.entries[*at].node));
+        let own = lines
+            .iter()
+            .filter(|(at, severity)| *severity >= least && case.callers.contains(&case.entries[*at].node));
         folded(case, own.map(|(at, _)| *at).filter(|at| is_new(*at)))
     };
-    let errors = Some(of_callers(Severity::Warning)).filter(|all| all.len() <= MOST_ERRORS).unwrap_or_else(|| of_callers(Severity::Error));
+    let errors = Some(of_callers(Severity::Warning))
+        .filter(|all| all.len() <= MOST_ERRORS)
+        .unwrap_or_else(|| of_callers(Severity::Error));
     show_some(case, &errors, MOST_ERRORS, TELLING, diagnosis);
 
     // Exits and restarts by a policy are among these.
-    let is_warning = |event: &&Event| case.entries[event.record].description.is(Label::Event) && severity_of(event) >= Severity::Warning;
-    show_some(case, &folded(case, case.events().filter(is_warning).map(|event| event.record)), MOST_EVENTS, NEEDED, diagnosis);
+    let is_warning = |event: &&Event| {
+        case.entries[event.record].description.is(Label::Event) && severity_of(event) >= Severity::Warning
+    };
+    show_some(
+        case,
+        &folded(case, case.events().filter(is_warning).map(|event| event.record)),
+        MOST_EVENTS,
+        NEEDED,
+        diagnosis,
+    );
 
     if case.failure.category.is_about_progress() {
-        let failed = case.operations.iter().filter(|operation| completion(case.entries, operation) != Completion::Ok);
-        let mut outcomes = folded(case, failed.filter_map(|operation| operation.ends).filter(|end| *end < case.end));
+        let failed =
+            case.operations.iter().filter(|operation| completion(case.entries, operation) != Completion::Ok);
+        let mut outcomes =
+            folded(case, failed.filter_map(|operation| operation.ends).filter(|end| *end < case.end));
         outcomes.compact_sort_by_key(|alike| alike.last().copied());
         outcomes.iter().rev().take(MOST_OUTCOMES).for_each(|alike| show(case, alike, TELLING, diagnosis));
     }
-    let of_node = |node: NodeId| lines.iter().map(|(at, _)| *at).filter(move |at| case.entries[*at].node == node);
-    for worker in case.workers().chain(suspects.iter().copied()) {
-        let is_stopped = suspects.contains(&worker);
-        let mut last = folded(case, of_node(worker).filter(|at| Some(*at) > first_fault && (is_stopped || is_new(*at))));
+    let of_node =
+        |node: NodeId| lines.iter().map(|(at, _)| *at).filter(move |at| case.entries[*at].node == node);
+    // Of a worker that only stands by, such as a script that promotes a replica, the last line may say what it did.
+    let others = case.workers().filter(|worker| suspects.iter().all(|suspect| suspect.host != *worker));
+    let stopped = suspects.iter().filter(|suspect| suspect.has_stopped).map(|suspect| (suspect.host, true));
+    for (worker, is_stopped) in stopped.chain(others.map(|worker| (worker, false))) {
+        let mut last =
+            folded(case, of_node(worker).filter(|at| Some(*at) > first_fault && (is_stopped || is_new(*at))));
         last.compact_sort_by_key(|alike| alike.last().copied());
         for alike in last.iter().rev().take(if is_stopped { LAST_LINES } else { 1 }) {
             diagnosis.choose(alike[alike.len() - 1], if is_stopped { TELLING } else { HELPFUL });
         }
     }
     // One of several servers may have said why it could answer.
-    if let Some(answer) = case.promise().and_then(|promise| promise.answer).filter(|_| suspects.is_empty() && case.subject.last_server > NodeId(1))
+    if let Some(answer) = case
+        .promise()
+        .and_then(|promise| promise.answer)
+        .filter(|_| suspects.is_empty() && case.subject.last_server > NodeId(1))
         && let Some(fault) = first_fault
     {
         let rare = folded(case, of_node(answer.server)).into_iter().filter(|alike| alike.len() <= RARE);
-        let mut rare: Vec<u64> = rare.filter_map(|alike| alike.into_iter().rfind(|at| (fault..answer.sent).contains(at))).collect();
+        let mut rare: Vec<u64> = rare
+            .filter_map(|alike| alike.into_iter().rfind(|at| (fault..answer.sent).contains(at)))
+            .collect();
         rare.compact_sort();
         rare.iter().rev().take(MOST_RARE).for_each(|at| diagnosis.choose(*at, TELLING));
     }
 }
 
-/// The printed lines with their severities. Of a traceback, only the last line counts, and is an error.
+/// The printed lines with their severities. Of a traceback, only the line that introduces it and its last line count, as errors.
 fn lines(case: &Case<'_>) -> Vec<(u64, Severity)> {
-    let mut in_traceback = OrderedSet::new();
-    let rate = |event: &Event| {
+    const AT_ONCE_NS: u64 = 1_000_000;
+    let (mut lines, mut in_traceback) = (Vec::<(u64, Severity)>::new(), OrderedSet::new());
+    for event in case.log_lines.iter().filter_map(|at| case.tape.event(*at)) {
         let line = line_of(event).unwrap_or(&event.name);
         if line.contains(TRACEBACK) {
             in_traceback.insert(event.node);
-            return None;
+            let introduces = |(at, _): &&mut (u64, Severity)| {
+                case.entries[*at].node == event.node
+                    && event.time_ns - case.entries[*at].time_ns <= AT_ONCE_NS
+            };
+            if let Some((_, severity)) = lines.last_mut().filter(introduces) {
+                *severity = Severity::Error.max(*severity);
+            }
+        } else if !is_of_stack(line) {
+            let least = if in_traceback.remove(&event.node) { Severity::Error } else { Severity::Normal };
+            lines.push((event.record, severity_of(event).max(least)));
         }
-        if is_of_stack(line) {
-            return None;
-        }
-        let least = if in_traceback.remove(&event.node) { Severity::Error } else { Severity::Normal };
-        Some((event.record, severity_of(event).max(least)))
-    };
-    case.log_lines.iter().filter_map(|at| case.tape.event(*at)).filter_map(rate).collect()
+    }
+    lines
 }
 
 /// Whether a line is a frame of a stack, or stands between frames.
 pub(super) fn is_of_stack(line: &str) -> bool {
-    line.starts_with([' ', '\t']) || line.contains(TRACEBACK) || CHAINED.iter().any(|text| line.starts_with(text))
+    line.starts_with([' ', '\t'])
+        || line.contains(TRACEBACK)
+        || CHAINED.iter().any(|text| line.starts_with(text))
 }
 
 /// Entries by node and pattern, in the order of their first occurrences.
 fn folded(case: &Case<'_>, entries: impl Iterator<Item = u64>) -> Vec<Vec<u64>> {
     let mut kinds: OrderedMap<(NodeId, String), Vec<u64>> = OrderedMap::new();
     for at in entries {
-        kinds.entry((case.entries[at].node, without_numbers(&case.entries[at].description.text))).or_default().push(at);
+        kinds
+            .entry((case.entries[at].node, without_numbers(&case.entries[at].description.text)))
+            .or_default()
+            .push(at);
     }
     let mut kinds: Vec<Vec<u64>> = kinds.into_values().collect();
     kinds.compact_sort();
@@ -106,7 +142,9 @@ fn folded(case: &Case<'_>, entries: impl Iterator<Item = u64>) -> Vec<Vec<u64>> 
 
 /// Shows the first and the last kinds, `most` in all.
 fn show_some(case: &Case<'_>, kinds: &[Vec<u64>], most: usize, steps: u32, diagnosis: &mut Diagnosis) {
-    for (_, alike) in kinds.iter().enumerate().filter(|(nth, _)| *nth < most / 2 || nth + most / 2 >= kinds.len()) {
+    for (_, alike) in
+        kinds.iter().enumerate().filter(|(nth, _)| *nth < most / 2 || nth + most / 2 >= kinds.len())
+    {
         show(case, alike, steps, diagnosis);
     }
 }

@@ -44,8 +44,10 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
         .filter(|event| severity_of(event) > Severity::Normal)
         .filter_map(|event| Some((event.record, line_of(event)?)))
         .collect();
-    let mut rated: Vec<Rated<'_>> =
-        all().filter(|(at, _)| reruns.may_need(case.entries, **at)).map(|(at, loss)| rate(case, *at, loss, &alarming)).collect();
+    let mut rated: Vec<Rated<'_>> = all()
+        .filter(|(at, _)| reruns.may_need(case.entries, **at))
+        .map(|(at, loss)| rate(case, *at, loss, &alarming))
+        .collect();
     let is_of_names = |at: u64| case.record(at).get::<CrashedNames>().is_some();
     rated.compact_sort_by_key(|one| {
         Reverse((one.has_value, one.request.is_some(), one.named.is_some(), is_of_names(one.at), one.at))

@@ -187,12 +187,24 @@ impl<'a> Case<'a> {
         let reported = reported.count();
         let mut operations = operation_spans(entries);
         operations.retain(|operation| operation.begins < end);
-        let connections = || entries.connections.0.values().filter(|connection| connection.nodes[CLIENT] != connection.nodes[SERVER]);
-        let accepting: OrderedSet<NodeId> = connections().filter(|connection| connection.opened[SERVER].is_some()).map(|connection| connection.nodes[SERVER]).collect();
+        let connections = || {
+            entries
+                .connections
+                .0
+                .values()
+                .filter(|connection| connection.nodes[CLIENT] != connection.nodes[SERVER])
+        };
+        let accepting: OrderedSet<NodeId> = connections()
+            .filter(|connection| connection.opened[SERVER].is_some())
+            .map(|connection| connection.nodes[SERVER])
+            .collect();
         Self {
             operations,
             traffic: if subject.has_own_words { Vec::new() } else { traffic::read(entries, tape, end) },
-            callers: connections().map(|connection| connection.nodes[CLIENT]).filter(|node| !accepting.contains(node)).collect(),
+            callers: connections()
+                .map(|connection| connection.nodes[CLIENT])
+                .filter(|node| !accepting.contains(node))
+                .collect(),
             has_few_events: reported <= FEW_EVENTS,
             entries,
             tape,
@@ -215,7 +227,8 @@ impl<'a> Case<'a> {
 
     /// Whether the requests on connections say more than the events of the program do.
     fn follows_calls(&self) -> bool {
-        let has_calling_client = || self.operations.iter().any(|operation| self.callers.contains(&operation.node));
+        let has_calling_client =
+            || self.operations.iter().any(|operation| self.callers.contains(&operation.node));
         !self.subject.has_own_words
             && !self.subject.reads_messages
             && (self.has_silent_servers || self.has_few_events)
@@ -224,7 +237,12 @@ impl<'a> Case<'a> {
 
     /// `needs_conditions`: the failure needs something that is bad throughout the run.
     pub(crate) fn diagnose(&self, found: &Findings, reruns: &Reruns, needs_conditions: bool) -> Diagnosis {
-        let mut diagnosis = Diagnosis { is_opaque: self.is_opaque(), follows_calls: self.follows_calls(), is_shrunk: self.subject.is_shrunk, ..Diagnosis::default() };
+        let mut diagnosis = Diagnosis {
+            is_opaque: self.is_opaque(),
+            follows_calls: self.follows_calls(),
+            is_shrunk: self.subject.is_shrunk,
+            ..Diagnosis::default()
+        };
         premises::tell(self, found, &mut diagnosis);
         if self.subject.has_own_words {
             losses::tell(self, reruns, &mut diagnosis);
@@ -270,7 +288,11 @@ impl<'a> Case<'a> {
                 _ if self.subject.reads_messages => false,
                 // The rules choose among the calls of clients and workers.
                 Passage::Sent { to: peer, .. } | Passage::Received { from: peer, .. }
-                    if diagnosis.follows_calls && [peer, entry.node].iter().any(|node| self.callers.contains(node)) => true,
+                    if diagnosis.follows_calls
+                        && [peer, entry.node].iter().any(|node| self.callers.contains(node)) =>
+                {
+                    true
+                }
                 _ => {
                     diagnosis.is_opaque && self.has_silent_servers
                         || self.has_many_messages && steps.get(&at).is_none_or(|steps| *steps > NEAR)
@@ -323,7 +345,11 @@ impl<'a> Case<'a> {
 
     /// The operations of the proof, in its order.
     fn root_operations(&self) -> impl Iterator<Item = &TimelineSpan> {
-        let of = |root: &u64| self.operations.iter().find(|operation| operation.ends == Some(*root) || operation.begins == *root);
+        let of = |root: &u64| {
+            self.operations
+                .iter()
+                .find(|operation| operation.ends == Some(*root) || operation.begins == *root)
+        };
         self.proof.roots.iter().filter_map(of)
     }
 
@@ -331,7 +357,9 @@ impl<'a> Case<'a> {
     fn operation_at(&self, node: NodeId, at: u64) -> Option<&TimelineSpan> {
         let mut open = self.operations.iter().filter(|operation| {
             let last = operation.ends.unwrap_or(at);
-            operation.node == node && (operation.begins..=last).contains(&at) && self.entries[operation.begins].incarnation == self.entries[at].incarnation
+            operation.node == node
+                && (operation.begins..=last).contains(&at)
+                && self.entries[operation.begins].incarnation == self.entries[at].incarnation
         });
         open.next().filter(|_| open.next().is_none())
     }
@@ -339,7 +367,9 @@ impl<'a> Case<'a> {
     fn tell_faults(&self, needs_conditions: bool, diagnosis: &mut Diagnosis) {
         if self.subject.is_shrunk {
             let before = self.entries.iter().take(self.end as usize);
-            let faults = before.filter(|(_, entry)| entry.description.origin == Origin::Fault && entry.description.weight > Weight::Detail);
+            let faults = before.filter(|(_, entry)| {
+                entry.description.origin == Origin::Fault && entry.description.weight > Weight::Detail
+            });
             faults.for_each(|(at, _)| diagnosis.choose(at, CERTAIN));
         }
         if self.faults().next().is_none() && self.failure.category.is_failure() {

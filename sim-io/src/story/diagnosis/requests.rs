@@ -147,8 +147,10 @@ pub(super) fn choose(case: &Case<'_>, diagnosis: &mut Diagnosis) {
                 .filter(|at| case.entries[*at].description.weight > Weight::Detail)
                 .for_each(|at| diagnosis.choose(at, HELPFUL));
         }
-        // Where a worker had the value last, what its store wrote says nothing.
-        if diagnosis.follows_calls && case.workers().next().is_some() {
+        // Beside calls, the work on files matters only if something of it can have been lost.
+        if diagnosis.follows_calls
+            && (case.next_stop(answer.sent).is_none() || case.workers().next().is_some())
+        {
             continue;
         }
         let is_work = |at: &u64| {

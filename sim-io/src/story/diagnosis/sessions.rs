@@ -42,20 +42,28 @@ fn open_transaction(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<String
         match (message.transaction, message.request) {
             (Some(Transaction::Idle), _) => ended.extend(open.remove(&message.connection)),
             (Some(_), Some(request)) => {
-                open.entry(message.connection).or_insert_with(|| Requests { places: vec![request], foreign: None });
+                open.entry(message.connection)
+                    .or_insert_with(|| Requests { places: vec![request], foreign: None });
             }
             _ => {
                 if let Some(requests) = open.get_mut(&message.connection).filter(|_| message.is_request) {
                     let [first, this] = [requests.places[0], place].map(|place| operation_of(case, place));
-                    requests.foreign = requests.foreign.or((first.is_some() && this.is_some() && first != this).then_some(place));
+                    requests.foreign = requests
+                        .foreign
+                        .or((first.is_some() && this.is_some() && first != this).then_some(place));
                     requests.places.push(place);
                 }
             }
         }
     }
     // Of several, the one with the most statements, since an empty transaction does no harm.
-    let shared = ended.into_iter().chain(open.into_values()).filter_map(|requests| Some((requests.foreign?, requests.places)));
-    let (foreign, places) = shared.max_by_key(|(foreign, places)| (places.iter().filter(|place| *place < foreign).count().min(2), *foreign))?;
+    let shared = ended
+        .into_iter()
+        .chain(open.into_values())
+        .filter_map(|requests| Some((requests.foreign?, requests.places)));
+    let (foreign, places) = shared.max_by_key(|(foreign, places)| {
+        (places.iter().filter(|place| *place < foreign).count().min(2), *foreign)
+    })?;
     calls::show_some(case, &places, MOST_CALLS, NEEDED, diagnosis);
     let (first, later) = (&case.traffic[places[0]], &case.traffic[foreign]);
     let earlier = operation_of(case, places[0])?;
@@ -76,9 +84,13 @@ fn abandoned_request(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<Strin
     let all = &case.traffic;
     let (before, place, earlier, later) = case.root_operations().find_map(|later| {
         calls_of(case, later).into_iter().filter(|place| all[*place].is_request).find_map(|place| {
-            let before = all[..place].iter().rposition(|other| other.is_request && other.connection == all[place].connection)?;
-            let earlier = operation_of(case, before).filter(|earlier| *earlier != later && completion(case.entries, earlier) != Completion::Ok)?;
-            let is_in_time = |answer: &usize| all[*answer].arrival.is_some_and(|arrival| arrival < end_of(case, earlier));
+            let before = all[..place]
+                .iter()
+                .rposition(|other| other.is_request && other.connection == all[place].connection)?;
+            let earlier = operation_of(case, before)
+                .filter(|earlier| *earlier != later && completion(case.entries, earlier) != Completion::Ok)?;
+            let is_in_time =
+                |answer: &usize| all[*answer].arrival.is_some_and(|arrival| arrival < end_of(case, earlier));
             (!all[before].answers.iter().any(is_in_time)).then_some((before, place, earlier, later))
         })
     })?;

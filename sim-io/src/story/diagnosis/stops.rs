@@ -18,8 +18,11 @@ const RECENT_NS: u64 = 100_000_000;
 
 pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
     if diagnosis.is_opaque || diagnosis.follows_calls {
-        let is_exit = |at: &u64| case.record(*at).get::<NodeDown>().is_some_and(|down| down.how == Down::Exit);
-        diagnosis.hidden.extend((0..case.end).filter(|at| case.entries[*at].node > case.subject.last_server && is_exit(at)));
+        let is_exit =
+            |at: &u64| case.record(*at).get::<NodeDown>().is_some_and(|down| down.how == Down::Exit);
+        diagnosis.hidden.extend(
+            (0..case.end).filter(|at| case.entries[*at].node > case.subject.last_server && is_exit(at)),
+        );
         still_down(case, diagnosis);
     }
     if !case.has_few_faults() {
@@ -59,16 +62,23 @@ fn still_down(case: &Case<'_>, diagnosis: &mut Diagnosis) {
         let record = case.record(at);
         if record.get::<NodeUp>().is_some() {
             down.remove(&record.node);
-        } else if let Some(NodeDown { how, .. }) = record.get().filter(|_| record.node <= case.subject.last_server) {
+        } else if let Some(NodeDown { how, .. }) =
+            record.get().filter(|_| record.node <= case.subject.last_server)
+        {
             down.insert(record.node, (at, how));
         }
     }
     // A server that exits ends the run at once, if that is the failure.
-    let earlier = down.into_values().filter(|(at, _)| case.entries[*at].time_ns < case.entries[case.end - 1].time_ns);
+    let earlier =
+        down.into_values().filter(|(at, _)| case.entries[*at].time_ns < case.entries[case.end - 1].time_ns);
     for (at, how) in earlier.take(MOST_TOLD) {
         diagnosis.choose(at, NEEDED);
         let verb = if how == Down::Exit { "ended" } else { "went down" };
-        diagnosis.observe(format!("{} {verb} at {}, and had not been started again at the failure.", case.who(at), case.when(at)));
+        diagnosis.observe(format!(
+            "{} {verb} at {}, and had not been started again at the failure.",
+            case.who(at),
+            case.when(at)
+        ));
     }
 }
 

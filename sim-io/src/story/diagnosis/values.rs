@@ -28,7 +28,9 @@ pub(super) fn tell(case: &Case<'_>, has_workers: bool, diagnosis: &mut Diagnosis
     if diagnosis.follows_calls {
         // Later reads of clients say what their operations say.
         let is_step = |message: &Message<'_>| is_server(message.to) || message.at < request.root;
-        let places: Vec<usize> = (0..case.traffic.len()).filter(|place| is_step(&case.traffic[*place]) && has_it(&case.traffic[*place])).collect();
+        let places: Vec<usize> = (0..case.traffic.len())
+            .filter(|place| is_step(&case.traffic[*place]) && has_it(&case.traffic[*place]))
+            .collect();
         show_calls(case, &places, diagnosis);
         let observation = last_holder(case, request, &places, diagnosis);
         diagnosis.observations.extend(observation);
@@ -36,7 +38,8 @@ pub(super) fn tell(case: &Case<'_>, has_workers: bool, diagnosis: &mut Diagnosis
     if has_workers {
         return;
     }
-    let messages: Vec<&Message<'_>> = case.traffic.iter().filter(|message| is_server(message.from) && is_server(message.to)).collect();
+    let messages: Vec<&Message<'_>> =
+        case.traffic.iter().filter(|message| is_server(message.from) && is_server(message.to)).collect();
     let mut ways = OrderedSet::new();
     let carrying: Vec<usize> = (0..messages.len())
         .filter(|place| has_it(messages[*place]))
@@ -47,7 +50,9 @@ pub(super) fn tell(case: &Case<'_>, has_workers: bool, diagnosis: &mut Diagnosis
     let Some(first) = carrying.first() else {
         return diagnosis.observations.extend(never_sent(case, request, &messages));
     };
-    if frames::as_text(messages[*first].bytes).is_some() && !diagnosis.captions.contains_key(&messages[*first].at) {
+    if frames::as_text(messages[*first].bytes).is_some()
+        && !diagnosis.captions.contains_key(&messages[*first].at)
+    {
         carrying.iter().take(MOST_MESSAGES).for_each(|place| diagnosis.choose(messages[*place].at, TELLING));
         choose_neighbours(&messages, *first, diagnosis);
     }
@@ -68,7 +73,12 @@ fn show_calls(case: &Case<'_>, places: &[usize], diagnosis: &mut Diagnosis) {
 }
 
 /// What became of the last message with the value, if a worker sent it or was to get it.
-fn last_holder(case: &Case<'_>, request: &Request, places: &[usize], diagnosis: &mut Diagnosis) -> Option<String> {
+fn last_holder(
+    case: &Case<'_>,
+    request: &Request,
+    places: &[usize],
+    diagnosis: &mut Diagnosis,
+) -> Option<String> {
     let place = *places.last()?;
     let last = &case.traffic[place];
     let worker = case.workers().find(|worker| [last.from, last.to].contains(worker))?;
@@ -79,7 +89,9 @@ fn last_holder(case: &Case<'_>, request: &Request, places: &[usize], diagnosis: 
     calls::show_faults(case, last.at..=next, diagnosis);
     let course = last.connection.and_then(|connection| case.entries.connections.0.get(&connection));
     let breaks = course.into_iter().flat_map(|course| course.ended).flatten();
-    breaks.filter(|(at, how)| *how != Ended::Closed && (last.at..next).contains(at)).for_each(|(at, _)| diagnosis.choose(at, TELLING));
+    breaks
+        .filter(|(at, how)| *how != Ended::Closed && (last.at..next).contains(at))
+        .for_each(|(at, _)| diagnosis.choose(at, TELLING));
     let name = case.entries.name(worker);
     let fate = match (last.arrival, stop) {
         (None, _) => "It did not arrive".to_owned(),
@@ -89,7 +101,11 @@ fn last_holder(case: &Case<'_>, request: &Request, places: &[usize], diagnosis: 
         }
         (_, None) => {
             later.take(NEXT_CALLS).for_each(|next| calls::show(case, next, HELPFUL, diagnosis));
-            if last.from == worker { format!("It reached {}", case.entries.name(last.to)) } else { format!("It reached the host of {name}") }
+            if last.from == worker {
+                format!("It reached {}", case.entries.name(last.to))
+            } else {
+                format!("It reached the host of {name}")
+            }
         }
     };
     Some(format!(
@@ -146,9 +162,8 @@ fn never_sent(case: &Case<'_>, request: &Request, messages: &[&Message<'_>]) -> 
         .map(|operation| value_of(&operation.name))
         .filter(|value| is_telling(value))
         .take(MOST_SAMPLES);
-    let (sample, message) = samples.find_map(|sample| {
-        Some((sample, messages.iter().find(|message| message.has(sample))?))
-    })?;
+    let (sample, message) =
+        samples.find_map(|sample| Some((sample, messages.iter().find(|message| message.has(sample))?)))?;
     Some(format!(
         "{} acknowledged {} (#{}), but no message between servers contains it as text. They do contain other values so, such as {sample} (#{}). It may have been sent in another form.",
         case.entries.name(request.answer?.server),

@@ -8,6 +8,7 @@
 
 use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::NodeId;
+use sim_runtime::words::counted;
 
 use super::operations::{end_of, function};
 use super::requests::{Request, value_of};
@@ -27,21 +28,29 @@ const NEXT_CALLS: usize = 2;
 const LAST_CALLS: usize = 3;
 const MOST_KINDS: usize = 3;
 
-/// Returns the hosts that it has found something to say about.
-pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Vec<NodeId> {
+/// A host through which the failure may have come about.
+#[derive(Copy, Clone)]
+pub(super) struct Suspect {
+    pub host: NodeId,
+    pub has_stopped: bool,
+}
+
+pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Vec<Suspect> {
     if case.failure.category.is_about_progress() {
         let mut hosts = named_nodes(&case.failure.evidence, case.entries);
         hosts.retain(|host| case.callers.contains(host) && *host > case.subject.last_server);
         let hosts: Vec<NodeId> = case.workers().take(MOST_HOSTS).chain(hosts.into_iter().take(1)).collect();
         hosts.iter().for_each(|host| show_last_calls(case, &requests_of(case, *host), diagnosis));
-        return hosts;
+        return hosts.into_iter().map(|host| Suspect { host, has_stopped: true }).collect();
     }
     let Some(promise) = case.promise() else { return Vec::new() };
-    case.workers().filter(|worker| tell_of(case, promise, *worker, diagnosis).is_some()).take(MOST_HOSTS).collect()
+    case.workers().filter_map(|worker| tell_of(case, promise, worker, diagnosis)).take(MOST_HOSTS).collect()
 }
 
 fn requests_of(case: &Case<'_>, host: NodeId) -> Vec<usize> {
-    (0..case.traffic.len()).filter(|place| case.traffic[*place].is_request && case.traffic[*place].from == host).collect()
+    (0..case.traffic.len())
+        .filter(|place| case.traffic[*place].is_request && case.traffic[*place].from == host)
+        .collect()
 }
 
 fn show_last_calls(case: &Case<'_>, requests: &[usize], diagnosis: &mut Diagnosis) {
@@ -55,15 +64,19 @@ fn show_last_calls(case: &Case<'_>, requests: &[usize], diagnosis: &mut Diagnosi
     }
 }
 
-fn tell_of(case: &Case<'_>, promise: &Request, worker: NodeId, diagnosis: &mut Diagnosis) -> Option<()> {
+fn tell_of(case: &Case<'_>, promise: &Request, worker: NodeId, diagnosis: &mut Diagnosis) -> Option<Suspect> {
     let (all, requests) = (&case.traffic, requests_of(case, worker));
     let promised = case.operation_at(case.entries[promise.root].node, promise.root)?;
     let is_alike = |other: &&TimelineSpan| {
-        function(other) == function(promised) && completion(case.entries, other) == Completion::Ok && is_telling(value_of(&other.name))
+        function(other) == function(promised)
+            && completion(case.entries, other) == Completion::Ok
+            && is_telling(value_of(&other.name))
     };
     let writes: Vec<&TimelineSpan> = case.operations.iter().filter(is_alike).collect();
     let delivery = |write: &TimelineSpan| {
-        all.iter().position(|message| message.to == worker && message.at > write.begins && message.has(value_of(&write.name)))
+        all.iter().position(|message| {
+            message.to == worker && message.at > write.begins && message.has(value_of(&write.name))
+        })
     };
     let later = writes.iter().filter(|write| write.begins > promised.begins).take(MOST_SAMPLES);
     let earlier = writes.iter().rev().filter(|write| write.begins <= promised.begins).take(MOST_SAMPLES);
@@ -78,7 +91,13 @@ fn tell_of(case: &Case<'_>, promise: &Request, worker: NodeId, diagnosis: &mut D
     let last = fetches.clone().next_back()?;
     let name = case.entries.name(worker);
     if all[last].at < end_of(case, last_write) && delivery(last_write).is_none() {
-        let got = sample.map(|(write, _)| format!(" It had got {} in the answer to such a request (#{}).", value_of(&write.name), all[fetch].at));
+        let got = sample.map(|(write, _)| {
+            format!(
+                " It had got {} in the answer to such a request (#{}).",
+                value_of(&write.name),
+                all[fetch].at
+            )
+        });
         calls::show(case, last, NEEDED, diagnosis);
         let since: Vec<usize> = requests.iter().copied().filter(|place| *place > last).collect();
         show_last_calls(case, &since, diagnosis);
@@ -92,11 +111,12 @@ fn tell_of(case: &Case<'_>, promise: &Request, worker: NodeId, diagnosis: &mut D
             got.unwrap_or_default(),
             kinds(case, &since),
         ));
-        return Some(());
+        return Some(Suspect { host: worker, has_stopped: true });
     }
     let (write, delivered) = sample?;
+    let suspect = Suspect { host: worker, has_stopped: false };
     if delivery(promised).is_some() {
-        return Some(());
+        return Some(suspect);
     }
     diagnosis.choose(end_of(case, write), TELLING);
     calls::show(case, delivered, NEEDED, diagnosis);
@@ -106,17 +126,21 @@ fn tell_of(case: &Case<'_>, promise: &Request, worker: NodeId, diagnosis: &mut D
     next.into_iter().for_each(|next| calls::show(case, next, NEEDED, diagnosis));
     let (value, other) = (&promise.value, value_of(&write.name));
     let order = if write.begins > promised.begins && all[delivered].at < promise.root {
-        format!(" The operation with {other} began after that with {value}, and {name} got it before {value} was acknowledged.")
+        format!(
+            " The operation with {other} began after that with {value}, and {name} got it before {value} was acknowledged."
+        )
     } else {
         String::new()
     };
-    let next = next.map(|next| format!(" Its first such request after the acknowledgement of {value} is #{}.", all[next].at));
+    let next = next.map(|next| {
+        format!(" Its first such request after the acknowledgement of {value} is #{}.", all[next].at)
+    });
     diagnosis.observe(format!(
         "{name} got {other} in the answer to {}, but no message to it contains {value} in that form.{order}{}",
         calls::quoted(&all[fetch]),
         next.unwrap_or_default()
     ));
-    Some(())
+    Some(suspect)
 }
 
 /// Where no value is seen to reach a worker: of the kinds of request that it has not sent after the record `until`, the one for which it
@@ -124,16 +148,26 @@ fn tell_of(case: &Case<'_>, promise: &Request, worker: NodeId, diagnosis: &mut D
 fn longest_wait(case: &Case<'_>, promise: &Request, requests: &[usize], until: u64) -> Option<usize> {
     let all = &case.traffic;
     let address = |place: usize| Some(&case.entries.connections.0.get(&all[place].connection?)?.address);
-    let stores: Vec<&String> = (0..all.len()).filter(|place| all[*place].is_request && all[*place].has(&promise.value)).filter_map(address).collect();
+    let stores: Vec<&String> = (0..all.len())
+        .filter(|place| all[*place].is_request && all[*place].has(&promise.value))
+        .filter_map(address)
+        .collect();
     let mut kinds: OrderedMap<String, (u64, usize)> = OrderedMap::new();
-    for place in requests.iter().copied().filter(|place| all[*place].is_readable() && address(*place).is_some_and(|address| stores.contains(&address))) {
+    for place in requests.iter().copied().filter(|place| {
+        all[*place].is_readable() && address(*place).is_some_and(|address| stores.contains(&address))
+    }) {
         let request = &all[place];
         let ended = case.entries.connections.0[&request.connection?].ended[CLIENT].map(|(at, _)| at);
         let answered = request.answers.first().map(|answer| all[*answer].at);
-        let next = || all[place + 1..].iter().find(|later| later.connection == request.connection).map(|later| later.at);
+        let next = || {
+            all[place + 1..].iter().find(|later| later.connection == request.connection).map(|later| later.at)
+        };
         let until = answered.or_else(next).or(ended).unwrap_or(u64::MAX).min(case.end - 1);
         let (waited_ns, last) = kinds.entry(request.pattern()).or_default();
-        (*waited_ns, *last) = (*waited_ns + case.entries[until].time_ns.saturating_sub(case.entries[request.at].time_ns), place);
+        (*waited_ns, *last) = (
+            *waited_ns + case.entries[until].time_ns.saturating_sub(case.entries[request.at].time_ns),
+            place,
+        );
     }
     kinds.into_values().filter(|(_, last)| all[*last].at < until).max().map(|(_, last)| last)
 }
@@ -146,9 +180,11 @@ fn kinds(case: &Case<'_>, requests: &[usize]) -> String {
     }
     let mut counts: Vec<(usize, usize)> = counts.into_values().collect();
     counts.compact_sort_by(|a, b| b.cmp(a));
-    let told = |(count, place): &(usize, usize)| format!("`{}` ×{count}", without_middle(&calls::without_ids(&case.traffic[*place].text), 44));
+    let told = |(count, place): &(usize, usize)| {
+        format!("`{}` ×{count}", without_middle(&calls::without_ids(&case.traffic[*place].text), 44))
+    };
     let mut parts: Vec<String> = counts.iter().take(MOST_KINDS).map(told).collect();
     let others: usize = counts.iter().skip(MOST_KINDS).map(|(count, _)| count).sum();
-    parts.extend((others > 0).then(|| sim_runtime::words::counted(others as u64, "other request")));
+    parts.extend((others > 0).then(|| counted(others as u64, "other request")));
     if parts.is_empty() { "nothing".to_owned() } else { parts.join(", ") }
 }

@@ -77,7 +77,10 @@ pub(super) fn tell(case: &Case<'_>, suspects: &[Suspect], diagnosis: &mut Diagno
             folded(case, of_node(worker).filter(|at| Some(*at) > first_fault && (is_stopped || is_new(*at))));
         last.compact_sort_by_key(|alike| alike.last().copied());
         for alike in last.iter().rev().take(if is_stopped { LAST_LINES } else { 1 }) {
-            diagnosis.choose(alike[alike.len() - 1], if is_stopped { TELLING } else { HELPFUL });
+            // A folded line says when it was last printed.
+            let at =
+                if diagnosis.captions.contains_key(&alike[0]) { alike[0] } else { alike[alike.len() - 1] };
+            diagnosis.choose(at, if is_stopped { TELLING } else { HELPFUL });
         }
     }
     // One of several servers may have said why it could answer.

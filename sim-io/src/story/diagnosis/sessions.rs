@@ -83,7 +83,7 @@ fn open_transaction(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<String
 fn abandoned_request(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<String> {
     let all = &case.traffic;
     let (before, place, earlier, later) = case.root_operations().find_map(|later| {
-        calls_of(case, later).into_iter().filter(|place| all[*place].is_request).find_map(|place| {
+        calls_of(case, later).into_iter().filter(|place| !all[*place].answers.is_empty()).find_map(|place| {
             let before = all[..place]
                 .iter()
                 .rposition(|other| other.is_request && other.connection == all[place].connection)?;

@@ -165,7 +165,7 @@ fn never_sent(case: &Case<'_>, request: &Request, messages: &[&Message<'_>]) -> 
     let (sample, message) =
         samples.find_map(|sample| Some((sample, messages.iter().find(|message| message.has(sample))?)))?;
     Some(format!(
-        "{} acknowledged {} (#{}), but no message between servers contains it as text. They do contain other values so, such as {sample} (#{}). It may have been sent in another form.",
+        "{} acknowledged {} (#{}), but no message between servers contains it as text, although they contain other values, such as {sample} (#{}). It may have been sent in another form.",
         case.entries.name(request.answer?.server),
         request.value,
         request.root,

@@ -70,6 +70,9 @@ pub struct Event {
     /// The name of the client, where it has one. Explanations use it in place of the process.
     #[doc(hidden)]
     pub client: Option<String>,
+    /// Whether the client chooses a server itself, so that explanations cannot name `node`.
+    #[doc(hidden)]
+    pub may_ask_any_node: bool,
     /// Its record in a simulated run. Explanations number operations by it.
     #[doc(hidden)]
     pub record: Option<u64>,
@@ -94,6 +97,7 @@ impl Event {
             node: None,
             is_final: false,
             client: None,
+            may_ask_any_node: false,
             record: None,
             line: None,
             process_name: None,

@@ -73,7 +73,8 @@ impl<'h> Operation<'h> {
 
     /// `process 2 at db`.
     pub fn actor_and_server(&self) -> String {
-        let server = self.node().map(|node| format!(" at {}", node.escape_debug())).unwrap_or_default();
+        let known = self.node().filter(|_| !self.invocation().may_ask_any_node);
+        let server = known.map(|node| format!(" at {}", node.escape_debug())).unwrap_or_default();
         self.invocation().actor() + &server
     }
 

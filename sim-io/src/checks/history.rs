@@ -51,17 +51,19 @@ use crate::story::Tape;
 /// assert_eq!(simulation.run_seed(1).findings.failures[0].shape, "unexpected");
 /// ```
 pub fn history(model: Model, options: Options) -> impl Invariant {
-    history_of_clients(model, options, BTreeMap::new())
+    history_of_clients(model, options, BTreeMap::new(), Vec::new())
 }
 
 /// As [`history()`], for nodes that are one client each. Its evidence calls them by these names, and not by their processes.
+/// It names no server for those that are `choosing` one themselves.
 #[doc(hidden)]
 pub fn history_of_clients(
     model: Model,
     options: Options,
     clients: BTreeMap<NodeId, String>,
+    choosing: Vec<NodeId>,
 ) -> impl Invariant {
-    let log = Log { clients, ..Log::default() };
+    let log = Log { clients, choosing, ..Log::default() };
     HistoryCheck { model, options, log, seen: Default::default(), is_broken: false }
 }
 
@@ -165,6 +167,8 @@ pub(super) struct Log {
     pub(super) pending: OrderedMap<u64, (usize, (NodeId, u32))>,
     /// The names of nodes that are one client each.
     pub(super) clients: BTreeMap<NodeId, String>,
+    /// The clients that may ask another server than the one in their events.
+    pub(super) choosing: Vec<NodeId>,
 }
 
 impl Log {
@@ -197,6 +201,7 @@ impl Log {
         added.node = event.text("server").ok().map(str::to_owned);
         added.is_final = event.bool("is_final").is_ok_and(|is_final| is_final);
         (added.client, added.record) = (self.clients.get(&event.node).cloned(), Some(event.record));
+        added.may_ask_any_node = self.choosing.contains(&event.node);
         if let Some((open, (node, incarnation))) = self.pending.remove(&process)
             && kind == Kind::Invoke
             && node == event.node

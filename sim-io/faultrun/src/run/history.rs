@@ -28,7 +28,8 @@ fn check(context: Context, workload: Workload) -> impl Invariant {
     // An export names the commands that repeat the check.
     context.run.shared::<OnceCell<Promise>>().get_or_init(|| Promise { model, options: options.clone() });
     let clients = client_names(&context);
-    Check { context, history: checks::history_of_clients(model, options, clients) }
+    let choosing = context.clients().filter(|client| !context.cluster.gives_server_to(*client)).collect();
+    Check { context, history: checks::history_of_clients(model, options, clients, choosing) }
 }
 
 struct Check<I> {

@@ -36,7 +36,7 @@ fn a_client_and_an_operation_have_one_name_everywhere() {
     esac"#;
     let project = Project::scripted("workload: register, operations: 30", answer);
     let text = explanation(&project, "replay 1 --trace --export out");
-    assert_says(&text, &[" by client-1 at idle-1", " to this key.", ") wrote 10"]);
+    assert_says(&text, &[" by client-1)", " to this key.", ") wrote 10"]);
     let read = text.split_once("read#").unwrap().1.split(',').next().unwrap();
     let row = text.split_once(&format!("#{read} ")).unwrap().1;
     assert!(
@@ -60,10 +60,11 @@ fn a_read_that_finds_nothing_is_told_with_the_last_write() {
         *write*) eval k$key=${value%%[!0-9]*}; ok ;;
         *) fail ;;
     esac"#;
-    let project = Project::scripted("workload: register, operations: 50", answer);
+    let project = Project::scripted("workload: register, operations: 50", answer)
+        .edited("sh client.sh", "'sh client.sh {server}'");
     assert_says(
         &explanation(&project, "replay 1 --trace"),
-        &["The last write that was acknowledged before that read is write 10"],
+        &["The last write that was acknowledged before that read is write 10", " by client-1 at idle-1"],
     );
 }
 

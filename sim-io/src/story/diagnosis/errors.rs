@@ -5,7 +5,6 @@
 
 use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
-use sim_runtime::event::Event;
 use sim_runtime::words::without_numbers;
 
 use super::output::patterns;
@@ -47,17 +46,15 @@ pub(super) fn tell(case: &Case<'_>, suspects: &[Suspect], diagnosis: &mut Diagno
         .unwrap_or_else(|| of_callers(Severity::Error));
     show_some(case, &errors, MOST_ERRORS, TELLING, diagnosis);
 
-    // Exits and restarts by a policy are among these.
-    let is_warning = |event: &&Event| {
+    // Exits and restarts by a policy are among these events.
+    let warnings = case.events().filter(|event| {
         case.entries[event.record].description.is(Label::Event) && severity_of(event) >= Severity::Warning
-    };
-    show_some(
-        case,
-        &folded(case, case.events().filter(is_warning).map(|event| event.record)),
-        MOST_EVENTS,
-        NEEDED,
-        diagnosis,
-    );
+    });
+    let (earlier, mut later): (Vec<u64>, Vec<u64>) =
+        warnings.map(|event| event.record).partition(|at| Some(*at) < first_fault);
+    let earlier: OrderedSet<&String> = earlier.iter().map(|at| &case.entries[*at].description.text).collect();
+    later.retain(|at| !earlier.contains(&case.entries[*at].description.text));
+    show_some(case, &folded(case, later.into_iter()), MOST_EVENTS, NEEDED, diagnosis);
 
     if case.failure.category.is_about_progress() {
         let failed =

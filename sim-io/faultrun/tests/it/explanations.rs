@@ -20,7 +20,7 @@ fn assert_says(text: &str, parts: &[&str]) {
 fn with_faults(project: Project, seed: u64, faults: &[(u64, &str)]) -> Project {
     let mut timeline: Value =
         serde_json::from_str(&project.run(&format!("replay {seed} --plan")).stdout).unwrap();
-    let fault = |((at_ms, kind), id): (&(u64, &str), u64)| json!({"id": id, "when": {"at": {"at_ns": at_ms * 1_000_000}}, "what": {*kind: {"target": {"nodes": [1]}}}, "lasts_us": 20_000});
+    let fault = |((at_ms, kind), id): (&(u64, &str), u64)| json!({"id": id, "when": {"at": {"at_ns": at_ms * 1_000_000}}, "what": {*kind: {"target": {"nodes": [1]}}}, "lasts_us": 80_000});
     timeline["plan"]["faults"] = faults.iter().zip(1..).map(fault).collect();
     timeline.as_object_mut().unwrap().remove("custom_faults");
     project.with("timeline.json", &timeline.to_string())
@@ -90,7 +90,7 @@ fn the_file_that_a_power_loss_emptied_is_named() {
 
 #[test]
 fn a_costly_run_with_many_faults_is_not_repeated_and_a_shrunk_one_shows_them_all() {
-    // It exits at its eleventh start, so it needs ten kills.
+    // It exits when it has been restarted `$1` times, so it needs that many kills.
     let server = "cd /data; echo >>starts; [ $(wc -l <starts) -le $1 ] || exit 3; sleep 1000";
     let project = |starts: u64, client: &str| {
         let cluster = format!(
@@ -99,7 +99,7 @@ fn a_costly_run_with_many_faults_is_not_repeated_and_a_shrunk_one_shows_them_all
         let kills: Vec<_> = (0..starts).map(|nth| (3_000 + 100 * nth, "kill")).collect();
         with_faults(Project::new(&cluster).with("server.sh", server).with("client.sh", client), 1, &kills)
     };
-    let busy = "i=0; while [ $((i += 1)) -lt 2000 ]; do echo >/tmp/f; done; sleep 5";
+    let busy = "i=0; while [ $((i += 1)) -lt 800 ]; do sleep 0.001; done; sleep 5";
     let [cheap, costly] =
         ["sleep 5", busy].map(|client| explanation(&project(5, client), "replay timeline.json --trace"));
     assert_eq!(cheap.matches("without it, the run passes").count(), 5, "{cheap}");
@@ -117,15 +117,14 @@ fn an_exit_is_shown_with_its_status_and_a_host_that_stays_down_is_named() {
     let cluster = "
 services:
   s: {command: sleep 1000}
-  again: {command: sh -c 'sleep 3.5; exit 7', restart: always}
-  once: {command: sleep 3.5}
-x-faultrun: {client: sh -c 'seq 50; sleep 5; exit 1', duration: 4s}";
-    let project = with_faults(Project::new(cluster), 1, &[(3_000, "pause")]);
+  again: {command: sh -c 'sleep 2.7; exit 7', restart: always}
+x-faultrun: {client: sh -c 'seq 50; sleep 1.04; exit 1', duration: 4s}";
+    let project = with_faults(Project::new(cluster), 1, &[(2_500, "pause"), (3_000, "kill")]);
     assert_says(
         &explanation(&project, "replay timeline.json --trace"),
         &[
             "again-1 exits by itself, and is restarted status=exit status 7",
-            "once-1 ended at",
+            "s-1 went down at 3000.000 ms",
             "had not been started again at the failure",
         ],
     );

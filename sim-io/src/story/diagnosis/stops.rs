@@ -69,8 +69,7 @@ fn still_down(case: &Case<'_>, diagnosis: &mut Diagnosis) {
         }
     }
     // A server that exits ends the run at once, if that is the failure.
-    let earlier =
-        down.into_values().filter(|(at, _)| case.entries[*at].time_ns < case.entries[case.end - 1].time_ns);
+    let earlier = down.into_values().filter(|(at, _)| case.entries[*at].time_ns < case.failure.time_ns);
     for (at, how) in earlier.take(MOST_TOLD) {
         diagnosis.choose(at, NEEDED);
         let verb = if how == Down::Exit { "ended" } else { "went down" };

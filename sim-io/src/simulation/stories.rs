@@ -23,7 +23,7 @@ use crate::story::necessity::explain_with;
 use crate::story::traffic::decode_sessions;
 use crate::story::{Framing, Plain, Proof, Reads, Removable, Rerun, Story, Tape, TimelineEntries, removable};
 
-/// A run of node processes with at least so many steps takes about a second or more.
+/// A run of node processes with at least so many steps or records can take a second or more.
 const COSTLY_STEPS: u64 = 2_000;
 /// Such a run is repeated without at most so many faults and conditions, unless it was shrunk.
 const MOST_TRIED: usize = 4;
@@ -107,7 +107,8 @@ impl Core {
     /// See [`Simulation::tell`].
     pub fn tell(&self, timeline: &CoreTimeline) -> (RunReport, Story) {
         let mut told = self.read_run(timeline, false);
-        let is_costly = !told.tape.contents.disks.thread_ids.is_empty() && told.report.steps >= COSTLY_STEPS;
+        let is_costly = !told.tape.contents.disks.thread_ids.is_empty()
+            && told.report.steps.max(told.report.records) >= COSTLY_STEPS;
         let has_untried_faults =
             is_costly && told.removable.iter().filter(|one| !one.is_condition).count() > MOST_TRIED;
         if is_costly {

@@ -99,7 +99,7 @@ fn a_costly_run_with_many_faults_is_not_repeated_and_a_shrunk_one_shows_them_all
         let kills: Vec<_> = (0..starts).map(|nth| (3_000 + 100 * nth, "kill")).collect();
         with_faults(Project::new(&cluster).with("server.sh", server).with("client.sh", client), 1, &kills)
     };
-    let busy = "i=0; while [ $((i += 1)) -lt 800 ]; do sleep 0.001; done; sleep 5";
+    let busy = "i=0; while [ $((i += 1)) -lt 2000 ]; do echo >/tmp/f; done; sleep 5";
     let [cheap, costly] =
         ["sleep 5", busy].map(|client| explanation(&project(5, client), "replay timeline.json --trace"));
     assert_eq!(cheap.matches("without it, the run passes").count(), 5, "{cheap}");

@@ -13,6 +13,7 @@ mod child_crashes;
 mod clientless;
 mod commands;
 mod debug;
+mod explanations;
 mod exports;
 mod compose_files;
 mod fixes;

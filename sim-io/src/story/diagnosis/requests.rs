@@ -141,11 +141,17 @@ pub(super) fn choose(case: &Case<'_>, diagnosis: &mut Diagnosis) {
     for (_, (request, answer)) in ends {
         let is_operation = case.entries[request.root].description.is(Label::Operation);
         // An operation says what its messages say.
-        if !(is_operation && case.is_opaque()) {
+        if !(is_operation && (case.is_opaque() || diagnosis.follows_calls)) {
             let messages = answer.asked.into_iter().chain([answer.sent]);
             messages
                 .filter(|at| case.entries[*at].description.weight > Weight::Detail)
                 .for_each(|at| diagnosis.choose(at, HELPFUL));
+        }
+        // Beside calls, the work on files matters only if something of it can have been lost.
+        if diagnosis.follows_calls
+            && (case.next_stop(answer.sent).is_none() || case.workers().next().is_some())
+        {
+            continue;
         }
         let is_work = |at: &u64| {
             let (entry, record) = (&case.entries[*at], case.record(*at));

@@ -67,6 +67,7 @@ mod swarm;
 mod services;
 mod lasting;
 mod reduce;
+mod shrinking;
 mod nearby;
 mod scenario;
 #[cfg(unix)]

@@ -62,6 +62,7 @@ impl Subject {
             .at_phase(move |run, phase| deadlines::at_phase(at_phase(run), phase))
             .asserting_in(antithesis::ORIGIN)
             .without_premises()
+            .with_costly_runs()
             .swarm(&[cluster.hosts.len() as u16])
             .draw(move |draws, config| {
                 let test = &subject.cluster.test;

@@ -108,6 +108,11 @@ impl Action {
         self.kind().is_some_and(property)
     }
 
+    /// Whether it only tells the workloads what to do. It is in the plan so that shrinking can remove it, and is no fault.
+    pub fn steers_workloads(&self) -> bool {
+        matches!(self, Self::Probing(_)) || matches!(self, Self::Custom(fault) if fault.name == IDLE)
+    }
+
     pub fn moment_fault(&self) -> Option<MomentFault> {
         let Self::AtMoment(fault, _) = self else { return None };
         Some(*fault)

@@ -74,6 +74,8 @@ pub struct Core {
     pub(super) further_checks: Vec<Check>,
     pub(super) known: KnownFailures,
     pub(super) panic_ends_run: bool,
+    /// Whether a run takes seconds.
+    pub(super) is_costly: bool,
     /// Since the Unix epoch.
     pub(super) start_time: Option<Duration>,
     pub(super) shutdown_grace: Option<Duration>,
@@ -115,6 +117,7 @@ impl Core {
             further_checks: Vec::new(),
             known: KnownFailures::default(),
             panic_ends_run: true,
+            is_costly: false,
             start_time: None,
             shutdown_grace: None,
         }

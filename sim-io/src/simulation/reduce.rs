@@ -5,9 +5,12 @@
 //!
 //! Invariants: each reduction changes something, and only towards less or plainer, so shrinking ends. None takes time from
 //! the workloads: they have as long from their start to the end of the run as before.
-//! Not here: the reductions that are tried before all these (`reduce/large.rs`).
+//! Not here: the reductions that are tried before all these (`reduce/large.rs`), and those for runs that take seconds
+//! (`reduce/costly.rs`, `reduce/suspects.rs`).
 
 mod large;
+mod suspects;
+mod costly;
 
 use std::collections::BTreeSet;
 
@@ -25,6 +28,7 @@ use crate::frozen::active_conditions::{active_conditions, disabled_in_part};
 use crate::fs::DiskConfig;
 use crate::net::NetConfig;
 use crate::plan::{FullPlan, PlanConfig, Table};
+pub(super) use suspects::Clues;
 
 /// With more faults than this, no single one is made briefer or comes sooner, and no condition of a single link is disabled.
 const FEW_FAULTS: usize = 32;

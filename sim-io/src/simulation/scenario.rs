@@ -23,6 +23,21 @@ impl Core {
     fn configured(&self, seed: u64) -> Configured {
         self.choices.configure(seed, &self.config, &self.custom_faults.table, &self.custom_faults.candidates)
     }
+
+    /// [`Scenario::concrete`] for a timeline whose faults are known to strike so.
+    pub(super) fn as_struck(&self, timeline: &CoreTimeline, mut struck: FullPlan) -> Vec<CoreTimeline> {
+        let plan = FullPlan::of(timeline);
+        if self.readiness.is_some() {
+            // A fault that was held back keeps its time. Otherwise shrinking would move it forth and back without end.
+            for fault in &mut struck.faults {
+                let planned = plan.faults.iter().find(|planned| planned.id == fault.id);
+                if let Some(planned) = planned.filter(|planned| !planned.trigger.is_aimed()) {
+                    (fault.from_ns, fault.trigger) = (planned.from_ns, planned.trigger);
+                }
+            }
+        }
+        plan.concrete(&struck).into_iter().map(|plan| plan.put_in(timeline)).collect()
+    }
 }
 
 impl Scenario for Core {
@@ -110,18 +125,8 @@ impl Scenario for Core {
     }
 
     fn concrete(&self, timeline: &CoreTimeline) -> Vec<CoreTimeline> {
-        let mut struck = isolated(|context| self.play(timeline, &context, false, Box::new(|_| {})).struck);
-        let plan = FullPlan::of(timeline);
-        if self.readiness.is_some() {
-            // A fault that was held back keeps its time. Otherwise shrinking would move it forth and back without end.
-            for fault in &mut struck.faults {
-                let planned = plan.faults.iter().find(|planned| planned.id == fault.id);
-                if let Some(planned) = planned.filter(|planned| !planned.trigger.is_aimed()) {
-                    (fault.from_ns, fault.trigger) = (planned.from_ns, planned.trigger);
-                }
-            }
-        }
-        plan.concrete(&struck).into_iter().map(|plan| plan.put_in(timeline)).collect()
+        let struck = isolated(|context| self.play(timeline, &context, false, Box::new(|_| {})).struck);
+        self.as_struck(timeline, struck)
     }
 
     fn section(&self, counter: &str) -> &'static str {

@@ -10,7 +10,7 @@ use clap::Args;
 use serde_json::json;
 
 use super::options::{ResultFile, Workers, heading};
-use super::shrinking::{Size, Target, USUAL_TIME, settings, shrink_to};
+use super::shrinking::{Explained, Size, Target, USUAL_TIME, settings, shrink_to};
 use crate::configured::Configured;
 use crate::files::timeline::free_path;
 use crate::files::{Kind, Outputs, write_json, write_text};
@@ -85,7 +85,7 @@ impl ShrinkOptions {
         outputs.open(Some(&file), Kind::Timeline)?;
         let began = Instant::now();
         let before = Size::of(&start.timeline());
-        let Some((shrunk, story)) = shrink_to(
+        let Some(Explained { shrunk, story, runs, .. }) = shrink_to(
             &simulation,
             (&origin, &start.timeline()),
             &settings,
@@ -104,7 +104,8 @@ impl ShrinkOptions {
         let wall_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
         if let Some(story) = story {
             tell_briefly(&story, out);
-            write_text(page, &story.page(&format!("{}, seed {seed}, shrunk", simulation.name())))?;
+            let state = if shrunk.timeline == start.timeline() { "" } else { ", shrunk" };
+            write_text(page, &story.page(&format!("{}, seed {seed}{state}", simulation.name())))?;
         } else if page.is_some() {
             print_error("warning: interrupted before the page was written; `replay --html` writes it");
         }
@@ -115,6 +116,7 @@ impl ShrinkOptions {
             "before": before,
             "after": Size::of(&shrunk.timeline),
             "tried": shrunk.tried,
+            "runs": runs,
             "complete": !shrunk.interrupted,
             "wall_ms": wall_ms,
             "file": file,

@@ -9,23 +9,27 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
 use sim_io::nemesis::{Plan, PlannedCustomFault};
-use sim_io::simulation::{Core, CoreConfig, CoreTimeline, ENDLESS_OPERATIONS, SimulationConfig};
+use sim_io::simulation::{
+    Core, CoreConfig, CoreTimeline, ENDLESS_OPERATIONS, IDLE, PROBING, SimulationConfig,
+};
 use sim_io::story::Story;
-use sim_runner::shrink::{self, Settings, Shrunk, Watch};
+use sim_runner::shrink::{Settings, Shrunk, Watch};
 use sim_runtime::words::counted;
 
 use crate::background::Background;
 use crate::files::milestones::Milestones;
+use crate::files::outcome::further_failures;
 use crate::files::timeline::{CoreFile, Origin, free_path};
 use crate::files::{self, Kind};
 use crate::invocation::{command_line, reproduce_file};
 use crate::out::{Out, escaped, escaped_lines};
 use crate::progress::Progress;
+use crate::report::summary::print_further;
 use crate::say;
 use crate::status::Error;
 
@@ -37,8 +41,16 @@ const GRACE: Duration = Duration::from_secs(3);
 
 type ShrunkTimeline = Shrunk<CoreConfig, Plan>;
 
-/// A result with its story, unless a signal has left no time for that.
-type Explained = (ShrunkTimeline, Option<Story>);
+/// The result of shrinking one failure.
+pub(super) struct Explained {
+    pub(super) shrunk: ShrunkTimeline,
+    /// `None` if a signal has left no time for it.
+    pub(super) story: Option<Story>,
+    /// Where it is saved.
+    pub(super) file: PathBuf,
+    /// The runs of the search and of the explanation.
+    pub(super) runs: u64,
+}
 
 /// Where a shrunk timeline is saved.
 #[derive(Copy, Clone)]
@@ -90,7 +102,7 @@ pub(super) fn shrink_to(
     let shrinking = {
         let (simulation, timeline, watch) = (simulation.clone(), start.clone(), watch.clone());
         let settings = Settings { stop: stop.clone(), ..settings.clone() };
-        Background::start(move || shrink::shrink_large_first(&*simulation, timeline, &settings, &watch))?
+        Background::start(move || simulation.shrink(timeline, &settings, &watch))?
     };
     let mut progress = Progress::endless(quiet);
     let mut has_ended = shrinking.wait_while(|| {
@@ -118,8 +130,10 @@ pub(super) fn shrink_to(
     };
     let mut shrunk = Shrunk { interrupted, ..best };
 
+    let further_runs = Arc::<AtomicU64>::default();
     let explaining = {
-        let (simulation, timeline, origin) = (simulation.clone(), shrunk.timeline.clone(), origin.clone());
+        let simulation = simulation.counting_runs(further_runs.clone());
+        let (timeline, origin) = (shrunk.timeline.clone(), origin.clone());
         Background::start(move || {
             let (timeline, report, story) = simulation.tell_shrunk(&timeline);
             (origin.file(&simulation, timeline).surveyed(&simulation, &origin.watch), report, story)
@@ -145,17 +159,23 @@ pub(super) fn shrink_to(
     } else {
         file
     };
-    summarise(start, &shrunk, cut_short, file, out);
+    let report = explained.as_ref().map(|(_, report, _)| report.clone()).or_else(|| Some(watch.best()?.1));
+    let others = report.map(|report| further_failures(&report.findings)).unwrap_or_default();
+    let runs = shrunk.tried + further_runs.load(Ordering::Relaxed);
+    let result = Explained { shrunk, story: explained.map(|(_, _, story)| story), file: file.clone(), runs };
+    summarise(start, &result, &others, cut_short, out);
     if !is_explained {
         say!(out, "  explain: {} --trace", reproduce_file(file));
     }
-    Ok(Some((shrunk, explained.map(|(_, _, story)| story))))
+    Ok(Some(result))
 }
 
-fn summarise(start: &CoreTimeline, shrunk: &ShrunkTimeline, cut_short: &str, file: &Path, out: &mut Out) {
+fn summarise(start: &CoreTimeline, result: &Explained, others: &[String], cut_short: &str, out: &mut Out) {
+    let Explained { shrunk, file, runs, .. } = result;
     say!(out, "seed {}: {}: {}", start.seed, shrunk.failure.category, escaped(&shrunk.failure.property));
     say!(out, "  {}", escaped_lines(&shrunk.failure.evidence));
-    say!(out, "  {}, {}{cut_short}", counted(shrunk.tried, "run"), counted(shrunk.steps, "step"));
+    print_further(others, out);
+    say!(out, "  {}, {} of them for the explanation{cut_short}", counted(*runs, "run"), runs - shrunk.tried);
     say!(out, "  from {}", Size::of(start));
     say!(out, "  to   {}", Size::of(&shrunk.timeline));
     say!(out, "  reproduce: {}", reproduce_file(file));
@@ -183,6 +203,7 @@ pub(super) struct Size {
     /// `None`: as many as there is time for.
     operations: Option<u64>,
     final_reads: bool,
+    /// Probes and idle time are none.
     faults: usize,
     overrides: usize,
     duration_ms: u64,
@@ -193,13 +214,15 @@ impl Size {
         let SimulationConfig { processes, workloads, operations, omitted, recovers, .. } = &timeline.config;
         let omitted = omitted.iter().filter(|(_, operation)| operation <= operations).count();
         let planned = operations.saturating_mul(u64::from(*workloads)).saturating_sub(omitted as u64);
-        let custom = PlannedCustomFault::all_in(timeline).len();
+        let custom = PlannedCustomFault::all_in(timeline);
+        let steering = custom.iter().filter(|fault| [IDLE, PROBING].contains(&fault.name)).count();
+        let custom = custom.len();
         Self {
             nodes: *processes,
             clients: *workloads,
             operations: (*operations < ENDLESS_OPERATIONS).then_some(planned),
             final_reads: *recovers,
-            faults: timeline.plan.faults.len() + custom,
+            faults: timeline.plan.faults.len() + custom - steering,
             overrides: timeline.overrides.len() - custom,
             duration_ms: timeline.plan.heal_at_ns / 1_000_000,
         }

@@ -22,7 +22,7 @@ use sim_runner::known;
 use sim_runner::scenario::Scenario;
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
-use sim_runtime::verdict::Category;
+use sim_runtime::verdict::{Category, Failure, Findings};
 
 use super::corpus::CorpusOutcome;
 use super::inputs::Inputs;
@@ -68,6 +68,9 @@ pub struct Failed {
     pub fingerprint: String,
     /// The evidence.
     pub evidence: String,
+    /// The other failures of the run, a line each.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub also: Vec<String>,
     /// The command that reproduces it.
     pub reproduce: String,
     /// The pattern that marks the failure as known.
@@ -203,6 +206,7 @@ impl Outcome {
             properties: run.properties.clone(),
             fingerprint: hex(run.first.fingerprint()),
             evidence: run.first.evidence.clone(),
+            also: Vec::new(),
             reproduce: reproduce(run.seed, flags),
             known: scenario.known().matching(&run.first).map(str::to_owned),
             to_mark_as_known: None,
@@ -445,6 +449,23 @@ impl Outcome {
         }
         gaps
     }
+}
+
+/// What else went wrong in a run: a lack of progress beside a wrong answer is often the better clue. Further violations of
+/// safety mostly follow from the first, so they are left out.
+pub(crate) fn further_failures(findings: &Findings) -> Vec<String> {
+    let Some(first) = findings.first() else { return Vec::new() };
+    let is_news =
+        |other: &&Failure| other.category.is_failure() && other.category.rank() > first.category.rank();
+    let line = |other: &Failure| {
+        format!(
+            "{}: {}: {}",
+            other.category,
+            other.property,
+            other.evidence.lines().next().unwrap_or_default()
+        )
+    };
+    findings.failures.iter().filter(is_news).take(2).map(line).collect()
 }
 
 pub(crate) fn refused_calls(coverage: &Coverage) -> BTreeMap<String, u64> {

@@ -36,13 +36,15 @@ pub(crate) fn print_failures(outcome: &Outcome, out: &mut Out) {
     }
     let kinds = outcome.kinds();
     for runs in kinds.iter().take(KINDS) {
-        let Failed { seed, verdict, property, evidence, reproduce, known, to_mark_as_known, .. } = runs[0];
+        let Failed { seed, verdict, property, evidence, also, reproduce, known, to_mark_as_known, .. } =
+            runs[0];
         let more = match runs.len() as u64 - 1 {
             0 => String::new(),
             more => format!(" (and {} more)", grouped(more)),
         };
         let mark = known_mark(known.as_deref());
         say!(out, "seed {seed}{more}: {mark}{verdict}: {}: {}", escaped(property), escaped_lines(evidence));
+        print_further(also, out);
         say!(out, "  reproduce: {reproduce}");
         to_mark_as_known.iter().for_each(|advice| say!(out, "{}", known::advice_line(advice)));
     }
@@ -58,6 +60,11 @@ pub(crate) fn print_failures(outcome: &Outcome, out: &mut Out) {
     if !kinds.is_empty() {
         say!(out);
     }
+}
+
+/// Prints the other failures of a run, below its first.
+pub(crate) fn print_further(others: &[String], out: &mut Out) {
+    others.iter().for_each(|other| say!(out, "  also: {}", escaped(other)));
 }
 
 /// Precedes the verdict of a failure that has such a pattern.

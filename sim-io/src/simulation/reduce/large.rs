@@ -86,9 +86,9 @@ impl Reductions<'_> {
 
 /// What a reduction removes.
 #[derive(Default)]
-struct Removed {
-    parts: Vec<Part>,
-    gain: f64,
+pub(super) struct Removed {
+    pub(super) parts: Vec<Part>,
+    pub(super) gain: f64,
 }
 
 impl Removed {
@@ -120,7 +120,7 @@ impl Removed {
     }
 
     /// A duration that goes from the end of `ms` to its start, which saves `share` of a run. Each doubling has four steps.
-    fn time(&mut self, name: &str, ms: Range<u64>, share: f64) {
+    pub(super) fn time(&mut self, name: &str, ms: Range<u64>, share: f64) {
         let level = |ms: u64| u128::from(ms.clamp(1, u32::MAX.into())).pow(4).ilog2();
         if !ms.is_empty() {
             self.levels(name, level(ms.start)..level(ms.end) + 1, 0.08, 0.0);
@@ -142,7 +142,7 @@ fn ends_ms(plan: &FullPlan, failure: &Failure) -> OrderedSet<u64> {
 }
 
 /// Without all faults, and without each half, quarter and so on of them in the order of time, the later ones first.
-fn without_runs_of_faults(plan: &FullPlan) -> Vec<FullPlan> {
+pub(super) fn without_runs_of_faults(plan: &FullPlan) -> Vec<FullPlan> {
     let mut faults: Vec<_> = plan.faults.iter().map(|fault| (fault.from_ns, fault.id)).collect();
     faults.compact_sort();
     let halved = |length: &usize| (*length > 1).then(|| length.div_ceil(2));

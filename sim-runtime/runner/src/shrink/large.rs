@@ -39,20 +39,31 @@ impl Part {
 pub struct LargeReduction<C, P> {
     pub(super) timeline: Timeline<C, P>,
     parts: Vec<Part>,
-    gain: f64,
+    pub(super) gain: f64,
     keeps_beginning: bool,
+    /// No more seeds than this are tried.
+    most_seeds: u32,
+    /// Another seed applies from this time on. `None`: it replaces the seed of the timeline.
+    pub(super) reseeded_from_ns: Option<u64>,
 }
 
 impl<C, P> LargeReduction<C, P> {
     /// `timeline` lacks `parts`, which is worth as much as `gain` faults less.
     pub fn new(timeline: Timeline<C, P>, parts: Vec<Part>, gain: f64) -> Self {
-        Self { timeline, parts, gain, keeps_beginning: false }
+        Self { timeline, parts, gain, keeps_beginning: false, most_seeds: MOST_SEEDS, reseeded_from_ns: None }
     }
 
     /// It only cuts off the end: under its own seed, the run is the same up to there.
     #[must_use]
     pub fn keeping_the_beginning(self) -> Self {
         Self { keeps_beginning: true, ..self }
+    }
+
+    /// Its run is unchanged before `from_ns`, so another seed applies only from then on. `most_seeds` includes its own.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn reseeded(self, from_ns: u64, most_seeds: u32) -> Self {
+        Self { reseeded_from_ns: Some(from_ns), most_seeds, ..self }
     }
 
     /// The reduced timeline.
@@ -63,8 +74,15 @@ impl<C, P> LargeReduction<C, P> {
     /// The same with another type of configuration.
     #[doc(hidden)]
     pub fn map<D>(self, convert: impl FnOnce(&Timeline<C, P>) -> Timeline<D, P>) -> LargeReduction<D, P> {
-        let Self { timeline, parts, gain, keeps_beginning } = self;
-        LargeReduction { timeline: convert(&timeline), parts, gain, keeps_beginning }
+        let Self { timeline, parts, gain, keeps_beginning, most_seeds, reseeded_from_ns } = self;
+        LargeReduction {
+            timeline: convert(&timeline),
+            parts,
+            gain,
+            keeps_beginning,
+            most_seeds,
+            reseeded_from_ns,
+        }
     }
 }
 
@@ -107,7 +125,8 @@ impl Estimates {
             let chance =
                 reduction.parts.iter().map(|part| 1.0 - self.needed(part)).product::<f64>() * repeats;
             let worth = chance * reduction.gain;
-            (worth >= LEAST_WORTH * self.repeats && seed < MOST_SEEDS).then_some((worth, seed, place, chance))
+            (worth >= LEAST_WORTH * self.repeats && seed < reduction.most_seeds)
+                .then_some((worth, seed, place, chance))
         });
         let (_, seed, place, chance) = candidates.min_by(|a, b| b.0.total_cmp(&a.0).then(a.1.cmp(&b.1)))?;
         for part in &reductions[place].parts {

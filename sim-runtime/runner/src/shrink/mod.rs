@@ -17,10 +17,10 @@
 //! had no part in it. So every candidate is tried under several seeds, with the same configuration and plan. If no move
 //! helps, the coarse ones are tried under many more seeds ([`Scenario::coarse_reductions`]), and faults that wait for a moment
 //! are replaced by faults at a time ([`Scenario::concrete`]). That takes thousands of runs. [`shrink_large_first`] gets most
-//! of the way in a few hundred, before it does the same.
+//! of the way in a few hundred, before it does the same. `shrink_costly` makes only the large reductions, and ends on a plateau.
 //!
 //! Invariants: the result does not depend on the number of threads (of the candidates that may be kept, the first in order
-//! is). Shrinking a result again changes nothing.
+//! is). Shrinking a result again changes nothing, unless it has ended on a plateau.
 //! Not here: which timelines are simpler ([`Scenario::reductions`]), the order of large reductions (`large.rs`), running candidates
 //! (`trial.rs`).
 
@@ -129,10 +129,38 @@ where
     shrink_in(order, scenario, start, settings, watch, |_| {})
 }
 
+/// [`shrink`] for runs that take seconds. It makes only [`Scenario::large_reductions`], and ends when none is worth a run, or when
+/// three times [`Settings::seeds`] candidates in a row were not kept. Only the first and the last timeline are run without their faults.
+#[doc(hidden)]
+pub fn shrink_costly<S>(
+    scenario: &S,
+    start: Timeline<S::Config, S::Plan>,
+    settings: &Settings,
+    watch: &Watch<S::Config, S::Plan>,
+) -> Option<Shrunk<S::Config, S::Plan>>
+where
+    S: Scenario,
+    S::Config: PartialEq + Send + Sync,
+    S::Plan: PartialEq + Send + Sync,
+{
+    let settings = Settings { controls_last: true, ..settings.clone() };
+    shrink_in(Order::LargeOnly, scenario, start, &settings, watch, |_| {})
+}
+
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum Order {
     AsListed,
     LargeFirst,
+    LargeOnly,
+}
+
+impl Order {
+    /// So many large reductions in a row that are not kept are a plateau.
+    fn patience(self, settings: &Settings) -> usize {
+        /// Enough to try each half and each quarter once.
+        const LEAST: usize = 8;
+        if self == Self::LargeOnly { LEAST.max(3 * settings.seeds as usize) } else { usize::MAX }
+    }
 }
 
 fn shrink_in<S>(
@@ -158,9 +186,14 @@ where
     };
     let best = Shrunk { timeline: start, failure, tried: runner.runs(), steps: 0, interrupted: false };
     watch.show(&best, report.clone());
-    let left = settings.most;
-    let mut shrinking = Shrinking { scenario, settings, order, runner, wanted, best, left, watch, progress };
-    shrinking.run(&report);
+    let (left, patience) = (settings.most, order.patience(settings));
+    let mut shrinking =
+        Shrinking { scenario, settings, order, runner, wanted, best, left, patience, watch, progress };
+    if order == Order::LargeOnly {
+        shrinking.run_to_plateau(&report);
+    } else {
+        shrinking.run(&report);
+    }
     let interrupted = settings.stop.load(Ordering::Relaxed);
     Some(Shrunk { interrupted, tried: shrinking.runner.runs(), ..shrinking.best })
 }
@@ -174,6 +207,8 @@ struct Shrinking<'a, S: Scenario, F> {
     best: Shrunk<S::Config, S::Plan>,
     /// How many candidates may still be tried, counted by places, which do not depend on the number of threads.
     left: u64,
+    /// How many more large reductions may be tried before one is kept.
+    patience: usize,
     watch: &'a Watch<S::Config, S::Plan>,
     progress: F,
 }
@@ -218,6 +253,38 @@ where
         }
     }
 
+    fn run_to_plateau(&mut self, first_report: &RunReport) {
+        /// With less to gain, it does not pay to assume that the failure is rare.
+        const MUCH_GAIN: f64 = 3.0;
+        self.wanted.controls = self.controls(1);
+        let start = self.best.clone();
+        loop {
+            for repeats in [0.5, 0.2] {
+                let mut estimates = Estimates::new(repeats);
+                while self.large_step(&mut estimates) {}
+                let left = self.scenario.large_reductions(&self.best.timeline, &self.best.failure);
+                if left.iter().all(|reduction| reduction.gain < MUCH_GAIN) {
+                    break;
+                }
+            }
+            self.fix_moments();
+            if self.wanted.is_controlled || self.best.steps == 0 {
+                return;
+            }
+            // A violation of safety is one also without faults. A lack of progress may be due to the reductions.
+            let is_safety = !self.best.failure.category.is_about_progress();
+            let is_fair = |control: &u64| {
+                self.wanted.controls.contains(control) || is_safety && *control == self.wanted.failure
+            };
+            if self.controls(1).iter().all(is_fair) {
+                return;
+            }
+            (self.best, self.left, self.wanted.is_controlled) = (start.clone(), self.settings.most, true);
+            self.patience = self.order.patience(self.settings);
+            self.watch.show(&self.best, first_report.clone());
+        }
+    }
+
     fn controls(&self, seeds: u32) -> OrderedSet<u64> {
         self.runner.controls(&self.best.timeline, &self.best.failure, seeds)
     }
@@ -242,7 +309,8 @@ where
         estimates.forget_reductions();
         while !self.is_stopped() {
             let mut ahead = estimates.clone();
-            let order: Vec<_> = std::iter::from_fn(|| ahead.next(&reductions)).take(AHEAD).collect();
+            let order: Vec<_> =
+                std::iter::from_fn(|| ahead.next(&reductions)).take(AHEAD.min(self.patience)).collect();
             let candidates = Chosen { reductions: &reductions, order: &order };
             if let Some((place, failed)) = self.first_alike(&candidates, 0..usize::MAX) {
                 (0..place).for_each(|_| _ = estimates.next(&reductions));
@@ -250,6 +318,7 @@ where
                 return true;
             }
             *estimates = ahead;
+            self.patience -= order.len();
             if order.len() < AHEAD {
                 break;
             }
@@ -336,6 +405,7 @@ where
         self.best.failure = failure;
         self.best.tried = self.runner.runs();
         self.best.steps += 1;
+        self.patience = self.order.patience(self.settings);
         assert!(self.best.steps < MOST_STEPS, "shrinking goes round in circles");
         self.watch.show(&self.best, report);
         (self.progress)(&self.best);

@@ -13,6 +13,7 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 
 use sim_ordered::OrderedSet;
+use sim_runtime::condition::{ALL_CONDITIONS, Override, Set};
 use sim_runtime::rng::mix;
 use sim_runtime::verdict::{Failure, RunReport};
 
@@ -60,8 +61,32 @@ impl<C: Clone + Sync, P: Clone + Sync> Candidates<C, P> for Chosen<'_, C, P> {
 
     fn get(&self, place: usize) -> Option<Timeline<C, P>> {
         let (reduction, number) = *self.order.get(place)?;
-        Some(under_seed(&self.reductions[reduction].timeline, number))
+        let LargeReduction { timeline, reseeded_from_ns, .. } = &self.reductions[reduction];
+        Some(match reseeded_from_ns {
+            Some(from_ns) if number > 0 => reseeded(timeline, *from_ns, number),
+            _ => under_seed(timeline, number),
+        })
     }
+}
+
+/// The same run before `from_ns`, and one with other delays, losses and scheduling after it.
+fn reseeded<C: Clone, P: Clone>(timeline: &Timeline<C, P>, from_ns: u64, number: u32) -> Timeline<C, P> {
+    let seed_of = |edit: &Override| match edit.set {
+        Set::Reseed(seed) if edit.condition == ALL_CONDITIONS => Some(seed),
+        _ => None,
+    };
+    let mut timeline = timeline.clone();
+    let latest = timeline.overrides.iter().rev().find_map(seed_of).unwrap_or(timeline.seed);
+    let set = Set::Reseed(mix(latest, number.into()) >> 1);
+    let edits = &mut timeline.overrides;
+    edits.retain(|edit| seed_of(edit).is_none() || edit.from_ns < from_ns);
+    // Later overrides win, and what is disabled must stay so.
+    let place = edits.iter().rposition(|edit| edit.set != Set::Disabled).map_or(0, |last| last + 1);
+    edits.insert(
+        place,
+        Override { condition: ALL_CONDITIONS.to_owned(), key: None, from_ns, to_ns: u64::MAX, set },
+    );
+    timeline
 }
 
 /// Number 0 is the timeline's own seed.
@@ -209,5 +234,24 @@ where
             }
             work();
         });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::disable_conditions;
+    use super::*;
+
+    #[test]
+    fn a_new_seed_replaces_later_ones_and_enables_nothing() {
+        let start = Timeline { seed: 1, config: (), plan: (), overrides: Vec::new() };
+        let start = disable_conditions(&start, &["loss"]).remove(0);
+        let times = |timeline: &Timeline<(), ()>| -> Vec<_> {
+            timeline.overrides.iter().map(|edit| (edit.from_ns, edit.set == Set::Disabled)).collect()
+        };
+        let twice = reseeded(&reseeded(&start, 10, 1), 30, 1);
+        assert_eq!((twice.seed, times(&twice)), (1, vec![(10, false), (30, false), (0, true)]));
+        assert_ne!(twice.overrides[0].set, twice.overrides[1].set);
+        assert_eq!(times(&reseeded(&twice, 20, 1)), [(10, false), (20, false), (0, true)]);
     }
 }

@@ -27,7 +27,7 @@ use super::{replay, shrinking};
 use crate::configured::Configured;
 use crate::conventions::Conventions;
 use crate::files::corpus::{CorpusOutcome, UnreadableFile, file_name};
-use crate::files::outcome::{Direction, Outcome, Stopped};
+use crate::files::outcome::{Direction, Outcome, Stopped, further_failures};
 use crate::files::timeline::{Origin, program_version};
 use crate::files::{Kind, Outputs, check_folder, resume, write_json, write_text};
 use crate::invocation::reproduce_file;
@@ -193,12 +193,14 @@ impl<'a> Campaign<'a> {
         let mut progress = Progress::of_seeds(share, options.quiet);
         let started = Instant::now();
         let condition = StopCondition::new(options, started, settings);
-        let (mut digests, mut known) = (BTreeMap::new(), 0);
+        let (mut digests, mut further, mut known) = (BTreeMap::new(), BTreeMap::new(), 0);
         let seeds = condition.limit(options.seeds.of_shard(self.shard(), options.reverse, done));
         let run_one = by_seed(self.simulation.clone());
         let summary = campaign::run_confirmed(run_one, seeds, settings, |report, summary| {
             let kept = report.filter(|_| total <= DIGESTS_KEPT);
             digests.extend(kept.map(|report| (report.seed, report.digest())));
+            let several = report.filter(|report| report.findings.failures.len() > 1);
+            further.extend(several.map(|report| (report.seed, further_failures(&report.findings))));
             known += u64::from(report.is_some_and(|report| report.findings.are_all_known()));
             let failures = || match summary.failed() - known {
                 0 if known > 0 => "no new failures".to_owned(),
@@ -212,7 +214,10 @@ impl<'a> Campaign<'a> {
         let elapsed = started.elapsed();
         progress.finish();
         let stopped = if summary.interrupted { Some(Stopped::Interrupt) } else { condition.reason() };
-        let outcome = self.outcome(&summary, digests, elapsed, stopped);
+        let mut outcome = self.outcome(&summary, digests, elapsed, stopped);
+        for failed in &mut outcome.failures {
+            failed.also = further.remove(&failed.seed).unwrap_or_default();
+        }
         (summary, outcome, elapsed)
     }
 
@@ -258,7 +263,7 @@ impl<'a> Campaign<'a> {
                 options.quiet,
                 out,
             )?;
-            if let Some((_, Some(story))) = shrunk.filter(|_| !options.quiet) {
+            if let Some(story) = shrunk.and_then(|shrunk| shrunk.story).filter(|_| !options.quiet) {
                 tell_briefly(&story, out);
             }
         }

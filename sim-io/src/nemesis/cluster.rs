@@ -116,11 +116,11 @@ impl Cluster {
     pub(super) fn described<E: FnOnce() + 'static>(
         &self,
         name: FaultName,
-        phrase: String,
+        (phrase, lasts_us): (String, u64),
         nodes: Vec<NodeId>,
         begin: impl FnOnce() -> E + 'static,
     ) -> Effect {
-        let Self { fault: id, lasts_us, moment, .. } = *self;
+        let Self { fault: id, moment, .. } = *self;
         let details =
             FaultDetails { id, name: name.as_str(), nodes: nodes.clone(), phrase, lasts_us, moment };
         let state = self.world.device::<CustomFaults>();

@@ -9,6 +9,9 @@ use super::active_custom::{ActiveFault, CustomFaults};
 use super::cluster::{Cluster, Effect, End};
 use crate::plan::{FaultName, Target, Values};
 
+/// A kind that always lasts just this long is a single action, and its sentence has no duration.
+const INSTANT_US: u64 = 1_000;
+
 pub(super) fn effect(name: FaultName, target: &Target, values: &Values, cluster: &Cluster) -> Option<Effect> {
     let (state, id, key) = (cluster.world.device::<CustomFaults>(), cluster.fault, hash_name(name.as_str()));
     let actions = state.actions.borrow()[&key].clone();
@@ -19,7 +22,9 @@ pub(super) fn effect(name: FaultName, target: &Target, values: &Values, cluster:
         (state.kinds.borrow()[&key].completed(values), Duration::from_micros(cluster.lasts_us));
     let on = move |node: &NodeId| ActiveFault { id, node: *node, lasts, values: values.clone() };
     let phrase = actions.describe(&on(nodes.first()?));
-    Some(cluster.described(name, phrase, nodes.clone(), move || {
+    let is_instant = state.kinds.borrow()[&key].lasts_us == Some(INSTANT_US..=INSTANT_US);
+    let told_us = if is_instant { 0 } else { cluster.lasts_us };
+    Some(cluster.described(name, (phrase, told_us), nodes.clone(), move || {
         state.active.borrow_mut().extend(nodes.iter().map(|node| ((key, *node), on(node))));
         let ends: Vec<End> = nodes.iter().map(|node| actions.begin(&on(node))).collect();
         move || {

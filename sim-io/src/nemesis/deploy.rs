@@ -26,7 +26,8 @@ const DEFAULT_GRACE: Duration = Duration::from_secs(10);
 /// How often the deploy checks whether a server has exited.
 const POLL_NS: u64 = 5_000_000;
 
-const ASKED: &str = "processes asked to shut down";
+/// Counts the servers that a deploy has stopped gracefully.
+pub const ASKED: &str = "processes asked to shut down";
 const KILLED: &str = "processes killed after their grace period";
 sim_runtime::declare_counters!(Nodes: ASKED, KILLED);
 

@@ -34,6 +34,8 @@ pub use active_custom::{FAULT_QUERY_BYTES, answer_fault_query, query_faults_with
 #[doc(hidden)]
 pub use cluster::treat_as_client;
 #[doc(hidden)]
+pub use deploy::ASKED as DEPLOY_STOPS;
+#[doc(hidden)]
 pub use driver::METADATA_CHANGED;
 pub use driver::run;
 

@@ -24,7 +24,7 @@ impl MomentFault {
         let mut nodes = cluster.not_struck(self.name(), target);
         nodes.retain(|node| self.may_strike(&world, *node));
         (!nodes.is_empty()).then(|| {
-            cluster.described(self.name(), self.phrase().to_owned(), nodes.clone(), move || {
+            cluster.described(self.name(), (self.phrase().to_owned(), lasts_us), nodes.clone(), move || {
                 let leaving: Vec<u64> =
                     nodes.iter().filter_map(|node| self.begin(&world, *node, lasts_us)).collect();
                 move || {

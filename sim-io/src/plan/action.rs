@@ -84,6 +84,14 @@ impl MomentFault {
     }
 }
 
+impl FaultKind {
+    /// The names under which its single instances at automatic moments are counted.
+    #[doc(hidden)]
+    pub fn at_moments(self) -> impl Iterator<Item = FaultName> {
+        MomentFault::ALL.into_iter().filter(move |fault| fault.whole() == self).map(MomentFault::name)
+    }
+}
+
 impl Action {
     pub fn built_in(fault: impl Into<Fault>) -> Self {
         Self::BuiltIn(fault.into())

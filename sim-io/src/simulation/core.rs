@@ -76,6 +76,7 @@ pub struct Core {
     pub(super) panic_ends_run: bool,
     /// Whether a run takes seconds.
     pub(super) is_costly: bool,
+    pub(super) enabled_faults: Option<Vec<String>>,
     /// Since the Unix epoch.
     pub(super) start_time: Option<Duration>,
     pub(super) shutdown_grace: Option<Duration>,
@@ -118,6 +119,7 @@ impl Core {
             known: KnownFailures::default(),
             panic_ends_run: true,
             is_costly: false,
+            enabled_faults: None,
             start_time: None,
             shutdown_grace: None,
         }
@@ -126,6 +128,11 @@ impl Core {
     /// Its name in reports.
     pub fn name(&self) -> &'static str {
         self.name
+    }
+
+    /// The names of [`Simulation::enabled_faults`](super::Simulation::enabled_faults).
+    pub fn enabled_faults(&self) -> Option<&[String]> {
+        self.enabled_faults.as_deref()
     }
 
     /// Gives the parameters of a timeline from a file the program's type.

@@ -41,6 +41,15 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
+    /// Lists the faults that the user has enabled, so that a campaign reports only those as not covered. A name is that of a
+    /// [`FaultKind`] or of a custom fault, `rolling_deploy` or `long_outage`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn enabled_faults(mut self, names: Vec<String>) -> Self {
+        self.core.enabled_faults = Some(names);
+        self
+    }
+
     /// Declares that these processes do the same job. With two or more services, the built-in faults of every other seed, on
     /// average, strike only some of them. Otherwise the restart of a worker would often cure what an outage of its database has caused.
     #[must_use]

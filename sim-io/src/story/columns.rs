@@ -99,7 +99,7 @@ pub(super) fn draw_with(
         let faults = faults.count();
         if faults > FEW_FAULTS {
             let line = format!(
-                "{faults} faults struck before the failure. It may need only a few of them: shrink the run to see which."
+                "{faults} faults struck before the failure, which is too many to test each. Shrinking removes those that it can."
             );
             lines.extend(wrap(&line, style.width));
         }

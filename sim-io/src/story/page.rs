@@ -18,11 +18,13 @@ use sim_runtime::NodeId;
 
 use super::account::Story;
 use super::description::{Origin, Weight};
+use super::devices::millis;
 use super::entries::{Passage, TimelineEntries, TimelineEntry};
 use super::labels::Track;
 use super::operations::TimedOperation;
 use super::proof::Proof;
 use super::spans::{TimelineSpan, spans};
+use crate::plan::{IDLE, PROBING};
 
 /// The page of a run. `told` are the records that a story of it has.
 pub(super) fn as_page(story: &Story, told: &BTreeSet<u64>, title: &str) -> String {
@@ -54,6 +56,28 @@ pub(super) fn as_page(story: &Story, told: &BTreeSet<u64>, title: &str) -> Strin
         None => piece.to_owned(),
     };
     include_str!("page/page.html").split("{{").map(fill).collect::<Vec<String>>().concat()
+}
+
+impl Story {
+    /// The faults that began before the failure, each with its time.
+    #[doc(hidden)]
+    pub fn faults(&self) -> Vec<String> {
+        let is_early = |span: &TimelineSpan| self.proof.noticed.is_none_or(|noticed| span.begins < noticed);
+        let sentence = |span: TimelineSpan| {
+            let text = &self.entries[span.begins].description.text;
+            format!("{}: {}", millis(span.from_ns), text.strip_prefix("fault: ").unwrap_or(text))
+        };
+        spans(&self.entries)
+            .into_iter()
+            .filter(|span| is_fault(span) && is_early(span))
+            .map(sentence)
+            .collect()
+    }
+}
+
+/// Probes and idle time are on the tracks of faults, and are none.
+fn is_fault(span: &TimelineSpan) -> bool {
+    Track::Fault.has(&span.track) && ![IDLE, PROBING].iter().any(|name| name.as_str() == span.name)
 }
 
 /// `[name, function, from, to, result, record]`, as the script reads it.
@@ -95,8 +119,8 @@ fn lasting(entries: &TimelineEntries, span: &TimelineSpan) -> Value {
     let struck: Vec<u16> = entries[span.begins].description.struck.iter().map(|NodeId(node)| *node).collect();
     json!({
         "node": span.node.0,
-        "track": span.track,
-        "name": span.name,
+        "track": if Track::Fault.has(&span.track) && !is_fault(span) { "workload" } else { &span.track },
+        "name": span.name.strip_prefix("moment: ").unwrap_or(&span.name),
         "begins": span.begins,
         "ends": span.ends,
         "from": span.from_ns,

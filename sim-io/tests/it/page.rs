@@ -3,11 +3,14 @@
 use std::io;
 use std::time::Duration;
 
-use sim_io::checks;
+use sim_io::checks::histories::{Model, Options};
+use sim_io::checks::{self, Invocation};
 use sim_io::fs::{self, File};
 use sim_io::nemesis::{FaultKind, PlanConfig};
-use sim_io::simulation::Simulation;
+use sim_io::net::{UdpSocket, addr_of};
+use sim_io::simulation::{Node, Simulation};
 use sim_runner::scenario::Scenario;
+use sim_runtime::NodeId;
 use sim_runtime::time::sleep;
 use test_needs::needs;
 
@@ -69,6 +72,45 @@ fn clicks_lead_from_a_violation_to_the_write_that_was_lost() {
     let found = used(&page, script);
     let path: Vec<&str> = found.split(" | ").collect();
     assert!(path.len() == 4 && path[0].contains("counts") && path[3].contains("writes /count"), "{path:#?}");
+}
+
+#[needs(chromium)]
+#[test]
+fn the_first_view_has_the_messages_of_the_violation_and_a_long_wait_takes_little_room() {
+    let server = |me: Node| async move {
+        let socket = UdpSocket::bind(me.address(80)).await?;
+        while let Ok((_, client)) = socket.recv_from(&mut [0; 8]).await {
+            socket.send_to(b"7", client).await?;
+        }
+        io::Result::Ok(())
+    };
+    let client = |me: Node| async move {
+        let socket = UdpSocket::bind(me.address(80)).await?;
+        for _ in 0..2 {
+            let call = Invocation::begin(0, "generate", ());
+            socket.send_to(b"next", addr_of(NodeId(1), 80)).await?;
+            socket.recv_from(&mut [0; 8]).await?;
+            call.ok(7);
+        }
+        sleep(Duration::from_secs(25)).await;
+        tracing::error!("gives up");
+        io::Result::Ok(())
+    };
+    let simulation = Simulation::new("ids")
+        .processes(1, server)
+        .workloads(1, client)
+        .invariant(|| checks::history(Model::UniqueIds, Options::default()))
+        .network(sim_io::net::NetConfig::reliable())
+        .faults(PlanConfig::only(&[FaultKind::Pause]))
+        .duration(Duration::from_secs(2));
+    let script = r#"document.body.dataset.found = [
+        shown.filter((record) => record.way).length >= 4,
+        shown.some((record) => record.words.includes("gives up")),
+        byId("operations").dataset.shares.split(" ").at(-2),
+        byId("legend").textContent.includes("operation of a client"),
+    ].join(" ");"#;
+    let page = simulation.page(&simulation.timeline(1)).expect("there is one");
+    assert_eq!(used(&page, script), "true false 0.75 true");
 }
 
 #[needs(chromium)]

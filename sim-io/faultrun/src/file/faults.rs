@@ -114,6 +114,9 @@ impl Selection<'_> {
 
     /// Applies the list of a service. Beside `--faults`, it can only take faults away.
     fn add_own_list(&mut self, list: Value<'_>, service: ServiceId, only_limits: bool) -> Result<()> {
+        if list.is_map() {
+            return Err(list.invalid("expected a list, such as `[kill, pause]`"));
+        }
         let (before, aimed) = (self.exposures[service].clone(), std::mem::take(&mut self.aimed[service]));
         let everything =
             Change { faults: Fault::built_in().chain(self.usual.iter().cloned()).collect(), removes: true };

@@ -20,6 +20,17 @@ const records = run.records.map(([time, node, life, text, kind, extent, causes, 
 for (const record of records) for (const cause of record.causes) records[cause].effects.push(record.at);
 const end = Math.max(1, records.at(-1)?.time ?? 1);
 const roots = new Set(run.roots);
+// A failure of operations is shown with the messages of their clients, and ends with the last of them.
+const MESSAGES_OF_AN_OPERATION = 24;
+const offending = run.spans.filter((span) => span.track.startsWith("operation") && (roots.has(span.begins) || roots.has(span.ends)));
+if (offending.length) {
+  const last = Math.max(...run.roots, ...offending.map((span) => span.ends ?? span.begins));
+  if (offending.every((span) => span.ends !== null)) for (const record of records.slice(last + 1)) record.extent = Math.min(record.extent, 1);
+  for (const span of offending) {
+    const isOwn = (record) => record.way?.[0] && record.extent > 0 && (record.node === span.node || record.way[1] === span.node);
+    for (const record of records.slice(span.begins, span.ends ?? last).filter(isOwn).slice(0, MESSAGES_OF_AN_OPERATION)) record.extent = 2;
+  }
+}
 const lives = new Map(run.spans.filter((span) => span.track === "life").map((span) => [span.node + "/" + records[span.begins].life, span.begins]));
 
 const digits = (ns) => (ns % 1000 ? 6 : 3);

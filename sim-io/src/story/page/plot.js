@@ -18,13 +18,27 @@
   for (const [result, colour] of Object.entries(RESULTS)) key(operations.filter((operation) => operation.result === result).length + " " + result, colour);
   kinds.slice(0, SHAPES.length).forEach((kind, at) => key(SHAPES[at] + " " + (at === SHAPES.length - 1 && kinds.length > SHAPES.length ? "others" : kind)));
 
+  // One or two long stretches without a fault's beginning or end, such as the wait for a recovery, are drawn shorter.
+  const faultSpans = run.spans.filter((span) => span.track.startsWith("fault"));
+  const evidence = operations.filter((operation) => roots.has(operation.record)).map((operation) => operation.from);
+  const knots = [...new Set([0, end, ...faultSpans.flatMap((span) => [span.from, span.to]), ...evidence])].sort((a, b) => a - b);
+  const gaps = knots.slice(1).map((to, at) => ({ from: knots[at], to, length: to - knots[at] })).sort((a, b) => b.length - a.length);
+  const restWithout = (count) => gaps.slice(count).reduce((sum, gap) => sum + gap.length, 0);
+  const count = faultSpans.length ? [2, 1].find((count) => gaps.length > count && gaps[count - 1].length > 1.5 * count ** 2 * restWithout(count) && restWithout(count) > end / 1000) ?? 0 : 0;
+  const shortened = gaps.slice(0, count).sort((a, b) => a.from - b.from);
+  const factorOf = (gap) => restWithout(count) / 3 / gap.length;
+  const drawnTime = (time) => shortened.reduce((drawn, gap) => drawn - (Math.min(gap.to, Math.max(gap.from, time)) - gap.from) * (1 - factorOf(gap)), time);
+  const share = (time) => drawnTime(time) / drawnTime(end);
+  if (faultSpans.length) key("shaded: fault", "fault");
+  if (evidence.length) key("○ evidence", "bad");
+
   // Faults that overlap in time have a row each, as far as there are rows.
   const ROWS = 4, FAULT_ROW = 14, LEFT = 64, RIGHT = 16, BOTTOM = 18;
   const rowEnds = [];
-  const faults = run.spans.filter((span) => span.track.startsWith("fault")).map((span) => {
-    let row = rowEnds.findIndex((until) => until < span.from);
+  const faults = faultSpans.map((span) => {
+    let row = rowEnds.findIndex((until) => until < share(span.from));
     if (row < 0) row = rowEnds.length < ROWS ? rowEnds.length : ROWS - 1;
-    rowEnds[row] = Math.max(span.to, span.from + end / 12);
+    rowEnds[row] = Math.max(share(span.to), share(span.from) + 1 / 12);
     return { ...span, row };
   });
   const top = rowEnds.length * FAULT_ROW + 8;
@@ -44,7 +58,7 @@
   };
 
   let across = 1, down = 1;
-  const left = (time) => LEFT + (time / end) * (across - LEFT - RIGHT);
+  const left = (time) => LEFT + share(time) * (across - LEFT - RIGHT);
   const up = (latency) => down - BOTTOM - ((Math.log10(Math.max(1_000, latency)) - lowest) / (highest - lowest)) * (down - BOTTOM - top);
   const drawPlot = () => {
     if (!section.open) return;
@@ -60,12 +74,25 @@
       line(LEFT, up(10 ** power), across - LEFT - RIGHT, 0.5);
       label(duration(10 ** power), LEFT - 6, up(10 ** power), "right", "muted");
     }
-    const least = (end / across) * 90;
-    const step = [1, 2, 5, 10].map((factor) => factor * 10 ** Math.floor(Math.log10(least))).find((step) => step >= least);
-    for (let time = 0; time <= end; time += step) {
-      line(left(time), top, 0.5, down - BOTTOM - top);
-      label(duration(time), left(time), down - BOTTOM / 2 + 2, "center", "muted");
+    const borders = [0, ...shortened.flatMap((gap) => [gap.from, gap.to]), end];
+    let free = 0;
+    borders.slice(1).forEach((to, at) => {
+      const from = borders[at];
+      if (to === from) return;
+      const least = ((to - from) / (left(to) - left(from))) * 90;
+      const step = [1, 2, 5, 10].map((factor) => factor * 10 ** Math.floor(Math.log10(least))).find((step) => step >= least);
+      for (let time = Math.ceil(from / step) * step; time <= to; time += step) {
+        if (left(time) < free) continue;
+        free = left(time) + 50;
+        line(left(time), top, 0.5, down - BOTTOM - top);
+        label(duration(time), left(time), down - BOTTOM / 2 + 2, "center", "muted");
+      }
+    });
+    for (const gap of shortened) {
+      line(left(gap.from), down - BOTTOM, left(gap.to) - left(gap.from), 3);
+      label(duration(+gap.length.toPrecision(3)) + ", drawn shorter", (left(gap.from) + left(gap.to)) / 2, down - BOTTOM - 8, "center", "muted");
     }
+    section.dataset.shares = knots.map((time) => share(time).toFixed(2)).join(" ");
     const labelled = [];
     for (const fault of faults) {
       const [x, y, wide] = [left(fault.from), fault.row * FAULT_ROW, Math.max(2, left(fault.to) - left(fault.from))];

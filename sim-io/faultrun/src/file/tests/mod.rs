@@ -163,6 +163,7 @@ fn a_mistake_has_its_line_its_cause_and_a_suggestion() {
         ("command: (sh a) && sh b", 3, "no shell runs it", "sh -c"),
         ("command: sh 'a", 3, "invalid value of `command`", "close the quote"),
         ("command: [sh, {host}]", 3, "invalid value of `command`: a mapping", "quote it"),
+        ("command: sh\n    x-faultrun: {faults: {kill: 1}}", 4, "`faults`: a mapping", "expected a list"),
         ("command: sh\n    command: sh", 4, "duplicate key `command`", "line 3"),
         ("command: sh\n\tuser: a", 4, "invalid YAML", "indent with spaces"),
         ("command: !rest sh", 3, "the tag `!rest`", "remove it"),

@@ -73,7 +73,8 @@ jobs:
         run: |
           for own in shards/*; do mkdir -p "$own/corpus"; done
           chmod +x program
-          ./program merge shards/*/result.json shards/*/corpus --corpus "$CORPUS" --json result.json
+          ./program merge shards/*/result.json shards/*/corpus --corpus "$CORPUS" --json result.json \
+            --html report.html --junit junit.xml
       # Commit the files of new failures.
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}
@@ -81,5 +82,7 @@ jobs:
           name: result
           path: |
             result.json
+            report.html
+            junit.xml
             ${{ env.CORPUS }}
           overwrite: true

@@ -13,11 +13,14 @@ pub struct Conventions {
     pub marking: Option<fn(&str) -> String>,
     /// Applies flags to a timeline file. The error can have further lines that begin with `help: `.
     pub combine_flags: Option<CombineFlags>,
+    /// The commands that reports propose for a failing seed or timeline file, besides `replay`.
+    pub inspect_with: &'static [&'static str],
 }
 
 impl Conventions {
     /// For a program whose user builds its simulation.
-    pub(crate) const RUST: Self = Self { marking: Some(known::advice_for_rust), combine_flags: None };
+    pub(crate) const RUST: Self =
+        Self { marking: Some(known::advice_for_rust), combine_flags: None, inspect_with: &[] };
 
     /// Says how to mark `failure` as known, if that is possible.
     pub(crate) fn advice(self, failure: &Failure) -> Option<String> {

@@ -15,7 +15,16 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - name: Past failures, and new seeds
-        run: cargo run --release --example shop -- campaign --seeds 1000 --corpus failures --summary "$GITHUB_STEP_SUMMARY"
+        run: |
+          cargo run --release --example shop -- campaign --seeds 1000 --corpus failures \
+            --summary "$GITHUB_STEP_SUMMARY" --html report.html --junit junit.xml
+      - uses: actions/upload-artifact@v4
+        if: ${{ !cancelled() }}
+        with:
+          name: reports
+          path: |
+            report.html
+            junit.xml
       - name: Tests
         run: SIM_SHRINK=1 SIM_SUMMARY="$GITHUB_STEP_SUMMARY" cargo test
 
@@ -28,7 +37,14 @@ jobs:
         run: |
           first=$(date +%Y%m%d)000000
           cargo run --release --example shop -- campaign --seeds $first..$((first + 1000000)) --time 1h \
-            --corpus failures --shrink --summary "$GITHUB_STEP_SUMMARY"
+            --corpus failures --shrink --summary "$GITHUB_STEP_SUMMARY" --html report.html --junit junit.xml
+      - uses: actions/upload-artifact@v4
+        if: ${{ !cancelled() }}
+        with:
+          name: reports
+          path: |
+            report.html
+            junit.xml
       # Commit the files of new failures: from then on, each commit is tested with them.
       - uses: actions/upload-artifact@v4
         if: failure()

@@ -153,6 +153,7 @@ fn cluster() -> app::Subject {
         .with_conventions(Conventions {
             marking: Some(file::known_advice),
             combine_flags: Some(file::combine_flags),
+            inspect_with: &["logs", "debug"],
         })
         .stopping_at_first_failure()
         .before_campaign(move |flags, words, quiet| subjects.measure_pace(flags, words, quiet))

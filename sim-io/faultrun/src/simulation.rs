@@ -63,6 +63,7 @@ impl Subject {
             .asserting_in(antithesis::ORIGIN)
             .without_premises()
             .with_costly_runs()
+            .enabled_faults(possible_faults(cluster))
             .swarm(&[cluster.hosts.len() as u16])
             .draw(move |draws, config| {
                 let test = &subject.cluster.test;
@@ -116,6 +117,18 @@ impl Subject {
             }
         })
     }
+}
+
+/// The names of the enabled faults that a cluster of this size can have.
+fn possible_faults(cluster: &Cluster) -> Vec<String> {
+    let nodes = cluster.hosts.len() + usize::from(cluster.test.clients);
+    let enabled = cluster
+        .test
+        .faults
+        .enabled
+        .iter()
+        .filter(|fault| nodes > 2 || **fault != Fault::Kind(FaultKind::Bridge));
+    enabled.map(|fault| fault.name().to_owned()).collect()
 }
 
 /// Tells the simulation which hosts each kind of fault may strike, and which do the same job.

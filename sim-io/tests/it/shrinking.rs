@@ -124,3 +124,20 @@ fn large_reductions_leave_few_faults_after_few_runs_whatever_the_number_of_threa
         assert_eq!(of(3).timeline, alone.timeline, "seed {seed}");
     }
 }
+
+#[test]
+fn costly_runs_shrink_to_few_faults_in_dozens_of_runs_under_their_own_seed() {
+    let simulation = chaotic().with_costly_runs().into_core();
+    let fails = |seed: &u64| simulation.run_seed(*seed).findings.category() == Category::Crash;
+    let mut results = Vec::new();
+    for seed in (1..200).filter(fails).take(5) {
+        let settings = Settings { jobs: 1, ..Settings::default() };
+        let shrunk =
+            simulation.shrink(simulation.timeline(seed), &settings, &Watch::default()).expect("it fails");
+        assert_eq!(shrunk.timeline.seed, seed);
+        assert_eq!(simulation.replay(&shrunk.timeline).findings.category(), Category::Crash);
+        results.push((shrunk.timeline.plan.faults.len(), shrunk.tried));
+    }
+    let is_good = |(faults, runs): &&(usize, u64)| *faults <= 3 && *runs <= 60;
+    assert!(results.iter().filter(is_good).count() >= 3, "{results:?}");
+}

@@ -43,12 +43,7 @@ impl OwnCommand {
     }
 
     pub(super) fn merge() -> Self {
-        Self::new(
-            "merge",
-            about::MERGE,
-            |args: &MergeArgs| args.json.as_deref().into_iter().collect(),
-            MergeArgs::run,
-        )
+        Self::new("merge", about::MERGE, MergeArgs::results, MergeArgs::run)
     }
 
     /// Changes the definition, for example to hide the command.

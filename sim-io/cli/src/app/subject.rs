@@ -11,6 +11,7 @@ use super::execution::finish;
 use super::own_command::OwnCommand;
 use crate::command::Command;
 use crate::command::campaign::{CampaignOptions, ShrinkTime};
+use crate::command::report_files::ReportFiles;
 use crate::configured::{AnyProgram, Configured, given};
 use crate::conventions::Conventions;
 use crate::status::Status;
@@ -120,16 +121,17 @@ impl Subject {
     pub(super) fn quick_definition(&self) -> Option<clap::Command> {
         let described = self.quick_command.as_ref()?;
         let campaign = ShrinkTime::augment_args(CampaignOptions::augment_args(described.clone()));
-        let campaign = campaign.mut_args(|option| match option.get_id().as_str() {
-            "fail_fast" | "shrink" => option.default_value("true").hide(true),
-            "shrink_seeds" => option
-                .default_value("1")
-                .help("Try each reduction under so many seeds; a higher number leads to a smaller run"),
-            "shrink_time" => option
-                .requires(Resettable::Reset)
-                .help("The time for shrinking; after it, the smallest run so far is kept"),
-            _ => option,
-        });
+        let campaign =
+            ReportFiles::augment_args(campaign).mut_args(|option| match option.get_id().as_str() {
+                "fail_fast" | "shrink" => option.default_value("true").hide(true),
+                "shrink_seeds" => option
+                    .default_value("1")
+                    .help("Try each reduction under so many seeds; a higher number leads to a smaller run"),
+                "shrink_time" => option
+                    .requires(Resettable::Reset)
+                    .help("The time for shrinking; after it, the smallest run so far is kept"),
+                _ => option,
+            });
         let text = |text: Option<&clap::builder::StyledStr>| Resettable::from(text.cloned());
         let campaign =
             campaign.about(text(described.get_about())).long_about(text(described.get_long_about()));
@@ -156,7 +158,8 @@ impl Subject {
         let (options, limit) =
             (CampaignOptions::from_arg_matches(matches)?, ShrinkTime::from_arg_matches(matches)?);
         let words = [self.choice_words(choice), given(&self.flags(None), matches)].concat();
-        self.run(Command::Campaign { options, limit }, choice, words, matches)
+        let reports = ReportFiles::from_arg_matches(matches)?;
+        self.run(Command::Campaign { options, limit, reports }, choice, words, matches)
     }
 
     /// The words that choose it by name.

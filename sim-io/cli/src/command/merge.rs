@@ -9,13 +9,15 @@ use clap::{ArgMatches, Args, FromArgMatches};
 use serde_json::Value;
 
 use super::options::heading;
+use super::report_files::{HTML, JUNIT, ReportFiles, Reports};
 use crate::files::input::read_text;
 use crate::files::kind::{SWEEP, kind_of};
 use crate::files::outcome::Outcome;
 use crate::files::parts::{Builds, Part, Parts};
 use crate::files::sweep_result::SweepResult;
-use crate::files::{Destination, Kind, Outputs, corpus_join, write_json};
+use crate::files::{Destination, Kind, Outputs, corpus_join, is_stdout, write_json};
 use crate::out::{Out, escaped, print_error};
+use crate::report::faults;
 use crate::report::summary::print_failures;
 use crate::say;
 use crate::status::{Error, Status};
@@ -42,11 +44,13 @@ pub struct MergeArgs {
     corpus: Option<PathBuf>,
     /// Only print the shards that are missing or unfinished, as their scheduler numbers them, for example 3,7-9; if there are
     /// any, the exit status is 3.
-    #[arg(long, conflicts_with_all = ["json", "corpus", "idle_allowed"], help_heading = heading::OUTPUT)]
+    #[arg(long, conflicts_with_all = ["json", "corpus", "idle_allowed", HTML, JUNIT], help_heading = heading::OUTPUT)]
     missing: bool,
     /// Accept results of different executables, for example if each machine has compiled the same source.
     #[arg(long)]
     allow_different_builds: bool,
+    #[command(flatten)]
+    reports: ReportFiles,
 }
 
 /// Whether `--idle-allowed` is on the command line. Its value does not tell, because a program can change the default.
@@ -82,7 +86,7 @@ impl MergeArgs {
     /// result of a shard is missing or given twice.
     pub fn run(&self, out: &mut Out) -> Result<Status, Error> {
         let (folders, files) = self.folders_and_files()?;
-        let output = self.open_output()?;
+        let (output, reports) = self.open_outputs()?;
         // A pipe can be read only once.
         if files[0].is_file() && read_text(files[0]).is_ok_and(|text| kind_of(&text) == Some(SWEEP)) {
             return self.merge_sweeps(&files, output, out);
@@ -94,20 +98,37 @@ impl MergeArgs {
         parts.check_none_is_missing()?;
 
         parts.print_unfinished();
-        let whole = Outcome { shard: None, scheduler: None, ..parts.sum() };
+        let mut whole = Outcome { shard: None, scheduler: None, ..parts.sum() };
         write(output, &whole.to_json(), out)?;
         if let Some(target) = &self.corpus {
             for file in corpus_join::join(&folders, target, &whole)? {
                 print_error(&escaped(&format!("saved: {}", file.display())));
             }
+            // The folders of the shards are often on other machines.
+            for shrunk in whole.failures.iter_mut().filter_map(|failed| failed.shrunk.as_mut()) {
+                let joined = target.join(shrunk.file.file_name().unwrap_or_default());
+                if joined.is_file() {
+                    shrunk.file = joined;
+                }
+            }
         }
+        let ending = whole.status(self.idle_allowed);
+        reports.write(&whole, &ending)?;
         if let Some(warning) = whole.coverage.refused_calls_warning() {
             print_error(&escaped(&warning));
         }
         if self.json.is_some() {
             print_failures(&whole, out);
         }
-        Ok(self.announced(whole.status(self.idle_allowed), out))
+        if ending.0 == Status::Clean && self.json.is_none() && faults::none_struck(&whole) {
+            print_error(&ending.1);
+        }
+        Ok(self.announced(ending, out))
+    }
+
+    /// The files for its results.
+    pub(crate) fn results(&self) -> Vec<&Path> {
+        self.json.as_deref().into_iter().chain(self.reports.paths()).collect()
     }
 
     fn merge_sweeps(
@@ -118,6 +139,10 @@ impl MergeArgs {
     ) -> Result<Status, Error> {
         if self.corpus.is_some() || (self.is_idle_given.0 && self.idle_allowed != IDLE_ALLOWED) {
             let why = "it is the result of `sweep`, and `--corpus` and `--idle-allowed` are for campaigns";
+            return Err(Error::Parts(files[0].to_owned(), why.to_owned()));
+        }
+        if self.reports.paths().next().is_some() {
+            let why = "it is the result of `sweep`, and `--html` and `--junit` are for campaigns";
             return Err(Error::Parts(files[0].to_owned(), why.to_owned()));
         }
         let parts = Parts::<SweepResult>::read(files, self.builds())?;
@@ -134,11 +159,15 @@ impl MergeArgs {
         Ok(self.announced(whole.status(), out))
     }
 
-    fn open_output(&self) -> Result<Option<Destination>, Error> {
+    fn open_outputs(&self) -> Result<(Option<Destination>, Reports), Error> {
+        // Without `--json`, the result goes to standard output.
+        if self.json.is_none() && self.reports.paths().any(is_stdout) {
+            return Err(Error::TwoResults);
+        }
         let mut outputs = Outputs::default();
         self.files.iter().try_for_each(|file| outputs.spare(file))?;
         self.corpus.iter().try_for_each(|corpus| outputs.folder(corpus))?;
-        outputs.open(self.json.as_deref(), Kind::Result)
+        Ok((outputs.open(self.json.as_deref(), Kind::Result)?, self.reports.open(&mut outputs)?))
     }
 
     fn announced(&self, (status, verdict): (Status, String), out: &mut Out) -> Status {

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `options` | options that several commands have |
 //! | `shrinking` | shrinks and saves one failure, for every command that does |
+//! | `report_files` | the reports of `campaign` and `merge` |
 //! | the others | the commands of these names, with their options |
 //!
 //! Options that came after the first release stand in structs of their own, because [`crate::Command`] must not have them: a
@@ -11,6 +12,7 @@
 
 pub(crate) mod options;
 mod shrinking;
+pub(crate) mod report_files;
 pub(crate) mod campaign;
 pub(crate) mod replay;
 pub(crate) mod shrink;
@@ -32,6 +34,7 @@ use campaign::{CampaignOptions, ShrinkTime};
 use check_determinism::CheckDeterminismOptions;
 use explore::ExploreOptions;
 use replay::{ReplayExtras, ReplayOptions};
+use report_files::ReportFiles;
 use shrink::{ShrinkOptions, TimeLimit};
 use sweep::SweepOptions;
 
@@ -57,6 +60,8 @@ pub(crate) enum Command {
         options: CampaignOptions,
         #[command(flatten)]
         limit: ShrinkTime,
+        #[command(flatten)]
+        reports: ReportFiles,
     },
     #[command(about = about::REPLAY)]
     Replay {
@@ -86,7 +91,7 @@ impl Command {
     /// The files for its results.
     pub(crate) fn results(&self) -> Vec<&Path> {
         let files = match self {
-            Self::Campaign { options, .. } => vec![&options.result.json, &options.summary],
+            Self::Campaign { options, reports, .. } => return options.results(reports),
             Self::Replay { options, .. } => vec![&options.result.json, &options.html, &options.perfetto],
             Self::Shrink { options, .. } => vec![&options.result.json, &options.html],
             Self::Sweep(options) => vec![&options.result.json, &options.html],
@@ -99,7 +104,9 @@ impl Command {
 
     pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
         match self {
-            Self::Campaign { options, limit } => campaign::run(options, *limit, program, out),
+            Self::Campaign { options, limit, reports } => {
+                campaign::run(options, *limit, reports, program, out)
+            }
             Self::Replay { options, extras } => replay::run(options, extras, program, out),
             Self::Shrink { options, limit } => options.run(*limit, program, out),
             Self::Sweep(options) => options.run(program, out),

@@ -17,13 +17,13 @@ use sim_io::nemesis::{Plan, PlannedCustomFault};
 use sim_io::simulation::{
     Core, CoreConfig, CoreTimeline, ENDLESS_OPERATIONS, IDLE, PROBING, SimulationConfig,
 };
-use sim_io::story::Story;
+use sim_io::story::{Limit, Story, Style};
 use sim_runner::shrink::{Settings, Shrunk, Watch};
 use sim_runtime::words::counted;
 
 use crate::background::Background;
 use crate::files::milestones::Milestones;
-use crate::files::outcome::further_failures;
+use crate::files::outcome::{ShrunkRun, further_failures};
 use crate::files::timeline::{CoreFile, Origin, free_path};
 use crate::files::{self, Kind};
 use crate::invocation::{command_line, reproduce_file};
@@ -50,6 +50,27 @@ pub(super) struct Explained {
     pub(super) file: PathBuf,
     /// The runs of the search and of the explanation.
     pub(super) runs: u64,
+    /// The other failures of the shrunk run, or else of the original one.
+    also: Vec<String>,
+}
+
+impl Explained {
+    /// For the result of a campaign.
+    pub(super) fn in_words(&self) -> ShrunkRun {
+        let story = self.story.as_ref();
+        ShrunkRun {
+            file: self.file.clone(),
+            runs: self.runs,
+            is_complete: !self.shrunk.interrupted,
+            size: Size::of(&self.shrunk.timeline).to_string(),
+            evidence: self.shrunk.failure.evidence.clone(),
+            also: self.also.clone(),
+            faults: story.map(Story::faults).unwrap_or_default(),
+            explanation: story
+                .map(|story| story.lines(Limit::default(), Style::default()))
+                .unwrap_or_default(),
+        }
+    }
 }
 
 /// Where a shrunk timeline is saved.
@@ -160,24 +181,35 @@ pub(super) fn shrink_to(
         file
     };
     let report = explained.as_ref().map(|(_, report, _)| report.clone()).or_else(|| Some(watch.best()?.1));
-    let others = report.map(|report| further_failures(&report.findings)).unwrap_or_default();
+    let mut also = report.map(|report| further_failures(&report.findings)).unwrap_or_default();
+    if let Some(first) = watch.first_report().filter(|_| also.is_empty()) {
+        also = further_failures(&first.findings)
+            .iter()
+            .map(|line| format!("before shrinking, {line}"))
+            .collect();
+    }
     let runs = shrunk.tried + further_runs.load(Ordering::Relaxed);
-    let result = Explained { shrunk, story: explained.map(|(_, _, story)| story), file: file.clone(), runs };
-    summarise(start, &result, &others, cut_short, out);
+    let result =
+        Explained { shrunk, story: explained.map(|(_, _, story)| story), file: file.clone(), runs, also };
+    summarise(start, &result, cut_short, out);
     if !is_explained {
         say!(out, "  explain: {} --trace", reproduce_file(file));
     }
     Ok(Some(result))
 }
 
-fn summarise(start: &CoreTimeline, result: &Explained, others: &[String], cut_short: &str, out: &mut Out) {
-    let Explained { shrunk, file, runs, .. } = result;
+fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mut Out) {
+    let Explained { shrunk, story, file, runs, also } = result;
     say!(out, "seed {}: {}: {}", start.seed, shrunk.failure.category, escaped(&shrunk.failure.property));
     say!(out, "  {}", escaped_lines(&shrunk.failure.evidence));
-    print_further(others, out);
+    print_further(also, out);
     say!(out, "  {}, {} of them for the explanation{cut_short}", counted(*runs, "run"), runs - shrunk.tried);
     say!(out, "  from {}", Size::of(start));
-    say!(out, "  to   {}", Size::of(&shrunk.timeline));
+    let size = Size::of(&shrunk.timeline);
+    let struck = story.as_ref().map(|story| story.faults().len()).filter(|struck| *struck < size.faults);
+    let struck =
+        struck.map(|struck| format!("; {} struck before the failure", counted(struck as u64, "fault")));
+    say!(out, "  to   {size}{}", struck.unwrap_or_default());
     say!(out, "  reproduce: {}", reproduce_file(file));
     if shrunk.interrupted {
         say!(out, "  continue: {}", command_line(&["shrink", &file.display().to_string()], &[]));

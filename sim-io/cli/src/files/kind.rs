@@ -25,6 +25,8 @@ pub enum Kind {
     Page,
     /// `--summary`
     Summary,
+    /// `--junit`
+    JUnit,
     /// A file of `--export`. None is recognized, so none is replaced.
     Export,
 }
@@ -33,6 +35,10 @@ pub(crate) const TIMELINE: &str = "a timeline";
 pub(crate) const CAMPAIGN: &str = "the result of `campaign`";
 pub(crate) const SWEEP: &str = "the result of `sweep`";
 const TRACE: &str = "a trace for ui.perfetto.dev";
+
+/// The beginning of a file of `--junit`. Other programs write that format, too.
+pub(crate) const JUNIT_HEAD: &str =
+    "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<!-- The result of a campaign of simulated runs. -->\n";
 
 /// Fields that only these JSON files have, as JSON pointers.
 const JSON_FILES: [(Kind, &str, &[&str]); 15] = [
@@ -58,6 +64,8 @@ impl Kind {
     fn of(text: &str) -> Option<Self> {
         if is_page(text) {
             Some(Self::Page)
+        } else if text.starts_with(JUNIT_HEAD) {
+            Some(Self::JUnit)
         } else if is_summary(text) {
             Some(Self::Summary)
         } else {
@@ -81,7 +89,7 @@ impl Kind {
                     && value["displayTimeUnit"] == "ns"
                     && last.is_some_and(names_a_node)
             }
-            Self::Result | Self::Page | Self::Summary | Self::Export => true,
+            Self::Result | Self::Page | Self::Summary | Self::JUnit | Self::Export => true,
         }
     }
 
@@ -107,6 +115,7 @@ impl fmt::Display for Kind {
             Self::Trace => TRACE,
             Self::Page => "a page of `--html`",
             Self::Summary => "the summary of a campaign",
+            Self::JUnit => "a report of `--junit`",
             Self::Export => "a file of this export",
         })
     }

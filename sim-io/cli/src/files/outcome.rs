@@ -11,6 +11,7 @@
 //! Not here: printing (`report/`).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -28,6 +29,7 @@ use super::corpus::CorpusOutcome;
 use super::inputs::Inputs;
 use crate::invocation::reproduce;
 use crate::numbers::{counted, grouped, per_second};
+use crate::report::faults;
 use crate::seeds::Seeds;
 use crate::shard::{Scheduler, Shard};
 use crate::status::Status;
@@ -79,6 +81,38 @@ pub struct Failed {
     /// Otherwise, how to mark it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to_mark_as_known: Option<String>,
+    /// Absent for a run that hung, and in results of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) size: Option<RunSize>,
+    /// What `--shrink` has made of it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) shrunk: Option<ShrunkRun>,
+}
+
+/// Orders runs by how easy they are to read.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RunSize {
+    /// Those that struck.
+    pub(crate) faults: u64,
+    pub(crate) virtual_ms: u64,
+}
+
+/// A shrunk failure in words, since `merge` cannot run it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ShrunkRun {
+    pub(crate) file: PathBuf,
+    /// The runs that shrinking and explaining took.
+    pub(crate) runs: u64,
+    #[serde(rename = "complete")]
+    pub(crate) is_complete: bool,
+    pub(crate) size: String,
+    pub(crate) evidence: String,
+    pub(crate) also: Vec<String>,
+    /// These two are empty if a signal has left no time for them.
+    pub(crate) faults: Vec<String>,
+    pub(crate) explanation: Vec<String>,
 }
 
 /// The distribution of a counter over runs.
@@ -134,6 +168,12 @@ pub struct Outcome {
     pub(crate) inputs: Inputs,
     /// The flags that shaped the runs.
     pub flags: String,
+    /// The faults that the user has enabled, where they are chosen by name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) enabled_faults: Option<Vec<String>>,
+    /// The commands of the program that look into a run, besides `replay`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) inspect_with: Vec<String>,
     /// Number of runs.
     pub runs: u64,
     /// One digest for all runs.
@@ -210,6 +250,8 @@ impl Outcome {
             reproduce: reproduce(run.seed, flags),
             known: scenario.known().matching(&run.first).map(str::to_owned),
             to_mark_as_known: None,
+            size: None,
+            shrunk: None,
         };
         let distribution = |values: &Vec<u64>| {
             let mut runs = BTreeMap::new();
@@ -226,6 +268,8 @@ impl Outcome {
             program: None,
             inputs: Inputs::default(),
             flags: flags.join(" "),
+            enabled_faults: scenario.enabled_faults().map(<[String]>::to_vec),
+            inspect_with: Vec::new(),
             runs: summary.runs,
             digest: hex(summary.digest),
             wall_ms: elapsed.as_millis() as u64,
@@ -382,6 +426,9 @@ impl Outcome {
             let has_known = self.known() > 0 || self.corpus.as_ref().is_some_and(|corpus| corpus.known() > 0);
             let new = if has_known { "new " } else { "" };
             reasons.push(format!("no {new}failure in {}{idle}", counted(self.runs, "run")));
+            if faults::none_struck(self) {
+                reasons.push("faults were enabled, but none struck".to_owned());
+            }
             if !self.not_checked.is_empty() {
                 reasons.push(format!("{} not checked", counted(self.not_checked.len() as u64, "item")));
             }

@@ -18,6 +18,7 @@ use crate::command::check_determinism::CheckDeterminismOptions;
 use crate::command::explore::ExploreOptions;
 use crate::command::options::{ResultFile, Workers};
 use crate::command::replay::{self, ReplayExtras, ReplayOptions, StoryFormat};
+use crate::command::report_files::ReportFiles;
 use crate::command::shrink::{ShrinkOptions, TimeLimit};
 use crate::command::sweep::SweepOptions;
 use crate::configured::Configured;
@@ -112,7 +113,7 @@ arguments!(CampaignArgs: CampaignOptions, pub flags, {
     summary: Option<PathBuf>,
     idle_allowed: u32,
     hung_after_s: u64,
-}, |options, program, out| campaign::run(options, ShrinkTime::default(), program, out));
+}, |options, program, out| campaign::run(options, ShrinkTime::default(), &ReportFiles::default(), program, out));
 
 arguments!(ReplayArgs: ReplayOptions, pub flags, {
     what: SeedOrFile,
@@ -179,6 +180,8 @@ pub struct CampaignCommand<F: ProgramFlags> {
     pub(super) args: CampaignArgs<F>,
     #[command(flatten)]
     pub(super) limit: ShrinkTime,
+    #[command(flatten)]
+    pub(super) reports: ReportFiles,
 }
 
 impl<F: ProgramFlags> Deref for CampaignCommand<F> {

@@ -61,7 +61,7 @@ impl<F: ProgramFlags> Command<F> {
             Self::Campaign(args) => vec![&args.result.json, &args.summary],
             Self::Replay(args) => vec![&args.result.json, &args.html, &args.perfetto],
             Self::CheckDeterminism(args) => vec![&args.result.json],
-            Self::Merge(args) => vec![&args.json],
+            Self::Merge(args) => return args.results(),
             Self::Shrink(args) => vec![&args.result.json, &args.html],
             Self::Explore(args) => vec![&args.result.json],
             Self::Bench(args) => vec![&args.result.json],

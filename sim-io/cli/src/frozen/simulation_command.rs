@@ -65,13 +65,16 @@ impl<F: ProgramFlags> SimulationCommand<F> {
     /// The files for its results.
     pub fn results(&self) -> Vec<&Path> {
         let files = match self {
-            Self::Campaign(CampaignCommand { args, .. }) => vec![&args.result.json, &args.summary],
+            Self::Campaign(CampaignCommand { args, reports, .. }) => {
+                let own = args.result.json.iter().chain(&args.summary).map(|path| path.as_path());
+                return own.chain(reports.paths()).collect();
+            }
             Self::Replay(ReplayCommand { args, .. }) => vec![&args.result.json, &args.html, &args.perfetto],
             Self::Shrink(ShrinkCommand { args, .. }) => vec![&args.result.json, &args.html],
             Self::Sweep(args) => vec![&args.parsed.result.json, &args.parsed.html],
             Self::Explore(args) => vec![&args.result.json],
             Self::CheckDeterminism(args) => vec![&args.result.json],
-            Self::Merge(args) => vec![&args.json],
+            Self::Merge(args) => return args.results(),
             Self::Bench(args) => vec![&args.result.json],
         };
         files.into_iter().filter_map(Option::as_deref).collect()
@@ -83,8 +86,8 @@ impl<F: ProgramFlags> SimulationCommand<F> {
     /// When arguments or input cannot be used, or a file cannot be written.
     pub fn run<P: Parameters>(&self, program: &Program<F, P>, out: &mut Out) -> Result<Status, Error> {
         match self {
-            Self::Campaign(CampaignCommand { args, limit }) => {
-                campaign::run(&args.options(), *limit, &program.configured(&args.flags), out)
+            Self::Campaign(CampaignCommand { args, limit, reports }) => {
+                campaign::run(&args.options(), *limit, reports, &program.configured(&args.flags), out)
             }
             Self::Replay(ReplayCommand { args, extras }) => {
                 replay::run(&args.options(), extras, &program.configured(&args.flags), out)

@@ -20,13 +20,19 @@ pub mod planned {
 
 /// The lines for the counters of one run or many.
 pub(crate) fn lines(coverage: &Coverage) -> Vec<String> {
+    [event_lines(coverage), not_checked_lines(coverage)].concat()
+}
+
+pub(super) fn event_lines(coverage: &Coverage) -> Vec<String> {
     let notes =
         coverage.counters().filter(|(counter, count)| matches!(counter, Counter::Note(_)) && *count > 0);
     let notes =
         notes.map(|(counter, count)| format!("{} {}", escaped(&counter.shown()), counted(count, "time")));
-    let gaps =
-        not_checked(coverage).into_iter().map(|property| format!("not checked: {}", escaped(&property)));
-    acknowledged(coverage).into_iter().chain(notes).chain(gaps).collect()
+    acknowledged(coverage).into_iter().chain(notes).collect()
+}
+
+pub(super) fn not_checked_lines(coverage: &Coverage) -> Vec<String> {
+    not_checked(coverage).into_iter().map(|property| format!("not checked: {}", escaped(&property))).collect()
 }
 
 fn acknowledged(coverage: &Coverage) -> Option<String> {

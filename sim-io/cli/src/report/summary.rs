@@ -4,13 +4,11 @@
 
 use std::time::Duration;
 
-use sim_io::FaultKind;
 use sim_io::checks::OPERATIONS_OK;
 use sim_runner::known;
-use sim_runtime::counter::{self, Counter};
-use sim_runtime::device::Coverage;
+use sim_runtime::counter;
 
-use super::{notes, table};
+use super::{faults, notes, table};
 use crate::files::corpus::FailedFile;
 use crate::files::outcome::{Failed, Outcome, Stopped};
 use crate::numbers::{counted, grouped, per_second};
@@ -86,25 +84,8 @@ pub(crate) fn print(outcome: &Outcome, elapsed: Duration, jobs: usize, has_table
         counted(jobs as u64, "thread"),
         grouped(outcome.virtual_ns / 1_000_000_000)
     );
-    print_faults(&outcome.coverage, out);
-    let operations = outcome.coverage.get(OPERATIONS_OK);
-    if let Some(completed) = outcome.distributions.get(OPERATIONS_OK)
-        && operations > 0
-    {
-        let (fewest, median) = (grouped(completed.fewest), grouped(completed.median));
-        let operations = counted(operations, "operation");
-        say!(out, "{operations} completed; per run: minimum {fewest}, median {median}");
-    }
-    for line in notes::lines(&outcome.coverage) {
+    for line in totals(outcome).into_iter().chain(notes::not_checked_lines(&outcome.coverage)) {
         say!(out, "{line}");
-    }
-    if !outcome.premise.is_empty() {
-        let rules: Vec<_> = outcome
-            .premise
-            .iter()
-            .map(|(rule, runs)| format!("{rule} ({})", counted(*runs, "run")))
-            .collect();
-        say!(out, "protocol rules broken, which is not a failure by itself: {}", rules.join(", "));
     }
     if !has_table {
         print_not_covered(outcome, out);
@@ -129,26 +110,59 @@ pub(crate) fn print(outcome: &Outcome, elapsed: Duration, jobs: usize, has_table
     print_digest(outcome, out);
 }
 
-/// Kinds of faults on one line.
+/// What the runs did, a line each.
+pub(super) fn totals(outcome: &Outcome) -> Vec<String> {
+    let mut lines: Vec<String> = faults_line(outcome).into_iter().collect();
+    let operations = outcome.coverage.get(OPERATIONS_OK);
+    if let Some(completed) = outcome.distributions.get(OPERATIONS_OK)
+        && operations > 0
+    {
+        let (fewest, median) = (grouped(completed.fewest), grouped(completed.median));
+        let operations = counted(operations, "operation");
+        lines.push(format!("{operations} completed; per run: minimum {fewest}, median {median}"));
+    }
+    lines.extend(notes::event_lines(&outcome.coverage));
+    if !outcome.premise.is_empty() {
+        let rules: Vec<_> = outcome
+            .premise
+            .iter()
+            .map(|(rule, runs)| format!("{rule} ({})", counted(*runs, "run")))
+            .collect();
+        lines.push(format!("protocol rules broken, which is not a failure by itself: {}", rules.join(", ")));
+    }
+    lines
+}
+
+/// All that the campaign says nothing about, a line each.
+pub(super) fn untested(outcome: &Outcome) -> Vec<String> {
+    let gaps = table::not_covered(outcome).into_iter().map(|gap| format!("not covered: {gap}"));
+    let files = outcome
+        .corpus
+        .iter()
+        .flat_map(|corpus| &corpus.unreadable)
+        .map(|file| format!("skipped: {}", file.error));
+    let others = notes::not_checked_lines(&outcome.coverage)
+        .into_iter()
+        .chain(outcome.coverage.refused_calls_warning());
+    gaps.chain(others).chain(files).collect()
+}
+
+/// Kinds of faults on one line, unless the user has chosen them by name.
 const FAULTS: usize = 6;
 
-fn print_faults(coverage: &Coverage, out: &mut Out) {
-    let custom = coverage.counters().filter_map(|(counter, count)| match counter {
-        Counter::CustomFault(name) => Some((name, count)),
-        _ => None,
-    });
-    let total = |kind: FaultKind| kind.counters().iter().map(|counter| coverage.get(counter)).sum();
-    let mut totals: Vec<_> =
-        custom.chain(FaultKind::ALL.map(|kind| (kind.total_name(), total(kind)))).collect();
+fn faults_line(outcome: &Outcome) -> Option<String> {
+    let mut totals = faults::counts(outcome);
     totals.retain(|(_, total)| *total > 0);
-    let mut faults: Vec<_> =
-        totals.iter().take(FAULTS).map(|(name, total)| format!("{name} {}", grouped(*total))).collect();
-    if totals.len() > FAULTS {
-        faults.push(format!("and {}", counted((totals.len() - FAULTS) as u64, "more kind")));
+    let most = if outcome.enabled_faults.is_some() { totals.len() } else { FAULTS };
+    let mut faults: Vec<_> = totals
+        .iter()
+        .take(most)
+        .map(|(name, total)| format!("{} {}", escaped(name), grouped(*total)))
+        .collect();
+    if totals.len() > most {
+        faults.push(format!("and {}", counted((totals.len() - most) as u64, "more kind")));
     }
-    if !faults.is_empty() {
-        say!(out, "faults: {}", faults.join(", "));
-    }
+    (!faults.is_empty()).then(|| format!("faults: {}", faults.join(", ")))
 }
 
 /// More gaps than this are only counted.
@@ -156,7 +170,14 @@ const GAPS: usize = 5;
 
 fn print_not_covered(outcome: &Outcome, out: &mut Out) {
     let gaps = table::not_covered(outcome);
-    if gaps.len() > GAPS {
+    if let Some(enabled) = &outcome.enabled_faults {
+        gaps.iter().take(2 * GAPS).for_each(|gap| say!(out, "not covered: {}", escaped(gap)));
+        if gaps.len() > 2 * GAPS {
+            say!(out, "not covered: {} more; `--coverage` lists them", gaps.len() - 2 * GAPS);
+        } else if gaps.is_empty() && !enabled.is_empty() && outcome.runs > 0 {
+            say!(out, "all enabled faults struck");
+        }
+    } else if gaps.len() > GAPS {
         // The program's own assertions come first among them.
         for assertion in gaps.iter().take(outcome.assertions_unreached.len().min(GAPS)) {
             say!(out, "not covered: {}", escaped(assertion));

@@ -3,14 +3,16 @@
 use std::borrow::Cow;
 
 use comfy_table::Cell;
+use sim_io::FaultKind;
 use sim_runner::exercised::{by_section, inapplicable, unreached};
 use sim_runner::scenario::Scenario;
 use sim_runtime::counter::Counter;
 use sim_runtime::verdict::Category;
 
+use super::faults;
 use crate::files::outcome::Outcome;
 use crate::numbers::counted;
-use crate::out::Out;
+use crate::out::{Out, escaped};
 use crate::say;
 use crate::tabular::{left, print, right, table};
 
@@ -40,9 +42,9 @@ pub(crate) fn print_coverage(scenario: &impl Scenario, outcome: &Outcome, out: &
         say!(out, "{line}");
     }
     for gap in not_covered(outcome) {
-        say!(out, "not covered: {gap}");
+        say!(out, "not covered: {}", escaped(&gap));
     }
-    for name in inapplicable(&outcome.coverage) {
+    for name in inapplicable(&outcome.coverage).filter(|_| outcome.enabled_faults.is_none()) {
         say!(out, "not applicable: {name} (no datagrams were sent)");
     }
     say!(out);
@@ -58,9 +60,25 @@ pub(crate) fn not_covered(outcome: &Outcome) -> Vec<String> {
     let runs = counted(outcome.runs, "run");
     let assertions = outcome.assertions_unreached.iter();
     let assertions = assertions.map(|gap| format!("{gap} (assertion never reached or never true)"));
-    let events = outcome.events_missing.iter().map(|event| format!("{event} (0 occurrences in {runs})"));
-    let counters = unreached(&outcome.coverage).map(|name| in_words(name).into_owned());
-    assertions.chain(events).chain(counters).collect()
+    // A user who enables faults by name has no say in the invariants and the other counters of the simulator.
+    let is_by_name = outcome.enabled_faults.is_some();
+    let events = outcome
+        .events_missing
+        .iter()
+        .filter(|_| !is_by_name)
+        .map(|event| format!("{event} (0 occurrences in {runs})"));
+    let mut counters: Vec<_> = unreached(&outcome.coverage).collect();
+    let mut faults = None;
+    if is_by_name {
+        counters.retain(|name| !FaultKind::ALL.iter().any(|kind| kind.counters().contains(name)));
+        counters.retain(|name| matches!(Counter::of_stored_name(name), Counter::Other(_) | Counter::Note(_)));
+        let unstruck = faults::counts(outcome).into_iter().filter(|(_, count)| *count == 0);
+        let names: Vec<_> = unstruck.map(|(name, _)| name).collect();
+        faults =
+            (!names.is_empty()).then(|| format!("{} (enabled, never struck in {runs})", names.join(", ")));
+    }
+    let counters = counters.into_iter().map(|name| in_words(name).into_owned());
+    faults.into_iter().chain(assertions).chain(events).chain(counters).collect()
 }
 
 /// The name of a counter as it is shown.

@@ -4,6 +4,7 @@
 mod inputs;
 mod known;
 mod replaying;
+mod reports;
 mod sweep;
 mod shards;
 

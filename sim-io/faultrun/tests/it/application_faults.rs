@@ -42,11 +42,11 @@ fn a_service_that_fails_by_itself_can_be_spared_as_the_report_says() {
     let project = with_set(&format!("app: {{command: sleep 9999}}\n  mock: {{{ONCE}}}"), "faults: kill");
     let advice = "x-faultrun: {faults: [no_kill]}";
     project.run("campaign --seeds 3").expect(1, &["mock-1 cannot restart", advice]);
-    project.run("campaign --seeds 3 --faults kill:app").expect(0, &["crashes"]);
+    project.run("campaign --seeds 3 --faults kill:app").expect(0, &["faults: kill "]);
     project
         .edited("mock: {", &format!("mock: {{{advice}, "))
         .run("campaign --seeds 4")
-        .expect(0, &["crashes"]);
+        .expect(0, &["faults: kill "]);
 }
 
 #[needs(python3)]
@@ -135,7 +135,7 @@ fn a_paused_client_finishes_its_operation() {
 fn a_lost_disk_is_empty() {
     let project = with_set(&format!("db: {{{ONCE}, scale: 2}}"), "faults: lost_disk");
     // The pilot run, which restarts all hosts, ends early.
-    project.run("campaign --seeds 5").expect(0, &["lost_disk"]);
+    project.run("campaign --seeds 5").expect(0, &["faults: lost_disk "]);
     project.run("campaign --seeds 5 --faults power_off").expect(1, &["cannot restart"]);
 }
 
@@ -147,7 +147,7 @@ fn after_the_loss_of_a_host_its_clients_turn_to_another() {
     let project = with_set("db: {command: python3 -S /cluster/db.py, scale: 2}", "faults: lost_host");
     let project =
         project.with("db.py", server).edited("python3 -S client.py", "'python3 -S client.py {server}'");
-    project.run("campaign --seeds 6 --idle-allowed 1000000").expect(0, &["lost_host"]);
+    project.run("campaign --seeds 6 --idle-allowed 1000000").expect(0, &["faults: lost_host "]);
     let alone = project.edited("scale: 2", "scale: 1");
     alone.run("campaign --faults lost_host:db --jobs 1").expect(1, &["db-1 was lost for good"]);
 }

@@ -35,6 +35,6 @@ fn each_crash_is_counted_with_its_host_program_and_signal() {
 
 #[test]
 fn other_signals_and_our_own_kills_are_no_crashes() {
-    let ended = with_workers("TERM KILL", "[kill]").run("campaign --seeds 2").expect(0, &["faults: crashes"]);
+    let ended = with_workers("TERM KILL", "[kill]").run("campaign --seeds 2").expect(0, &["faults: kill"]);
     assert!(!ended.stdout.contains("child process"), "{}", ended.stdout);
 }

@@ -28,6 +28,7 @@ mod templates;
 mod terminal;
 mod programs;
 mod released;
+mod reports;
 mod released_digests;
 mod saved_runs;
 mod schedule;

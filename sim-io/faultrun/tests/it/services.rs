@@ -65,7 +65,7 @@ fn an_exit_fails_the_run_unless_the_policy_restarts_it() {
 
 #[test]
 fn a_killed_server_is_restarted_and_a_failed_restart_ends_the_run() {
-    with_server("sleep 1000", "").run("campaign --seeds 2 --faults kill").expect(0, &["faults: crashes"]);
+    with_server("sleep 1000", "").run("campaign --seeds 2 --faults kill").expect(0, &["faults: kill"]);
     let project = with_server("mkdir lock && sleep 1000", "");
     let ended = project
         .run("campaign --faults kill")

@@ -28,9 +28,9 @@ fn a_correct_server_passes_each_workload_under_faults() {
         (4..).step_by(4).zip(["register", "set", "counter", "queue", "bank", "list-append"])
     {
         let line = format!("campaign --seeds {seed}..{} --set WORKLOAD={workload}", seed + 1);
-        store()
-            .run(&line)
-            .expect(0, &["faults: ", "probing 1", "operations completed", "no failure in 1 run"]);
+        let shown =
+            ["faults: ", r#""custom fault: probing": 1"#, "operations completed", "no failure in 1 run"];
+        store().run(&format!("{line} --json -")).expect(0, &shown);
     }
 }
 

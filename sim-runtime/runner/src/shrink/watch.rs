@@ -1,7 +1,7 @@
 //! The state of a shrinking that is under way, for another thread.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 use sim_runtime::verdict::RunReport;
 
@@ -12,11 +12,12 @@ use super::Shrunk;
 pub struct Watch<C, P> {
     pub(super) runs: AtomicU64,
     best: Mutex<Option<(Shrunk<C, P>, RunReport)>>,
+    first: OnceLock<RunReport>,
 }
 
 impl<C, P> Default for Watch<C, P> {
     fn default() -> Self {
-        Self { runs: AtomicU64::new(0), best: Mutex::new(None) }
+        Self { runs: AtomicU64::new(0), best: Mutex::new(None), first: OnceLock::new() }
     }
 }
 
@@ -27,7 +28,14 @@ impl<C: Clone, P: Clone> Watch<C, P> {
         Some((Shrunk { tried: self.runs.load(Ordering::Relaxed), ..best }, report))
     }
 
+    /// The report of the run that shrinking began with, once that has failed.
+    #[doc(hidden)]
+    pub fn first_report(&self) -> Option<&RunReport> {
+        self.first.get()
+    }
+
     pub(super) fn show(&self, best: &Shrunk<C, P>, report: RunReport) {
+        self.first.get_or_init(|| report.clone());
         *self.best.lock().unwrap_or_else(PoisonError::into_inner) = Some((best.clone(), report));
     }
 }

@@ -23,11 +23,12 @@ use sim_runtime::verdict::Category;
 
 pub(crate) use options::{CampaignOptions, ShrinkTime};
 
+use super::report_files::ReportFiles;
 use super::{replay, shrinking};
 use crate::configured::Configured;
 use crate::conventions::Conventions;
 use crate::files::corpus::{CorpusOutcome, UnreadableFile, file_name};
-use crate::files::outcome::{Direction, Outcome, Stopped, further_failures};
+use crate::files::outcome::{Direction, Outcome, RunSize, Stopped, further_failures};
 use crate::files::timeline::{Origin, program_version};
 use crate::files::{Kind, Outputs, check_folder, resume, write_json, write_text};
 use crate::invocation::reproduce_file;
@@ -36,7 +37,7 @@ use crate::out::{Out, escaped, print_error};
 use crate::progress::Progress;
 use crate::report::comparison::SIMULATOR_CHANGED;
 use crate::report::run::tell_briefly;
-use crate::report::{pull_request, summary, table};
+use crate::report::{faults, pull_request, summary, table};
 use crate::shard::Shard;
 use crate::status::{Error, Status};
 use crate::{say, signals};
@@ -53,6 +54,7 @@ const DIGESTS_KEPT: u64 = 10_000;
 pub(crate) fn run(
     options: &CampaignOptions,
     ShrinkTime { shrink_time }: ShrinkTime,
+    reports: &ReportFiles,
     program: &Configured<'_>,
     out: &mut Out,
 ) -> Result<Status, Error> {
@@ -60,13 +62,14 @@ pub(crate) fn run(
     // It may be the file of `--resume-from`, since the new result contains the earlier one.
     let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
     let summary_file = outputs.open(options.summary.as_deref(), Kind::Summary)?;
+    let reports = reports.open(&mut outputs)?;
     if options.shrink || options.corpus.is_some() {
         outputs.reserve(&failure_folder(options))?;
     }
     // The preparation may be a whole run.
     program.spare_inputs(&mut outputs)?;
     if let Some(ControlFlow::Break(status)) = program.preparation.map(|prepare| prepare(options.quiet)) {
-        return Ok(status);
+        return reports.write_unstarted().map(|()| status);
     }
     let campaign = Campaign::new(options, program.build(&mut outputs)?, program);
     let earlier = campaign.earlier()?;
@@ -90,11 +93,14 @@ pub(crate) fn run(
     summary::print_failures(&outcome, out);
     campaign.keep_failures(&summary, out)?;
     if options.shrink {
-        campaign.shrink_failures(&summary, shrink_time, out)?;
+        campaign.shrink_failures(&summary, &mut outcome, shrink_time, out)?;
     }
     campaign.print_totals(&outcome, elapsed, out);
-    let (status, verdict) = outcome.status(options.idle_allowed);
-    if !options.quiet || options.time.is_some() || status != Status::Clean {
+    let ending = outcome.status(options.idle_allowed);
+    // Before the summary, which repeats runs.
+    reports.write(&outcome, &ending)?;
+    let (status, verdict) = ending;
+    if !options.quiet || options.time.is_some() || status != Status::Clean || faults::none_struck(&outcome) {
         say!(out, "{verdict}");
     }
     if summary_file.is_some() {
@@ -157,6 +163,7 @@ impl<'a> Campaign<'a> {
         let mut outcome = Outcome {
             program: self.build.clone(),
             inputs: self.origin.inputs.clone(),
+            inspect_with: self.conventions.inspect_with.iter().map(|command| (*command).to_owned()).collect(),
             ..Outcome::of(seeds, *shard, flags, &self.simulation, summary, digests, elapsed, stopped)
         };
         for (failed, run) in outcome.failures.iter_mut().zip(&summary.failures) {
@@ -193,14 +200,19 @@ impl<'a> Campaign<'a> {
         let mut progress = Progress::of_seeds(share, options.quiet);
         let started = Instant::now();
         let condition = StopCondition::new(options, started, settings);
-        let (mut digests, mut further, mut known) = (BTreeMap::new(), BTreeMap::new(), 0);
+        let (mut digests, mut details, mut known) = (BTreeMap::new(), BTreeMap::new(), 0);
         let seeds = condition.limit(options.seeds.of_shard(self.shard(), options.reverse, done));
         let run_one = by_seed(self.simulation.clone());
         let summary = campaign::run_confirmed(run_one, seeds, settings, |report, summary| {
             let kept = report.filter(|_| total <= DIGESTS_KEPT);
             digests.extend(kept.map(|report| (report.seed, report.digest())));
-            let several = report.filter(|report| report.findings.failures.len() > 1);
-            further.extend(several.map(|report| (report.seed, further_failures(&report.findings))));
+            if let Some(report) = report.filter(|report| !report.findings.failures.is_empty()) {
+                let size = RunSize {
+                    faults: faults::total(&report.coverage),
+                    virtual_ms: report.virtual_ns / 1_000_000,
+                };
+                details.insert(report.seed, (further_failures(&report.findings), Some(size)));
+            }
             known += u64::from(report.is_some_and(|report| report.findings.are_all_known()));
             let failures = || match summary.failed() - known {
                 0 if known > 0 => "no new failures".to_owned(),
@@ -216,7 +228,7 @@ impl<'a> Campaign<'a> {
         let stopped = if summary.interrupted { Some(Stopped::Interrupt) } else { condition.reason() };
         let mut outcome = self.outcome(&summary, digests, elapsed, stopped);
         for failed in &mut outcome.failures {
-            failed.also = further.remove(&failed.seed).unwrap_or_default();
+            (failed.also, failed.size) = details.remove(&failed.seed).unwrap_or_default();
         }
         (summary, outcome, elapsed)
     }
@@ -232,7 +244,13 @@ impl<'a> Campaign<'a> {
     }
 
     /// Shrinks the failure of the lowest seed of each kind, the gravest first, each for at most `time`.
-    fn shrink_failures(&self, summary: &Summary, time: Option<Duration>, out: &mut Out) -> Result<(), Error> {
+    fn shrink_failures(
+        &self,
+        summary: &Summary,
+        outcome: &mut Outcome,
+        time: Option<Duration>,
+        out: &mut Out,
+    ) -> Result<(), Error> {
         let Self { options, simulation, origin, .. } = self;
         let folder = failure_folder(options);
         // A signal that ended the campaign ends shrinking, too.
@@ -263,8 +281,12 @@ impl<'a> Campaign<'a> {
                 options.quiet,
                 out,
             )?;
-            if let Some(story) = shrunk.and_then(|shrunk| shrunk.story).filter(|_| !options.quiet) {
-                tell_briefly(&story, out);
+            let Some(shrunk) = shrunk else { continue };
+            if let Some(story) = shrunk.story.as_ref().filter(|_| !options.quiet) {
+                tell_briefly(story, out);
+            }
+            if let Some(failed) = outcome.failures.iter_mut().find(|failed| failed.seed == run.seed) {
+                failed.shrunk = Some(shrunk.in_words());
             }
         }
         Ok(())

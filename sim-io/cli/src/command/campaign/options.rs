@@ -1,11 +1,12 @@
 //! The options of `campaign`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
 
 use crate::command::options::{ResultFile, Workers, heading};
+use crate::command::report_files::ReportFiles;
 use crate::command::shrinking::USUAL_TIME;
 use crate::seeds::{Seeds, duration};
 use crate::shard::Shard;
@@ -64,6 +65,13 @@ pub(crate) struct CampaignOptions {
     /// report all of them. `--json` may name the same file.
     #[arg(long, value_name = "FILE", help_heading = heading::MACHINES)]
     pub(super) resume_from: Option<PathBuf>,
+}
+
+impl CampaignOptions {
+    /// The files for its results.
+    pub(crate) fn results<'a>(&'a self, reports: &'a ReportFiles) -> Vec<&'a Path> {
+        self.result.json.iter().chain(&self.summary).map(PathBuf::as_path).chain(reports.paths()).collect()
+    }
 }
 
 /// A later option of `campaign`. By default there is no limit.

@@ -1,0 +1,106 @@
+//! The result of a campaign as JUnit XML.
+//!
+//! | test case | result |
+//! |---|---|
+//! | a kind of failure, or a timeline of the corpus that fails | `failure` |
+//! | the same, marked as known; runs that are idle or undecided | `skipped` |
+//! | `campaign`, which has the verdict | passed for the exit status 0, `failure` for 1, `error` for any other |
+//!
+//! Invariant: unless the campaign is a pass, one test case is a `failure` or an `error`.
+
+use super::kinds::{self, KindOfFailure, markup};
+use super::summary;
+use crate::files::kind::JUNIT_HEAD;
+use crate::files::outcome::Outcome;
+use crate::status::Status;
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Ending {
+    Passed,
+    Failure,
+    Error,
+    Skipped,
+}
+
+struct Case {
+    name: String,
+    ending: Ending,
+    /// One line.
+    message: String,
+    details: String,
+}
+
+pub(crate) fn of(outcome: &Outcome, status: Status, verdict: &str) -> String {
+    let ending = match status {
+        Status::Clean => Ending::Passed,
+        Status::Failed => Ending::Failure,
+        Status::NotAPass | Status::Unusable => Ending::Error,
+    };
+    let gaps = summary::untested(outcome).into_iter();
+    let details = [verdict.to_owned()]
+        .into_iter()
+        .chain(summary::totals(outcome))
+        .chain(gaps)
+        .collect::<Vec<_>>()
+        .join("\n");
+    let whole = Case { name: "campaign".to_owned(), ending, message: verdict.to_owned(), details };
+    let cases: Vec<Case> = kinds::all(outcome).iter().map(case).chain([whole]).collect();
+    // Results of the first release have no name.
+    let name = if outcome.simulation.is_empty() { "campaign" } else { &outcome.simulation };
+    document(name, outcome.wall_ms, &cases)
+}
+
+pub(crate) fn without_result(why: &str) -> String {
+    let case = Case {
+        name: "campaign".to_owned(),
+        ending: Ending::Error,
+        message: why.to_owned(),
+        details: why.to_owned(),
+    };
+    document("campaign", 0, &[case])
+}
+
+fn case(kind: &KindOfFailure<'_>) -> Case {
+    const MESSAGE_CHARS: usize = 300;
+    let run = &kind.smallest;
+    let first_line: String =
+        run.evidence.lines().next().unwrap_or_default().chars().take(MESSAGE_CHARS).collect();
+    let mut lines = vec![run.evidence.clone(), String::new(), format!("occurred in {}", kind.frequency)];
+    lines.extend((!kind.seeds.is_empty()).then(|| format!("seeds: {}", kind.seeds)));
+    lines.push(format!("smallest run: {}", run.title));
+    lines.extend(run.commands.iter().map(|(purpose, line)| format!("{purpose}: {line}")));
+    lines.push(String::new());
+    lines.extend_from_slice(run.explanation);
+    Case {
+        name: format!("{}: {} ({})", kind.verdict, kind.property, kind.id),
+        ending: if kind.is_new_failure() { Ending::Failure } else { Ending::Skipped },
+        message: format!("{}{first_line}", summary::known_mark(kind.known)),
+        details: lines.join("\n"),
+    }
+}
+
+fn document(name: &str, wall_ms: u64, cases: &[Case]) -> String {
+    let count = |ending| cases.iter().filter(|case| case.ending == ending).count();
+    let [failures, errors, skipped] = [Ending::Failure, Ending::Error, Ending::Skipped].map(count);
+    let (name, time) = (markup(name), format!("{}.{:03}", wall_ms / 1_000, wall_ms % 1_000));
+    let totals = format!(
+        r#"name="{name}" tests="{}" failures="{failures}" errors="{errors}" time="{time}""#,
+        cases.len()
+    );
+    let mut xml = format!("{JUNIT_HEAD}<testsuites {totals}>\n<testsuite {totals} skipped=\"{skipped}\">\n");
+    for (place, case) in cases.iter().enumerate() {
+        let [title, message, details] = [&case.name, &case.message, &case.details].map(|text| markup(text));
+        let content = match case.ending {
+            Ending::Passed => format!("<system-out>{details}</system-out>"),
+            Ending::Failure => format!(r#"<failure message="{message}" type="failure">{details}</failure>"#),
+            Ending::Error => format!(r#"<error message="{message}" type="error">{details}</error>"#),
+            Ending::Skipped => format!(r#"<skipped message="{message}"/><system-out>{details}</system-out>"#),
+        };
+        // Reporters add up the times of the cases.
+        let time = if place + 1 == cases.len() { &time } else { "0" };
+        xml += &format!(
+            "<testcase classname=\"{name}\" name=\"{title}\" time=\"{time}\">{content}</testcase>\n"
+        );
+    }
+    xml + "</testsuite>\n</testsuites>\n"
+}

@@ -426,9 +426,6 @@ impl Outcome {
             let has_known = self.known() > 0 || self.corpus.as_ref().is_some_and(|corpus| corpus.known() > 0);
             let new = if has_known { "new " } else { "" };
             reasons.push(format!("no {new}failure in {}{idle}", counted(self.runs, "run")));
-            if faults::none_struck(self) {
-                reasons.push("faults were enabled, but none struck".to_owned());
-            }
             if !self.not_checked.is_empty() {
                 reasons.push(format!("{} not checked", counted(self.not_checked.len() as u64, "item")));
             }
@@ -442,6 +439,9 @@ impl Outcome {
         }
         if !self.refused_calls.is_empty() {
             reasons.push(format!("{} refused", counted(self.refused_calls.values().sum(), "system call")));
+        }
+        if status == Status::Clean && faults::none_struck(self) {
+            reasons.push("faults were enabled, but none struck".to_owned());
         }
         (status, reasons.join("; "))
     }

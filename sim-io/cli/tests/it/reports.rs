@@ -33,7 +33,8 @@ fn simulation(flags: &Flags) -> Simulation {
     let &Flags { broken, undecided, .. } = flags;
     let touch = flags.touch.clone();
     let simulation = Simulation::new("store").duration(Duration::from_secs(2)).known_failure("slow start");
-    let simulation = simulation.draw(move |_, _| touch.iter().for_each(|file| fs::write(file, "").unwrap()));
+    let simulation =
+        simulation.observe(move |_, _| touch.iter().for_each(|file| fs::write(file, "").unwrap()));
     simulation.faults(PlanConfig::only(&[FaultKind::Kill])).processes(1, move |me| async move {
         let world = Handle::current();
         world.count("caches filled", 0);
@@ -134,7 +135,7 @@ fn the_xml_is_valid_and_green_only_for_a_pass() {
 fn an_interrupted_campaign_writes_both_reports() {
     let temporary = tempdir().unwrap();
     let folder = temporary.path();
-    let line = format!("campaign --seeds 1000000000 --jobs 1 --touch began {REPORTS}");
+    let line = format!("campaign --seeds 1000000 --jobs 1 --touch began {REPORTS}");
     let mut child = start("reports", folder, &line).stdout(Stdio::null()).spawn().unwrap();
     while !folder.join("began").exists() {
         assert_eq!(child.try_wait().unwrap(), None);

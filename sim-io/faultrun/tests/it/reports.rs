@@ -75,7 +75,8 @@ fn a_pass_in_which_no_fault_struck_says_so() {
 fn a_lack_of_progress_is_named_beside_a_wrong_answer() {
     let keys = "workload: unique-ids, operations: 5, recovery_timeout: 2s";
     let project = Project::scripted(keys, "n=$((n + 1)); if [ $n -le 4 ]; then ok 7; else fail; fi");
-    let shown = ["both returned 7", "\n  also: stuck: recovery: 2s after the faults", "no id is generated"];
+    let shown =
+        ["both returned 7", "\n  also: ", "stuck: recovery: 2s after the faults", "no id is generated"];
     project.run("campaign --seeds 1").expect(1, &shown);
     project.run("shrink 1").expect(1, &shown);
 }

@@ -84,6 +84,14 @@ impl MomentFault {
     }
 }
 
+impl FaultKind {
+    /// The names under which its single instances at automatic moments are counted.
+    #[doc(hidden)]
+    pub fn at_moments(self) -> impl Iterator<Item = FaultName> {
+        MomentFault::ALL.into_iter().filter(move |fault| fault.whole() == self).map(MomentFault::name)
+    }
+}
+
 impl Action {
     pub fn built_in(fault: impl Into<Fault>) -> Self {
         Self::BuiltIn(fault.into())
@@ -106,6 +114,11 @@ impl Action {
     /// Whether it is of a built-in kind with this property.
     pub fn is(&self, property: fn(FaultKind) -> bool) -> bool {
         self.kind().is_some_and(property)
+    }
+
+    /// Whether it only tells the workloads what to do. It is in the plan so that shrinking can remove it, and is no fault.
+    pub fn steers_workloads(&self) -> bool {
+        matches!(self, Self::Probing(_)) || matches!(self, Self::Custom(fault) if fault.name == IDLE)
     }
 
     pub fn moment_fault(&self) -> Option<MomentFault> {

@@ -11,6 +11,7 @@
 //! Not here: printing (`report/`).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -22,12 +23,13 @@ use sim_runner::known;
 use sim_runner::scenario::Scenario;
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
-use sim_runtime::verdict::Category;
+use sim_runtime::verdict::{Category, Failure, Findings};
 
 use super::corpus::CorpusOutcome;
 use super::inputs::Inputs;
 use crate::invocation::reproduce;
 use crate::numbers::{counted, grouped, per_second};
+use crate::report::faults;
 use crate::seeds::Seeds;
 use crate::shard::{Scheduler, Shard};
 use crate::status::Status;
@@ -68,6 +70,9 @@ pub struct Failed {
     pub fingerprint: String,
     /// The evidence.
     pub evidence: String,
+    /// The other failures of the run, a line each.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub also: Vec<String>,
     /// The command that reproduces it.
     pub reproduce: String,
     /// The pattern that marks the failure as known.
@@ -76,6 +81,38 @@ pub struct Failed {
     /// Otherwise, how to mark it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to_mark_as_known: Option<String>,
+    /// Absent for a run that hung, and in results of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) size: Option<RunSize>,
+    /// What `--shrink` has made of it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) shrunk: Option<ShrunkRun>,
+}
+
+/// Orders runs by how easy they are to read.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RunSize {
+    /// Those that struck.
+    pub(crate) faults: u64,
+    pub(crate) virtual_ms: u64,
+}
+
+/// A shrunk failure in words, since `merge` cannot run it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ShrunkRun {
+    pub(crate) file: PathBuf,
+    /// The runs that shrinking and explaining took.
+    pub(crate) runs: u64,
+    #[serde(rename = "complete")]
+    pub(crate) is_complete: bool,
+    pub(crate) size: String,
+    pub(crate) evidence: String,
+    pub(crate) also: Vec<String>,
+    /// These two are empty if a signal has left no time for them.
+    pub(crate) faults: Vec<String>,
+    pub(crate) explanation: Vec<String>,
 }
 
 /// The distribution of a counter over runs.
@@ -131,6 +168,12 @@ pub struct Outcome {
     pub(crate) inputs: Inputs,
     /// The flags that shaped the runs.
     pub flags: String,
+    /// The faults that the user has enabled, where they are chosen by name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) enabled_faults: Option<Vec<String>>,
+    /// The commands of the program that look into a run, besides `replay`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) inspect_with: Vec<String>,
     /// Number of runs.
     pub runs: u64,
     /// One digest for all runs.
@@ -203,9 +246,12 @@ impl Outcome {
             properties: run.properties.clone(),
             fingerprint: hex(run.first.fingerprint()),
             evidence: run.first.evidence.clone(),
+            also: Vec::new(),
             reproduce: reproduce(run.seed, flags),
             known: scenario.known().matching(&run.first).map(str::to_owned),
             to_mark_as_known: None,
+            size: None,
+            shrunk: None,
         };
         let distribution = |values: &Vec<u64>| {
             let mut runs = BTreeMap::new();
@@ -222,6 +268,8 @@ impl Outcome {
             program: None,
             inputs: Inputs::default(),
             flags: flags.join(" "),
+            enabled_faults: scenario.enabled_faults().map(<[String]>::to_vec),
+            inspect_with: Vec::new(),
             runs: summary.runs,
             digest: hex(summary.digest),
             wall_ms: elapsed.as_millis() as u64,
@@ -392,6 +440,9 @@ impl Outcome {
         if !self.refused_calls.is_empty() {
             reasons.push(format!("{} refused", counted(self.refused_calls.values().sum(), "system call")));
         }
+        if status == Status::Clean && faults::none_struck(self) {
+            reasons.push("faults were enabled, but none struck".to_owned());
+        }
         (status, reasons.join("; "))
     }
 
@@ -445,6 +496,23 @@ impl Outcome {
         }
         gaps
     }
+}
+
+/// What else went wrong in a run: a lack of progress beside a wrong answer is often the better clue. Further violations of
+/// safety mostly follow from the first, so they are left out.
+pub(crate) fn further_failures(findings: &Findings) -> Vec<String> {
+    let Some(first) = findings.first() else { return Vec::new() };
+    let is_news =
+        |other: &&Failure| other.category.is_failure() && other.category.rank() > first.category.rank();
+    let line = |other: &Failure| {
+        format!(
+            "{}: {}: {}",
+            other.category,
+            other.property,
+            other.evidence.lines().next().unwrap_or_default()
+        )
+    };
+    findings.failures.iter().filter(is_news).take(2).map(line).collect()
 }
 
 pub(crate) fn refused_calls(coverage: &Coverage) -> BTreeMap<String, u64> {

@@ -5,6 +5,7 @@ mod inputs;
 mod known;
 mod logs;
 mod replaying;
+mod reports;
 mod sweep;
 mod shards;
 

@@ -39,7 +39,7 @@ use director::Director;
 use orders::Message;
 pub(crate) use orders::{Breakpoint, Exit, Hit, Noting, Order, Reason, Scene, Stop, Traps};
 pub(crate) use position::{Leg, Position};
-pub(crate) use programs::{ProcessId, Program, ProgramId};
+pub(crate) use programs::{Program, ProgramId};
 
 const POLL: Duration = Duration::from_millis(50);
 

@@ -88,7 +88,7 @@ fn run_in(world: &mut World, host: NodeId, name: &str, words: Option<Vec<String>
         task == TASK || state.servers_run.get() && (node == host || (1..=servers).contains(&node.0))
     };
     while result.borrow().is_none() {
-        if !handle.is_live(owner) {
+        if handle.incarnation(host) != owner.incarnation || !handle.is_up(host) {
             return Err(format!("{} has gone down, and the command with it", escaped(name)));
         }
         sim_runtime::external::note_progress();

@@ -110,7 +110,9 @@ fn one(
             prepared.disks.add(node, snapshot.disks.swap_remove(0).1);
             Ok(())
         }
-        (None, Some(Ok(Err(error)))) => Err(format!("ends with {}{}", error_text(error), crate::exec::stacks(&report.coverage))),
+        (None, Some(Ok(Err(error)))) => {
+            Err(format!("ends with {}{}", error_text(error), crate::exec::stacks(&report.coverage)))
+        }
         (None, Some(Err(waits))) => {
             Err(format!("does not end within {limit:?} (`start_timeout`){waits}{last_words}"))
         }

@@ -41,7 +41,8 @@ impl FromStr for At {
             },
         };
         at.ok_or_else(|| {
-            "expected a time such as 4006ms, 4006.630ms or 4.5s, a record such as '#52', `failure` or `end`".to_owned()
+            "expected a time such as 4006ms, 4006.630ms or 4.5s, a record such as '#52', `failure` or `end`"
+                .to_owned()
         })
     }
 }
@@ -49,7 +50,8 @@ impl FromStr for At {
 /// The last nanosecond of the microsecond that `text` names, since times are printed in microseconds.
 fn nanoseconds(text: &str) -> Option<u64> {
     let units = [("ms", 1_000), ("s", 1_000_000), ("m", 60_000_000)];
-    let (number, unit_us) = units.iter().find_map(|(unit, us)| Some((text.strip_suffix(unit)?.trim_end(), *us)))?;
+    let (number, unit_us) =
+        units.iter().find_map(|(unit, us)| Some((text.strip_suffix(unit)?.trim_end(), *us)))?;
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let digits = Some([whole, fraction].concat()).filter(|all| all.bytes().all(|it| it.is_ascii_digit()))?;
     let scale = 10_u128.checked_pow(fraction.len().try_into().ok()?)?;
@@ -105,7 +107,8 @@ impl FromStr for Request {
                 ("--at", _) => request.at = value()?.trim_matches('\'').parse()?,
                 ("--core", _) => actions.push(Action::Core(value()?.into())),
                 ("--gdb", port) => {
-                    let port = port.map_or(Ok(0), str::parse).map_err(|_| "expected a port after `--gdb=`")?;
+                    let port =
+                        port.map_or(Ok(0), str::parse).map_err(|_| "expected a port after `--gdb=`")?;
                     actions.push(Action::Gdb(port));
                 }
                 ("--stacks", None) => actions.push(Action::Stacks),
@@ -117,7 +120,11 @@ impl FromStr for Request {
             }
         }
         request.action = actions.pop().unwrap_or_default();
-        if actions.is_empty() { Ok(request) } else { Err("expected only one of --stacks, --core, --gdb and a command".into()) }
+        if actions.is_empty() {
+            Ok(request)
+        } else {
+            Err("expected only one of --stacks, --core, --gdb and a command".into())
+        }
     }
 }
 
@@ -171,7 +178,11 @@ pub(super) fn debug_test_if_asked(core: &Core) {
         Ok(Debugged::Left(0)) => "SIM_DEBUG has ended the run".to_owned(),
         Ok(Debugged::Left(status)) => format!("SIM_DEBUG has ended the run; the command exits with {status}"),
         Ok(Debugged::Finished(report)) => {
-            format!("the run under SIM_DEBUG ends as: {}, digest {:016x}", report.findings.category(), report.digest())
+            format!(
+                "the run under SIM_DEBUG ends as: {}, digest {:016x}",
+                report.findings.category(),
+                report.digest()
+            )
         }
         Err(error) => format!("error: {error}"),
     };
@@ -187,7 +198,9 @@ mod tests {
 
     #[test]
     fn a_time_includes_its_whole_microsecond() {
-        for (text, us) in [("4006ms", 4_006_000), ("4006.630 ms", 4_006_630), ("4.5s", 4_500_000), ("2m", 120_000_000)] {
+        for (text, us) in
+            [("4006ms", 4_006_000), ("4006.630 ms", 4_006_630), ("4.5s", 4_500_000), ("2m", 120_000_000)]
+        {
             assert_eq!(text.parse(), Ok(At::Time(us * 1_000 + 999)), "{text}");
         }
         assert_eq!("#52".parse(), Ok(At::Record(52)));
@@ -200,7 +213,10 @@ mod tests {
     fn the_variable_has_the_options_of_the_command() {
         let request: Request = "--host n2 --at='#7' -- ls -- a  b".parse().unwrap();
         let command = Action::Command(["sh", "-c", "ls -- a  b"].map(String::from).into());
-        assert_eq!(request, Request { host: Some("n2".into()), process: None, at: At::Record(7), action: command });
+        assert_eq!(
+            request,
+            Request { host: Some("n2".into()), process: None, at: At::Record(7), action: command }
+        );
         assert_eq!("--gdb=9".parse::<Request>().unwrap().action, Action::Gdb(9));
         for text in ["--gdb --stacks", "--host", "--stacks=1", "--gdb=x", "ls"] {
             assert!(text.parse::<Request>().is_err(), "{text}");
@@ -209,7 +225,8 @@ mod tests {
 
     #[test]
     fn no_text_makes_a_parser_panic() {
-        let parts = ["--at", "--gdb", "--core", "--", " ", " ", "=", "#", ".", "9", "18446744073709", "m", "s", "é"];
+        let parts =
+            ["--at", "--gdb", "--core", "--", " ", " ", "=", "#", ".", "9", "18446744073709", "m", "s", "é"];
         let mut stream = Stream::derive(1, "texts");
         for _ in 0..20_000 {
             let text: String = (0..stream.below(9)).map(|_| *stream.pick(&parts)).collect();

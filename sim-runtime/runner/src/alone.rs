@@ -76,7 +76,8 @@ fn run_alone(path: &str, Starter(start): &Starter) {
     let mut child = start(&mut command).unwrap_or_else(|error| panic!("cannot start the test anew: {error}"));
     // Printed here, so that the test harness captures it.
     let (errors, test) = (child.stderr.take(), path.to_owned());
-    let errors = thread::spawn(move || errors.map(|errors| forward(errors, |line| refused::forward(&test, line))));
+    let errors =
+        thread::spawn(move || errors.map(|errors| forward(errors, |line| refused::forward(&test, line))));
     let (mut begins, mut is_missing) = (true, false);
     forward(child.stdout.take().expect("it was asked for"), |line| {
         is_missing |= begins && line == "running 0 tests\n";

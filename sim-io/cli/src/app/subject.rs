@@ -120,7 +120,10 @@ impl Subject {
         );
         let debug = sim_io::simulation::debugging::is_available().then(|| {
             let after = usual.find_subcommand("shrink").map_or(0, clap::Command::get_display_order);
-            DebugOptions::augment_args(clap::Command::new(DEBUG)).about(debug::ABOUT).long_about(None).display_order(after)
+            DebugOptions::augment_args(clap::Command::new(DEBUG))
+                .about(debug::ABOUT)
+                .long_about(None)
+                .display_order(after)
         });
         let usual = usual.get_subcommands().cloned().chain(debug).map(|command| with_flags(command, &flags));
         usual.chain(self.commands.iter().map(|own| own.definition.clone().args(choice))).collect()
@@ -199,11 +202,17 @@ impl Subject {
             Some(prepare) => prepare(matches, &words, quiet),
             None => ControlFlow::Continue(()),
         };
-        let program = Configured { preparation: Some(&prepare), ..self.configured(choice, words.clone(), matches)? };
+        let program =
+            Configured { preparation: Some(&prepare), ..self.configured(choice, words.clone(), matches)? };
         Ok(finish(&command.results(), |out| command.run(&program, out).map(ExitCode::from)))
     }
 
-    fn configured(&self, choice: Option<&Arg>, words: Vec<String>, matches: &ArgMatches) -> Result<Configured<'_>, clap::Error> {
+    fn configured(
+        &self,
+        choice: Option<&Arg>,
+        words: Vec<String>,
+        matches: &ArgMatches,
+    ) -> Result<Configured<'_>, clap::Error> {
         let (definition, recipe) = (self.flags(choice), self.program.recipe(matches)?);
         let conventions = self.conventions;
         Ok(Configured { program: &*self.program, definition, recipe, words, preparation: None, conventions })

@@ -14,7 +14,8 @@ use crate::report;
 use crate::seed_or_file::SeedOrFile;
 use crate::status::Error;
 
-pub(crate) const ABOUT: &str = "Replay to a moment, and run a shell or a command there, or print stacks, write a core file or serve gdb";
+pub(crate) const ABOUT: &str =
+    "Replay to a moment, and run a shell or a command there, or print stacks, write a core file or serve gdb";
 
 const INSTEAD: &str = "Instead of a shell";
 

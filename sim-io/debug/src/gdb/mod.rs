@@ -32,7 +32,8 @@ use traveller::{Event, Traveller};
 const PACKET_BYTES: usize = 64 << 10;
 
 pub(crate) fn listen(port: u16) -> Result<TcpListener, String> {
-    TcpListener::bind((Ipv4Addr::LOCALHOST, port)).map_err(|error| format!("cannot listen on port {port}: {error}"))
+    TcpListener::bind((Ipv4Addr::LOCALHOST, port))
+        .map_err(|error| format!("cannot listen on port {port}: {error}"))
 }
 
 /// A folder that is removed at the end of the session.
@@ -40,9 +41,11 @@ struct Sysroot(PathBuf);
 
 impl Sysroot {
     fn new() -> io::Result<Self> {
-        let paths = (0..100).map(|number| std::env::temp_dir().join(format!("sim-gdb-{}-{number}", std::process::id())));
+        let paths = (0..100)
+            .map(|number| std::env::temp_dir().join(format!("sim-gdb-{}-{number}", std::process::id())));
         let mut created = paths.map(|path| std::fs::create_dir(&path).map(|()| Self(path)));
-        let is_taken = |it: &io::Result<_>| it.as_ref().is_err_and(|it| it.kind() == io::ErrorKind::AlreadyExists);
+        let is_taken =
+            |it: &io::Result<_>| it.as_ref().is_err_and(|it| it.kind() == io::ErrorKind::AlreadyExists);
         created.find(|it| !is_taken(it)).unwrap_or_else(|| Err(io::ErrorKind::AlreadyExists.into()))
     }
 }
@@ -65,19 +68,28 @@ pub(crate) fn serve(
     let thread = moment.thread_of(&program);
     let traveller = Traveller::new(core, timeline, moment.replay, moment.stop, program, thread);
     if traveller.look(|process| process.can_be_followed()) != Some(true) {
-        return Err("gdb is served only on x86-64, and not with `switches_at_atomics`\nhelp: use `--core FILE`".to_owned());
+        return Err(
+            "gdb is served only on x86-64, and not with `switches_at_atomics`\nhelp: use `--core FILE`"
+                .to_owned(),
+        );
     }
     let failed = |error: io::Error| format!("cannot serve gdb: {error}");
     let sysroot = Sysroot::new().map_err(failed)?;
     let folder = sysroot.0.clone();
-    let command = traveller.look(move |process| gdb_command(process, &folder)).expect("it exists").map_err(failed)?;
+    let command =
+        traveller.look(move |process| gdb_command(process, &folder)).expect("it exists").map_err(failed)?;
     // Otherwise Ctrl-C would leave it behind.
     let _ = std::fs::remove_dir(&sysroot.0);
     let address = listener.local_addr().map_err(failed)?;
     say(&format!("waiting for: {command} -ex 'target remote {address}'"));
     let mut debuggee = Debuggee::new(traveller);
-    let has_detached = listener.accept().and_then(|(stream, _)| converse(stream, &mut debuggee)).map_err(failed)?;
-    Ok(if has_detached { Debugged::Finished(Box::new(debuggee.traveller.finish())) } else { Debugged::Left(0) })
+    let has_detached =
+        listener.accept().and_then(|(stream, _)| converse(stream, &mut debuggee)).map_err(failed)?;
+    Ok(if has_detached {
+        Debugged::Finished(Box::new(debuggee.traveller.finish()))
+    } else {
+        Debugged::Left(0)
+    })
 }
 
 struct Output(BufWriter<TcpStream>);
@@ -147,7 +159,9 @@ fn perform(debuggee: &mut Debuggee, interrupt: &mut dyn FnMut() -> bool) -> Stop
         Motion::ReverseContinue => traveller.reverse_continue(traps, interrupt),
     };
     let Some(&tid) = debuggee.threads().first() else {
-        say("error: the process is not there in the new replay; `check-determinism` finds out why runs differ");
+        say(
+            "error: the process is not there in the new replay; `check-determinism` finds out why runs differ",
+        );
         return StopReason::Terminated(Signal::SIGKILL);
     };
     stop_reason(event, tid)

@@ -11,7 +11,9 @@ impl Arch for X86_64 {
     type RegId = ();
 
     fn target_description_xml() -> Option<&'static str> {
-        Some(r#"<target version="1.0"><architecture>i386:x86-64</architecture><osabi>GNU/Linux</osabi></target>"#)
+        Some(
+            r#"<target version="1.0"><architecture>i386:x86-64</architecture><osabi>GNU/Linux</osabi></target>"#,
+        )
     }
 }
 
@@ -37,9 +39,19 @@ impl Packet {
         bytes.extend(NARROW.iter().flat_map(|index| (general[*index] as u32).to_le_bytes()));
         bytes.extend(float[32..160].chunks(16).flat_map(|register| &register[..10]));
         // `fxsave` has one bit for each register that is in use, and gdb two bits that are set for an empty one.
-        let tags: u16 = (0..8).filter(|register| float[4] >> register & 1 == 0).map(|register| 3 << (2 * register)).sum();
+        let tags: u16 =
+            (0..8).filter(|register| float[4] >> register & 1 == 0).map(|register| 3 << (2 * register)).sum();
         // `fctrl`, `fstat`, `ftag`, `fiseg`, `fioff`, `foseg`, `fooff`, `fop`
-        let control = [&float[..2], &float[2..4], &tags.to_le_bytes(), &float[12..16], &float[8..12], &float[20..24], &float[16..20], &float[6..8]];
+        let control = [
+            &float[..2],
+            &float[2..4],
+            &tags.to_le_bytes(),
+            &float[12..16],
+            &float[8..12],
+            &float[20..24],
+            &float[16..20],
+            &float[6..8],
+        ];
         bytes.extend(control.iter().flat_map(|value| value.iter().copied().chain([0; 2]).take(4)));
         // The vector registers, and `mxcsr`.
         bytes.extend(float[160..].iter().chain(&float[24..28]));

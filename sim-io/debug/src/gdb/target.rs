@@ -55,13 +55,16 @@ impl Debuggee {
 
     /// The current thread comes first.
     pub(super) fn threads(&self) -> Vec<Tid> {
-        let all = self.traveller.look(|process| process.threads().iter().map(ThreadView::id).collect::<Vec<_>>());
-        let (current, others): (Vec<_>, Vec<_>) = all.into_iter().flatten().partition(|id| *id == self.traveller.thread);
+        let all =
+            self.traveller.look(|process| process.threads().iter().map(ThreadView::id).collect::<Vec<_>>());
+        let (current, others): (Vec<_>, Vec<_>) =
+            all.into_iter().flatten().partition(|id| *id == self.traveller.thread);
         current.into_iter().chain(others).filter_map(|id| Tid::new(id as usize)).collect()
     }
 
     fn of_thread<T: Send + 'static>(&self, id: Tid, look: fn(&ThreadView) -> Option<T>) -> Option<T> {
-        self.traveller.look(move |process| look(process.threads().iter().find(|it| it.id() == number(id))?))?
+        self.traveller
+            .look(move |process| look(process.threads().iter().find(|it| it.id() == number(id))?))?
     }
 
     fn read(&self, address: u64, into: &mut [u8]) -> usize {
@@ -75,7 +78,9 @@ impl Debuggee {
     }
 
     fn refuse_write(&self) -> TargetResult<(), Self> {
-        say("note: gdb cannot change memory or registers, or call functions, since that would change the run");
+        say(
+            "note: gdb cannot change memory or registers, or call functions, since that would change the run",
+        );
         Err(TargetError::NonFatal)
     }
 }
@@ -97,7 +102,8 @@ fn watchpoints(mut address: u64, len: u64, kind: WatchKind) -> Option<Vec<Watchp
     const USER_BYTES: u64 = (1 << 47) - 4_096;
     let (end, mut parts) = (address.checked_add(len).filter(|end| *end <= USER_BYTES)?, Vec::new());
     while address < end && parts.len() < WATCHPOINTS {
-        let len = [8, 4, 2, 1].into_iter().find(|len| address.is_multiple_of(*len) && address + len <= end)?;
+        let len =
+            [8, 4, 2, 1].into_iter().find(|len| address.is_multiple_of(*len) && address + len <= end)?;
         parts.push(Watchpoint { address, len: len as u8, includes_reads: kind != WatchKind::Write });
         address += len;
     }
@@ -132,7 +138,8 @@ impl Target for Debuggee {
 
 impl MultiThreadBase for Debuggee {
     fn read_registers(&mut self, into: &mut Packet, thread: Tid) -> TargetResult<(), Self> {
-        let packet = self.of_thread(thread, |thread| Packet::new(&thread.registers()?, &thread.float_registers()?));
+        let packet =
+            self.of_thread(thread, |thread| Packet::new(&thread.registers()?, &thread.float_registers()?));
         *into = packet.ok_or(TargetError::NonFatal)?;
         Ok(())
     }
@@ -168,7 +175,11 @@ impl MultiThreadResume for Debuggee {
         Ok(())
     }
 
-    fn set_resume_action_continue(&mut self, _thread: Tid, _signal: Option<Signal>) -> Result<(), Infallible> {
+    fn set_resume_action_continue(
+        &mut self,
+        _thread: Tid,
+        _signal: Option<Signal>,
+    ) -> Result<(), Infallible> {
         Ok(())
     }
 
@@ -251,12 +262,23 @@ impl HwWatchpoint for Debuggee {
 
 impl Auxv for Debuggee {
     fn get_auxv(&self, offset: u64, most: usize, into: &mut [u8]) -> TargetResult<usize, Self> {
-        Ok(copy(&self.traveller.look(|process| process.auxiliary_vector()).unwrap_or_default(), offset, most, into))
+        Ok(copy(
+            &self.traveller.look(|process| process.auxiliary_vector()).unwrap_or_default(),
+            offset,
+            most,
+            into,
+        ))
     }
 }
 
 impl ExecFile for Debuggee {
-    fn get_exec_file(&self, _: Option<Pid>, offset: u64, most: usize, into: &mut [u8]) -> TargetResult<usize, Self> {
+    fn get_exec_file(
+        &self,
+        _: Option<Pid>,
+        offset: u64,
+        most: usize,
+        into: &mut [u8],
+    ) -> TargetResult<usize, Self> {
         let path = self.traveller.look(|process| process.executable()).unwrap_or_default();
         Ok(copy(path.as_os_str().as_bytes(), offset, most, into))
     }

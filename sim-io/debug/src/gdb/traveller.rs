@@ -42,7 +42,14 @@ pub(super) struct Traveller {
 }
 
 impl Traveller {
-    pub(super) fn new(core: &Core, timeline: &CoreTimeline, replay: Replay, stop: Stop, program: Program, thread: u32) -> Self {
+    pub(super) fn new(
+        core: &Core,
+        timeline: &CoreTimeline,
+        replay: Replay,
+        stop: Stop,
+        program: Program,
+        thread: u32,
+    ) -> Self {
         let is_own = stop.thread.is_some_and(|(process, _)| process == program.process);
         let is_at_end = is_own && matches!(stop.reason, Reason::Ended(_)) || stop.is_end_of_run;
         let (core, timeline, id) = (core.clone(), timeline.clone(), program.id);
@@ -55,7 +62,10 @@ impl Traveller {
     }
 
     /// `None` if the process does not exist, as when a replay has diverged.
-    pub(super) fn look<T: Send + 'static>(&self, look: impl FnOnce(&ProcessView) -> T + Send + 'static) -> Option<T> {
+    pub(super) fn look<T: Send + 'static>(
+        &self,
+        look: impl FnOnce(&ProcessView) -> T + Send + 'static,
+    ) -> Option<T> {
         let program = self.stop.program.clone()?;
         self.replay.as_ref()?.look(move |_| program.view().as_ref().map(look))
     }
@@ -64,7 +74,13 @@ impl Traveller {
         self.replay.expect("there is a replay").finish()
     }
 
-    pub(super) fn forward(&mut self, traps: Traps, step: Option<u32>, is_alone: bool, interrupt: Interrupt<'_>) -> Event {
+    pub(super) fn forward(
+        &mut self,
+        traps: Traps,
+        step: Option<u32>,
+        is_alone: bool,
+        interrupt: Interrupt<'_>,
+    ) -> Event {
         if self.is_at_end {
             return Event::End;
         }
@@ -93,12 +109,15 @@ impl Traveller {
             if !traps.breakpoints.is_empty() || !traps.watchpoints.is_empty() {
                 this.travel(this.stop.position.clone(), Noting::LastHit(traps), interrupt)?;
             }
-            let Some(Hit { reason, thread, position, address_after }) = this.stop.hit.take() else { return Ok(None) };
+            let Some(Hit { reason, thread, position, address_after }) = this.stop.hit.take() else {
+                return Ok(None);
+            };
             let position = match address_after {
                 Some(address) => this.predecessor(position, vec![address], interrupt)?,
                 None => position,
             };
-            let event = if let Reason::Watchpoint(it) = reason { Event::Watchpoint(it) } else { Event::Breakpoint };
+            let event =
+                if let Reason::Watchpoint(it) = reason { Event::Watchpoint(it) } else { Event::Breakpoint };
             Ok(Some((position, thread, event)))
         })
     }
@@ -107,13 +126,17 @@ impl Traveller {
     pub(super) fn reverse_step(&mut self, thread: u32, traps: &Traps, interrupt: Interrupt<'_>) -> Event {
         let values = |this: &Self| {
             let watchpoints = traps.watchpoints.clone();
-            this.look(move |process| watchpoints.iter().map(|it| word(process, it.address, it.len)).collect::<Vec<_>>())
+            this.look(move |process| {
+                watchpoints.iter().map(|it| word(process, it.address, it.len)).collect::<Vec<_>>()
+            })
         };
         let later = values(self).unwrap_or_default();
         let event = self.backward(|this| {
-            let is_in_stretch = this.stop.position.last().is_some() && this.stop.thread.is_some_and(|it| it.1 == thread);
+            let is_in_stretch =
+                this.stop.position.last().is_some() && this.stop.thread.is_some_and(|it| it.1 == thread);
             let finished = this.stop.program.as_ref().and_then(|program| program.finished.get(&thread));
-            let Some(from) = is_in_stretch.then(|| this.stop.position.clone()).or(finished.copied().map(Position::end_of))
+            let Some(from) =
+                is_in_stretch.then(|| this.stop.position.clone()).or(finished.copied().map(Position::end_of))
             else {
                 return Ok(None);
             };
@@ -122,14 +145,24 @@ impl Traveller {
                 let registers = process.threads().into_iter().find(|it| it.id() == thread)?.registers()?;
                 Some(vec![registers[RIP], word(process, registers[RSP], 8)])
             });
-            Ok(Some((this.predecessor(from, addresses.flatten().unwrap_or_default(), interrupt)?, thread, Event::Step)))
+            Ok(Some((
+                this.predecessor(from, addresses.flatten().unwrap_or_default(), interrupt)?,
+                thread,
+                Event::Step,
+            )))
         });
-        let changed = values(self).unwrap_or_default().into_iter().zip(later).position(|(old, new)| old != new);
-        changed.filter(|_| event == Event::Step).map_or(event, |index| Event::Watchpoint(traps.watchpoints[index]))
+        let changed =
+            values(self).unwrap_or_default().into_iter().zip(later).position(|(old, new)| old != new);
+        changed
+            .filter(|_| event == Event::Step)
+            .map_or(event, |index| Event::Watchpoint(traps.watchpoints[index]))
     }
 
     /// Goes to the position that `find` returns, or to the beginning. After an interruption, it is where it was.
-    fn backward(&mut self, find: impl FnOnce(&mut Self) -> Result<Option<(Position, u32, Event)>, Interrupted>) -> Event {
+    fn backward(
+        &mut self,
+        find: impl FnOnce(&mut Self) -> Result<Option<(Position, u32, Event)>, Interrupted>,
+    ) -> Event {
         let (origin, thread) = (self.stop.position.clone(), self.thread);
         self.stop.hit = None;
         let (position, thread, event) = match find(self) {
@@ -143,7 +176,12 @@ impl Traveller {
     }
 
     /// The position one instruction before `position`. That instruction probably ends at one of `addresses`.
-    fn predecessor(&mut self, position: Position, addresses: Vec<u64>, interrupt: Interrupt<'_>) -> Result<Position, Interrupted> {
+    fn predecessor(
+        &mut self,
+        position: Position,
+        addresses: Vec<u64>,
+        interrupt: Interrupt<'_>,
+    ) -> Result<Position, Interrupted> {
         if position.last() == Some(Leg::Step) {
             return Ok(position.without_last());
         }
@@ -162,7 +200,11 @@ impl Traveller {
 
     fn travel(&mut self, to: Position, noting: Noting, interrupt: Interrupt<'_>) -> Result<(), Interrupted> {
         self.replay = None;
-        self.replay = Some(Replay::start(&self.core, &self.timeline, Order::Travel { program: self.program, to, noting }));
+        self.replay = Some(Replay::start(
+            &self.core,
+            &self.timeline,
+            Order::Travel { program: self.program, to, noting },
+        ));
         let stop = self.replay().stop(interrupt);
         self.note(stop);
         if self.stop.reason == Reason::Interrupted { Err(Interrupted) } else { Ok(()) }

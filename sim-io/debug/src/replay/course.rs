@@ -24,7 +24,11 @@ pub(super) struct Course {
 
 impl Course {
     pub(super) fn new(stretch: u64, destination: Option<&Position>) -> Self {
-        Self { position: Position::start_of(stretch), route: destination.map(Position::reversed), ..Self::default() }
+        Self {
+            position: Position::start_of(stretch),
+            route: destination.map(Position::reversed),
+            ..Self::default()
+        }
     }
 
     pub(super) fn is_complete(&self) -> bool {
@@ -57,7 +61,11 @@ impl Course {
     /// Makes the last arrival part of the position, since the thread stops there.
     pub(super) fn mark(&mut self, arrival: &Arrival) {
         if !self.is_recorded {
-            self.position.push(if self.has_stepped { Leg::Step } else { Leg::Until(Trap::Instruction(arrival.address)) });
+            self.position.push(if self.has_stepped {
+                Leg::Step
+            } else {
+                Leg::Until(Trap::Instruction(arrival.address))
+            });
         }
     }
 
@@ -116,7 +124,8 @@ impl Values {
 
     /// A watchpoint whose memory is no longer as it was. All values are forgotten.
     pub(super) fn take_changed(&mut self, process: &ProcessView) -> Option<Watchpoint> {
-        let has_changed = |(it, old): &(Watchpoint, [u8; 8])| value(process, *it).is_some_and(|new| new != *old);
+        let has_changed =
+            |(it, old): &(Watchpoint, [u8; 8])| value(process, *it).is_some_and(|new| new != *old);
         std::mem::take(&mut self.0).into_iter().find(has_changed).map(|(watchpoint, _)| watchpoint)
     }
 }

@@ -88,7 +88,9 @@ impl Director {
 
     fn traps(&self) -> Option<&Traps> {
         match &self.order {
-            Order::Forward { traps, .. } | Order::Travel { noting: Noting::LastHit(traps), .. } => Some(traps),
+            Order::Forward { traps, .. } | Order::Travel { noting: Noting::LastHit(traps), .. } => {
+                Some(traps)
+            }
             _ => None,
         }
     }
@@ -126,7 +128,9 @@ impl Director {
             Place::BetweenSteps(world) => (Position::start_of(next), None, Some(world)),
             Place::BetweenStretches(thread) => (Position::start_of(next), thread, None),
             Place::BeforeStretch => (Position::start_of(next - 1), None, None),
-            Place::InStretch(process, thread) => (self.course.position.clone(), Some((process, thread)), None),
+            Place::InStretch(process, thread) => {
+                (self.course.position.clone(), Some((process, thread)), None)
+            }
         };
         if position.last().is_none()
             && reason != Reason::Replaced
@@ -176,7 +180,9 @@ impl Director {
         let position = &self.course.position;
         if let Some(reason) = reason {
             self.hit = Some(match arrival.by {
-                Approach::Step => Hit { reason, thread, position: position.without_last(), address_after: None },
+                Approach::Step => {
+                    Hit { reason, thread, position: position.without_last(), address_after: None }
+                }
                 _ => Hit { reason, thread, position: position.clone(), address_after: Some(arrival.address) },
             });
         } else if arrival.by == Approach::Start {
@@ -199,7 +205,9 @@ fn has_come(at: At, between: Option<(&World, bool)>) -> bool {
         (At::Record(record), _) => handle.record_count() + u64::from(is_end) > record,
         (At::End, _) => is_end,
         (At::Time(time_ns), _) if is_end => handle.now_ns() / 1_000 >= time_ns / 1_000,
-        (At::Time(time_ns), Some((world, _))) => world.next_step_ns().is_some_and(|next_ns| next_ns > time_ns),
+        (At::Time(time_ns), Some((world, _))) => {
+            world.next_step_ns().is_some_and(|next_ns| next_ns > time_ns)
+        }
         (At::Time(_), None) => false,
     }
 }
@@ -208,7 +216,8 @@ impl Debugger for Director {
     fn may_follow(&mut self, process: &ProcessView) -> bool {
         let next = self.programs.stretch + 1;
         self.destination().is_some_and(|to| to.stretch == next)
-            || self.traps().is_some() && (self.target_id() == Some(ProgramId(next)) || self.is_target(id_of(process)))
+            || self.traps().is_some()
+                && (self.target_id() == Some(ProgramId(next)) || self.is_target(id_of(process)))
     }
 
     fn begin(&mut self, process: &ProcessView, _thread: u32) -> bool {
@@ -281,7 +290,8 @@ impl Debugger for Director {
 
     fn exits(&mut self, process: &ProcessView, thread: u32, ending: Ending) {
         let process = id_of(process);
-        let exit = Exit { process, ending, time_ns: Handle::current().now_ns(), stretch: self.programs.stretch };
+        let exit =
+            Exit { process, ending, time_ns: Handle::current().now_ns(), stretch: self.programs.stretch };
         match ending {
             Ending::Crash { .. } => self.exits = [Some(exit); 2],
             Ending::Error => self.exits[1] = Some(exit),

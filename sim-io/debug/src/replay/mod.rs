@@ -79,7 +79,9 @@ impl Replay {
                     self.interrupt.store(false, Ordering::Relaxed);
                     return stop;
                 }
-                Err(RecvTimeoutError::Timeout) if is_interrupted() => self.interrupt.store(true, Ordering::Relaxed),
+                Err(RecvTimeoutError::Timeout) if is_interrupted() => {
+                    self.interrupt.store(true, Ordering::Relaxed)
+                }
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => {
                     let report = self.join();
@@ -96,7 +98,10 @@ impl Replay {
     }
 
     /// During a stop: calls `look` on the thread of the run.
-    pub(crate) fn look<T: Send + 'static>(&self, look: impl FnOnce(&mut Scene<'_>) -> T + Send + 'static) -> T {
+    pub(crate) fn look<T: Send + 'static>(
+        &self,
+        look: impl FnOnce(&mut Scene<'_>) -> T + Send + 'static,
+    ) -> T {
         let (result, received) = channel();
         let _ = self.messages.send(Message::Look(Box::new(move |scene| drop(result.send(look(scene))))));
         received.recv().expect("a run that has stopped answers")

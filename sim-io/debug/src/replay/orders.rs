@@ -31,7 +31,10 @@ pub(crate) enum Noting {
     /// [`Stop::hit`]
     LastHit(Traps),
     /// In the last move, stops at the instructions before these addresses. After `steps_from` moves, it steps.
-    Predecessor { addresses: Vec<u64>, steps_from: Option<u64> },
+    Predecessor {
+        addresses: Vec<u64>,
+        steps_from: Option<u64>,
+    },
 }
 
 /// The breakpoints and watchpoints of the user.

@@ -36,7 +36,9 @@ impl State {
     fn note(&self, effect: Effect) {
         match effect {
             Effect::ChangesFiles if self.has_changed_files.replace(true) => {}
-            Effect::ChangesFiles => say("note: the command changes files, so this is no longer the recorded run"),
+            Effect::ChangesFiles => {
+                say("note: the command changes files, so this is no longer the recorded run")
+            }
             Effect::Connects => self.release_servers("opens a connection"),
             Effect::Signals => self.release_servers("sends a signal"),
             Effect::Sleeps => self.release_servers("sleeps"),
@@ -45,7 +47,9 @@ impl State {
 
     fn release_servers(&self, why: &str) {
         if !self.servers_run.replace(true) {
-            say(&format!("note: the command {why}, so the servers go on, and this is no longer the recorded run"));
+            say(&format!(
+                "note: the command {why}, so the servers go on, and this is no longer the recorded run"
+            ));
         }
     }
 }
@@ -59,7 +63,13 @@ pub(super) fn run(moment: &Moment, words: Option<Vec<String>>, servers: u16) -> 
     })
 }
 
-fn run_in(world: &mut World, host: NodeId, name: &str, words: Option<Vec<String>>, servers: u16) -> Result<u8, String> {
+fn run_in(
+    world: &mut World,
+    host: NodeId,
+    name: &str,
+    words: Option<Vec<String>>,
+    servers: u16,
+) -> Result<u8, String> {
     let (handle, state) = (world.handle(), Rc::<State>::default());
     let shell: &[_] = if io::stdin().is_terminal() { &["sh", "-i", "+m"] } else { &["sh"] };
     let words = words.unwrap_or_else(|| shell.iter().map(|word| word.to_string()).collect());

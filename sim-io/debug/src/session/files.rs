@@ -26,7 +26,8 @@ fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
 /// A core file replaces only an earlier one, or an empty file.
 pub(super) fn check_core(path: &Path) -> Result<(), String> {
     const CORE: [u8; 2] = 4_u16.to_ne_bytes();
-    let refuse = |path, why: &str| Err(cannot_write(path, &why) + "\nhelp: name a new file, or remove this one first");
+    let refuse =
+        |path, why: &str| Err(cannot_write(path, &why) + "\nhelp: name a new file, or remove this one first");
     let root = with_suffix(path, ".root");
     match fs::metadata(path) {
         Ok(file) if !file.is_file() => return refuse(path, "it is not a regular file"),
@@ -41,7 +42,9 @@ pub(super) fn check_core(path: &Path) -> Result<(), String> {
         _ => {}
     }
     let temporary = temporary_for(path);
-    File::create_new(&temporary).and_then(|_| fs::remove_file(temporary)).map_err(|error| cannot_write(path, &error))
+    File::create_new(&temporary)
+        .and_then(|_| fs::remove_file(temporary))
+        .map_err(|error| cannot_write(path, &error))
 }
 
 fn temporary_for(path: &Path) -> PathBuf {
@@ -52,7 +55,9 @@ pub(super) fn save_core(moment: &Moment, request: &Request, path: &Path) -> Resu
     let program = moment.program(request)?;
     let (thread, target) = (moment.thread_of(&program), path.to_owned());
     let signal = match (moment.stop.reason, moment.stop.thread) {
-        (Reason::Ended(Ending::Crash { signal, .. }), Some((process, _))) if process == program.process => Some(signal),
+        (Reason::Ended(Ending::Crash { signal, .. }), Some((process, _))) if process == program.process => {
+            Some(signal)
+        }
         _ => None,
     };
     let command = moment.replay.look(move |_| {

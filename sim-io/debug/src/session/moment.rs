@@ -30,12 +30,16 @@ impl Moment {
         let mut stop = replay.stop(&mut || false);
         if stop.reason == Reason::RunEnded {
             return Err(match request.at {
-                At::Failure => "the run has no failure\nhelp: choose a moment, as in `--at 4006ms` or `--at end`".into(),
+                At::Failure => {
+                    "the run has no failure\nhelp: choose a moment, as in `--at 4006ms` or `--at end`".into()
+                }
                 _ => format!("the run ends earlier, {}\nhelp: `--at end` is that moment", describe(&stop)),
             });
         }
         let cause = cause_of_failure(&stop).filter(|_| request.at == At::Failure);
-        if let Some(exit) = cause.filter(|exit| !only_between_steps && named.is_none_or(|it| it == exit.process.0)) {
+        if let Some(exit) =
+            cause.filter(|exit| !only_between_steps && named.is_none_or(|it| it == exit.process.0))
+        {
             // The process is gone by the time that its end turns out to be the failure.
             drop(replay);
             replay = Replay::start(core, timeline, Order::ReachExit(exit));
@@ -62,10 +66,17 @@ impl Moment {
     fn announce(&self, request: &Request) {
         let why = match (self.stop.reason, self.stop.thread, &self.stop.failure) {
             (Reason::Ended(Ending::Crash { signal, .. }), Some(((node, id), _)), _) => {
-                format!(": process {id} of {} dies of {}", self.name_of(node), sim_process::signal_name(signal))
+                format!(
+                    ": process {id} of {} dies of {}",
+                    self.name_of(node),
+                    sim_process::signal_name(signal)
+                )
             }
             (_, _, Some(failure)) if request.at == At::Failure => {
                 format!(": {}: {}", failure.property, failure.evidence.lines().next().unwrap_or_default())
+            }
+            _ if matches!(request.at, At::Time(time_ns) if time_ns / 1_000 > self.stop.time_ns / 1_000) => {
+                "; nothing happens from then until the time of `--at`".to_owned()
             }
             _ => String::new(),
         };
@@ -78,7 +89,10 @@ impl Moment {
     /// The thread of `program` that has caused the stop, or else ran last.
     pub(crate) fn thread_of(&self, program: &Program) -> u32 {
         let cause = self.stop.thread.filter(|(process, _)| *process == program.process);
-        cause.map(|(_, thread)| thread).or(program.latest().map(|(_, thread)| thread)).unwrap_or(program.process.1)
+        cause
+            .map(|(_, thread)| thread)
+            .or(program.latest().map(|(_, thread)| thread))
+            .unwrap_or(program.process.1)
     }
 
     /// The process of `--process`, or the one that has caused the stop, or the one that has made the most calls.
@@ -92,12 +106,18 @@ impl Moment {
             let help = "choose another moment with `--at`; `logs` shows when hosts start and stop";
             return Err(format!("{host_name} has no process at this moment\nhelp: {help}"));
         }
-        let list: Vec<_> = all.iter().map(|(it, name)| format!("{} ({})", it.process.1, escaped(name))).collect();
+        let list: Vec<_> =
+            all.iter().map(|(it, name)| format!("{} ({})", it.process.1, escaped(name))).collect();
         let is_wanted = |(program, name): &&(Program, String)| {
-            request.process.as_ref().is_none_or(|wanted| wanted == name || *wanted == program.process.1.to_string())
+            request
+                .process
+                .as_ref()
+                .is_none_or(|wanted| wanted == name || *wanted == program.process.1.to_string())
         };
-        let is_cause = |program: &Program| self.stop.thread.is_some_and(|(process, _)| process == program.process);
-        let best = all.iter().filter(is_wanted).max_by_key(|(program, _)| (is_cause(program), program.stretches));
+        let is_cause =
+            |program: &Program| self.stop.thread.is_some_and(|(process, _)| process == program.process);
+        let best =
+            all.iter().filter(is_wanted).max_by_key(|(program, _)| (is_cause(program), program.stretches));
         let Some((program, name)) = best else {
             let wanted = escaped(request.process.as_deref().unwrap_or_default());
             return Err(format!("{host_name} has no process `{wanted}`\nhelp: it has {}", list.join(", ")));
@@ -113,16 +133,19 @@ impl Moment {
 /// The time of a stop, in words.
 pub(crate) fn describe(stop: &Stop) -> String {
     let us = stop.time_ns / 1_000;
-    let record = stop.records.checked_sub(1).map(|last| format!(", after record #{last}")).unwrap_or_default();
+    let record =
+        stop.records.checked_sub(1).map(|last| format!(", after record #{last}")).unwrap_or_default();
     format!("at {}.{:03}ms{record}", us / 1_000, us % 1_000)
 }
 
 /// The end of a process that has just become the failure.
 fn cause_of_failure(stop: &Stop) -> Option<Exit> {
-    let failure = stop.failure.as_ref().filter(|it| it.category == Category::Crash && stop.thread.is_none())?;
+    let failure =
+        stop.failure.as_ref().filter(|it| it.category == Category::Crash && stop.thread.is_none())?;
     let [crash, last] = stop.exits;
     let last = last.filter(|exit| exit.time_ns == failure.time_ns)?;
-    let is_cause = |crash: &Exit| crash.process.0 == last.process.0 && last.time_ns - crash.time_ns < CRASH_TO_EXIT_NS;
+    let is_cause =
+        |crash: &Exit| crash.process.0 == last.process.0 && last.time_ns - crash.time_ns < CRASH_TO_EXIT_NS;
     crash.filter(is_cause).or(Some(last))
 }
 

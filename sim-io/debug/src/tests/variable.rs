@@ -31,6 +31,9 @@ fn the_variable_debugs_the_seed_of_a_test() {
         test.args(["tests::variable::subject", "--exact", "--ignored", "--nocapture"]);
         let output = test.env("SIM_SEED", seed).env("SIM_DEBUG", options).output().unwrap();
         let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-        assert!(!output.status.success() && expected.iter().all(|part| text.contains(part)), "{options}: {text}");
+        assert!(
+            !output.status.success() && expected.iter().all(|part| text.contains(part)),
+            "{options}: {text}"
+        );
     }
 }

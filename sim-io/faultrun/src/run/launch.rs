@@ -14,8 +14,8 @@ use sim_runtime::rng::Stream;
 
 use super::{antithesis, child_crashes};
 use crate::cluster::{
-    CLUSTER_FOLDER, Cluster, Contents, HealthCheck, Hook, Host, Restart, SERVER, Service, Storage, Volume, Words,
-    replace_placeholders,
+    CLUSTER_FOLDER, Cluster, Contents, HealthCheck, Hook, Host, Restart, SERVER, Service, Storage, Volume,
+    Words, replace_placeholders,
 };
 use crate::file::Environment;
 use crate::saved::Disks;

@@ -47,7 +47,8 @@ impl Tracee {
             (watchpoint.address, len << 2 | if watchpoint.includes_reads { 0b11 } else { 0b01 })
         });
         let mut control = 0;
-        for (number, (address, kind)) in data.chain(traps.instructions.iter().map(|at| (*at, 0))).enumerate() {
+        for (number, (address, kind)) in data.chain(traps.instructions.iter().map(|at| (*at, 0))).enumerate()
+        {
             set_debug_register(self.id(), number, address)?;
             control |= 1 << (2 * number) | kind << (16 + 4 * number);
         }
@@ -60,7 +61,12 @@ impl Tracee {
     pub(crate) fn touched(&self) -> Vec<Watchpoint> {
         let watchpoints = &self.traps.borrow().watchpoints;
         let status = if watchpoints.is_empty() { 0 } else { debug_register(self.id(), STATUS).unwrap_or(0) };
-        watchpoints.iter().enumerate().filter(|(number, _)| status >> number & 1 == 1).map(|(_, it)| *it).collect()
+        watchpoints
+            .iter()
+            .enumerate()
+            .filter(|(number, _)| status >> number & 1 == 1)
+            .map(|(_, it)| *it)
+            .collect()
     }
 }
 
@@ -78,10 +84,13 @@ impl Patches {
         if addresses.is_empty() {
             return Self::default();
         }
-        let memory = unwatched(|| File::options().read(true).write(true).open(format!("/proc/{process}/mem"))).ok();
+        let memory =
+            unwatched(|| File::options().read(true).write(true).open(format!("/proc/{process}/mem"))).ok();
         let mut patches = Self { memory, originals: Vec::new() };
         for &address in addresses {
-            if let Some(byte) = patches.get(address).filter(|byte| *byte != INT3 && patches.put(address, INT3)) {
+            if let Some(byte) =
+                patches.get(address).filter(|byte| *byte != INT3 && patches.put(address, INT3))
+            {
                 patches.originals.push((address, byte));
             }
         }
@@ -159,7 +168,9 @@ pub(crate) fn instruction_before(memory: Memory, end: u64) -> Option<u64> {
     (1..=64).rev().find_map(|distance| {
         let start = end.checked_sub(distance)?;
         let code = memory.bytes(start, distance as usize).ok()?;
-        let last = iced_x86::Decoder::with_ip(64, &code, start, iced_x86::DecoderOptions::NONE).into_iter().last()?;
+        let last = iced_x86::Decoder::with_ip(64, &code, start, iced_x86::DecoderOptions::NONE)
+            .into_iter()
+            .last()?;
         (!last.is_invalid()).then(|| last.ip())
     })
 }

@@ -72,7 +72,8 @@ pub fn exec(command: &mut Command) -> Process {
     if let Some(folder) = command.get_current_dir() {
         copy.current_dir(folder);
     }
-    let environment = copy.get_envs().filter_map(|(name, value)| Some((name.into(), value?.into()))).collect();
+    let environment =
+        copy.get_envs().filter_map(|(name, value)| Some((name.into(), value?.into()))).collect();
     let default_variables = DefaultVariables::default();
     let defaults = default_variables.clone();
     let mut node = process(move || -> io::Result<()> {
@@ -493,6 +494,8 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
             Running::start(main, launch, settings.input, settings.input_pipe)
                 .inspect(|running| drop(running.first.folder.replace(home)))
         })
-        .inspect(|_| guest::note_start(settings.files, settings.user, settings.environment, settings.host_name))
+        .inspect(|_| {
+            guest::note_start(settings.files, settings.user, settings.environment, settings.host_name)
+        })
         .map_err(|error| ProcessError::new(format!("cannot start a node process: {error}")))
 }

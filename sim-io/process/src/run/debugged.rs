@@ -106,7 +106,12 @@ async fn step(machine: &Machine, thread: &Thread, watchpoints: Vec<Watchpoint>) 
     }
 }
 
-async fn run_to_trap(machine: &Machine, thread: &Thread, traps: HardwareTraps, patches: &[u64]) -> Moved<Outcome> {
+async fn run_to_trap(
+    machine: &Machine,
+    thread: &Thread,
+    traps: HardwareTraps,
+    patches: &[u64],
+) -> Moved<Outcome> {
     let watchpoints = traps.watchpoints.clone();
     thread.real.set_traps(traps)?;
     let touched = match until_trap(machine, thread, patches).await? {
@@ -167,7 +172,8 @@ async fn leave_if_abandoned(thread: &Thread) {
 
 pub(super) fn note_result(ctx: &Context, result: &Result<Answer>) {
     with_debugger(|debugger| {
-        let executes = [Sysno::execve, Sysno::execveat].iter().any(|call| i64::from(call.id()) == ctx.call.number);
+        let executes =
+            [Sysno::execve, Sysno::execveat].iter().any(|call| i64::from(call.id()) == ctx.call.number);
         debugger.called(&view(&ctx.thread), id(&ctx.thread), executes && result.is_ok());
     });
 }

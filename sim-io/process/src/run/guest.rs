@@ -10,7 +10,8 @@ use crate::syscalls::{Context, table};
 
 pub(super) fn note_call(ctx: &Context) {
     if let Some(report) = &ctx.process.launch.effect_listener
-        && table::row(ctx.call.number).is_some_and(|row| matches!(row.number, Sysno::nanosleep | Sysno::clock_nanosleep))
+        && table::row(ctx.call.number)
+            .is_some_and(|row| matches!(row.number, Sysno::nanosleep | Sysno::clock_nanosleep))
     {
         report(Effect::Sleeps);
     }
@@ -33,7 +34,8 @@ fn effect(ctx: &Context, result: &Result<Answer>) -> Option<Effect> {
     };
     let [first, second, third, ..] = ctx.call.arguments;
     let signals = |signal: u64| {
-        let is_own = ctx.machine.process(Pid(first as i32)).is_ok_and(|it| it.launch.effect_listener.is_some());
+        let is_own =
+            ctx.machine.process(Pid(first as i32)).is_ok_and(|it| it.launch.effect_listener.is_some());
         (signal as i32 != 0 && !is_own).then_some(Effect::Signals)
     };
     let name = row.number.name();
@@ -47,6 +49,8 @@ fn effect(ctx: &Context, result: &Result<Answer>) -> Option<Effect> {
             let open = ctx.file(Fd(value as i32)).ok().filter(|open| open.is_writable())?;
             (open.downcast::<File>()?.location.kind() == libc::S_IFREG).then_some(Effect::ChangesFiles)
         }
-        _ => (row.changes_files && row.arguments.contains(&table::Kind::Path)).then_some(Effect::ChangesFiles),
+        _ => {
+            (row.changes_files && row.arguments.contains(&table::Kind::Path)).then_some(Effect::ChangesFiles)
+        }
     }
 }

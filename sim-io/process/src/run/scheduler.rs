@@ -9,9 +9,9 @@ use sim_io::fs::Disks;
 use sim_ordered::OrderedMap;
 use sim_runtime::Handle;
 
-use super::{call_trace, debugged};
 use super::parking::Parking;
 use super::thread::live;
+use super::{call_trace, debugged};
 use crate::abi::{Fd, Signal};
 use crate::input::Input;
 use crate::machine::{Ended, Launch, Machine, Process, Role, Task, Thread, Work};

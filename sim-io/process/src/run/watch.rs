@@ -12,8 +12,8 @@ use rand_core::Rng;
 use sim_runtime::time::sleep;
 use sim_runtime::{Handle, rng};
 
-use super::{debugged, hang};
 use super::preemption::{self, Preparation};
+use super::{debugged, hang};
 use crate::abi::Signal;
 use crate::machine::pace::Probe;
 use crate::machine::{Machine, Thread};

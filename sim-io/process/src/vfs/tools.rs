@@ -39,6 +39,7 @@ pub(super) fn add(machine: &Machine) {
 
 /// The words that start `program` with [`LINKER`], if it is one of the tools.
 pub(crate) fn command(program: &Path) -> Option<[PathBuf; 5]> {
-    let words = [LINKER.as_ref(), "--inhibit-cache".as_ref(), "--library-path".as_ref(), LIBRARIES.as_ref(), program];
+    let words =
+        [LINKER.as_ref(), "--inhibit-cache".as_ref(), "--library-path".as_ref(), LIBRARIES.as_ref(), program];
     program.starts_with(FOLDER).then(|| words.map(Path::to_owned))
 }

@@ -33,7 +33,9 @@ fn session(project: &Project, options: &str, script: &str) -> (String, String) {
 
 #[track_caller]
 fn assert_in_order(text: &str, parts: &[&str]) {
-    parts.iter().fold(text, |rest, part| rest.split_once(part).unwrap_or_else(|| panic!("no `{part}` in its place in:\n{text}")).1);
+    parts.iter().fold(text, |rest, part| {
+        rest.split_once(part).unwrap_or_else(|| panic!("no `{part}` in its place in:\n{text}")).1
+    });
 }
 
 fn digest(output: &str) -> &str {
@@ -47,8 +49,21 @@ fn gdb_goes_back_from_the_crash_of_a_c_server_to_the_write_that_caused_it() {
                   monitor time\ncontinue\ndelete\ncontinue\ncontinue\n";
     let (seen, _) = session(&crashing("loop", 3), "--at 1ms --host db", script);
     let crash = ["received signal SIGSEGV", "count () at server.c:30", "in serve", "in accept", "libc.so.6"];
-    let write = ["Old value = (long *) 0x4141414141414141", "New value = (long *) 0x41414141414141", "#0 ", "store", "server.c:26"];
-    let rest = ["$1 = 23", "$2 = 24", "ms, after record #", "New value = (long *) 0x4141414141414141", "SIGSEGV", "No more reverse-execution history"];
+    let write = [
+        "Old value = (long *) 0x4141414141414141",
+        "New value = (long *) 0x41414141414141",
+        "#0 ",
+        "store",
+        "server.c:26",
+    ];
+    let rest = [
+        "$1 = 23",
+        "$2 = 24",
+        "ms, after record #",
+        "New value = (long *) 0x4141414141414141",
+        "SIGSEGV",
+        "No more reverse-execution history",
+    ];
     assert_in_order(&seen, &[&crash[..], &write, &rest].concat());
 }
 
@@ -60,16 +75,23 @@ fn gdb_goes_back_from_the_crash_of_a_rust_server_to_the_write_that_caused_it() {
     let script = "bt\nwatch -l server::SESSION.counter\nreverse-continue\nbt\n";
     let (seen, said) = session(&project, "", script);
     assert!(said.contains("dies of SIGSEGV"), "{said}");
-    assert_in_order(&seen, &["server::count", "server.rs:21", "Old value", "<server::REQUESTS", "server::store", "server.rs:17"]);
+    assert_in_order(
+        &seen,
+        &["server::count", "server.rs:21", "Old value", "<server::REQUESTS", "server::store", "server.rs:17"],
+    );
 }
 
 #[needs(gdb)]
 #[test]
 fn a_watchpoint_sees_the_writes_of_libraries_and_of_system_calls() {
     for (way, writer) in [("memcpy", "server.c:22"), ("read", "server.c:37")] {
-        let (seen, _) = session(&crashing(way, 3), "", "watch session.counter\nreverse-continue\nbt\ncontinue\n");
+        let (seen, _) =
+            session(&crashing(way, 3), "", "watch session.counter\nreverse-continue\nbt\ncontinue\n");
         let (good, bad) = ("<requests>", "0x4141414141414141");
-        assert_in_order(&seen, &["Old value", bad, "New value", good, writer, "Old value", good, "New value", bad]);
+        assert_in_order(
+            &seen,
+            &["Old value", bad, "New value", good, writer, "Old value", good, "New value", bad],
+        );
     }
 }
 
@@ -79,7 +101,10 @@ fn a_run_with_a_thousand_hits_of_a_breakpoint_keeps_its_digest() {
     let project = crashing("loop", 1_000);
     let script = "break count\nignore 1 999\ncontinue\nprint requests\ninfo breakpoints\nnext\nfinish\nnext\nnext\nprint requests = 0\n";
     let (seen, said) = session(&project, "--at 1ms --host db", script);
-    assert_in_order(&seen, &["$1 = 999", "already hit 1000 times", "in serve", "Cannot access memory"]);
+    assert_in_order(
+        &seen,
+        &["$1 = 999", "already hit 1000 times", "serve (connection=", "Cannot access memory"],
+    );
     assert!(said.contains("gdb cannot change memory"), "{said}");
     assert_eq!(digest(&said), digest(&project.run("replay 1").stdout));
 }
@@ -92,7 +117,17 @@ fn breakpoints_and_steps_work_in_both_directions() {
                   set $here = $pc\nstepi\nreverse-stepi\nprint $pc == $here\nreverse-finish\nbt 1\ndelete\nreverse-continue\n\
                   break main\ncontinue\nprint argv[1]\n";
     let (seen, said) = session(&project, "", script);
-    let parts = ["$1 = 3", "$2 = 24", "$3 = 2", "$4 = 1", "#0 ", "serve", "server.c:38", "No more reverse-execution history", "\"loop\""];
+    let parts = [
+        "$1 = 3",
+        "$2 = 24",
+        "$3 = 2",
+        "$4 = 1",
+        "#0 ",
+        "serve",
+        "server.c:38",
+        "No more reverse-execution history",
+        "\"loop\"",
+    ];
     assert_in_order(&seen, &parts);
     assert_eq!(digest(&said), digest(&project.run("replay 1").stdout));
 }

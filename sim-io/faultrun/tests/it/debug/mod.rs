@@ -28,7 +28,8 @@ fn compile(project: &Project, line: &str) {
 #[test]
 fn stacks_are_those_of_the_crash_or_of_all_hosts() {
     let project = crashing("loop", 3);
-    let crash = project.run("debug 1 --stacks").expect(0, &["dies of SIGSEGV", "count", "server.c:30", "accept"]);
+    let crash =
+        project.run("debug 1 --stacks").expect(0, &["dies of SIGSEGV", "count", "server.c:30", "accept"]);
     assert!(!crash.stdout.contains("client-1"), "{}", crash.stdout);
     project.run("debug 1 --stacks --host client-1").expect(0, &["client-1, process", "server.c:53"]);
     project.run("debug 1 --stacks --at 1ms").expect(0, &["db-1, process", "client-1 has no process"]);
@@ -44,7 +45,8 @@ fn the_crash_of_a_child_is_the_moment_if_it_causes_the_failure() {
 
 #[test]
 fn mistakes_are_explained() {
-    let project = Project::new("services:\n  db: {command: sleep 1000}\nx-faultrun: {client: 'true', faults: none}");
+    let project =
+        Project::new("services:\n  db: {command: sleep 1000}\nx-faultrun: {client: 'true', faults: none}");
     for (options, error) in [
         ("", "the run has no failure"),
         ("--host x", "unknown host `x`: expected one of db-1, client-1"),

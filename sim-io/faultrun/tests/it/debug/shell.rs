@@ -13,7 +13,7 @@ const CHANGED: &str = "no longer the recorded run";
 fn counting() -> Project {
     let cluster = "services:\n  db: {command: sh /cluster/db.sh, environment: [COLOUR=red], working_dir: /data}\n\
                    x-faultrun: {client: sleep 9, faults: none}";
-    let script = "trap 'echo yes > signalled' USR1; for n in 0 1 2; do echo $n > count; echo is $n; sleep 1; done; exit 3";
+    let script = "trap 'echo yes > signalled' USR1; echo $$ > pid; for n in 0 1 2; do echo $n > count; echo is $n; sleep 1; done; exit 3";
     Project::new(cluster).with("db.sh", script)
 }
 
@@ -27,11 +27,14 @@ fn shell(project: Project, options: &str, input: &str) -> Ended {
 fn a_command_sees_the_host_as_it_is_at_the_moment() {
     let project = counting();
     for (at, count) in [("500ms", "0\n"), ("1.5s", "1\n"), ("failure", "2\n"), ("end", "2\n")] {
-        let ended = project.run(&format!("debug 1 --host db --at {at} -- cat count")).expect(0, &["stopped at "]);
+        let ended =
+            project.run(&format!("debug 1 --host db --at {at} -- cat count")).expect(0, &["stopped at "]);
         assert_eq!(ended.stdout, count, "{at}");
         assert!(!ended.stderr.contains(CHANGED), "{}", ended.stderr);
     }
-    project.run("debug 1 -- sh -c 'echo $COLOUR $PWD $HOSTNAME; exit 7'").expect(7, &["red /data db-1", "exits with"]);
+    project
+        .run("debug 1 -- sh -c 'echo $COLOUR $PWD $HOSTNAME; exit 7'")
+        .expect(7, &["red /data db-1", "exits with"]);
     project.run("debug 1 -- missing").expect(127, &["cannot start `missing` on db-1"]);
 }
 
@@ -39,7 +42,8 @@ fn a_command_sees_the_host_as_it_is_at_the_moment() {
 fn a_record_is_a_moment_on_its_host() {
     let project = counting();
     let records = project.run("replay 1 --trace --all --format json").stdout;
-    let record: serde_json::Value = serde_json::from_str(records.lines().find(|it| it.contains("is 1")).unwrap()).unwrap();
+    let record: serde_json::Value =
+        serde_json::from_str(records.lines().find(|it| it.contains("is 1")).unwrap()).unwrap();
     let at = format!("debug 1 --at '#{}'", record["record"]);
     assert_eq!(project.run(&format!("{at} -- cat count")).stdout, "1\n");
     project.run(&format!("{at} --stacks")).expect(0, &["db.sh", "in write"]);
@@ -47,14 +51,19 @@ fn a_record_is_a_moment_on_its_host() {
 
 #[test]
 fn servers_stand_still_until_a_command_does_more_than_look() {
-    let looks = shell(counting(), "--at 999ms", "cat count\nls -R /usr/lib/x* > /dev/null 2>&1 | head -1\ncat count\n");
+    let looks = shell(
+        counting(),
+        "--at 999ms",
+        "cat count\nls -R /usr/lib/x* > /dev/null 2>&1 | head -1\ncat count\n",
+    );
     assert_eq!(looks.stdout, "0\n0\n");
     assert!(!looks.stderr.contains(CHANGED), "{}", looks.stderr);
     let sleeps = shell(counting(), "--at 500ms", "cat count\nsleep 1\ncat count\n");
     assert_eq!(sleeps.expect(0, &["the command sleeps, so the servers go on", CHANGED]).stdout, "0\n1\n");
     shell(counting(), "--at 500ms", "rm count\n").expect(0, &["the command changes files", CHANGED]);
     shell(counting(), "--at 500ms", "echo > new\n").expect(0, &["the command changes files"]);
-    shell(counting(), "--at 500ms", "kill -USR1 1\nsleep 1\ncat signalled\n").expect(0, &["sends a signal", "yes"]);
+    shell(counting(), "--at 500ms", "kill -USR1 $(cat pid)\nsleep 1\ncat signalled\n")
+        .expect(0, &["sends a signal", "yes"]);
     shell(counting(), "--at 500ms", "sleep 1000\n").expect(124, &["still runs after ten minutes"]);
 }
 
@@ -66,23 +75,25 @@ fn a_command_can_ask_a_server() {
 
 #[test]
 fn a_host_that_is_down_shows_its_disk() {
-    let project = counting().edited("faults: none", "faults: [kill]").with("db.sh", "echo kept > file; exec sleep 1000");
-    let plan: serde_json::Value = serde_json::from_str(&project.run("replay 1 --plan").stdout).unwrap();
-    let records = project.run("replay 1 --trace --all").stdout;
-    let faults = plan["plan"]["faults"].as_array().unwrap();
-    let is_down = |fault: &serde_json::Value| {
-        let at_us = fault["trigger"]["at"].as_u64()? / 1_000 + 1;
-        let ended = project.run(&format!("debug 1 --at {}.{:03}ms -- cat file", at_us / 1_000, at_us % 1_000));
-        ended.stderr.contains("db-1 is down at this moment").then_some(ended.stdout)
-    };
-    assert_eq!(faults.iter().find_map(is_down).as_deref(), Some("kept\n"), "{faults:?}\n{records}");
+    let project = counting()
+        .edited("faults: none", "faults: [kill]")
+        .with("db.sh", "echo kept > file; exec sleep 1000");
+    let kill = (1..=20).find_map(|seed| {
+        let log = project.run(&format!("logs {seed}")).stdout;
+        let line = log.lines().find(|line| line.contains("db-1") && line.contains("killed"))?;
+        let ms: f64 = line.split_whitespace().find_map(|word| word.parse().ok())?;
+        Some(format!("debug {seed} --at {:.3}ms -- cat file", ms + 0.001))
+    });
+    assert_eq!(project.run(&kill.unwrap()).expect(0, &["db-1 is down at this moment"]).stdout, "kept\n");
 }
 
 #[test]
 fn an_image_without_tools_gets_those_of_this_machine() {
-    let project = Project::new("services:\n  db: {image: base, user: db}\nx-faultrun: {client: sleep 1, faults: none}");
+    let project =
+        Project::new("services:\n  db: {image: base, user: db}\nx-faultrun: {client: sleep 1, faults: none}");
     add_image(&project, "base", &json!({"Cmd": ["sleep", "1000"], "Env": ["PATH=/bin"]}));
-    let ended = shell(project, "--at end", "ls /data\nid -un\necho a b | awk '{print $2}'\ncommand -v sleep ls\n");
+    let ended =
+        shell(project, "--at end", "ls /data\nid -un\necho a b | awk '{print $2}'\ncommand -v sleep ls\n");
     assert!(ended.stdout.starts_with("seed\ndb\nb\n/bin/sleep\n"), "{ended:?}");
     assert!(!ended.stderr.contains(CHANGED), "{}", ended.stderr);
 }

@@ -155,7 +155,7 @@ impl Subject {
         choice: Option<&Arg>,
         matches: &ArgMatches,
     ) -> Result<ExitCode, clap::Error> {
-        if let Some(matches) = matches.subcommand_matches(DEBUG) {
+        if let Some((DEBUG, matches)) = matches.subcommand() {
             let options = DebugOptions::from_arg_matches(matches)?;
             let program = self.configured(choice, given(&self.flags(choice), matches), matches)?;
             return Ok(finish(&[], |out| options.run(&program, out).map(ExitCode::from)));

@@ -64,7 +64,9 @@ fn servers_stand_still_until_a_command_does_more_than_look() {
     shell(counting(), "--at 500ms", "echo > new\n").expect(0, &["the command changes files"]);
     shell(counting(), "--at 500ms", "kill -USR1 $(cat pid)\nsleep 1\ncat signalled\n")
         .expect(0, &["sends a signal", "yes"]);
-    shell(counting(), "--at 500ms", "sleep 1000\n").expect(124, &["still runs after ten minutes"]);
+    shell(counting().with("db.sh", "sleep 9999"), "--at 500ms", "sleep 1000\n")
+        .expect(124, &["still runs after ten minutes"]);
+    shell(counting(), "--at 500ms", "sleep 1000\n").expect(2, &["db-1 has gone down"]);
 }
 
 #[test]
@@ -81,7 +83,7 @@ fn a_host_that_is_down_shows_its_disk() {
     let kill = (1..=20).find_map(|seed| {
         let log = project.run(&format!("logs {seed}")).stdout;
         let line = log.lines().find(|line| line.contains("db-1") && line.contains("killed"))?;
-        let ms: f64 = line.split_whitespace().find_map(|word| word.parse().ok())?;
+        let ms: f64 = line.split_once("ms")?.0.trim().parse().ok()?;
         Some(format!("debug {seed} --at {:.3}ms -- cat file", ms + 0.001))
     });
     assert_eq!(project.run(&kill.unwrap()).expect(0, &["db-1 is down at this moment"]).stdout, "kept\n");

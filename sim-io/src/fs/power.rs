@@ -103,6 +103,7 @@ impl Disk {
         counters.sectors_rotten += losses.rotten.len() as u64;
         self.power_losses += 1;
         self.extras.lose_power();
+        self.separate_numbers();
         losses
     }
 

@@ -54,6 +54,7 @@ const REQUIREMENTS: &[Requirement] = &[
     },
     Requirement { name: "socat", description: "socat", is_met: || succeeds("socat", &["-V"]) },
     Requirement { name: "sqlite", description: "libsqlite3-dev", is_met: || has_header("cc", "sqlite3.h") },
+    Requirement { name: "ss", description: "iproute2", is_met: || succeeds("ss", &["-V"]) },
 ];
 
 /// `#[needs(lmdb, leveldb)]` above a test attribute ignores the test unless these requirements are met or `CI` is `true`.

@@ -71,6 +71,11 @@ impl Descriptors {
         self.open.borrow().keys().copied().collect()
     }
 
+    /// In the order of their descriptors.
+    pub(crate) fn files(&self) -> Vec<Rc<OpenFile>> {
+        self.open.borrow().values().map(|descriptor| descriptor.file.clone()).collect()
+    }
+
     /// The lowest free number from `least` on, if that is below `limit`.
     pub(crate) fn lowest_free(&self, least: Fd, limit: u64) -> Result<Fd> {
         let start = least.max(self.first_free.get());

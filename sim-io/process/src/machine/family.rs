@@ -73,6 +73,7 @@ impl Process {
         threads.iter().for_each(|thread| thread.release_futexes());
         threads.iter().take(1).for_each(|thread| thread.real.kill());
         threads.iter().for_each(|thread| thread.remove());
+        self.undo_semaphores();
         self.descriptors.close_all();
         self.timers.clear();
         self.space.take();

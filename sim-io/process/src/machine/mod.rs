@@ -13,6 +13,7 @@
 //! | `lost` | a process that is killed from outside |
 //! | `run_queue` | the choice of the next thread |
 //! | `facts` | the name, kernel and memory that a node reports |
+//! | `usage` | the resources that a process has used |
 //! | `timing` | processors, timer slack and priorities |
 //! | `pace` | the virtual time that running threads take |
 //! | `timers` | timers that send signals |
@@ -20,6 +21,7 @@
 //! | `limits` | resource limits |
 //! | `signals` | pending signals, masks and their effects |
 //! | `futexes` | the queues of futexes, and robust lists |
+//! | `semaphores` | System V semaphores |
 //! | `signal_fd`, `pid_fd` | the objects that refer to processes |
 //! | `io_signal` | SIGIO |
 //!
@@ -36,6 +38,7 @@ mod thread;
 mod lost;
 mod run_queue;
 pub(crate) mod facts;
+pub(crate) mod usage;
 pub(crate) mod timing;
 pub(crate) mod pace;
 pub(crate) mod timers;
@@ -43,6 +46,7 @@ pub(crate) mod descriptors;
 pub(crate) mod limits;
 mod signals;
 pub(crate) mod futexes;
+pub(crate) mod semaphores;
 pub(crate) mod signal_fd;
 pub(crate) mod pid_fd;
 pub(crate) mod io_signal;

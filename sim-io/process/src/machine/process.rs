@@ -13,10 +13,12 @@ use super::limits::Limits;
 use super::pace::ShownClocks;
 use super::signals::{Actions, Pending};
 use super::timers::Timers;
+use super::usage::Usage;
 use super::{Launch, Machine, Role, Thread};
 use crate::abi::{Credentials, Pid, SetIds, Signal, Tid};
 use crate::native::memory::Memory;
 use crate::objects::WaitQueue;
+use crate::objects::aio::AioContexts;
 use crate::objects::clock::CpuTime;
 use crate::objects::fs::Location;
 
@@ -53,10 +55,13 @@ pub(crate) struct Image {
 #[derive(Default)]
 pub(crate) struct AddressSpace {
     pub(crate) image: Rc<Image>,
+    /// The file of that program, if it is a simulated one. It may have lost its name.
+    pub(crate) program: RefCell<Option<Location>>,
     /// Address and length of memory that the simulator has mapped for the arguments of `execve`.
     pub(crate) scratch: Cell<(u64, u64)>,
     /// Those in private memory.
     pub(crate) futexes: Futexes,
+    pub(crate) aio: AioContexts,
     pub(super) shown_clocks: ShownClocks,
     /// `PR_SET_DUMPABLE`. The real process stays dumpable, so that the simulator can access its memory.
     pub(crate) is_undumpable: Cell<bool>,
@@ -66,8 +71,10 @@ impl AddressSpace {
     pub(crate) fn fork(&self) -> Self {
         Self {
             image: self.image.clone(),
+            program: self.program.clone(),
             scratch: self.scratch.clone(),
             futexes: Futexes::default(),
+            aio: AioContexts::default(),
             shown_clocks: Cell::default(),
             is_undumpable: self.is_undumpable.clone(),
         }
@@ -92,6 +99,9 @@ pub(crate) struct Process {
     /// The uptime at its start.
     pub(crate) started: std::time::Duration,
     pub(crate) limits: Limits,
+    pub(crate) usage: Usage,
+    /// `oom_score_adj`. It has no effect.
+    pub(crate) oom_adjustment: Cell<c_int>,
 
     pub(crate) parent: Cell<Pid>,
     /// The thread of the parent that has made it.
@@ -118,6 +128,8 @@ pub(crate) struct Process {
     pub(crate) parent_death_signal: Cell<Option<Signal>>,
 
     pub(super) is_stopped: Cell<bool>,
+    /// How often it has been stopped.
+    pub(crate) stops: Cell<u64>,
     pub(super) ended: RefCell<Option<Ended>>,
     /// The name of its first thread, once it is a zombie.
     pub(crate) last_name: RefCell<Vec<u8>>,
@@ -153,6 +165,8 @@ impl Process {
             umask: Cell::new(parent.map_or(0o022, |parent| parent.umask.get())),
             started: crate::objects::clock::Clock::Monotonic.now(),
             limits: parent.map(|parent| parent.limits.clone()).unwrap_or_default(),
+            usage: Usage::default(),
+            oom_adjustment: parent.map(|parent| parent.oom_adjustment.clone()).unwrap_or_default(),
             parent: Cell::new(machine.outside_parent()),
             creator: Cell::default(),
             creator_image: parent.map(|parent| parent.space().image.clone()),
@@ -169,6 +183,7 @@ impl Process {
             exit_signal: Cell::new(Some(Signal(libc::SIGCHLD))),
             parent_death_signal: Cell::default(),
             is_stopped: Cell::default(),
+            stops: Cell::default(),
             ended: RefCell::default(),
             last_name: RefCell::default(),
             change: Cell::default(),
@@ -224,10 +239,18 @@ impl Process {
         !self.is_stopped() && !self.has_ended()
     }
 
+    /// Before it leaves its address space by an exit or `execve`.
+    pub(crate) fn close_aio(&self) {
+        if Rc::strong_count(&self.space.borrow()) == 1 {
+            self.space().aio.close_all();
+        }
+    }
+
     /// `caller` has started a new program, and is the only thread from now on.
     pub(crate) fn executed(&self, caller: &Rc<Thread>, image: Image, set_ids: SetIds) {
         self.threads().iter().filter(|thread| !Rc::ptr_eq(thread, caller)).for_each(|thread| thread.remove());
         caller.executed();
+        self.close_aio();
         self.space.replace(Rc::new(AddressSpace { image: Rc::new(image), ..AddressSpace::default() }));
         caller.set_credentials(caller.credentials().executed(set_ids));
         self.space().is_undumpable.set(caller.credentials().is_elevated());

@@ -164,6 +164,7 @@ impl Process {
     fn stop_threads(&self, signal: Signal) {
         if signal.0 == libc::SIGSTOP || !self.machine().is_orphaned(self.group.get()) {
             self.is_stopped.set(true);
+            self.stops.update(|stops| stops + 1);
             self.report(Change::Stopped(signal));
         }
     }

@@ -5,7 +5,7 @@ use std::ffi::c_int;
 use std::rc::{Rc, Weak};
 
 use sim_io::net::Tcp;
-use sim_ordered::OrderedMap;
+use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::trace::Down;
 use sim_runtime::{Handle, NodeId};
@@ -13,13 +13,14 @@ use sim_runtime::{Handle, NodeId};
 use super::container::Container;
 use super::futexes::Futexes;
 use super::pace::Spinners;
+use super::semaphores::Semaphores;
 use super::{Process, Thread, diagnosis};
-use crate::abi::{Errno, Pid, Result, Tid};
+use crate::abi::{Errno, Pid, Result, Tid, require};
 use crate::native::memory::Memory;
-use crate::objects::WaitQueue;
-use crate::objects::fs::{Files, VolumeFiles};
+use crate::objects::fs::{File, Files, Location, VolumeFiles};
 use crate::objects::pipe::Fifos;
-use crate::objects::socket::{SocketNames, Sockets};
+use crate::objects::socket::{Socket, SocketNames, Sockets, Summary};
+use crate::objects::{OpenFile, WaitQueue};
 
 #[derive(Default)]
 pub(crate) struct Machine {
@@ -47,7 +48,7 @@ pub(crate) struct Machine {
     pub(crate) signal_sent: Rc<WaitQueue>,
 }
 
-/// The state that the machines of a run share for the files in volumes.
+/// The state that the machines of a run share, mostly for the files in volumes.
 #[derive(Default)]
 pub(crate) struct SharedState {
     files: VolumeFiles,
@@ -55,6 +56,8 @@ pub(crate) struct SharedState {
     pub(crate) socket_names: Rc<SocketNames>,
     /// Those in shared memory. Their keys differ between machines, unless the memory is that of a file in a volume.
     pub(crate) futexes: Futexes,
+    /// By the node and the number of its power losses. They outlast a machine whose node is killed.
+    pub(super) semaphores: RefCell<OrderedMap<(NodeId, u32), Rc<Semaphores>>>,
 }
 
 impl Machine {
@@ -109,6 +112,43 @@ impl Machine {
             .filter(|process| !process.has_ended())
             .map(|process| process.memory)
             .collect()
+    }
+
+    /// `aio-nr`: the requests for which contexts of kernel AIO are set up.
+    pub(crate) fn aio_requests(&self) -> u32 {
+        self.processes.borrow().values().map(|process| process.space().aio.requested()).sum()
+    }
+
+    /// The sockets that have a descriptor, oldest first. Each belongs to the user of the oldest process that has it.
+    pub(crate) fn open_sockets(&self) -> Vec<Summary> {
+        let mut sockets = Vec::new();
+        for process in self.processes() {
+            let own = process.descriptors.files().into_iter().filter_map(|file| file.downcast_rc::<Socket>());
+            sockets.extend(own.map(|socket| socket.summary(process.credentials().user.effective)));
+        }
+        sockets.compact_sort_by_key(|socket| socket.inode);
+        sockets.dedup_by_key(|socket| socket.inode);
+        sockets
+    }
+
+    /// Fails with ETXTBSY if a process runs `file`.
+    pub(crate) fn check_not_running(&self, file: &Location) -> Result<()> {
+        let runs = |process: &Rc<Process>| {
+            process.space().program.borrow().as_ref().is_some_and(|it| it.key() == file.key())
+        };
+        require(!self.processes.borrow().values().any(runs), libc::ETXTBSY)
+    }
+
+    /// Fails with ETXTBSY if a process has `file` open for writing.
+    pub(crate) fn check_not_written(&self, file: &Location) -> Result<()> {
+        let key = file.key();
+        let writes = |open: &Rc<OpenFile>| {
+            open.is_writable() && open.downcast::<File>().is_some_and(|it| it.key == key)
+        };
+        require(
+            !self.processes().iter().any(|process| process.descriptors.files().iter().any(writes)),
+            libc::ETXTBSY,
+        )
     }
 
     pub(crate) fn group(&self, id: Pid) -> Vec<Rc<Process>> {

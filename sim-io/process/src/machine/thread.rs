@@ -32,6 +32,8 @@ pub(crate) struct Thread {
     pub(crate) exit_futex: Cell<Ptr<u32>>,
     /// The head of the list of robust mutexes that it holds.
     pub(crate) robust_list: Cell<Ptr<[u64; 3]>>,
+    /// The size of its stack, if its creator has stated it.
+    pub(crate) stack_bytes: Cell<u64>,
     credentials: RefCell<Rc<Credentials>>,
 }
 
@@ -58,6 +60,7 @@ impl Thread {
             may_restart: Cell::default(),
             exit_futex: Cell::default(),
             robust_list: Cell::default(),
+            stack_bytes: Cell::default(),
             credentials: creator.map_or_else(|| process.credentials(), Self::credentials).into(),
         });
         if id.0 == process.id.0 {
@@ -107,6 +110,7 @@ impl Thread {
         self.register();
         self.exit_futex.take();
         self.robust_list.take();
+        self.stack_bytes.take();
     }
 
     fn register(self: &Rc<Self>) {

@@ -42,6 +42,7 @@ plain!(libc::itimerval, libc::sigevent, libc::timex);
 plain!(libc::timespec, libc::timeval, libc::iovec, libc::epoll_event, libc::pollfd, libc::linger);
 plain!(libc::sockaddr_in, libc::sockaddr_in6, libc::msghdr, libc::mmsghdr, libc::cmsghdr, libc::stat);
 plain!(libc::clone_args, libc::ucred, libc::itimerspec, libc::sigaction, libc::utsname, libc::flock);
+plain!(libc::sembuf, libc::semid_ds);
 plain!(libc::shmid_ds, libc::statx, libc::statx_timestamp, libc::sysinfo, libc::rusage);
 
 /// Memory that several processes can map, as a file without a place. `name` is shown in their `/proc/self/maps`.
@@ -78,6 +79,13 @@ pub(crate) fn bytes_of<T: Plain>(value: &T) -> &[u8] {
 
 /// Every method fails with EFAULT where the process has no such memory. An address is a [`Ptr`] or a `u64`.
 impl Memory {
+    /// The size of the private writable mappings, without the first stack. Only the calls of the process decide it.
+    #[expect(clippy::disallowed_methods, reason = "the mappings are real")]
+    pub(crate) fn data_kib(self) -> Option<u64> {
+        let status = sim_guard::unwatched(|| std::fs::read(format!("/proc/{}/status", self.0))).ok()?;
+        String::from_utf8_lossy(&status).split_once("\nVmData:")?.1.split_whitespace().next()?.parse().ok()
+    }
+
     /// Fills `values` from `address` on.
     pub(crate) fn read<T: Plain>(self, address: impl Into<Ptr<T>>, values: &mut [T]) -> Result<()> {
         let len = size_of_val(values);

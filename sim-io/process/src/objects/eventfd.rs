@@ -22,6 +22,12 @@ impl EventFd {
     pub(crate) fn new(count: u64, is_semaphore: bool) -> Self {
         Self { count: Cell::new(count), is_semaphore, queue: WaitQueue::default() }
     }
+
+    /// Adds 1 on behalf of the kernel, which never waits.
+    pub(crate) fn signal(&self) {
+        self.count.set(MAX_COUNT.min(self.count.get() + 1));
+        self.queue.notify(Events::IN);
+    }
 }
 
 impl Object for EventFd {

@@ -8,6 +8,7 @@
 //! | `readiness` | events, and the queue of those who wait for them |
 //! | `blocking` | blocking calls from non-blocking attempts |
 //! | `epoll`, `eventfd`, `pipe`, `socket` | the objects of these names |
+//! | `aio` | the contexts of kernel AIO |
 //! | `clock`, `timer_fd` | clocks, timers, and their descriptors |
 //! | `refusal` | reports calls and options that are not simulated |
 //! | `stdio` | the standard streams of a program |
@@ -19,6 +20,7 @@ mod transfer;
 pub(crate) mod fs;
 mod readiness;
 pub(crate) mod blocking;
+pub(crate) mod aio;
 pub(crate) mod epoll;
 pub(crate) mod eventfd;
 pub(crate) mod pipe;

@@ -24,12 +24,15 @@ const NAMESPACES: c_int = libc::CLONE_NEWNS
     | libc::CLONE_NEWNET
     | libc::CLONE_NEWTIME;
 
-/// The arguments of `clone` and `clone3`. `CLONE_IO`, `CLONE_SYSVSEM`, `CLONE_PTRACE` and `CLONE_UNTRACED` have nothing to act on.
+/// The arguments of `clone` and `clone3`. `CLONE_IO`, `CLONE_PTRACE` and `CLONE_UNTRACED` have nothing to act on.
+/// Whatever `CLONE_SYSVSEM` says, threads share the adjustments of semaphores, and processes do not.
 struct Request {
     flags: c_int,
     exit_signal: Option<Signal>,
     clears_handlers: bool,
     stack: u64,
+    /// 0 for `clone`.
+    stack_bytes: u64,
     tls: u64,
     parent_id: Ptr<c_int>,
     child_id: Ptr<c_int>,
@@ -85,6 +88,7 @@ pub(super) async fn clone(
             exit_signal,
             clears_handlers: false,
             stack,
+            stack_bytes: 0,
             tls,
             parent_id,
             child_id,
@@ -120,6 +124,7 @@ pub(super) async fn clone3(ctx: &Context, arguments: Ptr<u8>, size: usize) -> Re
         exit_signal: Signal::new(signal as c_int).ok(),
         clears_handlers: flags & CLEAR_SIGHAND != 0,
         stack: stack.checked_add(stack_size).ok_or(Errno(libc::EINVAL))?,
+        stack_bytes: stack_size,
         tls,
         parent_id: parent_id.into(),
         child_id: child_id.into(),
@@ -161,6 +166,7 @@ async fn start(ctx: &Context, request: Request) -> Result<Tid> {
         if request.has(CLONE_THREAD) { ctx.process.clone() } else { new_process(ctx, &request, &real) };
     let thread = Thread::new(&process, real, Some(&ctx.thread));
     let id = thread.id();
+    thread.stack_bytes.set(request.stack_bytes);
     // Linux ignores bad addresses here.
     if request.has(libc::CLONE_PARENT_SETTID) {
         let _ = ctx.memory.put(request.parent_id, id.0);

@@ -19,6 +19,7 @@ use crate::machine::{Machine, Process, Thread};
 use crate::native::memory::Memory;
 use crate::native::policy::Denial;
 use crate::native::seccomp::SystemCall;
+use crate::objects::socket::Socket;
 use crate::objects::{Object, OpenFile, refuse};
 
 /// One system call of one thread.
@@ -81,14 +82,52 @@ impl Context {
         self.process.descriptors.insert(fd, file, closes_on_exec).map(|()| fd)
     }
 
-    /// Waits for `future`, or fails with EINTR when the thread has a signal to handle. A ready future wins.
+    /// Waits for `future`, or fails with EINTR when the thread has a signal to handle. A ready future wins,
+    /// unless a stop of the process has ended the call.
     pub(crate) async fn interruptible<T>(&self, future: impl Future<Output = T>) -> Result<T> {
-        let mut future = pin!(future);
-        poll_fn(|cx| match future.as_mut().poll(cx) {
-            Poll::Pending if self.thread.has_signal_to_handle() => Poll::Ready(Err(Errno(libc::EINTR))),
-            poll => poll.map(Ok),
+        let (mut future, stops) = (pin!(future), self.process.stops.get());
+        poll_fn(|cx| {
+            if self.process.stops.get() != stops && self.ends_at_stop() {
+                return Poll::Ready(Err(Errno(libc::EINTR)));
+            }
+            match future.as_mut().poll(cx) {
+                Poll::Pending if self.thread.has_signal_to_handle() => Poll::Ready(Err(Errno(libc::EINTR))),
+                poll => poll.map(Ok),
+            }
         })
         .await
+    }
+
+    /// Whether the call fails with EINTR when its process is stopped and continued, as signal(7) lists. Other calls go on.
+    fn ends_at_stop(&self) -> bool {
+        let timeout = match self.call.number {
+            #[cfg(target_arch = "x86_64")]
+            libc::SYS_epoll_wait => return true,
+            libc::SYS_epoll_pwait
+            | libc::SYS_epoll_pwait2
+            | libc::SYS_rt_sigtimedwait
+            | libc::SYS_semop
+            | libc::SYS_semtimedop
+            | libc::SYS_io_getevents => {
+                return true;
+            }
+            libc::SYS_read
+            | libc::SYS_readv
+            | libc::SYS_recvfrom
+            | libc::SYS_recvmsg
+            | libc::SYS_recvmmsg
+            | libc::SYS_accept
+            | libc::SYS_accept4 => libc::SO_RCVTIMEO,
+            libc::SYS_write
+            | libc::SYS_writev
+            | libc::SYS_sendto
+            | libc::SYS_sendmsg
+            | libc::SYS_sendmmsg
+            | libc::SYS_connect => libc::SO_SNDTIMEO,
+            _ => return false,
+        };
+        let socket = self.object::<Socket>(Fd(self.call.arguments[0] as c_int), libc::ENOTSOCK);
+        socket.is_ok_and(|socket| socket.timeout(timeout, false).is_some())
     }
 
     /// The same, with `Ok(None)` after `timeout`. As in Linux, a call with a timeout is never restarted.

@@ -98,6 +98,7 @@ pub(super) fn execveat(
         Image { executable: Some(program.path.clone()), copies },
         program.set_ids,
     );
+    ctx.process.space().program.replace(program.stored.clone());
     let mut random = [0; 16];
     rand_core::Rng::fill_bytes(&mut sim_runtime::rng(), &mut random);
     let name = if path.as_os_str().is_empty() { &program.path } else { &path };

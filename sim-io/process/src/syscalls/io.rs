@@ -93,6 +93,7 @@ pub(super) fn lseek(ctx: &Context, fd: Fd, offset: i64, whence: c_int) -> Result
 pub(super) async fn read_into(ctx: &Context, file: &OpenFile, transfer: &mut Transfer) -> Result<usize> {
     prepare(ctx, file, file.is_readable(), transfer)?;
     let outcome = complete(ctx, file, file.object.read(transfer)).await;
+    ctx.process.usage.reads.count(transfer.done());
     conclude(ctx, transfer, outcome)
 }
 
@@ -101,6 +102,7 @@ pub(super) async fn write_from(ctx: &Context, file: &OpenFile, transfer: &mut Tr
     prepare(ctx, file, file.is_writable(), transfer)?;
     tap::before_write(ctx, file, transfer);
     let outcome = complete(ctx, file, file.object.write(transfer)).await;
+    ctx.process.usage.writes.count(transfer.done());
     tap::after_write(file, transfer);
     match outcome {
         Err(Errno(libc::EPIPE)) if transfer.raises_sigpipe => ctx.raise(libc::SIGPIPE),
@@ -150,7 +152,7 @@ fn conclude(ctx: &Context, transfer: &Transfer, outcome: Result<()>) -> Result<u
     transfer.result(outcome)
 }
 
-fn as_open_flags(call: &str, flags: c_int) -> Result<c_int> {
+pub(super) fn as_open_flags(call: &str, flags: c_int) -> Result<c_int> {
     const FLAGS: [(c_int, c_int); 5] = [
         (libc::RWF_HIPRI, 0), // a hint
         (libc::RWF_DSYNC, libc::O_DSYNC),

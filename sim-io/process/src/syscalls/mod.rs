@@ -8,10 +8,11 @@
 //! | `host` | messages from the simulator's own code in a node |
 //! | `time`, `timer`, `scheduling`, `system` | clocks, timers, processors, and facts about the machine |
 //! | `io`, `fd` | transfers, and descriptors |
+//! | `aio` | kernel AIO |
 //! | `network` | sockets, pipes and readiness |
 //! | `clone`, `exec`, `wait` | the start and end of threads and processes |
 //! | `process`, `credentials`, `prctl` | their attributes |
-//! | `signal`, `futex` | signals and futexes |
+//! | `signal`, `futex`, `semaphores` | signals, futexes and System V semaphores |
 //! | `tap` | the files of reports that a test listens to |
 //!
 //! Invariant: each call, flag and option is modelled, listed as harmless to ignore, or refused.
@@ -34,7 +35,9 @@ mod credentials;
 mod prctl;
 mod signal;
 mod futex;
+mod semaphores;
 mod io;
+mod aio;
 mod tap;
 
 pub(crate) use context::Context;

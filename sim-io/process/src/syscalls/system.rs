@@ -10,6 +10,7 @@ use super::Context;
 use crate::abi::time::timeval;
 use crate::abi::{Errno, Ptr, Result, require};
 use crate::machine::facts;
+use crate::machine::usage::LEAST_RESIDENT_KIB;
 use crate::native::memory::zeroed;
 use crate::native::vdso;
 use crate::objects::clock::Clock;
@@ -51,20 +52,22 @@ pub(super) fn getrandom(ctx: &Context, to: Ptr<u8>, len: usize, flags: u32) -> R
 }
 
 /// All CPU time counts as the user's.
-pub(super) fn usage(cpu_time: Duration) -> libc::rusage {
+pub(super) fn usage(cpu_time: Duration, peak_kib: u64) -> libc::rusage {
     let mut usage = zeroed::<libc::rusage>();
-    usage.ru_utime = timeval(cpu_time);
+    (usage.ru_utime, usage.ru_maxrss) = (timeval(cpu_time), peak_kib as _);
     usage
 }
 
 pub(super) fn getrusage(ctx: &Context, who: c_int, to: Ptr<libc::rusage>) -> Result<()> {
-    let time = match who {
-        libc::RUSAGE_SELF => &ctx.process.cpu,
-        libc::RUSAGE_THREAD => &ctx.thread.cpu,
-        libc::RUSAGE_CHILDREN => &ctx.process.children_cpu,
+    let process = &ctx.process;
+    let (time, peak_kib) = match who {
+        libc::RUSAGE_SELF => (&*process.cpu, process.peak_kib()),
+        // Profilers ask for the time of a thread at each step, and a measurement costs as much as the call.
+        libc::RUSAGE_THREAD => (&*ctx.thread.cpu, process.usage.peak_kib.get().max(LEAST_RESIDENT_KIB)),
+        libc::RUSAGE_CHILDREN => (&process.children_cpu, process.usage.children_peak_kib.get()),
         _ => return Err(Errno(libc::EINVAL)),
     };
-    ctx.memory.put(to, usage(time.used()))
+    ctx.memory.put(to, usage(time.used(), peak_kib))
 }
 
 pub(super) fn times(ctx: &Context, to: Ptr<[u64; 4]>) -> Result<u64> {

@@ -15,6 +15,9 @@ use crate::native::memory::bytes_of;
 const WAIT4_OPTIONS: c_int = WNOHANG | WSTOPPED | WCONTINUED | __WALL | __WCLONE | __WNOTHREAD;
 
 pub(super) fn exit_group(ctx: &Context, status: c_int) -> Result<()> {
+    ctx.process.close_aio();
+    // The last measurement, for the parent.
+    ctx.process.resident_kib();
     ctx.process.end(Ended::Exited(status & 0xff));
     Ok(())
 }
@@ -104,15 +107,17 @@ async fn wait(
         return Ok(None);
     };
     let cpu_time = child.cpu.used() + child.children_cpu.used();
+    let peak_kib = child.peak_kib().max(child.usage.children_peak_kib.get());
     match (options & WNOWAIT, child.is_zombie()) {
         (0, true) => {
             ctx.process.children_cpu.add(cpu_time);
+            ctx.process.usage.children_peak_kib.update(|before| before.max(peak_kib));
             child.reap();
         }
         (0, false) => child.change.set(None),
         _ => {}
     }
-    ctx.memory.put_optional(usage, super::system::usage(cpu_time))?;
+    ctx.memory.put_optional(usage, super::system::usage(cpu_time, peak_kib))?;
     Ok(Some((child, change)))
 }
 

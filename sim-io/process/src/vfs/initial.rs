@@ -40,6 +40,17 @@ const DISK_FOLDERS: [(&str, u32); 8] = [
 const MEMORY_FOLDERS: [(&str, u32); 3] =
     [("/dev", FOLDER), ("/dev/shm", SHARED_FOLDER), (Files::SEGMENTS, FOLDER)];
 
+/// Further entries of every distribution, with the targets of the links. A folder reaches the disk when it is first changed, so
+/// it does not shift the numbers of files, which are part of the digests of stored timelines.
+pub(super) const USUAL_ENTRIES: [(&str, Option<&str>); 6] = [
+    ("/run/lock", None),
+    ("/var/cache", None),
+    ("/var/lock", Some("/run/lock")),
+    ("/var/log", None),
+    ("/var/run", Some("/run")),
+    ("/var/spool", None),
+];
+
 /// The contents of an initial file.
 pub(crate) enum Source {
     Bytes(Vec<u8>),

@@ -7,10 +7,10 @@ use std::path::Path;
 
 use crate::objects::refuse_with;
 
-const OF_MACHINE: &str = "buddyinfo cmdline crypto devices diskstats interrupts iomem kallsyms locks modules partitions pressure \
-                          schedstat slabinfo softirqs sysvipc timer_list vmstat zoneinfo";
-const OF_PROCESS: &str = "children io map_files mem mountstats ns numa_maps oom_score pagemap personality sched schedstat smaps \
-                          smaps_rollup stack syscall wchan";
+const OF_MACHINE: &str = "buddyinfo cmdline crypto devices interrupts iomem kallsyms modules partitions pressure \
+                          schedstat slabinfo softirqs sysvipc timer_list zoneinfo";
+const OF_PROCESS: &str = "children map_files mem mountstats ns numa_maps pagemap personality sched schedstat \
+                          stack syscall wchan";
 
 /// `folder` has no entry `name`.
 pub(super) fn report(folder: &Path, name: &OsStr) {

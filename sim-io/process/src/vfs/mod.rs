@@ -5,6 +5,7 @@
 //! | `lookup` | follows a path and its links |
 //! | `tree` | the entries of a folder, from all sources |
 //! | `system` | `/dev`, `/sys`, the generated files of `/etc`, and the machine's part of `/proc` |
+//! | `network` | `/proc/net` |
 //! | `processes` | `/proc/PID` |
 //! | `missing` | reports files of `/proc` that are not simulated |
 //! | `initial` | the folders and files that a disk starts with |
@@ -17,6 +18,7 @@
 mod lookup;
 mod tree;
 mod system;
+mod network;
 mod processes;
 mod missing;
 mod initial;

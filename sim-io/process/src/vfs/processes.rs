@@ -1,7 +1,8 @@
 //! `/proc/PID`: a view of the machine's processes, without state of its own.
 //!
-//! Sizes of memory are fixed, since the real ones differ from run to run.
+//! Not here: the size of a process's memory (`machine::usage`).
 
+use std::cell::Cell;
 use std::path::Path;
 use std::rc::{Rc, Weak};
 use std::{env, fs};
@@ -10,14 +11,14 @@ use sim_guard::unwatched;
 use sim_io::fs::inodes::FileOwner;
 
 use super::{CGROUP, Vfs};
-use crate::abi::{Capability, Fd, Ids, Pid, SigSet, Signal, Tid};
+use crate::abi::{Capability, Errno, Fd, Ids, Pid, ROOT, SigSet, Signal, Tid, require};
 use crate::machine::{Process, Thread};
 use crate::native::vdso::auxiliary_vector;
 use crate::objects::OpenFile;
-use crate::objects::fs::{File, FileSystem, Generated, Location, Mapping, Node, mappings_of};
+use crate::objects::fs::{File, FileSystem, Generated, Key, Location, Mapping, Node, mappings_of};
 
-const VIRTUAL_KIB: u64 = 256 << 10;
-const RESIDENT_KIB: u64 = 32 << 10;
+/// The virtual size of a process is its resident size and this.
+const UNTOUCHED_KIB: u64 = 224 << 10;
 
 /// The subject of a text: a process, or one of its threads.
 struct Subject {
@@ -35,16 +36,40 @@ const TEXTS: &[(&str, Generate)] = &[
     ("cgroup", |_| b"0::/\n".into()),
     ("cmdline", |subject| subject.of_program("cmdline")),
     ("environ", |subject| subject.of_program("environ")),
+    ("io", |subject| subject.transfers().into()),
     ("limits", |subject| subject.limits().into()),
-    ("maps", |subject| subject.maps().into()),
+    ("maps", |subject| subject.maps(&mut |_| String::new()).into()),
     ("mountinfo", |subject| (mounts(subject, true) + &subject.cgroup_mount(true)).into()),
     ("mounts", |subject| (mounts(subject, false) + &subject.cgroup_mount(false)).into()),
-    ("oom_score_adj", |_| b"0\n".into()),
+    // Linux's score for a process that uses no memory.
+    ("oom_score", |subject| format!("{}\n", (1_000 + subject.process.oom_adjustment.get()) * 2 / 3).into()),
+    ("smaps", |subject| subject.sizes_of_mappings().into()),
+    ("smaps_rollup", |subject| subject.sum_of_mappings().into()),
     ("stat", |subject| subject.stat().into()),
-    ("statm", |_| format!("{} {} 0 0 0 0 0\n", VIRTUAL_KIB / 4, RESIDENT_KIB / 4).into()),
+    ("statm", |subject| {
+        let kib = subject.process.resident_kib();
+        format!("{} {} 0 0 0 0 0\n", (UNTOUCHED_KIB + kib) / 4, kib / 4).into()
+    }),
     ("status", |subject| subject.status().into()),
 ];
-const OTHER_NAMES: [&str; 8] = ["comm", "cwd", "exe", "fd", "fdinfo", "net", "root", "task"];
+const OTHER_NAMES: [&str; 9] = ["comm", "cwd", "exe", "fd", "fdinfo", "net", "oom_score_adj", "root", "task"];
+
+/// The texts of a process 1 that is no program, beside the [`COMMON_TEXTS`].
+const INIT_TEXTS: [(&str, &str); 5] = [
+    ("cmdline", "/sbin/init\0"),
+    ("comm", "init\n"),
+    (
+        "stat",
+        "1 (init) S 0 1 1 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 0 0 0 18446744073709551615 0 0 0 0 0 0 0 0 0 0 0 0 17 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n",
+    ),
+    ("statm", "0 0 0 0 0 0 0\n"),
+    (
+        "status",
+        "Name:\tinit\nState:\tS (sleeping)\nTgid:\t1\nPid:\t1\nPPid:\t0\nUid:\t0\t0\t0\t0\nGid:\t0\t0\t0\t0\nThreads:\t1\n",
+    ),
+];
+/// These are the same for all processes.
+const COMMON_TEXTS: [&str; 3] = ["cgroup", "mountinfo", "mounts"];
 
 /// The file behind a descriptor.
 pub(crate) fn location_of(file: &Rc<OpenFile>) -> Location {
@@ -68,8 +93,24 @@ fn thread_name(thread: Weak<Thread>) -> Generated {
     };
     Generated::Setting(
         Rc::new(get),
-        Rc::new(move |name| named.upgrade().iter().for_each(|thread| thread.set_name(&name))),
+        Rc::new(move |name| named.upgrade().map(|thread| thread.set_name(&name)).ok_or(Errno(libc::ESRCH))),
     )
+}
+
+/// A value below 0 needs `CAP_SYS_RESOURCE`, which a container lacks.
+fn oom_adjustment(process: Weak<Process>) -> Generated {
+    let changed = process.clone();
+    let get = move || {
+        process.upgrade().map(|it| format!("{}\n", it.oom_adjustment.get()).into()).unwrap_or_default()
+    };
+    let set = move |text: Vec<u8>| {
+        let value =
+            String::from_utf8_lossy(&text).split('\0').next().and_then(|text| text.trim().parse().ok());
+        let value = value.filter(|value| (-1_000..=1_000).contains(value)).ok_or(Errno(libc::EINVAL))?;
+        require(value >= 0, libc::EACCES)?;
+        changed.upgrade().map(|process| process.oom_adjustment.set(value)).ok_or(Errno(libc::ESRCH))
+    };
+    Generated::Setting(Rc::new(get), Rc::new(set))
 }
 
 impl Vfs<'_> {
@@ -91,13 +132,30 @@ impl Vfs<'_> {
 
     /// The owner that `stat` shows for `path`, if it is in `/proc/PID`. `ps` takes the user of a process from it.
     pub(crate) fn owner_in_proc(self, path: &Path) -> Option<FileOwner> {
-        let credentials = self.subject(path.to_str()?.strip_prefix("/proc/")?)?.0.credentials();
+        let Some((process, ..)) = self.subject(path.to_str()?.strip_prefix("/proc/")?) else {
+            return path.starts_with("/proc/1").then_some(FileOwner { user: ROOT, group: ROOT });
+        };
+        let credentials = process.credentials();
         Some(FileOwner { user: credentials.user.effective, group: credentials.group.effective })
+    }
+
+    /// The entry at `/proc/{path}`, if that is in the folder of a process 1 that is no program. `/proc` does not list it.
+    fn init_entry(self, path: &str) -> Option<Generated> {
+        match path.strip_prefix("1/") {
+            None => (path == "1").then_some(Generated::Folder),
+            Some(name) if COMMON_TEXTS.contains(&name) && self.process != Pid::INIT => {
+                self.process_entry(&format!("{}/{name}", self.process.0))
+            }
+            Some(name) => {
+                let (_, text) = INIT_TEXTS.into_iter().find(|(known, _)| *known == name)?;
+                Some(Generated::Text(Rc::new(move || text.into())))
+            }
+        }
     }
 
     /// The entry at `/proc/{path}`.
     pub(super) fn process_entry(self, path: &str) -> Option<Generated> {
-        let (process, id, names) = self.subject(path)?;
+        let Some((process, id, names)) = self.subject(path) else { return self.init_entry(path) };
         let shortcut = |target| (!process.has_ended()).then(|| Generated::Shortcut(Rc::new(target)));
         let text = |generate: BoxedGenerate| {
             let process = Rc::downgrade(&process);
@@ -113,9 +171,11 @@ impl Vfs<'_> {
         let descriptor = |name| number(name).map(Fd).filter(|fd| process.descriptors.get(*fd).is_ok());
         match names[..] {
             [] | ["fd" | "fdinfo" | "task"] => Some(Generated::Folder),
-            ["comm"] => {
-                Some(thread_name(self.machine.thread(id).as_ref().map(Rc::downgrade).unwrap_or_default()))
-            }
+            ["comm"] => Some(match self.machine.thread(id) {
+                Ok(thread) => thread_name(Rc::downgrade(&thread)),
+                Err(_) => text(Box::new(|subject| (subject.name() + "\n").into())),
+            }),
+            ["oom_score_adj"] => Some(oom_adjustment(Rc::downgrade(&process))),
             ["cwd"] => shortcut(process.folder.borrow().clone()),
             ["exe"] => shortcut(self.executable_of(&process)?),
             ["root"] => shortcut(process.root.borrow().clone().unwrap_or_else(|| self.machine.files.root())),
@@ -146,7 +206,10 @@ impl Vfs<'_> {
         if path.is_empty() {
             return self.machine.processes().iter().map(|process| process.id.0.to_string()).collect();
         }
-        let Some((process, _, names)) = self.subject(path) else { return Vec::new() };
+        let Some((process, _, names)) = self.subject(path) else {
+            let of_init = INIT_TEXTS.iter().map(|(name, _)| *name).chain(COMMON_TEXTS);
+            return of_init.filter(|_| path == "1").map(String::from).collect();
+        };
         match names[..] {
             [] => TEXTS.iter().map(|(name, _)| *name).chain(OTHER_NAMES).map(String::from).collect(),
             ["task"] => process.threads().iter().map(|thread| thread.id().0.to_string()).collect(),
@@ -156,7 +219,11 @@ impl Vfs<'_> {
 
     fn executable_of(self, process: &Process) -> Option<Location> {
         match &process.space().image.executable {
-            Some(path) => self.entry_at(path),
+            // Of several hard links, the one that was executed is shown.
+            Some(path) => match (self.entry_at(path), process.space().program.borrow().clone()) {
+                (Some(named), Some(running)) if named.key() == running.key() => Some(named),
+                (named, running) => running.or(named),
+            },
             None => Some(Location {
                 node: Node::Real(self.machine.files.real.own_executable()?),
                 path: unwatched(env::current_exe).ok()?,
@@ -207,7 +274,8 @@ impl Subject {
         let ticks = process.cpu.used().as_millis() / 10;
         let nice = self.thread.as_ref().map_or(0, |thread| thread.scheduling.get().nice);
         let (priority, started) = (20 + nice, process.started.as_millis() / 10);
-        let (bytes, pages, limit) = (VIRTUAL_KIB << 10, RESIDENT_KIB / 4, u64::MAX);
+        let kib = process.resident_kib();
+        let (bytes, pages, limit) = ((UNTOUCHED_KIB + kib) << 10, kib / 4, u64::MAX);
         // Runtimes find the first thread's stack by `startstack`.
         let real = String::from_utf8_lossy(&self.real("stat")).into_owned();
         let stack = real.rsplit(") ").next().and_then(|fields| fields.split(' ').nth(25));
@@ -226,6 +294,7 @@ impl Subject {
             set(SigSet(signals.map(|signal| 1 << (signal - 1)).sum()))
         };
         let size = |kib: u64| format!("{kib:>8} kB");
+        let (resident_kib, peak_kib) = (process.resident_kib(), process.usage.peak_kib.get());
         let credentials = thread.map_or_else(|| process.credentials(), |thread| thread.credentials());
         let ids = |ids: Ids| format!("{}\t{}\t{}\t{}", ids.real, ids.effective, ids.saved, ids.files);
         let (held, bits) = (credentials.capabilities, |set: Capability| format!("{:016x}", set.bits()));
@@ -251,8 +320,10 @@ impl Subject {
                     .to_string(),
             ),
             ("Groups", credentials.groups.iter().map(u32::to_string).collect::<Vec<_>>().join(" ")),
-            ("VmPeak VmSize", size(VIRTUAL_KIB)),
-            ("VmHWM VmRSS RssAnon", size(RESIDENT_KIB)),
+            ("VmPeak", size(UNTOUCHED_KIB + peak_kib)),
+            ("VmSize", size(UNTOUCHED_KIB + resident_kib)),
+            ("VmHWM", size(peak_kib)),
+            ("VmRSS RssAnon", size(resident_kib)),
             ("RssFile RssShmem VmSwap", size(0)),
             ("Threads", process.thread_count().to_string()),
             ("SigPnd", set(thread.map(|thread| thread.signals.pending.set()).unwrap_or_default())),
@@ -290,6 +361,17 @@ impl Subject {
         }
     }
 
+    /// Disks have no cache whose misses could be counted.
+    fn transfers(&self) -> String {
+        let (reads, writes) = (&self.process.usage.reads, &self.process.usage.writes);
+        let [rchar, wchar, syscr, syscw] =
+            [&reads.bytes, &writes.bytes, &reads.calls, &writes.calls].map(Cell::get);
+        format!(
+            "rchar: {rchar}\nwchar: {wchar}\nsyscr: {syscr}\nsyscw: {syscw}\nread_bytes: 0\nwrite_bytes: 0\n\
+             cancelled_write_bytes: 0\n"
+        )
+    }
+
     fn limits(&self) -> String {
         /// With their units, by the number of the resource.
         const NAMES: &str = "cpu time:seconds,file size:bytes,data size:bytes,stack size:bytes,core file size:bytes,\
@@ -307,8 +389,41 @@ impl Subject {
         line("Limit", "Soft Limit", "Hard Limit", "Units") + &lines.collect::<String>()
     }
 
-    /// The real mappings, with the node's devices, inode numbers and paths.
-    fn maps(&self) -> String {
+    /// The lines of `smaps` for this much resident memory. A child shares it with its parent until it executes a program.
+    fn sizes(&self, kib: u64) -> String {
+        let (shared, private) = if self.process.has_executed.get() { (0, kib) } else { (kib, 0) };
+        let names = "Rss: Pss: Shared_Clean: Shared_Dirty: Private_Clean: Private_Dirty: Referenced: Anonymous: AnonHugePages: Swap:";
+        let sizes = names.split(' ').zip([kib, kib, 0, shared, 0, private, kib, kib, 0, 0]);
+        sizes.map(|(name, kib)| format!("{name:<15} {kib:>8} kB\n")).collect()
+    }
+
+    fn sum_of_mappings(&self) -> String {
+        format!(
+            "{:<73}[rollup]\n{}",
+            "00000000-7ffffffff000 ---p 00000000 00:00 0",
+            self.sizes(self.process.resident_kib())
+        )
+    }
+
+    /// The resident size is spread over the private writable mappings, from the lowest address on. Before an `execve`, the
+    /// mappings are those of the test, and differ from run to run.
+    fn sizes_of_mappings(&self) -> String {
+        if self.process.space().image.executable.is_none() {
+            return self.sum_of_mappings();
+        }
+        let mut left_kib = self.process.resident_kib();
+        self.maps(&mut |mapping| {
+            let kib = (mapping.addresses.end - mapping.addresses.start) >> 10;
+            let is_data =
+                mapping.permissions.contains('w') && !mapping.is_shared() && mapping.name != "[stack]";
+            let resident_kib = if is_data { kib.min(left_kib) } else { 0 };
+            left_kib -= resident_kib;
+            format!("Size:           {kib:>8} kB\n{}", self.sizes(resident_kib))
+        })
+    }
+
+    /// The real mappings, with the node's devices, inode numbers and paths. The result of `details` follows each.
+    fn maps(&self, details: &mut dyn FnMut(&Mapping) -> String) -> String {
         let files = &self.process.machine().files;
         let line = |mapping: Mapping| {
             let stored = files
@@ -323,7 +438,9 @@ impl Subject {
                     path: name.clone().into(),
                 })
             };
-            let file = of_image.or_else(|| stored.or_else(real).map(|file| (file.key(), file.shown_path())));
+            let file = of_image.or_else(|| {
+                stored.or_else(real).map(|file| (Key(file.key().0, file.number()), file.shown_path()))
+            });
             let (device, inode) = file.as_ref().map_or((0, 0), |(key, _)| (key.0.device(), key.1));
             let name = file.map_or(name, |(_, path)| path.to_string_lossy().into_owned());
             let (start, end, major, minor) =
@@ -334,15 +451,20 @@ impl Subject {
         };
         let mappings =
             (!self.process.has_ended()).then(|| mappings_of(self.process.memory).unwrap_or_default());
-        mappings.into_iter().flatten().map(line).collect()
+        let with_details = |mapping| {
+            let details = details(&mapping);
+            line(mapping) + &details
+        };
+        mappings.into_iter().flatten().map(with_details).collect()
     }
 
     fn descriptor_info(&self, fd: Fd) -> Option<String> {
         let file = self.process.descriptors.get(fd).ok()?;
         let flags = file.flags.get()
             | if self.process.descriptors.closes_on_exec(fd).ok()? { libc::O_CLOEXEC } else { 0 };
-        let (position, key) = (file.object.seek(0, libc::SEEK_CUR).unwrap_or(0), location_of(&file).key());
-        Some(format!("pos:\t{position}\nflags:\t0{flags:o}\nmnt_id:\t{}\nino:\t{}\n", key.0.device(), key.1))
+        let (position, location) = (file.object.seek(0, libc::SEEK_CUR).unwrap_or(0), location_of(&file));
+        let (device, number) = (location.key().0.device(), location.number());
+        Some(format!("pos:\t{position}\nflags:\t0{flags:o}\nmnt_id:\t{device}\nino:\t{number}\n"))
     }
 }
 

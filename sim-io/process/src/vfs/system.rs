@@ -7,7 +7,9 @@ use std::rc::Rc;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use sim_io::fs::inodes::{Inode, Medium};
+use libc::{AF_INET, AF_INET6, SOCK_DGRAM, SOCK_RAW, SOCK_STREAM};
+use sim_io::fs::FileId;
+use sim_io::fs::inodes::{Inode, LARGEST_FILE_BYTES, Medium};
 use sim_io::net::Net;
 use sim_ordered::OrderedMap;
 use sim_runtime::ambient::HostCall;
@@ -16,13 +18,16 @@ use sim_runtime::time::wall_now;
 use sim_runtime::{Handle, NodeId};
 
 use self::Content::{Computed, Dev, Fixed, Folder, Link};
-use super::Vfs;
+use super::{Vfs, network};
 use crate::HOME;
 use crate::abi::{GROUP, USER};
+use crate::machine::Machine;
 use crate::machine::facts::{FREE_MEMORY_BYTES, MEMORY_BYTES, RELEASE, VERSION, host_name};
 use crate::machine::limits::{MAX_DESCRIPTORS, MAX_THREADS};
+use crate::machine::semaphores::{MAX_COUNT, MAX_OPERATIONS, MAX_TOTAL};
+use crate::objects::aio;
 use crate::objects::clock::Clock;
-use crate::objects::fs::{Device, Generated, Node};
+use crate::objects::fs::{Device, Generated, Key, Lock, LockOwner, Node};
 
 #[derive(Copy, Clone)]
 enum Content {
@@ -40,7 +45,7 @@ enum Content {
 pub(crate) const CGROUP: &str = "/sys/fs/cgroup";
 const PROCESSORS: &str = "/sys/devices/system/cpu";
 
-/// Texts get a final line break.
+/// Computed texts get a final line break unless they are empty, and fixed ones always do.
 const ENTRIES: &[(&str, Content)] = &[
     ("/dev/fd", Link("/proc/self/fd")),
     ("/dev/full", Dev(Device::Full)),
@@ -74,15 +79,34 @@ const ENTRIES: &[(&str, Content)] = &[
     ),
     ("/etc/zoneinfo/UTC", Computed(|_| utc_zone())),
     ("/proc/cpuinfo", Computed(|count| processor_info(count, BASIC_FEATURES))),
+    (
+        "/proc/diskstats",
+        Fixed(
+            "   8       0 sda 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n   8       1 sda1 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0",
+        ),
+    ),
     ("/proc/filesystems", Fixed("nodev\tsysfs\nnodev\ttmpfs\nnodev\tproc\nnodev\tdevtmpfs\n\text4")),
     ("/proc/loadavg", Fixed("0.00 0.00 0.00 1/1 1000")),
+    ("/proc/locks", Computed(|_| locks())),
     ("/proc/meminfo", Computed(|_| memory_info())),
     ("/proc/mounts", Link("self/mounts")),
+    ("/proc/net/dev", Computed(|_| network::devices())),
     ("/proc/net/if_inet6", Fixed("00000000000000000000000000000001 01 80 10 80       lo")),
+    ("/proc/net/raw", Computed(|_| network::internet(AF_INET, SOCK_RAW))),
+    ("/proc/net/raw6", Computed(|_| network::internet(AF_INET6, SOCK_RAW))),
+    ("/proc/net/route", Computed(|_| network::routes())),
+    ("/proc/net/tcp", Computed(|_| network::internet(AF_INET, SOCK_STREAM))),
+    ("/proc/net/tcp6", Computed(|_| network::internet(AF_INET6, SOCK_STREAM))),
+    ("/proc/net/udp", Computed(|_| network::internet(AF_INET, SOCK_DGRAM))),
+    ("/proc/net/udp6", Computed(|_| network::internet(AF_INET6, SOCK_DGRAM))),
+    ("/proc/net/unix", Computed(|_| network::unix())),
     ("/proc/self", Content::OwnProcess),
     ("/proc/stat", Computed(statistics)),
     ("/proc/swaps", Fixed("Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority")),
+    ("/proc/sys/fs/aio-max-nr", Computed(|_| aio::MAX_REQUESTS.to_string())),
+    ("/proc/sys/fs/aio-nr", Computed(|_| Machine::current().aio_requests().to_string())),
     ("/proc/sys/fs/file-max", Computed(|_| i64::MAX.to_string())),
+    ("/proc/sys/fs/file-nr", Computed(|_| format!("{}\t0\t{}", descriptor_count(), i64::MAX))),
     ("/proc/sys/fs/nr_open", Computed(|_| MAX_DESCRIPTORS.to_string())),
     ("/proc/sys/fs/pipe-max-size", Fixed("1048576")),
     ("/proc/sys/kernel/cap_last_cap", Fixed("40")),
@@ -97,11 +121,31 @@ const ENTRIES: &[(&str, Content)] = &[
     ),
     ("/proc/sys/kernel/random/entropy_avail", Fixed("256")),
     ("/proc/sys/kernel/random/uuid", Computed(|_| random_uuid())),
+    (
+        "/proc/sys/kernel/sem",
+        Computed(|_| format!("{MAX_COUNT}\t{MAX_TOTAL}\t{MAX_OPERATIONS}\t{MAX_COUNT}")),
+    ),
+    ("/proc/sys/kernel/shmall", Computed(|_| LARGEST_FILE_BYTES.to_string())),
+    ("/proc/sys/kernel/shmmax", Computed(|_| LARGEST_FILE_BYTES.to_string())),
     ("/proc/sys/kernel/threads-max", Computed(|_| MAX_THREADS.to_string())),
+    ("/proc/sys/kernel/version", Fixed(VERSION)),
+    ("/proc/sys/net/core/rmem_default", Fixed("212992")),
+    ("/proc/sys/net/core/rmem_max", Fixed("212992")),
     ("/proc/sys/net/core/somaxconn", Fixed("4096")),
+    ("/proc/sys/net/core/wmem_default", Fixed("212992")),
+    ("/proc/sys/net/core/wmem_max", Fixed("212992")),
+    ("/proc/sys/net/ipv4/ip_local_port_range", Fixed("49152\t65535")),
+    ("/proc/sys/net/ipv4/ip_unprivileged_port_start", Fixed("0")),
+    ("/proc/sys/net/ipv4/tcp_fastopen", Fixed("0")),
+    ("/proc/sys/net/ipv4/tcp_fin_timeout", Fixed("60")),
+    ("/proc/sys/net/ipv4/tcp_keepalive_intvl", Fixed("75")),
+    ("/proc/sys/net/ipv4/tcp_keepalive_probes", Fixed("9")),
+    ("/proc/sys/net/ipv4/tcp_keepalive_time", Fixed("7200")),
+    ("/proc/sys/net/ipv4/tcp_syn_retries", Fixed("6")),
     ("/proc/sys/vm/max_map_count", Fixed("1048576")),
     ("/proc/sys/vm/overcommit_memory", Fixed("1")),
     ("/proc/sys/vm/swappiness", Fixed("0")),
+    ("/proc/sys/vm/zone_reclaim_mode", Fixed("0")),
     ("/proc/thread-self", Content::OwnThread),
     (
         "/proc/uptime",
@@ -112,6 +156,7 @@ const ENTRIES: &[(&str, Content)] = &[
         }),
     ),
     ("/proc/version", Computed(|_| format!("Linux version {RELEASE} {VERSION}"))),
+    ("/proc/vmstat", Computed(|_| paging_statistics())),
     ("/sys/devices/system/cpu/online", Computed(processor_list)),
     ("/sys/devices/system/cpu/possible", Computed(processor_list)),
     ("/sys/devices/system/cpu/present", Computed(processor_list)),
@@ -203,7 +248,8 @@ impl Vfs<'_> {
             Fixed(text) => Generated::Text(Rc::new(move || format!("{text}\n").into())),
             Computed(text) => {
                 let processors = self.processors();
-                Generated::Text(Rc::new(move || (text(processors) + "\n").into()))
+                let ended = |text: String| if text.is_empty() { text } else { text + "\n" };
+                Generated::Text(Rc::new(move || ended(text(processors)).into()))
             }
             Link(target) => Generated::Link(target.into()),
             Dev(device) => Generated::Device(device),
@@ -309,6 +355,39 @@ fn memory_info() -> String {
     let all =
         sizes.into_iter().chain(unused.split(' ').map(|name| (name, 0))).chain([("Hugepagesize:", 2 << 20)]);
     all.map(|(name, bytes)| format!("{name:<15} {:>8} kB", bytes >> 10)).collect::<Vec<_>>().join("\n")
+}
+
+fn paging_statistics() -> String {
+    let counters = "nr_dirty nr_writeback pgpgin pgpgout pswpin pswpout pgfault pgmajfault oom_kill";
+    format!("nr_free_pages {}\n{} 0", FREE_MEMORY_BYTES >> 12, counters.replace(' ', " 0\n"))
+}
+
+fn descriptor_count() -> usize {
+    Machine::current().processes().iter().map(|process| process.descriptors.numbers().len()).sum()
+}
+
+/// Only a record lock of this node shows its process.
+fn locks() -> String {
+    let files = Machine::current().files.clone();
+    let roots = [files.mounts.roots(), vec![files.disk.clone()]].concat();
+    let line = |(index, (file, Lock { owner, bytes, is_exclusive })): (usize, (Key, Lock))| {
+        let (kind, process) = match owner {
+            LockOwner::Process(node, process) => ("POSIX ", if node == files.node { process.0 } else { 0 }),
+            LockOwner::OpenFile(_) => ("OFDLCK", -1),
+            LockOwner::Flock(_) => ("FLOCK ", 0),
+        };
+        let (access, device) = (if is_exclusive { "WRITE" } else { "READ" }, file.0.device());
+        let last = if bytes.end >= Lock::END { "EOF".to_owned() } else { (bytes.end - 1).to_string() };
+        let root = roots.iter().find(|root| Key::of(root).0 == file.0);
+        let number = root.and_then(|root| root.by_id(FileId(file.1))).map_or(file.1, |inode| inode.number());
+        let (major, minor) = (libc::major(device), libc::minor(device));
+        format!(
+            "{}: {kind} ADVISORY  {access} {process} {major:02x}:{minor:02x}:{number} {} {last}",
+            index + 1,
+            bytes.start
+        )
+    };
+    files.locks.all().into_iter().enumerate().map(line).collect::<Vec<_>>().join("\n")
 }
 
 /// Computation takes no virtual time, so the processors are idle.

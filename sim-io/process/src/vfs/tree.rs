@@ -5,6 +5,7 @@
 //! 3. a generated entry
 //! 4. a real file in a readable folder
 //! 5. a folder on the way to a real file
+//! 6. a usual entry such as `/var/log`, unless the node has an image
 
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
@@ -15,6 +16,7 @@ use sim_io::fs::inodes::Inode;
 use sim_ordered::OrderedSet;
 
 use super::Vfs;
+use super::initial::USUAL_ENTRIES;
 use crate::abi::{Errno, Result, require};
 use crate::objects::fs::{Entry, Generated, Location, Node, initialise};
 
@@ -46,8 +48,15 @@ impl Vfs<'_> {
             Some(generated) => Some(generated),
             None => named()
                 .or_else(|| real.find(unwatched(|| grants.covering(path))?).map(Node::Real))
-                .or_else(|| grants.is_ancestor(path).then_some(Node::Generated(Generated::Ancestor))),
+                .or_else(|| grants.is_ancestor(path).then_some(Node::Generated(Generated::Ancestor)))
+                .or_else(|| self.usual_entry(path).map(Node::Generated)),
         }
+    }
+
+    fn usual_entry(self, path: &Path) -> Option<Generated> {
+        let (_, target) = USUAL_ENTRIES.iter().find(|(known, _)| path.as_os_str() == *known)?;
+        (!self.machine.files.has_image())
+            .then(|| target.map_or(Generated::Ancestor, |to| Generated::Link(to.into())))
     }
 
     /// The entry at an absolute path without links, whatever the permissions.
@@ -71,7 +80,7 @@ impl Vfs<'_> {
         let folder = self.refresh(folder.clone());
         require(!folder.is_removed(), libc::ENOENT)?;
         let entry =
-            |name: OsString, found: &Location| Entry { name, number: found.key().1, kind: found.kind() };
+            |name: OsString, found: &Location| Entry { name, number: found.number(), kind: found.kind() };
         let parent = self.parent(&folder);
         let mut entries =
             vec![entry(".".into(), &folder), entry("..".into(), parent.as_ref().unwrap_or(&folder))];
@@ -98,8 +107,13 @@ impl Vfs<'_> {
         let grants = real.grants.borrow();
         let readable = unwatched(|| grants.covering(&folder.path)).map(|path| real.names_in(&path));
         let generated = self.system_names(&folder.path).into_iter().chain(self.process_names(&folder.path));
+        let usual = USUAL_ENTRIES
+            .iter()
+            .map(|(path, _)| Path::new(path))
+            .filter(|it| it.parent() == Some(&folder.path));
         generated
             .map(OsString::from)
+            .chain(usual.filter_map(Path::file_name).map(OsString::from))
             .chain(grants.listed_in(&folder.path))
             .chain(readable.unwrap_or_default())
             .collect()

@@ -145,11 +145,11 @@ fn a_failure_names_the_refused_calls_of_its_node() {
 #[sim_io::test]
 fn files_of_proc_that_are_not_simulated_are_refusals() {
     const SCRIPT: &str =
-        "cd /proc; ! cat locks self/smaps self/net/tcp sys/vm/dirty_ratio nothing 9/stat self/fd/9";
+        "cd /proc; ! cat zoneinfo self/wchan self/net/arp sys/vm/dirty_ratio nothing 9/stat self/fd/9";
     let report = alone(|| shell(SCRIPT)).run_seed(1);
     let mut refused: Vec<_> = report.coverage.refused_calls().map(|(name, _)| name).collect();
     refused.sort_unstable();
-    assert_eq!(refused, ["/proc/PID/smaps", "/proc/locks", "/proc/net/tcp", "/proc/sys/vm/dirty_ratio"]);
+    assert_eq!(refused, ["/proc/PID/wchan", "/proc/net/arp", "/proc/sys/vm/dirty_ratio", "/proc/zoneinfo"]);
 }
 
 #[sim_io::test(seeds = 3)]

@@ -28,6 +28,7 @@ mod servers;
 mod shutdown;
 mod signals;
 mod sockets;
+mod socket_lists;
 mod repeats;
 mod spin;
 mod started;

@@ -86,6 +86,17 @@ static inline int durable_file(const char *name, int flags) {
     return file;
 }
 
+// The text stays until the next call.
+static inline char *text_of(const char *path) {
+    static char text[1 << 20];
+    int file = open(path, O_RDONLY), len = 0, more;
+    if (file < 0) { printf("cannot open %s (%m)\n", path); exit(1); }
+    while ((more = read(file, text + len, sizeof text - 1 - len)) > 0) len += more;
+    text[len] = 0;
+    close(file);
+    return text;
+}
+
 static inline long number_at(int file, long offset) {
     long number = 0;
     CHECK(pread(file, &number, 8, offset) == 8);

@@ -8,6 +8,7 @@
 //! | `mounts` | tmpfs, volumes, and the place at which an inode appears |
 //! | `space` | free space, and the bound on the simulator's memory |
 //! | `cache` | data that is written back before a node goes down |
+//! | `numbers` | the inode numbers that programs see |
 //!
 //! Invariants: an [`Inode`] keeps its file alive; after a power loss, every call on it fails or does nothing.
 //! Not here: paths, permissions, and the meaning of modes and times, which are the kernel's.
@@ -18,6 +19,7 @@ mod data;
 mod mounts;
 mod space;
 mod cache;
+mod numbers;
 
 use std::ffi::OsString;
 use std::io;
@@ -93,6 +95,7 @@ pub(super) struct DiskExtras {
     /// By the number of their origin, the files with names that were not looked up yet.
     pub(super) linked: OrderedMap<u64, FileId>,
     budget: space::Budget,
+    numbers: numbers::Numbers,
 }
 
 impl DiskExtras {

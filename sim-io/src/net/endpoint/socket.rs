@@ -265,6 +265,11 @@ impl DatagramSocket {
             .collect()
     }
 
+    /// The room that its unread datagrams take.
+    pub fn queued_bytes(&self) -> usize {
+        self.endpoint.borrow().queued_bytes
+    }
+
     /// The next datagram, which stays in the buffer.
     pub fn peek(&self) -> Option<Rc<Datagram>> {
         self.endpoint.borrow().received.front().cloned()

@@ -324,6 +324,11 @@ impl TcpSocket {
         }
     }
 
+    /// The address of its peer, also while it connects.
+    pub fn remote_addr(&self) -> Option<SocketAddr> {
+        self.ask(|connection, side, _| connection.addr(1 - side))
+    }
+
     /// `SO_ERROR`.
     pub fn take_error(&mut self) -> Option<io::Error> {
         let error = self.with(|connection, side, _| connection.sides[side].end.error.take());

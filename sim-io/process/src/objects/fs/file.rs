@@ -260,7 +260,9 @@ impl Object for File {
     fn write<'a>(&'a self, transfer: &'a mut Transfer) -> LocalBoxFuture<'a, Result<()>> {
         Box::pin(ready(match &self.location.node {
             Node::Stored(inode) => return Box::pin(self.write_stored(inode, transfer)),
-            Node::Generated(Generated::Setting(_, set)) => transfer.take(BLOCK_BYTES as usize).map(&**set),
+            Node::Generated(Generated::Setting(_, set)) => {
+                transfer.take(BLOCK_BYTES as usize).and_then(&**set).inspect_err(|_| transfer.rewind())
+            }
             Node::Generated(Generated::Device(Device::Full)) => Err(Errno(libc::ENOSPC)),
             Node::Generated(Generated::Device(_)) => {
                 transfer.advance(transfer.remaining());

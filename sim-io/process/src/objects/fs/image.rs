@@ -117,7 +117,10 @@ impl Files {
         let file = self.real.open_path(bytes.path()?).ok()?;
         let flags = unwatched(|| fstatvfs(&*file)).ok()?.f_flag;
         let name = bytes.path()?.file_name()?.to_owned();
-        self.image.mapped.borrow_mut().insert(name, (location.key(), location.current_path()));
+        self.image
+            .mapped
+            .borrow_mut()
+            .insert(name, (Key(location.key().0, location.number()), location.current_path()));
         (!flags.contains(StatVfsMountFlags::NOEXEC)).then_some(file)
     }
 

@@ -73,6 +73,15 @@ impl Locks {
             .map_or(self, |shared| shared)
     }
 
+    /// The locks that are held, with those in volumes.
+    pub(crate) fn all(&self) -> Vec<(Key, Lock)> {
+        let mut all = self.in_volumes.get().map(|shared| shared.all()).unwrap_or_default();
+        for (file, locks) in self.held.borrow().iter() {
+            all.extend(locks.iter().map(|lock| (*file, lock.clone())));
+        }
+        all
+    }
+
     pub(super) fn new_id(&self) -> u64 {
         self.last_id.replace(self.last_id.get() + 1)
     }

@@ -56,7 +56,7 @@ impl FileSystem {
     }
 }
 
-/// The identity of a node: its file system and inode number.
+/// The identity of a node: its file system, and an id that is never used again.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Key(pub(crate) FileSystem, pub(crate) u64);
 
@@ -98,12 +98,12 @@ pub(crate) enum Device {
 #[derive(Clone)]
 pub(crate) enum Generated {
     Folder,
-    /// A folder on the way to a real file. It is put on the disk when it is first changed, so that the inode numbers of a run do
-    /// not depend on real paths.
+    /// A folder on the way to a real file, or a usual one. It is put on the disk when it is first changed, so that the inode
+    /// numbers of a run do not depend on real paths.
     Ancestor,
     Text(Rc<dyn Fn() -> Vec<u8>>),
     /// A text that can be written too.
-    Setting(Rc<dyn Fn() -> Vec<u8>>, Rc<dyn Fn(Vec<u8>)>),
+    Setting(Rc<dyn Fn() -> Vec<u8>>, Rc<dyn Fn(Vec<u8>) -> Result<()>>),
     Link(PathBuf),
     /// A link of `/proc`, which leads to its target without a lookup.
     Shortcut(Rc<Location>),
@@ -208,6 +208,11 @@ impl Location {
         }
     }
 
+    /// Its `st_ino`. Unlike its key, a removed file may have had it.
+    pub(crate) fn number(&self) -> u64 {
+        self.stored().map_or_else(|| self.key().1, Inode::number)
+    }
+
     pub(crate) fn size(&self) -> u64 {
         match &self.node {
             Node::Stored(inode) if !inode.is_folder() => {
@@ -225,7 +230,8 @@ impl Location {
 
     /// A file without an owner has [`NO_ID`] as its user and group.
     pub(crate) fn status(&self) -> Result<Status> {
-        let (mut stat, Key(system, number), size) = (zeroed::<libc::stat>(), self.key(), self.size());
+        let (mut stat, system, number, size) =
+            (zeroed::<libc::stat>(), self.key().0, self.number(), self.size());
         // For a folder, 1 link says that the count tells nothing about its entries.
         let (mut times, mut allocated, mut links) = ([INSTALLED; 4], size, 1);
         match &self.node {

@@ -15,20 +15,20 @@ const REQUEST_BYTES: usize = size_of::<libc::ifreq>();
 pub(super) const QUEUE_LENGTH: c_int = 1_000;
 
 /// The description of an interface.
-pub(super) struct Card {
+pub(crate) struct Card {
     pub(super) interface: Interface,
-    pub(super) name: &'static str,
+    pub(crate) name: &'static str,
     pub(super) flags: c_int,
     pub(super) mtu: c_int,
     pub(super) hardware: u16,
     pub(super) mac: [u8; 6],
-    pub(super) ip: Ipv4Addr,
+    pub(crate) ip: Ipv4Addr,
     pub(super) prefix_bits: u8,
     pub(super) broadcast: Option<Ipv4Addr>,
 }
 
 impl Card {
-    pub(super) fn netmask(&self) -> Ipv4Addr {
+    pub(crate) fn netmask(&self) -> Ipv4Addr {
         (u32::MAX << (32 - self.prefix_bits)).into()
     }
 
@@ -74,7 +74,7 @@ pub(super) fn card(interface: Interface) -> Card {
     }
 }
 
-pub(super) fn cards() -> [Card; 2] {
+pub(crate) fn cards() -> [Card; 2] {
     [Interface::Loopback, Interface::Ethernet].map(card)
 }
 

@@ -7,6 +7,7 @@
 //! | `tcp`, `udp` | the Internet protocols, on `sim_io::net` |
 //! | `unix`, `unix_data`, `in_flight` | Unix sockets: names and connections, messages, passed descriptors |
 //! | `netlink`, `interfaces` | the lists of interfaces, addresses and routes |
+//! | `summary`, `diagnostics` | the lists of sockets |
 //! | `options` | the table of options: modelled, harmless or refused |
 //! | `address` | socket addresses as bytes |
 
@@ -19,10 +20,14 @@ mod unix_data;
 mod in_flight;
 mod netlink;
 mod interfaces;
+mod summary;
+mod diagnostics;
 mod options;
 mod address;
 
 pub(crate) use address::{Address, SocketFiles, int_at};
+pub(crate) use interfaces::cards;
 pub(crate) use object::{Socket, Sockets};
 pub(crate) use protocol::{Control, Incoming, Outgoing};
+pub(crate) use summary::{Lister, Summary};
 pub(crate) use unix::SocketNames;

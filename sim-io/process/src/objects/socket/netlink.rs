@@ -1,6 +1,7 @@
-//! `NETLINK_ROUTE` sockets, which list the links, addresses and routes of a node (rtnetlink(7)).
+//! `NETLINK_ROUTE` sockets, which list the links, addresses and routes of a node (rtnetlink(7)), and the messages of
+//! `NETLINK_SOCK_DIAG`.
 //!
-//! These never change while a process lives, so a socket that joins a group hears nothing.
+//! Links, addresses and routes never change while a process lives, so a socket that joins a group hears nothing.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -11,9 +12,11 @@ use std::rc::Rc;
 use sim_io::net::posix::Interface;
 
 use super::address::{Address, field, int_at, ints, with_family};
+use super::diagnostics;
 use super::interfaces::{Card, QUEUE_LENGTH, card, cards};
 use super::options::{Name, Options};
 use super::protocol::{Incoming, Outgoing, Protocol};
+use super::summary::Lister;
 use crate::abi::{Errno, Result, Ucred, require};
 use crate::objects::blocking::AGAIN;
 use crate::objects::{Events, Transfer, WaitQueue, refuse_with};
@@ -22,9 +25,13 @@ const HEADER_BYTES: usize = size_of::<libc::nlmsghdr>();
 const MAX_REQUEST_BYTES: usize = 64 << 10;
 /// Further replies are dropped, and the next read fails with ENOBUFS.
 const MAX_REPLIES: usize = 64;
+/// A longer list takes several replies, since programs read into a buffer of one page.
+const MAX_REPLY_BYTES: usize = 3_776;
 
 #[derive(Default)]
 pub(super) struct Netlink {
+    /// `None` for `NETLINK_ROUTE`.
+    sockets: Option<Lister>,
     /// 0 until it is bound.
     port: Cell<c_int>,
     groups: Cell<c_int>,
@@ -44,7 +51,7 @@ fn encode(port: c_int, groups: c_int) -> Vec<u8> {
     with_family(libc::AF_NETLINK, &[vec![0; 2], ints(&[port, groups])].concat())
 }
 
-fn attribute(kind: u16, value: &[u8]) -> Vec<u8> {
+pub(super) fn attribute(kind: u16, value: &[u8]) -> Vec<u8> {
     let mut bytes = [&(4 + value.len() as u16).to_ne_bytes(), &kind.to_ne_bytes(), value].concat();
     bytes.resize(bytes.len().next_multiple_of(4), 0);
     bytes
@@ -121,6 +128,18 @@ fn dump(kind: u16, flags: c_int, family: u8) -> Result<(u16, Vec<Vec<u8>>)> {
 }
 
 impl Netlink {
+    pub(super) fn new(sockets: Option<Lister>) -> Self {
+        Self { sockets, ..Self::default() }
+    }
+
+    /// The groups of `NETLINK_SOCK_DIAG` report the end of each socket.
+    fn check_groups(&self, groups: c_int) -> Result<()> {
+        if groups != 0 && self.sockets.is_some() {
+            return Err(refuse_with(libc::EPERM, "the groups of NETLINK_SOCK_DIAG"));
+        }
+        Ok(())
+    }
+
     fn autobind(&self, caller: Ucred) {
         if self.port.get() == 0 {
             self.port.set(caller.process.0);
@@ -134,13 +153,18 @@ impl Netlink {
             let len = ints(&[(HEADER_BYTES + body.len()) as c_int]);
             [&len[..], &kind.to_ne_bytes(), &(flags as u16).to_ne_bytes(), &ids, body].concat()
         };
+        let answer = match &self.sockets {
+            Some(list) => diagnostics::dump(kind, flags.into(), &request[HEADER_BYTES..], list),
+            None => dump(kind, flags.into(), request.get(HEADER_BYTES).copied().unwrap_or(0)),
+        };
         let mut replies = self.replies.borrow_mut();
-        match dump(kind, flags.into(), request.get(HEADER_BYTES).copied().unwrap_or(0)) {
+        match answer {
             _ if replies.len() >= MAX_REPLIES => self.has_overflowed.set(true),
             Ok((kind, bodies)) => {
-                if !bodies.is_empty() {
+                let longest = HEADER_BYTES + bodies.iter().map(Vec::len).max().unwrap_or(0);
+                for part in bodies.chunks(MAX_REPLY_BYTES / longest) {
                     replies.push_back(
-                        bodies.iter().flat_map(|body| message(kind, libc::NLM_F_MULTI, body)).collect(),
+                        part.iter().flat_map(|body| message(kind, libc::NLM_F_MULTI, body)).collect(),
                     );
                 }
                 replies.push_back(message(libc::NLMSG_DONE as u16, libc::NLM_F_MULTI, &[0; 4]));
@@ -169,6 +193,7 @@ impl Protocol for Netlink {
     fn bind(&self, address: &Address<'_>, caller: Ucred) -> Result<()> {
         let (port, groups) = parse(address)?;
         require([0, port].contains(&self.port.get()), libc::EINVAL)?;
+        self.check_groups(groups)?;
         self.port.set(port);
         self.groups.set(groups);
         self.autobind(caller);
@@ -232,7 +257,7 @@ impl Protocol for Netlink {
 
     fn set_option(&self, name: Name, value: &[u8]) -> Option<Result<()>> {
         matches!(name, (libc::SOL_NETLINK, libc::NETLINK_ADD_MEMBERSHIP | libc::NETLINK_DROP_MEMBERSHIP))
-            .then(|| require(int_at(value, 0)? > 0, libc::EINVAL))
+            .then(|| require(int_at(value, 0)? > 0, libc::EINVAL).and_then(|()| self.check_groups(1)))
     }
 
     fn count(&self, _request: u64) -> Option<Result<usize>> {

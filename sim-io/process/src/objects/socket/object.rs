@@ -19,6 +19,7 @@ use super::interfaces;
 use super::netlink::Netlink;
 use super::options::{Name, Options};
 use super::protocol::{Incoming, Outgoing, Protocol};
+use super::summary::{Lister, Summary};
 use super::tcp::Tcp;
 use super::udp::Udp;
 use super::unix::{Namespace, Unix};
@@ -66,7 +67,9 @@ impl Identity {
                 _ => Err(Errno(libc::ESOCKTNOSUPPORT)),
             },
             AF_NETLINK => match (kind, protocol) {
-                (SOCK_RAW | SOCK_DGRAM, libc::NETLINK_ROUTE) => Ok((kind, protocol)),
+                (SOCK_RAW | SOCK_DGRAM, libc::NETLINK_ROUTE | libc::NETLINK_SOCK_DIAG) => {
+                    Ok((kind, protocol))
+                }
                 (SOCK_RAW | SOCK_DGRAM, _) => Err(refuse(libc::EPROTONOSUPPORT)),
                 _ => Err(Errno(libc::ESOCKTNOSUPPORT)),
             },
@@ -103,11 +106,17 @@ impl Sockets {
         Rc::new(Socket { identity, inode: self.next_inode(), protocol })
     }
 
-    pub(crate) fn create(&self, family: c_int, kind: c_int, protocol: c_int) -> Result<Rc<Socket>> {
+    pub(crate) fn create(
+        &self,
+        family: c_int,
+        kind: c_int,
+        protocol: c_int,
+        list: Lister,
+    ) -> Result<Rc<Socket>> {
         let identity = Identity::new(family, kind, protocol)?;
         let protocol: Box<dyn Protocol> = match (family, kind) {
             (AF_UNIX, _) => Box::new(Unix::new(identity.kind, Rc::downgrade(&self.unix))),
-            (AF_NETLINK, _) => Box::new(Netlink::default()),
+            (AF_NETLINK, _) => Box::new(Netlink::new((protocol == libc::NETLINK_SOCK_DIAG).then_some(list))),
             (_, SOCK_STREAM) => Box::new(Tcp::new(family == AF_INET6)),
             _ => Box::new(Udp::new(family == AF_INET6)),
         };
@@ -152,6 +161,19 @@ impl Socket {
                     Either::Right(_) => Err(AGAIN),
                 }
             }
+        }
+    }
+
+    pub(crate) fn summary(self: Rc<Self>, user: u32) -> Summary {
+        let Identity { family, kind, protocol } = self.identity;
+        Summary {
+            family,
+            kind,
+            protocol,
+            inode: self.inode,
+            user,
+            usage: self.protocol.usage(),
+            socket: self,
         }
     }
 

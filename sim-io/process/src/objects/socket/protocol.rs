@@ -10,6 +10,7 @@ use sim_runtime::Handle;
 
 use super::address::Address;
 use super::options::{Name, Options};
+use super::summary::Usage;
 use crate::abi::{Errno, Result, Ucred};
 use crate::objects::{Events, OpenFile, Transfer, WaitQueue};
 
@@ -63,6 +64,10 @@ pub(super) trait Protocol {
 
     /// Answers an `ioctl` that stores one `int`.
     fn count(&self, request: u64) -> Option<Result<usize>>;
+
+    fn usage(&self) -> Usage {
+        Usage::default()
+    }
 
     /// For `SO_LINGER`: ends the stream, and fails with EAGAIN until the peer has acknowledged it.
     fn flush(&self) -> Result<()> {

@@ -14,6 +14,7 @@ use super::address::{Address, encode, ints};
 use super::interfaces;
 use super::options::{Name, Options};
 use super::protocol::{Incoming, Outgoing, Protocol, awaited_bytes};
+use super::summary::Usage;
 use crate::abi::{Errno, Result, Ucred, require};
 use crate::objects::blocking::AGAIN;
 use crate::objects::{Events, Transfer, WaitQueue, refuse_with};
@@ -237,6 +238,16 @@ impl Protocol for Tcp {
             _ => return None,
         };
         Some(require(!self.is_listening(), libc::EINVAL).map(|()| count))
+    }
+
+    fn usage(&self) -> Usage {
+        let socket = self.socket.borrow();
+        let (state, info) = (socket.state(), socket.info());
+        let queues = info.accept_queue.map(|(waiting, backlog)| (waiting, backlog as usize));
+        let (received, sent) =
+            queues.unwrap_or_else(|| (socket.unread_bytes(), info.unacknowledged_bytes as usize));
+        let addresses = (state != TcpState::Closed).then(|| (socket.local_addr(), socket.remote_addr()));
+        Usage { state, addresses, received, sent, ..Usage::default() }
     }
 
     fn flush(&self) -> Result<()> {

@@ -10,11 +10,13 @@ use std::rc::Rc;
 use libc::{SOL_IP, SOL_IPV6, SOL_UDP};
 use sim_io::net::endpoint::{DatagramSocket, Envelope, IpHeader};
 use sim_io::net::posix::{self, Interface};
+use sim_io::net::tcp::TcpState;
 
 use super::address::{Address, encode, field, int_at, ints, octets};
 use super::interfaces;
 use super::options::{Name, Options, refuse_name};
 use super::protocol::{Control, Incoming, Outgoing, Protocol};
+use super::summary::Usage;
 use crate::abi::{Errno, Result, Ucred, require};
 use crate::objects::blocking::AGAIN;
 use crate::objects::{Events, Transfer, WaitQueue};
@@ -305,6 +307,13 @@ impl Protocol for Udp {
             libc::IP_MULTICAST_IF => Some(self.choose_interface(value)),
             _ => None,
         }
+    }
+
+    fn usage(&self) -> Usage {
+        let socket = self.socket.borrow();
+        let state = socket.peer_addr().map_or(TcpState::Closed, |_| TcpState::Established);
+        let addresses = Some((socket.local_addr(), socket.peer_addr()));
+        Usage { state, addresses, received: socket.queued_bytes(), ..Usage::default() }
     }
 
     fn count(&self, request: u64) -> Option<Result<usize>> {

@@ -12,12 +12,14 @@ use std::path::Path;
 use std::rc::{Rc, Weak};
 
 use sim_io::net::posix::{Charge, Ready, Shut};
+use sim_io::net::tcp::TcpState;
 use sim_ordered::OrderedMap;
 
 use super::address::{Address, FileId, ints, with_family};
 use super::in_flight::InFlight;
 use super::options::{Name, Options};
 use super::protocol::{Incoming, Outgoing, Protocol};
+use super::summary::Usage;
 use super::unix_data::Message;
 use crate::abi::{Errno, Result, Ucred, require};
 use crate::objects::blocking::{AGAIN, buffer_memory};
@@ -396,6 +398,19 @@ impl Protocol for Rc<Unix> {
             libc::TIOCOUTQ => Some(Ok(self.sent_bytes.get())),
             _ => None,
         }
+    }
+
+    fn usage(&self) -> Usage {
+        let ends = (Self::as_ptr(self).addr(), self.peer().map(|peer| Self::as_ptr(&peer).addr()));
+        let (state, received, sent) = match self.backlog.get() {
+            Some(backlog) => (TcpState::Listen, self.unaccepted.borrow().len(), backlog as usize),
+            None => (
+                ends.1.map_or(TcpState::Closed, |_| TcpState::Established),
+                self.count(libc::FIONREAD).and_then(Result::ok).unwrap_or(0),
+                self.sent_bytes.get(),
+            ),
+        };
+        Usage { state, addresses: None, received, sent, ends }
     }
 
     fn close(&self) {

@@ -34,6 +34,7 @@ pub(crate) fn truncate(ctx: &Context, path: Ptr<u8>, len: i64) -> Result<()> {
     let file = find(ctx, HERE, path, 0)?;
     check_regular(file.kind())?;
     file.permit(&ctx.credentials, libc::W_OK)?;
+    ctx.machine.check_not_running(&file)?;
     set_len(ctx, &vfs(ctx).changeable(&file)?, len as u64)
 }
 

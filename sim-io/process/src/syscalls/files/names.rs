@@ -35,9 +35,14 @@ fn changed(ctx: &Context, folder: &Inode, place: &Place, entry: &Inode, event: u
     }
 }
 
-/// Tells the watches of `entry` that it has lost a name.
+/// Notes that `entry` has lost a name, and tells its watches.
 fn unlinked(ctx: &Context, entry: &Inode) {
     mark_changed(entry);
+    // Sockets, named pipes and the mapped files of an image can be in use although nothing holds their inodes.
+    let kind = entry.metadata(|file, _| file.mode) & libc::S_IFMT;
+    if !matches!(kind, libc::S_IFSOCK | libc::S_IFIFO) && entry.origin().is_none() {
+        entry.release_number();
+    }
     if !entry.is_folder() {
         ctx.machine.files.watches.notify_self(entry, libc::IN_ATTRIB);
     }
@@ -52,6 +57,7 @@ pub(super) fn create(ctx: &Context, place: &Place, mode: u32) -> Result<Inode> {
     let inode = ctx.machine.files.with_room(&folder, || folder.create(&place.name, is_folder))?;
     let (owner, mode) = place.folder.new_entry(&ctx.credentials, mode);
     initialise(&inode, mode);
+    inode.reuse_number();
     inode.metadata(|_, extras| extras.owner = Some(owner));
     changed(ctx, &folder, place, &inode, libc::IN_CREATE, 0);
     Ok(inode)

@@ -147,6 +147,9 @@ async fn open_existing(ctx: &Context, found: Location, flags: c_int) -> Result<F
     require(kind != libc::S_IFDIR || wanted == libc::R_OK, libc::EISDIR)?;
     found.permit(&ctx.credentials, wanted)?;
     require(flags & libc::O_NOATIME == 0 || found.is_owned_by(&ctx.credentials), libc::EPERM)?;
+    if wanted & libc::W_OK != 0 {
+        ctx.machine.check_not_running(&found)?;
+    }
     match (&found.node, kind) {
         (Node::Real(file), _) if kind != libc::S_IFDIR => drop(files.real.open(file)?),
         (Node::Open(file), libc::S_IFIFO) => return reopen_pipe(ctx, file, flags),
@@ -223,6 +226,8 @@ pub(crate) struct Executable {
     /// It is a memory file with the bytes of a file on the disk.
     pub(crate) is_copy: bool,
     pub(crate) set_ids: SetIds,
+    /// `None` for a real file.
+    pub(crate) stored: Option<Location>,
 }
 
 /// Looks up the program of `execveat`. `flags` may have `AT_EMPTY_PATH` and `AT_SYMLINK_NOFOLLOW`.
@@ -235,10 +240,16 @@ pub(crate) fn open_executable(ctx: &Context, folder: Fd, path: &Path, flags: c_i
     let files = &ctx.machine.files;
     let (file, is_real, is_copy) = match &found.node {
         Node::Real(real) => (files.real.open(real)?, !files.has_image(), false),
-        Node::Stored(inode) => match files.cached_file(&found) {
-            Some(file) => (file, false, false),
-            None => (copy_to_memory(ctx, inode)?, false, true),
-        },
+        Node::Stored(inode) => {
+            // The descriptor of `memfd_create` does not count as a writer.
+            if inode.metadata(|_, extras| extras.seals.is_none()) {
+                ctx.machine.check_not_written(&found)?;
+            }
+            match files.cached_file(&found) {
+                Some(file) => (file, false, false),
+                None => (copy_to_memory(ctx, inode)?, false, true),
+            }
+        }
         Node::Generated(_) | Node::Open(_) => return Err(Errno(libc::EACCES)),
     };
     let path = match &found.node {
@@ -246,7 +257,14 @@ pub(crate) fn open_executable(ctx: &Context, folder: Fd, path: &Path, flags: c_i
         Node::Real(real) if is_real && !real.path.starts_with("/proc") => real.path.clone(),
         _ => found.current_path(),
     };
-    Ok(Executable { path, file, is_real, is_copy, set_ids: found.set_ids() })
+    Ok(Executable {
+        path,
+        file,
+        is_real,
+        is_copy,
+        set_ids: found.set_ids(),
+        stored: found.stored().is_some().then_some(found),
+    })
 }
 
 fn copy_to_memory(ctx: &Context, inode: &Inode) -> Result<Rc<fs::File>> {

@@ -10,7 +10,7 @@ use super::pipe::install_pair;
 use crate::abi::{Capability, Errno, Fd, Ptr, Result, require};
 use crate::objects::OpenFile;
 use crate::objects::fs::Key;
-use crate::objects::socket::{Address, Socket, SocketFiles, SocketNames};
+use crate::objects::socket::{Address, Lister, Socket, SocketFiles, SocketNames};
 use crate::syscalls::files::{create_socket_file, find_socket_file};
 use crate::syscalls::{Context, credentials};
 
@@ -68,7 +68,9 @@ fn with_timeout(ctx: &Context, fd: Fd, option: c_int) -> Result<(Rc<Socket>, Opt
 
 pub(crate) fn socket(ctx: &Context, family: c_int, kind: c_int, protocol: c_int) -> Result<Fd> {
     let flags = open_flags(kind & !KIND_MASK)?;
-    match ctx.machine.sockets.create(family, kind & KIND_MASK, protocol) {
+    let machine = Rc::downgrade(&ctx.machine);
+    let list: Lister = Box::new(move || machine.upgrade().map(|it| it.open_sockets()).unwrap_or_default());
+    match ctx.machine.sockets.create(family, kind & KIND_MASK, protocol, list) {
         Err(Errno(libc::EPERM)) => Err(credentials::unsupported(ctx, Capability::NET_RAW, "raw sockets")),
         socket => ctx.open(socket?, flags),
     }

@@ -112,11 +112,16 @@ fn try_call(row: &Row, seed: u64, results: &[AtomicU32; 2]) -> ! {
     let name = row.number.name();
     let kinds = if row.handler.is_some() { row.arguments } else { &[Kind::Long; 3] };
     fs::create_dir_all(format!("{name}/folder")).and_then(|()| std::env::set_current_dir(name)).unwrap();
-    let last_fd =
-        if kinds.contains(&Kind::Fd) || kinds.contains(&Kind::Path) { open_objects().unwrap() } else { 2 };
+    let last_fd = if kinds.contains(&Kind::Fd) || kinds.contains(&Kind::Path) || name == "io_submit" {
+        open_objects().unwrap()
+    } else {
+        2
+    };
     let mut values = Values { stream: Stream::derive(seed, name), last_fd, slots: 0 };
     interrupt_waits();
-    let has_options = name.ends_with("tl") || name.ends_with("sockopt") || name == "futex";
+    let has_options =
+        name.ends_with("tl") || name.ends_with("sockopt") || ["futex", "io_submit"].contains(&name);
+    let id = create_object_for(name);
     let mut accepted = None::<[u64; 6]>;
     for _ in 0..1 + kinds.len() * TRIES_PER_ARGUMENT * if has_options { 10 } else { 1 } {
         // Most of the arguments that were accepted last stay, so that the others get past the first checks.
@@ -125,6 +130,12 @@ fn try_call(row: &Row, seed: u64, results: &[AtomicU32; 2]) -> ! {
             if accepted.is_none() || values.stream.below(5) < 2 {
                 *argument = values.argument(*kind);
             }
+        }
+        if let Some(id) = id.filter(|_| values.stream.below(8) > 0) {
+            arguments[0] = id;
+        }
+        if name == "io_submit" && values.stream.below(8) > 0 {
+            arguments[2] = values.aio_requests();
         }
         if name == "mmap" {
             // Linux would fill real memory.
@@ -144,6 +155,22 @@ fn try_call(row: &Row, seed: u64, results: &[AtomicU32; 2]) -> ! {
     }
     // SAFETY: it has no demands.
     unsafe { libc::_exit(0) }
+}
+
+/// The id of a new object for the first argument of the call `name`, if it takes one that is no descriptor.
+fn create_object_for(name: &str) -> Option<u64> {
+    let mut context = 0_u64;
+    // SAFETY: only integers, and the address of one.
+    unsafe {
+        match name {
+            "io_submit" | "io_getevents" | "io_pgetevents" | "io_cancel" | "io_destroy" => {
+                assert_eq!(libc::syscall(libc::SYS_io_setup, 8, &raw mut context), 0);
+                Some(context)
+            }
+            "semop" | "semtimedop" | "semctl" => Some(libc::semget(libc::IPC_PRIVATE, 9, 0o600) as u64),
+            _ => None,
+        }
+    }
 }
 
 /// Opens one object of each kind, with data to read. Returns the last descriptor.
@@ -206,6 +233,18 @@ impl Values {
                 self.store(&bytes)
             }
         }
+    }
+
+    /// A list with one `iocb`, most of whose fields are plausible.
+    fn aio_requests(&mut self) -> u64 {
+        let command = self.stream.below(10) | self.stream.below(self.last_fd + 1) << 32;
+        let mut words = [0, self.stream.below(32) << 32, command, self.recent_slot(), self.word(), 0, 0, 0];
+        if self.stream.below(3) == 0 {
+            (words[1], words[3], words[4]) = (0, self.stream.below(2), 0);
+        }
+        words[self.stream.below(8) as usize] = self.word();
+        let request = self.store(words.map(u64::to_ne_bytes).as_flattened());
+        self.store(&request.to_ne_bytes())
     }
 
     fn word(&mut self) -> u64 {

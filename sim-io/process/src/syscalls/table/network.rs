@@ -8,7 +8,7 @@ const SEND_FLAGS: &str = "`MSG_FASTOPEN`, and `MSG_OOB` on Unix sockets, are ref
 
 pub(super) const ROWS: &[Row] = &[
     call!(socket(Int, Hex, Int) => socket::socket)
-        .partial("TCP, UDP, Unix sockets, and the lists of `NETLINK_ROUTE`"),
+        .partial("TCP, UDP, Unix sockets, and the lists of `NETLINK_ROUTE` and `NETLINK_SOCK_DIAG`"),
     call!(socketpair(Int, Hex, Int, Ptr) => socket::socketpair),
     call!(bind(Fd, Address, Int) => socket::bind),
     call!(listen(Fd, Int) => socket::listen),

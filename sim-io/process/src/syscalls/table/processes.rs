@@ -3,7 +3,9 @@
 use super::{Row, call};
 use crate::abi::IdChange::{One, Three, Two};
 use crate::native::policy::PRCTL_OPTIONS;
-use crate::syscalls::{Context, clone, credentials, exec, fd, futex, io, prctl, process, signal, wait};
+use crate::syscalls::{
+    Context, aio, clone, credentials, exec, fd, futex, io, prctl, process, semaphores, signal, wait,
+};
 
 const CLONE: &str =
     "user namespaces are refused, as are processes that share descriptors, folders or handlers";
@@ -35,6 +37,12 @@ pub(super) const PROCESSES: &[Row] = &[
     call!(set_tid_address(Ptr) => futex::set_tid_address).local(),
     call!(set_robust_list(Ptr, Size) => futex::set_robust_list).local(),
     call!(get_robust_list(Int, Ptr, Ptr) => futex::get_robust_list),
+    call!(semget(Hex, Int, Octal) => semaphores::semget),
+    call!(semop(Int, Ptr, Int) => async |ctx, id, operations, count| {
+        semaphores::semtimedop(ctx, id, operations, count, crate::abi::Ptr::NULL)
+    }),
+    call!(semtimedop(Int, Ptr, Int, Time) => async semaphores::semtimedop),
+    call!(semctl(Int, Int, Int, Hex) => semaphores::semctl).partial("listing all sets is refused"),
     call!(membarrier).native(),
     #[cfg(target_arch = "x86_64")]
     call!(arch_prctl).native(),
@@ -117,6 +125,15 @@ pub(super) const DESCRIPTORS: &[Row] = &[
         .changes_files(),
     call!(pwritev2(Fd, Ptr, Size, Long, Long, Hex) => async io::pwritev2)
         .restarts().changes_files().partial(VECTORED),
+    call!(io_setup(Int, Ptr) => aio::setup).partial("events can only be read by a call, not from the ring"),
+    call!(io_submit(Hex, Long, Ptr) => async aio::submit).changes_files()
+        .partial("flags newer than `RWF_APPEND` are refused; priorities have no effect"),
+    call!(io_getevents(Hex, Long, Long, Ptr, Time) => async |ctx, id, least, most, to, time| {
+        aio::pgetevents(ctx, id, least, most, to, time, crate::abi::Ptr::NULL)
+    }),
+    call!(io_pgetevents(Hex, Long, Long, Ptr, Time, Ptr) => async aio::pgetevents),
+    call!(io_cancel(Hex, Ptr) => aio::cancel),
+    call!(io_destroy(Hex) => async aio::destroy),
     call!(lseek(Fd, Long, Int) => io::lseek),
     call!(close(Fd) => async fd::close),
     call!(close_range(Int, Int, Hex) => fd::close_range)

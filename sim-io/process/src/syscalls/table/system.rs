@@ -37,7 +37,8 @@ pub(super) const ROWS: &[Row] = &[
     call!(timerfd_settime(Fd, Hex, Ptr, Ptr) => timer::timerfd_settime)
         .partial("`TFD_TIMER_CANCEL_ON_SET` has no effect, and is reported"),
     call!(timerfd_gettime(Fd, Ptr) => timer::timerfd_gettime),
-    call!(getrusage(Int, Ptr) => system::getrusage).partial(CPU_TIME),
+    call!(getrusage(Int, Ptr) => system::getrusage)
+        .partial("reports only virtual CPU time, as user time, and the peak of memory"),
     call!(times(Ptr) => system::times).partial(CPU_TIME),
     call!(uname(Ptr) => system::uname).local(),
     call!(sethostname() => credentials::privileged).stub(UNPRIVILEGED),

@@ -8,7 +8,6 @@ use std::str::FromStr;
 
 use sim_runner::scenario::Scenario;
 use sim_runner::variables;
-use sim_runtime::NodeId;
 use sim_runtime::verdict::RunReport;
 use sim_runtime::words::{escaped, printable};
 
@@ -155,14 +154,6 @@ impl Core {
     pub fn debug(&self, timeline: &CoreTimeline, request: &Request) -> Result<Debugged, String> {
         let missing = "only node processes can be debugged, with `faultrun` or the crate `sim-tokio`";
         inventory::iter::<Debugger>.into_iter().next().ok_or(missing)?.0(self, timeline, request)
-    }
-
-    /// The processes and workloads of a timeline, with their names.
-    pub fn named_nodes(&self, timeline: &CoreTimeline) -> Vec<(NodeId, String)> {
-        let config = &timeline.config;
-        let mut names = self.node_names.as_ref().map(|names| names(config)).unwrap_or_default();
-        let nodes = (1..=config.processes.saturating_add(config.workloads)).map(NodeId);
-        nodes.map(|node| (node, names.remove(&node).unwrap_or_else(|| node.to_string()))).collect()
     }
 }
 

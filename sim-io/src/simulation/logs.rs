@@ -72,7 +72,9 @@ impl Core {
         (recorded, log)
     }
 
-    fn names_of_nodes(&self, timeline: &CoreTimeline) -> BTreeMap<NodeId, String> {
+    /// The processes and workloads of a timeline, with their names.
+    #[doc(hidden)]
+    pub fn names_of_nodes(&self, timeline: &CoreTimeline) -> BTreeMap<NodeId, String> {
         let config = &timeline.config;
         let numbered = || {
             let nodes = (1..=config.processes.saturating_add(config.workloads)).map(NodeId);

@@ -23,8 +23,8 @@ pub(crate) struct Moment {
 
 impl Moment {
     pub(crate) fn reach(core: &Core, timeline: &CoreTimeline, request: &Request) -> Result<Self, String> {
-        let nodes = core.named_nodes(timeline);
-        let named = request.host.as_deref().map(|name| find_host(&nodes, name)).transpose()?;
+        let nodes: Vec<_> = core.names_of_nodes(timeline).into_iter().collect();
+        let named = request.host.as_deref().map(|name| find_host(core, timeline, name)).transpose()?;
         let only_between_steps = matches!(request.action, Action::Shell | Action::Command(_));
         let mut replay = Replay::start(core, timeline, Order::Reach { at: request.at, only_between_steps });
         let mut stop = replay.stop(&mut || false);
@@ -150,13 +150,11 @@ fn cause_of_failure(stop: &Stop) -> Option<Exit> {
 }
 
 /// The name of a service stands for its only host.
-fn find_host(nodes: &[(NodeId, String)], wanted: &str) -> Result<NodeId, String> {
-    let find = |wanted: &str| nodes.iter().find(|(_, name)| name == wanted).map(|(node, _)| *node);
-    let only = || find(&format!("{wanted}-1")).filter(|_| find(&format!("{wanted}-2")).is_none());
-    find(wanted).or_else(only).ok_or_else(|| {
-        let names: Vec<_> = nodes.iter().map(|(_, name)| name.as_str()).collect();
-        escaped(&format!("unknown host `{wanted}`: expected one of {}", names.join(", ")))
-    })
+fn find_host(core: &Core, timeline: &CoreTimeline, name: &str) -> Result<NodeId, String> {
+    match core.nodes_named(timeline, &[name.to_owned()])?[..] {
+        [host] => Ok(host),
+        _ => Err(format!("`{0}` has several hosts\nhelp: name one, as in `{0}-1`", escaped(name))),
+    }
 }
 
 fn first_named(nodes: &[(NodeId, String)], evidence: &str) -> Option<NodeId> {

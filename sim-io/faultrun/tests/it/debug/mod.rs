@@ -49,7 +49,7 @@ fn mistakes_are_explained() {
         Project::new("services:\n  db: {command: sleep 1000}\nx-faultrun: {client: 'true', faults: none}");
     for (options, error) in [
         ("", "the run has no failure"),
-        ("--host x", "unknown host `x`: expected one of db-1, client-1"),
+        ("--host x", "the hosts of this run are db-1, client-1"),
         ("--at 52", "expected a time such as 4006ms"),
         ("--at 99m", "the run ends earlier, at "),
         ("--at '#99999'", "the run ends earlier, at "),

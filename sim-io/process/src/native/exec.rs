@@ -6,10 +6,12 @@
 //! ```
 
 use std::ffi::{OsStr, OsString};
+use std::fs::File;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 
 use super::loader::LinkedProgram;
 use super::memory::Memory;
+use super::rdrand::Replacements;
 use super::tracee::Tracee;
 use super::vdso;
 use crate::abi::{Credentials, Errno, Result};
@@ -115,6 +117,7 @@ pub(crate) fn pin_glibc_level(environment: &mut Vec<OsString>) {
 
 /// How a new program differs from the one that Linux has loaded.
 pub(crate) struct Start<'a> {
+    pub(crate) program: &'a File,
     /// The value of `AT_RANDOM`.
     pub(crate) random: [u8; 16],
     /// The program, if Linux has loaded only its linker.
@@ -132,6 +135,9 @@ pub(crate) fn prepare_program(thread: &Tracee, start: &Start, credentials: &Cred
     vector.virtualise(credentials);
     if let Some(linked) = &start.linked {
         linked.map(thread, &mut vector.entries)?;
+    }
+    if let Some([_, entry]) = vector.entries.iter().find(|[key, _]| *key == libc::AT_ENTRY) {
+        Replacements::in_program(start.program).apply(memory, *entry);
     }
     if let Some(name) = start.name {
         vector.set_name(thread, name)?;

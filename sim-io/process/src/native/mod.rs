@@ -22,6 +22,7 @@
 //! | `loader` | maps a program for a dynamic linker that Linux cannot find |
 //! | `vdso`, `tsc` | clocks without a system call |
 //! | `tsc_switch` | cheaper switches between the simulator and a node |
+//! | `rdrand` | random numbers of the processor |
 //! | `spin` | threads that wait without a system call |
 //! | `atomics` | finds atomic instructions, and stops a thread at them |
 //! | `fresh` | removes the history of the test process from a fork |
@@ -51,6 +52,7 @@ pub(crate) mod loader;
 pub(crate) mod vdso;
 pub(crate) mod tsc;
 pub(crate) mod tsc_switch;
+pub(crate) mod rdrand;
 pub(crate) mod spin;
 pub(crate) mod atomics;
 pub(crate) mod traps;

@@ -15,6 +15,7 @@ use super::{call_trace, debugged};
 use crate::abi::{Fd, Signal};
 use crate::input::Input;
 use crate::machine::{Ended, Launch, Machine, Process, Role, Task, Thread, Work};
+use crate::native::rdrand::Replacements;
 use crate::native::start::{Main, start};
 use crate::native::tracee::Tracee;
 use crate::native::tsc_switch::Trapping;
@@ -40,6 +41,7 @@ impl Running {
         let real = Tracee::first(tree).map_err(|errno| {
             io::Error::other(format!("cannot trace it with ptrace: {}", io::Error::from(errno)))
         })?;
+        Replacements::in_own_code().apply(real.memory(), 0);
         let (machine, launch) = (Machine::current(), Rc::new(launch));
         let first = Process::new(&machine, launch.clone(), real.memory(), Rc::default(), None);
         for (number, (stream, access)) in (0..).zip(StandardStream::all(input, pipe, &launch.output)) {

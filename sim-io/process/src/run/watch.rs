@@ -1,4 +1,4 @@
-//! Waits while a thread runs, answers its `rdtsc`, and holds it while it spins.
+//! Waits while a thread runs, answers its `rdtsc` and `rdrand`, and holds it while it spins.
 //!
 //! Invariant: real time decides when a thread is looked at, never where it is held or what the run does.
 
@@ -18,6 +18,7 @@ use crate::abi::Signal;
 use crate::machine::pace::Probe;
 use crate::machine::{Machine, Thread};
 use crate::native::atomics;
+use crate::native::rdrand::Draw;
 use crate::native::spin::{Cycle, Detector, Interruption};
 use crate::native::tracee::{Event, LOOK_EVERY};
 use crate::native::tsc::Reading;
@@ -44,6 +45,13 @@ pub(super) async fn next_event(
     {
         // A thread that is dead is noticed when it is resumed.
         let _ = reading.finish(&thread.real, machine.read_time_stamp(), thread.scheduling.get().processor());
+        pace(thread, Probe::Reading).await;
+        return None;
+    }
+    if let Some(Event::Fault(info)) = &event
+        && let Some(draw) = Draw::of(&thread.real, info)
+    {
+        let _ = draw.finish(&thread.real, rng().next_u64());
         pace(thread, Probe::Reading).await;
         return None;
     }

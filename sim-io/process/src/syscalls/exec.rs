@@ -103,7 +103,7 @@ pub(super) fn execveat(
     rand_core::Rng::fill_bytes(&mut sim_runtime::rng(), &mut random);
     let name = if path.as_os_str().is_empty() { &program.path } else { &path };
     let name = (is_in_image || linked.is_some()).then_some(name.as_os_str());
-    let start = Start { random, linked, name, hides_processor: is_in_image };
+    let start = Start { program: &program.file, random, linked, name, hides_processor: is_in_image };
     // Linux does the same when it cannot finish loading a program.
     if prepare_program(&ctx.thread.real, &start, &ctx.thread.credentials()).is_err() {
         ctx.thread.give_up(Signal(libc::SIGSEGV));

@@ -2,13 +2,14 @@
 
 use std::ffi::c_int;
 use std::ops::Range;
-use std::os::fd::AsRawFd;
+use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
 use std::rc::Rc;
 
 use sim_io::fs::inodes::{Inode, SyncScope};
 
 use crate::abi::{Errno, Fd, Ptr, Result, require};
 use crate::native::memory::{MAX_COPY_BYTES, page_bytes};
+use crate::native::rdrand::Replacements;
 use crate::native::seccomp::Answer;
 use crate::objects::fs::{Device, File, Generated, Mapping, Mirror, Node, mappings_of, seals};
 use crate::syscalls::Context;
@@ -53,26 +54,35 @@ pub(crate) fn mmap(
         () if !open.is_writable() => files.cached_file_to_share(&file.location),
         () => None,
     };
+    let map = |file: BorrowedFd<'_>| {
+        let is_code = !is_shared && protection & libc::PROT_EXEC != 0;
+        let code = is_code.then(|| file.try_clone_to_owned().ok()).flatten();
+        let replacements =
+            code.map(|code| Replacements::in_part(&code.into(), offset..offset.saturating_add(len)));
+        let Some(replacements) = replacements.filter(|replacements| !replacements.is_empty()) else {
+            return Ok(Answer::NativeWith { descriptor: file.as_raw_fd(), number: fd.0 });
+        };
+        let start = ctx.native_call(libc::SYS_mmap, ctx.call.arguments, Some((4, file)))?;
+        replacements.apply(ctx.memory, start as u64);
+        Ok(Answer::from(start))
+    };
     if let Some(cached) = cached {
-        return Ok(Answer::NativeWith { descriptor: cached.as_raw_fd(), number: fd.0 });
+        return map(cached.as_fd());
     }
-    let descriptor = match &file.location.node {
-        Node::Real(real) => files.real.open(real)?.as_raw_fd(),
+    match &file.location.node {
+        Node::Real(real) => map(files.real.open(real)?.as_fd()),
         Node::Stored(inode) => {
             let is_sealed = seals(inode) & (libc::F_SEAL_WRITE | libc::F_SEAL_FUTURE_WRITE) != 0;
             require(!(stores && is_sealed), libc::EPERM)?;
-            mirror_of(ctx, inode, stores)?
-                .descriptor(is_shared && open.is_writable() && !is_sealed)?
-                .as_raw_fd()
+            map(mirror_of(ctx, inode, stores)?.descriptor(is_shared && open.is_writable() && !is_sealed)?)
         }
         Node::Generated(Generated::Device(Device::Zero)) => {
             let arguments =
                 [address, len, protection as u64, (flags | libc::MAP_ANONYMOUS) as u64, u64::MAX, 0];
-            return ctx.native_call(libc::SYS_mmap, arguments, None).map(Answer::from);
+            ctx.native_call(libc::SYS_mmap, arguments, None).map(Answer::from)
         }
-        Node::Generated(_) | Node::Open(_) => return Err(Errno(libc::ENODEV)),
-    };
-    Ok(Answer::NativeWith { descriptor, number: fd.0 })
+        Node::Generated(_) | Node::Open(_) => Err(Errno(libc::ENODEV)),
+    }
 }
 
 /// The whole pages that have one of `len` bytes from `address`.

@@ -1,0 +1,228 @@
+//! Finds `rdrand` and `rdseed` in an ELF file.
+//!
+//! Their bytes also occur within other instructions, and in tables among the code. So a match counts only if decoding from far
+//! before it comes to an instruction there, and the code after it tests the carry, as every user of the instruction must.
+
+use std::fs::File;
+use std::mem::offset_of;
+use std::os::unix::fs::{FileExt, MetadataExt};
+use std::sync::{Arc, Mutex};
+
+use libc::{Elf64_Ehdr, Elf64_Phdr, Elf64_Shdr};
+use sim_ordered::OrderedMap;
+
+use super::Instruction;
+use crate::native::interpreter::{field, program_headers, read};
+
+const OPCODE: [u8; 2] = [0x0f, 0xc7];
+/// Decoding from a wrong start finds the true boundaries well within so many bytes.
+const CONTEXT_BYTES: usize = 128;
+const CHUNK_BYTES: usize = 1 << 18;
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(super) struct Site {
+    pub(super) offset: u64,
+    /// Its address less that of the entry point, modulo 2^64.
+    pub(super) from_entry: u64,
+    pub(super) instruction: Instruction,
+}
+
+/// Device, inode, size and time of the last change.
+type Version = (u64, u64, u64, i64, i64);
+
+/// A file with a name is scanned once in the life of this process.
+pub(super) fn sites_of(file: &File) -> Arc<[Site]> {
+    static KNOWN: Mutex<OrderedMap<Version, Arc<[Site]>>> = Mutex::new(OrderedMap::new());
+    sim_guard::unwatched(|| {
+        let Some(status) = file.metadata().ok().filter(|_| cfg!(target_arch = "x86_64")) else {
+            return Arc::default();
+        };
+        let version = (status.dev(), status.ino(), status.size(), status.ctime(), status.ctime_nsec());
+        let known = || KNOWN.lock().expect("nothing panics under this lock");
+        if let Some(sites) = known().get(&version) {
+            return sites.clone();
+        }
+        let sites: Arc<[Site]> =
+            code_of(file).unwrap_or_default().iter().flat_map(|code| code.scan(file)).collect();
+        if status.nlink() > 0 {
+            known().insert(version, sites.clone());
+        }
+        sites
+    })
+}
+
+/// A section or segment with instructions.
+struct Code {
+    offset: u64,
+    from_entry: u64,
+    len: u64,
+}
+
+/// Sections are exact. Without them, a segment can also hold constants.
+fn code_of(file: &File) -> Option<Vec<Code>> {
+    const EXECUTABLE_SECTION: u64 = 4;
+    let head = read(file, 0, size_of::<Elf64_Ehdr>()).filter(|head| head.starts_with(b"\x7fELF\x02"))?;
+    let word = |bytes: &[u8], at| field(bytes, at).map(u64::from_ne_bytes);
+    let half = |bytes: &[u8], at| field(bytes, at).map(u32::from_ne_bytes);
+    let entry = word(&head, offset_of!(Elf64_Ehdr, e_entry))?;
+    let code = |header: &[u8], [offset, address, len]: [usize; 3]| {
+        let from_entry = word(header, address)?.wrapping_sub(entry);
+        Some(Code { offset: word(header, offset)?, from_entry, len: word(header, len)? })
+    };
+    let count = usize::from(u16::from_ne_bytes(field(&head, offset_of!(Elf64_Ehdr, e_shnum))?));
+    let table = read(file, word(&head, offset_of!(Elf64_Ehdr, e_shoff))?, count * size_of::<Elf64_Shdr>());
+    let section = |header: &[u8]| {
+        word(header, offset_of!(Elf64_Shdr, sh_flags)).filter(|flags| flags & EXECUTABLE_SECTION != 0)?;
+        code(
+            header,
+            [
+                offset_of!(Elf64_Shdr, sh_offset),
+                offset_of!(Elf64_Shdr, sh_addr),
+                offset_of!(Elf64_Shdr, sh_size),
+            ],
+        )
+    };
+    let sections: Vec<_> =
+        table.unwrap_or_default().chunks(size_of::<Elf64_Shdr>()).filter_map(section).collect();
+    if !sections.is_empty() {
+        return Some(sections);
+    }
+    let segment = |header: &[u8]| {
+        half(header, offset_of!(Elf64_Phdr, p_type)).filter(|kind| *kind == libc::PT_LOAD)?;
+        half(header, offset_of!(Elf64_Phdr, p_flags)).filter(|flags| flags & libc::PF_X != 0)?;
+        code(
+            header,
+            [
+                offset_of!(Elf64_Phdr, p_offset),
+                offset_of!(Elf64_Phdr, p_vaddr),
+                offset_of!(Elf64_Phdr, p_filesz),
+            ],
+        )
+    };
+    Some(program_headers(file, &head)?.chunks(size_of::<Elf64_Phdr>()).filter_map(segment).collect())
+}
+
+impl Code {
+    fn scan(&self, file: &File) -> Vec<Site> {
+        let (mut sites, mut buffer) = (Vec::new(), vec![0; CHUNK_BYTES + 2 * CONTEXT_BYTES]);
+        for start in (0..self.len).step_by(CHUNK_BYTES) {
+            let before = CONTEXT_BYTES.min(start as usize);
+            let first = start - before as u64;
+            let room =
+                &mut buffer[..(self.len - first).min((before + CHUNK_BYTES + CONTEXT_BYTES) as u64) as usize];
+            let Ok(len @ 1..) = file.read_at(room, self.offset.wrapping_add(first)) else { break };
+            let bytes = &room[..len];
+            let matches = memchr::memmem::find_iter(bytes, &OPCODE)
+                .filter(|at| (before..before + CHUNK_BYTES).contains(at));
+            sites.extend(matches.filter_map(|at| instruction_around(bytes, at)).map(|(at, instruction)| {
+                let at = first + at as u64;
+                Site {
+                    offset: self.offset.wrapping_add(at),
+                    from_entry: self.from_entry.wrapping_add(at),
+                    instruction,
+                }
+            }));
+        }
+        sites
+    }
+}
+
+/// The instruction whose opcode is at `at`, and its start.
+#[cfg(target_arch = "x86_64")]
+fn instruction_around(bytes: &[u8], at: usize) -> Option<(usize, Instruction)> {
+    use iced_x86::{Decoder, DecoderOptions, Mnemonic, RflagsBits};
+    /// Compilers store the result before they test the carry.
+    const MOST_BEFORE_TEST: usize = 8;
+    // The operand is a register.
+    bytes.get(at + 2).filter(|operand| **operand >= 0xf0)?;
+    let first = at.saturating_sub(CONTEXT_BYTES);
+    let mut decoded = Decoder::with_ip(64, &bytes[first..], first as u64, DecoderOptions::NONE).into_iter();
+    let mut earlier = Vec::new();
+    let found = decoded.by_ref().inspect(|it| earlier.push(*it)).find(|it| it.next_ip() > at as u64)?;
+    if !matches!(found.mnemonic(), Mnemonic::Rdrand | Mnemonic::Rdseed) || found.len() > 6 {
+        return None;
+    }
+    let later: Vec<_> = decoded.take(MOST_BEFORE_TEST).collect();
+    let concerns_carry =
+        |it: &iced_x86::Instruction| (it.rflags_read() | it.rflags_modified()) & RflagsBits::CF != 0;
+    let test = later
+        .iter()
+        .position(concerns_carry)
+        .filter(|test| later[*test].rflags_read() & RflagsBits::CF != 0)?;
+    // Random bytes rarely give a row of instructions that a program may run.
+    let mut around = earlier.iter().rev().take(MOST_BEFORE_TEST).chain(&later[..test]);
+    let register = found.op0_register();
+    let instruction = Instruction {
+        register: register.number() as u8,
+        result_bytes: register.size() as u8,
+        len: found.len() as u8,
+    };
+    around.all(is_ordinary).then_some((found.ip() as usize, instruction))
+}
+
+#[cfg(target_arch = "x86_64")]
+fn is_ordinary(instruction: &iced_x86::Instruction) -> bool {
+    !instruction.is_invalid() && !instruction.is_privileged()
+}
+
+#[cfg(not(target_arch = "x86_64"))]
+fn instruction_around(_bytes: &[u8], _at: usize) -> Option<(usize, Instruction)> {
+    None
+}
+
+#[cfg(all(test, target_arch = "x86_64"))]
+mod tests {
+    use sim_runtime::rng::hash_bytes;
+
+    use super::*;
+    use crate::native::memory::create_memory_file;
+
+    const SETC: [u8; 3] = [0x0f, 0x92, 0xc0];
+
+    fn found(parts: &[&[u8]]) -> Option<(usize, Instruction)> {
+        let bytes = parts.concat();
+        instruction_around(&bytes, memchr::memmem::find(&bytes, &OPCODE).unwrap())
+    }
+
+    #[test]
+    fn only_an_instruction_whose_carry_is_tested_counts() {
+        let rdseed_r9 = [0x49, 0x0f, 0xc7, 0xf9];
+        let instruction = Instruction { register: 9, result_bytes: 8, len: 4 };
+        assert_eq!(found(&[&[0x90], &rdseed_r9, &SETC]), Some((1, instruction)));
+        assert_eq!(Instruction::of_replacement(instruction.replacement()), Some(instruction));
+        let (mov_eax, xor_eax, rdpid) = ([0xb8], [0x31, 0xc0], [0xf3, 0x0f, 0xc7, 0xf8]);
+        assert_eq!(found(&[&mov_eax, &rdseed_r9, &SETC]), None);
+        assert_eq!(found(&[&rdseed_r9, &xor_eax, &SETC]), None);
+        assert_eq!(found(&[&rdpid, &SETC]), None);
+    }
+
+    #[test]
+    fn a_site_is_found_once_at_every_distance_from_the_end_of_a_chunk() {
+        let file = create_memory_file("code").unwrap();
+        for at in CHUNK_BYTES - 8..CHUNK_BYTES + 2 {
+            let bytes = [&vec![0x90; at][..], &[0x48, 0x0f, 0xc7, 0xf0], &SETC].concat();
+            file.write_all_at(&bytes, 0).unwrap();
+            let sites = Code { offset: 0, from_entry: 0, len: bytes.len() as u64 }.scan(&file);
+            assert_eq!(sites.iter().map(|site| site.offset).collect::<Vec<_>>(), [at as u64]);
+        }
+    }
+
+    #[test]
+    fn a_damaged_file_has_sites_only_within_it() {
+        let intact = std::fs::read("/bin/true").unwrap();
+        let (file, mut scanned) = (create_memory_file("program").unwrap(), 0);
+        for seed in 0..200 {
+            let random = |draw: u8| hash_bytes(seed, &[draw]) as usize;
+            let mut bytes = intact.clone();
+            // The headers are at both ends.
+            for draw in 0..16 {
+                let at = (intact.len() - 2_000 + random(draw) % 2_200) % intact.len();
+                bytes[at] = random(draw + 16) as u8;
+            }
+            file.write_all_at(&bytes, 0).unwrap();
+            scanned += usize::from(code_of(&file).is_some_and(|code| !code.is_empty()));
+            assert!(sites_of(&file).iter().all(|site| site.offset < bytes.len() as u64), "seed {seed}");
+        }
+        assert!(scanned > 100, "{scanned}");
+    }
+}

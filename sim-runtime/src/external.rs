@@ -11,6 +11,7 @@ use crate::device::DeviceApi;
 use crate::handle::Handle;
 use crate::node::{NodeId, Owner};
 use crate::verdict::{Category, KILLED_FROM_OUTSIDE};
+use crate::waiting_loops::{self, WaitingLoop};
 
 /// The current task runs an external program, until this is dropped.
 #[derive(Debug)]
@@ -56,6 +57,15 @@ impl ExternalProgram {
     /// Ends the run with the verdict `hung`.
     pub fn end_run_as_hung(&self, evidence: String) {
         self.world.fail(Category::Hung, "a task never yields", "node process", evidence);
+        self.world.core.end();
+    }
+
+    /// Ends the run, so that it starts again with `found`. To a caller that does not do so, its verdict is `hung`.
+    #[doc(hidden)]
+    pub fn end_run_at_loop(&self, found: WaitingLoop) {
+        let evidence = format!("{} waits at {:#x} without a system call", self.owner.node, found.address);
+        waiting_loops::add(self.world.seed(), found);
+        self.world.fail(Category::Hung, waiting_loops::FOUND, "node process", evidence);
         self.world.core.end();
     }
 

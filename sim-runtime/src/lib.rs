@@ -49,6 +49,7 @@
 //! | [`event`] | `tracing` events of the program |
 //! | [`export`] | events, assertions and panics of code in another process |
 //! | `external` | shutdown and hangs of such code |
+//! | `waiting_loops` | loops in which such code waits without a system call |
 //! | [`probe`] | windows and points: moments that faults can aim at |
 //! | [`mod@assert`] | assertions, with a report of those that were never reached |
 //! | [`invariant`] | properties that are checked after every step |
@@ -110,6 +111,8 @@ pub mod verdict;
 pub mod counter;
 #[doc(hidden)]
 pub mod stacks;
+#[doc(hidden)]
+pub mod waiting_loops;
 mod refused;
 mod report;
 mod panics;

@@ -7,9 +7,9 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use sim_runner::isolation::isolated;
 use sim_runner::variables::Logged;
 use sim_runtime::NodeId;
+use sim_runtime::observer::RunContext;
 use sim_runtime::observer::RunObserver;
 use sim_runtime::remark::{Remark, Topic};
 use sim_runtime::words::escaped;
@@ -45,10 +45,11 @@ impl Core {
         calls_of: Option<&[NodeId]>,
         read: impl FnOnce(CoreRecorded, Log) -> T + Send,
     ) -> T {
-        isolated(|context| {
+        let observe = |context: RunContext| {
             let remarks = Rc::new(Remarks { calls_of: calls_of.map(Vec::from), kept: RefCell::default() });
-            let recorded =
-                self.play(timeline, &context.with_observer(remarks.clone()), true, Box::new(|_| {}));
+            (context.with_observer(remarks.clone()), remarks)
+        };
+        self.record_in(timeline, &observe, |recorded, remarks| {
             let (recorded, log) = self.read_log(recorded, remarks.kept.take());
             read(recorded, log)
         })

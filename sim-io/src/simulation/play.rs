@@ -15,7 +15,7 @@ use sim_runtime::remark::Topic;
 use sim_runtime::sync::Notify;
 use sim_runtime::time::{Instant, sleep};
 use sim_runtime::verdict::{Category, RunReport};
-use sim_runtime::{Handle, NodeId, Options, World};
+use sim_runtime::{Handle, NodeId, Options, World, waiting_loops};
 
 use super::operator::Operator;
 use super::prober::Prober;
@@ -86,6 +86,27 @@ impl Core {
         observe: Box<dyn FnOnce(&mut World) + Send + '_>,
     ) -> RunReport {
         isolated(|context| self.play(timeline, &context, false, observe).report)
+    }
+
+    /// Records a timeline in the context that `prepare` makes, and calls `read` on the thread of its last run.
+    pub(super) fn record_in<S, T: Send>(
+        &self,
+        timeline: &CoreTimeline,
+        prepare: &(dyn Fn(RunContext) -> (RunContext, S) + Sync),
+        read: impl FnOnce(CoreRecorded, S) -> T + Send,
+    ) -> T {
+        let mut read = Some(read);
+        loop {
+            let result = isolated(|context| {
+                let (context, state) = prepare(context);
+                let recorded = self.play(timeline, &context, true, Box::new(|_| {}));
+                let read = read.take_if(|_| !waiting_loops::has_found(&recorded.report))?;
+                Some(read(recorded, state))
+            });
+            if let Some(result) = result {
+                return result;
+            }
+        }
     }
 
     /// Runs a timeline; `is_recorded` says whether everything is kept for a story.

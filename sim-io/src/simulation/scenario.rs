@@ -13,6 +13,7 @@ use sim_runtime::counter::{Counter, Section};
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, Failure, RunReport};
+use sim_runtime::waiting_loops::until_known;
 
 use super::{Core, CoreConfig, CoreTimeline, reduce};
 use crate::draw::Configured;
@@ -67,13 +68,13 @@ impl Scenario for Core {
         self.play(timeline, context, false, Box::new(|_| {})).report
     }
 
-    // The trait has the same three bodies, but those are compiled again in each crate that calls them.
+    // The trait has such bodies too, but those are compiled again in each crate that calls them.
     fn replay(&self, timeline: &CoreTimeline) -> RunReport {
-        isolated(|context| run_in(self, timeline, &context))
+        until_known(timeline.seed, || isolated(|context| run_in(self, timeline, &context)))
     }
 
     fn run_seed(&self, seed: u64) -> RunReport {
-        isolated(|context| run_in(self, &self.timeline(seed), &context))
+        until_known(seed, || isolated(|context| run_in(self, &self.timeline(seed), &context)))
     }
 
     fn known_failures(&self) -> Option<&KnownFailures> {

@@ -17,6 +17,7 @@ use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::observer::{RunObserver, StepView};
 use sim_runtime::trace::Kind;
 use sim_runtime::verdict::{Findings, RunReport};
+use sim_runtime::waiting_loops::until_known;
 
 use super::{Core, CoreTimeline, Parameters, Simulation, SimulationTimeline, erase_timeline};
 use crate::fs::{DiskSnapshot, Side};
@@ -47,14 +48,21 @@ impl Core {
     pub fn snapshot(&self, timeline: &CoreTimeline, at_ns: Option<u64>, side: Side) -> Snapshot {
         let run = |until_ns, last_step| {
             as_repeat(|| {
-                isolated(|context| {
-                    let limit = Rc::new(Limit { until_ns, last_step, steps: Cell::new(0) });
-                    let snapshot = Rc::<RefCell<Snapshot>>::default();
-                    let copier = Copier { side, snapshot: snapshot.clone() };
-                    let context = context.with_observer(limit.clone());
-                    let report =
-                        self.play(timeline, &context, false, Box::new(|world| world.attach(copier))).report;
-                    (limit.steps.get(), report.steps, Snapshot { report: Some(report), ..snapshot.take() })
+                until_known(timeline.seed, || {
+                    isolated(|context| {
+                        let limit = Rc::new(Limit { until_ns, last_step, steps: Cell::new(0) });
+                        let snapshot = Rc::<RefCell<Snapshot>>::default();
+                        let copier = Copier { side, snapshot: snapshot.clone() };
+                        let context = context.with_observer(limit.clone());
+                        let report = self
+                            .play(timeline, &context, false, Box::new(|world| world.attach(copier)))
+                            .report;
+                        (
+                            limit.steps.get(),
+                            report.steps,
+                            Snapshot { report: Some(report), ..snapshot.take() },
+                        )
+                    })
                 })
             })
         };

@@ -8,7 +8,7 @@
 
 use std::sync::Arc;
 
-use sim_runner::isolation::{as_repeat, isolated};
+use sim_runner::isolation::as_repeat;
 use sim_runtime::NodeId;
 use sim_runtime::verdict::{Failure, RunReport};
 
@@ -167,7 +167,7 @@ impl Core {
 
     /// See [`Simulation::record`].
     pub fn record<T: Send>(&self, timeline: &CoreTimeline, read: impl FnOnce(CoreRecorded) -> T + Send) -> T {
-        isolated(|context| read(self.play(timeline, &context, true, Box::new(|_| {}))))
+        self.record_in(timeline, &|context| (context, ()), |recorded, ()| read(recorded))
     }
 
     fn read(&self, recorded: CoreRecorded, subject: Subject) -> (CoreRecorded, Story) {

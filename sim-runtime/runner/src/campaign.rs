@@ -21,6 +21,7 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::rng::mix;
 use sim_runtime::subscriptions::EventCoverage;
 use sim_runtime::verdict::{Category, Failure, RunReport};
+use sim_runtime::waiting_loops;
 
 use crate::determinism::Repeater;
 use crate::isolation::{hung_after, isolated_with};
@@ -236,7 +237,10 @@ fn run_all(
     let failed = settings.failed.clone();
     let run = move |seed, progress: &Arc<RunMonitor>| {
         let run = |context: &RunContext| run_one(seed, context);
-        let report = isolated_with(progress, |context| run(&context));
+        let mut report = isolated_with(progress, |context| run(&context));
+        while waiting_loops::has_found(&report) {
+            report = isolated_with(progress, |context| run(&context));
+        }
         if report.findings.has_new_failure() {
             failed.store(true, Ordering::Relaxed);
         }

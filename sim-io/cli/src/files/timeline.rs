@@ -22,6 +22,7 @@ use sim_io::simulation::{
 use sim_runner::scenario::Timeline;
 use sim_runtime::condition::Override;
 use sim_runtime::verdict::{Category, Failure, RunReport};
+use sim_runtime::waiting_loops::{self, WaitingLoop, until_known};
 
 use super::files_read::{FilesRead, Watch};
 use super::input::read_text;
@@ -84,6 +85,9 @@ pub struct TimelineFile<P> {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     custom_faults: Vec<PlannedCustomFault>,
     overrides: Vec<Override>,
+    /// The loops without a system call that runs of its seed have found.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    waiting_loops: Vec<WaitingLoop>,
 }
 
 /// A file as the commands hold it, for any program.
@@ -156,6 +160,7 @@ impl<P: Parameters> TimelineFile<P> {
             plan,
             custom_faults,
             overrides,
+            waiting_loops: waiting_loops::of_seed(seed),
         }
     }
 
@@ -187,6 +192,7 @@ impl<P: Parameters> TimelineFile<P> {
             plan: self.plan,
             custom_faults: self.custom_faults,
             overrides: self.overrides,
+            waiting_loops: self.waiting_loops,
         }
     }
 
@@ -200,9 +206,10 @@ impl<P: Parameters> TimelineFile<P> {
         self.expected.as_ref().is_some_and(|expected| expected.verdict.is_failure())
     }
 
-    /// The timeline.
+    /// The timeline. From now on, runs of its seed know the loops in which its threads wait.
     pub fn timeline(&self) -> SimulationTimeline<P> {
-        let Self { seed, config, plan, custom_faults, overrides, .. } = self.clone();
+        let Self { seed, config, plan, custom_faults, overrides, waiting_loops, .. } = self.clone();
+        waiting_loops.into_iter().for_each(|found| waiting_loops::add(seed, found));
         let mut timeline = Timeline { seed, config, plan, overrides };
         custom_faults.into_iter().for_each(|fault| fault.add_to(&mut timeline));
         timeline
@@ -243,10 +250,12 @@ impl CoreFile {
     /// Runs the timeline, and adds the result and the files that `watch` has seen.
     pub(crate) fn surveyed(self, simulation: &Core, watch: &Watch) -> Self {
         let mut surveyed = None;
-        let files_read =
-            watch.during(&mut || surveyed = Some(survey(simulation, &self.timeline()))).summary();
+        let timeline = self.timeline();
+        let mut run = || surveyed = Some(until_known(self.seed, || survey(simulation, &timeline)));
+        let files_read = watch.during(&mut run).summary();
         let (report, milestones) = surveyed.expect("the function was called");
-        Self { files_read, ..self }.with_report(&report, milestones)
+        Self { files_read, waiting_loops: waiting_loops::of_seed(self.seed), ..self }
+            .with_report(&report, milestones)
     }
 
     /// The same for a run with this failure, where running it again is safe: a run that hangs would block this thread, and

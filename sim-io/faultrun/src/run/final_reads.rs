@@ -107,8 +107,12 @@ async fn until_complete(
         }
         if age >= limit {
             let name = context.cluster.name_of(driver.server());
+            let lack = match workload {
+                Workload::Jobs { .. } => "accepted jobs had still not run".to_owned(),
+                _ => format!("{name} still lacked acknowledged writes"),
+            };
             let note = format!(
-                "{NOTE}lost, not late: {name} still lacked acknowledged writes after {limit:?} (`settle` and {})",
+                "{NOTE}lost, not late: {lack} after {limit:?} (`settle` and {})",
                 context.source_of_patience()
             );
             if context.read(|state| state.overdue.is_none()) {

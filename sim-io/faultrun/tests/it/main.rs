@@ -38,4 +38,5 @@ mod schedule;
 mod services;
 mod services_with_images;
 mod slow_starts;
+mod waiting_loops;
 mod workloads;

@@ -42,5 +42,5 @@ fn a_kill_from_outside_is_called_that() {
     }
     let ended = Ended::from(child.wait_with_output().unwrap());
     let ended = ended.expect(3, &["undecided", "killed from outside", "out of memory"]);
-    assert!(!ended.stdout.contains("rdrand"), "{}", ended.stdout);
+    assert!(!ended.stdout.contains("cpuid"), "{}", ended.stdout);
 }

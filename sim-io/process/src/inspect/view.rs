@@ -154,7 +154,9 @@ impl ProcessView {
 
     /// Whether a debugger can stop it at instructions. With switches at atomic instructions, the run itself uses the means for that.
     pub fn can_be_followed(&self) -> bool {
-        cfg!(target_arch = "x86_64") && !self.0.launch.timing.switches_at_atomics
+        cfg!(target_arch = "x86_64")
+            && !self.0.launch.timing.switches_at_atomics
+            && self.0.loop_places().is_empty()
     }
 
     /// The likely address of the instruction that ends at `address`.

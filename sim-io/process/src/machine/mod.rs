@@ -16,6 +16,7 @@
 //! | `usage` | the resources that a process has used |
 //! | `timing` | processors, timer slack and priorities |
 //! | `pace` | the virtual time that running threads take |
+//! | `rounds` | the loops in which threads wait |
 //! | `timers` | timers that send signals |
 //! | `descriptors` | the descriptor table |
 //! | `limits` | resource limits |
@@ -41,6 +42,7 @@ pub(crate) mod facts;
 pub(crate) mod usage;
 pub(crate) mod timing;
 pub(crate) mod pace;
+mod rounds;
 pub(crate) mod timers;
 pub(crate) mod descriptors;
 pub(crate) mod limits;

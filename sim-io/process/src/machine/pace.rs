@@ -24,6 +24,9 @@ const STEP: Duration = Duration::from_micros(10);
 /// Readings of a clock between two delays.
 const FREE_READINGS: u32 = 256;
 
+/// Polls that find nothing, before each further one takes a step. Event loops poll through the last millisecond before a timer.
+const FREE_POLLS: u32 = 64;
+
 /// Counts the calls of a program since it has rested.
 #[derive(Default)]
 pub(crate) struct CallPace {
@@ -57,6 +60,8 @@ pub(crate) enum Probe {
 pub(crate) struct Polling {
     readings: Cell<u32>,
     elapsed: Cell<Duration>,
+    /// Calls such as `epoll_wait` that have found nothing, since the last one that has.
+    empty_polls: Cell<u32>,
     /// When its last call began, unless that was a probe.
     call_began_ns: Cell<Option<u64>>,
     /// The length of its last call, if that was a sleep below the timer slack.
@@ -91,6 +96,15 @@ impl Polling {
         self.spun.take();
     }
 
+    /// The delay of a call such as `epoll_wait`.
+    pub(crate) fn poll_delay(&self) -> Option<Duration> {
+        (self.empty_polls.get() >= FREE_POLLS).then_some(STEP)
+    }
+
+    pub(crate) fn note_poll(&self, is_empty: bool) {
+        self.empty_polls.update(|polls| if is_empty { polls.saturating_add(1) } else { 0 });
+    }
+
     fn end_if_blocked(&self) {
         if self
             .call_began_ns
@@ -99,6 +113,7 @@ impl Polling {
         {
             self.readings.take();
             self.elapsed.take();
+            self.empty_polls.take();
         }
     }
 }

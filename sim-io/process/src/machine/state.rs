@@ -1,6 +1,6 @@
 //! [`Machine`]: the state that all processes of a node share, from its boot until it goes down.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::ffi::c_int;
 use std::rc::{Rc, Weak};
 
@@ -8,6 +8,7 @@ use sim_io::net::Tcp;
 use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::trace::Down;
+use sim_runtime::waiting_loops::WaitingLoop;
 use sim_runtime::{Handle, NodeId};
 
 use super::container::Container;
@@ -56,6 +57,7 @@ pub(crate) struct SharedState {
     pub(crate) socket_names: Rc<SocketNames>,
     /// Those in shared memory. Their keys differ between machines, unless the memory is that of a file in a volume.
     pub(crate) futexes: Futexes,
+    pub(super) waiting_loops: OnceCell<Vec<WaitingLoop>>,
     /// By the node and the number of its power losses. They outlast a machine whose node is killed.
     pub(super) semaphores: RefCell<OrderedMap<(NodeId, u32), Rc<Semaphores>>>,
 }

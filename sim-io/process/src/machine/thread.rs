@@ -5,6 +5,7 @@ use std::rc::Rc;
 use std::task::Waker;
 
 use super::pace::Polling;
+use super::rounds::Rounds;
 use super::signals::ThreadSignals;
 use super::timing::Scheduling;
 use super::{Process, Task, Work};
@@ -23,6 +24,7 @@ pub(crate) struct Thread {
     pub(crate) cpu: Rc<CpuTime>,
     pub(crate) scheduling: Cell<Scheduling>,
     pub(crate) polling: Polling,
+    pub(crate) rounds: Rounds,
     /// Since its breakpoints were chosen.
     pub(crate) breakpoint_hits: Cell<u32>,
     pub(crate) signals: ThreadSignals,
@@ -56,6 +58,7 @@ impl Thread {
                 })
                 .into(),
             polling: Polling::default(),
+            rounds: Rounds::default(),
             breakpoint_hits: Cell::default(),
             may_restart: Cell::default(),
             exit_futex: Cell::default(),
@@ -111,6 +114,7 @@ impl Thread {
         self.exit_futex.take();
         self.robust_list.take();
         self.stack_bytes.take();
+        self.rounds.armed.take();
     }
 
     fn register(self: &Rc<Self>) {

@@ -8,6 +8,7 @@
 //! | `watch` | waits while a thread runs |
 //! | `preemption` | switches at atomic instructions |
 //! | `parking` | keeps idle threads from slowing the others |
+//! | `loops` | a thread that waits in a loop without a call |
 //! | `hang` | a thread that makes no call for too long |
 //! | `debugged` | stops for a debugger |
 //! | `guest` | the effects of a debugger's command |
@@ -22,6 +23,7 @@ mod thread;
 mod watch;
 pub(crate) mod preemption;
 mod parking;
+mod loops;
 mod hang;
 mod debugged;
 mod guest;

@@ -16,14 +16,14 @@ use syscalls::Sysno;
 
 use super::parking::Parking;
 use super::watch::next_event;
-use super::{call_trace, debugged, guest, hang, preemption};
+use super::{call_trace, debugged, guest, hang, loops, preemption};
 use crate::abi::{Disposition, Errno, Result, SigInfo, Signal};
 use crate::machine::{Ended, Machine, Thread};
 use crate::native::host_call::HostCall;
 use crate::native::seccomp::Answer;
 use crate::native::tracee::Event;
 use crate::objects::refuse;
-use crate::syscalls::{Context, delay, host, is_tapped_write, table};
+use crate::syscalls::{Context, delay, host, is_poll, is_tapped_write, table};
 
 /// Never returns: the scheduler drops it when the thread has ended.
 pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<Parking>) {
@@ -42,6 +42,7 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
         match event {
             Some(Event::Call(call)) => {
                 parking.note_call(&machine, thread.id());
+                thread.rounds.note_call();
                 let (machine, thread) = (machine.clone(), thread.clone());
                 let (credentials, memory) = (thread.credentials(), process.memory);
                 let ctx = Context { machine, process: process.clone(), thread, credentials, memory, call };
@@ -77,11 +78,15 @@ async fn handle(ctx: &Context) -> Result<Answer> {
         suspend().await;
     }
     sim_io::moments::system_call_turn().await;
-    match (message, row.and_then(|row| row.handler)) {
+    let result = match (message, row.and_then(|row| row.handler)) {
         (Some(message), _) => host::receive(ctx, message).map(Answer::from),
         (None, Some(handler)) => call_trace::call(ctx, row, handler(ctx.clone())).await,
         (None, None) => call_trace::call(ctx, row, async { Err(refuse(ctx.call.name())) }).await,
+    };
+    if is_poll(row) {
+        ctx.thread.polling.note_poll(result == Ok(Answer::Value(0)));
     }
+    result
 }
 
 /// Answers the call. Returns true if the thread is stopped, for a signal handler or because it `must_stop`, and false if it
@@ -101,7 +106,7 @@ async fn finish(ctx: &Context, result: Result<Answer>, must_stop: bool) -> bool 
         Err(Errno(number)) => Answer::Error(number),
     };
     thread.show_clocks();
-    let stops = must_stop || signal.is_some() || debugged::must_stop(thread);
+    let stops = must_stop || signal.is_some() || debugged::must_stop(thread) || loops::must_arm(thread);
     let send = |answer| {
         if stops {
             thread.real.answer_and_hold(call, answer)

@@ -13,7 +13,7 @@ use sim_runtime::time::sleep;
 use sim_runtime::{Handle, rng};
 
 use super::preemption::{self, Preparation};
-use super::{debugged, hang};
+use super::{debugged, hang, loops};
 use crate::abi::Signal;
 use crate::machine::pace::Probe;
 use crate::machine::{Machine, Thread};
@@ -56,7 +56,10 @@ pub(super) async fn next_event(
         return None;
     }
     if matches!(&event, Some(Event::Fault(info)) if atomics::is_breakpoint(info)) {
-        preemption::hit(thread).await;
+        match loops::is_armed(thread) {
+            true => loops::hit(thread).await,
+            false => preemption::hit(thread).await,
+        }
         return None;
     }
     event
@@ -70,6 +73,7 @@ async fn run(
     if let Some(preparation) = preparation {
         preemption::prepare(thread, preparation)?;
     }
+    loops::arm(thread);
     let halt = match debugged::run(machine, thread).await {
         Some(halt) => halt,
         None => until_halt(machine, thread).await,
@@ -89,15 +93,20 @@ pub(super) enum Halt {
 /// No other thread runs meanwhile.
 pub(super) async fn until_halt(machine: &Machine, thread: &Thread) -> Result<Halt, Interruption> {
     thread.real.resume();
-    let mut detector = Detector::default();
+    let (mut detector, mut search) = (Detector::default(), loops::Search::default());
     let mut patience = if thread.polling.spun.get().is_some() { detector.interval() } else { LOOK_EVERY };
     loop {
         if let Some(event) = thread.real.wait(patience) {
             return Ok(Halt::Event(event));
         }
-        hang::note_silence(thread, patience).await;
         // Otherwise nothing could end a spin, and the thread is reported as hung, with its stack.
-        if machine.thread_count() > 1 || !thread.process.launch.timers.is_empty() || has_cpu_timers(thread) {
+        let may_be_released =
+            machine.thread_count() > 1 || !thread.process.launch.timers.is_empty() || has_cpu_timers(thread);
+        if may_be_released {
+            search.look(thread, patience).await?;
+        }
+        hang::note_silence(thread, patience).await;
+        if may_be_released {
             if let Some(cycle) = detector.look(&thread.real)? {
                 return Ok(Halt::Spin(cycle));
             }

@@ -42,11 +42,23 @@ pub(crate) fn delay(ctx: &Context, row: Option<&Row>) -> Option<Duration> {
                 && row.is_some_and(|row| row.changes_files)
                 && !super::is_tapped_write(ctx, row);
             let start = if number == Some(Sysno::execve) { start_delay() } else { None };
-            launch.pace.count().or(changes_files.then_some(CHANGE_TAKES)).or(start)
+            let poll = polling.poll_delay().filter(|_| is_poll(row));
+            launch.pace.count().or(changes_files.then_some(CHANGE_TAKES)).or(start).or(poll)
         }
     };
     ctx.thread.use_cpu(delay.unwrap_or(CALL_CPU_TIME));
     delay
+}
+
+/// Whether the call waits for descriptors, and returns the number of those that are ready.
+pub(crate) fn is_poll(row: Option<&Row>) -> bool {
+    match row.map(|row| row.number) {
+        #[cfg(target_arch = "x86_64")]
+        Some(Sysno::epoll_wait | Sysno::poll | Sysno::select) => true,
+        number => {
+            matches!(number, Some(Sysno::epoll_pwait | Sysno::epoll_pwait2 | Sysno::ppoll | Sysno::pselect6))
+        }
+    }
 }
 
 /// Nodes boot at one instant. Servers that seed their election timeouts from the clock would split the vote for ever.

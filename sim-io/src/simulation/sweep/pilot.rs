@@ -9,6 +9,7 @@ use sim_ordered::{CompactSort, OrderedMap};
 use sim_runner::isolation::isolated;
 use sim_runtime::export::interned;
 use sim_runtime::verdict::RunReport;
+use sim_runtime::waiting_loops::until_known;
 use sim_runtime::{Handle, NodeId};
 
 use crate::moments::{Classifier, MomentAim, MomentClass, MomentKind, Moments, Passed};
@@ -41,30 +42,32 @@ impl Pilot {
     /// Runs `timeline`, and keeps the moments from `from_ns` to the end of the faults.
     pub fn run(simulation: &Core, timeline: &CoreTimeline, from_ns: u64) -> Self {
         let (processes, workloads) = (timeline.config.processes, timeline.config.workloads);
-        isolated(|context| {
-            let recorder =
-                Recorder { nodes: Classifier { processes, workloads }, from_ns, ..Recorder::default() };
-            let recorder = Rc::new(RefCell::new(recorder));
-            let shared = recorder.clone();
-            let played = simulation.play(
-                timeline,
-                &context,
-                false,
-                Box::new(|world| {
-                    world
-                        .handle()
-                        .device::<Moments>()
-                        .record(move |world, passed| shared.borrow_mut().add(world, passed));
-                }),
-            );
-            let Recorder { moments, classes, .. } = recorder.take();
-            let mut classes: Vec<_> = classes.into_iter().collect();
-            classes.compact_sort_by_key(|(_, index)| *index);
-            Self {
-                report: played.report,
-                moments,
-                classes: classes.into_iter().map(|(class, _)| class).collect(),
-            }
+        until_known(timeline.seed, || {
+            isolated(|context| {
+                let recorder =
+                    Recorder { nodes: Classifier { processes, workloads }, from_ns, ..Recorder::default() };
+                let recorder = Rc::new(RefCell::new(recorder));
+                let shared = recorder.clone();
+                let played = simulation.play(
+                    timeline,
+                    &context,
+                    false,
+                    Box::new(|world| {
+                        world
+                            .handle()
+                            .device::<Moments>()
+                            .record(move |world, passed| shared.borrow_mut().add(world, passed));
+                    }),
+                );
+                let Recorder { moments, classes, .. } = recorder.take();
+                let mut classes: Vec<_> = classes.into_iter().collect();
+                classes.compact_sort_by_key(|(_, index)| *index);
+                Self {
+                    report: played.report,
+                    moments,
+                    classes: classes.into_iter().map(|(class, _)| class).collect(),
+                }
+            })
         })
     }
 }

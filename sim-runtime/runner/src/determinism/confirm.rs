@@ -27,7 +27,7 @@ use crate::scenario::{Scenario, Timeline, run_in};
 const TRIES: usize = 3;
 
 /// A node process starts anew in each run, and the simulation answers its calls for time and random bytes.
-const CAUSES_IN_A_PROCESS: &str = "a node process uses a value that is not simulated: the instruction `rdrand` or `cpuid`, \
+const CAUSES_IN_A_PROCESS: &str = "a node process uses a value that is not simulated: the instruction `cpuid`, \
     an address, a real file that changes, or a value from the test, such as a static that its factory changes";
 
 /// If `report` is a failure, runs `timeline` again. If that run differs, the verdict becomes `nondeterministic`, with both

@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use sim_ordered::OrderedSet;
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::verdict::RunReport;
+use sim_runtime::waiting_loops::until_known;
 use sim_runtime::words::panic_message;
 
 use super::coverage::{CoverageObserver, RunCoverage};
@@ -50,16 +51,18 @@ pub(super) fn run<S: Scenario + Send + 'static>(
     let (scenario, most_steps, stop) = (scenario.clone(), limits.most_steps, Arc::<AtomicBool>::default());
     let has_last = stop.clone();
     let run = move |place, progress: &Arc<RunMonitor>| {
-        let ran = isolated_with(progress, |context| {
-            let observer =
-                Rc::new(CoverageObserver::new(scenario.signature(), most_steps, OrderedSet::new()));
-            let context = context.with_observer(observer.clone());
-            let report =
-                catch_unwind(AssertUnwindSafe(|| run_in(&*scenario, &batch[place as usize], &context)));
-            Ran {
-                report: report.map_err(|payload| panic_message(&*payload).to_owned()),
-                coverage: observer.take(),
-            }
+        let ran = until_known(batch[place as usize].seed, || {
+            isolated_with(progress, |context| {
+                let observer =
+                    Rc::new(CoverageObserver::new(scenario.signature(), most_steps, OrderedSet::new()));
+                let context = context.with_observer(observer.clone());
+                let report =
+                    catch_unwind(AssertUnwindSafe(|| run_in(&*scenario, &batch[place as usize], &context)));
+                Ran {
+                    report: report.map_err(|payload| panic_message(&*payload).to_owned()),
+                    coverage: observer.take(),
+                }
+            })
         });
         has_last.fetch_or(is_last(&ran), Ordering::Relaxed);
         ran

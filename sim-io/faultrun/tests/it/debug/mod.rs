@@ -19,7 +19,7 @@ fn crashing(way: &str, requests: u32) -> Project {
     project
 }
 
-fn compile(project: &Project, line: &str) {
+pub(crate) fn compile(project: &Project, line: &str) {
     let words: Vec<_> = line.split(' ').collect();
     let output = Command::new(words[0]).args(&words[1..]).current_dir(project.path("")).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));

@@ -12,12 +12,13 @@
 //! |---|---|
 //! | `cycle` | the proof of a cycle, and positions in it |
 //! | `instruction` | the memory that one instruction accesses |
+//! | `place` | a place in a loop that counts its rounds, and so is no cycle |
 //!
-//! Not covered: a loop that counts its rounds without a limit. It is reported as hung.
 //! Not here: when a spinning thread goes on (`run::watch`).
 
 mod cycle;
 mod instruction;
+mod place;
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
@@ -30,6 +31,7 @@ use cycle::State;
 pub(crate) use cycle::{Cycle, Snapshot};
 #[cfg(target_arch = "x86_64")]
 pub(super) use instruction::steppable;
+pub(crate) use place::{place_in_loop, step_through};
 
 const MIN_INTERVAL: Duration = Duration::from_micros(200);
 /// A thread also uses the processor to stop and to go on. With less than this, it may have done nothing else.

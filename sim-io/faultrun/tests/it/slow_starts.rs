@@ -9,7 +9,7 @@ use test_needs::needs;
 use crate::project::Project;
 
 /// It reads a file of `/proc` that is not simulated.
-const DB: &str = "cat /proc/locks 2>/dev/null; echo 'recovering the log'; mkfifo /tmp/never";
+const DB: &str = "cat /proc/zoneinfo 2>/dev/null; echo 'recovering the log'; mkfifo /tmp/never";
 /// After a second of virtual time, it makes calls without end.
 const BUSY: &str = "sleep 1; while :; do echo x >/dev/null; done";
 
@@ -57,7 +57,7 @@ fn the_pilot_run_shows_what_each_host_waits_for() {
         &[
             "ms of virtual time\n  db-1 waits for its health check: its health check ends with exit status 1\n",
             "): openat on /tmp/never\n",
-            "    refused system calls (not simulated): /proc/locks\n",
+            "    refused system calls (not simulated): /proc/zoneinfo\n",
             "    last printed:\n      recovering the log\n",
             "  web-1 waits for db-1 to be healthy (`depends_on`)\n",
             "  client-1 waits for db-1, web-1 to be healthy\n",
@@ -111,7 +111,7 @@ fn looking_changes_no_run_and_quiet_prevents_it() {
 fn a_start_that_fails_has_the_waits_and_the_refused_calls() {
     let notes = [
         "the processes of db-1:\n    cat (process 1000): openat on /tmp/never",
-        "refused system calls (not simulated) of db-1: /proc/locks",
+        "refused system calls (not simulated) of db-1: /proc/zoneinfo",
     ];
     let project = cluster("exec cat /tmp/never", "start_timeout: 2s");
     project
@@ -150,7 +150,7 @@ fn prepare_that_does_not_end_says_why() {
         "does not end within 60s",
         "openat on /tmp/never",
         "db-1 last printed:\n    recovering the log",
-        "/proc/locks",
+        "/proc/zoneinfo",
     ];
     for command in ["campaign", "logs 1"] {
         project.run(command).expect(2, &parts);

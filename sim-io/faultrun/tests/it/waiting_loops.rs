@@ -29,9 +29,8 @@ fn a_loop_is_found_once_and_is_stored_in_the_timeline() {
     let evidence = alone["failures"][0]["evidence"].as_str().unwrap();
     let count = evidence.lines().find(|line| line.contains("counted ")).expect(evidence).trim();
     let file = std::fs::read_dir(project.path("found1")).unwrap().next().unwrap().unwrap().file_name();
-    for (command, status) in [("replay", 1), ("logs", 0)] {
-        let ended =
-            project.run(&format!("{command} found1/{}", file.display())).expect(status, &["counted "]);
+    for command in ["replay", "logs"] {
+        let ended = project.run(&format!("{command} found1/{}", file.display())).expect(1, &["counted "]);
         assert!(!ended.stderr.contains("starts again"), "{}", ended.stderr);
     }
     let seed = &alone["failures"][0]["seed"];

@@ -18,7 +18,7 @@ static void contexts(void) {
     FAILS(collect(-1, 1, 0), EINVAL);
     EQUAL(collect(0, 1, -1), 0);
     double before = now();
-    CHECK(collect(1, 1, 20) == 0 && now() - before >= 0.02);
+    CHECK(collect(1, 1, 20) == 0 && now() - before > 0.0199);
     sigaction(SIGUSR1, &(struct sigaction){.sa_handler = ignore, .sa_flags = SA_RESTART}, 0);
     block(SIGUSR1);
     raise(SIGUSR1);

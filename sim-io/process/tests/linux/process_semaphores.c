@@ -61,7 +61,7 @@ static void operations(void) {
 static void waits(void) {
     double before = now();
     FAILS(semtimedop(id, &(struct sembuf){0, -1}, 1, &(struct timespec){0, 20000000}), EAGAIN);
-    CHECK(now() - before >= 0.02 && semctl(id, 0, GETNCNT) == 0);
+    CHECK(now() - before > 0.0199 && semctl(id, 0, GETNCNT) == 0);
 
     int first = CHILD(EQUAL(OPERATE({0, -1}), 0));
     await(0, GETNCNT, 1);

@@ -71,6 +71,7 @@ impl Process {
         self.last_name
             .replace(threads.first().map(|thread| thread.name.borrow().clone()).unwrap_or_default());
         threads.iter().for_each(|thread| thread.release_futexes());
+        machine.lead();
         threads.iter().take(1).for_each(|thread| thread.real.kill());
         threads.iter().for_each(|thread| thread.remove());
         self.undo_semaphores();

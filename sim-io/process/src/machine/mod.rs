@@ -16,6 +16,7 @@
 //! | `usage` | the resources that a process has used |
 //! | `timing` | processors, timer slack and priorities |
 //! | `pace` | the virtual time that running threads take |
+//! | `readings` | the clocks that threads see |
 //! | `rounds` | the loops in which threads wait |
 //! | `timers` | timers that send signals |
 //! | `descriptors` | the descriptor table |
@@ -42,6 +43,7 @@ pub(crate) mod facts;
 pub(crate) mod usage;
 pub(crate) mod timing;
 pub(crate) mod pace;
+mod readings;
 mod rounds;
 pub(crate) mod timers;
 pub(crate) mod descriptors;

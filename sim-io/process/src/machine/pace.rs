@@ -1,4 +1,4 @@
-//! The virtual time that running threads take, and the clocks that they see.
+//! The virtual time that running threads take.
 //!
 //! Computation takes no time. Invariant: a thread that polls a clock, yields or makes calls in a loop does not stop virtual time.
 
@@ -7,14 +7,12 @@ use std::rc::{Rc, Weak};
 use std::task::Waker;
 use std::time::Duration;
 
-use sim_io::simulation::{CurrentPhase, Phase};
 use sim_runtime::Handle;
 
-use super::{Machine, Thread};
+use super::Thread;
+use super::readings::LARGEST_LEAD;
 use crate::abi::{SigInfo, Signal};
 use crate::native::spin::Snapshot;
-use crate::native::vdso;
-use crate::objects::clock::Clock;
 
 /// This many calls of a program take no time, unless it rests between them.
 const FREE_CALLS: u64 = 20_000;
@@ -22,7 +20,7 @@ const REST_NS: u64 = 100_000;
 /// The time of each further call, and the first delay of a polling thread.
 const STEP: Duration = Duration::from_micros(10);
 /// Readings of a clock between two delays.
-const FREE_READINGS: u32 = 256;
+pub(super) const FREE_READINGS: u32 = 256;
 
 /// Polls that find nothing, before each further one takes a step. Event loops poll through the last millisecond before a timer.
 const FREE_POLLS: u32 = 64;
@@ -71,19 +69,19 @@ pub(crate) struct Polling {
 }
 
 impl Polling {
-    /// Counts `probe`, and returns its delay.
+    /// Counts `probe`, and returns its delay, which uses up the `lead` of the clocks.
     ///
     /// Delays grow with the wait, so that a long one takes little real time and ends at most 2 % late. They stay at 10 µs a reading
     /// for the first million readings, since the thread may be working.
-    pub(crate) fn count(&self, probe: Probe) -> Option<Duration> {
+    pub(crate) fn count(&self, probe: Probe, lead: Duration) -> Option<Duration> {
         self.end_if_blocked();
         self.readings.set(self.readings.get() + probe as u32);
-        if self.readings.get() < FREE_READINGS {
+        if self.readings.get() < FREE_READINGS && lead < LARGEST_LEAD {
             return None;
         }
         let elapsed = self.elapsed.get();
         let longest = (elapsed / 4_096).clamp(STEP * FREE_READINGS, Duration::from_secs(1));
-        let delay = (elapsed / 64).clamp(STEP, longest);
+        let delay = (elapsed / 64).clamp(STEP, longest).max(lead);
         self.readings.set(0);
         self.elapsed.set(elapsed + delay);
         Some(delay)
@@ -141,15 +139,7 @@ impl Spinners {
     }
 }
 
-/// The global time, phase and processor for which the vDSO of an address space was last updated.
-pub(super) type ShownClocks = Cell<Option<(u64, Phase, u32)>>;
-
 impl Thread {
-    /// Whether each reading of a clock is a call.
-    pub(crate) fn switches_at_clocks(&self) -> bool {
-        self.process.launch.timing.switches_at_clocks && self.process.space().image.executable.is_some()
-    }
-
     /// The length of a sleep. Repeated short ones double, which saves a sixth of the calls of a typical Go server.
     pub(crate) fn with_slack(&self, requested: Duration) -> Duration {
         let (slack, last) = (self.scheduling.get().timer_slack, self.polling.short_sleep.take());
@@ -158,27 +148,6 @@ impl Thread {
         }
         self.polling.short_sleep.set((2 * last).min(self.process.launch.timing.polling_slack).max(slack));
         self.polling.short_sleep.get()
-    }
-
-    /// Updates the vDSO before the thread runs.
-    pub(crate) fn show_clocks(&self) {
-        let world = Handle::current();
-        let (phase, processor) = (world.device::<CurrentPhase>().get(), self.scheduling.get().processor());
-        let shown = Some((world.now_ns(), phase, processor));
-        if self.process.space.borrow().shown_clocks.replace(shown) != shown {
-            let [monotonic_ns, wall_ns] =
-                [Clock::Monotonic, Clock::Wall].map(|clock| clock.now().as_nanos() as u64);
-            let free_readings = if self.switches_at_clocks() { 0 } else { FREE_READINGS.into() };
-            let data = vdso::Data {
-                monotonic_ns,
-                wall_ns,
-                phase: phase as u64,
-                processor: processor.into(),
-                free_readings,
-            };
-            // A process that is gone needs no time.
-            let _ = data.write(self.process.memory);
-        }
     }
 
     /// Advances the CPU clocks of the thread and its process, and enforces `RLIMIT_CPU`.
@@ -196,13 +165,5 @@ impl Thread {
                 libc::SIGXCPU
             })));
         }
-    }
-}
-
-impl Machine {
-    /// The time stamp counter counts nanoseconds. No two readings are equal, because programs divide by their difference.
-    pub(crate) fn read_time_stamp(&self) -> u64 {
-        self.time_stamp.set((self.time_stamp.get() + 1).max(Clock::Monotonic.now().as_nanos() as u64));
-        self.time_stamp.get()
     }
 }

@@ -10,7 +10,7 @@ use sim_ordered::{OrderedMap, OrderedSet};
 use super::descriptors::Descriptors;
 use super::futexes::Futexes;
 use super::limits::Limits;
-use super::pace::ShownClocks;
+use super::readings::ShownClocks;
 use super::signals::{Actions, Pending};
 use super::timers::Timers;
 use super::usage::Usage;
@@ -75,7 +75,7 @@ impl AddressSpace {
             scratch: self.scratch.clone(),
             futexes: Futexes::default(),
             aio: AioContexts::default(),
-            shown_clocks: Cell::default(),
+            shown_clocks: ShownClocks::default(),
             is_undumpable: self.is_undumpable.clone(),
         }
     }

@@ -41,8 +41,7 @@ pub(crate) struct Machine {
     /// See [`crate::Activity`].
     pub(crate) calls: Cell<u64>,
     pub(crate) executions: Cell<u64>,
-    /// The last result of `rdtsc`.
-    pub(super) time_stamp: Cell<u64>,
+    pub(super) readings: super::readings::Readings,
     pub(crate) files: Rc<Files>,
     pub(crate) shared: Rc<SharedState>,
     /// Notified when a signal becomes pending.

@@ -67,6 +67,9 @@ async fn handle(ctx: &Context) -> Result<Answer> {
     let executes = row.is_some_and(|row| matches!(row.number, Sysno::execve | Sysno::execveat));
     ctx.machine.calls.update(|calls| calls + u64::from(row.is_some()));
     ctx.machine.executions.update(|executions| executions + u64::from(executes));
+    if executes || row.is_some_and(|row| row.number == Sysno::exit) {
+        ctx.machine.lead();
+    }
     // Logging must not change the schedule.
     let is_local = message == Some(HostCall::Exported)
         || row.is_some_and(|row| row.is_local)

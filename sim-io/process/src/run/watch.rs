@@ -44,7 +44,7 @@ pub(super) async fn next_event(
         && let Some(reading) = Reading::of(&thread.real, info)
     {
         // A thread that is dead is noticed when it is resumed.
-        let _ = reading.finish(&thread.real, machine.read_time_stamp(), thread.scheduling.get().processor());
+        let _ = reading.finish(&thread.real, thread.read_time_stamp(), thread.scheduling.get().processor());
         pace(thread, Probe::Reading).await;
         return None;
     }
@@ -157,7 +157,7 @@ fn has_cpu_timers(thread: &Thread) -> bool {
 }
 
 async fn pace(thread: &Thread, probe: Probe) {
-    if let Some(delay) = thread.polling.count(probe) {
+    if let Some(delay) = thread.polling.count(probe, thread.process.machine().lead()) {
         thread.use_cpu(delay);
         sleep(delay).await;
     }

@@ -145,7 +145,7 @@ impl Context {
             None => self.interruptible(future).await.map(Some),
             Some(Duration::ZERO) => Ok(futures::future::poll_immediate(future).await),
             Some(timeout) => {
-                let (future, timer) = (pin!(future), pin!(sleep(timeout)));
+                let (future, timer) = (pin!(future), pin!(sleep(timeout + self.machine.lead())));
                 let first = select(future, timer).map(|first| match first {
                     Either::Left((result, _)) => Some(result),
                     Either::Right(_) => None,

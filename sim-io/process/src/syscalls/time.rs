@@ -25,14 +25,15 @@ const CHANGE_TAKES: Duration = Duration::from_micros(1);
 /// The virtual time that passes before a call is handled. Host calls and unknown calls have no row.
 pub(crate) fn delay(ctx: &Context, row: Option<&Row>) -> Option<Duration> {
     let (polling, launch) = (&ctx.thread.polling, &ctx.process.launch);
+    let count = |probe| polling.count(probe, ctx.machine.lead());
     let delay = match (HostCall::of(&ctx.call), row.map(|row| row.number)) {
         (Some(HostCall::Exported), _) => return None,
-        (Some(HostCall::Busy), _) if !ctx.thread.switches_at_clocks() => polling.count(Probe::FreeReadings),
+        (Some(HostCall::Busy), _) if !ctx.thread.switches_at_clocks() => count(Probe::FreeReadings),
         (Some(HostCall::Busy), _)
         | (_, Some(Sysno::clock_gettime | Sysno::gettimeofday | Sysno::getrusage | Sysno::times)) => {
-            polling.count(Probe::Reading)
+            count(Probe::Reading)
         }
-        (_, Some(Sysno::sched_yield)) => polling.count(Probe::Yield),
+        (_, Some(Sysno::sched_yield)) => count(Probe::Yield),
         (_, number) => {
             polling.note_call();
             if !matches!(number, Some(Sysno::nanosleep | Sysno::clock_nanosleep)) {
@@ -43,7 +44,8 @@ pub(crate) fn delay(ctx: &Context, row: Option<&Row>) -> Option<Duration> {
                 && !super::is_tapped_write(ctx, row);
             let start = if number == Some(Sysno::execve) { start_delay() } else { None };
             let poll = polling.poll_delay().filter(|_| is_poll(row));
-            launch.pace.count().or(changes_files.then_some(CHANGE_TAKES)).or(start).or(poll)
+            let lead = sets_timer(number).then(|| ctx.machine.lead()).filter(|lead| !lead.is_zero());
+            launch.pace.count().or(changes_files.then_some(CHANGE_TAKES)).or(start).or(poll).max(lead)
         }
     };
     ctx.thread.use_cpu(delay.unwrap_or(CALL_CPU_TIME));
@@ -58,6 +60,15 @@ pub(crate) fn is_poll(row: Option<&Row>) -> bool {
         number => {
             matches!(number, Some(Sysno::epoll_pwait | Sysno::epoll_pwait2 | Sysno::ppoll | Sysno::pselect6))
         }
+    }
+}
+
+/// Such a call waits until virtual time has reached the readings of the clocks, or the timer would seem to expire early.
+fn sets_timer(number: Option<Sysno>) -> bool {
+    match number {
+        #[cfg(target_arch = "x86_64")]
+        Some(Sysno::alarm) => true,
+        number => matches!(number, Some(Sysno::setitimer | Sysno::timer_settime | Sysno::timerfd_settime)),
     }
 }
 
@@ -112,7 +123,7 @@ pub(super) fn timer_clock(ctx: &Context, id: clockid_t) -> Result<Clock> {
 }
 
 pub(super) fn clock_gettime(ctx: &Context, id: clockid_t, to: Ptr<libc::timespec>) -> Result<()> {
-    ctx.memory.put(to, timespec(clock(ctx, id)?.now()))
+    ctx.memory.put(to, timespec(ctx.thread.read_clock(&clock(ctx, id)?)))
 }
 
 pub(super) fn clock_getres(ctx: &Context, id: clockid_t, to: Ptr<libc::timespec>) -> Result<()> {
@@ -121,13 +132,13 @@ pub(super) fn clock_getres(ctx: &Context, id: clockid_t, to: Ptr<libc::timespec>
 }
 
 pub(super) fn gettimeofday(ctx: &Context, to: Ptr<libc::timeval>, zone: Ptr<[c_int; 2]>) -> Result<()> {
-    ctx.memory.put_optional(to, timeval(Clock::Wall.now()))?;
+    ctx.memory.put_optional(to, timeval(ctx.thread.read_clock(&Clock::Wall)))?;
     ctx.memory.put_optional(zone, [0; 2])
 }
 
 #[cfg(target_arch = "x86_64")]
 pub(super) fn time(ctx: &Context, to: Ptr<u64>) -> Result<u64> {
-    let seconds = Clock::Wall.now().as_secs();
+    let seconds = ctx.thread.read_clock(&Clock::Wall).as_secs();
     ctx.memory.put_optional(to, seconds).map(|()| seconds)
 }
 

@@ -98,7 +98,9 @@ global_asm!(
         mov eax, {SYS_WRITE}
         syscall
         mov rdi, r10
-    2:  mov rax, [r8 + r9]
+    2:  mov rax, [r8 + {READING}]
+        xadd [r8 + {LEAD}], rax
+        add rax, [r8 + r9]
         xor edx, edx
         mov ecx, 1000000000
         div rcx
@@ -112,6 +114,8 @@ global_asm!(
     DATA = const DATA,
     MONOTONIC = const offset_of!(Data, monotonic_ns),
     WALL = const offset_of!(Data, wall_ns),
+    LEAD = const offset_of!(Data, lead_ns),
+    READING = const offset_of!(Data, reading_ns),
     PROCESSOR = const offset_of!(Data, processor),
     FREE_READINGS = const offset_of!(Data, free_readings),
     BUSY = const HostCall::Busy as i32,

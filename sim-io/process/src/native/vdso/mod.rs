@@ -14,7 +14,9 @@ mod image;
 
 use std::ffi::c_int;
 use std::io;
+use std::mem::offset_of;
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use sim_guard::Clock;
 
@@ -48,6 +50,9 @@ static IMAGE: LazyLock<Vec<u8>> = LazyLock::new(Vec::new);
 pub(crate) struct Data {
     pub(crate) monotonic_ns: u64,
     pub(crate) wall_ns: u64,
+    /// A reading adds this to the time, and `reading_ns` to this.
+    pub(crate) lead_ns: u64,
+    pub(crate) reading_ns: u64,
     /// The phase of the run.
     pub(crate) phase: u64,
     pub(crate) processor: u64,
@@ -62,6 +67,11 @@ impl Data {
     pub(crate) fn write(self, memory: Memory) -> Result<()> {
         memory.put(DATA, self)
     }
+}
+
+/// The lead after the readings that the process has made.
+pub(crate) fn lead(memory: Memory) -> Result<Duration> {
+    memory.get(DATA + offset_of!(Data, lead_ns) as u64).map(Duration::from_nanos)
 }
 
 /// Maps the pages in a process that has just begun a program.
@@ -106,7 +116,7 @@ pub(super) fn read_clock(clock: Clock) -> u64 {
             HostCall::Busy.send(&[]);
         }
         let data = data.read_volatile();
-        if clock == Clock::Wall { data.wall_ns } else { data.monotonic_ns }
+        data.lead_ns + if clock == Clock::Wall { data.wall_ns } else { data.monotonic_ns }
     }
 }
 

@@ -32,6 +32,8 @@ use crate::objects::{Events, Object, Transfer, WaitQueue, anonymous_status, refu
 const MAX_BACKLOG: u32 = 4_096;
 /// A longer timeout never expires, and would overflow the clock.
 const MAX_TIMEOUT: Duration = Duration::from_secs(1 << 31);
+/// Linux rounds a timeout up to a tick. This is more than readings of the clocks can be ahead of virtual time.
+const TIMEOUT_SLACK: Duration = Duration::from_micros(512);
 
 /// The arguments of `socket`, with the defaults filled in.
 #[derive(Copy, Clone)]
@@ -156,7 +158,12 @@ impl Socket {
             Some(Duration::ZERO) => attempt(),
             None => retry(self.protocol.queue(), false, attempt).await,
             Some(timeout) => {
-                match select(pin!(retry(self.protocol.queue(), false, attempt)), pin!(sleep(timeout))).await {
+                match select(
+                    pin!(retry(self.protocol.queue(), false, attempt)),
+                    pin!(sleep(timeout + TIMEOUT_SLACK)),
+                )
+                .await
+                {
                     Either::Left((result, _)) => result,
                     Either::Right(_) => Err(AGAIN),
                 }

@@ -8,7 +8,7 @@
 //! Not here: the delay of a thread that has reached the largest lead (`pace`).
 
 use std::cell::{Cell, RefCell};
-use std::rc::Rc;
+use std::rc::{Rc, Weak};
 use std::time::Duration;
 
 use sim_io::simulation::{CurrentPhase, Phase};
@@ -36,7 +36,7 @@ pub(super) struct Readings {
 
 /// The executable that ran last. Its vDSO counts its readings, and is read only when they matter: that costs a system call.
 struct Reader {
-    space: Rc<AddressSpace>,
+    space: Weak<AddressSpace>,
     memory: Memory,
     /// The monotonic time in its vDSO.
     time: Duration,
@@ -55,9 +55,10 @@ impl Machine {
         let (readings, now) = (&self.readings, Clock::Monotonic.now());
         if let Some(reader) = readings.reader.take()
             && now < reader.time + 2 * LARGEST_LEAD
+            && let Some(space) = reader.space.upgrade()
             && let Ok(lead) = vdso::lead(reader.memory)
         {
-            reader.space.shown_clocks.lead.set(lead);
+            space.shown_clocks.lead.set(lead);
             // A program can write to the page.
             readings.next.set(readings.next.get().max(reader.time + lead.min(2 * LARGEST_LEAD)));
         }
@@ -103,7 +104,8 @@ impl Thread {
         let moment = Some((world.now_ns(), phase, processor));
         let is_same_moment = space.shown_clocks.moment.replace(moment) == moment;
         let reader = &machine.readings.reader;
-        if is_same_moment && reader.borrow().as_ref().is_some_and(|reader| Rc::ptr_eq(&reader.space, &space))
+        if is_same_moment
+            && reader.borrow().as_ref().is_some_and(|reader| reader.space.as_ptr() == Rc::as_ptr(&space))
         {
             return;
         }
@@ -123,7 +125,7 @@ impl Thread {
             let _ = data.write(memory);
         }
         if self.is_executable() {
-            reader.replace(Some(Reader { space, memory, time }));
+            reader.replace(Some(Reader { space: Rc::downgrade(&space), memory, time }));
         }
     }
 }

@@ -56,10 +56,10 @@ pub fn escaped(text: &str) -> String {
     escaped
 }
 
-/// The same, but lines stay lines.
+/// The same, but lines stay lines, and tabs, which indent the lines of stack traces, become spaces.
 #[doc(hidden)]
 pub fn printable(text: &str) -> String {
-    text.split('\n').map(escaped).collect::<Vec<_>>().join("\n")
+    text.replace('\t', "    ").split('\n').map(escaped).collect::<Vec<_>>().join("\n")
 }
 
 #[cfg(test)]
@@ -71,6 +71,7 @@ mod tests {
         let text = "é\u{1b}[2J\r\u{7f}\u{9b}\u{202e}\u{2066}\n│";
         assert_eq!(escaped(text), r"é\u{1b}[2J\r\u{7f}\u{9b}\u{202e}\u{2066}\n│");
         assert_eq!(printable(text), escaped(text).replace(r"\n", "\n"));
+        assert_eq!(printable("main\n\tmain.go:11"), "main\n    main.go:11");
     }
 
     #[test]

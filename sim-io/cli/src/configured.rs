@@ -8,7 +8,6 @@
 //! Invariant: the flags of a run are part of its timeline file and of the command that reproduces it.
 //! Not here: the typed side (`frozen/program.rs`).
 
-use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use clap::parser::ValueSource;
@@ -25,7 +24,7 @@ use crate::files::processor::Processor;
 use crate::files::timeline::{CoreFile, Origin, arguments_of};
 use crate::out::{escaped, print_error};
 use crate::seed_or_file::SeedOrFile;
-use crate::status::{Error, Status, Unreadable};
+use crate::status::{Error, Unreadable};
 
 /// A [`Program`](crate::Program) of any type.
 #[doc(hidden)]
@@ -65,6 +64,8 @@ pub trait Recipe {
     fn recall_images(&mut self, images: Digests);
 }
 
+type Prepare<'a> = dyn Fn(bool) -> Result<(), String> + 'a;
+
 /// A program with the flags of the command line.
 pub(crate) struct Configured<'a> {
     pub(crate) program: &'a dyn AnyProgram,
@@ -73,8 +74,8 @@ pub(crate) struct Configured<'a> {
     pub(crate) recipe: Box<dyn Recipe + 'a>,
     /// The flags that were given and differ from their defaults.
     pub(crate) words: Vec<String>,
-    /// Called with `--quiet` before a campaign, once its files are checked. It can end the command.
-    pub(crate) preparation: Option<&'a dyn Fn(bool) -> ControlFlow<Status>>,
+    /// Called with `--quiet` before a campaign, once its files are checked. Its error ends the command.
+    pub(crate) preparation: Option<&'a Prepare<'a>>,
     pub(crate) conventions: Conventions,
 }
 

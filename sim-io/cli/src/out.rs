@@ -173,7 +173,7 @@ pub fn escaped(text: &str) -> String {
 
 /// The same for evidence, which can have several lines. The later ones are indented, so none looks like a line of the report.
 pub(crate) fn escaped_lines(text: &str) -> String {
-    text.split('\n').map(escaped).collect::<Vec<_>>().join("\n    ")
+    printable(text).replace('\n', "\n    ")
 }
 
 /// Writes a line to standard error, and ignores errors.

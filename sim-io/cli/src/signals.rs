@@ -20,7 +20,7 @@ use sim_runner::campaign::in_flight;
 use sim_runtime::status;
 
 use crate::invocation::command_line;
-use crate::status::Error;
+use crate::status::{Error, Status};
 
 /// Installs the handlers. The first signal sets `stop`, the second ends the process.
 ///
@@ -65,6 +65,12 @@ static HAS_HANDLERS: AtomicBool = AtomicBool::new(false);
 /// The signal that an [`Interception`] has taken, or 0.
 static INTERCEPTED: AtomicI32 = AtomicI32::new(0);
 static IS_HANDLED_BY_WORK: AtomicBool = AtomicBool::new(false);
+static IS_BEFORE_SEEDS: AtomicBool = AtomicBool::new(false);
+
+/// Says whether a campaign is being prepared.
+pub(crate) fn set_before_seeds(is_before: bool) {
+    IS_BEFORE_SEEDS.store(is_before, SeqCst);
+}
 
 /// Until it is dropped, the first signal only notes an [interruption](status::interrupt). If nothing would notice that, it ends the
 /// process. Signals that are ignored, or that the program handles itself, stay so.
@@ -116,8 +122,14 @@ extern "C" fn on_intercepted(signal: i32) {
     }
 }
 
-/// Ends the process as the intercepted signal would have. It is async-signal-safe.
+/// Ends the process as the intercepted signal would have, or as an interrupted campaign. It is async-signal-safe.
 pub(crate) fn end_by_intercepted() -> ! {
+    if IS_BEFORE_SEEDS.load(SeqCst) {
+        status::unwatched(|| {
+            write_stderr(b"interrupted: no seeds run\n");
+            signal_hook::low_level::exit(Status::NotAPass as i32)
+        });
+    }
     let signal = INTERCEPTED.load(SeqCst);
     let _ = status::unwatched(|| signal_hook::low_level::emulate_default_handler(signal));
     exit_for(signal)

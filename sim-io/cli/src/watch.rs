@@ -67,7 +67,15 @@ pub fn during<T>(name: &str, work: impl FnOnce() -> T) -> T {
     work()
 }
 
-/// The same, but a signal only gives up the runs that are under way. `work` must not use their results.
+/// The same for the steps before the first seed of a campaign. After a signal, the exit status is that of an interrupted campaign.
+pub(crate) fn before_seeds<T>(work: impl FnOnce() -> T) -> T {
+    signals::set_before_seeds(true);
+    let result = during("start", work);
+    signals::set_before_seeds(false);
+    result
+}
+
+/// As [`during`], but a signal only gives up the runs that are under way. `work` must not use their results.
 pub(crate) fn until_interrupted<T>(name: &str, work: impl FnOnce() -> T) -> T {
     let _watch = Watch::begin(name, OnSignal::GiveUpRuns);
     work()

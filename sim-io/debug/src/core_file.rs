@@ -28,6 +28,7 @@ const NT_PRSTATUS: u32 = 1;
 const NT_PRFPREG: u32 = 2;
 const NT_PRPSINFO: u32 = 3;
 const NT_AUXV: u32 = 6;
+const NT_SIGINFO: u32 = 0x5349_4749;
 const NT_FILE: u32 = 0x4649_4c45;
 
 /// A range of addresses, of which the file has the beginning.
@@ -146,6 +147,9 @@ fn notes(process: &ProcessView, mappings: &[Mapping], current: u32, signal: i32)
         let status = thread_status(&thread, signal);
         let status = status.ok_or_else(|| io::Error::other(format!("thread {} has ended", thread.id())))?;
         put_note(&mut notes, NT_PRSTATUS, &status);
+        if let Some((code, address)) = thread.fault(signal).filter(|_| thread.id() == current) {
+            put_note(&mut notes, NT_SIGINFO, &signal_info(signal, code, address));
+        }
         thread.float_registers().iter().for_each(|registers| put_note(&mut notes, NT_PRFPREG, registers));
     }
     Ok(notes)
@@ -159,6 +163,14 @@ fn process_info(process: &ProcessView) -> Vec<u8> {
     for (text, field) in [(process.name(), 40..55), (process.command_line().join(" "), 56..135)] {
         info[field].iter_mut().zip(text.bytes()).for_each(|(place, byte)| *place = byte);
     }
+    info
+}
+
+/// `siginfo_t` of a fault.
+fn signal_info(signal: i32, code: i32, address: u64) -> Vec<u8> {
+    let mut info = [signal, 0, code, 0].map(i32::to_le_bytes).as_flattened().to_vec();
+    put_words(&mut info, &[address]);
+    info.resize(128, 0);
     info
 }
 

@@ -2,16 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
-use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use clap::Command;
+use sim_cli::Program;
 use sim_cli::app::{self, App, Conventions, Examples, OwnCommand, Selector};
 use sim_cli::files::{Digests, Tracer};
 use sim_cli::out::{escaped, print_error};
-use sim_cli::{Program, Status};
 use sim_engines::EngineFlags;
 
 use crate::cluster::Cluster;
@@ -309,7 +308,7 @@ impl Subjects {
     }
 
     /// Runs the cluster without faults. A campaign ends if it does not serve then.
-    fn measure_pace(&self, flags: &ClusterFlags, words: &[String], quiet: bool) -> ControlFlow<Status> {
+    fn measure_pace(&self, flags: &ClusterFlags, words: &[String], quiet: bool) -> Result<(), String> {
         let words = shlex::try_join(words.iter().map(String::as_str)).unwrap_or_default();
         let does_not_serve = |evidence| {
             format!(
@@ -320,15 +319,10 @@ impl Subjects {
         let describe = |subject: Arc<Subject>| {
             Ok(subject.pace().map_err(does_not_serve)?.describe(&subject.cluster.test))
         };
-        match self.get(flags).and_then(describe) {
-            Ok(_) if quiet => {}
-            Ok(pace) => print_error(&pace),
-            // It can quote lines of a program's output.
-            Err(error) => {
-                format!("error: {error}").lines().for_each(|line| print_error(&escaped(line.trim_end())));
-                return ControlFlow::Break(Status::Unusable);
-            }
+        let pace = self.get(flags).and_then(describe)?;
+        if !quiet {
+            print_error(&pace);
         }
-        ControlFlow::Continue(())
+        Ok(())
     }
 }

@@ -11,12 +11,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::NodeId;
-use sim_runtime::words::{escaped, printable};
+use sim_runtime::words::{counted, escaped, printable};
 
 use super::causal_slice::{FEW_FAULTS, Limit, select_with};
-use super::description::Program;
+use super::description::{Program, Span};
 use super::diagnosis::Diagnosis;
 use super::entries::TimelineEntries;
+use super::page::is_steering;
 use super::proof::Proof;
 use super::rows::{Row, arrange};
 
@@ -107,10 +108,12 @@ pub(super) fn draw_with(
         lines.extend(page.proof(proof, &diagnosis.observations));
         let faults =
             entries.faults().take_while(|fault| proof.noticed.is_some_and(|noticed| *fault < noticed));
-        let faults = faults.count();
-        if !diagnosis.is_shrunk && (faults > FEW_FAULTS || diagnosis.has_untried_faults) {
+        let faults: Vec<_> = faults.map(|fault| &entries[fault].description.span).collect();
+        if !diagnosis.is_shrunk && (faults.len() > FEW_FAULTS || diagnosis.has_untried_faults) {
+            let is_counted = |span: &&Span| !matches!(span, Span::Begins(_, name) if is_steering(name));
+            let faults = counted(faults.into_iter().filter(is_counted).count() as u64, "fault");
             let line = format!(
-                "{faults} faults struck before the failure, which is too many to test each. Shrinking removes those that it can."
+                "{faults} struck before the failure, which is too many to test each. Shrinking removes those that it can."
             );
             lines.extend(wrap(&line, style.width));
         }

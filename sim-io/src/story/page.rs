@@ -23,6 +23,7 @@ use super::entries::{Passage, TimelineEntries, TimelineEntry};
 use super::labels::Track;
 use super::operations::TimedOperation;
 use super::proof::Proof;
+use super::removable::THROUGHOUT;
 use super::spans::{TimelineSpan, spans};
 use crate::plan::{IDLE, PROBING};
 
@@ -73,11 +74,22 @@ impl Story {
             .map(sentence)
             .collect()
     }
+
+    /// The number of conditions of the whole run that the failure needs.
+    #[doc(hidden)]
+    pub fn needed_conditions(&self) -> usize {
+        self.proof.needs.iter().filter(|need| need.fault.starts_with(THROUGHOUT)).count()
+    }
 }
 
 /// Probes and idle time are on the tracks of faults, and are none.
 fn is_fault(span: &TimelineSpan) -> bool {
-    Track::Fault.has(&span.track) && ![IDLE, PROBING].iter().any(|name| name.as_str() == span.name)
+    Track::Fault.has(&span.track) && !is_steering(&span.name)
+}
+
+/// Idle time and probes are planned as faults, and are not counted as such.
+pub(super) fn is_steering(fault_name: &str) -> bool {
+    [IDLE, PROBING].iter().any(|name| name.as_str() == fault_name)
 }
 
 /// `[name, function, from, to, result, record]`, as the script reads it.

@@ -35,6 +35,9 @@ pub struct Removable<T> {
     pub without: Vec<(&'static str, T)>,
 }
 
+/// Stands before a condition, in place of a time.
+pub(super) const THROUGHOUT: &str = "throughout: ";
+
 const WITHOUT_IT: &str = "without it";
 const DATA_KEPT: &str = "if no unsynced data is lost";
 const KILL_INSTEAD: &str = "with a kill instead of the power loss";
@@ -81,7 +84,7 @@ pub(crate) fn all_before<C: Clone>(
 /// A condition of the whole run.
 pub fn condition<T>(what: &str, without: T) -> Removable<T> {
     Removable {
-        fault: format!("throughout: {what}"),
+        fault: format!("{THROUGHOUT}{what}"),
         is_condition: true,
         without: vec![(WITHOUT_IT, without)],
     }

@@ -8,6 +8,7 @@ use clap::ArgMatches;
 use clap::error::ErrorKind;
 use sim_runner::variables;
 
+use crate::command::report_files;
 use crate::files::{Outputs, is_stdout};
 use crate::out::Out;
 use crate::status::{Diagnostic, Error};
@@ -45,7 +46,13 @@ pub(crate) fn finish(results: &[&Path], run: impl FnOnce(&mut Out) -> Result<Exi
         out.finish().map_err(Error::Output)?;
         Ok(status)
     });
-    ended.unwrap_or_else(|error| Diagnostic::from(error).report())
+    ended.unwrap_or_else(|error| fail(&error.into()))
+}
+
+/// Ends a command with an error.
+pub(super) fn fail(error: &Diagnostic) -> ExitCode {
+    report_files::note_error(error);
+    error.report()
 }
 
 fn messages(results: &[&Path]) -> Result<Out, Error> {

@@ -29,6 +29,7 @@ pub use crate::conventions::Conventions;
 pub use own_command::OwnCommand;
 pub use subject::{Selector, Subject};
 
+use crate::command::report_files;
 use choice::Choice;
 use execution::EXIT_STATUS;
 
@@ -80,8 +81,11 @@ impl App {
 
     /// Runs the command line and returns the exit status.
     pub fn run(&self, args: &[OsString]) -> ExitCode {
-        let ended = self.parse(args).and_then(|(subject, matches)| self.dispatch(subject, &matches));
-        ended.unwrap_or_else(|error| usage::answer(&error, &self.definition()))
+        let ended = self.parse(args).and_then(|(subject, matches)| {
+            report_files::expect(&self.definition_for(subject), args);
+            self.dispatch(subject, &matches)
+        });
+        ended.unwrap_or_else(|error| usage::answer(&error, &self.definition(), args))
     }
 
     /// Parses a command line, and runs nothing.

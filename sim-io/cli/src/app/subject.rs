@@ -1,6 +1,5 @@
 //! A program under test as an executable registers it: how the user chooses it, and how its commands differ from the usual ones.
 
-use std::ops::ControlFlow;
 use std::process::ExitCode;
 
 use clap::builder::{PossibleValue, Resettable};
@@ -15,13 +14,12 @@ use crate::command::debug::{self, DebugOptions};
 use crate::command::report_files::ReportFiles;
 use crate::configured::{AnyProgram, Configured, given};
 use crate::conventions::Conventions;
-use crate::status::Status;
 
 /// The command that only an executable with a debugger has.
 const DEBUG: &str = "debug";
 
 /// Its arguments: those of the command, the program's flags as words, and `--quiet`.
-type Preparation = Box<dyn Fn(&ArgMatches, &[String], bool) -> ControlFlow<Status>>;
+type Preparation = Box<dyn Fn(&ArgMatches, &[String], bool) -> Result<(), String>>;
 
 /// How a command line chooses a subject.
 pub enum Selector {
@@ -95,11 +93,11 @@ impl Subject {
         Self { stops_at_first_failure: true, ..self }
     }
 
-    /// Calls `prepare` before a campaign, with the program's flags, the same as words, and `--quiet`. It can end the command.
+    /// Calls `prepare` before a campaign, with the program's flags, the same as words, and `--quiet`. Its error ends the command.
     #[must_use]
     pub fn before_campaign<F: FromArgMatches>(
         self,
-        prepare: impl Fn(&F, &[String], bool) -> ControlFlow<Status> + 'static,
+        prepare: impl Fn(&F, &[String], bool) -> Result<(), String> + 'static,
     ) -> Self {
         let preparation: Preparation = Box::new(move |matches, words, quiet| {
             prepare(&F::from_arg_matches(matches).expect("the program has parsed its flags"), words, quiet)
@@ -200,7 +198,7 @@ impl Subject {
         }
         let prepare = |quiet| match &self.preparation {
             Some(prepare) => prepare(matches, &words, quiet),
-            None => ControlFlow::Continue(()),
+            None => Ok(()),
         };
         let program =
             Configured { preparation: Some(&prepare), ..self.configured(choice, words.clone(), matches)? };

@@ -1,17 +1,23 @@
 //! Answers a command line that runs no command: with the help, the version, or an error in one line.
 
 use std::error::Error as _;
+use std::ffi::OsString;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
+use super::execution::fail;
+use crate::command::report_files;
 use crate::status::{Diagnostic, Error, Status};
 
-/// Prints what clap has found, and returns the exit status.
-pub(crate) fn answer(error: &clap::Error, commands: &clap::Command) -> ExitCode {
+/// Prints what clap has found in `args`, and returns the exit status.
+pub(crate) fn answer(error: &clap::Error, commands: &clap::Command, args: &[OsString]) -> ExitCode {
     if !matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion) {
-        return diagnose(error, commands).report();
+        report_files::expect(commands, args);
+        let mut diagnostic = diagnose(error, commands);
+        diagnostic.help.extend(missing_equals(error, commands, args));
+        return fail(&diagnostic);
     }
     let mut stdout = io::stdout();
     match write!(stdout, "{error}").and_then(|()| stdout.flush()) {
@@ -33,6 +39,20 @@ fn diagnose(error: &clap::Error, commands: &clap::Command) -> Diagnostic {
         return Diagnostic { cause, help: Vec::new() };
     }
     Diagnostic { cause: cause(error), help: advice(error) }
+}
+
+/// Advice for an option whose optional value stands apart, and so is taken for another argument.
+fn missing_equals(error: &clap::Error, commands: &clap::Command, args: &[OsString]) -> Option<String> {
+    if error.kind() != ErrorKind::UnknownArgument || text(error, ContextKind::InvalidArg).starts_with('-') {
+        return None;
+    }
+    let command = commands.find_subcommand(args.get(1)?)?;
+    args.windows(2).find_map(|pair| {
+        let (long, value) = (pair[0].to_str()?.strip_prefix("--")?, pair[1].to_str()?);
+        let option = command.get_arguments().find(|option| option.get_long() == Some(long))?;
+        (option.is_require_equals_set() && !value.starts_with('-'))
+            .then(|| format!("the value of `--{long}` needs `=`, as in `--{long}={value}`"))
+    })
 }
 
 fn cause(error: &clap::Error) -> String {

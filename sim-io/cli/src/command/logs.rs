@@ -106,6 +106,14 @@ impl LogsOptions {
         if later > 0 && !out.is_closed() {
             print_error(&format!("note: `--all` adds {} after the failure", counted(later as u64, "line")));
         }
+        let from_there = LogFilter { from: self.from, is_whole_run: true, ..LogFilter::default() };
+        if let Some(last) =
+            log.lines.last().filter(|_| lines.is_empty() && from_there.apply(&log).0.is_empty())
+        {
+            let (us, record) = (last.time_ns / 1_000, last.record);
+            let place = format!("{}.{:03}ms, record #{record}", us / 1_000, us % 1_000);
+            print_error(&format!("note: `--from` is after the last line of the run, which is at {place}"));
+        }
         if saved.is_failure() && !verdict.is_failure() && !out.is_closed() {
             print_error(
                 "warning: the file records a failure, but this run has none; `replay` says what has changed",

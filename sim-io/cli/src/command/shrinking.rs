@@ -209,7 +209,11 @@ fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mu
     let struck = story.as_ref().map(|story| story.faults().len()).filter(|struck| *struck < size.faults);
     let struck =
         struck.map(|struck| format!("; {} struck before the failure", counted(struck as u64, "fault")));
-    say!(out, "  to   {size}{}", struck.unwrap_or_default());
+    let conditions = story.as_ref().map(Story::needed_conditions).filter(|conditions| *conditions > 0);
+    let conditions = conditions.map(|conditions| {
+        format!("; the failure needs {} of the whole run", counted(conditions as u64, "condition"))
+    });
+    say!(out, "  to   {size}{}{}", struck.unwrap_or_default(), conditions.unwrap_or_default());
     crate::report::run::print_reproduction(&reproduce_file(file), out);
     if shrunk.interrupted {
         say!(out, "  continue: {}", command_line(&["shrink", &file.display().to_string()], &[]));
@@ -269,6 +273,6 @@ impl fmt::Display for Size {
             let operations = operations.as_deref().unwrap_or("any number of operations");
             write!(f, "{}, {operations}, ", counted(self.clients.into(), "client"))?;
         }
-        write!(f, "{}, {} ms", counted(self.faults as u64, "fault"), self.duration_ms)
+        write!(f, "{}, faults end at {} ms", counted(self.faults as u64, "fault"), self.duration_ms)
     }
 }

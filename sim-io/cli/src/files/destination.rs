@@ -57,6 +57,16 @@ impl Destination {
         destination.check_replaceable().map(|()| destination)
     }
 
+    /// Whether it is a regular file with an earlier output of the same kind.
+    pub(crate) fn has_earlier_output(&self) -> bool {
+        self.checked.is_some()
+    }
+
+    /// Whether it is a file that does not exist yet.
+    pub(crate) fn is_new_file(&self) -> bool {
+        matches!(&self.sink, Sink::File(target) if !target.exists())
+    }
+
     /// Refuses a file that has content, unless it is an earlier output of the same kind.
     fn check_replaceable(&mut self) -> Result<(), Error> {
         let (Sink::File(target), Some(kind)) = (&self.sink, self.kind) else { return Ok(()) };

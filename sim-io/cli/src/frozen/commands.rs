@@ -20,9 +20,9 @@ use super::program::{Program, ProgramFlags};
 use super::timeline_file::arguments_among;
 use crate::app::execution::{EXIT_STATUS, finish, parse};
 use crate::app::usage;
-use crate::command::about;
 use crate::command::merge::MergeArgs;
 pub use crate::command::options::{ResultFile, Workers};
+use crate::command::{about, report_files};
 use crate::out::Out;
 use crate::status::Diagnostic;
 pub use crate::status::{Error, Status};
@@ -94,8 +94,10 @@ pub fn execute<C: Subcommand>(
     run: impl FnOnce(&C, &mut Out) -> Result<Status, Error>,
 ) -> ExitCode {
     let commands = definition(C::augment_subcommands);
-    let parsed = parse_line(&commands, &args.into_iter().collect::<Vec<_>>())
-        .and_then(|matches| C::from_arg_matches(&matches).map_err(|error| usage::answer(&error, &commands)));
+    let args: Vec<_> = args.into_iter().collect();
+    let parsed = parse_line(&commands, &args).and_then(|matches| {
+        C::from_arg_matches(&matches).map_err(|error| usage::answer(&error, &commands, &args))
+    });
     match parsed {
         Ok(command) => finish(&results(&command), |out| run(&command, out).map(ExitCode::from)),
         Err(status) => status,
@@ -123,7 +125,8 @@ fn parse_line(commands: &clap::Command, args: &[OsString]) -> Result<ArgMatches,
         args.first().and_then(|path| Some(Path::new(path).file_stem()?.to_string_lossy().into_owned()));
     // The commands are the program's own, so any argument may be the timeline file.
     parse(commands.clone().name(name.unwrap_or_default()), args, &|| arguments_among(args))
-        .map_err(|error| usage::answer(&error, commands))
+        .map_err(|error| usage::answer(&error, commands, args))
+        .inspect(|_| report_files::expect(commands, args))
 }
 
 /// Says which flag of the program is also an option of a command, if any.

@@ -54,7 +54,7 @@ pub(crate) fn without_result(why: &str) -> String {
     let case = Case {
         name: "campaign".to_owned(),
         ending: Ending::Error,
-        message: why.to_owned(),
+        message: why.lines().next().unwrap_or_default().to_owned(),
         details: why.to_owned(),
     };
     document("campaign", 0, &[case])

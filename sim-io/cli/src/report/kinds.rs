@@ -111,9 +111,9 @@ fn shrunk_run<'a>(outcome: &'a Outcome, failed: &Failed, shrunk: &'a ShrunkRun) 
 }
 
 fn whole_run<'a>(outcome: &'a Outcome, failed: &Failed) -> Run<'a> {
-    let size = failed
-        .size
-        .map(|size| format!(": {}, {} ms", counted(size.faults, "fault"), grouped(size.virtual_ms)));
+    let size = failed.size.map(|size| {
+        format!(": {}, {} ms of virtual time", counted(size.faults, "fault"), grouped(size.virtual_ms))
+    });
     // The stored command has the flags of the campaign, with their quotes.
     let seed = failed.seed;
     let line = |command: &str| {

@@ -42,7 +42,10 @@ pub(crate) fn of(outcome: &Outcome, status: Status, verdict: &str) -> String {
 }
 
 pub(crate) fn without_result(why: &str) -> String {
-    document("Campaign", &banner(Status::Unusable, why))
+    let (verdict, details) = why.split_once('\n').unwrap_or((why, ""));
+    let details =
+        if details.is_empty() { String::new() } else { format!("<pre>{}</pre>\n", markup(details)) };
+    document("Campaign", &(banner(Status::Unusable, verdict) + &details))
 }
 
 fn document(title: &str, body: &str) -> String {

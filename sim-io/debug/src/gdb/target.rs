@@ -107,7 +107,6 @@ fn watchpoints(mut address: u64, len: u64, kind: WatchKind) -> Option<Vec<Watchp
         parts.push(Watchpoint { address, len: len as u8, includes_reads: kind != WatchKind::Write });
         address += len;
     }
-    // For reads alone, gdb then asks for reads and writes.
     (address == end && kind != WatchKind::Read).then_some(parts)
 }
 
@@ -244,6 +243,11 @@ impl SwBreakpoint for Debuggee {
 
 impl HwWatchpoint for Debuggee {
     fn add_hw_watchpoint(&mut self, address: u64, len: u64, kind: WatchKind) -> TargetResult<bool, Self> {
+        if kind == WatchKind::Read {
+            say(
+                "note: `rwatch` is not available, since the processor cannot watch reads alone; use `awatch`",
+            );
+        }
         let has_room = |parts: &Vec<_>| self.traps.watchpoints.len() + parts.len() <= WATCHPOINTS;
         let Some(parts) = watchpoints(address, len, kind).filter(has_room) else { return Ok(false) };
         self.traps.watchpoints.extend(parts);

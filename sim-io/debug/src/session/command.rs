@@ -8,7 +8,7 @@ use std::io::{self, BufRead, IsTerminal};
 use std::rc::Rc;
 use std::sync::mpsc::channel;
 
-use sim_process::{Effect, guest};
+use sim_process::{Effect, ProcessError, guest};
 use sim_runtime::words::escaped;
 use sim_runtime::{Handle, NodeId, World};
 
@@ -88,6 +88,10 @@ fn run_in(
     let process = process.input(lines).on_stdout(relay(io::stdout())).on_stderr(relay(io::stderr()));
     if !handle.is_up(host) {
         say(&format!("note: {name} is down at this moment; the command sees its disk, without its programs"));
+    } else if handle.is_paused(host) {
+        say(&format!(
+            "note: {name} is paused at this moment; the command ends that pause, so its programs answer if it asks them"
+        ));
     }
     world.abandon();
     let (owner, result) = (world.wake_machine(host), Rc::new(RefCell::new(None)));
@@ -115,9 +119,16 @@ fn run_in(
     }
     let Some(Err(error)) = result.take() else { return Ok(0) };
     Ok(error.status().unwrap_or_else(|| {
-        say(&format!("error: cannot start `{}` on {name}: {}", words[0], error.explanation().summary));
+        say(&format!("error: cannot start `{}` on {name}: {}", words[0], why_not_started(&error)));
         NOT_FOUND
     }))
+}
+
+/// The summary is the `Debug` form of the error of `exec`.
+fn why_not_started(error: &ProcessError) -> String {
+    let summary = error.explanation().summary;
+    let code = summary.rsplit_once("(os error ").and_then(|(_, rest)| rest.split_once(')')?.0.parse().ok());
+    code.map_or(summary, |code| io::Error::from_raw_os_error(code).to_string())
 }
 
 /// Virtual time stands still meanwhile.

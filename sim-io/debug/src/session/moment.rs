@@ -57,6 +57,11 @@ impl Moment {
             .unwrap_or(NodeId(1));
         let moment = Self { replay, stop, host, nodes };
         moment.announce(request);
+        if let Some(exit) = cause.filter(|exit| only_between_steps && exit.process.0 == host) {
+            let before = millis(exit.time_ns.saturating_sub(1_000));
+            say(&format!("note: the process has already ended; `--at {before}` is just before its end"));
+            say("help: --stacks, --core and --gdb show the process itself, in its last instruction");
+        }
         Ok(moment)
     }
 
@@ -78,7 +83,8 @@ impl Moment {
                 )
             }
             (_, _, Some(failure)) if request.at == At::Failure => {
-                format!(": {}: {}", failure.property, failure.evidence.lines().next().unwrap_or_default())
+                let line = failure.evidence.lines().next().unwrap_or_default();
+                format!(": {}: {}", failure.property, line.trim_end_matches("; it printed:"))
             }
             _ if matches!(request.at, At::Time(time_ns) if time_ns / 1_000 > self.stop.time_ns / 1_000) => {
                 "; nothing happens from then until the time of `--at`".to_owned()
@@ -137,10 +143,15 @@ impl Moment {
 
 /// The time of a stop, in words.
 pub(crate) fn describe(stop: &Stop) -> String {
-    let us = stop.time_ns / 1_000;
     let record =
         stop.records.checked_sub(1).map(|last| format!(", after record #{last}")).unwrap_or_default();
-    format!("at {}.{:03}ms{record}", us / 1_000, us % 1_000)
+    format!("at {}{record}", millis(stop.time_ns))
+}
+
+/// A time as `--at` takes it.
+fn millis(time_ns: u64) -> String {
+    let us = time_ns / 1_000;
+    format!("{}.{:03}ms", us / 1_000, us % 1_000)
 }
 
 /// The end of a process that has just become the failure.

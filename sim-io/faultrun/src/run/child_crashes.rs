@@ -14,10 +14,15 @@ pub(super) fn count(process: Process, host: String) -> Process {
 
 /// Counts the restart of the program of `host`, if its exit `status` is that of a crash signal.
 pub(super) fn count_restart(host: &str, status: Option<u8>) {
-    if let Some(name) = signal_of(status, &["ILL", "TRAP", "ABRT", "BUS", "FPE", "SEGV", "SYS"]) {
+    if let Some(name) = crash_signal(status) {
         let note = format!("{host} was restarted after it died of SIG{name}");
         Handle::current().count(Counter::Note(&note).interned(), 1);
     }
+}
+
+/// The crash signal for which a shell reports `status`.
+pub(super) fn crash_signal(status: Option<u8>) -> Option<&'static str> {
+    signal_of(status, &["ILL", "TRAP", "ABRT", "BUS", "FPE", "SEGV", "SYS"])
 }
 
 /// The one of `signals` for which a shell reports `status`.

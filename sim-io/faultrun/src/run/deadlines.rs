@@ -8,7 +8,8 @@ use sim_runtime::Handle;
 use sim_runtime::verdict::NOTE;
 
 use super::clientless::scope;
-use super::host::{absent, how_to_spare};
+use super::host::absent;
+use super::sparing::how_to_spare;
 use super::state::{ClientState, Context, Stage, State};
 use super::{dead_calls, devices, first_start, open_calls, status, tally};
 use crate::cluster::Host;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use sim_io::net::Tcp;
 use sim_io::time::{Instant, sleep, timeout};
-use sim_io::{Category, FaultKind, NodeId, select};
+use sim_io::{Category, NodeId, select};
 use sim_process::{Explanation, ProcessError};
 use sim_runtime::counter::Counter;
 use sim_runtime::verdict::NOTE;
@@ -19,9 +19,9 @@ use super::clientless::ports;
 use super::first_start;
 use super::launch::{self, error_text, exit_without_error};
 use super::losses;
+use super::sparing::{NoteOfEnd, how_to_spare};
 use super::state::{Context, HostState, Mode, State};
 use crate::cluster::{Condition, HealthCheck, Host, Restart, Service};
-use crate::faults::Fault;
 
 /// Docker's delays between restarts, and the time after which it returns to the first.
 const FIRST_DELAY: Duration = Duration::from_millis(100);
@@ -47,6 +47,7 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
     let cluster = context.cluster.clone();
     let host = cluster.host(node).expect("a process is a host");
     let service = cluster.service_of(host);
+    let _end = NoteOfEnd::of(&context, node);
     first_start::until_interrupted(&context, host).await;
     context.until(|state| may_start(&context, host, state)).await;
     let (world, is_clientless) = (Handle::current(), cluster.test.client.is_none());
@@ -110,6 +111,7 @@ pub(crate) async fn run(context: Context, node: NodeId, exits: &'static str) {
                     (Restart::OnFailure(Some(most)), _) => {
                         Some(format!("it has used up the restarts of `on-failure:{most}`"))
                     }
+                    (_, true) if child_crashes::crash_signal(status).is_some() => None,
                     (_, true) => Some(intended("on-failure")),
                     (_, false) => advice_on_start(&context, host).filter(|_| owner.incarnation == 1),
                 };
@@ -304,26 +306,6 @@ pub(super) fn absent(context: &Context) -> String {
         }
     };
     context.cluster.hosts.iter().filter_map(note).collect()
-}
-
-/// A note for the evidence of a host that has failed under faults. The user may be testing something else.
-pub(super) fn how_to_spare(context: &Context, host: &Host) -> String {
-    let (faults, name) = (&context.cluster.test.faults, &context.cluster.service_of(host).name);
-    if faults.services[host.service].struck.is_empty() || context.read(|state| state.ready_ns.is_none()) {
-        return String::new();
-    }
-    let strikes = |kind| {
-        Handle::current().incarnation(host.node) > 1 && faults.strikes(&Fault::Kind(kind), host.service)
-    };
-    let list = match [FaultKind::PowerOff, FaultKind::Kill].map(strikes) {
-        [true, _] => "no_power_off",
-        [false, true] if faults.spares(FaultKind::PowerOff, host.service) => "no_power_off, no_kill",
-        [false, true] => "no_kill",
-        [false, false] => "none",
-    };
-    format!(
-        "{NOTE}if `{name}` is not what you test, spare it: give that service `x-faultrun: {{faults: [{list}]}}`"
-    )
 }
 
 /// The plain words of the line that most likely names the cause of an exit. Failures that share them count as one kind.

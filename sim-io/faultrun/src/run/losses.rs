@@ -13,6 +13,7 @@ use sim_io::simulation::{Draws, SimulationTimeline};
 use sim_io::{FaultName, NodeId};
 use sim_runtime::Handle;
 
+use super::sparing::note_strike;
 use super::state::{Context, Mode};
 use crate::cluster::{Cluster, Host};
 use crate::faults::Fault;
@@ -87,6 +88,7 @@ fn kill_process() -> CustomFault {
     sim_process::kill_process().on_begin(|run, fault| {
         let host = (fault.node, Handle::current().incarnation(fault.node));
         run.shared::<Losses>().process_kills.borrow_mut().push(host);
+        note_strike(run, fault.node, Fault::KillProcess, fault.id);
     })
 }
 
@@ -106,7 +108,8 @@ fn loss(fault: &Fault) -> CustomFault {
 fn lost_disk() -> CustomFault {
     loss(&Fault::LostDisk)
         .describe(|_| "loses its disk, and is down".to_owned())
-        .on_begin(|_, fault| {
+        .on_begin(|run, fault| {
+            note_strike(run, fault.node, Fault::LostDisk, fault.id);
             let world = Handle::current();
             world.device::<Disks>().lose(&world, fault.node, fault.id);
         })

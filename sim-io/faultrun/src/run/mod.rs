@@ -10,6 +10,7 @@
 //! | `state` | what the nodes of a run know of each other |
 //! | `launch` | a command as a process of a node |
 //! | `host` | the life of a server: dependencies, health, its own exits |
+//! | `sparing` | the faults that have struck a host, as advice to spare it |
 //! | `first_start` | whether a run makes first starts itself, and their interruption |
 //! | `session` | the lines to and from a client program |
 //! | `open_calls` | calls that go on after `operation_timeout`, and must return after the faults |
@@ -35,6 +36,7 @@
 mod state;
 mod launch;
 pub(crate) mod host;
+mod sparing;
 pub(crate) mod first_start;
 mod session;
 mod open_calls;

@@ -49,6 +49,25 @@ fn a_service_that_fails_by_itself_can_be_spared_as_the_report_says() {
         .expect(0, &["faults: kill "]);
 }
 
+#[test]
+fn the_advice_to_spare_a_service_names_the_fault_that_struck() {
+    let project = Project::new(
+        "services:\n  s: {command: sh -c 'mkdir lock && sync && exec sleep 1000'}\nx-faultrun: {faults: [kill, power_off]}",
+    );
+    let mut seen = std::collections::BTreeSet::new();
+    for seed in 1..=12 {
+        let log = project.run(&format!("logs {seed}")).stdout;
+        let Some(end) = log.lines().find(|line| line.ends_with(" killed") || line.ends_with(" power lost"))
+        else {
+            continue;
+        };
+        let name = if end.ends_with("killed") { "no_kill" } else { "no_power_off" };
+        assert!(log.contains(&format!("{{faults: [{name}]}}`; that can also hide a bug")), "{log}");
+        seen.insert(name);
+    }
+    assert_eq!(seen.len(), 2);
+}
+
 #[needs(python3)]
 #[test]
 fn the_kill_of_a_child_finds_a_pool_that_its_policy_does_not_restart() {

@@ -25,3 +25,16 @@ fn an_empty_pattern_is_an_error() {
         project.run("campaign").expect(2, &["cluster.yaml:7: invalid value of `known`", "\nhelp: "]);
     }
 }
+
+#[test]
+fn the_advice_for_an_exit_has_only_its_cause() {
+    let cluster =
+        "services:\n  s: {command: sh /cluster/s.sh}\nx-faultrun:\n  faults: none\n  client: sleep 9\n";
+    let project = Project::new(cluster).with("s.sh", "sleep 5; printf 'at\\n\\tmain.go\\n' >&2; exit 3");
+    let key = r#"known: ["a server exited: s: exit status"]"#;
+    project.run("campaign --seeds 1").expect(1, &[key, "if this exit is intended", "\n        main.go\n"]);
+    let project = project.with("cluster.yaml", &format!("{cluster}  {key}"));
+    project.run("replay 1").expect(1, &["marked as known"]);
+    let crash = project.with("s.sh", "sleep 5; kill -SEGV $$").run("replay 1").expect(1, &["SIGSEGV"]);
+    assert!(!crash.stdout.contains("intended"), "{}", crash.stdout);
+}

@@ -170,3 +170,14 @@ fn a_closed_pipe_is_quiet() {
     let ended = Ended::from(child.wait_with_output().unwrap());
     assert_eq!((ended.status, &ended.stderr[..]), (1, ""));
 }
+
+#[test]
+fn a_beginning_after_the_last_line_is_explained() {
+    let project = failing();
+    for from in ["1h", "'#99999'"] {
+        let note = "`--from` is after the last line of the run, which is at 3000.";
+        assert_eq!(project.run(&format!("logs 1 --from {from}")).expect(1, &[note]).stdout, "");
+    }
+    let filtered = project.run("logs 1 --from 1s --grep absent");
+    assert!(!filtered.stderr.contains("`--from`"), "{filtered:?}");
+}

@@ -16,7 +16,7 @@ fn a_failure_among_many_faults_shrinks_in_few_runs_whatever_the_number_of_thread
     let found = project.run("campaign --jobs 1").expect(1, &["cannot restart"]);
     let seed = found.reproduction().trim_start_matches("replay ");
     let line = format!("shrink {seed} --jobs 1 --out one.json --json result.json");
-    let ended = project.run(&line).expect(1, &["of them for the explanation", " 1 fault, "]);
+    let ended = project.run(&line).expect(1, &["of them for the explanation", " 1 fault, faults end at "]);
     let result: Value = serde_json::from_str(&project.read("result.json")).unwrap();
     let number = |pointer| result.pointer(pointer).unwrap().as_u64().unwrap();
     assert!(number("/before/faults") > 10 && number("/after/faults") == 1, "{result}");
@@ -38,8 +38,32 @@ fn the_reports_have_the_shrunk_run_and_the_commands_for_it() {
     // The reports of the earlier campaign do not stay.
     let project = project.with("cluster.yaml", "services: 1");
     project.run("campaign --html r.html --junit r.xml").expect(2, &[]);
-    assert!(project.read("r.xml").contains("<error message=\"the campaign could not start"));
-    assert!(project.read("r.html").contains("could not start"));
+    assert!(
+        project.read("r.xml").contains("<error message=\"the campaign could not start: cluster.yaml:1: ")
+    );
+    assert!(project.read("r.html").contains("could not start: cluster.yaml:1: "));
+}
+
+#[test]
+fn an_error_replaces_the_reports_of_an_earlier_pass() {
+    const REPORTS: &str = "--html r.html --junit=r.xml";
+    let project = Project::new(IDLE);
+    project.run(&format!("campaign --seeds 1 --faults none {REPORTS}")).expect(0, &[]);
+    let passed = [project.read("r.html"), project.read("r.xml")];
+    project.run(&format!("campaign {REPORTS} --help")).expect(0, &[]);
+    assert_eq!([project.read("r.html"), project.read("r.xml")], passed);
+    for (line, cause) in [
+        ("campaign --seeds x", "no result: invalid value"),
+        ("campaign --json no/result", "no result: cannot write no/result"),
+        ("merge 1.json", "no result: cannot read 1.json"),
+    ] {
+        let project = Project::new(IDLE).with("r.html", &passed[0]).with("r.xml", &passed[1]);
+        project.run(&format!("{line} {REPORTS}")).expect(2, &[]);
+        let (page, xml) = (project.read("r.html"), project.read("r.xml"));
+        assert!(xml.contains(&format!("<error message=\"{cause}")) && page.contains(cause), "{xml}{page}");
+    }
+    project.run("campaign --seeds x --junit cluster.yaml --html new.html").expect(2, &[]);
+    assert!(project.read("cluster.yaml") == IDLE && !project.path("new.html").exists());
 }
 
 #[test]

@@ -51,7 +51,7 @@ fn assert_has(text: &str, parts: &[&str]) {
 fn the_pilot_run_shows_what_each_host_waits_for() {
     let project = cluster(&format!("cat /tmp/never & {BUSY}"), "");
     let (status, text) = interrupted(&project, "campaign", "its health check ends with");
-    assert_eq!(status.signal(), Some(2), "{text}");
+    assert_eq!(status.code(), Some(3), "{text}");
     assert_has(
         &text[text.find("pilot run: interrupted after ").expect(&text)..],
         &[
@@ -71,6 +71,18 @@ fn prepare_shows_its_output() {
     let (status, text) = interrupted(&project, "replay 1", "recovering the log");
     assert_eq!(status.signal(), Some(2), "{text}");
     assert_has(&text, &["`prepare`: interrupted after ", "  db-1 is up\n", "recovering the log"]);
+}
+
+#[test]
+fn a_campaign_that_is_interrupted_before_its_first_seed_leaves_no_green_report() {
+    let project = Project::new("services:\n  db: {command: sleep 1000}");
+    project.run("campaign --seeds 1 --faults none --junit r.xml").expect(0, &[]);
+    let project = cluster(BUSY, "prepare: {db: sh /cluster/db.sh}").with("r.xml", &project.read("r.xml"));
+    let (status, text) = interrupted(&project, "campaign --junit r.xml --html r.html", "recovering the log");
+    assert_eq!(status.code(), Some(3), "{text}");
+    assert_has(&text, &["`prepare`: interrupted after ", "interrupted: no seeds run"]);
+    assert_has(&project.read("r.xml"), &["<error message=\"no result: the command was interrupted"]);
+    assert_has(&project.read("r.html"), &["Not a pass:</strong> no result: "]);
 }
 
 /// With `slow.json`, a timeline whose run does not end.

@@ -84,6 +84,10 @@ impl ThreadView {
         match *self {}
     }
 
+    pub fn fault(&self, _signal: i32) -> Option<(i32, u64)> {
+        match *self {}
+    }
+
     pub fn call(&self) -> Option<String> {
         match *self {}
     }

@@ -227,6 +227,12 @@ impl ThreadView {
         self.0.real.float_registers().ok()
     }
 
+    /// `si_code` and `si_addr` of its latest fault, if that has raised `signal`.
+    pub fn fault(&self, signal: i32) -> Option<(i32, u64)> {
+        let (info, _) = self.0.signals.last_fault.get().filter(|(info, _)| info.number == signal)?;
+        Some((info.code, u64::from(info.pid as u32) | u64::from(info.uid) << 32))
+    }
+
     /// The name of the system call in which it waits.
     pub fn call(&self) -> Option<String> {
         self.0.real.unfinished_call().map(|call| call.name())

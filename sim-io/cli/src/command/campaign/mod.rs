@@ -9,7 +9,6 @@ mod corpus;
 mod stop;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -40,7 +39,7 @@ use crate::report::run::tell_briefly;
 use crate::report::{faults, pull_request, summary, table};
 use crate::shard::Shard;
 use crate::status::{Error, Status};
-use crate::{say, signals};
+use crate::{say, signals, watch};
 use corpus::Corpus;
 use stop::StopCondition;
 
@@ -54,7 +53,7 @@ const DIGESTS_KEPT: u64 = 10_000;
 pub(crate) fn run(
     options: &CampaignOptions,
     ShrinkTime { shrink_time }: ShrinkTime,
-    reports: &ReportFiles,
+    report_files: &ReportFiles,
     program: &Configured<'_>,
     out: &mut Out,
 ) -> Result<Status, Error> {
@@ -62,14 +61,21 @@ pub(crate) fn run(
     // It may be the file of `--resume-from`, since the new result contains the earlier one.
     let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
     let summary_file = outputs.open(options.summary.as_deref(), Kind::Summary)?;
-    let reports = reports.open(&mut outputs)?;
+    let reports = report_files.open(&mut outputs)?;
     if options.shrink || options.corpus.is_some() {
         outputs.reserve(&failure_folder(options))?;
     }
-    // The preparation may be a whole run.
-    program.spare_inputs(&mut outputs)?;
-    if let Some(ControlFlow::Break(status)) = program.preparation.map(|prepare| prepare(options.quiet)) {
-        return reports.write_unstarted().map(|()| status);
+    report_files.create_unfinished();
+    // Each of the two may make whole runs.
+    let prepared = watch::before_seeds(|| {
+        program.spare_inputs(&mut outputs)?;
+        Ok::<_, Error>(program.preparation.map(|prepare| prepare(options.quiet)))
+    })?;
+    if let Some(Err(error)) = prepared {
+        // It can quote lines of a program's output.
+        format!("error: {error}").lines().for_each(|line| print_error(line.trim_end()));
+        let why = format!("the campaign could not start: {error}");
+        return reports.write_without_result(&why).map(|()| Status::Unusable);
     }
     let campaign = Campaign::new(options, program.build(&mut outputs)?, program);
     let earlier = campaign.earlier()?;

@@ -139,6 +139,29 @@ fn gdb_reads_the_core_file_of_a_crash() {
     // The second replaces the first.
     project.run("debug 1 --core core --at 1ms").expect(0, &["written: core"]);
     let said = project.run("debug 1 --core core").expect(0, &["written: core"]).stderr;
-    let seen = gdb(&project, said.split_once("open it: ").unwrap().1.trim(), "bt\nprint requests\n");
-    assert_in_order(&seen, &["SIGSEGV", "count () at server.c:30", "in serve", "$1 = 3"]);
+    let script = "bt\nprint requests\nprint $_siginfo.si_signo\n";
+    let seen = gdb(&project, said.split_once("open it: ").unwrap().1.trim(), script);
+    assert_in_order(&seen, &["SIGSEGV", "count () at server.c:30", "in serve", "$1 = 3", "$2 = 11"]);
+}
+
+#[needs(gdb)]
+#[test]
+fn a_watchpoint_for_reads_alone_is_refused_with_advice() {
+    let (seen, said) = session(&crashing("loop", 3), "", "rwatch requests\nreverse-continue\n");
+    assert!(seen.contains("Could not insert") && said.contains("use `awatch`"), "{seen}\n{said}");
+}
+
+#[needs(gdb, go)]
+#[test]
+fn gdb_goes_back_to_the_panic_of_a_go_program_and_a_step_enters_a_signal_handler() {
+    const PROGRAM: &str = "package main\nvar count *int\nfunc main() {\n*count++\n}\n";
+    let project = Project::new(
+        "services:\n  db: {command: /cluster/server}\nx-faultrun: {client: sleep 1, faults: none}",
+    );
+    let project = project.with("main.go", PROGRAM);
+    compile(&project, "go build -o server main.go");
+    let script =
+        "break runtime.gopanic\nreverse-continue\nbt\ndelete\nbreak main.go:4\nreverse-continue\nnext\n";
+    let (seen, _) = session(&project, "", script);
+    assert_in_order(&seen, &["#0  runtime.gopanic", "main.main", "main.go:4", "runtime.sigtramp"]);
 }

@@ -54,6 +54,7 @@ fn mistakes_are_explained() {
         ("--at 99m", "the run ends earlier, at "),
         ("--at '#99999'", "the run ends earlier, at "),
         ("--at end --stacks --gdb", "cannot be used with"),
+        ("--at end --gdb 4000", "help: the value of `--gdb` needs `=`, as in `--gdb=4000`"),
         ("--at end --process sleep", "`--process` needs"),
         ("--at end --core cluster.yaml", "it exists, and is not a core file"),
         ("--at end --core no/core", "cannot write no/core"),

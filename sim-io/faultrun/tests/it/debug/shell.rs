@@ -35,7 +35,19 @@ fn a_command_sees_the_host_as_it_is_at_the_moment() {
     project
         .run("debug 1 -- sh -c 'echo $COLOUR $PWD $HOSTNAME; exit 7'")
         .expect(7, &["red /data db-1", "exits with"]);
-    project.run("debug 1 -- missing").expect(127, &["cannot start `missing` on db-1"]);
+    project
+        .run("debug 1 -- missing")
+        .expect(127, &["cannot start `missing` on db-1: No such file or directory"]);
+}
+
+#[test]
+fn after_an_exit_a_command_is_told_the_moment_before_it() {
+    let project = counting().with("db.sh", "sleep 3; echo lost >&2; exit 3");
+    let said = project.run("debug 1 -- true").expect(0, &["exit status 3\n", "--core and --gdb show"]).stderr;
+    let before =
+        said.split_once("has already ended; `").and_then(|(_, rest)| rest.split_once('`')).expect(&said).0;
+    let said = project.run(&format!("debug 1 {before} --host db -- true")).expect(0, &[]).stderr;
+    assert!(!said.contains("note: "), "{said}");
 }
 
 #[test]
@@ -75,18 +87,29 @@ fn a_command_can_ask_a_server() {
     ended.expect(0, &["opens a connection, so the servers go on"]);
 }
 
-#[test]
-fn a_host_that_is_down_shows_its_disk() {
+/// Runs `cat` on a host that `fault` has just struck, which the log tells by `sign`.
+fn just_after(fault: &str, sign: &str) -> Ended {
     let project = counting()
-        .edited("faults: none", "faults: [kill]")
+        .edited("faults: none", &format!("faults: [{fault}]"))
         .with("db.sh", "echo kept > file; exec sleep 1000");
-    let kill = (1..=20).find_map(|seed| {
+    let command = (1..=20).find_map(|seed| {
         let log = project.run(&format!("logs {seed}")).stdout;
-        let line = log.lines().find(|line| line.contains("db-1") && line.contains("killed"))?;
+        let line = log.lines().find(|line| line.contains("db-1") && line.ends_with(sign))?;
         let ms: f64 = line.split_once("ms")?.0.trim().parse().ok()?;
         Some(format!("debug {seed} --at {:.3}ms -- cat file", ms + 0.001))
     });
-    assert_eq!(project.run(&kill.unwrap()).expect(0, &["db-1 is down at this moment"]).stdout, "kept\n");
+    project.run(&command.unwrap())
+}
+
+#[test]
+fn a_host_that_is_down_shows_its_disk() {
+    assert_eq!(just_after("kill", "killed").expect(0, &["db-1 is down at this moment"]).stdout, "kept\n");
+}
+
+#[test]
+fn a_command_says_that_it_ends_a_pause() {
+    let note = "db-1 is paused at this moment; the command ends that pause";
+    assert_eq!(just_after("pause", "paused").expect(0, &[note]).stdout, "kept\n");
 }
 
 #[test]

@@ -83,16 +83,17 @@ pub(crate) fn is_backed(mapping: &Mapping) -> bool {
 fn segments_of(process: &ProcessView, mapping: &Mapping) -> Vec<Segment> {
     let Range { start, end } = mapping.range;
     let own = || process.own_pages(mapping);
+    let first = |bytes: u64| Vec::from_iter(Some(start..start + bytes));
     let stored = match () {
         () if !mapping.is_readable => return Vec::new(),
         () if is_backed(mapping) && (mapping.is_shared || own().is_empty()) => {
             // The ELF header leads to the build id.
-            vec![start..if mapping.offset == 0 { start + PAGE_BYTES } else { start }]
+            first(if mapping.offset == 0 { PAGE_BYTES } else { 0 })
         }
         () if mapping.is_shared || mapping.path.is_some() => {
             let file = unwatched(|| mapping.real.as_ref()?.metadata().ok());
             let in_file = file.map_or(u64::MAX, |it| it.len().saturating_sub(mapping.offset));
-            vec![start..start + in_file.min(end - start).next_multiple_of(PAGE_BYTES)]
+            first(in_file.min(end - start).next_multiple_of(PAGE_BYTES))
         }
         () => own(),
     };

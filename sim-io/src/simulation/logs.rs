@@ -91,13 +91,14 @@ impl Core {
     /// For an unknown name, with a second line that lists the known ones.
     #[doc(hidden)]
     pub fn nodes_named(&self, timeline: &CoreTimeline, names: &[String]) -> Result<Vec<NodeId>, String> {
+        type Meaning<'a> = &'a dyn Fn(NodeId, &str) -> bool;
         let (known, mut nodes) = (self.names_of_nodes(timeline), Vec::new());
         for name in names {
-            let meanings: [&dyn Fn(NodeId, &str) -> bool; 3] =
+            let meanings: [Meaning<'_>; 3] =
                 [&|_, own| own == name, &|_, own| service_of(own) == Some(name), &|node, _| {
                     node.to_string() == *name
                 }];
-            let meant = |fits: &dyn Fn(NodeId, &str) -> bool| -> Vec<NodeId> {
+            let meant = |fits: Meaning<'_>| -> Vec<NodeId> {
                 known.iter().filter(|(node, own)| fits(**node, own)).map(|(node, _)| *node).collect()
             };
             let Some(found) = meanings.into_iter().map(meant).find(|found| !found.is_empty()) else {

@@ -5,7 +5,7 @@
 //! | `registers` | their order in the protocol |
 //! | `traveller` | moves forward and back |
 //! | `target` | answers gdb's requests |
-#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "gdb is a real program")]
+#![expect(clippy::disallowed_methods, reason = "gdb is a real program")]
 
 mod registers;
 mod traveller;

@@ -63,7 +63,7 @@ fn in_image(program: &Program) -> Start {
     let libraries: Vec<_> = listing.split_whitespace().filter(|word| word.starts_with('/')).collect();
     libraries.iter().for_each(|path| add(&format!("{path}.real"), path.as_ref()));
     for path in libraries {
-        tree.symlink(path, Metadata::new(0o777), &format!("{path}.real")).unwrap();
+        tree.symlink(path, Metadata::new(0o777), format!("{path}.real")).unwrap();
     }
     let image = cache.add_test_image("test", &tree.finish().unwrap(), &serde_json::json!({})).unwrap();
     Box::new(move || Container::new(&image).exec(["/app/server", "serve"]))

@@ -1,7 +1,6 @@
 //! A debugger's breakpoints and watchpoints in a real thread. Only x86-64 is supported.
 //!
 //! Not here: when they are set, and what a hit means (`run::debugged`).
-#![expect(clippy::disallowed_methods, reason = "the process is real")]
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;

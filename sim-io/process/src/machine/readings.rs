@@ -21,8 +21,9 @@ use crate::native::memory::Memory;
 use crate::native::vdso;
 use crate::objects::clock::Clock;
 
-/// Programs that time a piece of work to size the next one overshoot by far if it seems to take much less.
-const READING_TAKES: Duration = Duration::from_micros(1);
+/// Programs that time a piece of work to size the next one overshoot by far if it seems to take much less. Others double the
+/// work until it takes longer than a microsecond.
+const READING_TAKES: Duration = Duration::from_nanos(1_024);
 pub(super) const LARGEST_LEAD: Duration = READING_TAKES.saturating_mul(FREE_READINGS);
 
 #[derive(Default)]

@@ -36,9 +36,20 @@ static void calibrate(void) {
     }
 }
 
+// Doubles the work until it takes longer than a microsecond.
+static void double_the_work(void) {
+    for (long rounds = 16, elapsed = 0; elapsed <= 1000; rounds *= 2) {
+        CHECK(rounds < 5000000);
+        long begin = nanoseconds(0);
+        for (volatile long i = 0; i < rounds; i++) {}
+        elapsed = nanoseconds(0) - begin;
+    }
+}
+
 int main(void) {
     after_readings(0, 1000);
     calibrate();
+    double_the_work();
 
     int pair[2];
     CHECK(socketpair(AF_UNIX, SOCK_STREAM, 0, pair) == 0);

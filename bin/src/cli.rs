@@ -20,7 +20,7 @@ pub use crate::check_history::CheckHistoryArgs;
 pub use crate::mutants::MutantsArgs;
 use crate::mutants::deprecated::{self, Features};
 use crate::mutants::example;
-use crate::protocols::{Example, ExampleFlags, HotStuff, Paxos};
+use crate::protocols::{Example, ExampleFlags, HotStuff, Paxos, Premises};
 use crate::raft::{Parameters, Raft, format_1};
 
 #[allow(deprecated)]
@@ -48,12 +48,14 @@ struct RaftFlags {
     /// One server restarts from old copies of its disk; Raft does not tolerate this Byzantine fault.
     #[arg(long)]
     old_disk: bool,
+    #[command(flatten)]
+    premises: Premises,
 }
 
 impl RaftFlags {
     fn simulation(&self) -> Result<Simulation<Parameters>, String> {
         self.features.check(self.raft.profile).map_err(|error| error.to_string())?;
-        let raft = self.raft.simulation_without(self.features.without());
+        let raft = self.premises.apply(self.raft.simulation_without(self.features.without()));
         Ok(if self.old_disk { raft.traitors(Traitors::up_to(1).only(&[Behaviour::OldDisk])) } else { raft })
     }
 }
@@ -159,8 +161,8 @@ fn raft() -> Subject {
 }
 
 fn example<E: Example>(title: &'static str, help: &'static str) -> Subject {
-    let program = Program::try_new(|ExampleFlags::<E> { mutant, example }| {
-        example.check().map(|()| example.simulation(*mutant))
+    let program = Program::try_new(|ExampleFlags::<E> { mutant, example, premises }| {
+        example.check().map(|()| premises.apply(example.simulation(*mutant)))
     });
     Subject::new(title, named(E::NAME, help), Box::new(program)).command(example::command::<E>())
 }

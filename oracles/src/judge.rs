@@ -139,6 +139,14 @@ impl Judge {
     }
 }
 
+impl<C> Judge<C> {
+    /// Its model of the servers.
+    #[doc(hidden)]
+    pub fn cluster(&self) -> &Cluster {
+        &self.checkers.cluster
+    }
+}
+
 impl<C: RecordObserver> Invariant for Judge<C> {
     fn name(&self) -> &'static str {
         "raft"

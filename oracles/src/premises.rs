@@ -1,7 +1,7 @@
 //! Premises: rules that the safety proof needs, and whose violation does no harm by itself.
 //!
 //! A defect violates them much more often than it does harm, so they guide the search. They prove no harm, so they are
-//! counted separately and never fail a run.
+//! counted separately, and fail a run only on request.
 //!
 //! * claimed ⊆ chosen: only entries that a majority accepted are treated as committed.
 //! * "updated on stable storage before responding to RPCs" (Figure 2): for terms, votes and entries.

@@ -171,6 +171,30 @@ impl Config {
     }
 }
 
+/// What the machine allows a server; see [`run_with`](crate::run_with). By default there are no limits.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+pub struct Limits {
+    open_files: Option<u64>,
+}
+
+impl Limits {
+    /// For the server's files, and for those of the rest of its process.
+    const RESERVED_FILES: u64 = 32;
+
+    /// The process may open so many files and sockets. The server closes idle connections to stay below that.
+    #[must_use]
+    pub fn open_files(mut self, count: u64) -> Self {
+        self.open_files = Some(count);
+        self
+    }
+
+    /// How many connections a server may accept that has one of its own to each of its `peers`.
+    pub(crate) fn connections(self, peers: usize) -> usize {
+        let free = self.open_files.unwrap_or(u64::MAX).saturating_sub(Self::RESERVED_FILES);
+        usize::try_from(free).unwrap_or(usize::MAX).saturating_sub(peers).max(peers + 1)
+    }
+}
+
 fn unset_id() -> ServerId {
     ServerId(0)
 }

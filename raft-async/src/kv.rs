@@ -1,7 +1,7 @@
 //! The key-value store: registers and lists, with versions that survive deletion.
 //!
 //! Every effective write increments the version of the key. A deletion counts as a write and leaves a tombstone, so that a
-//! key that is created again continues with the next version.
+//! key that is created again continues with the next version. [`Kv::without_tombstones`] forgets deleted keys instead.
 //!
 //! Not here: duplicates (`sessions.rs`).
 
@@ -18,6 +18,7 @@ pub const MAX_LIST_ITEMS: usize = 4096;
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct Kv {
     cells: BTreeMap<Key, Cell>,
+    forgets_deleted_keys: bool,
 }
 
 /// State of a key that was ever written. Without a value it is a tombstone.
@@ -40,6 +41,12 @@ impl Cell {
 }
 
 impl Kv {
+    /// A store whose size follows its data: a deleted key takes no memory, and its versions begin at 1 again. It also restores the
+    /// states of [`Kv::default`].
+    pub fn without_tombstones() -> Self {
+        Self { forgets_deleted_keys: true, ..Self::default() }
+    }
+
     /// The value of a key.
     pub fn get(&self, key: Key) -> Option<&Value> {
         self.cells.get(&key)?.value.as_ref()
@@ -85,6 +92,9 @@ impl Store for Kv {
             }
             Op::Append { key, item } => self.append(key, item),
             Op::Cas { key, expected, new } => self.compare_and_swap(key, expected, new),
+            Op::Delete { key } if self.forgets_deleted_keys => {
+                self.cells.remove(&key).unwrap_or_default().touch()
+            }
             Op::Delete { key } => self.cells.entry(key).or_default().set(None),
         }
     }
@@ -109,6 +119,7 @@ impl Store for Kv {
             let (key, version) = (Key(r.u64()?), r.u64()?);
             cells.insert(key, Cell { version, value: r.value()? });
         }
+        cells.retain(|_, cell| cell.value.is_some() || !self.forgets_deleted_keys);
         self.cells = cells;
         Ok(())
     }
@@ -194,6 +205,19 @@ mod tests {
         assert_eq!(run(&mut kv, Op::Delete { key: KEY }), done(2));
         assert_eq!(kv.get(KEY), None);
         assert_eq!(run(&mut kv, Op::Put { key: KEY, value: 4 }), done(3));
+    }
+
+    #[test]
+    fn deleted_keys_take_no_room_without_tombstones() {
+        let (mut kv, mut released) = (Kv::without_tombstones(), Kv::default());
+        for store in [&mut kv, &mut released] {
+            run(store, Op::Put { key: KEY, value: 4 });
+            assert_eq!(run(store, Op::Delete { key: KEY }), done(2));
+            run(store, Op::Delete { key: Key(2) });
+        }
+        assert_eq!(kv, Kv::without_tombstones());
+        assert_eq!(kv.restore(&released.save()), Ok(()));
+        assert_eq!(kv, Kv::without_tombstones());
     }
 
     #[test]

@@ -34,6 +34,7 @@
 //! | [`membership`] | §6 | who votes, and what a majority is |
 //! | [`entries`] | §5.3 | the log in memory |
 //! | [`disk`] | Figure 2, persistent state; §7 | files, their formats, recovery |
+//! | [`rescue`] | | a new beginning for a cluster that has lost its quorum |
 //! | [`machine`], [`sessions`], [`kv`] | §8 | interface of the state machine, deduplication, key-value store |
 //! | [`trace`], [`moments`] | | trace records, and moments that faults can aim at |
 //! | [`mutant`] | | planted defects, to test the oracles |
@@ -84,6 +85,7 @@ pub mod membership;
 pub mod server;
 pub mod entries;
 pub mod disk;
+pub mod rescue;
 pub mod machine;
 pub mod sessions;
 pub mod kv;
@@ -98,12 +100,12 @@ mod deprecated;
 pub mod operating {}
 
 pub use client::{Client, ClientConfig, Unknown};
-pub use config::Config;
+pub use config::{Config, Limits};
 pub use halt::Halt;
 pub use kv::Kv;
 pub use machine::{Origin, StateMachine, Store};
 pub use mutant::{Mutant, Planted};
-pub use server::{ELECTION_TIMEOUT, run};
+pub use server::{ELECTION_TIMEOUT, run, run_with};
 pub use sessions::Sessions;
 pub use transport::Transport;
 

@@ -10,7 +10,7 @@
 //! Invariants: invalid frames are counted and dropped; a message that ends a role stays in the inbox for the next role.
 //! Not here: format of messages (`wire.rs`), sockets (`transport.rs`), retries (`replicator.rs`, `candidate.rs`).
 
-use crate::config::Config;
+use crate::config::{Config, Limits};
 use crate::mutant::{Mutant, Planted};
 use crate::status::Status;
 use crate::trace::FrameRejected;
@@ -43,12 +43,21 @@ pub(crate) struct Network {
 
 impl Network {
     /// Listens at the server's own address.
-    pub(crate) async fn bind(config: &Config) -> io::Result<Self> {
+    pub(crate) async fn bind(config: &Config, limits: Limits) -> io::Result<Self> {
         let own = config.servers.get(&config.id).ok_or(io::ErrorKind::AddrNotAvailable)?;
         let others = config.servers.values().copied().filter(|at| at != own).collect::<Vec<_>>();
         let connect_timeout = Duration::from_millis(config.election_timeout_min_ms);
         Ok(Self {
-            endpoint: Rc::new(Endpoint::listen(config.transport, *own, &others, connect_timeout).await?),
+            endpoint: Rc::new(
+                Endpoint::listen(
+                    config.transport,
+                    *own,
+                    &others,
+                    connect_timeout,
+                    limits.connections(others.len()),
+                )
+                .await?,
+            ),
             servers: Rc::new(config.servers.iter().map(|(&id, &at)| (id, at)).collect()),
             frame: Rc::new(RefCell::new(Vec::with_capacity(TYPICAL_FRAME_BYTES))),
             planted: config.planted,

@@ -24,7 +24,8 @@ pub enum NotReached {
     /// The members are being changed already. Try again when that is done.
     #[error("another change is under way")]
     Busy,
-    /// The request names no servers, servers without an address, or a leader that does not vote.
+    /// The request names no servers, servers without an address, voters of which no majority answers, or a leader that does not
+    /// vote.
     #[error("the request names servers that cannot do this")]
     Impossible,
     /// The time is over. The leader may go on with the change.

@@ -11,6 +11,9 @@
 //! lost. Data that the peer's kernel has already received still arrives, at the same time as data of the next
 //! connection. So messages can be reordered, as with datagrams.
 //!
+//! A connection whose data stays unacknowledged ends after a few timeouts, because TCP's backoff could keep it silent for minutes
+//! after a partition. At its limit of connections, a server closes the one that has been idle for the longest time.
+//!
 //! Invariants: a frame is sent completely, in order and once, or the connection ends; malformed frames end it, too; a
 //! slow reader fills the sender's outbox, which then drops frames; all tasks end with the [`Streams`].
 //! Not here: the contents of frames (`wire.rs`).
@@ -21,7 +24,7 @@ use sim_io::net::{TcpListener, TcpStream};
 use sim_runtime::sync::{Notify, race};
 use sim_runtime::time::sleep;
 use sim_runtime::{JoinHandle, task};
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::net::SocketAddr;
@@ -38,6 +41,11 @@ const ARRIVALS: usize = 1_024;
 /// Pause after a failure to accept a connection.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
 
+/// A connection ends when its data is not acknowledged for so many connect timeouts, but not before Linux has sent it again three
+/// times.
+const SILENT_TIMEOUTS: u32 = 4;
+const SHORTEST_SILENCE: Duration = Duration::from_secs(2);
+
 /// Limits for the number and size of buffers that are kept for reuse.
 const KEPT_BUFFERS: usize = 16;
 const KEPT_BYTES: usize = 4_096;
@@ -47,6 +55,9 @@ const KEPT_BYTES: usize = 4_096;
 struct Outbox {
     bytes: RefCell<Vec<u8>>,
     filled: Notify,
+    /// When the connection was accepted or last had a frame, by [`Arrivals::tick`].
+    used_at: Cell<u64>,
+    has_received: Cell<bool>,
 }
 
 impl Outbox {
@@ -79,9 +90,15 @@ struct Arrivals {
     spent: RefCell<Vec<Vec<u8>>>,
     waiting: RefCell<Vec<Waker>>,
     room: Notify,
+    ticks: Cell<u64>,
 }
 
 impl Arrivals {
+    /// A number that is higher at each call.
+    fn tick(&self) -> u64 {
+        self.ticks.replace(self.ticks.get() + 1)
+    }
+
     /// Takes the contents of `frame`, and leaves an empty buffer.
     async fn push(&self, frame: &mut Vec<u8>, from: SocketAddr) {
         while self.frames.borrow().len() >= ARRIVALS {
@@ -160,16 +177,18 @@ impl Streams {
         }
     }
 
-    /// Accepts connections at `own`.
+    /// Accepts connections at `own`, and keeps at most `most` of them.
     pub(crate) async fn listen(
         own: SocketAddr,
         servers: &[SocketAddr],
         connect_timeout: Duration,
+        most: usize,
     ) -> io::Result<Self> {
         let mut streams = Self::new(servers, connect_timeout);
         let listener = TcpListener::bind(own).await?;
         let (incoming, arrivals) = (streams.incoming.clone(), streams.arrivals.clone());
-        streams.acceptor = Some(task("acceptor").spawn(accept(listener, incoming, arrivals)));
+        streams.acceptor =
+            Some(task("acceptor").spawn(accept(listener, connect_timeout, most, incoming, arrivals)));
         Ok(streams)
     }
 
@@ -219,18 +238,29 @@ fn ip_bits(at: SocketAddr) -> u32 {
 }
 
 /// Accepts connections for ever.
-async fn accept(listener: TcpListener, incoming: Connections, arrivals: Rc<Arrivals>) {
+async fn accept(
+    listener: TcpListener,
+    connect_timeout: Duration,
+    most: usize,
+    incoming: Connections,
+    arrivals: Rc<Arrivals>,
+) {
     loop {
         // A real listener fails for a while, for example when the process has too many open files.
         let Ok((stream, from)) = listener.accept().await else {
             sleep(ACCEPT_PAUSE).await;
             continue;
         };
-        let outbox = Rc::new(Outbox::default());
+        if let Some(mut idle) = take_surplus(&incoming, most) {
+            idle.task.abort();
+            // Its stream is closed when the task has ended.
+            let _ = (&mut idle.task).await;
+        }
+        let outbox = Rc::new(Outbox { used_at: Cell::new(arrivals.tick()), ..Outbox::default() });
         let exchanging = {
             let (incoming, arrivals, outbox) = (incoming.clone(), arrivals.clone(), outbox.clone());
             async move {
-                exchange(&stream, from, &outbox, &arrivals).await;
+                exchange(&stream, from, connect_timeout, &outbox, &arrivals).await;
                 remove(&incoming, from, &outbox);
             }
         };
@@ -239,6 +269,20 @@ async fn accept(listener: TcpListener, incoming: Connections, arrivals: Rc<Arriv
         let before = incoming.borrow_mut().insert(from, Connection { outbox, task });
         drop(before);
     }
+}
+
+/// The connection that makes room for a new one. Those without a frame go first if they are the majority, so that many of them do
+/// not displace servers and clients. Otherwise a new connection could be closed before its first frame.
+fn take_surplus(connections: &Connections, most: usize) -> Option<Connection> {
+    let mut connections = connections.borrow_mut();
+    if connections.len() < most {
+        return None;
+    }
+    let spares_used =
+        connections.values().filter(|known| !known.outbox.has_received.get()).count() > most / 2;
+    let rank = |outbox: &Outbox| (spares_used && outbox.has_received.get(), outbox.used_at.get());
+    let (&peer, _) = connections.iter().min_by_key(|(_, known)| rank(&known.outbox))?;
+    connections.remove(&peer)
 }
 
 /// Removes a connection that has ended, unless the peer has opened a new one from the same port.
@@ -264,7 +308,7 @@ async fn keep_connected(
             continue;
         }
         match TcpStream::connect_timeout(to, connect_timeout).await {
-            Ok(stream) => exchange(&stream, to, &outbox, &arrivals).await,
+            Ok(stream) => exchange(&stream, to, connect_timeout, &outbox, &arrivals).await,
             // The senders will have sent newer frames before the peer listens.
             Err(_) => outbox.bytes.borrow_mut().clear(),
         }
@@ -273,8 +317,17 @@ async fn keep_connected(
 }
 
 /// Sends and receives frames until the connection ends.
-async fn exchange(stream: &TcpStream, peer: SocketAddr, outbox: &Outbox, arrivals: &Arrivals) {
-    let _ = race(read(stream, peer, arrivals), write(stream, outbox)).await;
+async fn exchange(
+    stream: &TcpStream,
+    peer: SocketAddr,
+    connect_timeout: Duration,
+    outbox: &Outbox,
+    arrivals: &Arrivals,
+) {
+    // Where the system has no such option, the connection works without it.
+    let _ =
+        stream.set_user_timeout(Some(connect_timeout.saturating_mul(SILENT_TIMEOUTS).max(SHORTEST_SILENCE)));
+    let _ = race(read(stream, peer, outbox, arrivals), write(stream, outbox)).await;
 }
 
 async fn write(mut stream: &TcpStream, outbox: &Outbox) -> io::Result<()> {
@@ -286,7 +339,12 @@ async fn write(mut stream: &TcpStream, outbox: &Outbox) -> io::Result<()> {
     }
 }
 
-async fn read(mut stream: &TcpStream, from: SocketAddr, arrivals: &Arrivals) -> io::Result<()> {
+async fn read(
+    mut stream: &TcpStream,
+    from: SocketAddr,
+    outbox: &Outbox,
+    arrivals: &Arrivals,
+) -> io::Result<()> {
     let mut frame = Vec::new();
     loop {
         let mut header = [0; FRAME_HEADER_BYTES];
@@ -296,6 +354,8 @@ async fn read(mut stream: &TcpStream, from: SocketAddr, arrivals: &Arrivals) -> 
         frame.extend_from_slice(&header);
         frame.resize(FRAME_HEADER_BYTES + body, 0);
         stream.read_exact(&mut frame[FRAME_HEADER_BYTES..]).await?;
+        outbox.used_at.set(arrivals.tick());
+        outbox.has_received.set(true);
         arrivals.push(&mut frame, from).await;
     }
 }

@@ -118,6 +118,10 @@ sim_runtime::records! {
     LeaseUsed = 225 { /** Term. */ term }
     /// A leader asks another server to campaign at once. Servers vote for that one although they hear the leader.
     SuccessorAsked = 226 { /** Term. */ term }
+    /// A leader refuses a write, because it hands over the leadership.
+    WriteRefused = 227 { /** Term. */ term }
+    /// A follower has received more of a snapshot.
+    SnapshotReceived = 228 { /** Last entry that it covers. */ index, /** Bytes so far. */ len }
 }
 
 /// A group of servers in a configuration.

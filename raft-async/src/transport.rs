@@ -66,10 +66,13 @@ impl Endpoint {
         own: SocketAddr,
         servers: &[SocketAddr],
         connect_timeout: Duration,
+        most_connections: usize,
     ) -> io::Result<Self> {
         Ok(match transport {
             Transport::Udp => Self::Udp(UdpSocket::bind(own).await?),
-            Transport::Tcp => Self::Tcp(Streams::listen(own, servers, connect_timeout).await?),
+            Transport::Tcp => {
+                Self::Tcp(Streams::listen(own, servers, connect_timeout, most_connections).await?)
+            }
         })
     }
 

@@ -6,6 +6,7 @@
 //! |---|---|
 //! | [`guide`] | where the manual is |
 //! | `backend` | the choice between simulated and real sockets and files |
+//! | `descriptors` | the limit of open files and streams of a process |
 //! | [`net`] | UDP and TCP sockets, addresses, links |
 //! | [`fs`] | files and folders, and what a crash leaves of them |
 //! | [`records`] | trace records of network and disks |
@@ -51,6 +52,7 @@
 
 pub mod guide;
 mod backend;
+mod descriptors;
 pub mod net;
 pub mod fs;
 pub mod records;

@@ -32,6 +32,7 @@
 //! | `play` | one run: builds the world and leads it through its phases |
 //! | `operator` | restarts processes that a failing disk has stopped |
 //! | `workload_watch` | whether workloads make progress after the faults, and so how long a run goes on |
+//! | `progress` | [`Obligation`]: work that must advance whenever its nodes are sound |
 //! | `idle` | runs in which nothing was tested |
 //! | `known` | failures that fail no campaign |
 //! | `swarm` | the settings from which seeds draw |
@@ -62,6 +63,7 @@ mod start_date;
 mod play;
 mod operator;
 mod workload_watch;
+mod progress;
 mod idle;
 mod known;
 mod swarm;
@@ -108,6 +110,7 @@ pub use phase::Phase;
 pub use phase::{CurrentPhase, read_phase_with};
 pub use play::Recorded;
 pub use probes::{Probe, Probes};
+pub use progress::{Health, Obligation};
 pub use run::{Node, Run};
 #[cfg(unix)]
 pub use snapshot::Snapshot;
@@ -455,6 +458,13 @@ impl<P: Parameters> Simulation<P> {
     #[must_use]
     pub fn survive_panics(mut self) -> Self {
         self.core.panic_ends_run = false;
+        self
+    }
+
+    /// Makes a broken [premise](sim_runtime::verdict::Findings::premise) a failure of its run, also if no harm follows.
+    #[must_use]
+    pub fn strict_premises(mut self) -> Self {
+        self.core.premises_fail = true;
         self
     }
 

@@ -1,7 +1,7 @@
 //! Failures and the verdict of a run.
 //!
 //! A run goes on after its first violation, so that all of them are known. The verdict is the first failure of the gravest
-//! category. Premise findings ("a rule was broken, without harm so far") are counted apart and never fail a run.
+//! category. Premise findings ("a rule was broken, without harm so far") are counted apart, and fail a run only on request.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -166,8 +166,8 @@ pub struct Findings {
     pub premise: BTreeMap<&'static str, u64>,
     /// The first evidence for each broken premise.
     pub premise_evidence: BTreeMap<&'static str, String>,
-    /// The virtual time at which each broken premise was first noticed.
-    premise_ns: BTreeMap<&'static str, u64>,
+    /// The virtual time and the record at which each broken premise was first noticed.
+    premise_noticed: BTreeMap<&'static str, (u64, u64)>,
     /// By fingerprint of the failure.
     compared: OrderedMap<u64, Compared>,
     /// Records that the next violation is about.
@@ -303,14 +303,26 @@ impl Findings {
         *count += 1;
         if *count == 1 {
             self.premise_evidence.insert(property, evidence());
-            self.premise_ns.insert(property, self.now_ns);
+            self.premise_noticed.insert(property, (self.now_ns, self.record));
         }
     }
 
     /// The broken premises, each with the virtual time at which it was first noticed.
     #[doc(hidden)]
     pub fn premise_times(&self) -> impl Iterator<Item = (&'static str, u64)> {
-        self.premise_ns.iter().map(|(property, at_ns)| (*property, *at_ns))
+        self.premise_noticed.iter().map(|(property, (at_ns, _))| (*property, *at_ns))
+    }
+
+    /// Adds a violation for each broken premise, after the failures that did harm.
+    #[doc(hidden)]
+    pub fn fail_for_premises(&mut self) {
+        let mut broken: Vec<_> = self.premise_noticed.iter().map(|(property, at)| (*at, *property)).collect();
+        broken.sort_unstable();
+        for ((time_ns, record), property) in broken {
+            self.at(time_ns, record);
+            let evidence = self.premise_evidence.get(property).cloned().unwrap_or_default();
+            self.violation(property, "a premise is broken", evidence);
+        }
     }
 
     /// The failure that is the run's verdict: the first of the lowest [`Category::rank`]. One that is marked as known comes after

@@ -5,10 +5,14 @@
 //! | [`parameters`] | configuration of servers and clients |
 //! | `swarm`, `plans` | parameters and fault plans of the swarm profile |
 //! | `strikes` | its faults in combinations, and after broken premises |
+//! | `calm` | its seeds whose faults end early |
+//! | `lost_files`, `idle_connections` | faults of a server's folder and of its open files |
 //! | `clients` | closed-loop clients of the key-value store |
 //! | `probes` | a write and a read at every server after each election |
 //! | `flapping` | links that fail while the cluster is idle |
 //! | `operator` | an operator that changes leaders and members |
+//! | `model` | the judge's model of the servers, for checks and faults |
+//! | `progress`, `footprint` | checks: sound servers make progress; a store keeps no more than its data |
 //! | `cluster_stats` | statistics of the cluster |
 //! | `state_signature` | signature of a cluster state, for searches |
 //! | [`story`] | explanation of a run in Raft's words |
@@ -24,10 +28,16 @@ mod swarm;
 mod pursuit;
 mod plans;
 mod strikes;
+mod calm;
+mod lost_files;
+mod idle_connections;
 mod clients;
 mod probes;
 mod flapping;
 mod operator;
+mod model;
+mod progress;
+mod footprint;
 mod cluster_stats;
 mod state_signature;
 
@@ -40,7 +50,7 @@ use clap::{Args, value_parser};
 use oracles::records::{Healed, Quiesced, Settled};
 use oracles::{Instrumented, Judge, JudgeConfig, Recorder, Sweeps};
 use raft_async::mutant::Mutant;
-use raft_async::{ELECTION_TIMEOUT, Halt, Kv, Planted, Sessions, Transport, moments};
+use raft_async::{ELECTION_TIMEOUT, Halt, Kv, Limits, Planted, Sessions, Transport, moments};
 use serde::{Deserialize, Serialize};
 use sim_io::fs::{DiskConfig, FSYNC_IN_FLIGHT};
 use sim_io::nemesis::{Fault, FaultKind, PlanConfig};
@@ -52,6 +62,8 @@ use sim_runtime::{Handle, World};
 #[doc(hidden)]
 pub use clients::{allow_recovery, whole_lane};
 use cluster_stats::{ClusterStats, ReplicationLag};
+use footprint::Measured;
+use model::Model;
 pub use parameters::{Config, Parameters};
 use state_signature::StateSignature;
 
@@ -178,7 +190,10 @@ impl Raft {
             .shrink_to(&[3, 5])
             .probes(probes::definition())
             .custom_fault(operator::favour())
+            .custom_fault(lost_files::definition())
+            .custom_fault(idle_connections::definition())
             .observe(judge)
+            .progress(progress::obligations)
             .at_phase(report_phase)
             .settling(|run| run.shared::<ReplicationLag>().total(&run.processes()))
             .quorum(|run, living| run.shared::<ReplicationLag>().is_core(living))
@@ -236,8 +251,15 @@ impl Raft {
 /// Runs a server. After a disk failure, the operator restarts it.
 async fn server(me: Node) -> Result<(), Halt> {
     let config = parameters::server_config(&me);
-    let sessions = Sessions::new(Instrumented::of(Kv::default()), config.planted);
-    let halt = raft_async::run(config, Instrumented::of(sessions)).await;
+    // The folder is missing if the whole disk was lost, too.
+    let _ = lost_files::remove(&me).await;
+    let open_files = idle_connections::open_files(me.config());
+    sim_io::fs::limit_open_files(open_files);
+    let sessions =
+        Sessions::new(Instrumented::of(Measured::new(&me, Kv::without_tombstones)), config.planted);
+    let halt =
+        raft_async::run_with(config, Instrumented::of(sessions), Limits::default().open_files(open_files))
+            .await;
     let world = Handle::current();
     let loses_data = me.config().bad_disks.get(&me.id).is_some_and(loses_data);
     match &halt {
@@ -274,7 +296,7 @@ fn judge(run: &Run<Parameters>, world: &mut World) {
     if let Some(least) = parameters::shortest_session(run.config()) {
         judge = judge.sessions_last(least);
     }
-    world.watch(judge.with(ClusterStats::new(run.shared(), lasting.is_some())));
+    Model::install(run, world, judge.with(ClusterStats::new(run.shared(), lasting.is_some())));
 }
 
 /// Whether data that was durable may be damaged or gone.

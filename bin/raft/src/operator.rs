@@ -61,7 +61,10 @@ pub(super) async fn run(me: Node, parameters: OperatorParameters) {
     if parameters.changes_members && me.config().lasting.is_none() {
         let voters = some_servers(&me, &world.sample_fixed(ACTION, 0));
         let recovery = parameters::recovery_time(me.config());
-        while operator.change_voters(voters, recovery).await == Err(NotReached::Busy) {
+        // A new quorum is refused while its servers recover.
+        while let Err(NotReached::Busy | NotReached::Impossible) =
+            operator.change_voters(voters, recovery).await
+        {
             sleep(pause / 4).await;
         }
         me.shared::<ReplicationLag>().set_members(voters);

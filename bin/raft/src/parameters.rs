@@ -173,6 +173,14 @@ pub(super) fn shortest_session(config: &Config) -> Option<Duration> {
     Some(timeout * 1_000_000 / (1_000_000 + drifts.fold(Drift::MAX_DRAWN_PPM, u32::max)))
 }
 
+/// How long a TCP connection may stay silent on a sound link, if it needs so many retransmissions. Servers and clients must replace
+/// it within a few of their timeouts, however long its backoff has become.
+pub(super) fn longest_silence_ms(config: &Config, retransmissions: u64) -> u64 {
+    let Parameters { raft, attempt_timeout_ms, .. } = &config.parameters;
+    let replaced_ms = (4 * raft.election_timeout_min_ms.max(*attempt_timeout_ms)).max(2_000);
+    replaced_ms.min(retransmissions.saturating_mul(config.network.tcp.rto_max_ms))
+}
+
 /// How many entries a server may have to catch up with, one by one: clients repeat their requests while nobody answers.
 const ENTRIES_BEHIND: u64 = 200;
 
@@ -191,7 +199,7 @@ pub fn recovery_time(config: &Config) -> Duration {
     // After a partition, a TCP connection continues only with the next retransmission.
     let streams_ms = match transport {
         Transport::Udp => 0,
-        Transport::Tcp => 3 * config.network.tcp.rto_max_ms.min(config.faults.heal_at_ms) + 1_000,
+        Transport::Tcp => longest_silence_ms(config, 3) + 1_000,
     };
     let all_ms = 20 * election_timeout_max_ms + catch_up_ms + stalls_ms + slow_ms + streams_ms;
     let changes_members = config.parameters.operator.is_some_and(|operator| operator.changes_members);

@@ -17,9 +17,12 @@ use sim_runtime::probe::PREMISE_BROKEN;
 use sim_runtime::rng::Stream;
 
 use super::pursuit::Pursuit;
-use super::{RaftTimeline, operator};
+use super::{RaftTimeline, calm, idle_connections, lost_files, operator};
 
 pub(super) fn draw(draws: &Draws, timeline: &mut RaftTimeline) {
+    calm::draw_faults(draws, timeline);
+    lost_files::draw(draws, timeline);
+    idle_connections::draw(draws, timeline);
     if Pursuit::of(draws) == Some(Pursuit::FormerLeaders) {
         part_leaders_from_peers(&mut draws.stream("leaders without peers"), timeline);
     }

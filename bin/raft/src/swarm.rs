@@ -22,7 +22,7 @@ use sim_runtime::NodeId;
 use super::features::{Feature, Without};
 use super::parameters::{Config, OperatorParameters, Parameters, recovery_time};
 use super::pursuit::Pursuit;
-use super::{Raft, clients, plans, strikes};
+use super::{Raft, calm, clients, plans, strikes};
 
 /// The usual election timeout. Everything below is in proportion to it.
 pub(super) const TIMEOUT_MS: u64 = 100;
@@ -189,6 +189,7 @@ fn draw(draws: &Draws, config: &mut Config, transport: Transport, clock_drift_pe
         }
         Some(_) => duration_ms(config, MESSAGES, 180),
     };
+    calm::configure(draws, config);
     while time_for_abandoned_operations(config) > recovery_time(config) {
         config.parameters.raft.max_inflight_appends *= 2;
     }

@@ -44,6 +44,22 @@ pub(crate) struct ExampleFlags<E: Example> {
     pub mutant: Option<E::Mutant>,
     #[command(flatten)]
     pub example: E,
+    #[command(flatten)]
+    pub premises: Premises,
+}
+
+/// A flag of every protocol.
+#[derive(Args, Copy, Clone, Debug)]
+pub(crate) struct Premises {
+    /// A run that breaks a protocol rule fails, also if no harm follows.
+    #[arg(long)]
+    strict_premises: bool,
+}
+
+impl Premises {
+    pub(crate) fn apply<P: sim_io::simulation::Parameters>(self, simulation: Simulation<P>) -> Simulation<P> {
+        if self.strict_premises { simulation.strict_premises() } else { simulation }
+    }
 }
 
 fn mutant_parser<E: Example>() -> impl TypedValueParser<Value = E::Mutant> {

@@ -11,6 +11,7 @@ mod exploring;
 mod help;
 mod output;
 mod replacing;
+mod progress;
 mod protocols;
 mod released_commands;
 mod released_digests;

@@ -76,7 +76,24 @@ pub(crate) enum Command {
         #[command(flatten)]
         patience: Patience,
     },
+    /// Makes a stopped server the only voter, after a majority is lost for good
+    Recover {
+        /// The server that goes on
+        #[arg(long, value_parser = parse_id)]
+        id: ServerId,
+        /// The folder of its files
+        #[arg(long, value_name = "PATH")]
+        data_dir: PathBuf,
+        /// Accepts that writes which this server lacks are lost, and that the other servers can never return
+        #[arg(long)]
+        accept_data_loss: bool,
+        #[command(flatten)]
+        patience: Patience,
+    },
 }
+
+const ELECTION_TIMEOUT_MS: u64 = 1_000;
+const SNAPSHOT_INTERVAL: u64 = 100_000;
 
 #[derive(clap::Args)]
 pub(crate) struct Server {
@@ -93,14 +110,30 @@ pub(crate) struct Server {
     #[arg(long, value_name = "ID,..", value_parser = parse_ids)]
     pub(crate) founders: Option<Members>,
     /// How long a server waits for a leader, at least. Heartbeats are sent ten times as often
-    #[arg(long, value_name = "MS", default_value_t = 1_000, value_parser = value_parser!(u64).range(10..=600_000))]
+    #[arg(long, value_name = "MS", default_value_t = ELECTION_TIMEOUT_MS, value_parser = value_parser!(u64).range(10..=600_000))]
     pub(crate) election_timeout_ms: u64,
     /// The number of log entries between two snapshots
-    #[arg(long, value_name = "ENTRIES", default_value_t = 100_000, value_parser = value_parser!(u64).range(1..=1 << 30))]
+    #[arg(long, value_name = "ENTRIES", default_value_t = SNAPSHOT_INTERVAL, value_parser = value_parser!(u64).range(1..=1 << 30))]
     pub(crate) snapshot_interval: u64,
     /// Serves although the executable was built with the features of tests
     #[arg(long, hide = true)]
     pub(crate) allow_test_build: bool,
+}
+
+impl Server {
+    /// A server that has run before, with the default options.
+    pub(crate) fn stopped(id: ServerId, data_dir: PathBuf) -> Self {
+        let (election_timeout_ms, snapshot_interval) = (ELECTION_TIMEOUT_MS, SNAPSHOT_INTERVAL);
+        Self {
+            id,
+            data_dir,
+            create_if_missing: false,
+            founders: None,
+            election_timeout_ms,
+            snapshot_interval,
+            allow_test_build: false,
+        }
+    }
 }
 
 #[derive(Copy, Clone, clap::Args)]

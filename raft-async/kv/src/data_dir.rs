@@ -1,8 +1,8 @@
 //! The data folder of a server: its lock, the version of its format, and whose it is.
 //!
 //! ```text
-//!   raft-kv.json                     {"format":1,"id":2,"founders":[1,2,3]}: written once, before all other files
-//!   hard-state, log-*, snapshot      the files of raft-async, in that format
+//!   raft-kv.json                     {"format":1,"id":2,"founders":[1,2,3]}: written before all other files
+//!   hard-state, log-*, snapshot, ..  the files of raft-async, in that format
 //! ```
 //!
 //! Invariants: nothing is read or written without the lock; a folder that is refused stays as it is.
@@ -33,6 +33,9 @@ struct Manifest {
     id: u16,
     /// The log has no entry for the first configuration, so it must not change with the command line.
     founders: Vec<u16>,
+    /// The former members of a recovered cluster. Their logs may conflict with this one, so the server ignores them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    retired: Vec<u16>,
 }
 
 /// The part of a manifest that every format has.
@@ -45,6 +48,7 @@ struct Version {
 pub(crate) struct DataDir {
     pub(crate) path: PathBuf,
     pub(crate) founders: Members,
+    pub(crate) retired: Members,
     _lock: OwnedFd,
 }
 
@@ -62,16 +66,23 @@ impl DataDir {
             return Err(no_data());
         }
         let lock = lock(&path)?;
-        let founders = match fs::read(path.join(MANIFEST)).await {
-            Ok(bytes) => founders_in(&bytes, server)?,
+        let (founders, retired) = match fs::read(path.join(MANIFEST)).await {
+            Ok(bytes) => members_in(&bytes, server)?,
             Err(error) if error.kind() == ErrorKind::NotFound => {
-                create(&path, server, server.founders.unwrap_or(all)).await?
+                (create(&path, server, server.founders.unwrap_or(all)).await?, Members::NONE)
             }
             Err(error) => return Err(error),
         };
         // Also for a manifest that was found: its writer may have been killed before this sync.
         fs::sync_dir(&path).await?;
-        Ok(Self { path, founders, _lock: lock })
+        Ok(Self { path, founders, retired, _lock: lock })
+    }
+
+    /// Notes durably that server `id` must never listen to these `others` again.
+    pub(crate) async fn retire(&mut self, id: ServerId, others: Members) -> io::Result<()> {
+        self.retired = self.retired.or(others);
+        write_manifest(&self.path, id, self.founders, self.retired).await?;
+        fs::sync_dir(&self.path).await
     }
 }
 
@@ -92,8 +103,8 @@ fn lock(path: &Path) -> io::Result<OwnedFd> {
     }
 }
 
-/// Checks a manifest against the arguments.
-fn founders_in(bytes: &[u8], server: &Server) -> io::Result<Members> {
+/// Checks a manifest against the arguments. Returns the founders and the retired servers.
+fn members_in(bytes: &[u8], server: &Server) -> io::Result<(Members, Members)> {
     let damaged = |why: &dyn std::fmt::Display| io::Error::other(format!("`{MANIFEST}` is damaged: {why}"));
     let Version { format } = serde_json::from_slice(bytes).map_err(|error| damaged(&error))?;
     if format != FORMAT {
@@ -101,9 +112,10 @@ fn founders_in(bytes: &[u8], server: &Server) -> io::Result<Members> {
             "it has format {format}, and this release reads format {FORMAT}"
         )));
     }
-    let Manifest { id, founders, .. } = serde_json::from_slice(bytes).map_err(|error| damaged(&error))?;
-    if founders.is_empty() || founders.iter().any(|id| !(1..=Members::MAX_ID).contains(id)) {
-        return Err(damaged(&"invalid founders"));
+    let Manifest { id, founders, retired, .. } =
+        serde_json::from_slice(bytes).map_err(|error| damaged(&error))?;
+    if founders.is_empty() || founders.iter().chain(&retired).any(|id| !(1..=Members::MAX_ID).contains(id)) {
+        return Err(damaged(&"invalid ids of servers"));
     }
     let founders: Members = founders.into_iter().map(ServerId).collect();
     if ServerId(id) != server.id {
@@ -112,7 +124,7 @@ fn founders_in(bytes: &[u8], server: &Server) -> io::Result<Members> {
     if server.founders.is_some_and(|given| given != founders) {
         return Err(io::Error::other(format!("its founders are {founders}, and `--founders` names others")));
     }
-    Ok(founders)
+    Ok((founders, retired.into_iter().map(ServerId).collect()))
 }
 
 /// Writes the manifest into an empty folder, atomically.
@@ -124,11 +136,15 @@ async fn create(path: &Path, server: &Server, founders: Members) -> io::Result<M
     if !server.create_if_missing {
         return Err(no_data());
     }
-    let manifest =
-        Manifest { format: FORMAT, id: server.id.0, founders: founders.iter().map(|id| id.0).collect() };
+    write_manifest(path, server.id, founders, Members::NONE).await?;
+    Ok(founders)
+}
+
+async fn write_manifest(path: &Path, id: ServerId, founders: Members, retired: Members) -> io::Result<()> {
+    let [founders, retired] = [founders, retired].map(|servers| servers.iter().map(|id| id.0).collect());
+    let manifest = Manifest { format: FORMAT, id: id.0, founders, retired };
     let draft = File::create(path.join(DRAFT)).await?;
     draft.append((serde_json::to_string(&manifest)? + "\n").as_bytes()).await?;
     draft.sync_all().await?;
-    fs::rename(path.join(DRAFT), path.join(MANIFEST)).await?;
-    Ok(founders)
+    fs::rename(path.join(DRAFT), path.join(MANIFEST)).await
 }

@@ -9,6 +9,7 @@
 //! | `data_dir` | lock, format version and identity of a data folder |
 //! | `store` | `put`, `get`, `cas`, `delete` |
 //! | `operate` | `status`, `members`, `transfer` |
+//! | `recover` | the way out after the loss of the quorum |
 //! | `error` | errors and exit statuses |
 
 mod args;
@@ -18,6 +19,7 @@ mod test_build;
 mod data_dir;
 mod store;
 mod operate;
+mod recover;
 mod error;
 
 use std::io::{self, Write};
@@ -46,6 +48,15 @@ fn main() -> ExitCode {
 async fn execute(Args { cluster, command, .. }: Args) -> Result<(), Error> {
     let (op, patience) = match command {
         Command::Serve(server) => return serve::serve(&cluster, &server).await,
+        Command::Recover { id, data_dir, accept_data_loss, patience } => {
+            return recover::recover(
+                &cluster,
+                &args::Server::stopped(id, data_dir),
+                accept_data_loss,
+                patience,
+            )
+            .await;
+        }
         Command::Status(patience) => return operate::status(&cluster, patience).await,
         Command::Members { set: None, patience } => return operate::members(&cluster, patience).await,
         Command::Members { set: Some(voters), patience } => {

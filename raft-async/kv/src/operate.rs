@@ -87,7 +87,9 @@ pub(crate) async fn set_members(cluster: &Cluster, voters: Members, patience: Pa
     }
     let operator = Operator::new(&cluster.client()).await?;
     let changed = operator.change_voters(voters, patience.time_limit()).await;
-    changed.map_err(|why| explain(why, "the `--cluster` of the leader lacks one of these servers"))
+    let impossible = "no majority of these servers answers, or the `--cluster` of the leader lacks one of them\n\
+                      help: `status` shows which servers answer";
+    changed.map_err(|why| explain(why, impossible))
 }
 
 pub(crate) async fn transfer(cluster: &Cluster, to: ServerId, patience: Patience) -> Result<(), Error> {

@@ -1,6 +1,6 @@
 //! The server: checks its arguments and its folder, and runs Raft until that halts.
 
-use raft_async::{Config, Halt, Kv, Planted, Sessions, Transport};
+use raft_async::{Config, Halt, Kv, Limits, Planted, Sessions, Transport};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use sim_io::runtime::node::shutdown_requested;
 use tracing::{info, warn};
@@ -18,15 +18,15 @@ pub(crate) async fn serve(cluster: &Cluster, server: &Server) -> Result<(), Erro
     let address = cluster.address_of(server.id)?;
     // From here on SIGTERM is a request. Raft sees it when it has recovered its files.
     drop(shutdown_requested());
-    allow_many_connections();
+    let limits = allow_many_connections();
     let folder = DataDir::open(server, cluster.servers().keys().copied().collect()).await?;
 
     info!(id = server.id.0, %address, data_dir = %folder.path.display(), "starting");
     let reach =
         if address.ip().is_loopback() { "every user of this machine" } else { "everyone on the network" };
     warn!("no authentication and no encryption: {reach} can read, change and destroy the data");
-    match raft_async::run(config(cluster, server, &folder), Sessions::new(Kv::default(), Planted::NONE)).await
-    {
+    let machine = Sessions::new(Kv::without_tombstones(), Planted::NONE);
+    match raft_async::run_with(config(cluster, server, &folder), machine, limits).await {
         Halt::Shutdown => {
             info!("stopped on request");
             Ok(())
@@ -36,8 +36,10 @@ pub(crate) async fn serve(cluster: &Cluster, server: &Server) -> Result<(), Erro
     }
 }
 
-fn config(cluster: &Cluster, server: &Server, folder: &DataDir) -> Config {
+pub(crate) fn config(cluster: &Cluster, server: &Server, folder: &DataDir) -> Config {
     let timeout_ms = server.election_timeout_ms;
+    let mut servers = cluster.servers().clone();
+    servers.retain(|id, _| *id == server.id || !folder.retired.contains(*id));
     Config {
         founders: folder.founders,
         dir: folder.path.clone(),
@@ -57,14 +59,15 @@ fn config(cluster: &Cluster, server: &Server, folder: &DataDir) -> Config {
         session_timeout_ms: Some(60_000),
         pre_vote: true,
         protect_leader: true,
-        ..Config::new(server.id, cluster.servers().clone())
+        ..Config::new(server.id, servers)
     }
 }
 
-/// Each connection is an open file, and a server that cannot open a file of its log halts.
-fn allow_many_connections() {
+/// Each connection is an open file.
+fn allow_many_connections() -> Limits {
     let limit = getrlimit(Resource::Nofile);
     if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, ..limit }) {
         warn!(%error, limit = limit.current, "cannot raise the limit of open files");
     }
+    Limits::default().open_files(getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX))
 }

@@ -1,6 +1,7 @@
 //! Decodes a server's directory from the bytes of its files, with the same recovery code as the server. Used by
 //! oracles.
 
+use crate::disk::end_marker::End;
 use crate::disk::hard_state::{self, BothSlotsBad, HardState, SavedState};
 use crate::disk::snapshot::{self, SNAPSHOT_FILE};
 use crate::disk::wal::{self, SegmentBytes};
@@ -32,8 +33,8 @@ pub enum Corrupt {
     /// There is a log, but no file of term and vote.
     #[error("{HARD_STATE_FILE} is missing although there is a log")]
     HardStateMissing,
-    /// There are no files, and this is not the server's first start.
-    #[error("there are no files, although the server has run before")]
+    /// The last files of the log are missing, or there are no files and this is not the server's first start.
+    #[error("files are missing that the server has written before")]
     Lost,
     /// The snapshot is unreadable, and the log that it replaced is gone.
     #[error("{SNAPSHOT_FILE}: damaged")]
@@ -49,7 +50,7 @@ pub type Files<'a> = Vec<(&'a OsStr, &'a [u8])>;
 /// Decodes a directory. `files` may hold other files too.
 ///
 /// # Errors
-/// [`Corrupt`], exactly when a server would refuse to start from these files.
+/// [`Corrupt`] if these files are damaged or incomplete. A server would refuse to start from them.
 pub fn decode(files: &BTreeMap<PathBuf, Vec<u8>>, dir: &Path, planted: Planted) -> Result<Image, Corrupt> {
     let within = files.iter().filter(|(path, _)| path.parent() == Some(dir));
     let named: Files<'_> =
@@ -59,6 +60,8 @@ pub fn decode(files: &BTreeMap<PathBuf, Vec<u8>>, dir: &Path, planted: Planted) 
     let saved = recover_hard_state(file(&named, HARD_STATE_FILE), log_exists, planted)?;
     let base = base(snapshot)?;
     let log = wal::recover(&segments, base.last.index, planted)?;
+    let marked = named.iter().filter_map(|(name, _)| End::named(name.to_str()?)).min();
+    End::of(log.segments.last(), snapshot.is_some()).check(marked)?;
     let entries = Entries::after(base, log.after(base).unwrap_or_default().iter().copied());
     Ok(Image { hard_state: saved.state, entries })
 }

@@ -5,6 +5,7 @@
 //!          ──snapshots───►         ──► snapshot (one file)
 //!          ──entries─────► segments ─► wal (frames)
 //!                           │           └──► image: the same recovery, for oracles
+//!                           ├──► end_marker: the name of the last file
 //!                           └──► remover: compacted segments
 //! ```
 //!
@@ -13,6 +14,7 @@
 pub(crate) mod storage;
 pub(crate) mod segments;
 mod remover;
+mod end_marker;
 pub mod hard_state;
 pub mod snapshot;
 pub mod wal;

@@ -10,6 +10,7 @@
 //! Not here: the format (`wal.rs`), when to write (`server/log.rs`).
 
 use crate::config::Config;
+use crate::disk::end_marker::{End, EndMarker};
 use crate::disk::image::Corrupt;
 use crate::disk::remover::Remover;
 use crate::disk::storage::{open, sync, sync_dir};
@@ -20,6 +21,7 @@ use crate::moments;
 use crate::mutant::{Mutant, Planted};
 use crate::trace::EntryWritten;
 use crate::types::{Index, Term};
+use futures::future::try_join;
 use sim_io::fs::{self, File, OpenOptions};
 use sim_runtime::{Handle, probe};
 use std::path::PathBuf;
@@ -30,7 +32,6 @@ const PAGE_BYTES: u64 = 4_096;
 
 struct Segment {
     header: SegmentHeader,
-    file: File,
     len: u64,
 }
 
@@ -41,7 +42,10 @@ pub(crate) struct Segments {
     world: Handle,
     planted: Planted,
     segments: Vec<Segment>,
+    /// The file of the last segment. The others are closed, because a process may open only so many.
+    file: Option<File>,
     remover: Rc<Remover>,
+    marker: EndMarker,
     /// The last entry before the first segment.
     before: Index,
     /// The place of each entry after that.
@@ -80,6 +84,7 @@ impl Segments {
         config: &Config,
         world: &Handle,
         numbers: &[u64],
+        markers: &[End],
         base: Base,
     ) -> Result<(Self, Entries), Halt> {
         let recovering = Some(probe::window(moments::LOG_RECOVERED, None));
@@ -91,6 +96,7 @@ impl Segments {
         let bytes: Vec<_> =
             contents.iter().map(|(number, bytes)| SegmentBytes { number: *number, bytes }).collect();
         let found = wal::recover(&bytes, base.last.index, config.planted).map_err(Corrupt::Log)?;
+        End::of(found.segments.last(), base.last.index > Index::ZERO).check(markers.iter().copied().min())?;
         let after = found.after(base);
         let continues = after.is_some();
         let entries = Entries::after(base, after.unwrap_or_default().iter().copied());
@@ -101,7 +107,9 @@ impl Segments {
             world: world.clone(),
             planted: config.planted,
             segments: Vec::new(),
+            file: None,
             remover: Rc::new(Remover::new(config, world)),
+            marker: EndMarker::recover(config, markers).await?,
             before: found.before,
             places: found.places,
             unsynced_cut: false,
@@ -109,8 +117,7 @@ impl Segments {
             recovering,
         };
         for (header, (_, bytes)) in found.segments.into_iter().zip(&contents) {
-            let file = open(&files.path(header.number)).await?;
-            files.segments.push(Segment { header, file, len: bytes.len() as u64 });
+            files.segments.push(Segment { header, len: bytes.len() as u64 });
         }
         if let Some(number) = found.headerless {
             fs::remove_file(files.path(number)).await.map_err(Halt::DiskFailed)?;
@@ -129,18 +136,30 @@ impl Segments {
         Ok((files, entries))
     }
 
+    /// Makes the names in the folder durable after a start, with a marker for the end that was recovered.
+    pub(super) async fn sync_names(&mut self, has_snapshot: bool) -> Result<(), Halt> {
+        let end = End::of(self.segments.last().map(|segment| &segment.header), has_snapshot);
+        if self.marker.end() != Some(end) && end != End::Nothing {
+            // The name of that file may be in the cache only.
+            sync_dir(&self.dir, self.planted).await?;
+        }
+        self.marker.rename(end).await?;
+        sync_dir(&self.dir, self.planted).await
+    }
+
     /// Writes data of unknown durability again, syncs it, and then cuts the torn tail. In this order the cut needs no
     /// sync of its own.
     async fn make_durable(&mut self, bytes: &[u8], known_durable: u64, cut: Option<u64>) -> Result<(), Halt> {
+        let file = self.last_file().await?;
         let segment = self.segments.last_mut().expect("the caller checked that there is a segment");
         let good = cut.unwrap_or(segment.len);
         let doubtful = known_durable.saturating_sub(segment.header.base);
         let again = &bytes[doubtful as usize..good as usize];
-        segment.file.write_all_at(again, doubtful).await.map_err(Halt::DiskFailed)?;
-        sync(&segment.file, self.planted).await?;
+        file.write_all_at(again, doubtful).await.map_err(Halt::DiskFailed)?;
+        sync(&file, self.planted).await?;
         if cut.is_some() && !self.planted.has(Mutant::WalNoTailTrim) {
             self.world.count("torn log tail cut", 1);
-            segment.file.set_len(good).await.map_err(Halt::DiskFailed)?;
+            file.set_len(good).await.map_err(Halt::DiskFailed)?;
             segment.len = good;
             self.unsynced_cut = true;
         }
@@ -149,6 +168,15 @@ impl Segments {
 
     fn path(&self, number: u64) -> PathBuf {
         self.dir.join(wal::segment_name(number))
+    }
+
+    /// The file of the last segment, which must exist.
+    async fn last_file(&mut self) -> Result<File, Halt> {
+        if let Some(file) = &self.file {
+            return Ok(file.clone());
+        }
+        let path = self.path(self.segments.last().expect("the log has a segment").header.number);
+        Ok(self.file.insert(open(&path).await?).clone())
     }
 
     /// The remover of compacted segments. It must run beside the log writer.
@@ -213,9 +241,10 @@ impl Segments {
         if let Some(header) = created {
             self.create(header).await?;
         }
+        let file = self.last_file().await?;
         let segment = self.segments.last_mut().expect("a batch without a segment creates one");
         let Batch { bytes, frames, .. } = &self.batch;
-        segment.file.write_all_at(bytes, segment.len).await.map_err(Halt::DiskFailed)?;
+        file.write_all_at(bytes, segment.len).await.map_err(Halt::DiskFailed)?;
         segment.len += bytes.len() as u64;
         for &Frame { term, digest, place } in frames {
             self.places.push(place);
@@ -223,29 +252,31 @@ impl Segments {
                 index: self.before.0 + self.places.len() as u64,
                 term: term.0,
                 digest,
-                file: segment.file.id().0,
+                file: file.id().0,
                 place: u64::from(place.offset) << 24 | u64::from(place.len),
             });
         }
-        sync(&segment.file, self.planted).await?;
+        match created {
+            Some(header) if !self.planted.has(Mutant::SegmentNoDirsync) => {
+                try_join(sync(&file, self.planted), sync_dir(&self.dir, self.planted)).await?;
+                self.marker.set(End::Segment(header.number)).await?;
+            }
+            _ => sync(&file, self.planted).await?,
+        }
         self.unsynced_cut = false;
         self.recovering = None;
-        if created.is_some() && !self.planted.has(Mutant::SegmentNoDirsync) {
-            sync_dir(&self.dir, self.planted).await?;
-        }
         Ok(())
     }
 
     async fn create(&mut self, header: SegmentHeader) -> Result<(), Halt> {
-        if let Some(segment) = self.segments.last()
-            && self.unsynced_cut
-        {
-            sync(&segment.file, self.planted).await?;
+        if self.unsynced_cut && !self.segments.is_empty() {
+            sync(&self.last_file().await?, self.planted).await?;
         }
         let mut options = OpenOptions::new();
         options.read(true).write(true).create(true).truncate(true);
         let file = options.open(self.path(header.number)).await.map_err(Halt::DiskFailed)?;
-        self.segments.push(Segment { header, file, len: 0 });
+        self.segments.push(Segment { header, len: 0 });
+        self.file = Some(file);
         self.world.count("log segment created", 1);
         Ok(())
     }
@@ -257,6 +288,9 @@ impl Segments {
         let kept = keep.0.saturating_sub(self.before.0) as usize;
         let first = self.places[kept];
         let kept_segments = first.segment as usize + 1;
+        if self.segments.len() > kept_segments {
+            self.marker.set(End::Segment(self.segments[kept_segments - 1].header.number)).await?;
+        }
         while self.segments.len() > kept_segments {
             let at = if self.planted.has(Mutant::TruncateFrontToBack) {
                 kept_segments
@@ -265,15 +299,16 @@ impl Segments {
             };
             self.remove(at).await?;
         }
+        let file = self.last_file().await?;
         let segment = self.segments.last_mut().expect("the entry to remove is in one");
         // A file system zeroes the rest of the last page before it stores the new length. A crash in between must not leave
         // frames behind these zeros, so the pages after that one go first.
         let len = u64::from(first.offset);
         for len in [len.next_multiple_of(PAGE_BYTES), len] {
             if len < segment.len {
-                segment.file.set_len(len).await.map_err(Halt::DiskFailed)?;
+                file.set_len(len).await.map_err(Halt::DiskFailed)?;
                 segment.len = len;
-                sync(&segment.file, self.planted).await?;
+                sync(&file, self.planted).await?;
             }
         }
         self.places.truncate(kept);
@@ -295,6 +330,7 @@ impl Segments {
 
     /// Removes all segments, because a durable snapshot up to `base` replaces the whole log.
     pub(crate) async fn restart_after(&mut self, base: Index) -> Result<(), Halt> {
+        self.marker.set(End::Snapshot).await?;
         while let Some(last) = self.segments.len().checked_sub(1) {
             self.remove(last).await?;
         }
@@ -308,6 +344,7 @@ impl Segments {
     /// Removes a segment durably.
     async fn remove(&mut self, at: usize) -> Result<(), Halt> {
         let number = self.segments.remove(at).header.number;
+        self.file = None;
         self.remover.remove(number).await
     }
 }

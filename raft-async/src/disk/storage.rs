@@ -2,6 +2,7 @@
 //!
 //!   dir / hard-state      two slots of term and vote (`hard_state.rs`)
 //!   dir / log-00000001 …  segments of the log (`segments.rs`, `wal.rs`)
+//!   dir / ends-in-…       names the file that holds the end of the log (`end_marker.rs`)
 //!   dir / snapshot        the state that replaces the front of the log (`snapshot.rs`)
 //!
 //! Data that a server reads at boot may exist only in the page cache: the previous process was killed during its
@@ -13,6 +14,7 @@
 
 use crate::codec::Malformed;
 use crate::config::Config;
+use crate::disk::end_marker::End;
 use crate::disk::hard_state::{FILE_BYTES, HardState, SavedState};
 use crate::disk::image::{Corrupt, HARD_STATE_FILE, recover_hard_state};
 use crate::disk::segments::Segments;
@@ -31,6 +33,10 @@ use std::cell::Cell;
 use std::io;
 use std::path::Path;
 
+/// Saves from this sequence number on state that the folder has an end marker. So a folder that has lost it differs from one of
+/// an earlier release.
+const MARKED_FROM: u64 = 1 << 48;
+
 /// The recovered state of a server.
 pub(crate) struct Recovered {
     pub(crate) hard_state: HardStateFile,
@@ -44,9 +50,10 @@ pub(crate) struct Recovered {
 pub(crate) async fn recover(config: &Config, world: &Handle) -> Result<Recovered, Halt> {
     let dir = &config.dir;
     create_dir(dir, config.planted).await?;
-    let (mut numbers, mut has_snapshot) = (Vec::new(), false);
+    let (mut numbers, mut markers, mut has_snapshot) = (Vec::new(), Vec::new(), false);
     for entry in fs::read_dir(dir).await.map_err(Halt::DiskFailed)? {
         numbers.extend(wal::segment_number(&entry.file_name().to_string_lossy()));
+        markers.extend(End::named(&entry.file_name().to_string_lossy()));
         has_snapshot |= entry.file_name() == SNAPSHOT_FILE;
     }
     numbers.sort_unstable();
@@ -54,11 +61,12 @@ pub(crate) async fn recover(config: &Config, world: &Handle) -> Result<Recovered
     let snapshot = if has_snapshot { Some(read_snapshot(config, world).await?) } else { None };
     let new_cluster = Base { configuration: Configuration::of(config.founders), ..Base::default() };
     let base = snapshot.as_ref().map_or(new_cluster, Snapshot::base);
-    let hard_state = HardStateFile::recover(config, world, has_snapshot || !numbers.is_empty());
-    let log = Segments::recover(config, world, &numbers, base);
-    let (hard_state, (segments, entries)) = try_join(hard_state, log).await?;
+    let hard_state =
+        HardStateFile::recover(config, world, has_snapshot || !numbers.is_empty(), !markers.is_empty());
+    let log = Segments::recover(config, world, &numbers, &markers, base);
+    let (hard_state, (mut segments, entries)) = try_join(hard_state, log).await?;
     // Names may be in the cache only, too.
-    sync_dir(dir, config.planted).await?;
+    segments.sync_names(has_snapshot).await?;
     Ok(Recovered { hard_state, snapshot, segments, entries })
 }
 
@@ -147,7 +155,12 @@ pub(crate) struct HardStateFile {
 }
 
 impl HardStateFile {
-    async fn recover(config: &Config, world: &Handle, log_exists: bool) -> Result<Self, Halt> {
+    async fn recover(
+        config: &Config,
+        world: &Handle,
+        log_exists: bool,
+        has_marker: bool,
+    ) -> Result<Self, Halt> {
         let path = config.dir.join(HARD_STATE_FILE);
         let bytes = match read_if_exists(&path).await {
             Err(_) if config.planted.has(Mutant::MetaMissingIsFresh) => None,
@@ -163,6 +176,9 @@ impl HardStateFile {
             }
             found => found?,
         };
+        if current.sequence >= MARKED_FROM && !has_marker {
+            return Err(Corrupt::Lost.into());
+        }
         if bytes.is_none() {
             create_atomically(&config.dir, current, config.planted).await?;
         }
@@ -185,6 +201,7 @@ impl HardStateFile {
             written.voted_for = None;
         }
         let next = self.current.get().following(written, self.planted);
+        let next = SavedState { sequence: next.sequence.max(MARKED_FROM), ..next };
         let under_way = Saving::begin(&self.saves);
         self.write(next).await?;
         drop(under_way);

@@ -19,7 +19,7 @@ use crate::mutant::Mutant;
 use crate::server::follower;
 use crate::server::node::Node;
 use crate::server::{planted, snapshots};
-use crate::trace::SnapshotInstalled;
+use crate::trace::{SnapshotInstalled, SnapshotReceived};
 use crate::types::Term;
 use crate::wire::{Malformed, Message, SnapshotChunk, SnapshotReply};
 use sim_runtime::probe;
@@ -45,10 +45,11 @@ impl Incoming {
         (chunk.term, chunk.id.last.index) <= (self.term, self.id.last.index)
     }
 
-    fn add(&mut self, chunk: &SnapshotChunk<'_>) {
+    fn add(&mut self, node: &Node, chunk: &SnapshotChunk<'_>) {
         self.term = chunk.term;
         if chunk.offset as usize == self.bytes.len() {
             self.bytes.extend_from_slice(chunk.bytes);
+            node.world.emit(SnapshotReceived { index: self.id.last.index.0, len: self.bytes.len() as u64 });
         }
     }
 }
@@ -76,7 +77,7 @@ fn collect(node: &Node, chunk: &SnapshotChunk<'_>) -> Option<Snapshot> {
         *known = None;
     }
     let incoming = known.get_or_insert_with(|| Incoming::new(chunk));
-    incoming.add(chunk);
+    incoming.add(node, chunk);
     if incoming.bytes.len() >= incoming.id.len as usize {
         let file = std::mem::take(&mut incoming.bytes);
         match if mixes { Snapshot::decode_unchecked(&file) } else { Snapshot::decode(file) } {

@@ -31,10 +31,10 @@ use crate::server::progress::Progress;
 use crate::server::reads::{Read, Reads};
 use crate::server::replicator::{Replicator, Sender};
 use crate::server::voter::answer_vote;
-use crate::trace::{LeaseUsed, RoleKind};
+use crate::trace::{LeaseUsed, RoleKind, WriteRefused};
 use crate::types::{Command, Entry, Index, ServerId, Term};
 use crate::wire::{Answer, AppendOutcome, AppendReply, ClientReply, ClientRequest, Message, SnapshotReply};
-use goals::{Handover, Unconfirmed};
+use goals::{Failed, Handover, RollCall, Unconfirmed};
 use lease::Lease;
 use sessions::SessionClock;
 use sim_runtime::probe::WindowGuard;
@@ -125,6 +125,8 @@ struct Leader<'a> {
     joint: Option<WindowGuard>,
     /// The leadership is being transferred.
     handover: Option<Handover>,
+    roll_call: Option<RollCall>,
+    failed: Option<Failed>,
     clock: SessionClock,
     /// Buffers for computing majorities.
     matched: Vec<(Index, ServerId)>,
@@ -156,6 +158,8 @@ impl<'a> Leader<'a> {
             unconfirmed: VecDeque::new(),
             joint: goals::joint_window(&node.configuration()),
             handover: None,
+            roll_call: None,
+            failed: None,
             clock: SessionClock::new(first_entry),
             matched: Vec::new(),
             rounds: Vec::new(),
@@ -233,7 +237,7 @@ impl<'a> Leader<'a> {
             self.receive_read(Read { request, client });
             return;
         }
-        if self.handover.is_some() {
+        if self.handover.as_ref().is_some_and(Handover::refuses_writes) {
             // "The prior leader stops accepting new client requests" (thesis, §3.10), which would make its log longer.
             return self.refuse(request, client);
         }
@@ -260,6 +264,7 @@ impl<'a> Leader<'a> {
 
     /// The client tries again, by then perhaps at the next leader.
     fn refuse(&self, request: ClientRequest, client: SocketAddr) {
+        self.node.world.emit(WriteRefused { term: self.term().0 });
         if self.node.planted().has(Mutant::WritesDuringTransfer) {
             let never = Index(u64::MAX);
             let pending = PendingWrite { index: never, term: self.term(), request, client };

@@ -41,4 +41,4 @@ mod install;
 mod planted;
 
 pub use election_timer::ELECTION_TIMEOUT;
-pub use run::run;
+pub use run::{run, run_with};

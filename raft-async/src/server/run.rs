@@ -9,7 +9,7 @@
 //! Three tasks run as long as the server: roles, the writers of log and snapshots, and the applier. The main task waits until
 //! one of them ends.
 
-use crate::config::Config;
+use crate::config::{Config, Limits};
 use crate::disk::hard_state::HardState;
 use crate::disk::storage::{self, Recovered};
 use crate::halt::Halt;
@@ -39,9 +39,17 @@ use std::rc::Rc;
 /// # Panics
 /// Outside a run, and if the configuration is invalid: a server that is not in its own cluster, or a period of zero.
 pub async fn run<S: StateMachine + 'static>(config: Config, machine: S) -> Halt {
+    run_with(config, machine, Limits::default()).await
+}
+
+/// [`run`] within the limits of its machine.
+///
+/// # Panics
+/// As [`run`].
+pub async fn run_with<S: StateMachine + 'static>(config: Config, machine: S, limits: Limits) -> Halt {
     config.assert_usable();
     let world = Handle::current();
-    let halt = match serve(config, Box::new(machine), &world).await {
+    let halt = match serve(config, limits, Box::new(machine), &world).await {
         Ok(never) => match never {},
         Err(halt) => halt,
     };
@@ -50,9 +58,14 @@ pub async fn run<S: StateMachine + 'static>(config: Config, machine: S) -> Halt 
     halt
 }
 
-async fn serve(config: Config, machine: Box<dyn StateMachine>, world: &Handle) -> Result<Infallible, Halt> {
+async fn serve(
+    config: Config,
+    limits: Limits,
+    machine: Box<dyn StateMachine>,
+    world: &Handle,
+) -> Result<Infallible, Halt> {
     // The port comes first: if another process serves on it, that one owns the files, and recovery would cut its log.
-    let network = Network::bind(&config).await.map_err(Halt::NoAddress)?;
+    let network = Network::bind(&config, limits).await.map_err(Halt::NoAddress)?;
     let Recovered { hard_state, snapshot, segments, entries } = storage::recover(&config, world).await?;
     let HardState { term, voted_for } = hard_state.get();
     world.emit(trace::Recovered {

@@ -28,7 +28,7 @@ pub enum GoalState {
     Busy,
     /// The members have changed since the operator last looked. Nothing happened.
     Outdated,
-    /// It is impossible: it names no servers, unknown ones, or a leader that does not vote.
+    /// It is impossible: it names no servers, unknown ones, voters of which no majority answers, or a leader that does not vote.
     Impossible,
     /// The server does not lead.
     NotLeader {

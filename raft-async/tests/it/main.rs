@@ -6,4 +6,5 @@ mod compaction;
 mod confirmations;
 mod halts;
 mod members;
+mod outages;
 mod retries;

@@ -8,7 +8,7 @@ use raft_async::types::{Index, Key, Op, OpReply, Sequence, ServerId, SessionId, 
 use raft_async::wire::{
     self, Answer, ClientRequest, Goal, GoalState, Message, OperatorReply, OperatorRequest,
 };
-use raft_async::{Client, ClientConfig, Config, Kv, Planted, Sessions, Unknown, run};
+use raft_async::{Client, ClientConfig, Config, Kv, Limits, Planted, Sessions, Unknown, run_with};
 use sim_io::fs::{DiskConfig, Disks};
 use sim_io::net::{Net, UdpSocket, addr_of};
 use sim_runtime::time::{sleep, timeout};
@@ -20,6 +20,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 pub const LIMIT: Duration = Duration::from_secs(10);
+
+pub const OPEN_FILES: u64 = 64;
 
 pub fn voters(ids: &[u16]) -> Members {
     ids.iter().copied().map(ServerId).collect()
@@ -91,14 +93,20 @@ pub fn with_cluster<F: Future<Output = ()> + 'static>(
         let node = world.handle().add_node("server", move || {
             let config = config.clone();
             async move {
-                run(config, Sessions::new(Kv::default(), Planted::NONE)).await;
+                sim_io::fs::limit_open_files(OPEN_FILES);
+                let limits = Limits::default().open_files(OPEN_FILES);
+                run_with(config, Sessions::new(Kv::default(), Planted::NONE), limits).await;
             }
         });
         world.handle().boot(node);
     }
-    let handle = world.handle();
+    let (handle, mut of_servers) = (world.handle(), Config::new(ServerId(1), servers.clone()));
+    configure(&mut of_servers);
     let ended = world.run(async move {
-        let config = ClientConfig::new(SessionId(1), servers.clone());
+        let config = ClientConfig {
+            transport: of_servers.transport,
+            ..ClientConfig::new(SessionId(1), servers.clone())
+        };
         let operator = Operator::new(&config).await.expect("a port is free");
         let client = Client::new(config).await.expect("a port is free");
         scene(Cluster { world: handle, servers, operator, client }).await;

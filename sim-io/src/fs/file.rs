@@ -30,6 +30,7 @@ use super::process::{LARGEST_BYTES, NAMES, Process, Syncing};
 use super::sparse::LARGEST_WHOLE;
 use super::syncs::Target;
 use crate::backend::simulated_or_return;
+use crate::descriptors::Descriptor;
 use crate::moments::MomentKind;
 use crate::records::{FileResized, FileWritten};
 
@@ -57,6 +58,7 @@ pub(super) struct Open {
     pub(super) cursor: Cell<u64>,
     /// Of the disk, when this was opened.
     power_losses: u32,
+    _descriptor: Descriptor,
 }
 
 /// What a handle may be used for.
@@ -98,8 +100,9 @@ impl Open {
         folder: Option<u64>,
         modes: Modes,
         power_losses: u32,
+        descriptor: Descriptor,
     ) -> Self {
-        Self { process, id, folder, modes, cursor: Cell::new(0), power_losses }
+        Self { process, id, folder, modes, cursor: Cell::new(0), power_losses, _descriptor: descriptor }
     }
 
     #[inline]

@@ -23,6 +23,7 @@ use super::names::{FileId, name_key};
 use super::process::{Process, Syncing};
 use super::syncs::Target;
 use crate::backend::return_if_real;
+use crate::descriptors::Descriptor;
 use crate::moments::{MomentKind, Turn};
 
 /// What is known of a file or folder without opening it.
@@ -155,8 +156,9 @@ pub async fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
 /// `NotFound`, `NotADirectory`.
 pub async fn read_dir(path: impl AsRef<Path>) -> io::Result<Vec<DirEntry>> {
     return_if_real!(super::real::read_dir(path.as_ref(), path.as_ref()));
-    let path = path.as_ref();
-    list(&Process::current(), path, |disk| disk.find(path))
+    let (process, path) = (Process::current(), path.as_ref());
+    let _descriptor = Descriptor::take(&process.world, process.owner)?;
+    list(&process, path, |disk| disk.find(path))
 }
 
 /// What is in the folder that `find` finds, which was named `path`.
@@ -345,6 +347,7 @@ pub async fn sync_dir(path: impl AsRef<Path>) -> io::Result<()> {
     return_if_real!(super::real::sync_dir(path.as_ref())?.await);
     Turn::ANY.await;
     let process = Process::current();
+    let _descriptor = Descriptor::take(&process.world, process.owner)?;
     let path = path.as_ref();
     let id = process.act_on_names(|disk| {
         let id = disk.find(path)?;

@@ -84,6 +84,7 @@ pub(crate) mod counters;
 mod errors;
 mod deprecated;
 
+pub use crate::descriptors::limit_open_files;
 pub use attributes::Attributes;
 pub(crate) use backup::Backup;
 pub use config::DiskConfig;

@@ -14,6 +14,7 @@ use super::folders::path_hash;
 use super::names::FileId;
 use super::process::Process;
 use crate::backend::return_if_real;
+use crate::descriptors::Descriptor;
 use crate::moments::{MomentKind, Turn};
 
 /// How to open a file; the same rules as `std::fs::OpenOptions`.
@@ -89,6 +90,7 @@ impl OpenOptions {
         return_if_real!(self.open_real(path.as_ref()));
         Turn { is_watched: self.write || self.append }.await;
         let process = Process::current();
+        let descriptor = Descriptor::take(&process.world, process.owner)?;
         let path = path.as_ref();
         let (id, created, is_folder, power_losses) = process.act_on_names(|disk| {
             let (id, created) = self.open_on(disk, path)?;
@@ -101,7 +103,7 @@ impl OpenOptions {
         }
         let modes = Modes { reads: self.read, writes: self.write || self.append, appends: self.append };
         let folder = is_folder.then(|| path_hash(path));
-        let open = Open::new(process, id, folder, modes, power_losses);
+        let open = Open::new(process, id, folder, modes, power_losses, descriptor);
         if self.truncate && created.is_none() {
             open.set_len(0)?;
         }

@@ -145,6 +145,12 @@ impl Net {
         self.network.borrow().net.links.is_cut(from, to)
     }
 
+    /// Whether that link is cut, or a fault slows it, or loses or duplicates its messages.
+    pub(crate) fn is_impaired(&self, from: NodeId, to: NodeId) -> bool {
+        let links = &self.network.borrow().net.links;
+        links.is_cut(from, to) || links.has_fault(from, to)
+    }
+
     /// The address that `node` has now: that of [`ip_of`](super::ip_of), unless its process has asked for a new one.
     pub fn address(&self, node: NodeId) -> IpAddr {
         self.network.borrow().net.addresses.ip(node)

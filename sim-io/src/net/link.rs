@@ -343,6 +343,11 @@ impl Links {
         }
     }
 
+    pub(super) fn has_fault(&self, from: NodeId, to: NodeId) -> bool {
+        let place = self.places.get(from.index()).and_then(|row| row.get(to.index())?.checked_sub(1));
+        place.is_some_and(|place| !self.links[place as usize].faults.is_empty())
+    }
+
     pub(super) fn cut(&mut self, from: NodeId, to: NodeId) {
         assert_ne!(from, to, "a node's link to itself cannot be cut");
         *entry(&mut self.cuts, from, to) += 1;

@@ -74,6 +74,7 @@ pub struct Core {
     pub(super) further_checks: Vec<Check>,
     pub(super) known: KnownFailures,
     pub(super) panic_ends_run: bool,
+    pub(super) premises_fail: bool,
     /// Whether a run takes seconds.
     pub(super) is_costly: bool,
     pub(super) enabled_faults: Option<Vec<String>>,
@@ -118,6 +119,7 @@ impl Core {
             further_checks: Vec::new(),
             known: KnownFailures::default(),
             panic_ends_run: true,
+            premises_fail: false,
             is_costly: false,
             enabled_faults: None,
             start_time: None,

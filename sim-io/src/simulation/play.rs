@@ -176,6 +176,9 @@ impl Core {
         let planned = plan.clone();
         world.run(async move { director.lead(plan, table, deploy).await });
         let mut report = world.finish();
+        if self.premises_fail {
+            report.findings.fail_for_premises();
+        }
         idle::judge(&mut report, config.processes.saturating_add(config.workloads));
         self.known.mark(&mut report, run.phase() == Phase::End);
         let struck = begun.in_place_of(planned);

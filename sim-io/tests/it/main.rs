@@ -24,6 +24,7 @@ mod net_streams;
 mod page;
 mod phases;
 mod probes;
+mod process_limits;
 mod progress;
 mod rare_moments;
 mod real;

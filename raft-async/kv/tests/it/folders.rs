@@ -5,6 +5,8 @@ use std::ffi::OsString;
 use std::fs;
 use std::path::Path;
 
+use rustix::process::Signal;
+
 use crate::commands::{QUICK, ask, outcome, succeeds};
 use crate::servers::Servers;
 
@@ -110,4 +112,53 @@ fn a_damaged_snapshot_stops_the_server() {
     *bytes.last_mut().expect("it has data") ^= 1;
     fs::write(path, bytes).expect("written");
     is_refused(&servers, "", "refusing to start");
+}
+
+/// The folder has its marker only after a start of this release.
+#[test]
+fn a_server_that_has_lost_the_end_of_its_log_halts() {
+    let losses: [fn(&str, &str) -> bool; 4] = [
+        |name, last| name == last,
+        |name, _| name.starts_with("log-"),
+        |name, _| name.contains("log-"),
+        |name, _| !["hard-state", "raft-kv.json"].contains(&name),
+    ];
+    for is_lost in losses {
+        let mut servers = with_released(&["format-1"]);
+        servers.start(1, "");
+        succeeds(&servers, "put 2 1");
+        servers.stop(1, Signal::KILL);
+        let names: Vec<_> =
+            files_in(&servers.data_dir(1)).into_keys().filter_map(|name| name.into_string().ok()).collect();
+        let last = names.iter().rfind(|name| name.starts_with("log-")).expect("there is a log");
+        for name in names.iter().filter(|name| is_lost(name, last)) {
+            fs::remove_file(servers.data_dir(1).join(name)).expect("removed");
+        }
+        is_refused(&servers, "", "files are missing");
+    }
+}
+
+#[test]
+fn a_survivor_recovers_alone_and_ignores_the_former_members() {
+    let mut servers = with_released(&["48ba09c/1", "48ba09c/2", "48ba09c/3"]);
+    let recover = |servers: &Servers, options: &str| {
+        outcome(servers.command(&format!("recover --id 1 {options} --data-dir")).arg(servers.data_dir(1)))
+    };
+    let before = files_in(&servers.data_dir(1));
+    (2..=3).for_each(|id| servers.start(id, ""));
+    succeeds(&servers, "put 1 5");
+    assert_eq!(recover(&servers, "").0, 2);
+    let (code, text) = recover(&servers, "--accept-data-loss --timeout-ms 120000");
+    assert!(code == 1 && text.contains("servers still answer: 2 and 3"), "{text}");
+    assert_eq!(files_in(&servers.data_dir(1)), before);
+
+    for id in 2..=3 {
+        servers.stop(id, Signal::KILL);
+    }
+    assert_eq!(recover(&servers, "--accept-data-loss --timeout-ms 50"), (0, String::new()));
+    servers.start(1, "");
+    assert_eq!(succeeds(&servers, "get 1"), "111\n", "it lacks the last write");
+    succeeds(&servers, "put 2 1");
+    let (code, text) = ask(&servers, "members --set 1,2");
+    assert!(code == 1 && text.contains("lacks one of them"), "{text}");
 }

@@ -19,13 +19,41 @@ use crate::wire::{Goal, GoalState, Message, OperatorRequest, TimeoutNow};
 use sim_runtime::probe::{self, WindowGuard};
 use sim_runtime::time::Instant;
 use std::net::SocketAddr;
+use std::time::Duration;
 
-/// The transfer of the leadership to another server. Until it succeeds or is given up, the leader refuses writes.
+/// After a handover has failed, the leader serves writes for so many election timeouts before it tries that server again.
+const TIMEOUTS_BETWEEN_HANDOVERS: u32 = 3;
+
+/// The transfer of the leadership to another server.
 pub(super) struct Handover {
     to: ServerId,
     gives_up_at: Instant,
-    /// The server was asked to campaign.
-    is_asked: bool,
+    /// The round that the server must answer first; `None` once it has.
+    awaited_round: Option<u64>,
+    /// When the server was last asked to campaign.
+    asked_at: Option<Instant>,
+}
+
+impl Handover {
+    /// From the answer of the server until the handover succeeds or is given up.
+    pub(super) fn refuses_writes(&self) -> bool {
+        self.awaited_round.is_none()
+    }
+}
+
+/// A round that the new quorum must answer before a joint configuration makes the cluster depend on it.
+#[derive(Copy, Clone)]
+pub(super) struct RollCall {
+    next: Members,
+    round: u64,
+    ends_at: Instant,
+}
+
+/// A goal that has failed, and is not tried again for a while.
+#[derive(Copy, Clone)]
+pub(super) struct Failed {
+    goal: Goal,
+    until: Instant,
 }
 
 /// A request whose goal is reached, unless this leader has been deposed.
@@ -52,11 +80,26 @@ impl Leader<'_> {
             return self.node.answer_operator(request, state, operator);
         }
         // A deposed leader never answers, so the operator tries another server.
-        let round = self.leadership.round.get() + 1;
-        self.leadership.round.set(round);
+        let round = self.next_round();
         self.unconfirmed.push_back(Unconfirmed { round, request: *request, operator });
-        self.may_send = true;
         self.confirm_rounds();
+    }
+
+    fn next_round(&mut self) -> u64 {
+        self.leadership.round.set(self.leadership.round.get() + 1);
+        self.may_send = true;
+        self.leadership.round.get()
+    }
+
+    /// This server, and the followers that have answered `round`.
+    fn answered(&self, round: u64) -> Members {
+        let followers = self.leadership.followers.borrow();
+        let answered = followers.iter().filter(|f| f.progress.borrow().round() >= round);
+        answered.map(|f| f.id).chain([self.node.me()]).collect()
+    }
+
+    fn has_failed(&self, goal: Goal) -> bool {
+        self.failed.is_some_and(|failed| failed.goal == goal && Instant::now() < failed.until)
     }
 
     /// A quorum has answered the round `confirmed`.
@@ -92,10 +135,14 @@ impl Leader<'_> {
         if let Some(handover) = &self.handover {
             return if handover.to == to { GoalState::UnderWay } else { GoalState::Busy };
         }
+        if self.has_failed(Goal::Leader(to)) {
+            return GoalState::UnderWay;
+        }
         // "If leadership transfer does not complete after about an election timeout, the prior leader aborts the transfer
         // and resumes accepting client requests."
         let gives_up_at = Instant::now() + node.config.shortest_election_timeout();
-        self.handover = Some(Handover { to, gives_up_at, is_asked: false });
+        let awaited_round = Some(self.next_round());
+        self.handover = Some(Handover { to, gives_up_at, awaited_round, asked_at: None });
         GoalState::UnderWay
     }
 
@@ -122,6 +169,9 @@ impl Leader<'_> {
         if self.wanted == Some(voters) || current.next == voters {
             return GoalState::UnderWay;
         }
+        if self.has_failed(Goal::Voters(voters)) {
+            return GoalState::Impossible;
+        }
         if (self.wanted.is_some() || !is_committed || current.is_joint()) && !takes_back {
             return GoalState::Busy;
         }
@@ -129,7 +179,7 @@ impl Leader<'_> {
         if request.configuration != index {
             return GoalState::Outdated;
         }
-        self.wanted = Some(voters);
+        (self.wanted, self.roll_call) = (Some(voters), None);
         GoalState::UnderWay
     }
 
@@ -144,16 +194,29 @@ impl Leader<'_> {
     fn hand_over(&mut self) {
         let node = self.node;
         let Some(handover) = &mut self.handover else { return };
-        if Instant::now() >= handover.gives_up_at {
+        let (now, timeout) = (Instant::now(), node.config.shortest_election_timeout());
+        if now >= handover.gives_up_at {
+            if handover.refuses_writes() {
+                let until = now + TIMEOUTS_BETWEEN_HANDOVERS * timeout;
+                self.failed = Some(Failed { goal: Goal::Leader(handover.to), until });
+            }
             self.handover = None;
             node.world.count("leadership transfers given up", 1);
             return;
         }
         let followers = self.leadership.followers.borrow();
         let target = followers.iter().find(|follower| follower.id == handover.to);
+        if let Some(round) = handover.awaited_round {
+            if target.is_none_or(|f| f.progress.borrow().round() < round) {
+                return;
+            }
+            (handover.awaited_round, handover.gives_up_at) = (None, now + timeout);
+        }
+        // The request may get lost.
+        let is_due = handover.asked_at.is_none_or(|at| now >= at + node.config.heartbeat());
         let is_current = target.is_some_and(|f| f.progress.borrow().matched() == node.log.last().index);
-        if !handover.is_asked && (is_current || node.planted().has(Mutant::TimeoutNowUnchecked)) {
-            handover.is_asked = true;
+        if is_due && (is_current || node.planted().has(Mutant::TimeoutNowUnchecked)) {
+            handover.asked_at = Some(now);
             self.lease.give_up();
             let request = TimeoutNow { term: self.leadership.term.get(), leader: node.me() };
             node.world.emit(SuccessorAsked { term: request.term.0 });
@@ -186,8 +249,30 @@ impl Leader<'_> {
         }
         let caught_up = self.caught_up(index);
         let next = rules::next_configuration(&current, is_committed, self.wanted, caught_up, node.planted())?;
-        self.configure(next);
+        if !next.is_joint() || self.new_quorum_answers(next.next) {
+            self.configure(next);
+        }
         None
+    }
+
+    /// Whether a majority of the `next` voters has answered just now. The change is given up if they do not within an election
+    /// timeout: a joint configuration that cannot be committed stops the cluster, and cannot be taken back.
+    fn new_quorum_answers(&mut self, next: Members) -> bool {
+        let (node, now) = (self.node, Instant::now());
+        let timeout = Duration::from_millis(node.config.election_timeout_max_ms);
+        let call = match self.roll_call.take() {
+            Some(call) if call.next == next => call,
+            _ => RollCall { next, round: self.next_round(), ends_at: now + timeout },
+        };
+        if now >= call.ends_at {
+            self.wanted = None;
+            self.failed = Some(Failed { goal: Goal::Voters(next), until: now + timeout });
+            node.world.count("changes of voters refused", 1);
+            return false;
+        }
+        let answers = Configuration::of(next).has_quorum(self.answered(call.round), node.planted());
+        self.roll_call = (!answers).then_some(call);
+        answers
     }
 
     /// The followers that have the log up to `index`.

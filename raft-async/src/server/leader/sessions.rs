@@ -37,7 +37,7 @@ impl Leader<'_> {
     /// "Append register command to log, replicate and commit it" (thesis, Figure 6.1). The applier replies.
     pub(super) fn open_session(&mut self, request: SessionRequest, client: SocketAddr) {
         let node = self.node;
-        if self.handover.is_some() {
+        if self.handover.as_ref().is_some_and(super::Handover::refuses_writes) {
             return node.redirect_new_client(request, client);
         }
         if node.pending_replies.opens_session(request, client) {
@@ -54,7 +54,9 @@ impl Leader<'_> {
     pub(super) fn end_idle_sessions(&mut self) {
         let node = self.node;
         let Some(idle_ms) = node.config.session_timeout_ms else { return };
-        if self.handover.is_some() || node.pending_replies.applied() < self.clock.first_entry {
+        if self.handover.as_ref().is_some_and(super::Handover::refuses_writes)
+            || node.pending_replies.applied() < self.clock.first_entry
+        {
             return;
         }
         let Some(latest) = node.machine.borrow().session_time() else {

@@ -430,6 +430,11 @@ impl Outcome {
                 reasons.push(format!("{} not checked", counted(self.not_checked.len() as u64, "item")));
             }
         }
+        if let Some(&most) = self.premise.values().max() {
+            let at_least = if self.premise.len() > 1 { "at least " } else { "" };
+            let rules = counted(self.premise.len() as u64, "protocol rule");
+            reasons.push(format!("{rules} broken in {at_least}{}", counted(most, "run")));
+        }
         if self.known() > 0 {
             let cut_short = match known::cut_short(&self.coverage) {
                 0 => String::new(),

@@ -73,6 +73,16 @@ impl Stream {
         SockRef::from(&self.socket).shutdown(Shutdown::Write)
     }
 
+    #[cfg(target_os = "linux")]
+    pub(in crate::net) fn set_user_timeout(&self, limit: Option<Duration>) -> io::Result<()> {
+        SockRef::from(&self.socket).set_tcp_user_timeout(limit)
+    }
+
+    #[cfg(not(target_os = "linux"))]
+    pub(in crate::net) fn set_user_timeout(&self, _limit: Option<Duration>) -> io::Result<()> {
+        Err(ErrorKind::Unsupported.into())
+    }
+
     pub(in crate::net) fn reset_on_close(&self) {
         // It fails only for a stream that has ended already.
         let _ = SockRef::from(&self.socket).set_linger(Some(Duration::ZERO));

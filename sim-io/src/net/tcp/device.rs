@@ -241,6 +241,12 @@ impl Tcp {
         state.held(key)?.sides[usize::from(key.side)].end.error.take().map(os_error)
     }
 
+    pub(super) fn set_user_timeout(&self, key: Key, limit_ns: Option<u64>) {
+        if let Some(connection) = self.network.borrow_mut().streams.held(key) {
+            connection.sides[usize::from(key.side)].half.user_timeout_ns = limit_ns;
+        }
+    }
+
     /// Copies the bytes that can be read to `buffer`, and takes them if that is wanted.
     #[inline]
     pub(super) fn poll_read(

@@ -108,6 +108,10 @@ pub(super) struct HalfStream {
     pub(super) retry: Option<TimerKey>,
     /// How often in a row.
     pub(super) retries: u32,
+    /// When the data of the first of these retries was sent.
+    pub(super) stalled_ns: u64,
+    /// Of a `TcpStream`. That of a node process is among its options.
+    pub(super) user_timeout_ns: Option<u64>,
     /// More was acknowledged, and the sender has not acted on it.
     pub(super) has_news: bool,
     /// A timer for the next credit is set.
@@ -216,6 +220,13 @@ impl HalfStream {
             self.credits.take_last();
         }
         self.credits.push(Credit { arrives_ns, ack });
+    }
+
+    /// When the user timeout ends the retries that are under way.
+    pub(super) fn gives_up_ns(&self) -> Option<u64> {
+        self.user_timeout_ns
+            .filter(|_| self.retries > 0)
+            .map(|limit_ns| self.stalled_ns.saturating_add(limit_ns))
     }
 
     /// When the next acknowledgement arrives.

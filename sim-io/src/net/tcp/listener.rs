@@ -19,6 +19,7 @@ use super::device::Tcp;
 use super::ports::ListenerKey;
 use super::stream::TcpStream;
 use crate::backend::{return_if_real, simulated_or_return};
+use crate::descriptors::Descriptor;
 use crate::net::addr::Binding;
 use crate::net::errors::gone;
 #[cfg(feature = "real")]
@@ -118,13 +119,14 @@ impl Simulated {
         if !self.world.is_live(self.owner) {
             return Poll::Ready(Err(gone()));
         }
+        let descriptor = Descriptor::take(&self.world, self.owner)?;
         let accepted = self.tcp.poll_accept(self.key, cx);
         if accepted.is_pending() {
             self.world.note_wait(cx.waker(), "a connection to accept");
         }
         accepted.map_ok(|(key, peer)| {
             let (world, tcp) = (self.world.clone(), self.tcp.clone());
-            (TcpStream::simulated(world, tcp, self.owner, key, (self.port, peer)), peer)
+            (TcpStream::simulated(world, tcp, self.owner, key, (self.port, peer), descriptor), peer)
         })
     }
 }

@@ -24,6 +24,7 @@ use super::connection::Key;
 use super::device::Tcp;
 use super::split::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, WriteHalf, into_halves};
 use crate::backend::{return_if_real, simulated_or_return};
+use crate::descriptors::Descriptor;
 use crate::net::addr::Reached;
 use crate::net::errors::{gone, os_error};
 use crate::net::readiness::Readiness;
@@ -50,6 +51,7 @@ struct Simulated {
     key: Key,
     local_port: u16,
     peer: SocketAddr,
+    _descriptor: Descriptor,
 }
 
 impl TcpStream {
@@ -86,9 +88,9 @@ impl TcpStream {
         if !world.is_live(owner) {
             return Err(gone());
         }
-        let tcp = world.device::<Tcp>();
+        let (tcp, descriptor) = (world.device::<Tcp>(), Descriptor::take(&world, owner)?);
         let (key, port) = tcp.connect(&world, owner, (to, addr.port()), patience)?;
-        let stream = Self::simulated(world, tcp, owner, key, (port, to.addr(addr.port())));
+        let stream = Self::simulated(world, tcp, owner, key, (port, to.addr(addr.port())), descriptor);
         poll_fn(|cx| stream.poll_connected(cx)).await?;
         Ok(stream)
     }
@@ -99,8 +101,10 @@ impl TcpStream {
         owner: Owner,
         key: Key,
         (local_port, peer): (u16, SocketAddr),
+        descriptor: Descriptor,
     ) -> Self {
-        Self { backend: Backend::Simulated(Simulated { world, tcp, owner, key, local_port, peer }) }
+        let stream = Simulated { world, tcp, owner, key, local_port, peer, _descriptor: descriptor };
+        Self { backend: Backend::Simulated(stream) }
     }
 
     #[cfg(feature = "real")]
@@ -166,6 +170,22 @@ impl TcpStream {
     pub fn take_error(&self) -> io::Result<Option<io::Error>> {
         let stream = simulated_or_return!(self, |real| real.socket().take_error());
         Ok(stream.tcp.take_error(stream.key))
+    }
+
+    /// Ends the stream with `TimedOut` when data has been sent again without an acknowledgement for `limit`: `TCP_USER_TIMEOUT`.
+    /// Otherwise the waits between retransmissions grow to two minutes, and the stream can stay silent for that long after a
+    /// partition has healed. The peer is not told. `None` removes the limit.
+    ///
+    /// # Errors
+    /// None in a simulation. `Unsupported` on other systems than Linux.
+    pub fn set_user_timeout(&self, limit: Option<Duration>) -> io::Result<()> {
+        let stream = simulated_or_return!(self, |real| real.set_user_timeout(limit));
+        if stream.world.is_live(stream.owner) {
+            // As on Linux, zero is no limit.
+            let limit = limit.filter(|limit| !limit.is_zero());
+            stream.tcp.set_user_timeout(stream.key, limit.and_then(|limit| limit.as_nanos().try_into().ok()));
+        }
+        Ok(())
     }
 
     /// Closes the stream by a reset, whatever has been read and written: what `close` does when SO_LINGER is 0.

@@ -202,7 +202,8 @@ impl Connection {
         let patience_ns = patience_ms.min(tcp.rto_max_ms).max(1) * MS;
         let token = self.token(Event::Retry, side);
         let half = &mut self.sides[side].half;
-        half.retry = Some(out.world.at(since_ns + patience_ns, Tcp::ID, token));
+        let latest_ns = half.gives_up_ns().map_or(u64::MAX, |at_ns| at_ns.max(out.world.now_ns()));
+        half.retry = Some(out.world.at(latest_ns.min(since_ns + patience_ns), Tcp::ID, token));
         half.has_news = false;
         self.await_credit(side, out);
     }
@@ -221,8 +222,16 @@ impl Connection {
         }
         let socket = self.sides[side].end.socket.as_ref();
         let has_own_limit = socket.is_some_and(|socket| socket.options.user_timeout.is_some());
-        if half.retries >= out.net.config.tcp.retries && !has_own_limit {
+        let (tcp, now_ns) = (&out.net.config.tcp, out.world.now_ns());
+        let gives_up = match half.gives_up_ns() {
+            Some(at_ns) => now_ns >= at_ns,
+            None => half.retries >= tcp.retries && !has_own_limit,
+        };
+        if gives_up {
             return self.finish(side, Ended::TimedOut, Some(ErrorKind::TimedOut), out);
+        }
+        if half.retries == 0 {
+            half.stalled_ns = now_ns.saturating_sub(tcp.rto_min_ms.saturating_mul(MS));
         }
         half.retries += 1;
         half.hole = false;

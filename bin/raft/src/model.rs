@@ -1,0 +1,97 @@
+//! The judge's model of the servers, for checks and faults that run between steps.
+//!
+//! Not here: the model itself (`oracles::cluster`).
+
+use std::cell::{OnceCell, Ref, RefCell};
+use std::rc::Rc;
+
+use oracles::{Cluster, Judge};
+use raft_async::trace::{AppendSent, SnapshotReceived, WriteRefused};
+use sim_io::records::{DirSynced, FsyncDone};
+use sim_io::simulation::Run;
+use sim_runtime::invariant::{Invariant, View};
+use sim_runtime::trace::{Kind, Payload, Record};
+use sim_runtime::verdict::Findings;
+use sim_runtime::{NodeId, World};
+
+use super::Parameters;
+use super::cluster_stats::ClusterStats;
+
+/// A shared value of a run.
+#[derive(Default)]
+pub(super) struct Model {
+    judge: OnceCell<RefCell<Judge<ClusterStats>>>,
+    /// By node.
+    activities: RefCell<Vec<Activity>>,
+}
+
+/// What a server does without changing its log or its commit index.
+#[derive(Copy, Clone, Default)]
+pub(super) struct Activity {
+    /// Its syncs, the parts of snapshots that it has received, and the steps of leaders back through its log.
+    pub(super) steps: u64,
+    pub(super) writes_refused: u64,
+    /// The latest term in which it was sent entries, and the lowest index that they followed.
+    probed: (u64, u64),
+}
+
+impl Model {
+    /// Makes `judge` an invariant of the run.
+    pub(super) fn install(run: &Run<Parameters>, world: &mut World, judge: Judge<ClusterStats>) {
+        let model = run.shared::<Self>();
+        assert!(model.judge.set(RefCell::new(judge)).is_ok(), "a run has one judge");
+        model.activities.replace(vec![Activity::default(); usize::from(run.config().processes) + 1]);
+        world.watch(SharedJudge(model));
+    }
+
+    pub(super) fn cluster(&self) -> Ref<'_, Cluster> {
+        Ref::map(self.judge().borrow(), Judge::cluster)
+    }
+
+    pub(super) fn activity(&self, server: NodeId) -> Activity {
+        self.activities.borrow()[server.index()]
+    }
+
+    fn judge(&self) -> &RefCell<Judge<ClusterStats>> {
+        self.judge.get().expect("it is installed before the run")
+    }
+
+    fn note_activities(&self, records: &[Record]) {
+        let mut activities = self.activities.borrow_mut();
+        for record in records {
+            let kind = record.kind;
+            if kind == FsyncDone::KIND || kind == DirSynced::KIND || kind == SnapshotReceived::KIND {
+                activities[record.node.index()].steps += 1;
+            } else if kind == WriteRefused::KIND {
+                activities[record.node.index()].writes_refused += 1;
+            } else if let Some(AppendSent { term, to, prev_index, commit_count, .. }) = record.get() {
+                let (Activity { steps, probed, .. }, has_entries) =
+                    (&mut activities[to as usize], commit_count as u16 > 0);
+                if has_entries && (term > probed.0 || term == probed.0 && prev_index < probed.1) {
+                    (*steps, *probed) = (*steps + 1, (term, prev_index));
+                }
+            }
+        }
+    }
+}
+
+struct SharedJudge(Rc<Model>);
+
+impl Invariant for SharedJudge {
+    fn name(&self) -> &'static str {
+        self.0.judge().borrow().name()
+    }
+
+    fn concerns(&self, kind: Kind) -> bool {
+        kind == SnapshotReceived::KIND || kind == WriteRefused::KIND || self.0.judge().borrow().concerns(kind)
+    }
+
+    fn observe(&mut self, view: &View<'_>, found: &mut Findings) {
+        self.0.judge().borrow_mut().observe(view, found);
+        self.0.note_activities(view.fresh());
+    }
+
+    fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
+        self.0.judge().borrow_mut().finish(view, found);
+    }
+}

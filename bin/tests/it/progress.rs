@@ -1,0 +1,59 @@
+//! Progress is judged while faults go on, and broken premises are not hidden.
+
+use std::time::Duration;
+
+use sim_io::nemesis::faults::{CutLink, Pause};
+use sim_io::nemesis::{Fault, PlannedFault, Target, When};
+use sim_io::simulation::Obligation;
+use sim_io::{NodeId, Phase, Scenario, Simulation};
+use sim_runtime::Handle;
+
+/// Whether nodes 1 and 2 fail an obligation of one second in 1.8 s, with a short fault in the middle.
+fn fails(mark: fn() -> u64, fault: Option<Fault>) -> bool {
+    let simulation = Simulation::new("stalled")
+        .processes(3, |_| std::future::pending::<()>())
+        .workloads(1, async |me| me.until(Phase::Recovery).await)
+        .duration(Duration::from_millis(1_800))
+        .progress(move |_, _| {
+            vec![Obligation::new("it stalls", &[NodeId(1), NodeId(2)], mark(), Duration::from_secs(1))]
+        });
+    let mut timeline = simulation.timeline(1);
+    if let Some(what) = fault {
+        PlannedFault { id: 0, when: When::At { at_ns: 900_000_000 }, what, lasts_us: 1_000 }
+            .add_to(&mut timeline);
+    }
+    let report = simulation.run_observed(&timeline, |_| {});
+    report.findings.failures.iter().any(|failure| failure.shape == "it stalls")
+}
+
+#[test]
+fn only_sound_nodes_must_make_progress() {
+    let node = |id| Target::Nodes(vec![NodeId(id)]);
+    assert!(fails(|| 0, None));
+    assert!(!fails(|| Handle::current().now_ns(), None));
+    assert!(!fails(|| 0, Some(Pause { target: node(2) }.into())));
+    assert!(fails(|| 0, Some(Pause { target: node(3) }.into())));
+    assert!(!fails(|| 0, Some(CutLink { one: node(1), other: node(2) }.into())));
+    assert!(fails(|| 0, Some(CutLink { one: node(1), other: node(3) }.into())));
+}
+
+#[cfg(feature = "mutants")]
+#[test]
+fn the_last_line_names_broken_premises_and_an_option_makes_them_failures() {
+    use crate::common::{bin, stdout};
+
+    let campaign = |option: &str| {
+        let line =
+            "campaign --seeds 1 --profile reference --nodes 3 --duration-ms 400 --mutant ack_before_fsync";
+        let output = bin(&line.split(' ').chain(option.split_whitespace()).collect::<Vec<_>>());
+        (output.status.code(), stdout(&output))
+    };
+    let (status, text) = campaign("");
+    let last = text.lines().last().unwrap_or_default();
+    assert!(
+        status == Some(0) && last.starts_with("no failure in 1 run; ") && last.contains(" broken in "),
+        "{text}"
+    );
+    let (status, text) = campaign("--strict-premises");
+    assert!(status == Some(1) && text.contains("replay 1 ") && text.contains("--strict-premises"), "{text}");
+}

@@ -1,0 +1,50 @@
+//! `recover`: makes a stopped server the only voter of a cluster that has lost its quorum.
+//!
+//! Invariants: nothing changes while another server answers, or without `--accept-data-loss`; the former members are retired before
+//! the log changes, so that none of them can overwrite it later.
+
+use futures::future::join_all;
+use raft_async::membership::Members;
+use raft_async::rescue;
+use raft_async::status::Status;
+
+use crate::args::{Patience, Server};
+use crate::cluster::Cluster;
+use crate::data_dir::DataDir;
+use crate::error::Error;
+use crate::serve;
+
+pub(crate) async fn recover(
+    cluster: &Cluster,
+    server: &Server,
+    is_accepted: bool,
+    patience: Patience,
+) -> Result<(), Error> {
+    cluster.address_of(server.id)?;
+    let all: Members = cluster.servers().keys().copied().collect();
+    let others = all.without(Members::one(server.id));
+    if others.is_empty() {
+        return Err(Error::Usage(
+            "`--cluster` names no other server\nhelp: name all former members, also the lost ones".to_owned(),
+        ));
+    }
+    if !is_accepted {
+        return Err(Error::Usage(format!(
+            "this loses the writes that server {} lacks, and retires the others ({others}) for good\n\
+             help: choose the survivor with the longest log in `status`, stop all servers, and pass `--accept-data-loss`",
+            server.id
+        )));
+    }
+    let (mut folder, client) = (DataDir::open(server, all).await?, cluster.client());
+    let answers = join_all(others.iter().map(|id| Status::ask(&client, id, patience.time_limit()))).await;
+    let running: Members =
+        others.iter().zip(answers).filter(|(_, answer)| answer.is_ok()).map(|(id, _)| id).collect();
+    if !running.is_empty() {
+        return Err(Error::Failed(format!(
+            "these servers still answer: {running}\nhelp: if a majority runs, use `members --set`; otherwise stop all servers first"
+        )));
+    }
+    folder.retire(server.id, others).await?;
+    let config = serve::config(cluster, server, &folder);
+    rescue::make_sole_voter(&config).await.map_err(|halt| Error::Failed(halt.to_string()))
+}

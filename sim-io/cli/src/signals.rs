@@ -6,7 +6,7 @@
 //! | SIGTERM | `kill`, CI, containers | the same | status 143 |
 //! | SIGHUP | a closed terminal | the same, unless `nohup` ignores it | status 129 |
 //!
-//! While runs are watched (`watch`), an [`Interception`] takes the first signal, so that their state can be shown.
+//! While runs are watched (`watch`), an `Interception` takes the first signal, so that their state can be shown.
 //!
 //! On an abort (a panic while panicking, a stack overflow) no report can be written any more, so the handler
 //! writes the seeds in flight, byte by byte: a signal handler must not allocate.

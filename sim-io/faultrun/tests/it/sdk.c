@@ -96,9 +96,10 @@ static void takes_no_time(void) {
     struct timespec before, after;
     FILE *stream = fopen(output(), "w");
     clock_gettime(CLOCK_MONOTONIC, &before);
-    fprintf(stream, "%s\n", line);
+    for (int i = 0; i < 4; i++) fprintf(stream, "%s\n", line);
     clock_gettime(CLOCK_MONOTONIC, &after);
-    if (after.tv_nsec - before.tv_nsec >= 1000) exit(3);
+    // A reading takes about 1 µs, and so does each write to another file.
+    if (after.tv_nsec - before.tv_nsec >= 2000) exit(3);
 }
 
 int main(int count, char **arguments) {

@@ -22,7 +22,8 @@ const STEP: Duration = Duration::from_micros(10);
 /// Readings of a clock between two delays.
 pub(super) const FREE_READINGS: u32 = 256;
 
-/// Polls that find nothing, before each further one takes a step. Event loops poll through the last millisecond before a timer.
+/// Polls without a wait, before each further one takes a step. Event loops poll through the last millisecond before a timer, and
+/// some wake themselves until another thread has gone on.
 const FREE_POLLS: u32 = 64;
 
 /// Counts the calls of a program since it has rested.
@@ -58,8 +59,8 @@ pub(crate) enum Probe {
 pub(crate) struct Polling {
     readings: Cell<u32>,
     elapsed: Cell<Duration>,
-    /// Calls such as `epoll_wait` that have found nothing, since the last one that has.
-    empty_polls: Cell<u32>,
+    /// Calls such as `epoll_wait`.
+    polls: Cell<u32>,
     /// When its last call began, unless that was a probe.
     call_began_ns: Cell<Option<u64>>,
     /// The length of its last call, if that was a sleep below the timer slack.
@@ -94,13 +95,9 @@ impl Polling {
         self.spun.take();
     }
 
-    /// The delay of a call such as `epoll_wait`.
-    pub(crate) fn poll_delay(&self) -> Option<Duration> {
-        (self.empty_polls.get() >= FREE_POLLS).then_some(STEP)
-    }
-
-    pub(crate) fn note_poll(&self, is_empty: bool) {
-        self.empty_polls.update(|polls| if is_empty { polls.saturating_add(1) } else { 0 });
+    /// Counts a call such as `epoll_wait`, and returns its delay.
+    pub(crate) fn count_poll(&self) -> Option<Duration> {
+        (self.polls.replace(self.polls.get().saturating_add(1)) >= FREE_POLLS).then_some(STEP)
     }
 
     fn end_if_blocked(&self) {
@@ -111,7 +108,7 @@ impl Polling {
         {
             self.readings.take();
             self.elapsed.take();
-            self.empty_polls.take();
+            self.polls.take();
         }
     }
 }

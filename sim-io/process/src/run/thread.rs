@@ -23,7 +23,7 @@ use crate::native::host_call::HostCall;
 use crate::native::seccomp::Answer;
 use crate::native::tracee::Event;
 use crate::objects::refuse;
-use crate::syscalls::{Context, delay, host, is_poll, is_tapped_write, table};
+use crate::syscalls::{Context, delay, host, is_tapped_write, table};
 
 /// Never returns: the scheduler drops it when the thread has ended.
 pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<Parking>) {
@@ -81,15 +81,11 @@ async fn handle(ctx: &Context) -> Result<Answer> {
         suspend().await;
     }
     sim_io::moments::system_call_turn().await;
-    let result = match (message, row.and_then(|row| row.handler)) {
+    match (message, row.and_then(|row| row.handler)) {
         (Some(message), _) => host::receive(ctx, message).map(Answer::from),
         (None, Some(handler)) => call_trace::call(ctx, row, handler(ctx.clone())).await,
         (None, None) => call_trace::call(ctx, row, async { Err(refuse(ctx.call.name())) }).await,
-    };
-    if is_poll(row) {
-        ctx.thread.polling.note_poll(result == Ok(Answer::Value(0)));
     }
-    result
 }
 
 /// Answers the call. Returns true if the thread is stopped, for a signal handler or because it `must_stop`, and false if it

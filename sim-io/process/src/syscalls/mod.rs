@@ -42,4 +42,4 @@ mod tap;
 
 pub(crate) use context::Context;
 pub(crate) use tap::is_tapped_write;
-pub(crate) use time::{delay, is_poll};
+pub(crate) use time::delay;

@@ -43,7 +43,7 @@ pub(crate) fn delay(ctx: &Context, row: Option<&Row>) -> Option<Duration> {
                 && row.is_some_and(|row| row.changes_files)
                 && !super::is_tapped_write(ctx, row);
             let start = if number == Some(Sysno::execve) { start_delay() } else { None };
-            let poll = polling.poll_delay().filter(|_| is_poll(row));
+            let poll = if is_poll(row) { polling.count_poll() } else { None };
             let lead = sets_timer(number).then(|| ctx.machine.lead()).filter(|lead| !lead.is_zero());
             launch.pace.count().or(changes_files.then_some(CHANGE_TAKES)).or(start).or(poll).max(lead)
         }
@@ -53,7 +53,7 @@ pub(crate) fn delay(ctx: &Context, row: Option<&Row>) -> Option<Duration> {
 }
 
 /// Whether the call waits for descriptors, and returns the number of those that are ready.
-pub(crate) fn is_poll(row: Option<&Row>) -> bool {
+fn is_poll(row: Option<&Row>) -> bool {
     match row.map(|row| row.number) {
         #[cfg(target_arch = "x86_64")]
         Some(Sysno::epoll_wait | Sysno::poll | Sysno::select) => true,

@@ -11,6 +11,8 @@
 //! Invariant: describing only reads, so the run is the same without it.
 //! Not here: when it is shown (crate `sim-cli`).
 
+use std::cell::Cell;
+
 use sim_runtime::{Handle, NodeId, status};
 
 use super::waits::waits_of;
@@ -22,6 +24,19 @@ pub(super) async fn offer(thread: &Thread) {
         Handle::current().end_run();
         thread.process.launch.has_ended_run.set(true);
         std::future::pending().await
+    }
+}
+
+/// For frequent events. The command reads the real clock, which is dear while the time stamp counter is trapped.
+pub(super) async fn offer_sometimes(thread: &Thread) {
+    const EVENTS_PER_OFFER: u32 = 256;
+    thread_local! {
+        static EVENTS: Cell<u32> = const { Cell::new(0) };
+    }
+    if EVENTS.replace(EVENTS.get().wrapping_add(1)).is_multiple_of(EVENTS_PER_OFFER)
+        || status::is_interrupted()
+    {
+        offer(thread).await;
     }
 }
 

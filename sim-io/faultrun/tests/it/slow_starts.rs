@@ -209,3 +209,13 @@ fn a_signal_ends_a_check_of_determinism_in_the_middle_of_a_run() {
     assert_has(&text, &["check-determinism: interrupted after ", "interrupted: 0 of 2 seeds checked"]);
     assert!(!text.contains("nondeterministic"), "{text}");
 }
+
+#[test]
+fn threads_that_have_long_been_idle_show_their_calls() {
+    let db =
+        "for i in $(seq 20); do cat /tmp/never & done; sleep 1; seq 500 | while read x; do :; done; wait";
+    let output = cluster(db, "start_timeout: 2s").command("campaign").output().unwrap();
+    let text = String::from_utf8_lossy(&output.stderr);
+    assert_has(&text, &["): openat on /tmp/never\n"]);
+    assert!(!text.contains("runs without a system call"), "{text}");
+}

@@ -63,7 +63,7 @@ fn of_process(process: &Process) -> Option<String> {
 }
 
 fn of_thread(thread: &Thread) -> String {
-    let Some(call) = thread.real.pending_call() else { return "runs without a system call".to_owned() };
+    let Some(call) = thread.real.unfinished_call() else { return "runs without a system call".to_owned() };
     // A server has one port and many peers.
     let targets =
         targets(&thread.process, &call).into_iter().map(|target| (!target.starts_with(PORT), target));

@@ -2,7 +2,9 @@
 #![allow(unsafe_code, reason = "personality is C's")]
 
 use std::io::{self, Write};
-use std::sync::Once;
+use std::sync::OnceLock;
+
+static IS_REFUSED: OnceLock<bool> = OnceLock::new();
 
 /// Applies to the programs that this thread executes. Makes one system call and allocates nothing.
 pub(super) fn fix_addresses() -> bool {
@@ -12,15 +14,14 @@ pub(super) fn fix_addresses() -> bool {
 
 /// Warns once if the system refuses [`fix_addresses`], as the default seccomp profiles of container runtimes do.
 pub(super) fn warn_if_refused() {
-    static CHECKED: Once = Once::new();
-    CHECKED.call_once(|| {
+    IS_REFUSED.get_or_init(|| {
         const QUERY: libc::c_ulong = 0xffff_ffff;
         // SAFETY: only an integer.
         let before = unsafe { libc::personality(QUERY) };
         if fix_addresses() {
             // SAFETY: likewise.
             unsafe { libc::personality(before as _) };
-            return;
+            return false;
         }
         let warning = format!(
             "warning: cannot switch off address space randomisation: `personality` fails: {}\n  \
@@ -30,5 +31,11 @@ pub(super) fn warn_if_refused() {
         );
         // Past the capture of the test harness. A closed standard error must not fail the run.
         let _ = io::stderr().write_all(warning.as_bytes());
+        true
     });
+}
+
+/// Whether the programs that have started have random addresses.
+pub(crate) fn are_addresses_random() -> bool {
+    IS_REFUSED.get() == Some(&true)
 }

@@ -41,7 +41,7 @@
 pub(crate) mod start;
 pub(crate) mod host_call;
 pub(crate) mod limits;
-mod layout;
+pub(crate) mod layout;
 pub(crate) mod tracee;
 pub(crate) mod stack;
 pub(crate) mod registers;

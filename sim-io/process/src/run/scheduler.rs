@@ -8,6 +8,7 @@ use futures::future::LocalBoxFuture;
 use sim_io::fs::Disks;
 use sim_ordered::OrderedMap;
 use sim_runtime::Handle;
+use sim_runtime::counter::Counter;
 
 use super::parking::Parking;
 use super::thread::live;
@@ -15,6 +16,7 @@ use super::{call_trace, debugged};
 use crate::abi::{Fd, Signal};
 use crate::input::Input;
 use crate::machine::{Ended, Launch, Machine, Process, Role, Task, Thread, Work};
+use crate::native::layout::are_addresses_random;
 use crate::native::rdrand::Replacements;
 use crate::native::start::{Main, start};
 use crate::native::tracee::Tracee;
@@ -23,6 +25,10 @@ use crate::objects::OpenFile;
 use crate::objects::pipe::PipeEnd;
 use crate::objects::stdio::StandardStream;
 use crate::syscalls::table;
+
+const RANDOM_ADDRESSES: Counter<'_> = Counter::Note(
+    "a seed may not repeat, since `personality` is forbidden: a program started with random addresses",
+);
 
 /// A program and its descendants. Dropping it kills them.
 pub(crate) struct Running {
@@ -41,6 +47,9 @@ impl Running {
         let real = Tracee::first(tree).map_err(|errno| {
             io::Error::other(format!("cannot trace it with ptrace: {}", io::Error::from(errno)))
         })?;
+        if are_addresses_random() {
+            Handle::current().count(RANDOM_ADDRESSES.interned(), 1);
+        }
         Replacements::in_own_code().apply(real.memory(), 0);
         let (machine, launch) = (Machine::current(), Rc::new(launch));
         let first = Process::new(&machine, launch.clone(), real.memory(), Rc::default(), None);

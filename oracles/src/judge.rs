@@ -327,6 +327,9 @@ impl Checkers {
     #[inline(never)]
     fn entry_appended(&mut self, at: usize, record: &Record, report: &mut Report<'_>) {
         let entry: EntryAppended = decode(record);
+        if let Some(sessions) = &mut self.session_ends {
+            sessions.appended(record.time_ns, &entry, report.record());
+        }
         if self.cluster.server(at).log_unknown {
             return;
         }

@@ -1,13 +1,15 @@
 //! A session that the cluster has opened ends only after it has been idle for its timeout (thesis, §6.3).
 //!
 //! The idle time counts from the moment when the client began the latest operation that took effect, until a server refuses the
-//! next one. The true idle time is no longer than that.
+//! next one. Before the first operation, it counts from the moment when a leader appended the entry that opens the session. The true
+//! idle time is no longer than that.
 //!
-//! Not covered: a session that ends before its first write, and one that never ends.
+//! Not covered: a session that never ends.
 
 use std::time::Duration;
 
-use raft_async::types::SessionId;
+use raft_async::trace::EntryAppended;
+use raft_async::types::{Command, Index, SessionId};
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 
@@ -26,6 +28,7 @@ struct Write {
 struct Session {
     /// Writes after the latest one that took effect.
     begun: Vec<Write>,
+    /// At first, the opening.
     latest: Option<Write>,
 }
 
@@ -35,11 +38,25 @@ pub(crate) struct SessionEnds {
     sessions: OrderedMap<u64, Session>,
     /// The highest index that any server has applied.
     applied: u64,
+    opening_digest: u64,
 }
 
 impl SessionEnds {
     pub fn new(least_idle: Duration) -> Self {
-        Self { least_idle, sessions: OrderedMap::new(), applied: 0 }
+        Self {
+            least_idle,
+            sessions: OrderedMap::new(),
+            applied: 0,
+            opening_digest: Command::OpenSession.digest(),
+        }
+    }
+
+    /// Of several entries at one index, the first counts.
+    pub fn appended(&mut self, now_ns: u64, entry: &EntryAppended, record: u64) {
+        if entry.digest == self.opening_digest {
+            let session = self.sessions.entry(SessionId::opened_at(Index(entry.index)).0).or_default();
+            session.latest.get_or_insert(Write { sequence: 0, began_ns: now_ns, record });
+        }
     }
 
     pub fn invoked(&mut self, began_ns: u64, invoked: &Invoked, record: u64) {
@@ -77,16 +94,23 @@ impl SessionEnds {
 
 #[cfg(test)]
 mod tests {
-    use raft_async::types::Index;
     use sim_runtime::verdict::Findings;
 
     use super::*;
     use crate::property::Names;
 
-    /// The writes 1 to 3 begin at 0, 50 and 60 ms. `applied` has the time in ms, the write, and whether it is refused.
+    /// The session opens at 0 ms, and the writes 1 to 3 begin at 0, 50 and 60 ms.
+    /// `applied` has the time in ms, the write, and whether it is refused.
     fn is_reported(applied: &[(u64, u64, bool)]) -> bool {
         let (mut ends, mut found) = (SessionEnds::new(Duration::from_millis(100)), Findings::default());
         let session = SessionId::opened_at(Index(1)).0;
+        for ms in [0, 40] {
+            ends.appended(
+                ms * 1_000_000,
+                &EntryAppended { index: 1, term: 1, digest: Command::OpenSession.digest() },
+                0,
+            );
+        }
         for (sequence, ms) in [(1, 0), (2, 50), (3, 60)] {
             ends.invoked(ms * 1_000_000, &Invoked { session, sequence, key: 1, write: 1 }, sequence);
         }
@@ -96,6 +120,12 @@ mod tests {
             ends.applies(NodeId(1), ms * 1_000_000, &applied, &mut Report::new(&mut found, Names::default()));
         }
         !found.failures.is_empty()
+    }
+
+    #[test]
+    fn before_the_first_write_the_timeout_counts_from_the_opening() {
+        assert!(is_reported(&[(99, 1, true)]));
+        assert!(!is_reported(&[(100, 1, true)]));
     }
 
     #[test]

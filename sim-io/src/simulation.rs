@@ -26,6 +26,7 @@
 //! | `typed` | the way back to that type, for code that is generic over scenarios |
 //! | `run` | [`Run`] and [`Node`]: what the program may ask |
 //! | `custom_fault` | [`CustomFault`]: a fault that the program defines |
+//! | `old_datagrams` | a custom fault that any program can add: late copies of datagrams |
 //! | `probes`, `prober` | [`Probes`]: writes and reads at every server after outages |
 //! | `twin` | a second node with the identity of a process |
 //! | `start_date` | the date at which runs begin |
@@ -56,6 +57,7 @@ mod typed;
 mod phase;
 mod run;
 mod custom_fault;
+mod old_datagrams;
 mod probes;
 mod prober;
 mod twin;

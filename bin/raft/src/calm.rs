@@ -12,13 +12,13 @@
 use std::time::Duration;
 
 use raft_async::Transport;
-use sim_io::nemesis::faults::{Isolate, Kill, Partition};
+use sim_io::nemesis::faults::{DiskStall, Isolate, Kill, Partition, Pause, PowerOff};
 use sim_io::nemesis::{Fault, PlannedCustomFault, PlannedFault, Target, When};
 use sim_io::net::TcpConfig;
 use sim_io::simulation::Draws;
 use sim_runtime::NodeId;
 
-use super::parameters::{Config, recovery_time};
+use super::parameters::{Config, OperatorParameters, recovery_time};
 use super::pursuit::Pursuit;
 use super::{RaftTimeline, operator, progress};
 
@@ -27,7 +27,7 @@ const MS: u64 = 1_000_000;
 /// With shorter timeouts, a long outage has too many elections and retries.
 const LONG_OUTAGES_FROM_TIMEOUT_MS: u64 = 100;
 
-fn is_drawn(draws: &Draws) -> bool {
+pub(super) fn is_drawn(draws: &Draws) -> bool {
     let per_million = match Pursuit::of(draws) {
         Some(Pursuit::Members) => 330_000,
         None | Some(Pursuit::Leaders | Pursuit::Snapshots) => 80_000,
@@ -47,7 +47,8 @@ fn length_ms(draws: &Draws, config: &Config) -> u64 {
     if has_long_outage(draws, config) {
         return draws.percent_of(recovery_time(config).as_millis() as u64, "calm: length", &[150, 200, 300]);
     }
-    progress::patience(config).as_millis() as u64 + 10 * config.parameters.raft.election_timeout_max_ms
+    let timeouts = 10 + config.parameters.operator.map_or(0, |_| operator::TIMEOUTS_BEFORE_RELIANCE);
+    progress::patience(config).as_millis() as u64 + timeouts * config.parameters.raft.election_timeout_max_ms
 }
 
 /// Replaces the later faults by a calm time, and slows the clients so that it costs little.
@@ -84,7 +85,7 @@ pub(super) fn draw_faults(draws: &Draws, timeline: &mut RaftTimeline) {
     draw_outage(draws, timeline, at_ns, Duration::from_nanos(end_ns.saturating_sub(at_ns).max(MS)));
 }
 
-/// A minority of the founders is down or isolated. A long outage can also separate all servers.
+/// A minority of the founders is down or isolated. A long outage can also pause it, stall its disks, or separate all servers.
 fn draw_outage(draws: &Draws, timeline: &mut RaftTimeline, at_ns: u64, lasts: Duration) {
     let (config, when, mut stream) =
         (timeline.config.clone(), When::At { at_ns }, draws.stream("calm: outage"));
@@ -100,14 +101,19 @@ fn draw_outage(draws: &Draws, timeline: &mut RaftTimeline, at_ns: u64, lasts: Du
         0 if is_long => apart.into(),
         0 if !has_operator => return,
         1 if !is_long => Kill { target }.into(),
+        1 => match stream.below(5) {
+            0 => PowerOff { target }.into(),
+            1 => Pause { target }.into(),
+            2 => DiskStall { target }.into(),
+            _ => Isolate { target }.into(),
+        },
         _ => Isolate { target }.into(),
     };
     PlannedFault { id: 0, when: when.clone(), what, lasts_us: lasts.as_micros() as u64 }.add_to(timeline);
-    if has_operator {
-        // The operator asks for a missing server as the leader, and may then go on to change the members.
-        let briefly = 6 * Duration::from_millis(config.parameters.raft.election_timeout_max_ms);
-        let lasts = if stream.chance(300_000) { lasts } else { briefly };
-        PlannedCustomFault::new(operator::FAVOUR, when, Target::Nodes(vec![servers[0]]), lasts)
-            .add_to(timeline);
+    if let Some(OperatorParameters { changes_members, .. }) = config.parameters.operator {
+        // The operator asks for a missing server as a voter or as the leader.
+        let name =
+            if changes_members && stream.chance(500_000) { operator::RELIANCE } else { operator::FAVOUR };
+        PlannedCustomFault::new(name, when, Target::Nodes(vec![servers[0]]), lasts).add_to(timeline);
     }
 }

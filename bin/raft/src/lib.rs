@@ -52,6 +52,7 @@ use oracles::{Instrumented, Judge, JudgeConfig, Recorder, Sweeps};
 use raft_async::mutant::Mutant;
 use raft_async::{ELECTION_TIMEOUT, Halt, Kv, Limits, Planted, Sessions, Transport, moments};
 use serde::{Deserialize, Serialize};
+use sim_io::CustomFault;
 use sim_io::fs::{DiskConfig, FSYNC_IN_FLIGHT};
 use sim_io::nemesis::{Fault, FaultKind, PlanConfig};
 use sim_io::net::{Net, NetConfig};
@@ -190,8 +191,10 @@ impl Raft {
             .shrink_to(&[3, 5])
             .probes(probes::definition())
             .custom_fault(operator::favour())
+            .custom_fault(operator::reliance())
             .custom_fault(lost_files::definition())
             .custom_fault(idle_connections::definition())
+            .custom_fault(CustomFault::old_datagrams().weight(0))
             .observe(judge)
             .progress(progress::obligations)
             .at_phase(report_phase)

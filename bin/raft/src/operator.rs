@@ -30,15 +30,28 @@ pub(super) const ACTION: Condition = Condition::new("operator action");
 /// While it lasts, the operator does nothing but make its server the leader. A wrong belief of a follower rarely does harm.
 pub(super) const FAVOUR: FaultName = FaultName::new("chosen as leader");
 
+/// While it lasts, the operator asks for two voters, of which its server is one. The cluster would then depend on that server.
+pub(super) const RELIANCE: FaultName = FaultName::new("chosen as voter");
+
+/// A change right after a fault may need the server that has just failed, and is not judged (`progress.rs`).
+pub(super) const TIMEOUTS_BEFORE_RELIANCE: u64 = 6;
+
 /// Interrupts the operator's action, which could correct that belief.
 #[derive(Default)]
 struct Interruption(Notify);
 
 pub(super) fn favour() -> CustomFault<Parameters> {
-    CustomFault::new(FAVOUR)
+    choice(FAVOUR).describe(|_| "is the operator's choice of leader".to_owned())
+}
+
+pub(super) fn reliance() -> CustomFault<Parameters> {
+    choice(RELIANCE).describe(|_| "is the operator's choice as one of two voters".to_owned())
+}
+
+fn choice(name: FaultName) -> CustomFault<Parameters> {
+    CustomFault::new(name)
         .weight(0)
         .on_begin(|run: &Run<Parameters>, _| run.shared::<Interruption>().0.notify_one())
-        .describe(|_| "is the operator's choice of leader".to_owned())
 }
 
 /// Works until the faults end, and then changes the voters once more. That must succeed, and servers that it removes run on.
@@ -73,15 +86,23 @@ pub(super) async fn run(me: Node, parameters: OperatorParameters) {
 
 async fn act(me: &Node, parameters: OperatorParameters, operator: &Operator, sample: &Sample) {
     let (world, limit) = (Handle::current(), Duration::from_millis(parameters.pause_ms) * 4);
-    let favourite = me.processes().into_iter().find(|server| FAVOUR.active_on(*server).is_some());
-    let transfers = favourite.is_some() || !parameters.changes_members || sample.split(0).range(0, 2) == 0;
+    let chosen =
+        |fault: FaultName| me.processes().into_iter().find(|server| fault.active_on(*server).is_some());
+    let (favourite, voter) = (chosen(FAVOUR), chosen(RELIANCE));
+    let transfers = !parameters.changes_members
+        || voter.is_none() && (favourite.is_some() || sample.split(0).range(0, 2) == 0);
+    let any = sample.split(1).range(1, me.processes().len() as u64) as u16;
     let (reached, done, not_done) = if transfers {
-        let any = sample.split(1).range(1, me.processes().len() as u64) as u16;
         let reached =
             operator.transfer_leadership(ServerId(favourite.map_or(any, |server| server.0)), limit).await;
         (reached, "leadership transfers completed", "leadership transfers not completed")
     } else {
-        let voters = some_servers(me, sample);
+        if voter.is_some() {
+            let timeout_ms = me.parameters().raft.election_timeout_max_ms;
+            sleep(Duration::from_millis(TIMEOUTS_BEFORE_RELIANCE * timeout_ms)).await;
+        }
+        let pair = voter.map(|voter| [voter.0, any].map(ServerId).into_iter().collect());
+        let voters = pair.unwrap_or_else(|| some_servers(me, sample));
         // It commits up to three configurations in turn.
         let reached = operator.change_voters(voters, 3 * limit).await;
         if reached.is_ok() && voters.len() == 1 {

@@ -2,6 +2,7 @@
 //!
 //! | seeds | faults |
 //! |---|---|
+//! | over UDP | a candidate or a leader gets copies of old datagrams |
 //! | with leases | a leader loses the other servers and keeps its clients |
 //! | with an operator | a server that breaks a premise is made the leader, or loses its leader and campaigns |
 //!
@@ -9,7 +10,8 @@
 
 use std::time::Duration;
 
-use raft_async::moments;
+use raft_async::{Transport, moments};
+use sim_io::FaultName;
 use sim_io::nemesis::faults::{CutLink, Pause, SlowLinks};
 use sim_io::nemesis::{Fault, Links, PlannedCustomFault, PlannedFault, Target, When};
 use sim_io::simulation::Draws;
@@ -28,6 +30,35 @@ pub(super) fn draw(draws: &Draws, timeline: &mut RaftTimeline) {
     }
     if timeline.config.parameters.operator.is_some() {
         promote_wrong_believers(&mut draws.stream("after premises"), timeline);
+    }
+    let has_datagrams = timeline.config.parameters.raft.transport == Transport::Udp;
+    if has_datagrams && !calm::is_drawn(draws) && draws.chance("has old datagrams", 400_000) {
+        repeat_old_datagrams(&mut draws.stream("old datagrams"), timeline);
+    }
+}
+
+/// A server that waits for replies gets those of its earlier elections and leaderships. A leader that believes them does harm only
+/// when it is replaced, so some then lose the other servers.
+fn repeat_old_datagrams(stream: &mut Stream, timeline: &mut RaftTimeline) {
+    const NAME: FaultName = FaultName::new("old datagrams");
+    let timeout_us = timeline.config.parameters.raft.election_timeout_max_ms * 1_000;
+    for _ in 0..8 {
+        let after_ns = stream.below(timeline.plan.heal_at_ns.max(1));
+        let after_commit = |delay_us| When::Point { name: moments::LEADER_COMMITTED, after_ns, delay_us };
+        let (when, parts_leader) = if stream.chance(500_000) {
+            let name = moments::ELECTION_IN_PROGRESS;
+            (When::Window { name, node: None, after_ns, fraction_per_mille: 0 }, false)
+        } else {
+            (after_commit(0), stream.chance(500_000))
+        };
+        PlannedCustomFault::new(NAME, when, Target::Hit, Duration::from_millis(1))
+            .with("choice", stream.below(1 << 16))
+            .add_to(timeline);
+        if parts_leader {
+            let what = CutLink { one: Target::Hit, other: Target::AllServers }.into();
+            let lasts_us = stream.range(2 * timeout_us, 3 * timeout_us);
+            PlannedFault { id: 0, when: after_commit(1), what, lasts_us }.add_to(timeline);
+        }
     }
 }
 

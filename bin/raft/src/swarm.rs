@@ -60,6 +60,9 @@ impl Raft {
                     config.lasting = None;
                     config.bad_disks.clear();
                 }
+                if Pursuit::of(draws) == Some(Pursuit::Snapshots) && !without.has(Feature::BadDisks) {
+                    fail_single_calls(draws, config);
+                }
                 // Of three servers, most quorums of two configurations overlap.
                 if Pursuit::of(draws) == Some(Pursuit::Members)
                     && may_add_servers
@@ -302,6 +305,17 @@ fn compact_often(draws: &Draws, config: &mut Config) {
     raft.snapshot_interval = Some(draws.doubling("short snapshot interval", 8, 63));
     raft.segment_bytes = draws.doubling("short segment", 64, 255);
     config.parameters.think_max_us /= 10;
+}
+
+/// One disk has next to no errors at random times. So its server runs until an error that waits for a rare call.
+fn fail_single_calls(draws: &Draws, config: &mut Config) {
+    let can_spare_one = config.processes >= 3 && config.bad_disks.is_empty() && config.lasting.is_none();
+    if can_spare_one && draws.chance("single disk errors", 500_000) {
+        let node =
+            NodeId(draws.stream("server with single disk errors").range(1, config.processes.into()) as u16);
+        config.bad_disks.insert(node, DiskConfig { io_error_per_million: 1, ..config.disk.clone() });
+        config.restart_after_ms = Some(config.timeout_ms.div_ceil(4));
+    }
 }
 
 /// At the usual rate, faults interrupt nearly every change of the voters. With fewer, servers leave and return many times in one run.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use raft_async::Planted;
 use raft_sim::raft::{self, Profile, Raft, RaftTimeline};
-use sim_io::nemesis::{Fault, Target};
+use sim_io::nemesis::{Fault, PlannedCustomFault, Target};
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::Category;
 use test_support::quick_or_full;
@@ -71,4 +71,17 @@ fn early_pre_votes_depose_the_leader_of_an_idle_cluster() {
     assert!(story.observations().iter().any(|observation| observation.contains(premise)), "{story}");
     let names_cuts = |sentence: &String| sentence.starts_with("The idle leader was cut off");
     assert!(story.proof.sentences.iter().any(names_cuts), "{story}");
+}
+
+#[test]
+fn copies_of_old_replies_elect_a_second_leader() {
+    let has_copies = |timeline: &RaftTimeline| {
+        PlannedCustomFault::all_in(timeline).iter().any(|fault| fault.name.as_str() == "old datagrams")
+    };
+    let mut failing = does_harm("stale_vote", 1, has_copies, &["vote counted but not cast"]);
+    let raft = Raft::of(Profile::Swarm).simulation();
+    let story = raft.tell(&failing).1.plain_lines();
+    assert!(story.iter().any(|line| line.contains("gets copies of old datagrams")));
+    PlannedCustomFault::take_from(&mut failing);
+    assert_eq!(raft.replay(&failing).findings.category(), Category::Pass, "seed {}", failing.seed);
 }

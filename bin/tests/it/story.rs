@@ -82,6 +82,20 @@ fn messages_of_streams_have_meanings() {
     assert_eq!(count("malformed"), 0);
 }
 
+/// A correct leader serves a read only after replies that it has asked for since. Others may arrive meanwhile.
+#[test]
+fn a_read_shows_when_each_reply_was_asked_for() {
+    for transport in [raft_async::Transport::Udp, raft_async::Transport::Tcp] {
+        let raft =
+            Raft { transport: Some(transport), duration_ms: Some(1_500), ..Raft::of(Profile::Reference) };
+        let lines = tell(&raft.simulation().timeline(4)).1.plain_lines();
+        let reads: Vec<_> = lines.iter().filter(|line| line.contains("serves a read")).collect();
+        let is_confirmed = |read: &&&String| read.matches("(asked after it, #").count() >= 2;
+        assert_eq!(reads.iter().find(|read| !is_confirmed(read)), None, "{transport:?}");
+        assert!(reads.iter().any(|read| read.contains("(asked before it, #")), "{transport:?}: {reads:?}");
+    }
+}
+
 /// What a server says of its votes and what arrives, over a run of every record: a vote that is counted was granted.
 #[test]
 fn causes_lie_before_what_follows_from_them() {

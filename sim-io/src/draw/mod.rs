@@ -14,6 +14,7 @@
 //! | incidents | all | the faults of each | `incident: VARIANT` | `incidents` |
 //! | rare moments | every fourth by default | 8 strikes that wait for a class of calls | `faults at a rare moment` with an id | `rare_moments` |
 //! | premises | the same, unless the simulation has none | 24 faults that wait for a broken premise | the same | `rare_moments` |
+//! | errors of disks | those with failing disks | for each, 4 errors that wait for a class of calls | the same | `rare_moments` |
 //! | long outage: faults | those with its times | the outage, and the time in which workloads are idle | `swarm: long outage` | `long_outage` |
 //! | targets | all, if kinds are limited or services named | the services that are struck; other targets | `swarm: some services`, .. | `targets` |
 //! | probes | those with rare moments, or the program's choice | nothing: one entry lasts throughout | | `probing` |
@@ -125,6 +126,9 @@ impl Choices {
         }
         if has_rare_moments && self.has_premises {
             rare_moments::aim_at_premises(&mut plan, seed, usual);
+        }
+        if self.rare_moments_percent > 0 {
+            rare_moments::aim_at_failing_disks(&mut plan, seed, usual, &config);
         }
         if let Some(long_outage) = long_outage {
             long_outage.add_to(&mut plan, &draws, &config.faults);

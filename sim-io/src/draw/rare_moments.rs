@@ -3,7 +3,7 @@
 //! Each waits from a random time: for the nth class of moments that occurs, so that a class counts once however many moments it has,
 //! or for the next broken premise.
 //!
-//! Invariants: no other fault of the seed is changed; a fault is one that `permitted.rs` allows.
+//! Invariants: no other fault of the seed is changed; a fault is one that `permitted.rs` allows, or an error of a disk that fails anyway.
 //! Not here: the classes (`crate::moments`).
 
 use sim_runtime::rng::{Stream, mix};
@@ -11,12 +11,17 @@ use sim_runtime::rng::{Stream, mix};
 use super::fault::FaultDraws;
 use super::kind::DrawnKind;
 use super::permitted::{Added, Enabled, Search};
+use crate::config::CoreConfig;
 use crate::frozen::ids;
 use crate::plan::{Action, Entry, FaultKind, FullPlan, Impact, MomentFault, PlanConfig, Target, Trigger};
 
 const MOMENTS: u32 = 8;
 /// Most broken premises do no harm whatever follows. A fault that waits in vain costs next to nothing.
 const PREMISES: u32 = 24;
+/// For each failing disk. A process usually stops at its first error, so only a few of them strike.
+const DISK_ERRORS: u32 = 4;
+/// Among the writes and syncs of one process.
+const MOST_CLASSES_OF_A_DISK: u64 = 16;
 /// Programs have from a few classes to some hundreds. Each doubling up to this is as likely as the next.
 const MOST_CLASSES: u64 = 63;
 /// The same among the classes of one kind of call.
@@ -76,6 +81,26 @@ pub(super) fn aim_at_premises(plan: &mut FullPlan, seed: u64, config: &PlanConfi
         let (kind, from_ns) = (DrawnKind::BuiltIn(*draws.stream.pick(&kinds)), any_time_ns(&mut draws));
         // The messages of that step are under way.
         plan.faults.push(kind.fault_at(&mut draws, id, from_ns, Trigger::Premise { delay_us: 0 }));
+    }
+}
+
+/// Adds errors that wait for classes of writes and syncs, on each disk that returns errors anyway. Errors at random times would almost
+/// never strike a file that is rarely written.
+pub(super) fn aim_at_failing_disks(plan: &mut FullPlan, seed: u64, config: &PlanConfig, disks: &CoreConfig) {
+    if config.is_none() || config.first_ms >= config.heal_at_ms {
+        return;
+    }
+    let failing = disks.bad_disks.iter();
+    let failing =
+        failing.filter(|(_, disk)| disk.io_error_per_million > 0 || disk.fsync_error_per_million > 0);
+    let nodes = failing.flat_map(|(node, _)| (0..DISK_ERRORS).map(|_| *node));
+    for (slot, node) in (MOMENTS + PREMISES..).zip(nodes) {
+        let (id, mut draws) = draws_of(slot, seed, config);
+        let nth = draws.stream.range(1, MOST_CLASSES_OF_A_DISK) as u32;
+        let trigger = Trigger::Class { nth, node: Some(node), spelling: None };
+        let (from_ns, action) =
+            (any_time_ns(&mut draws), Action::AtMoment(MomentFault::IoError, Target::Hit));
+        plan.faults.push(Entry { id, from_ns, trigger, action, lasts_us: 0 });
     }
 }
 

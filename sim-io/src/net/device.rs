@@ -20,11 +20,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::task::{Poll, Waker};
 
 use sim_runtime::device::{Coverage, Device, DeviceApi, DeviceId};
-use sim_runtime::rng::hash_bytes;
+use sim_runtime::rng::{Stream, hash_bytes};
 use sim_runtime::trace::Down;
 use sim_runtime::{Handle, NodeId, Owner};
 
 use super::addr::{Binding, Reached};
+use super::archive::Archive;
 use super::config::{LinkFault, NetConfig};
 use super::contents::Contents;
 use super::counts::Counts;
@@ -52,6 +53,8 @@ pub(super) struct Datagrams {
     /// Machines that stand still, and what waits in the rings of their network cards.
     frozen: Vec<(NodeId, VecDeque<u32>)>,
     counts: Counts,
+    /// Only in runs that may deliver old datagrams again.
+    archive: Option<Box<Archive>>,
 }
 
 /// How many datagrams the ring of a network card holds: the default of virtio-net.
@@ -101,6 +104,20 @@ impl Net {
     /// What was kept since [`Net::keep_contents`]; nothing more is kept.
     pub fn take_contents(&self) -> Contents {
         self.network.borrow_mut().net.contents.take().map(|contents| *contents).unwrap_or_default()
+    }
+
+    /// Keeps the datagrams that arrive from now on, for [`Net::send_old_datagrams`].
+    pub(crate) fn keep_datagrams(&self) {
+        self.network.borrow_mut().datagrams.archive.get_or_insert_default();
+    }
+
+    /// Lets copies of kept datagrams arrive at `to` now, unless their links are cut.
+    pub(crate) fn send_old_datagrams(&self, world: &Handle, to: NodeId, stream: &mut Stream) {
+        let Datagrams { archive, packets, .. } = &mut self.network.borrow_mut().datagrams;
+        let Some(archive) = archive else { return };
+        for (arrives_ns, (header, bytes)) in (world.now_ns() + 1..).zip(archive.choose(to, stream)) {
+            world.at(arrives_ns, Net::ID, u64::from(packets.insert(*header, bytes)));
+        }
     }
 
     /// Cuts the link from `from` to `to`, in this direction. Cuts count: the link is open again when each has
@@ -438,6 +455,9 @@ impl Datagrams {
 
     #[inline(always)]
     pub(super) fn note_delivery(&mut self, world: &Handle, net: &mut NetworkState, slot: u32, to: Owner) {
+        if let Some(archive) = &mut self.archive {
+            archive.keep(self.packets.get(slot));
+        }
         let Packet { header: packet, bytes } = self.packets.get(slot);
         let link = net.links.link(packet.link);
         self.counts.delivered += 1;

@@ -15,6 +15,7 @@
 //! | `network_state` | what datagrams and streams share: links, configuration, which machines have power |
 //! | `link` | the fate of a message on a link, cuts |
 //! | `packet` | datagrams under way and in receive buffers |
+//! | `archive` | datagrams that have arrived, for late copies |
 //! | `socket` | receive buffers and who waits at them |
 //! | `queue` | what is taken in the order in which it came |
 //! | `errors` | errors with the numbers of the operating system |
@@ -62,6 +63,7 @@ pub(crate) mod counts;
 mod network_state;
 mod link;
 mod packet;
+mod archive;
 mod socket;
 mod queue;
 mod errors;

@@ -161,6 +161,7 @@ impl Core {
         let prober = probes.map(|probes| Prober::new(probes, run.clone()));
         let unfinished = self.add_nodes(&world.handle(), &run, &operator, prober.is_some());
         configure_devices(&world.handle(), &run);
+        super::old_datagrams::prepare(&world.handle(), &plan);
         let begun = Begun::default();
         let director = Director {
             run: run.clone(),

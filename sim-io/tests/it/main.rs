@@ -21,6 +21,7 @@ mod net_addresses;
 mod net_conformance;
 mod net_datagrams;
 mod net_streams;
+mod old_datagrams;
 mod page;
 mod phases;
 mod probes;

@@ -157,3 +157,25 @@ fn an_explanation_names_the_premises_that_were_broken_before_the_failure() {
     );
     assert!(!observed(20).contains("careful"));
 }
+
+#[test]
+fn a_failing_disk_fails_a_rare_write() {
+    /// Ignores errors of its log, and does not expect one of its snapshot.
+    async fn logger() -> io::Result<()> {
+        let log = fs::File::create("/log").await?;
+        loop {
+            for _ in 0..100 {
+                let _ = log.append(b"entry").await;
+                sleep(Duration::from_millis(1)).await;
+            }
+            fs::write("/snapshot", "state").await.expect("the snapshot is written");
+        }
+    }
+    let simulation = || {
+        let seldom = fs::DiskConfig { io_error_per_million: 1, ..fs::DiskConfig::default() };
+        let logging = keeping(&[FaultKind::Drift]).processes(1, |_| logger());
+        logging.configure(|config| config.bad_disks = [(sim_io::NodeId(1), seldom)].into())
+    };
+    assert_eq!(first_failure(&simulation().rare_moments(0)), None);
+    assert!(first_failure(&simulation()).is_some());
+}

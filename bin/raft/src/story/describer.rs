@@ -41,9 +41,21 @@ pub(super) struct Describer {
     pub commands: OrderedMap<u64, (String, Call)>,
     /// The commands that servers propose themselves, by digest.
     own_commands: OrderedMap<u64, Command>,
+    /// For an AppendEntries, its first sending. For a reply to one, the sending that it answers.
+    pub asked: OrderedMap<FrameId, Option<u64>>,
     pub beliefs: Beliefs,
     pub leaders: Vec<Leader>,
     pub lost: Vec<Lost>,
+}
+
+/// A message, by the place of its bytes in the tape. It is the same for each sending and for each copy that arrives.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct FrameId(usize);
+
+impl FrameId {
+    pub fn of(frame: &[u8]) -> Self {
+        Self(frame.as_ptr().addr())
+    }
 }
 
 /// An operation of a client.
@@ -91,6 +103,7 @@ impl Describer {
             own_commands: [Command::Noop, Command::OpenSession]
                 .map(|command| (command.digest(), command))
                 .into(),
+            asked: OrderedMap::new(),
             beliefs: Beliefs::default(),
             leaders: Vec::new(),
             lost: Vec::new(),
@@ -306,13 +319,25 @@ impl Describer {
         let lease = self.beliefs.take_lease(record.node.0.into());
         let history = self.history(record.node.0.into());
         history.life.read_served = Some(at);
-        let (servers, request) = history.confirmed_read();
-        let servers = if servers.is_empty() { "none".to_owned() } else { words::nodes(servers, " ") };
+        let request = history.serve_read();
+        let request = request.as_ref();
+        let (mut servers, mut early) = (Vec::new(), Vec::new());
+        for (from, reply) in request.iter().flat_map(|request| &request.replies) {
+            let is_early = reply.asked < request.map(|request| request.receipt.received);
+            let order = if is_early { "before" } else { "after" };
+            let asked = reply.asked.map_or_else(String::new, |at| format!(" (asked {order} it, #{at})"));
+            servers.push(format!("n{from}{asked}"));
+            if is_early {
+                early.extend(records([reply.receipt]).chain(reply.asked));
+            }
+        }
+        let servers = if servers.is_empty() { "none".to_owned() } else { servers.join(", ") };
         let text = format!(
             "serves a read at index {read_index}, applied {applied}; replies since the request: {servers}"
         );
         Description::new(Weight::Cause, text)
-            .after(records(request))
+            .after(records(request.map(|request| request.receipt)))
+            .after(early)
             .after(history.life.leader)
             .after(successor)
             .after(lease)

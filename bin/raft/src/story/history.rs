@@ -3,7 +3,7 @@
 //! The state itself (role, term, log, commit index) is in the model, [`oracles::Cluster`]. In this file, `at` and all other
 //! numbers without a unit or name of their own are ordinals of records.
 
-use sim_ordered::{CompactSort, OrderedMap};
+use sim_ordered::OrderedMap;
 
 use oracles::replica::HardState;
 
@@ -46,8 +46,25 @@ pub(super) struct Request {
     pub receipt: Receipt,
     pub is_read: bool,
     pub is_answered: bool,
-    /// The servers that replied to an AppendEntries since.
-    pub replies: Vec<u64>,
+    /// By server: of its replies to AppendEntries since, the one that was asked for last.
+    pub replies: OrderedMap<u64, Reply>,
+}
+
+/// A reply to AppendEntries that arrived.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct Reply {
+    pub receipt: Receipt,
+    /// The sending of the newest AppendEntries of this leader that the follower had received when it replied.
+    pub asked: Option<u64>,
+}
+
+impl Request {
+    pub fn add_reply(&mut self, from: u64, reply: Reply) {
+        let known = self.replies.entry(from).or_insert(reply);
+        if reply.asked > known.asked {
+            *known = reply;
+        }
+    }
 }
 
 /// The history of a node.
@@ -88,6 +105,8 @@ pub(super) struct Life {
     pub votes: Vec<(u64, u64)>,
     /// The latest AppendEntries.
     pub append: Option<Receipt>,
+    /// By leader: the sending of the newest AppendEntries that has arrived.
+    pub newest_appends: OrderedMap<u64, u64>,
     /// The latest part of a snapshot.
     pub chunk: Option<Receipt>,
     /// By candidate and term: the latest vote request.
@@ -186,15 +205,12 @@ impl History {
         self.life.matched.iter().filter_map(first).collect()
     }
 
-    /// The servers that replied since the oldest pending read arrived, and the receipt of that read.
-    pub fn confirmed_read(&self) -> (Vec<u64>, Option<Receipt>) {
-        let pending = self.life.requests.values().filter(|request| request.is_read && !request.is_answered);
-        let Some(oldest) = pending.min_by_key(|request| request.receipt.received) else {
-            return (Vec::new(), None);
-        };
-        let mut servers = oldest.replies.clone();
-        servers.compact_sort();
-        servers.dedup();
-        (servers, Some(oldest.receipt))
+    /// The read that is served now: the one that has been pending for the longest time.
+    pub fn serve_read(&mut self) -> Option<Request> {
+        let pending =
+            self.life.requests.values_mut().filter(|request| request.is_read && !request.is_answered);
+        let oldest = pending.min_by_key(|request| request.receipt.received)?;
+        oldest.is_answered = true;
+        Some(oldest.clone())
     }
 }

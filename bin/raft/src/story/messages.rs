@@ -4,21 +4,22 @@ use raft_async::trace::RoleKind;
 use raft_async::types::Index;
 use raft_async::wire::{self, Answer, AppendOutcome, AppendRequest, Ballot, Message};
 use sim_io::story::{Description, Seen, Weight};
+use sim_ordered::OrderedMap;
 
-use super::describer::Describer;
-use super::history::{Granted, Receipt, Request, records};
+use super::describer::{Describer, FrameId};
+use super::history::{Granted, Receipt, Reply, Request, records};
 use super::words;
 
 impl Describer {
     pub(super) fn messages(&mut self, seen: &Seen<'_>) -> Description {
         Description::joined(seen.messages.iter().map(|(frame, sent)| match wire::decode(frame) {
-            Ok(message) if seen.arrives => self.received(seen, *sent, &message),
-            Ok(message) => self.sent(seen, &message),
+            Ok(message) if seen.arrives => self.received(seen, *sent, FrameId::of(frame), &message),
+            Ok(message) => self.sent(seen, FrameId::of(frame), &message),
             Err(wire::Malformed) => Description::new(Weight::Cause, "a malformed frame"),
         }))
     }
 
-    fn sent(&mut self, seen: &Seen<'_>, message: &Message<'_>) -> Description {
+    fn sent(&mut self, seen: &Seen<'_>, frame: FrameId, message: &Message<'_>) -> Description {
         let (at, node, to) = (seen.ordinal, u64::from(seen.record.node.0), u64::from(seen.peer.0));
         let mut told =
             Description::new(Weight::Cause, words::message(message)).counted(words::label(message));
@@ -51,11 +52,13 @@ impl Describer {
                 told
             }
             Message::Append(append) => {
+                self.asked.entry(frame).or_insert(Some(at));
                 let indices = (append.prev.index.0 + 1..).take(append.entries.len());
                 let appended = indices.filter_map(|index| history.stored(index).appended).max();
                 told.after(history.life.leader).after(appended)
             }
             Message::AppendReply(reply) => {
+                self.asked.entry(frame).or_insert(history.life.newest_appends.get(&to).copied());
                 told = told.after(records(history.life.append));
                 if let AppendOutcome::Matched(Index(index)) = reply.outcome {
                     history.append_replies.push((index, at));
@@ -73,7 +76,11 @@ impl Describer {
                 let call = (request.session.0, request.sequence.0);
                 told.after(self.operations.get(&call).map(|operation| operation.invoked))
             }
-            Message::ClientReply(reply) if matches!(reply.answer, Answer::NotLeader { .. }) => told,
+            Message::ClientReply(reply) if matches!(reply.answer, Answer::NotLeader { .. }) => {
+                let call = (reply.session.0, reply.sequence.0);
+                history.life.requests.entry(call).and_modify(|request| request.is_answered = true);
+                told
+            }
             Message::ClientReply(reply) => {
                 let call = (reply.session.0, reply.sequence.0);
                 let is_read = self.operations.get(&call).is_some_and(|operation| operation.is_read);
@@ -88,7 +95,13 @@ impl Describer {
         }
     }
 
-    fn received(&mut self, seen: &Seen<'_>, sent: Option<u64>, message: &Message<'_>) -> Description {
+    fn received(
+        &mut self,
+        seen: &Seen<'_>,
+        sent: Option<u64>,
+        frame: FrameId,
+        message: &Message<'_>,
+    ) -> Description {
         let receipt = Receipt { received: seen.ordinal, sent };
         let (node, from) = (u64::from(seen.record.node.0), u64::from(seen.peer.0));
         let mut told = Description::new(Weight::Cause, words::message(message));
@@ -110,10 +123,16 @@ impl Describer {
             Message::VoteReply(_) => {}
             Message::Append(append) => {
                 history.life.append = Some(receipt);
+                if let Some(&Some(asked)) = self.asked.get(&frame) {
+                    let newest = history.life.newest_appends.entry(from).or_default();
+                    *newest = asked.max(*newest);
+                }
                 told.note = self.log_at_previous_entry(node, append);
             }
             Message::AppendReply(reply) => {
-                history.life.requests.values_mut().for_each(|request| request.replies.push(from));
+                let arrived = Reply { receipt, asked: self.asked.get(&frame).copied().flatten() };
+                let pending = history.life.requests.values_mut().filter(|request| !request.is_answered);
+                pending.for_each(|request| request.add_reply(from, arrived));
                 let replica = self.replica(node);
                 let is_current = replica.role == RoleKind::Leader && replica.hard.term == reply.term.0;
                 if let AppendOutcome::Matched(index) = reply.outcome
@@ -127,7 +146,7 @@ impl Describer {
             Message::ClientRequest(request) => {
                 let call = (request.session.0, request.sequence.0);
                 let is_read = request.op.is_read();
-                let request = Request { receipt, is_read, is_answered: false, replies: Vec::new() };
+                let request = Request { receipt, is_read, is_answered: false, replies: OrderedMap::new() };
                 history.life.requests.insert(call, request);
             }
             Message::ClientReply(reply) => {

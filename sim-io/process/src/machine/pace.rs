@@ -22,9 +22,12 @@ const STEP: Duration = Duration::from_micros(10);
 /// Readings of a clock between two delays.
 pub(super) const FREE_READINGS: u32 = 256;
 
-/// Polls without a wait, before each further one takes a step. Event loops poll through the last millisecond before a timer, and
-/// some wake themselves until another thread has gone on.
-const FREE_POLLS: u32 = 64;
+/// Polls without a wait that take no time.
+const FREE_POLLS: u32 = 16;
+/// The next ones pass a millisecond quickly: event loops poll through the last one before a timer, and some wake themselves until
+/// another thread has gone on. A longer loop may be working, so its further polls take one step.
+const LONG_POLLS: u32 = 12;
+const LONG_POLL: Duration = Duration::from_micros(100);
 
 /// Counts the calls of a program since it has rested.
 #[derive(Default)]
@@ -97,15 +100,17 @@ impl Polling {
 
     /// Counts a call such as `epoll_wait`, and returns its delay.
     pub(crate) fn count_poll(&self) -> Option<Duration> {
-        (self.polls.replace(self.polls.get().saturating_add(1)) >= FREE_POLLS).then_some(STEP)
+        let earlier = self.polls.replace(self.polls.get().saturating_add(1));
+        let delay = if earlier.checked_sub(FREE_POLLS)? < LONG_POLLS { LONG_POLL } else { STEP };
+        // The thread does not block by this delay.
+        self.call_began_ns.update(|began_ns| began_ns.map(|ns| ns + delay.as_nanos() as u64));
+        Some(delay)
     }
 
     fn end_if_blocked(&self) {
-        if self
-            .call_began_ns
-            .take()
-            .is_some_and(|began_ns| Duration::from_nanos(Handle::current().now_ns() - began_ns) > 2 * STEP)
-        {
+        if self.call_began_ns.take().is_some_and(|began_ns| {
+            Duration::from_nanos(Handle::current().now_ns().saturating_sub(began_ns)) > 2 * STEP
+        }) {
             self.readings.take();
             self.elapsed.take();
             self.polls.take();

@@ -1,5 +1,5 @@
 // An event loop that rounds its timeout down polls through the last millisecond before each timer, as libqb (corosync) does.
-// Fails if that takes more than 400 calls for each timer. This is about cost: the result is right either way.
+// Fails if that takes more than 40 calls for each timer. This is about cost: the result is right either way.
 // test: node-only
 #include <stdio.h>
 #include <sys/epoll.h>
@@ -18,5 +18,5 @@ int main(void) {
     for (int timer = 0; timer < 10; timer++)
         for (long due = now() + 20999000, left; (left = due - now()) > 0; calls++) epoll_wait(poller, &event, 1, left / 1000000);
     printf("%ld calls for each timer\n", calls / 10);
-    return calls / 10 > 400;
+    return calls / 10 > 40;
 }

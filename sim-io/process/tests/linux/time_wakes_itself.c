@@ -1,5 +1,5 @@
 // An event loop that wakes itself until another thread has slept for a millisecond, as Erlang's poll thread does.
-// Fails if that takes more than 400 rounds. This is about cost: the result is right either way.
+// Fails if that takes more than 40 rounds. This is about cost: the result is right either way.
 // test: node-only
 #include <poll.h>
 #include <pthread.h>
@@ -23,5 +23,5 @@ int main(void) {
     for (char byte; !is_done; rounds++)
         if (write(ends[1], "!", 1) != 1 || poll(&(struct pollfd){ends[0], POLLIN}, 1, -1) != 1 || read(ends[0], &byte, 1) != 1) return 2;
     printf("%ld rounds\n", rounds);
-    return rounds > 400;
+    return rounds > 40;
 }

@@ -24,7 +24,7 @@ mod watch;
 mod turn;
 
 use serde::Serialize;
-use sim_runtime::{NodeId, Owner};
+use sim_runtime::{Handle, NodeId, Owner};
 
 pub(crate) use aim::{AutomaticAim, MomentAim, path_pattern};
 pub(crate) use class::Classifier;
@@ -32,6 +32,11 @@ pub use class::MomentClass;
 pub(crate) use turn::Turn;
 pub use turn::system_call_turn;
 pub(crate) use watch::{Moments, Passed, Striker, Timing};
+
+/// Whether this is the pilot run of a sweep, to which faults are added later.
+pub fn is_pilot_of_sweep(world: &Handle) -> bool {
+    world.device::<Moments>().is_recording()
+}
 
 /// The kind of call after which a moment comes.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]

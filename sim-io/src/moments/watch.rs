@@ -105,6 +105,10 @@ impl Moments {
         self.recorder.replace(Some(Box::new(recorder)));
     }
 
+    pub(super) fn is_recording(&self) -> bool {
+        self.recorder.borrow().is_some()
+    }
+
     /// Has `fault` begin at this moment, on `node` or anywhere.
     pub fn aim(&self, fault: u32, aim: AutomaticAim, node: Option<NodeId>, after_ns: u64) {
         self.triggers.borrow_mut().add(fault, aim, node, after_ns);

@@ -7,6 +7,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `pilot` | the moments of a run, and their classes |
+//! | `random_names` | one class for files with random names |
 //! | `fault` | the faults, and those that a simulation is meant to survive |
 //! | `strikes` | pairs of moment and fault: their order, and their timelines |
 //! | `report` | the result |
@@ -17,6 +18,7 @@
 //! Not here: how a fault strikes at a moment (`crate::moments`), workers (`sim_runner::campaign`).
 
 mod pilot;
+mod random_names;
 mod fault;
 mod strikes;
 mod report;

@@ -12,6 +12,7 @@ use sim_runtime::verdict::RunReport;
 use sim_runtime::waiting_loops::until_known;
 use sim_runtime::{Handle, NodeId};
 
+use super::random_names::folded;
 use crate::moments::{Classifier, MomentAim, MomentClass, MomentKind, Moments, Passed};
 use crate::simulation::{Core, CoreTimeline};
 
@@ -96,7 +97,7 @@ impl Recorder {
         let nth = self.at_instant.entry((node, call.kind, object)).or_default();
         *nth += 1;
         let aim = MomentAim { kind: call.kind, nth: *nth, object };
-        let (class, next) = (self.nodes.class(world, call, object, callers), self.classes.len());
+        let (class, next) = (self.nodes.class(world, call, &folded(object), callers), self.classes.len());
         let class = *self.classes.entry(class).or_insert(next);
         let (peer, may_fail) = (call.peer, call.may_fail);
         self.moments.push(PilotMoment { ordinal, node, peer, at_ns, aim, class, may_fail, callers });

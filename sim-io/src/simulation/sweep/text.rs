@@ -117,10 +117,12 @@ impl<P> SweepFinding<P> {
         let Self { failure, fault, class, node, at_ns, times, .. } = self;
         let at = format!("{}.{:03} ms", at_ns / 1_000_000, at_ns / 1_000 % 1_000);
         let mark = if self.is_known { "known: " } else { "" };
-        let lines = [
-            format!("{mark}{}: {}: {}", failure.category, failure.property, failure.evidence),
-            format!("  in {}; first with {fault} at {at}, {node} as {class}", counted(*times, "run")),
-        ];
+        let evidence = failure.evidence.replace('\t', "    ");
+        let mut evidence = evidence.lines();
+        let first = evidence.next().unwrap_or_default();
+        let mut lines = vec![format!("{mark}{}: {}: {first}", failure.category, failure.property)];
+        lines.extend(evidence.map(|line| format!("    {line}")));
+        lines.push(format!("  in {}; first with {fault} at {at}, {node} as {class}", counted(*times, "run")));
         let reproduce = self.reproduce.iter().map(|command| format!("  reproduce: {command}"));
         lines.into_iter().chain(reproduce).map(|line| escaped(&line)).collect()
     }

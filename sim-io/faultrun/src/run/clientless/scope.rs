@@ -1,5 +1,6 @@
 //! Says what a run without a client does not check, and marks one that has checked no recovery.
 
+use sim_io::moments::is_pilot_of_sweep;
 use sim_io::{Category, NodeId};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
@@ -72,7 +73,8 @@ pub(super) fn report(context: &Context, spared: &[NodeId]) {
 
 /// For a run that is over.
 pub(in crate::run) fn judge(context: &Context) {
-    if !context.cluster.test.faults.is_empty() && !context.read(|state| state.has_had_fault) {
+    let needs_fault = !context.cluster.test.faults.is_empty() && !is_pilot_of_sweep(&Handle::current());
+    if needs_fault && !context.read(|state| state.has_had_fault) {
         let evidence = "no fault began while the services ran".to_owned();
         Handle::current().fail(Category::Idle, "faults", "none began", evidence);
     }

@@ -97,13 +97,13 @@ fn a_sweep_strikes_between_two_calls_of_a_server() {
 }
 
 #[test]
-fn a_first_start_is_swept_without_a_client() {
+fn a_sweep_needs_no_client_and_no_planned_fault() {
     let script = "[ ! -e state ] || [ -s state ] || { echo empty >&2; exit 1; }
-        sleep 1; for i in 1 2 3; do echo >$(mktemp -u tmp.XXXXXXXXXX); done; echo new >state; sleep 1000";
+        sleep 3; for i in 1 2 3; do echo >$(mktemp -u tmp.XXXXXXXXXX); done; echo new >state; sleep 1000";
     Project::new("services:\n  s: {command: sh /cluster/s.sh, healthcheck: {test: [CMD, 'true']}}")
         .with("s.sh", script)
         .run("sweep 1 --faults kill --no-planned-faults")
-        .expect(1, &["\n    empty\n", "create /home/user/state", "3/3  process: create /home/user/tmp.# "]);
+        .expect(1, &["\n    empty\n", "create /home/user/state", "2/2  process: create /home/user/tmp.# "]);
 }
 
 #[test]

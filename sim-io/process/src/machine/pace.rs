@@ -64,6 +64,7 @@ pub(crate) struct Polling {
     elapsed: Cell<Duration>,
     /// Calls such as `epoll_wait`.
     polls: Cell<u32>,
+    is_poll_delayed: Cell<bool>,
     /// When its last call began, unless that was a probe.
     call_began_ns: Cell<Option<u64>>,
     /// The length of its last call, if that was a sleep below the timer slack.
@@ -102,15 +103,23 @@ impl Polling {
     pub(crate) fn count_poll(&self) -> Option<Duration> {
         let earlier = self.polls.replace(self.polls.get().saturating_add(1));
         let delay = if earlier.checked_sub(FREE_POLLS)? < LONG_POLLS { LONG_POLL } else { STEP };
-        // The thread does not block by this delay.
-        self.call_began_ns.update(|began_ns| began_ns.map(|ns| ns + delay.as_nanos() as u64));
+        self.is_poll_delayed.set(true);
         Some(delay)
     }
 
+    /// The delay of a call is over. That of a poll is no blocking, however late the timers of the seed are.
+    pub(crate) fn note_end_of_delay(&self) {
+        if self.is_poll_delayed.take() {
+            self.call_began_ns.set(Some(Handle::current().now_ns()));
+        }
+    }
+
     fn end_if_blocked(&self) {
-        if self.call_began_ns.take().is_some_and(|began_ns| {
-            Duration::from_nanos(Handle::current().now_ns().saturating_sub(began_ns)) > 2 * STEP
-        }) {
+        if self
+            .call_began_ns
+            .take()
+            .is_some_and(|began_ns| Duration::from_nanos(Handle::current().now_ns() - began_ns) > 2 * STEP)
+        {
             self.readings.take();
             self.elapsed.take();
             self.polls.take();

@@ -76,6 +76,7 @@ async fn handle(ctx: &Context) -> Result<Answer> {
         || is_tapped_write(ctx, row);
     if let Some(delay) = delay(ctx, row) {
         sleep(delay).await;
+        ctx.thread.polling.note_end_of_delay();
     } else if !is_local && !ctx.process.launch.queue.is_empty() {
         ctx.thread.waker.wake_by_ref();
         suspend().await;

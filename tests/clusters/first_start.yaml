@@ -15,4 +15,4 @@ x-faultrun:
     sh -c 'until sleep 0.6; python3 client.py {server} setup </dev/null; do :; done;
     while sleep 0.2; do echo "{\"f\":\"add\",\"value\":1005}"; done | python3 client.py {server} | grep -m 1 "\"ok\""'
   check: >
-    sh -c 'for i in $$(seq 20); do echo "{\"f\":\"read\"}"; sleep 1; done | python3 client.py {server} | grep -m 1 "\"ok\".*1005"'
+    sh -c 'for i in $$(seq 20); do echo "{\"f\":\"read\"}"; sleep 1; done | python3 client.py {server} | tee /dev/stderr | grep -m 1 "\"ok\".*1005"'

@@ -22,9 +22,12 @@ const STEP: Duration = Duration::from_micros(10);
 /// Readings of a clock between two delays.
 pub(super) const FREE_READINGS: u32 = 256;
 
-/// Polls without a wait, before each further one takes a step. Event loops poll through the last millisecond before a timer, and
-/// some wake themselves until another thread has gone on.
-const FREE_POLLS: u32 = 64;
+/// Polls without a wait that take no time.
+const FREE_POLLS: u32 = 16;
+/// The next ones pass a millisecond quickly: event loops poll through the last one before a timer, and some wake themselves until
+/// another thread has gone on. A longer loop may be working, so its further polls take one step.
+const LONG_POLLS: u32 = 12;
+const LONG_POLL: Duration = Duration::from_micros(100);
 
 /// Counts the calls of a program since it has rested.
 #[derive(Default)]
@@ -61,6 +64,7 @@ pub(crate) struct Polling {
     elapsed: Cell<Duration>,
     /// Calls such as `epoll_wait`.
     polls: Cell<u32>,
+    is_poll_delayed: Cell<bool>,
     /// When its last call began, unless that was a probe.
     call_began_ns: Cell<Option<u64>>,
     /// The length of its last call, if that was a sleep below the timer slack.
@@ -97,7 +101,17 @@ impl Polling {
 
     /// Counts a call such as `epoll_wait`, and returns its delay.
     pub(crate) fn count_poll(&self) -> Option<Duration> {
-        (self.polls.replace(self.polls.get().saturating_add(1)) >= FREE_POLLS).then_some(STEP)
+        let earlier = self.polls.replace(self.polls.get().saturating_add(1));
+        let delay = if earlier.checked_sub(FREE_POLLS)? < LONG_POLLS { LONG_POLL } else { STEP };
+        self.is_poll_delayed.set(true);
+        Some(delay)
+    }
+
+    /// The delay of a call is over. That of a poll is no blocking, however late the timers of the seed are.
+    pub(crate) fn note_end_of_delay(&self) {
+        if self.is_poll_delayed.take() {
+            self.call_began_ns.set(Some(Handle::current().now_ns()));
+        }
     }
 
     fn end_if_blocked(&self) {

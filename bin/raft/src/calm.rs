@@ -63,6 +63,10 @@ pub(super) fn configure(draws: &Draws, config: &mut Config) {
         parameters.raft.step_down_after_ms = None;
     }
     config.network.tcp.rto_max_ms = TcpConfig::reliable().rto_max_ms;
+    if has_long_outage(draws, config) {
+        // Handshakes that a long outage has interrupted would fill a short backlog for another minute. On Linux they do not count.
+        config.network.tcp.backlog = TcpConfig::reliable().backlog;
+    }
     // Only before an operator has changed them is it known which servers vote.
     let percents: &[u64] = if config.parameters.operator.is_some() { &[0, 0, 50] } else { &[50] };
     let faults_ms = draws.percent_of(config.faults.heal_at_ms, "calm: beginning", percents);

@@ -162,3 +162,10 @@ fn operations_of_a_session_overlap_where_that_is_drawn() {
     }
     assert!(most >= 4, "{most} at a time in seed {seed}");
 }
+
+#[test]
+fn a_long_outage_leaves_room_for_new_connections() {
+    // With a backlog of three, nobody could connect to the server that had been isolated.
+    let report = Raft::of(Profile::Swarm).simulation().run_seed(261_228_064_407_193);
+    assert_eq!(report.findings.category(), Category::Pass, "{:?}", report.findings);
+}

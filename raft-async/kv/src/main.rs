@@ -9,7 +9,7 @@
 //! | `data_dir` | lock, format version and identity of a data folder |
 //! | `store` | `put`, `get`, `cas`, `delete` |
 //! | `operate` | `status`, `members`, `transfer` |
-//! | `recover` | the way out after the loss of the quorum |
+//! | `recover` | makes one server the only voter after the loss of the quorum |
 //! | `error` | errors and exit statuses |
 
 mod args;

@@ -35,6 +35,16 @@ use crate::trace::WindowHit;
 /// latest record. A correct program never reaches it, so reports do not list it as missed.
 pub const PREMISE_BROKEN: Moment = Moment::new("premise broken");
 
+/// The point at which a server has answered a write and is still syncing. It need not be wrong, and many servers never reach it.
+#[doc(hidden)]
+pub const ACKNOWLEDGED_DURING_SYNC: Moment = Moment::new("write acknowledged during a sync");
+
+/// Whether faults wait for this moment only in case it comes, so that reports do not list it as missed.
+#[doc(hidden)]
+pub fn is_unexpected(moment: &str) -> bool {
+    [PREMISE_BROKEN, ACKNOWLEDGED_DURING_SYNC].iter().any(|known| known.name() == moment)
+}
+
 /// A window or point, as one who waited for it gets to know it.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct Opened {
@@ -127,7 +137,7 @@ impl Windows {
             self.waiters.retain(|waiter| !waiter.tell.is_closed());
             self.sweep_at = SWEEP_FROM.max(2 * self.waiters.len());
         }
-        if waiter.name != PREMISE_BROKEN.name() {
+        if !is_unexpected(waiter.name) {
             self.awaited.insert(waiter.name);
         }
         self.waiters.push(waiter);

@@ -18,8 +18,8 @@ use crate::parameters::Rules;
 use crate::prepare;
 use crate::run::first_start::{self, FreshStart};
 use crate::run::{
-    Context, Mode, antithesis, client, client_pauses, clientless, deadlines, devices, driver, history, host,
-    losses, operator, probes, status,
+    Context, Mode, antithesis, client, client_pauses, clientless, deadlines, devices, driver, early_answers,
+    history, host, losses, operator, probes, status,
 };
 use crate::saved::Steps;
 
@@ -94,6 +94,7 @@ impl Subject {
                 client_pauses::draw(draws, timeline);
             }
             losses::draw_absent_peers(&drawn, draws, timeline);
+            early_answers::draw(&drawn, draws, timeline);
         });
         let subject = self.clone();
         let longest =

@@ -131,6 +131,8 @@ pub(super) struct Disk {
     pub(super) failing_fsyncs: u32,
     /// How often the power has failed: handles of before are of another world.
     pub(super) power_losses: u32,
+    /// The syncs of its node that have ended.
+    pub(super) ended_syncs: u64,
     /// Where stories say that a volume is.
     pub(super) shown_root: Option<PathBuf>,
     pub(super) extras: DiskExtras,
@@ -149,6 +151,7 @@ impl Default for Disk {
             frozen: false,
             failing_fsyncs: 0,
             power_losses: 0,
+            ended_syncs: 0,
             shown_root: None,
             extras: DiskExtras::default(),
         };

@@ -244,6 +244,7 @@ impl Disks {
             disk.finish_commit(*commit);
         }
         disk.release(id);
+        state.disk(owner.node).ended_syncs += 1;
         let sync = &mut state.syncs[slot];
         let waiting = sync.waiting.take();
         sync.outcome = Some(if fails { Outcome::Failed } else { Outcome::Done });
@@ -273,6 +274,12 @@ impl Disks {
         if let Some(waiting) = waiting {
             world.wake(waiting);
         }
+    }
+
+    /// The number of syncs of `node` that have ended in this run.
+    #[doc(hidden)]
+    pub fn ended_syncs(&self, node: NodeId) -> u64 {
+        self.state().disk(node).ended_syncs
     }
 
     /// A machine that was frozen has gone down: its next process finds it going.

@@ -234,7 +234,7 @@ impl Nemesis {
     fn declare_counters(&self) {
         let enabled = self.plan.kinds.iter().copied().map(Kind::BuiltIn);
         let enabled = enabled.chain(self.table.enabled_custom().map(Kind::Custom));
-        let expected = self.plan.faults.iter().filter(|fault| !fault.trigger.awaits_premise());
+        let expected = self.plan.faults.iter().filter(|fault| !fault.trigger.is_unexpected());
         let mut declared = Vec::new();
         for kind in enabled.chain(expected.map(|fault| self.table.kind_of(&fault.action))) {
             if !declared.contains(&kind.name()) {
@@ -256,7 +256,7 @@ impl Nemesis {
             .plan
             .faults
             .iter()
-            .filter(|fault| fault.trigger.is_aimed() && !fault.trigger.awaits_premise());
+            .filter(|fault| fault.trigger.is_aimed() && !fault.trigger.is_unexpected());
         self.unfired.borrow_mut().extend(aimed.map(|fault| fault.id));
         if !self.unfired.borrow().is_empty() {
             self.world.count(FIRED, 0);

@@ -1,7 +1,7 @@
 //! [`Entry`]: one fault of a plan, with the [`Trigger`] that begins it.
 
 use sim_runtime::NodeId;
-use sim_runtime::probe::{Moment, Role};
+use sim_runtime::probe::{self, Moment, Role};
 
 use super::action::Action;
 use crate::moments::{AutomaticAim, MomentAim};
@@ -62,9 +62,10 @@ impl Trigger {
         !matches!(self, Self::Time)
     }
 
-    /// Whether it waits for something that a correct program never does.
-    pub fn awaits_premise(self) -> bool {
+    /// Whether it waits for something that a correct program need never do.
+    pub fn is_unexpected(self) -> bool {
         matches!(self, Self::Premise { .. })
+            || matches!(self, Self::Point { name, .. } if probe::is_unexpected(name.name()))
     }
 
     /// The automatic moment that it waits for, and on which node.

@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde_json::Value;
 use sim_io::checks::Invocation;
 use sim_io::checks::histories::Kind;
-use sim_io::probe::{Moment, point};
+use sim_io::probe::{ACKNOWLEDGED_DURING_SYNC, Moment, point};
 use sim_io::time::sleep;
 use sim_io::{NodeId, Phase, select};
 use sim_runtime::counter::Counter;
@@ -17,6 +17,7 @@ use sim_runtime::rng::{Stream, mix};
 use sim_runtime::{Handle, Owner};
 
 use super::client_pauses::CALLED;
+use super::early_answers::Syncs;
 use super::open_calls;
 use super::probes::{Access, Request, Requests};
 use super::session::{Outcome, Session, Silence};
@@ -210,7 +211,7 @@ impl<'a> Driver<'a> {
     /// One request of the history, with the consequences of an acknowledged write.
     async fn send(&mut self, operation: &Operation) -> Result<Value, Kind> {
         let (world, node, context) = (Handle::current(), self.server(), self.context);
-        let invoked_ns = world.now_ns();
+        let (invoked_ns, syncs) = (world.now_ns(), Syncs::of(node));
         let follows_faults = operation.is_write() && self.me.phase() == Phase::Recovery;
         let is_marked = follows_faults && self.workload.can_stop() && context.rules() >= Rules::Applications;
         let result = self.record(operation, is_marked).await?;
@@ -221,7 +222,12 @@ impl<'a> Driver<'a> {
             });
             if world.is_up(node) && !world.is_paused(node) {
                 let server = Owner { node, incarnation: world.incarnation(node) };
-                drop(world.spawn_on(server, "acknowledged", 0, async { point(ACKNOWLEDGED) }));
+                drop(world.spawn_on(server, "acknowledged", 0, async move {
+                    point(ACKNOWLEDGED);
+                    if syncs.are_behind() {
+                        point(ACKNOWLEDGED_DURING_SYNC);
+                    }
+                }));
             }
         }
         Ok(result)

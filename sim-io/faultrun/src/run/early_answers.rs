@@ -1,0 +1,65 @@
+//! Cuts the power of a server that has acknowledged a write and is still syncing.
+//!
+//! That state lasts for less than a millisecond, so faults at other moments rarely meet it. It is no failure by itself: other servers
+//! may have synced the write.
+//!
+//! Invariant: a server that syncs before it answers never gets these faults, however many other syncs it has in flight.
+
+use sim_io::fs::{Disks, FSYNC_IN_FLIGHT};
+use sim_io::nemesis::faults::PowerOff;
+use sim_io::nemesis::{PlannedFault, Target, When};
+use sim_io::simulation::{Draws, SimulationTimeline};
+use sim_io::{FaultKind, NodeId};
+use sim_runtime::Handle;
+use sim_runtime::probe::{ACKNOWLEDGED_DURING_SYNC, is_window_open};
+
+use crate::cluster::Cluster;
+use crate::faults::Fault;
+use crate::simulation::Parameters;
+
+/// A power loss can keep the write, and a later write can replace it before it is read.
+const POWER_LOSSES: u32 = 3;
+const OF_ALL_SERVERS_PER_MILLION: u32 = 500_000;
+const MS: u64 = 1_000_000;
+
+/// The syncs of a server at the time of a request.
+#[derive(Copy, Clone)]
+pub(super) struct Syncs {
+    server: NodeId,
+    ended: u64,
+}
+
+impl Syncs {
+    pub(super) fn of(server: NodeId) -> Self {
+        Self { server, ended: Handle::current().device::<Disks>().ended_syncs(server) }
+    }
+
+    /// Whether one is in flight now, and none has ended since the request.
+    pub(super) fn are_behind(self) -> bool {
+        is_window_open(&Handle::current(), self.server, FSYNC_IN_FLIGHT)
+            && Self::of(self.server).ended == self.ended
+    }
+}
+
+/// Adds the faults to a seed that has power losses.
+pub(crate) fn draw(cluster: &Cluster, draws: &Draws, timeline: &mut SimulationTimeline<Parameters>) {
+    let (test, faults) = (&cluster.test, timeline.config.faults.clone());
+    let may_strike = |server: &NodeId| {
+        let power_off = Fault::Kind(FaultKind::PowerOff);
+        cluster.host(*server).is_some_and(|host| test.faults.strikes(&power_off, host.service))
+    };
+    let is_wanted = test.workload.is_some() && faults.kinds.contains_key(&FaultKind::PowerOff);
+    if !is_wanted || !test.servers.iter().all(may_strike) || faults.first_ms >= faults.heal_at_ms {
+        return;
+    }
+    let mut stream = draws.stream("power losses after early answers");
+    // A long outage moves the end of the faults far behind the operations.
+    let last_ns = (faults.first_ms + 3 * timeline.config.timeout_ms).min(faults.heal_at_ms) * MS;
+    for _ in 0..POWER_LOSSES {
+        let after_ns = stream.range(faults.first_ms * MS, last_ns);
+        let target = if stream.chance(OF_ALL_SERVERS_PER_MILLION) { Target::AllServers } else { Target::Hit };
+        let when = When::Point { name: ACKNOWLEDGED_DURING_SYNC, after_ns, delay_us: 0 };
+        let (what, lasts_us) = (PowerOff { target }.into(), faults.lasts_min_us);
+        PlannedFault { id: 0, when, what, lasts_us }.add_to(timeline);
+    }
+}

@@ -18,7 +18,7 @@ use crate::faults::Fault;
 use crate::simulation::Parameters;
 
 /// A power loss can keep the write, and a later write can replace it before it is read.
-const POWER_LOSSES: u32 = 3;
+const POWER_LOSSES: u64 = 3;
 const OF_ALL_SERVERS_PER_MILLION: u32 = 500_000;
 const MS: u64 = 1_000_000;
 
@@ -49,14 +49,16 @@ pub(crate) fn draw(cluster: &Cluster, draws: &Draws, timeline: &mut SimulationTi
         cluster.host(*server).is_some_and(|host| test.faults.strikes(&power_off, host.service))
     };
     let is_wanted = test.workload.is_some() && faults.kinds.contains_key(&FaultKind::PowerOff);
-    if !is_wanted || !test.servers.iter().all(may_strike) || faults.first_ms >= faults.heal_at_ms {
+    if !is_wanted || !test.servers.iter().all(may_strike) {
         return;
     }
     let mut stream = draws.stream("power losses after early answers");
-    // A long outage moves the end of the faults far behind the operations.
-    let last_ns = (faults.first_ms + 3 * timeline.config.timeout_ms).min(faults.heal_at_ms) * MS;
-    for _ in 0..POWER_LOSSES {
-        let after_ns = stream.range(faults.first_ms * MS, last_ns);
+    for nth in 0..POWER_LOSSES {
+        // The first does not wait for the other faults, after which the server may hardly answer again.
+        let after_ns = if nth == 0 { 0 } else { (faults.first_ms + nth * timeline.config.timeout_ms) * MS };
+        if after_ns >= faults.heal_at_ms * MS {
+            break;
+        }
         let target = if stream.chance(OF_ALL_SERVERS_PER_MILLION) { Target::AllServers } else { Target::Hit };
         let when = When::Point { name: ACKNOWLEDGED_DURING_SYNC, after_ns, delay_us: 0 };
         let (what, lasts_us) = (PowerOff { target }.into(), faults.lasts_min_us);

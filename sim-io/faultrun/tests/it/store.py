@@ -1,4 +1,7 @@
-"""A server for all workloads, which speaks the protocol of a client. With the argument `lossy`, it forgets some writes."""
+"""A server for all workloads, which speaks the protocol of a client. With the argument `lossy`, it forgets some writes.
+
+With `early`, it answers before it syncs.
+"""
 import json
 import os
 import socket
@@ -7,6 +10,7 @@ from _thread import allocate_lock, start_new_thread
 
 data = {"registers": {}, "elements": [], "balances": [20] * 5, "lists": {}}
 lock, is_lossy, is_counter = allocate_lock(), sys.argv[2] == "lossy", sys.argv[1] == "counter"
+is_early = sys.argv[2] == "early"
 
 
 def apply(f, key=None, value=None, forgets=False):
@@ -42,10 +46,13 @@ def serve(connection):
         for line in connection.makefile():
             with lock:
                 os.write(log, f"\n{line}".encode())
-                os.fsync(log)
+                if not is_early:
+                    os.fsync(log)
                 forgets = is_lossy and os.urandom(1)[0] < 80
                 answer = json.dumps(apply(**json.loads(line), forgets=forgets))
             connection.sendall(answer.encode() + b"\n")
+            if is_early:
+                os.fsync(log)
     except (OSError, ValueError):
         pass
 

@@ -53,6 +53,17 @@ fn each_workload_notices_forgotten_writes() {
 
 #[needs(python3, socat)]
 #[test]
+fn the_power_fails_between_an_answer_and_the_end_of_its_sync() {
+    const MOMENT: &str = "write acknowledged during a sync";
+    let (project, line) = (store(), "campaign --seeds 7..8 --faults power_off --set WORKLOAD=set --json -");
+    let hits = format!(r#""window hit: {MOMENT}": 3"#);
+    project.run(&format!("{line} --set MODE=early")).expect(1, &["set: lost", &hits]);
+    let correct = project.run(line).expect(0, &[]);
+    assert!(!format!("{}{}", correct.stdout, correct.stderr).contains(MOMENT), "{correct:?}");
+}
+
+#[needs(python3, socat)]
+#[test]
 fn probes_are_operations_of_the_history() {
     let project = store();
     project

@@ -90,6 +90,11 @@ impl Journal {
         self.next - 1
     }
 
+    /// Whether no commit has begun for the change at `position`.
+    pub(super) fn is_running(&self, position: u64) -> bool {
+        position >= self.closed
+    }
+
     /// Adds `entry` to the latest change.
     pub(super) fn attach(&mut self, entry: Entry) {
         self.entries.push((self.next - 1, entry));

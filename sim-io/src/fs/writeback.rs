@@ -34,6 +34,8 @@ pub(super) struct CachedState {
     new_pages: Ranges,
     /// It was cut to nothing, and has not been closed since.
     is_replaced: bool,
+    /// The page whose tail a cut has zeroed, and the position of that cut. Its commit writes what the page holds then.
+    cut_page: Option<(u64, u64)>,
     /// The tick of its time of modification, unless a program has read that time: the next write then gets a finer one.
     pub(super) modified_tick: Option<u64>,
 }
@@ -42,9 +44,18 @@ impl Disk {
     /// Writes to a file.
     #[inline]
     pub(super) fn write(&mut self, id: FileId, offset: u64, bytes: &[u8]) {
-        let position =
-            if self.journal.is_active { self.note_write(id, offset..offset + bytes.len() as u64) } else { 0 };
+        if !self.journal.is_active {
+            return self.content_mut(id).write(offset, bytes, 0);
+        }
+        let range = offset..offset + bytes.len() as u64;
+        let position = self.note_write(id, range.clone());
         self.content_mut(id).write(offset, bytes, position);
+        if let Some((page, cut)) = self.inode(id).cached.cut_page
+            && self.journal.is_running(cut)
+            && whole_pages(&range).contains(&page)
+        {
+            self.attach_pages(id, page..page + PAGE, 0, 0);
+        }
     }
 
     /// Returns the position of the write.
@@ -95,6 +106,9 @@ impl Disk {
         cached.is_replaced |= len == 0;
         if len == before {
             return self.note_metadata(id);
+        }
+        if len < before {
+            cached.cut_page = writes_last_page.then_some((len - len % PAGE, position));
         }
         self.note_layout(id);
         self.attach_pages(id, if writes_last_page { whole_pages(&(len..len)) } else { 0..0 }, 0, 0);

@@ -51,7 +51,7 @@ const SETUP: [Call; 7] = [
 /// A rename whose fate shows whether a later sync has committed.
 const MOVE: Call = Rename("d/e", "e");
 
-const CASES: [&[Call]; 18] = [
+const CASES: [&[Call]; 20] = [
     &[MOVE],
     &[MOVE, Fsync("a")],
     &[MOVE, Fsync("d")],
@@ -65,6 +65,8 @@ const CASES: [&[Call]; 18] = [
     &[Write("b", 0, 9_000, b'x')],
     &[Write("b", 0, 9_000, b'x'), WriteBack("b", 1, 2), COMMIT],
     &[Write("a", 100, 8_900, b'x'), Fsync("a"), SetLen("a", 50)],
+    &[SetLen("a", 50), Write("a", 50, 100, b'x'), COMMIT],
+    &[SetLen("a", 50), COMMIT, Write("a", 50, 100, b'x'), COMMIT],
     &[Write("a", 100, 100, b'x'), Write("a", 9_000, 100, b'y')],
     &[Write("b", 0, 100, b'x'), Write("b", 9_000, 100, b'y'), WriteBack("b", 0, 1), COMMIT],
     &[SetLen("a", 0), Write("a", 0, 50, b'x'), Close("a"), Wait("a"), COMMIT],
@@ -139,6 +141,13 @@ fn time_decides_some_states() {
     let after = |seconds| states(&[write, Fsync("a"), MOVE, Sleep(Duration::from_secs(seconds))]);
     assert_eq!(after(5), [lost, kept]);
     assert_eq!(after(6), [kept]);
+}
+
+#[test]
+fn the_commit_of_a_cut_stores_later_writes_to_its_block() {
+    let (cut, append) = (SetLen("a", 50), Write("a", 50, 100, b'x'));
+    assert_eq!(states(&[cut, append, COMMIT]).len(), 1);
+    assert!(states(&[cut, COMMIT, append, COMMIT]).len() > 1);
 }
 
 /// On `posix`, files and sectors have fates of their own. So it is enough to find the names, and each sector with its file's length.

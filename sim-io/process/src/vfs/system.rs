@@ -143,6 +143,7 @@ const ENTRIES: &[(&str, Content)] = &[
     ("/proc/sys/net/ipv4/tcp_keepalive_time", Fixed("7200")),
     ("/proc/sys/net/ipv4/tcp_syn_retries", Fixed("6")),
     ("/proc/sys/vm/max_map_count", Fixed("1048576")),
+    ("/proc/sys/vm/mmap_min_addr", Fixed("65536")),
     ("/proc/sys/vm/overcommit_memory", Fixed("1")),
     ("/proc/sys/vm/swappiness", Fixed("0")),
     ("/proc/sys/vm/zone_reclaim_mode", Fixed("0")),

@@ -63,6 +63,8 @@ pub(crate) struct Pace {
     duration: Duration,
     /// How long the cluster can be idle within [`OUTAGE_BUDGET`].
     affordable: Duration,
+    /// No write was acknowledged after the kill of all hosts, so `recovery` is an estimate.
+    has_stalled: bool,
 }
 
 /// How long faults go on for a workload.
@@ -109,6 +111,7 @@ impl Pace {
             recovery: SHORTEST_RECOVERY,
             duration: duration(test, SHORTEST_RECOVERY),
             affordable: Duration::ZERO,
+            has_stalled: false,
         }
     }
 
@@ -126,6 +129,7 @@ impl Pace {
             recovery: longest(|pace| pace.recovery),
             duration: longest(|pace| pace.duration),
             affordable: longest(|pace| pace.affordable),
+            has_stalled: paces.iter().any(|pace| pace.has_stalled),
         })
     }
 
@@ -211,26 +215,31 @@ impl Pace {
             }
             _ => String::new(),
         };
-        format!(
-            "ready after {ready:.2} s, recovers within {recovery:.2} s; each run has {duration} s of faults{outage}"
-        )
+        let recovery = if self.has_stalled {
+            "no write within `recovery_timeout` after a kill of all hosts".to_owned()
+        } else {
+            format!("recovers within {recovery:.2} s")
+        };
+        format!("ready after {ready:.2} s, {recovery}; each run has {duration} s of faults{outage}")
     }
 }
 
 impl Outcome for Pace {
     fn save(&self, _: &Cache, _: &mut Vec<Tree>) -> Option<Value> {
-        let Self { settled, ready, recovery, duration, affordable } = self;
-        Some(json!([settled, ready, recovery, duration, affordable].map(|time| time.as_nanos() as u64)))
+        let Self { settled, ready, recovery, duration, affordable, has_stalled } = self;
+        let times = [settled, ready, recovery, duration, affordable].map(|time| time.as_nanos() as u64);
+        Some(json!([times, has_stalled]))
     }
 
     fn load(data: &Value, _: &[Tree], _: &Cluster) -> Option<Self> {
-        let time = |index: usize| data[index].as_u64().map(Duration::from_nanos);
+        let time = |index: usize| data[0][index].as_u64().map(Duration::from_nanos);
         Some(Self {
             settled: time(0)?,
             ready: time(1)?,
             recovery: time(2)?,
             duration: time(3)?,
             affordable: time(4)?,
+            has_stalled: data[1].as_bool()?,
         })
     }
 }
@@ -246,12 +255,20 @@ async fn pilot(context: Context, report: impl Fn(Pace)) {
     let mut client_time = None;
     let mut recovery = SHORTEST_RECOVERY;
     let (settled, affordable) = (Cell::new(Duration::ZERO), Cell::new(UNMEASURED_OUTAGE));
+    let has_stalled = Cell::new(false);
     let report = |recovery: Duration, client_time: Option<Duration>| {
         let (settled, ready) = (settled.get(), ready + settled.get());
         let recovery = Duration::from_millis(recovery.as_millis().next_multiple_of(100) as u64);
         let duration = test.duration.or(client_time).unwrap_or_else(|| duration(test, recovery));
         let duration = duration.max(Duration::from_millis(10));
-        report(Pace { settled, ready, recovery, duration, affordable: affordable.get() });
+        report(Pace {
+            settled,
+            ready,
+            recovery,
+            duration,
+            affordable: affordable.get(),
+            has_stalled: has_stalled.get(),
+        });
     };
     report(recovery, client_time);
     if test.client.is_none() && test.templates.is_empty() {
@@ -279,7 +296,11 @@ async fn pilot(context: Context, report: impl Fn(Pace)) {
     let before_kill = work(running.iter().copied());
     running.iter().for_each(|node| world.kill(*node, 0));
     running.iter().for_each(|node| world.boot(*node));
-    recovery = recovery.max(time_to_serve(&context, test.recovery_timeout, true).await.unwrap_or_default());
+    let restart = time_to_serve(&context, test.recovery_timeout, true).await;
+    has_stalled.set(restart.is_none() && test.workload.is_some());
+    // A restart that succeeds takes about as long as the start.
+    let estimate = if has_stalled.get() { ready.min(LONGEST_FAILOVER) } else { Duration::ZERO };
+    recovery = recovery.max(restart.unwrap_or(estimate));
     report(recovery, client_time);
     for node in running.iter().take(FROZEN_HOSTS).filter(|_| running.len() > 1 && test.workload.is_some()) {
         world.freeze(*node);

@@ -211,7 +211,7 @@ impl<'a> Driver<'a> {
     /// One request of the history, with the consequences of an acknowledged write.
     async fn send(&mut self, operation: &Operation) -> Result<Value, Kind> {
         let (world, node, context) = (Handle::current(), self.server(), self.context);
-        let (invoked_ns, syncs) = (world.now_ns(), Syncs::of(node));
+        let (invoked_ns, syncs) = (world.now_ns(), Syncs::of(&context.cluster));
         let follows_faults = operation.is_write() && self.me.phase() == Phase::Recovery;
         let is_marked = follows_faults && self.workload.can_stop() && context.rules() >= Rules::Applications;
         let result = self.record(operation, is_marked).await?;
@@ -222,9 +222,10 @@ impl<'a> Driver<'a> {
             });
             if world.is_up(node) && !world.is_paused(node) {
                 let server = Owner { node, incarnation: world.incarnation(node) };
+                let is_early = syncs.are_behind(&context.cluster, node);
                 drop(world.spawn_on(server, "acknowledged", 0, async move {
                     point(ACKNOWLEDGED);
-                    if syncs.are_behind() {
+                    if is_early {
                         point(ACKNOWLEDGED_DURING_SYNC);
                     }
                 }));

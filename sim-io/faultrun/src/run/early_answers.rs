@@ -1,9 +1,9 @@
 //! Cuts the power of a server that has acknowledged a write and is still syncing.
 //!
-//! That state lasts for less than a millisecond, so faults at other moments rarely meet it. It is no failure by itself: other servers
-//! may have synced the write.
+//! That state lasts for less than a millisecond, so faults at other moments rarely meet it. It is no failure by itself: the server
+//! may not promise that the write is durable.
 //!
-//! Invariant: a server that syncs before it answers never gets these faults, however many other syncs it has in flight.
+//! Invariant: a cluster in which any host syncs a write before the answer never gets these faults.
 
 use sim_io::fs::{Disks, FSYNC_IN_FLIGHT};
 use sim_io::nemesis::faults::PowerOff;
@@ -22,22 +22,19 @@ const POWER_LOSSES: u64 = 3;
 const OF_ALL_SERVERS_PER_MILLION: u32 = 500_000;
 const MS: u64 = 1_000_000;
 
-/// The syncs of a server at the time of a request.
-#[derive(Copy, Clone)]
-pub(super) struct Syncs {
-    server: NodeId,
-    ended: u64,
-}
+/// The number of syncs that had ended on all hosts at the time of a request.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) struct Syncs(u64);
 
 impl Syncs {
-    pub(super) fn of(server: NodeId) -> Self {
-        Self { server, ended: Handle::current().device::<Disks>().ended_syncs(server) }
+    pub(super) fn of(cluster: &Cluster) -> Self {
+        let disks = Handle::current().device::<Disks>();
+        Self(cluster.hosts.iter().map(|host| disks.ended_syncs(host.node)).sum())
     }
 
-    /// Whether one is in flight now, and none has ended since the request.
-    pub(super) fn are_behind(self) -> bool {
-        is_window_open(&Handle::current(), self.server, FSYNC_IN_FLIGHT)
-            && Self::of(self.server).ended == self.ended
+    /// Whether `server` has one in flight now, and none has ended anywhere since the request.
+    pub(super) fn are_behind(self, cluster: &Cluster, server: NodeId) -> bool {
+        is_window_open(&Handle::current(), server, FSYNC_IN_FLIGHT) && Self::of(cluster) == self
     }
 }
 

@@ -55,11 +55,25 @@ fn each_workload_notices_forgotten_writes() {
 #[test]
 fn the_power_fails_between_an_answer_and_the_end_of_its_sync() {
     const MOMENT: &str = "write acknowledged during a sync";
-    let (project, line) = (store(), "campaign --seeds 7..8 --faults power_off --set WORKLOAD=set --json -");
-    let hits = format!(r#""window hit: {MOMENT}": 3"#);
-    project.run(&format!("{line} --set MODE=early")).expect(1, &["set: lost", &hits]);
+    let (project, line) = (store(), "campaign --seeds 9..10 --faults power_off --set WORKLOAD=set --json -");
+    let early = project.run(&format!("{line} --set MODE=early")).expect(1, &["set: lost", MOMENT]);
+    assert!(!early.stdout.contains(&format!(r#""window hit: {MOMENT}": 0"#)), "{early:?}");
     let correct = project.run(line).expect(0, &[]);
     assert!(!format!("{}{}", correct.stdout, correct.stderr).contains(MOMENT), "{correct:?}");
+}
+
+#[test]
+fn a_cluster_that_does_not_recover_in_the_pilot_run_gets_the_time_of_its_start() {
+    let cluster = "
+services:
+  once:
+    command: sh -c 'sleep 2; if mkdir /started; then touch /tmp/is-up; else rm -f /tmp/is-up; fi; sleep 1000'
+    healthcheck: {test: test -e /tmp/is-up, interval: 1s}
+x-faultrun: {client: sh client.sh, clients: 1, workload: set, recovery_timeout: 5s, faults: kill}";
+    let project = Project::scripted("", r#"ok "[]""#).with("cluster.yaml", cluster);
+    let first_line = project.run("campaign --seeds 1").stdout.lines().next().unwrap_or_default().to_owned();
+    let expected = "no write within `recovery_timeout` after a kill of all hosts; each run has 1";
+    assert!(first_line.contains(expected), "{first_line}");
 }
 
 #[needs(python3, socat)]

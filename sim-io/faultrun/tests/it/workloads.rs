@@ -71,9 +71,8 @@ services:
     healthcheck: {test: test -e /tmp/is-up, interval: 1s}
 x-faultrun: {client: sh client.sh, clients: 1, workload: set, recovery_timeout: 5s, faults: kill}";
     let project = Project::scripted("", r#"ok "[]""#).with("cluster.yaml", cluster);
-    let first_line = project.run("campaign --seeds 1").stdout.lines().next().unwrap_or_default().to_owned();
     let expected = "no write within `recovery_timeout` after a kill of all hosts; each run has 1";
-    assert!(first_line.contains(expected), "{first_line}");
+    project.run("campaign --seeds 1").expect(1, &[expected]);
 }
 
 #[needs(python3, socat)]

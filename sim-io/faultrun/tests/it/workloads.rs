@@ -67,7 +67,7 @@ fn a_cluster_that_does_not_recover_in_the_pilot_run_gets_the_time_of_its_start()
     let cluster = "
 services:
   once:
-    command: sh -c 'sleep 2; if mkdir /started; then touch /tmp/is-up; else rm -f /tmp/is-up; fi; sleep 1000'
+    command: sh -c 'rm -f /tmp/is-up; sleep 2; mkdir /started && touch /tmp/is-up; sleep 1000'
     healthcheck: {test: test -e /tmp/is-up, interval: 1s}
 x-faultrun: {client: sh client.sh, clients: 1, workload: set, recovery_timeout: 5s, faults: kill}";
     let project = Project::scripted("", r#"ok "[]""#).with("cluster.yaml", cluster);

@@ -222,7 +222,7 @@ impl<'a> Driver<'a> {
             });
             if world.is_up(node) && !world.is_paused(node) {
                 let server = Owner { node, incarnation: world.incarnation(node) };
-                let is_early = syncs.are_behind(&context.cluster, node);
+                let is_early = syncs.are_pending(&context.cluster, node);
                 drop(world.spawn_on(server, "acknowledged", 0, async move {
                     point(ACKNOWLEDGED);
                     if is_early {

@@ -1,6 +1,6 @@
 //! Cuts the power of a server that has acknowledged a write and is still syncing.
 //!
-//! That state lasts for less than a millisecond, so faults at other moments rarely meet it. It is no failure by itself: the server
+//! That state is shorter than one sync, so faults at other moments rarely meet it. It is no failure by itself: the server
 //! may not promise that the write is durable.
 //!
 //! Invariant: a cluster in which any host syncs a write before the answer never gets these faults.
@@ -33,7 +33,7 @@ impl Syncs {
     }
 
     /// Whether `server` has one in flight now, and none has ended anywhere since the request.
-    pub(super) fn are_behind(self, cluster: &Cluster, server: NodeId) -> bool {
+    pub(super) fn are_pending(self, cluster: &Cluster, server: NodeId) -> bool {
         is_window_open(&Handle::current(), server, FSYNC_IN_FLIGHT) && Self::of(cluster) == self
     }
 }

@@ -55,10 +55,16 @@ fn each_workload_notices_forgotten_writes() {
 #[test]
 fn the_power_fails_between_an_answer_and_the_end_of_its_sync() {
     const MOMENT: &str = "write acknowledged during a sync";
-    let (project, line) = (store(), "campaign --seeds 9..10 --faults power_off --set WORKLOAD=set --json -");
-    let early = project.run(&format!("{line} --set MODE=early")).expect(1, &["set: lost", MOMENT]);
-    assert!(!early.stdout.contains(&format!(r#""window hit: {MOMENT}": 0"#)), "{early:?}");
-    let correct = project.run(line).expect(0, &[]);
+    let (project, flags) = (store(), "--faults power_off --set WORKLOAD=set");
+    // Other power losses can lose a write too, so the timeline keeps only those that wait for this moment.
+    let plan = project.run(&format!("replay 9 --plan {flags}")).stdout;
+    let mut timeline: serde_json::Value = serde_json::from_str(&plan).unwrap();
+    let faults = timeline["plan"]["faults"].as_array_mut().unwrap();
+    faults.retain(|fault| fault["when"]["point"]["name"] == MOMENT);
+    let project = project.with("early.json", &timeline.to_string());
+    project.run(&format!("replay early.json {flags} --set MODE=early")).expect(1, &["set: lost"]);
+
+    let correct = project.run(&format!("campaign --seeds 9..10 {flags} --json -")).expect(0, &[]);
     assert!(!format!("{}{}", correct.stdout, correct.stderr).contains(MOMENT), "{correct:?}");
 }
 
@@ -71,8 +77,8 @@ services:
     healthcheck: {test: test -e /tmp/is-up, interval: 1s}
 x-faultrun: {client: sh client.sh, clients: 1, workload: set, recovery_timeout: 5s, faults: kill}";
     let project = Project::scripted("", r#"ok "[]""#).with("cluster.yaml", cluster);
-    let expected = "no write within `recovery_timeout` after a kill of all hosts; each run has 1";
-    project.run("campaign --seeds 1").expect(1, &[expected]);
+    let stalled = "no write within `recovery_timeout` after a kill of all hosts";
+    project.run("campaign --seeds 1").expect(1, &["ready after 3.00 s", stalled, "each run has 18."]);
 }
 
 #[needs(python3, socat)]

@@ -299,8 +299,5 @@ fn the_disk_limit_stops_every_kind_of_growth_and_is_reported() {
     };
     let report = run(move || process(main).disk_limit(64 << 10));
     assert_eq!(failure(&report), "");
-    assert_eq!(
-        Vec::from_iter(report.coverage.refused_calls()),
-        [("a write beyond the size limit of the disk", 8)]
-    );
+    assert_eq!(Vec::from_iter(report.coverage.refused_calls()), [("a write beyond Process::disk_limit", 8)]);
 }

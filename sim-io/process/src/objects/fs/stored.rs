@@ -67,7 +67,7 @@ impl Files {
         match change().map_err(Errno::from) {
             Err(Errno(libc::ENOSPC)) if self.cache.release_unmapped() => self.with_room(inode, change),
             Err(Errno(libc::ENOSPC)) if inode.is_at_limit() && !self.mounts.is_sized(inode) => {
-                Err(refuse_with(libc::ENOSPC, "a write beyond the size limit of the disk"))
+                Err(refuse_with(libc::ENOSPC, "a write beyond Process::disk_limit"))
             }
             result => result,
         }

@@ -216,7 +216,7 @@ impl Pace {
             _ => String::new(),
         };
         let recovery = if self.has_stalled {
-            "no write within `recovery_timeout` after a kill of all hosts".to_owned()
+            "no write is acknowledged after a kill of all hosts".to_owned()
         } else {
             format!("recovers within {recovery:.2} s")
         };
@@ -296,10 +296,12 @@ async fn pilot(context: Context, report: impl Fn(Pace)) {
     let before_kill = work(running.iter().copied());
     running.iter().for_each(|node| world.kill(*node, 0));
     running.iter().for_each(|node| world.boot(*node));
-    let restart = time_to_serve(&context, test.recovery_timeout, true).await;
-    has_stalled.set(restart.is_none() && test.workload.is_some());
-    // A restart that succeeds takes about as long as the start.
+    // A restart that succeeds takes about as long as the start. One that fails can end the pilot run.
+    has_stalled.set(test.workload.is_some());
     let estimate = if has_stalled.get() { ready.min(LONGEST_FAILOVER) } else { Duration::ZERO };
+    report(recovery.max(estimate), client_time);
+    let restart = time_to_serve(&context, test.recovery_timeout, true).await;
+    has_stalled.set(has_stalled.get() && restart.is_none());
     recovery = recovery.max(restart.unwrap_or(estimate));
     report(recovery, client_time);
     for node in running.iter().take(FROZEN_HOSTS).filter(|_| running.len() > 1 && test.workload.is_some()) {

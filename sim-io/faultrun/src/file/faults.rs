@@ -210,7 +210,13 @@ impl Reader<'_> {
             let help = format!("give a service `replicas`, or name one that the others can do without, as in `{name}:SERVICE`");
             Problem::without_place(format!("`{name}` finds no service with several hosts"), help)
         })?;
-        Ok(selection.into_faults(longest_outage))
+        let has_asked = has_flag && !selection.general.is_empty();
+        let faults = selection.into_faults(longest_outage);
+        if has_asked && faults.is_empty() {
+            let help = "name a service, as in `kill:SERVICE`, or use `--faults none`";
+            return Err(Problem::without_place("the file spares every service from `--faults`", help));
+        }
+        Ok(faults)
     }
 }
 

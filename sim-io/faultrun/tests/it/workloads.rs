@@ -77,8 +77,11 @@ services:
     healthcheck: {test: test -e /tmp/is-up, interval: 1s}
 x-faultrun: {client: sh client.sh, clients: 1, workload: set, recovery_timeout: 5s, faults: kill}";
     let project = Project::scripted("", r#"ok "[]""#).with("cluster.yaml", cluster);
-    let stalled = "no write within `recovery_timeout` after a kill of all hosts";
-    project.run("campaign --seeds 1").expect(1, &["ready after 3.00 s", stalled, "each run has 18."]);
+    let stalled = "no write is acknowledged after a kill of all hosts";
+    let expected = ["ready after 3.00 s", stalled, "each run has 18."];
+    project.run("campaign --seeds 1").expect(1, &expected);
+    let exiting = project.edited("is-up; sleep 1000", "is-up && sleep 1000");
+    exiting.run("campaign --seeds 1").expect(1, &expected);
 }
 
 #[needs(python3, socat)]
@@ -153,4 +156,11 @@ fn a_replica_that_lags_is_no_failure_while_another_has_caught_up() {
         *) reads=$((reads + 1)); [ $((reads % 2)) = 0 ] && seen= || seen=$all; echo "{\"type\":\"ok\",\"value\":[$seen]}" ;;
     esac"#;
     scripted(answer).run("campaign --seeds 1").expect(0, &["no failure"]);
+}
+
+#[test]
+fn faults_that_can_strike_no_service_are_an_error() {
+    let spared = "{command: sleep 1000, x-faultrun: {faults: [no_power_off]}}";
+    let project = Project::scripted("workload: set", "ok").edited("{command: sleep 1000}", spared);
+    project.run("campaign --faults power_off").expect(2, &["the file spares every service from `--faults`"]);
 }

@@ -5,7 +5,7 @@
 
 use std::ffi::{CString, OsString, c_int, c_void};
 use std::fs::File;
-use std::io;
+use std::io::{self, Read};
 use std::mem::MaybeUninit;
 use std::os::fd::FromRawFd;
 use std::os::unix::ffi::OsStringExt;
@@ -82,7 +82,10 @@ impl Memory {
     /// The size of the private writable mappings, without the first stack. Only the calls of the process decide it.
     #[expect(clippy::disallowed_methods, reason = "the mappings are real")]
     pub(crate) fn data_kib(self) -> Option<u64> {
-        let status = sim_guard::unwatched(|| std::fs::read(format!("/proc/{}/status", self.0))).ok()?;
+        // Servers ask many times a second. With room for all of it, the file takes two reads instead of eight.
+        let mut status = Vec::with_capacity(4_096);
+        let read = || File::open(format!("/proc/{}/status", self.0))?.take(u64::MAX).read_to_end(&mut status);
+        sim_guard::unwatched(read).ok()?;
         String::from_utf8_lossy(&status).split_once("\nVmData:")?.1.split_whitespace().next()?.parse().ok()
     }
 

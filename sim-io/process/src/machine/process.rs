@@ -49,6 +49,8 @@ pub(crate) struct Image {
     pub(crate) executable: Option<PathBuf>,
     /// The program and its linker with their paths, if they were copied from the disk. Debuggers read them.
     pub(crate) copies: Vec<(PathBuf, Rc<std::fs::File>)>,
+    /// The address at which its first stack begins, once a process has asked for it.
+    pub(crate) stack_start: Cell<Option<u64>>,
 }
 
 /// The memory of a process. `fork` copies it, `vfork` shares it, and `execve` replaces it.

@@ -15,7 +15,7 @@
 //! | `tree` | the real processes of a program |
 //! | `tracee` | runs and stops a thread |
 //! | `injection` | starts calls and signal handlers in a thread |
-//! | `ptrace`, `registers`, `child_signal` | the kernel's interfaces for that |
+//! | `ptrace`, `registers`, `child_signal`, `alarm` | the kernel's interfaces for that |
 //! | `memory` | memory of another process |
 //! | `sharing` | finds the object behind shared memory |
 //! | `exec` | the auxiliary vector of a new program |
@@ -62,6 +62,7 @@ mod tree;
 mod injection;
 mod ptrace;
 mod child_signal;
+mod alarm;
 mod signal_mask;
 pub(crate) mod inherited;
 pub(crate) mod seccomp;

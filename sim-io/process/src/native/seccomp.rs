@@ -216,17 +216,24 @@ impl Listener {
     /// Takes the call that has made the listener readable. `None` if it was withdrawn, or a signal has interrupted the simulator.
     pub(super) fn receive(&self) -> Option<SystemCall> {
         // SAFETY: zeros are valid, and what the kernel asks for.
-        let mut notification: seccomp_notif = unsafe { zeroed() };
+        unsafe { self.receive_into(&mut zeroed()) }
+    }
+
+    /// Waits for a call. `None` also if `buffer` is not all zeros.
+    ///
+    /// # Safety
+    /// `buffer` may be read and written.
+    pub(super) unsafe fn receive_into(&self, buffer: *mut seccomp_notif) -> Option<SystemCall> {
         // SAFETY: the descriptor is a listener, and the structure is the one of this request.
-        let result = unsafe {
-            libc::ioctl(self.0.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_RECV as _, &raw mut notification)
-        };
-        (result == 0).then(|| SystemCall {
-            id: notification.id,
-            thread: notification.pid as c_int,
-            number: c_long::from(notification.data.nr),
-            arguments: notification.data.args,
-        })
+        unsafe {
+            let result = libc::ioctl(self.0.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_RECV as _, buffer);
+            (result == 0).then(|| SystemCall {
+                id: (*buffer).id,
+                thread: (*buffer).pid as c_int,
+                number: c_long::from((*buffer).data.nr),
+                arguments: (*buffer).data.args,
+            })
+        }
     }
 
     /// Gives the process that waits in `call` our `descriptor`, as `number`.

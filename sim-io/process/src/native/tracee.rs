@@ -135,6 +135,16 @@ impl Tracee {
         ptrace::resume(self.id(), how, signal).map(|()| self.state.set(State::Running))
     }
 
+    /// The cheapest wait for a thread that has just begun to run. After `None`, it must be followed by [`Tracee::wait`].
+    pub(crate) fn wait_briefly(&self) -> Option<Event> {
+        if !matches!(self.state.get(), State::Running) {
+            return None;
+        }
+        let call = isolation::outside(|| child_signal::receive_soon(&self.tree.listener))?;
+        self.state.set(State::InCall(call));
+        Some(Event::Call(call))
+    }
+
     /// Waits for the next event of a thread that is not stopped. `None` after about `patience` of real time.
     pub(crate) fn wait(&self, patience: Duration) -> Option<Event> {
         loop {

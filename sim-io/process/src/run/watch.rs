@@ -93,8 +93,12 @@ pub(super) enum Halt {
 /// No other thread runs meanwhile.
 pub(super) async fn until_halt(machine: &Machine, thread: &Thread) -> Result<Halt, Interruption> {
     thread.real.resume();
+    let has_spun = thread.polling.spun.get().is_some();
+    if !has_spun && let Some(event) = thread.real.wait_briefly() {
+        return Ok(Halt::Event(event));
+    }
     let (mut detector, mut search) = (Detector::default(), loops::Search::default());
-    let mut patience = if thread.polling.spun.get().is_some() { detector.interval() } else { LOOK_EVERY };
+    let mut patience = if has_spun { detector.interval() } else { LOOK_EVERY };
     loop {
         if let Some(event) = thread.real.wait(patience) {
             return Ok(Halt::Event(event));

@@ -95,7 +95,7 @@ pub(super) fn execveat(
     let copies = copies.map(|it| (it.path.clone(), it.file.clone())).collect();
     ctx.process.executed(
         &ctx.thread,
-        Image { executable: Some(program.path.clone()), copies },
+        Image { executable: Some(program.path.clone()), copies, ..Image::default() },
         program.set_ids,
     );
     ctx.process.space().program.replace(program.stored.clone());

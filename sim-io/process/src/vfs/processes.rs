@@ -265,6 +265,19 @@ impl Subject {
         }
     }
 
+    /// Runtimes find the first thread's stack by it. It is kept, since servers read `stat` many times a second.
+    fn stack_start(&self) -> Option<u64> {
+        let image = self.process.space().image.clone();
+        if image.executable.is_none() || self.process.has_ended() {
+            return None;
+        }
+        let read = || {
+            String::from_utf8_lossy(&self.real("stat")).rsplit(") ").next()?.split(' ').nth(25)?.parse().ok()
+        };
+        image.stack_start.update(|known| known.or_else(read));
+        image.stack_start.get()
+    }
+
     /// The 52 fields of proc_pid_stat(5).
     fn stat(&self) -> String {
         let process = &self.process;
@@ -276,10 +289,7 @@ impl Subject {
         let (priority, started) = (20 + nice, process.started.as_millis() / 10);
         let kib = process.resident_kib();
         let (bytes, pages, limit) = ((UNTOUCHED_KIB + kib) << 10, kib / 4, u64::MAX);
-        // Runtimes find the first thread's stack by `startstack`.
-        let real = String::from_utf8_lossy(&self.real("stat")).into_owned();
-        let stack = real.rsplit(") ").next().and_then(|fields| fields.split(' ').nth(25));
-        let stack = stack.filter(|_| process.space().image.executable.is_some()).unwrap_or("0");
+        let stack = self.stack_start().unwrap_or(0);
         format!(
             "{id} ({name}) {state} {parent} {group} {session} 0 -1 0 0 0 0 0 {ticks} 0 0 0 {priority} {nice} {threads} 0 \
              {started} {bytes} {pages} {limit} 0 0 {stack} 0 0 0 0 0 0 0 0 0 17 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n"

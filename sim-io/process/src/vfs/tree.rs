@@ -9,7 +9,7 @@
 
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use sim_guard::unwatched;
 use sim_io::fs::inodes::Inode;
@@ -20,16 +20,24 @@ use super::initial::USUAL_ENTRIES;
 use crate::abi::{Errno, Result, require};
 use crate::objects::fs::{Entry, Generated, Location, Node, initialise};
 
+/// `Path::join` allocates twice, and a lookup needs two paths for each of its names.
+fn joined(folder: &Path, name: &OsStr) -> PathBuf {
+    let mut path = PathBuf::with_capacity(folder.as_os_str().len() + 1 + name.len());
+    path.as_mut_os_string().push(folder);
+    path.push(name);
+    path
+}
+
 impl Vfs<'_> {
     pub(super) fn child(self, folder: &Location, name: &OsStr) -> Option<Location> {
-        let path = folder.path.join(name);
+        let path = joined(&folder.path, name);
         let node = match &folder.node {
             Node::Stored(inode) => match inode.child(name) {
                 Some(child) => Node::Stored(child),
                 None if inode.is_removed() || inode.is_mounted() => return None,
                 None => self.unstored(&path)?,
             },
-            Node::Real(real) => Node::Real(self.machine.files.real.find(real.path.join(name))?),
+            Node::Real(real) => Node::Real(self.machine.files.real.find(joined(&real.path, name))?),
             Node::Generated(_) | Node::Open(_) => self.unstored(&path)?,
         };
         Some(Location { node: self.machine.files.mounts.cross(node), path })

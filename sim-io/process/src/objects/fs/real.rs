@@ -52,6 +52,8 @@ pub(crate) struct HiddenFile {
 pub(crate) struct RealFiles {
     pub(crate) grants: RefCell<Grants>,
     found: RefCell<OrderedMap<OsString, Rc<RealFile>>>,
+    /// The last path that [`RealFiles::find`] has not found. Runtimes search many folders for each module.
+    last_absent: RefCell<PathBuf>,
     numbers: RefCell<OrderedSet<u64>>,
     /// The targets of links, by inode number.
     targets: RefCell<OrderedMap<u64, PathBuf>>,
@@ -64,6 +66,7 @@ impl RealFiles {
         Self {
             grants: RefCell::new(unwatched(Grants::system)),
             found: RefCell::default(),
+            last_absent: RefCell::default(),
             numbers: RefCell::default(),
             targets: RefCell::default(),
             open: RefCell::default(),
@@ -77,8 +80,12 @@ impl RealFiles {
             return Some(file.clone());
         }
         consulted::note(&path, Aspect::Entry);
-        let mut file =
-            unwatched(|| fs::symlink_metadata(&path).ok().map(|real| describe(path.clone(), &real)))?;
+        let Ok(mut file) =
+            unwatched(|| fs::symlink_metadata(&path).map(|real| describe(path.clone(), &real)))
+        else {
+            self.last_absent.replace(path);
+            return None;
+        };
         while !self.numbers.borrow_mut().insert(file.number) {
             file.number += 1;
         }
@@ -141,7 +148,8 @@ impl RealFiles {
         // Backtraces look for separate debug information, and do without it.
         let is_for_debuggers =
             path.extension().is_some_and(|end| ["dwo", "dwp", "debug"].map(OsStr::new).contains(&end));
-        if is_for_debuggers || !unwatched(|| path.exists()) {
+        let is_absent = path.as_os_str() == self.last_absent.borrow().as_os_str();
+        if is_for_debuggers || is_absent || !unwatched(|| path.exists()) {
             return;
         }
         let mut hidden = self.hidden.borrow_mut();

@@ -64,7 +64,7 @@ pub(crate) struct Pace {
     /// How long the cluster can be idle within [`OUTAGE_BUDGET`].
     affordable: Duration,
     /// No write was acknowledged after the kill of all hosts, so `recovery` is an estimate.
-    has_stalled: bool,
+    pub(crate) has_stalled: bool,
 }
 
 /// How long faults go on for a workload.

@@ -19,12 +19,15 @@ pub(crate) enum Rules {
 }
 
 const RULES: &str = "rules";
+const EARLY_FAULTS: &str = "early_faults";
 
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(try_from = "Option<Map<String, Value>>", into = "Value")]
 pub(crate) struct Parameters {
     pub(crate) fresh_start: Option<FreshStart>,
     pub(crate) rules: Rules,
+    /// Faults can begin as soon as the cluster is ready, before the workload has stored anything.
+    pub(crate) has_early_faults: bool,
 }
 
 impl From<Parameters> for Value {
@@ -32,6 +35,9 @@ impl From<Parameters> for Value {
         let mut written = serde_json::json!(parameters.fresh_start);
         if parameters.rules != Rules::default() {
             written[RULES] = serde_json::json!(parameters.rules);
+        }
+        if parameters.has_early_faults {
+            written[EARLY_FAULTS] = true.into();
         }
         written
     }
@@ -43,8 +49,9 @@ impl TryFrom<Option<Map<String, Value>>> for Parameters {
     fn try_from(written: Option<Map<String, Value>>) -> Result<Self, Self::Error> {
         let mut members = written.unwrap_or_default();
         let rules = members.remove(RULES).map(Rules::deserialize).transpose()?.unwrap_or_default();
+        let has_early_faults = members.remove(EARLY_FAULTS).map(bool::deserialize).transpose()? == Some(true);
         let fresh_start =
             (!members.is_empty()).then(|| FreshStart::deserialize(Value::Object(members))).transpose()?;
-        Ok(Self { fresh_start, rules })
+        Ok(Self { fresh_start, rules, has_early_faults })
     }
 }

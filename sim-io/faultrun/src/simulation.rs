@@ -19,7 +19,7 @@ use crate::prepare;
 use crate::run::first_start::{self, FreshStart};
 use crate::run::{
     Context, Mode, antithesis, client, client_pauses, clientless, deadlines, devices, driver, early_answers,
-    history, host, losses, operator, probes, status,
+    early_kill, history, host, losses, operator, probes, status,
 };
 use crate::saved::Steps;
 
@@ -88,13 +88,16 @@ impl Subject {
         }
         simulation = losses::faults(cluster).into_iter().fold(simulation, Simulation::custom_fault);
         simulation = simulation.custom_fault(client_pauses::definition());
-        let drawn = cluster.clone();
+        let (drawn, subject) = (cluster.clone(), self.clone());
         simulation = simulation.draw_any_faults(move |draws, timeline| {
             if drawn.test.faults.has(&Fault::PauseClient) {
                 client_pauses::draw(draws, timeline);
             }
             losses::draw_absent_peers(&drawn, draws, timeline);
             early_answers::draw(&drawn, draws, timeline);
+            if subject.pace().is_ok_and(|pace| pace.has_stalled) {
+                early_kill::draw(&drawn, timeline);
+            }
         });
         let subject = self.clone();
         let longest =

@@ -51,7 +51,7 @@ pub(crate) async fn before_faults(context: Context) {
     first_start::interrupt(&context).await;
     start(&context).await;
     devices::use_drawn(&context);
-    sleep(pace::calm(&context.cluster.test, context.recovery())).await;
+    sleep(context.calm()).await;
     context.change(|state| state.has_faults = true);
 }
 

@@ -28,6 +28,7 @@
 //! | `losses` | a process, a disk or a host is lost |
 //! | `client_pauses` | a client stands still during an operation |
 //! | `early_answers` | power losses for a server that answers while it syncs |
+//! | `early_kill` | the kill of the pilot run, if the cluster has not recovered from it |
 //! | `devices` | links and disks, which are slow only while faults occur |
 //! | `status` | what each node waits for, while a start is slow and when it has failed |
 //! | `deadlines` | ends runs that do not start or recover |
@@ -55,6 +56,7 @@ pub(crate) mod operator;
 pub(crate) mod losses;
 pub(crate) mod client_pauses;
 pub(crate) mod early_answers;
+pub(crate) mod early_kill;
 pub(crate) mod devices;
 pub(crate) mod status;
 pub(crate) mod deadlines;

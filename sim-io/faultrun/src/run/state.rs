@@ -187,6 +187,14 @@ impl Context {
         Duration::from_millis(self.run.config().timeout_ms)
     }
 
+    /// The time between readiness and the first fault.
+    pub(crate) fn calm(&self) -> Duration {
+        match self.run.parameters().has_early_faults {
+            true => Duration::ZERO,
+            false => pace::calm(&self.cluster.test, self.recovery()),
+        }
+    }
+
     /// How long each step after the faults may take.
     pub(crate) fn patience(&self) -> Duration {
         self.cluster.test.recovery_timeout + self.outage_allowance()

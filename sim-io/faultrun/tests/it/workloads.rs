@@ -84,6 +84,25 @@ x-faultrun: {client: sh client.sh, clients: 1, workload: set, recovery_timeout: 
     exiting.run("campaign --seeds 1").expect(1, &expected);
 }
 
+#[test]
+fn a_seed_repeats_the_kill_from_which_the_pilot_run_did_not_recover() {
+    // The server is healthy at 3 s, and completes its files 0.2 s later. Other faults begin after that.
+    let cluster = "
+services:
+  store:
+    command: sh -ec 'test -e /complete || mkdir /begun; sleep 2.5; touch /tmp/is-up; sleep 0.7; touch /complete; sleep 1000'
+    healthcheck: {test: test -e /tmp/is-up, interval: 1s}
+x-faultrun: {client: sh client.sh, clients: 1, workload: unique-ids, recovery_timeout: 9s, duration: 4s, faults: kill}";
+    let project = Project::scripted("", "ok $((n += 1))").with("cluster.yaml", cluster);
+    project.run("campaign --seeds 2..4").expect(0, &["no write is acknowledged after a kill of all hosts"]);
+    project.run("campaign --seeds 1").expect(1, &["File exists"]);
+    let timeline = project.run("replay 1 --plan").stdout;
+    let project = project.with("early.json", &timeline);
+    project.run("replay early.json").expect(1, &["File exists"]);
+    project.run("campaign --seeds 1 --faults pause").expect(0, &[]);
+    project.edited("mkdir", "mkdir -p").run("replay early.json").expect(0, &[]);
+}
+
 #[needs(python3, socat)]
 #[test]
 fn probes_are_operations_of_the_history() {

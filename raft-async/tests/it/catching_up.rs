@@ -1,6 +1,7 @@
 //! A follower that was down catches up, while the leader takes snapshots.
 
 use crate::members::{Cluster, LIMIT, with_cluster};
+use futures::future::join_all;
 use raft_async::disk::image;
 use raft_async::types::{Key, Op};
 use raft_async::{Config, Planted};
@@ -87,4 +88,20 @@ fn entries_are_not_kept_for_ever_for_a_follower_that_stops_during_a_transfer() {
         write_keys(&cluster, 4_000).await;
         assert!(files_of_leader(&cluster) < 10);
     });
+}
+
+/// More entries arrive during the transfer than the 4,096 that are kept for any snapshot.
+#[test]
+fn a_follower_catches_up_after_a_very_long_transfer() {
+    let tiny_chunks = |config: &mut Config| {
+        (config.snapshot_interval, config.snapshot_chunk_bytes) = (Some(100), 4);
+        (config.max_entries_per_append, config.max_inflight_appends) = (32, 64);
+    };
+    let report = with_cluster(tiny_chunks, |cluster| async move {
+        cluster.lead(LEADER.0).await;
+        miss_entries(&cluster, 300).await;
+        join_all((0..8).map(|_| write_keys(&cluster, 2_000))).await;
+        assert!(lag(&cluster) < 100, "it is {} entries behind", lag(&cluster));
+    });
+    assert_eq!(report.coverage.get("snapshots installed"), 1);
 }

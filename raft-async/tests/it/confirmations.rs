@@ -97,3 +97,16 @@ fn a_late_request_that_names_a_discarded_configuration_is_outdated() {
         assert_eq!(cluster.request_after(Index(100), 1, voters(&[1, 2])).await, GoalState::Outdated);
     });
 }
+
+/// Without reads and without the protection of leaders, the handover's own round is the only one.
+#[test]
+fn an_idle_leader_hands_over() {
+    with_cluster(
+        |config| config.protect_leader = false,
+        |cluster| async move {
+            for server in [1, 2] {
+                assert_eq!(cluster.operator.transfer_leadership(ServerId(server), LIMIT).await, Ok(()));
+            }
+        },
+    );
+}

@@ -308,3 +308,17 @@ fn idle_sessions_end_and_used_ones_do_not() {
         },
     );
 }
+
+#[test]
+fn a_new_leader_with_a_slow_state_machine_reads_the_latest_write() {
+    let second_is_slow = |config: &mut Config| {
+        config.apply_delay_us = if config.id == ServerId(2) { 2_000_000 } else { 0 };
+    };
+    with_cluster(second_is_slow, |cluster| async move {
+        cluster.lead(1).await;
+        cluster.put(1).await;
+        cluster.put(2).await;
+        cluster.lead(2).await;
+        assert_eq!(cluster.value().await, Some(Value::Register(2)));
+    });
+}

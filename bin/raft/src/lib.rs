@@ -7,12 +7,15 @@
 //! | `strikes` | its faults in combinations, and after broken premises |
 //! | `calm` | its seeds whose faults end early |
 //! | `lost_files`, `idle_connections` | faults of a server's folder and of its open files |
+//! | `settings` | a fault: other settings at each start |
 //! | `clients` | closed-loop clients of the key-value store |
 //! | `probes` | a write and a read at every server after each election |
 //! | `flapping` | links that fail while the cluster is idle |
-//! | `operator` | an operator that changes leaders and members |
+//! | `operator`, `answers` | an operator that changes leaders and members, and a check of the answers that it gets |
 //! | `model` | the judge's model of the servers, for checks and faults |
-//! | `progress`, `footprint` | checks: sound servers make progress; a store keeps no more than its data |
+//! | `progress`, `compaction` | checks: sound servers make progress, and compact their logs |
+//! | `renames` | a check: the renames of a recovery are safe in a power loss |
+//! | `footprint`, `session_table` | checks: a store and its sessions keep no more than they need |
 //! | `cluster_stats` | statistics of the cluster |
 //! | `state_signature` | signature of a cluster state, for searches |
 //! | [`story`] | explanation of a run in Raft's words |
@@ -31,13 +34,18 @@ mod strikes;
 mod calm;
 mod lost_files;
 mod idle_connections;
+mod settings;
 mod clients;
 mod probes;
 mod flapping;
 mod operator;
+mod answers;
 mod model;
 mod progress;
+mod compaction;
+mod renames;
 mod footprint;
+mod session_table;
 mod cluster_stats;
 mod state_signature;
 
@@ -66,6 +74,7 @@ use cluster_stats::{ClusterStats, ReplicationLag};
 use footprint::Measured;
 use model::Model;
 pub use parameters::{Config, Parameters};
+use session_table::CheckedSessions;
 use state_signature::StateSignature;
 
 /// A timeline of Raft.
@@ -195,6 +204,7 @@ impl Raft {
             .custom_fault(lost_files::definition())
             .custom_fault(idle_connections::definition())
             .custom_fault(CustomFault::old_datagrams().weight(0))
+            .custom_fault(settings::definition())
             .observe(judge)
             .progress(progress::obligations)
             .at_phase(report_phase)
@@ -253,16 +263,16 @@ impl Raft {
 
 /// Runs a server. After a disk failure, the operator restarts it.
 async fn server(me: Node) -> Result<(), Halt> {
-    let config = parameters::server_config(&me);
+    let mut config = parameters::server_config(&me);
+    settings::change(&me, &mut config);
     // The folder is missing if the whole disk was lost, too.
     let _ = lost_files::remove(&me).await;
     let open_files = idle_connections::open_files(me.config());
     sim_io::fs::limit_open_files(open_files);
     let sessions =
         Sessions::new(Instrumented::of(Measured::new(&me, Kv::without_tombstones)), config.planted);
-    let halt =
-        raft_async::run_with(config, Instrumented::of(sessions), Limits::default().open_files(open_files))
-            .await;
+    let machine = Instrumented::of(CheckedSessions::new(&me, sessions));
+    let halt = raft_async::run_with(config, machine, Limits::default().open_files(open_files)).await;
     let world = Handle::current();
     let loses_data = me.config().bad_disks.get(&me.id).is_some_and(loses_data);
     match &halt {
@@ -300,6 +310,7 @@ fn judge(run: &Run<Parameters>, world: &mut World) {
         judge = judge.sessions_last(least);
     }
     Model::install(run, world, judge.with(ClusterStats::new(run.shared(), lasting.is_some())));
+    world.watch(renames::Renames(run.clone()));
 }
 
 /// Whether data that was durable may be damaged or gone.

@@ -2,11 +2,14 @@
 //!
 //! Not here: the model itself (`oracles::cluster`).
 
-use std::cell::{OnceCell, Ref, RefCell};
+use std::cell::{Cell, OnceCell, Ref, RefCell};
 use std::rc::Rc;
 
 use oracles::{Cluster, Judge};
-use raft_async::trace::{AppendSent, SnapshotReceived, WriteRefused};
+use raft_async::trace::{
+    AppendReplySent, AppendSent, Became, CommitAdvanced, LogTruncated, Recovered, RoleKind, SnapshotReceived,
+    SnapshotStored, WriteRefused,
+};
 use sim_io::records::{DirSynced, FsyncDone};
 use sim_io::simulation::Run;
 use sim_runtime::invariant::{Invariant, View};
@@ -23,6 +26,7 @@ pub(super) struct Model {
     judge: OnceCell<RefCell<Judge<ClusterStats>>>,
     /// By node.
     activities: RefCell<Vec<Activity>>,
+    commit: Cell<(u64, u64)>,
 }
 
 /// What a server does without changing its log or its commit index.
@@ -31,8 +35,21 @@ pub(super) struct Activity {
     /// Its syncs, the parts of snapshots that it has received, and the steps of leaders back through its log.
     pub(super) steps: u64,
     pub(super) writes_refused: u64,
+    /// The latest term that it has led.
+    pub(super) led_term: u64,
+    /// The last entry in its latest snapshot.
+    pub(super) snapshot: u64,
+    /// The entries that it had acknowledged when it stored that snapshot; 0 if it has since restarted, led, or cut its log.
+    pub(super) acknowledged_at_snapshot: u64,
+    acknowledged: u64,
     /// The latest term in which it was sent entries, and the lowest index that they followed.
     probed: (u64, u64),
+}
+
+impl Activity {
+    fn forget_acknowledgements(&mut self) {
+        (self.acknowledged, self.acknowledged_at_snapshot) = (0, 0);
+    }
 }
 
 impl Model {
@@ -52,6 +69,11 @@ impl Model {
         self.activities.borrow()[server.index()]
     }
 
+    /// Index and term of the last entry that any server has ever committed.
+    pub(super) fn commit(&self) -> (u64, u64) {
+        self.commit.get()
+    }
+
     fn judge(&self) -> &RefCell<Judge<ClusterStats>> {
         self.judge.get().expect("it is installed before the run")
     }
@@ -64,6 +86,18 @@ impl Model {
                 activities[record.node.index()].steps += 1;
             } else if kind == WriteRefused::KIND {
                 activities[record.node.index()].writes_refused += 1;
+            } else if kind == Recovered::KIND || kind == LogTruncated::KIND {
+                activities[record.node.index()].forget_acknowledgements();
+            } else if let Some(Became { role: RoleKind::Leader, term, .. }) = record.get() {
+                activities[record.node.index()].led_term = term;
+                activities[record.node.index()].forget_acknowledgements();
+            } else if let Some(AppendReplySent { match_index, .. }) = record.get() {
+                activities[record.node.index()].acknowledged = match_index;
+            } else if let Some(SnapshotStored { index, .. }) = record.get() {
+                let server = &mut activities[record.node.index()];
+                (server.snapshot, server.acknowledged_at_snapshot) = (index, server.acknowledged);
+            } else if let Some(CommitAdvanced { index, entry_term, .. }) = record.get() {
+                self.commit.set(self.commit.get().max((index, entry_term)));
             } else if let Some(AppendSent { term, to, prev_index, commit_count, .. }) = record.get() {
                 let (Activity { steps, probed, .. }, has_entries) =
                     (&mut activities[to as usize], commit_count as u16 > 0);

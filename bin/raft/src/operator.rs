@@ -1,7 +1,7 @@
 //! An operator that transfers the leadership and changes the members, while clients work and faults strike.
 //!
 //! ```text
-//!   faults: pause ──► another leader │ other voters ──► pause ──► ..      then: the final voters
+//!   faults: pause ──► another leader │ other voters ──► pause ──► ..      then: the final voters, or two handovers
 //! ```
 //!
 //! An action is a function of its ordinal and not drawn from a stream, so removing one fault does not change the others.
@@ -11,19 +11,20 @@
 use std::time::Duration;
 
 use raft_async::membership::Members;
-use raft_async::operator::{NotReached, Operator};
-use raft_async::types::{ServerId, SessionId};
+use raft_async::operator::NotReached;
+use raft_async::types::ServerId;
 use sim_io::simulation::{Phase, Run};
 use sim_io::{CustomFault, FaultName};
 use sim_runtime::Handle;
 use sim_runtime::condition::{Condition, Sample};
 use sim_runtime::device::DeviceApi;
 use sim_runtime::sync::{Notify, race};
-use sim_runtime::time::sleep;
+use sim_runtime::time::{Instant, sleep};
 
+use super::Node;
+use super::answers::{self, CheckedOperator};
 use super::cluster_stats::ReplicationLag;
 use super::parameters::{self, OperatorParameters, Parameters};
-use super::{Node, clients};
 
 pub(super) const ACTION: Condition = Condition::new("operator action");
 
@@ -57,8 +58,7 @@ fn choice(name: FaultName) -> CustomFault<Parameters> {
 /// Works until the faults end, and then changes the voters once more. That must succeed, and servers that it removes run on.
 pub(super) async fn run(me: Node, parameters: OperatorParameters) {
     let pause = Duration::from_millis(parameters.pause_ms);
-    let config = clients::client_config(&me, SessionId(0));
-    let operator = Operator::new(&config).await.expect("an operator has free ports");
+    let operator = CheckedOperator::new(&me).await;
     let (world, interruption) = (Handle::current(), me.shared::<Interruption>());
     for ordinal in 1_u64.. {
         race(sleep(pause), interruption.0.notified()).await;
@@ -74,17 +74,54 @@ pub(super) async fn run(me: Node, parameters: OperatorParameters) {
     if parameters.changes_members && me.config().lasting.is_none() {
         let voters = some_servers(&me, &world.sample_fixed(ACTION, 0));
         let recovery = parameters::recovery_time(me.config());
-        // A new quorum is refused while its servers recover.
-        while let Err(NotReached::Busy | NotReached::Impossible) =
-            operator.change_voters(voters, recovery).await
-        {
-            sleep(pause / 4).await;
+        loop {
+            match operator.change_voters(voters, recovery).await {
+                Ok(()) => break,
+                // A new quorum is refused while its servers recover.
+                Err(NotReached::Busy | NotReached::Impossible) => sleep(pause / 4).await,
+                Err(NotReached::TimedOut) => {
+                    let evidence = format!(
+                        "the voters {voters} are not confirmed in {} ms without faults",
+                        recovery.as_millis()
+                    );
+                    return answers::fail("a change of voters does not complete", evidence);
+                }
+            }
         }
         me.shared::<ReplicationLag>().set_members(voters);
     }
+    // Stored timelines all protect their leaders, and must run as they did.
+    if !parameters.changes_members && !me.parameters().raft.protect_leader && me.config().lasting.is_none() {
+        hand_over_twice(&me, &operator).await;
+    }
 }
 
-async fn act(me: &Node, parameters: OperatorParameters, operator: &Operator, sample: &Sample) {
+/// Without faults, a voter must get the leadership. The second handover usually finds the cluster idle.
+async fn hand_over_twice(me: &Node, operator: &CheckedOperator) {
+    let limit = parameters::recovery_time(me.config());
+    for server in me.processes().into_iter().take(2) {
+        let began = Instant::now();
+        loop {
+            match operator
+                .transfer_leadership(ServerId(server.0), limit.saturating_sub(began.elapsed()))
+                .await
+            {
+                // A spare cannot lead.
+                Ok(()) | Err(NotReached::Impossible) => break,
+                Err(NotReached::Busy) => sleep(Duration::from_millis(me.config().timeout_ms)).await,
+                Err(NotReached::TimedOut) => {
+                    let evidence = format!(
+                        "{server} does not get the leadership in {} ms without faults",
+                        limit.as_millis()
+                    );
+                    return answers::fail("a handover does not complete", evidence);
+                }
+            }
+        }
+    }
+}
+
+async fn act(me: &Node, parameters: OperatorParameters, operator: &CheckedOperator, sample: &Sample) {
     let (world, limit) = (Handle::current(), Duration::from_millis(parameters.pause_ms) * 4);
     let chosen =
         |fault: FaultName| me.processes().into_iter().find(|server| fault.active_on(*server).is_some());

@@ -5,6 +5,8 @@
 //! | a follower catches up | a leader and one follower | the follower's log, commit index, syncs and parts of snapshots |
 //! | entries are committed | a leader and a quorum | the commit index, or a server that lacks the next entry |
 //! | writes are accepted | the same, while they have the leader's log and no other server can answer | nothing |
+//! | idle sessions end | the same, while the leader has sessions and no backlog | the time in the log |
+//! | a leader steps down | a leader that can hear no quorum, if it is configured to | nothing |
 //!
 //! Each ends with the leader's term. Not here: elections, and the end of a run (`oracles::liveness`).
 
@@ -19,11 +21,13 @@ use raft_async::trace::RoleKind;
 use raft_async::types::ServerId;
 use raft_async::{Planted, Transport};
 use sim_io::simulation::{Health, Obligation, Run};
-use sim_runtime::NodeId;
 use sim_runtime::rng::mix;
+use sim_runtime::{Handle, NodeId};
 
+use super::compaction;
 use super::model::Model;
 use super::parameters::{self, Config, Parameters};
+use super::session_table::SessionTimes;
 
 /// A refused write is remembered for so many calls, because some clients write rarely.
 const SAMPLES: usize = 4;
@@ -49,7 +53,7 @@ pub(super) fn patience(config: &Config) -> Duration {
 pub(super) fn obligations(run: &Run<Parameters>, health: &Health) -> Vec<Obligation> {
     let (model, histories) = (run.shared::<Model>(), run.shared::<Histories>());
     let (cluster, within, before) = (model.cluster(), patience(run.config()), histories.0.take());
-    let mut all = Vec::new();
+    let mut all = compaction::obligations(run, health, within);
     let leads = |server: &&Replica| server.role == RoleKind::Leader && !server.log_unknown;
     for leader in cluster.servers().iter().filter(leads).filter(|leader| health.is_sound(&[leader.node()])) {
         let leadership = Leadership { model: &model, cluster: &cluster, health, leader, within };
@@ -62,7 +66,9 @@ pub(super) fn obligations(run: &Run<Parameters>, health: &Health) -> Vec<Obligat
         }
         history.had_quorum |= leadership.is_quorum(&history.part);
         all.extend(leadership.catching_up());
+        all.extend(leadership.stepping_down(run));
         if history.had_quorum {
+            all.extend(leadership.ending_sessions(run, &history));
             all.extend(leadership.committing(&history.part));
             all.extend(leadership.accepting(&mut history));
         }
@@ -172,6 +178,30 @@ impl Leadership<'_> {
         let lacking = servers.filter(|server| server.durable_index() < next || !self.holds(server, next));
         let mark = lacking.map(|server| self.mark_of(server)).fold(mix(hard.term, commit), mix);
         Some(Obligation::new("a leader with a quorum commits nothing", part, mark, self.within))
+    }
+
+    fn stepping_down(&self, run: &Run<Parameters>) -> Option<Obligation> {
+        let (leader, limit_ms) = (self.leader.node(), run.parameters().raft.step_down_after_ms?);
+        let in_reach =
+            self.others().map(Replica::node).filter(|node| !self.health.are_separated(leader, *node));
+        let in_reach: Vec<_> = in_reach.chain([leader]).collect();
+        // A link can be back for a moment between two calls.
+        let changed_ns = Handle::current().now_ns() - self.health.unchanged_for().as_nanos() as u64;
+        let within = self.within.max(Duration::from_millis(3 * limit_ms));
+        (!self.is_quorum(&in_reach)).then(|| {
+            Obligation::new("a leader without a quorum does not step down", &[leader], changed_ns, within)
+        })
+    }
+
+    fn ending_sessions(&self, run: &Run<Parameters>, history: &History) -> Option<Obligation> {
+        let timeout = Duration::from_millis(run.parameters().raft.session_timeout_ms?);
+        let time = run.shared::<SessionTimes>().of(self.leader.node())?;
+        let &(recent, _) = history.samples.back()?;
+        // A leader without followers has no heartbeats, and reads its clock only when a request arrives.
+        (self.leader.applied >= recent && self.followers().next().is_some()).then(|| {
+            let mark = mix(history.term, time.0);
+            Obligation::new("idle sessions do not end", &history.part, mark, self.within.max(timeout))
+        })
     }
 
     fn accepting(&self, history: &mut History) -> Option<Obligation> {

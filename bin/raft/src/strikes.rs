@@ -19,7 +19,7 @@ use sim_runtime::probe::PREMISE_BROKEN;
 use sim_runtime::rng::Stream;
 
 use super::pursuit::Pursuit;
-use super::{RaftTimeline, calm, idle_connections, lost_files, operator};
+use super::{RaftTimeline, calm, idle_connections, lost_files, operator, settings};
 
 pub(super) fn draw(draws: &Draws, timeline: &mut RaftTimeline) {
     calm::draw_faults(draws, timeline);
@@ -35,6 +35,7 @@ pub(super) fn draw(draws: &Draws, timeline: &mut RaftTimeline) {
     if has_datagrams && !calm::is_drawn(draws) && draws.chance("has old datagrams", 400_000) {
         repeat_old_datagrams(&mut draws.stream("old datagrams"), timeline);
     }
+    settings::draw(draws, timeline);
 }
 
 /// A server that waits for replies gets those of its earlier elections and leaderships. A leader that believes them does harm only

@@ -137,7 +137,8 @@ fn draw(draws: &Draws, config: &mut Config, transport: Transport, clock_drift_pe
         Some(Pursuit::Elections) => draws.chance("operator", 30_000),
         _ => draws.chance("operator", 150_000),
     };
-    let changes_members = !pursues_leases(draws);
+    let changes_members = Pursuit::of(draws) == Some(Pursuit::Members)
+        || !pursues_leases(draws) && !draws.chance("only handovers", 330_000);
     let outstanding = if draws.chance("several outstanding", 500_000) {
         draws.doubling("outstanding", 2, 8) as u16
     } else {
@@ -281,7 +282,8 @@ fn keep_leaders(draws: &Draws, config: &mut Config, clock_drift_percent: u8) {
             config.clocks.entry(node).or_default().drift_ppm = ahead_ppm as i32 - most_ppm as i32;
         }
     }
-    raft.protect_leader = operator.is_some() || raft.lease_drift_percent.is_some();
+    raft.protect_leader =
+        operator.is_some_and(|operator| operator.changes_members) || raft.lease_drift_percent.is_some();
     if (raft.pre_vote || raft.protect_leader) && !may_overlap {
         config.settle_ms = 12 * raft.election_timeout_max_ms;
     }

@@ -1,0 +1,128 @@
+//! A check of the session table: it keeps no session that has ended, and no reply that its client has acknowledged.
+//!
+//! Not here: sessions that end too soon (`oracles`), a leader that never tells the time (`progress.rs`).
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use raft_async::Sessions;
+use raft_async::machine::{StateMachine, Store};
+use raft_async::types::{ClusterTime, Command, Index, Op, OpReply, Sequence, SessionId, Term};
+use raft_async::wire::Malformed;
+use sim_runtime::verdict::Category;
+use sim_runtime::{Handle, NodeId};
+
+use super::Node;
+
+/// The latest time in the applied log of each server that is known to have sessions which can end.
+#[derive(Default)]
+pub(super) struct SessionTimes(RefCell<BTreeMap<NodeId, ClusterTime>>);
+
+impl SessionTimes {
+    pub(super) fn of(&self, server: NodeId) -> Option<ClusterTime> {
+        self.0.borrow().get(&server).copied()
+    }
+}
+
+/// The part of a session that a server needs.
+#[derive(Default)]
+struct Needed {
+    ack_below: Sequence,
+    end_of_replies: u64,
+    idle_since: Option<ClusterTime>,
+}
+
+/// A session table that is checked at entries other than those of clients.
+pub(super) struct CheckedSessions<S> {
+    node: NodeId,
+    table: Sessions<S>,
+    /// `None` after a restore: the entries of a snapshot are not known.
+    needed: Option<BTreeMap<SessionId, Needed>>,
+    time: ClusterTime,
+    times: Rc<SessionTimes>,
+}
+
+impl<S> CheckedSessions<S> {
+    pub(super) fn new(me: &Node, table: Sessions<S>) -> Self {
+        let times = me.shared::<SessionTimes>();
+        times.0.borrow_mut().remove(&me.id);
+        Self { node: me.id, table, needed: Some(BTreeMap::new()), time: ClusterTime(0), times }
+    }
+
+    fn follow(&mut self, index: Index, command: &Command) {
+        let Some(needed) = &mut self.needed else { return };
+        match *command {
+            Command::Client { session, sequence, ack_below, .. } => {
+                if session.opened_by().is_none() || needed.contains_key(&session) {
+                    let known = needed.entry(session).or_default();
+                    let end_of_replies = known.end_of_replies.max(sequence.0 + 1);
+                    *known = Needed {
+                        ack_below: known.ack_below.max(ack_below),
+                        end_of_replies,
+                        idle_since: None,
+                    };
+                }
+                return;
+            }
+            Command::OpenSession => {
+                needed.insert(SessionId::opened_at(index), Needed::default());
+            }
+            Command::EndSessions { now, idle_ms } => {
+                self.time = now;
+                needed.retain(|id, known| {
+                    id.opened_by().is_none() || now.0 < known.idle_since.get_or_insert(now).0 + idle_ms
+                });
+            }
+            Command::Noop | Command::Configure(_) => {}
+        }
+        if needed.keys().any(|id| id.opened_by().is_some()) {
+            self.times.0.borrow_mut().insert(self.node, self.time);
+        } else {
+            self.times.0.borrow_mut().remove(&self.node);
+        }
+        let replies: u64 =
+            needed.values().map(|known| known.end_of_replies.saturating_sub(known.ack_below.0)).sum();
+        for (what, kept, most) in [
+            ("sessions", self.table.open_sessions(), needed.len()),
+            ("replies", self.table.cached_replies(), replies as usize),
+        ] {
+            if kept > most {
+                let evidence =
+                    format!("{} keeps {kept} {what} at entry {index}, and needs at most {most}", self.node);
+                let shape = format!("a server keeps too many {what}");
+                Handle::current().fail(Category::Invariant, "footprint", &shape, evidence);
+            }
+        }
+    }
+}
+
+impl<S: Store> StateMachine for CheckedSessions<S> {
+    fn apply(&mut self, index: Index, term: Term, command: &Command) -> Option<OpReply> {
+        let reply = self.table.apply(index, term, command);
+        self.follow(index, command);
+        reply
+    }
+
+    fn query(&self, op: &Op) -> OpReply {
+        self.table.query(op)
+    }
+
+    fn cached_reply(&self, session: SessionId, sequence: Sequence) -> Option<OpReply> {
+        self.table.cached_reply(session, sequence)
+    }
+
+    fn session_time(&self) -> Option<ClusterTime> {
+        self.table.session_time()
+    }
+
+    fn save(&self) -> Vec<u8> {
+        self.table.save()
+    }
+
+    fn restore(&mut self, index: Index, state: &[u8]) -> Result<(), Malformed> {
+        self.needed = None;
+        self.times.0.borrow_mut().remove(&self.node);
+        self.table.restore(index, state)
+    }
+}

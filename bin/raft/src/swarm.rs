@@ -158,7 +158,7 @@ fn draw(draws: &Draws, config: &mut Config, transport: Transport, clock_drift_pe
         sessions_outlive_unknowns: draws.pick("sessions outlive unknowns", &[false, true]),
         operation_timeout_ms: of_timeout("operation timeout", &[300, 700, 700, 1_200]).max(250),
         operator: has_operator.then(|| {
-            let spares = draws.pick("spares", &[0, 1, 1, 2]).min(config.processes - 2);
+            let spares = draws.pick("spares", &[0, 1, 1, 2]).min(config.processes.saturating_sub(2));
             OperatorParameters {
                 pause_ms: of_timeout("operator pause", &[50, 50, 100, 200]),
                 spares: if changes_members { spares } else { 0 },

@@ -169,3 +169,10 @@ fn a_long_outage_leaves_room_for_new_connections() {
     let report = Raft::of(Profile::Swarm).simulation().run_seed(261_228_064_407_193);
     assert_eq!(report.findings.category(), Category::Pass, "{:?}", report.findings);
 }
+
+#[test]
+fn a_single_server_is_no_spare() {
+    let simulation = Raft { servers: Some(1), ..Raft::default() }.simulation();
+    let operators = (1..=30).filter_map(|seed| simulation.timeline(seed).config.parameters.operator);
+    assert_eq!(operators.map(|operator| operator.spares).max(), Some(0));
+}

@@ -227,3 +227,21 @@ fn recovery_removes_one_segment_at_a_time() {
         }
     });
 }
+
+#[test]
+fn a_snapshot_that_waited_for_the_file_does_not_replace_a_newer_one() {
+    with_follower(
+        async || {},
+        async |leader| {
+            let new = log(60, 0);
+            // The follower gets both messages before its snapshot writer runs.
+            leader.world.pause(FOLLOWER);
+            leader.append(&log(44, 0), 44, 30);
+            sleep(10 * TICK).await;
+            leader.install(&snapshot_of(&new, 60));
+            sleep(10 * TICK).await;
+            leader.world.resume(FOLLOWER);
+            leader.expect_safe_change_to(&new).await;
+        },
+    );
+}

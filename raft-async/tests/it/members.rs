@@ -4,9 +4,11 @@ use futures::future::join_all;
 use raft_async::membership::Members;
 use raft_async::moments::LEADER;
 use raft_async::operator::{NotReached, Operator};
-use raft_async::types::{Index, Key, Op, OpReply, Sequence, ServerId, SessionId, Value};
+use raft_async::status::Status;
+use raft_async::types::{Index, Key, Op, OpReply, Sequence, ServerId, SessionId, Term, Value};
 use raft_async::wire::{
-    self, Answer, ClientRequest, Goal, GoalState, Message, OperatorReply, OperatorRequest,
+    self, Answer, Ballot, ClientRequest, Goal, GoalState, Message, OperatorReply, OperatorRequest,
+    VoteRequest,
 };
 use raft_async::{Client, ClientConfig, Config, Kv, Limits, Planted, Sessions, Unknown, run_with};
 use sim_io::fs::{DiskConfig, Disks};
@@ -321,4 +323,30 @@ fn a_new_leader_with_a_slow_state_machine_reads_the_latest_write() {
         cluster.lead(2).await;
         assert_eq!(cluster.value().await, Some(Value::Register(2)));
     });
+}
+
+/// "the minimum election timeout of hearing from a current leader" (§6) does not begin again with each read of a client.
+#[test]
+fn a_leader_without_a_quorum_hears_candidates_although_clients_read() {
+    with_cluster(
+        |config| config.step_down_after_ms = None,
+        |cluster| async move {
+            cluster.lead(1).await;
+            cluster.put(1).await;
+            cluster.world.power_off(&[NodeId(2), NodeId(3)], 0);
+            sleep(Duration::from_secs(1)).await;
+            let read = cluster.client.call(Op::Get { key: Key(1) }, Duration::from_millis(20)).await;
+            assert!(read.is_err(), "{read:?}");
+            // A candidate that the leader does not know as a member cannot depose it by a reply.
+            let (term, candidate) = (Term(100), ServerId(4));
+            let request = VoteRequest { ballot: Ballot::Election, term, candidate, last: Default::default() };
+            let _ = timeout(
+                Duration::from_millis(50),
+                cluster.ask(1, Message::VoteRequest(request), |_| Some(())),
+            )
+            .await;
+            let config = ClientConfig::new(SessionId(0), cluster.servers.clone());
+            assert_eq!(Status::ask(&config, ServerId(1), LIMIT).await.expect("it runs").term, term);
+        },
+    );
 }

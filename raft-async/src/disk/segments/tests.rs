@@ -102,3 +102,13 @@ fn recovery_marks_a_segment_as_the_end_only_when_its_name_is_durable() {
         assert_eq!(last_durable(&world, node).err(), None, "seed {seed}");
     }
 }
+
+#[test]
+fn a_log_that_ends_in_a_missing_snapshot_is_lost() {
+    let mut world = World::new(1, Default::default());
+    let halt = world.run(async {
+        let config = with_segments_of(1);
+        Segments::recover(&config, &Handle::current(), &[], &[End::Snapshot], Base::default()).await.err()
+    });
+    assert!(matches!(halt, Some(Some(Halt::Corrupt(Corrupt::Lost)))), "{halt:?}");
+}

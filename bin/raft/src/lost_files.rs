@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
+use raft_async::disk::hard_state::FILE_BYTES;
 use raft_async::disk::image::HARD_STATE_FILE;
 use raft_async::disk::wal::segment_number;
 use raft_async::moments;
@@ -29,10 +30,13 @@ enum Loss {
     LastSegment,
     AllSegments,
     AllButHardState,
+    /// The file is still there, and full of zeros.
+    ContentsOfHardState,
 }
 
 impl Loss {
-    const ALL: [Self; 3] = [Self::LastSegment, Self::AllSegments, Self::AllButHardState];
+    const ALL: [Self; 4] =
+        [Self::LastSegment, Self::AllSegments, Self::AllButHardState, Self::ContentsOfHardState];
 
     fn of(fault: &ActiveFault) -> Self {
         Self::ALL[fault.value(WHICH) as usize]
@@ -63,6 +67,7 @@ pub(super) fn definition() -> CustomFault<Parameters> {
                 Loss::LastSegment => "the last file of its log",
                 Loss::AllSegments => "the files of its log",
                 Loss::AllButHardState => "all files but that of term and vote",
+                Loss::ContentsOfHardState => "the contents of its file of term and vote",
             };
             format!("loses {files}, and is down")
         })
@@ -107,9 +112,16 @@ pub(super) async fn remove(me: &Node) -> io::Result<()> {
         Loss::LastSegment => last.is_some() && number(file) == last,
         Loss::AllSegments => number(file).is_some(),
         Loss::AllButHardState => file.file_name() != HARD_STATE_FILE,
+        Loss::ContentsOfHardState => file.file_name() == HARD_STATE_FILE,
     });
     for file in files {
-        fs::remove_file(file.path()).await?;
+        if matches!(loss, Loss::ContentsOfHardState) {
+            let file = fs::OpenOptions::new().write(true).open(file.path()).await?;
+            file.write_all_at(&[0; FILE_BYTES as usize], 0).await?;
+            file.sync_data().await?;
+        } else {
+            fs::remove_file(file.path()).await?;
+        }
     }
     fs::sync_dir(dir).await
 }

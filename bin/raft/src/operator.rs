@@ -24,6 +24,7 @@ use sim_runtime::time::{Instant, sleep};
 use super::Node;
 use super::answers::{self, CheckedOperator};
 use super::cluster_stats::ReplicationLag;
+use super::model::Model;
 use super::parameters::{self, OperatorParameters, Parameters};
 
 pub(super) const ACTION: Condition = Condition::new("operator action");
@@ -74,11 +75,13 @@ pub(super) async fn run(me: Node, parameters: OperatorParameters) {
     if parameters.changes_members && me.config().lasting.is_none() {
         let voters = some_servers(&me, &world.sample_fixed(ACTION, 0));
         let recovery = parameters::recovery_time(me.config());
+        let may_be_late = is_far_behind(&me, voters);
         loop {
             match operator.change_voters(voters, recovery).await {
                 Ok(()) => break,
                 // A new quorum is refused while its servers recover.
                 Err(NotReached::Busy | NotReached::Impossible) => sleep(pause / 4).await,
+                Err(NotReached::TimedOut) if may_be_late => break,
                 Err(NotReached::TimedOut) => {
                     let evidence = format!(
                         "the voters {voters} are not confirmed in {} ms without faults",
@@ -96,11 +99,19 @@ pub(super) async fn run(me: Node, parameters: OperatorParameters) {
     }
 }
 
+/// Whether one of `servers` lacks more entries than the recovery time allows for, as a new member can. Only its progress is judged.
+fn is_far_behind(me: &Node, servers: Members) -> bool {
+    let model = me.shared::<Model>();
+    let (cluster, (commit, _)) = (model.cluster(), model.commit());
+    let mut wanted = cluster.servers().iter().filter(|server| servers.contains(ServerId(server.node().0)));
+    wanted.any(|server| server.last_index() + parameters::ENTRIES_BEHIND < commit)
+}
+
 /// Without faults, a voter must get the leadership. The second handover usually finds the cluster idle.
 async fn hand_over_twice(me: &Node, operator: &CheckedOperator) {
     let limit = parameters::recovery_time(me.config());
     for server in me.processes().into_iter().take(2) {
-        let began = Instant::now();
+        let (began, may_be_late) = (Instant::now(), is_far_behind(me, Members::one(ServerId(server.0))));
         loop {
             match operator
                 .transfer_leadership(ServerId(server.0), limit.saturating_sub(began.elapsed()))
@@ -109,6 +120,7 @@ async fn hand_over_twice(me: &Node, operator: &CheckedOperator) {
                 // A spare cannot lead.
                 Ok(()) | Err(NotReached::Impossible) => break,
                 Err(NotReached::Busy) => sleep(Duration::from_millis(me.config().timeout_ms)).await,
+                Err(NotReached::TimedOut) if may_be_late => return,
                 Err(NotReached::TimedOut) => {
                     let evidence = format!(
                         "{server} does not get the leadership in {} ms without faults",

@@ -182,7 +182,7 @@ pub(super) fn longest_silence_ms(config: &Config, retransmissions: u64) -> u64 {
 }
 
 /// How many entries a server may have to catch up with, one by one: clients repeat their requests while nobody answers.
-const ENTRIES_BEHIND: u64 = 200;
+pub(super) const ENTRIES_BEHIND: u64 = 200;
 
 /// Maximum time for the cluster to recover after the last fault: twenty times the longest election timeout, and the time
 /// to catch up with a slow disk and network, which depends on the number of entries in flight. With a lasting fault, each entry may

@@ -23,13 +23,14 @@ use super::signal_mask;
 
 /// The longest wait of [`receive_soon`]. Each expiry costs about as much as one call.
 const SOON: Duration = Duration::from_millis(3);
+// SAFETY: it consists of integers.
+const EMPTY: libc::seccomp_notif = unsafe { zeroed() };
 
 thread_local! {
     static IS_SIGNALLED: AtomicBool = const { AtomicBool::new(false) };
     /// A `timespec`.
     static TIMEOUT: [AtomicI64; 2] = const { [AtomicI64::new(0), AtomicI64::new(0)] };
-    // SAFETY: it consists of integers.
-    static BUFFER: UnsafeCell<libc::seccomp_notif> = const { UnsafeCell::new(unsafe { zeroed() }) };
+    static BUFFER: UnsafeCell<libc::seccomp_notif> = const { UnsafeCell::new(EMPTY) };
     static IS_ALARM_SET: AtomicBool = const { AtomicBool::new(false) };
     static ALARM: Option<Alarm> = Alarm::new();
 }
@@ -97,8 +98,8 @@ fn keep_alarm_set() -> bool {
 /// Waits for a call. It can give up at any time, and does so after [`SOON`] or a signal. Then [`poll`] tells what has happened.
 pub(super) fn receive_soon(listener: &Listener) -> Option<SystemCall> {
     let buffer = BUFFER.with(UnsafeCell::get);
-    // SAFETY: the buffer is this thread's, and zeros are valid. A signal from here on leaves its mark in it.
-    unsafe { buffer.write_volatile(zeroed()) };
+    // SAFETY: the buffer is this thread's. A signal from here on leaves its mark in it.
+    unsafe { buffer.write_volatile(EMPTY) };
     compiler_fence(SeqCst);
     if IS_SIGNALLED.with(|flag| flag.load(SeqCst)) || !keep_alarm_set() {
         return None;

@@ -3,6 +3,7 @@
 //! | answer | is true if |
 //! |---|---|
 //! | this server leads | it has led the latest term that had a leader when the call began, or a later one |
+//! | this server cannot lead | it is no founder, or voters without it have been requested |
 //! | these are the voters | they were the committed configuration at some time during the call |
 //! | these voters are impossible | they have had time to answer since they were first requested |
 //!
@@ -18,7 +19,7 @@ use sim_runtime::verdict::Category;
 use sim_runtime::{Handle, NodeId};
 
 use super::model::Model;
-use super::{Node, clients};
+use super::{Node, clients, parameters};
 
 /// An operator whose answers are compared with the judge's model.
 pub(super) struct CheckedOperator {
@@ -46,13 +47,27 @@ impl CheckedOperator {
         let (model, node) = (self.me.shared::<Model>(), NodeId(to.0));
         let led_term = |server| model.activity(server).led_term;
         let latest = self.me.processes().into_iter().map(led_term).fold(1, u64::max);
-        self.operator.transfer_leadership(to, limit).await?;
-        if led_term(node) < latest {
-            let evidence =
-                format!("the operator is told that {node} leads, which has led no term from {latest} on");
-            fail("a wrong leader is confirmed", evidence);
+        let answer = self.operator.transfer_leadership(to, limit).await;
+        match answer {
+            Ok(()) if led_term(node) < latest => {
+                let evidence =
+                    format!("the operator is told that {node} leads, which has led no term from {latest} on");
+                fail("a wrong leader is confirmed", evidence);
+            }
+            Err(NotReached::Impossible) if self.permanent_voters().contains(to) => {
+                let evidence =
+                    format!("the operator is told that {node} cannot lead, which has always voted");
+                fail("a voter is refused as leader", evidence);
+            }
+            _ => {}
         }
-        Ok(())
+        answer
+    }
+
+    /// The servers that vote in every configuration so far. A deposed leader may refuse any other.
+    fn permanent_voters(&self) -> Members {
+        let founders = parameters::server_config(&self.me).founders;
+        self.requests.borrow().iter().fold(founders, |voters, (asked, _)| voters.and(*asked))
     }
 
     pub(super) async fn change_voters(&self, voters: Members, limit: Duration) -> Result<(), NotReached> {

@@ -99,11 +99,11 @@ impl ExecArgs {
             .duration(Duration::ZERO)
             .grace(limit * 2);
         let report = simulation.run_seed(seed);
-        report
-            .coverage
-            .refused_calls_warning()
-            .into_iter()
-            .for_each(|warning| print_error(&escaped(&warning)));
+        // The explanation of an error names them, too.
+        let is_explained = report.findings.first().is_none() && matches!(ended.get(), Some(Ok(Err(_))));
+        if !is_explained && let Some(warning) = report.coverage.refused_calls_warning() {
+            print_error(&escaped(&warning));
+        }
         notes(&report.coverage).iter().for_each(|note| print_error(note));
         let complain = |text: &str| {
             text.lines().filter(|line| !line.is_empty()).for_each(|line| print_error(&escaped(line)))

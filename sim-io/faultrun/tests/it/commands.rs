@@ -31,6 +31,14 @@ fn the_example_of_init_loses_a_value_until_it_syncs() {
 }
 
 #[test]
+fn exec_names_a_refused_call_once() {
+    for end in ["exit 0", "exit 1", "kill -KILL $$", "sleep 2"] {
+        let ended = Project::empty().run(&format!("exec --time 1s -- sh -c 'test -e /proc/zoneinfo; {end}'"));
+        assert_eq!(ended.stderr.matches("/proc/zoneinfo").count(), 1, "{end}: {}", ended.stderr);
+    }
+}
+
+#[test]
 fn exec_has_the_output_and_the_status_of_its_program() {
     let project = Project::empty().with("name", "text without a line break");
     let ended = project.run("exec -e A=b -- sh -c 'cat name; echo $A $(date +%Y) >&2; exit 3'");

@@ -26,6 +26,7 @@ const REQUIREMENTS: &[Requirement] = &[
     Requirement { name: "ext4", description: "root, mkfs.ext4 and loop devices", is_met: can_mount_ext4 },
     Requirement { name: "gdb", description: "gdb", is_met: || succeeds("gdb", &["--version"]) },
     Requirement { name: "go", description: "golang-go", is_met: || succeeds("go", &["version"]) },
+    Requirement { name: "ip", description: "iproute2", is_met: || succeeds("ip", &["-V"]) },
     Requirement {
         name: "ipv6",
         description: "IPv6 on loopback",

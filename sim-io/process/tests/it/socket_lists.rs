@@ -1,4 +1,4 @@
-//! The real `ss` finds the sockets of a node. `tests/linux/net_socket_lists.c` holds the formats against Linux.
+//! The real `ss` and `ip` work in a node. `tests/linux/net_socket_lists.c` holds the formats against Linux.
 
 use sim_io::Scenario;
 use test_needs::needs;
@@ -16,6 +16,15 @@ fn ss_shows_the_process_that_listens_on_a_port() {
         test -z "$(ss -tlnH 'sport = :4445')"
         kill $server; wait
         test -z "$(ss -tlnH)""#;
+    let report = alone(|| shell(SCRIPT)).run_seed(1);
+    assert_eq!(report.findings.first().map(|failure| &failure.evidence), None);
+    assert_eq!(report.coverage.refused_calls_warning(), None);
+}
+
+#[needs(ip)]
+#[sim_io::test]
+fn ip_lists_the_address_of_one_link_without_a_refused_call() {
+    const SCRIPT: &str = r#"test "$(ip -o -4 addr show eth0 | grep -o 'inet [0-9.]*')" = "inet 10.0.0.1""#;
     let report = alone(|| shell(SCRIPT)).run_seed(1);
     assert_eq!(report.findings.first().map(|failure| &failure.evidence), None);
     assert_eq!(report.coverage.refused_calls_warning(), None);

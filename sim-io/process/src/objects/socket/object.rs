@@ -302,6 +302,8 @@ impl Socket {
             self.fixed_option(name).is_none() && name != (SOL_SOCKET, libc::SO_ERROR),
             libc::ENOPROTOOPT,
         )?;
+        // As before Linux 4.20. Programs then filter the lists themselves, so this is not reported as a refusal.
+        require(name != (libc::SOL_NETLINK, libc::NETLINK_GET_STRICT_CHK), libc::ENOPROTOOPT)?;
         if name == (libc::SOL_IPV6, libc::IPV6_V6ONLY) {
             let port = field(&self.local_address(), 2)?;
             require(port == [0, 0], libc::EINVAL)?;

@@ -1,7 +1,7 @@
 //! The status of one server, for operators: its role, how far its log has come, and the members that it knows of.
 //!
 //! ```text
-//!   request = kind          reply = kind │ id │ role │ leader │ term │ five indices │ configuration
+//!   request = kind          reply = kind │ id │ role │ leader │ term │ five indices │ configuration │ last term
 //! ```
 //!
 //! Every role answers at once from its memory, without a quorum. So a status may be out of date.
@@ -43,6 +43,8 @@ pub struct Status {
     pub durable: Index,
     /// The last entry of its log.
     pub last: Index,
+    /// The term of that entry. `None` from a release that does not report it.
+    pub last_term: Option<Term>,
     /// The latest configuration in its log, committed or not.
     pub configuration: Configuration,
 }
@@ -91,6 +93,9 @@ impl Status {
                 [self.compacted, self.applied, self.commit, self.durable, self.last].map(|index| index.0),
             );
             b.put_configuration(&self.configuration);
+            if let Some(term) = self.last_term {
+                b.put_u64(term.0);
+            }
         });
     }
 
@@ -116,6 +121,7 @@ impl Status {
             durable: Index(r.u64()?),
             last: Index(r.u64()?),
             configuration: r.configuration()?,
+            last_term: r.u64().ok().map(Term),
         })
     }
 }
@@ -138,11 +144,14 @@ mod tests {
             commit: Index(7),
             durable: Index(8),
             last: Index(9),
+            last_term: Some(Term(3)),
             configuration: Configuration::of([1, 2, 3].map(ServerId).into_iter().collect()),
         };
         let mut frame = Vec::new();
-        status.encode(&mut frame);
-        assert_eq!(Status::decode(&frame), Ok(status));
+        for status in [status, Status { last_term: None, ..status }] {
+            status.encode(&mut frame);
+            assert_eq!(Status::decode(&frame), Ok(status));
+        }
         assert!(!Status::is_request(&frame) && wire::decode(&frame).is_err());
 
         let (fields, mut stream) = (frame[FRAME_HEADER_BYTES + 1..].to_vec(), Stream::derive(1, "status"));

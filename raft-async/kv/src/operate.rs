@@ -47,9 +47,10 @@ fn describe(status: &Status) -> String {
         RoleKind::Leader => "leader",
     };
     let leader = status.leader.map_or("none".to_owned(), |id| id.to_string());
+    let last_term = status.last_term.map_or("unknown".to_owned(), |term| term.to_string());
     format!(
         "role={role} term={term} leader={leader} last={last} durable={durable} commit={commit} applied={applied} \
-         compacted={compacted}"
+         compacted={compacted} last_term={last_term}"
     )
 }
 

@@ -189,6 +189,7 @@ impl Node {
             commit: self.commit(),
             durable: self.log.durable(),
             last: self.log.last().index,
+            last_term: Some(self.log.last().term),
             configuration: self.configuration(),
         }
     }

@@ -346,7 +346,9 @@ fn a_leader_without_a_quorum_hears_candidates_although_clients_read() {
             )
             .await;
             let config = ClientConfig::new(SessionId(0), cluster.servers.clone());
-            assert_eq!(Status::ask(&config, ServerId(1), LIMIT).await.expect("it runs").term, term);
+            let status = Status::ask(&config, ServerId(1), LIMIT).await.expect("it runs");
+            assert_eq!(status.term, term);
+            assert!(status.last_term.is_some_and(|last| Term(0) < last && last < term), "{status:?}");
         },
     );
 }

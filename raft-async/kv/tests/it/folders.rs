@@ -138,6 +138,16 @@ fn a_server_that_has_lost_the_end_of_its_log_halts() {
     }
 }
 
+fn last_term_when_alone(servers: &mut Servers, id: u16) -> u64 {
+    servers.start(id, "");
+    let last_term = (0..600).find_map(|_| {
+        let (_, text) = outcome(&mut servers.command("status --timeout-ms 200"));
+        text.split_whitespace().find_map(|word| word.strip_prefix("last_term=")?.parse().ok())
+    });
+    servers.stop(id, Signal::KILL);
+    last_term.expect("the server answers")
+}
+
 #[test]
 fn a_survivor_recovers_alone_and_ignores_the_former_members() {
     let mut servers = with_released(&["48ba09c/1", "48ba09c/2", "48ba09c/3"]);
@@ -155,6 +165,8 @@ fn a_survivor_recovers_alone_and_ignores_the_former_members() {
     for id in 2..=3 {
         servers.stop(id, Signal::KILL);
     }
+    let [behind, ahead] = [1, 2].map(|id| last_term_when_alone(&mut servers, id));
+    assert!(behind < ahead, "`status` shows the better survivor: {behind}, {ahead}");
     assert_eq!(recover(&servers, "--accept-data-loss --timeout-ms 50"), (0, String::new()));
     servers.start(1, "");
     assert_eq!(succeeds(&servers, "get 1"), "111\n", "it lacks the last write");

@@ -90,9 +90,31 @@ fn a_read_shows_when_each_reply_was_asked_for() {
             Raft { transport: Some(transport), duration_ms: Some(1_500), ..Raft::of(Profile::Reference) };
         let lines = tell(&raft.simulation().timeline(4)).1.plain_lines();
         let reads: Vec<_> = lines.iter().filter(|line| line.contains("serves a read")).collect();
-        let is_confirmed = |read: &&&String| read.matches("(asked after it, #").count() >= 2;
+        let is_confirmed = |read: &&&String| read.matches("(asked after the request, at ").count() >= 2;
         assert_eq!(reads.iter().find(|read| !is_confirmed(read)), None, "{transport:?}");
-        assert!(reads.iter().any(|read| read.contains("(asked before it, #")), "{transport:?}: {reads:?}");
+        assert!(
+            reads.iter().any(|read| read.contains("(asked before the request, at ")),
+            "{transport:?}: {reads:?}"
+        );
+    }
+}
+
+#[test]
+fn a_read_by_lease_shows_when_a_quorum_was_asked() {
+    let mut timeline =
+        Raft { duration_ms: Some(1_500), ..Raft::of(Profile::Reference) }.simulation().timeline(4);
+    let raft = &mut timeline.config.parameters.raft;
+    (raft.protect_leader, raft.lease_drift_percent) = (true, Some(10));
+    let lines = tell(&timeline).1.plain_lines();
+    let reads: Vec<_> = lines.iter().filter(|line| line.contains("because of its lease")).collect();
+    assert!(!reads.is_empty());
+    for read in reads {
+        let times = |after| -> Vec<f64> {
+            read.split(after).skip(1).filter_map(|rest| rest.split([',', ')']).next()?.parse().ok()).collect()
+        };
+        let (asked, arrived) = (times("asked at "), times("arrived at "));
+        assert!(asked.len() >= 2 && asked.len() == arrived.len(), "{read}");
+        assert!(asked.iter().zip(&arrived).all(|(asked, arrived)| asked < arrived), "{read}");
     }
 }
 

@@ -4,7 +4,7 @@
 //!   records, in order ──► model of the cluster, History of each node ──► text, causes
 //! ```
 //!
-//! Not here: messages (`messages.rs`), crashes and disks (`restarts.rs`).
+//! Not here: messages (`messages.rs`), reads (`reads.rs`), crashes and disks (`restarts.rs`).
 
 use oracles::Cluster;
 use oracles::event::{Event, decode};
@@ -46,6 +46,8 @@ pub(super) struct Describer {
     pub beliefs: Beliefs,
     pub leaders: Vec<Leader>,
     pub lost: Vec<Lost>,
+    /// The time of each record so far.
+    pub times_ns: Vec<u64>,
 }
 
 /// A message, by the place of its bytes in the tape. It is the same for each sending and for each copy that arrives.
@@ -107,6 +109,7 @@ impl Describer {
             beliefs: Beliefs::default(),
             leaders: Vec::new(),
             lost: Vec::new(),
+            times_ns: Vec::new(),
         }
     }
 
@@ -200,7 +203,8 @@ impl Describer {
         // Only the configuration of a new cluster can be without a name.
         let name = |digest| self.own_commands.get(&digest).map_or("the first one".to_owned(), words::command);
         if let Some(told) = self.beliefs.describe(at, record, name) {
-            return Some(told);
+            let uses_lease = record.get::<raft::LeaseUsed>().is_some();
+            return Some(if uses_lease { self.with_renewals(record, told) } else { told });
         }
         Some(match Event::of(record.kind)? {
             Event::Became => self.became(at, record, &decode(record)),
@@ -284,6 +288,7 @@ impl Describer {
             RoleKind::Leader => {
                 history.life.leader = Some(at);
                 history.life.matched.clear();
+                history.life.replies.0.clear();
                 let votes = history.life.votes.clone();
                 let causes = votes.iter().map(|(_, counted)| *counted).chain(history.life.candidate);
                 let voters =
@@ -311,36 +316,6 @@ impl Describer {
         };
         let text = format!("counts a vote of n{from} for t{term}{note}");
         Description::new(weight, text).after(records(reply.map(|(_, receipt)| receipt)))
-    }
-
-    fn read_served(&mut self, at: u64, record: &Record, read: &raft::ReadServed) -> Description {
-        let raft::ReadServed { term, read_index, applied } = *read;
-        let successor = self.leaders.iter().find(|leader| leader.term > term).map(|leader| leader.at);
-        let lease = self.beliefs.take_lease(record.node.0.into());
-        let history = self.history(record.node.0.into());
-        history.life.read_served = Some(at);
-        let request = history.serve_read();
-        let request = request.as_ref();
-        let (mut servers, mut early) = (Vec::new(), Vec::new());
-        for (from, reply) in request.iter().flat_map(|request| &request.replies) {
-            let is_early = reply.asked < request.map(|request| request.receipt.received);
-            let order = if is_early { "before" } else { "after" };
-            let asked = reply.asked.map_or_else(String::new, |at| format!(" (asked {order} it, #{at})"));
-            servers.push(format!("n{from}{asked}"));
-            if is_early {
-                early.extend(records([reply.receipt]).chain(reply.asked));
-            }
-        }
-        let servers = if servers.is_empty() { "none".to_owned() } else { servers.join(", ") };
-        let text = format!(
-            "serves a read at index {read_index}, applied {applied}; replies since the request: {servers}"
-        );
-        Description::new(Weight::Cause, text)
-            .after(records(request.map(|request| request.receipt)))
-            .after(early)
-            .after(history.life.leader)
-            .after(successor)
-            .after(lease)
     }
 
     fn acknowledged(&mut self, at: u64, record: &Record, command: &raft::CommandAcknowledged) -> Description {
@@ -397,6 +372,7 @@ impl Program for Describer {
 
     fn describe(&mut self, seen: &Seen<'_>) -> Option<Description> {
         let (at, record) = (seen.ordinal, seen.record);
+        self.times_ns.resize(at as usize + 1, record.time_ns);
         self.update(at, record);
         if !seen.messages.is_empty() {
             return Some(self.messages(seen));

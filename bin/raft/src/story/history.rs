@@ -46,8 +46,8 @@ pub(super) struct Request {
     pub receipt: Receipt,
     pub is_read: bool,
     pub is_answered: bool,
-    /// By server: of its replies to AppendEntries since, the one that was asked for last.
-    pub replies: OrderedMap<u64, Reply>,
+    /// Those that have arrived since.
+    pub replies: Replies,
 }
 
 /// A reply to AppendEntries that arrived.
@@ -58,9 +58,13 @@ pub(super) struct Reply {
     pub asked: Option<u64>,
 }
 
-impl Request {
-    pub fn add_reply(&mut self, from: u64, reply: Reply) {
-        let known = self.replies.entry(from).or_insert(reply);
+/// By server: of its replies to AppendEntries, the one that was asked for last.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Replies(pub OrderedMap<u64, Reply>);
+
+impl Replies {
+    pub fn add(&mut self, from: u64, reply: Reply) {
+        let known = self.0.entry(from).or_insert(reply);
         if reply.asked > known.asked {
             *known = reply;
         }
@@ -115,6 +119,8 @@ pub(super) struct Life {
     pub vote_replies: OrderedMap<u64, (u64, Receipt)>,
     /// By follower, while it leads: acknowledged indices.
     pub matched: OrderedMap<u64, Vec<(u64, Receipt)>>,
+    /// Those of the term that it leads. They renew its lease.
+    pub replies: Replies,
     /// Commit indices with their records.
     pub commits: Vec<(u64, u64)>,
     /// The latest read.

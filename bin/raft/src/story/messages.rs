@@ -4,10 +4,9 @@ use raft_async::trace::RoleKind;
 use raft_async::types::Index;
 use raft_async::wire::{self, Answer, AppendOutcome, AppendRequest, Ballot, Message};
 use sim_io::story::{Description, Seen, Weight};
-use sim_ordered::OrderedMap;
 
 use super::describer::{Describer, FrameId};
-use super::history::{Granted, Receipt, Reply, Request, records};
+use super::history::{Granted, Receipt, Replies, Reply, Request, records};
 use super::words;
 
 impl Describer {
@@ -132,9 +131,12 @@ impl Describer {
             Message::AppendReply(reply) => {
                 let arrived = Reply { receipt, asked: self.asked.get(&frame).copied().flatten() };
                 let pending = history.life.requests.values_mut().filter(|request| !request.is_answered);
-                pending.for_each(|request| request.add_reply(from, arrived));
+                pending.for_each(|request| request.replies.add(from, arrived));
                 let replica = self.replica(node);
                 let is_current = replica.role == RoleKind::Leader && replica.hard.term == reply.term.0;
+                if is_current {
+                    self.history(node).life.replies.add(from, arrived);
+                }
                 if let AppendOutcome::Matched(index) = reply.outcome
                     && is_current
                 {
@@ -146,7 +148,7 @@ impl Describer {
             Message::ClientRequest(request) => {
                 let call = (request.session.0, request.sequence.0);
                 let is_read = request.op.is_read();
-                let request = Request { receipt, is_read, is_answered: false, replies: OrderedMap::new() };
+                let request = Request { receipt, is_read, is_answered: false, replies: Replies::default() };
                 history.life.requests.insert(call, request);
             }
             Message::ClientReply(reply) => {

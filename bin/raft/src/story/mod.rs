@@ -5,7 +5,7 @@
 //! | `words` | names of operations, values and messages |
 //! | `history` | the records that changed the state of a node |
 //! | `beliefs` | configurations, leases and pre-votes as causes |
-//! | `describer`, `logs`, `snapshots`, `messages`, `restarts` | text and causes of records and messages |
+//! | `describer`, `logs`, `snapshots`, `messages`, `reads`, `restarts` | text and causes of records and messages |
 //! | `evidence` | votes, losses and operations that explain a failure |
 //!
 //! Messages are decoded from the bytes that were sent; the state of disks comes from records of the devices. The planted
@@ -20,6 +20,7 @@ mod describer;
 mod logs;
 mod snapshots;
 mod messages;
+mod reads;
 mod restarts;
 mod evidence;
 

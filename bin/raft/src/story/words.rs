@@ -137,9 +137,14 @@ pub(super) fn configuration(Configuration { voters, next, learners }: &Configura
     text
 }
 
+/// `12.100`
+pub(super) fn millis(time_ns: u64) -> String {
+    format!("{}.{:03}", time_ns / 1_000_000, time_ns / 1_000 % 1_000)
+}
+
 /// `12.100 to 15.200 ms (#5 to #9)`
 pub(super) fn interval(from: u64, to: Option<u64>, time_ns: impl Fn(u64) -> u64) -> String {
-    let ms = |at: u64| format!("{}.{:03}", time_ns(at) / 1_000_000, time_ns(at) / 1_000 % 1_000);
+    let ms = |at: u64| millis(time_ns(at));
     match to {
         Some(to) => format!("{} to {} ms (#{from} to #{to})", ms(from), ms(to)),
         None => format!("from {} ms on, without a reply (#{from})", ms(from)),

@@ -25,7 +25,7 @@ pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
         let times = counted(*count, "time");
         say!(
             out,
-            "  protocol rule broken {times} (not a failure by itself): {property}: {}",
+            "  protocol rule broken {times} (by default not a failure): {property}: {}",
             escaped_lines(evidence)
         );
     }

@@ -128,7 +128,7 @@ pub(super) fn totals(outcome: &Outcome) -> Vec<String> {
             .iter()
             .map(|(rule, runs)| format!("{rule} ({})", counted(*runs, "run")))
             .collect();
-        lines.push(format!("protocol rules broken, which is not a failure by itself: {}", rules.join(", ")));
+        lines.push(format!("protocol rules broken, which by default is not a failure: {}", rules.join(", ")));
     }
     lines
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use sim_io::nemesis::faults::{CutLink, Pause};
 use sim_io::nemesis::{Fault, PlannedFault, Target, When};
+use sim_io::net::{Net, NetConfig, TcpConfig, TcpListener, TcpStream, addr_of};
 use sim_io::simulation::Obligation;
 use sim_io::{NodeId, Phase, Scenario, Simulation};
 use sim_runtime::Handle;
@@ -35,6 +36,37 @@ fn only_sound_nodes_must_make_progress() {
     assert!(fails(|| 0, Some(Pause { target: node(3) }.into())));
     assert!(!fails(|| 0, Some(CutLink { one: node(1), other: node(2) }.into())));
     assert!(fails(|| 0, Some(CutLink { one: node(1), other: node(3) }.into())));
+}
+
+#[test]
+fn a_full_backlog_is_an_excuse_only_if_its_handshakes_are_unfinished() {
+    for is_answer_lost in [false, true] {
+        let server = NodeId(1);
+        let report = Simulation::new("backlog")
+            .network(NetConfig {
+                tcp: TcpConfig { backlog: 1, ..TcpConfig::default() },
+                ..NetConfig::default()
+            })
+            .processes(1, move |_| async move {
+                let _listener = TcpListener::bind(addr_of(server, 80)).await.expect("the port is free");
+                std::future::pending::<()>().await;
+            })
+            .workloads(1, move |me| async move {
+                sim_io::time::sleep(Duration::from_millis(10)).await;
+                if is_answer_lost {
+                    Handle::current().device::<Net>().cut(server, me.id);
+                }
+                let connecting = TcpStream::connect(addr_of(server, 80));
+                let stream = sim_io::time::timeout(Duration::from_millis(500), connecting).await;
+                assert_eq!(stream.is_err(), is_answer_lost);
+                me.until(Phase::Recovery).await;
+            })
+            .duration(Duration::from_millis(1_800))
+            .progress(move |_, _| vec![Obligation::new("it stalls", &[server], 0, Duration::from_secs(1))])
+            .run_seed(1);
+        let failure = report.findings.first().map(|failure| failure.shape.as_str());
+        assert_eq!(failure, (!is_answer_lost).then_some("it stalls"));
+    }
 }
 
 #[cfg(feature = "mutants")]

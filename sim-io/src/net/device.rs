@@ -168,6 +168,12 @@ impl Net {
         links.is_cut(from, to) || links.has_fault(from, to)
     }
 
+    /// Whether `node` drops new connections for a reason that its program cannot remove. That can long outlast a partition.
+    pub(crate) fn is_full_of_handshakes(&self, node: NodeId) -> bool {
+        let network = self.network.borrow();
+        network.streams.is_full_of_handshakes(node, network.net.config.tcp.backlog)
+    }
+
     /// The address that `node` has now: that of [`ip_of`](super::ip_of), unless its process has asked for a new one.
     pub fn address(&self, node: NodeId) -> IpAddr {
         self.network.borrow().net.addresses.ip(node)

@@ -103,7 +103,8 @@ impl Health {
     pub fn is_sound(&self, nodes: &[NodeId]) -> bool {
         let net = self.world.device::<Net>();
         let reaches_all = |from: &NodeId| nodes.iter().all(|to| from == to || !net.is_impaired(*from, *to));
-        nodes.iter().all(|node| self.is_well(*node)) && nodes.iter().all(reaches_all)
+        nodes.iter().all(|node| self.is_well(*node) && !net.is_full_of_handshakes(*node))
+            && nodes.iter().all(reaches_all)
     }
 
     /// Whether no message passes between the two, because one is down or their link is cut both ways.

@@ -488,6 +488,12 @@ impl Tcp {
 }
 
 impl Streams {
+    /// Whether unfinished handshakes alone fill the `backlog` of a listener of `node`. In a node process, they do not count.
+    pub(in crate::net) fn is_full_of_handshakes(&self, node: NodeId, backlog: u32) -> bool {
+        let mut listeners = self.kernel.listeners.iter();
+        listeners.any(|it| it.owner.node == node && it.socket.is_none() && it.half_done >= backlog)
+    }
+
     fn held(&mut self, key: Key) -> Option<&mut Connection> {
         let connection = self.connections.get_mut(key.slot as usize)?;
         (connection.serial == key.serial && connection.sides[usize::from(key.side)].end.held)

@@ -31,7 +31,7 @@ pub(crate) async fn recover(
     if !is_accepted {
         return Err(Error::Usage(format!(
             "this loses the writes that server {} lacks, and retires the others ({others}) for good\n\
-             help: choose the survivor with the highest `term`, then the highest `last`, in `status`. Stop all servers, \
+             help: choose the survivor with the highest `last_term`, then the highest `last`, in `status`. Stop all servers, \
              and pass `--accept-data-loss`",
             server.id
         )));

@@ -157,7 +157,8 @@ fn a_survivor_recovers_alone_and_ignores_the_former_members() {
     let before = files_in(&servers.data_dir(1));
     (2..=3).for_each(|id| servers.start(id, ""));
     succeeds(&servers, "put 1 5");
-    assert_eq!(recover(&servers, "").0, 2);
+    let (code, text) = recover(&servers, "");
+    assert!(code == 2 && text.contains("highest `last_term`"), "{text}");
     let (code, text) = recover(&servers, "--accept-data-loss --timeout-ms 120000");
     assert!(code == 1 && text.contains("servers still answer: 2 and 3"), "{text}");
     assert_eq!(files_in(&servers.data_dir(1)), before);

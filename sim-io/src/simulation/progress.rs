@@ -100,6 +100,8 @@ impl fmt::Debug for Health {
 
 impl Health {
     /// Whether these nodes run, and no fault strikes them, their disks, or a link between two of them.
+    ///
+    /// A node is not sound while unfinished TCP handshakes fill its backlog, which can outlast a partition.
     pub fn is_sound(&self, nodes: &[NodeId]) -> bool {
         let net = self.world.device::<Net>();
         let reaches_all = |from: &NodeId| nodes.iter().all(|to| from == to || !net.is_impaired(*from, *to));

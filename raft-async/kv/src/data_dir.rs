@@ -8,12 +8,15 @@
 //! Invariants: nothing is read or written without the lock; a folder that is refused stays as it is.
 //! Not here: the files of Raft (`raft_async::disk`).
 
+use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 
+use raft_async::disk::image;
 use raft_async::membership::Members;
 use raft_async::types::ServerId;
+use raft_async::{Halt, Planted};
 use rustix::fs::{FlockOperation, Mode, OFlags, flock};
 use serde::{Deserialize, Serialize};
 use sim_io::fs::{self, File};
@@ -78,6 +81,20 @@ impl DataDir {
         Ok(Self { path, founders, retired, _lock: lock })
     }
 
+    /// The members of the latest configuration in the files. Changes nothing.
+    pub(crate) async fn members(&self) -> Result<Members, Error> {
+        let mut files = BTreeMap::new();
+        for entry in fs::read_dir(&self.path).await? {
+            let path = self.path.join(entry.file_name());
+            if fs::metadata(&path).await?.is_file() {
+                files.insert(path.clone(), fs::read(path).await?);
+            }
+        }
+        let image = image::decode(&files, &self.path, Planted::NONE).map_err(Halt::Corrupt)?;
+        let members = image.entries.configuration().1.members();
+        Ok(if members.is_empty() { self.founders } else { members })
+    }
+
     /// Notes durably that server `id` must never listen to these `others` again.
     pub(crate) async fn retire(&mut self, id: ServerId, others: Members) -> io::Result<()> {
         self.retired = self.retired.or(others);
@@ -89,7 +106,7 @@ impl DataDir {
 fn no_data() -> io::Error {
     io::Error::other(
         "it has no data\n\
-         help: pass `--create-if-missing` at the first start of a server; one that has lost its files needs a new id",
+         help: check the path. `serve` needs `--create-if-missing` at its first start; a server that has lost its files needs a new id",
     )
 }
 

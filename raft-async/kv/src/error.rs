@@ -3,6 +3,8 @@
 use std::io;
 use std::process::ExitCode;
 
+use raft_async::Halt;
+
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum Error {
     /// The command has failed. A write may still take effect.
@@ -29,5 +31,16 @@ impl Error {
 impl From<io::Error> for Error {
     fn from(error: io::Error) -> Self {
         Self::Failed(error.to_string())
+    }
+}
+
+impl From<Halt> for Error {
+    fn from(halt: Halt) -> Self {
+        Self::Failed(match halt {
+            Halt::Corrupt(_) => format!(
+                "{halt}\nhelp: treat this folder as lost, and replace the server by one with a new id"
+            ),
+            _ => halt.to_string(),
+        })
     }
 }

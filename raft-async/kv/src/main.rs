@@ -10,6 +10,7 @@
 //! | `store` | `put`, `get`, `cas`, `delete` |
 //! | `operate` | `status`, `members`, `transfer` |
 //! | `recover` | makes one server the only voter after the loss of the quorum |
+//! | `newcomers` | checks the new servers before a recovered one starts |
 //! | `error` | errors and exit statuses |
 
 mod args;
@@ -20,6 +21,7 @@ mod data_dir;
 mod store;
 mod operate;
 mod recover;
+mod newcomers;
 mod error;
 
 use std::io::{self, Write};

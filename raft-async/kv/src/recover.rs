@@ -1,7 +1,9 @@
 //! `recover`: makes a stopped server the only voter of a cluster that has lost its quorum.
 //!
-//! Invariants: nothing changes while another server answers, or without `--accept-data-loss`; the former members are retired before
-//! the log changes, so that none of them can overwrite it later.
+//! Invariants: nothing changes unless the files are intact, every member was asked and is silent, and the loss of data is accepted;
+//! the former members are retired before the log changes, so that none of them can overwrite it later.
+
+use std::io::{self, Write};
 
 use futures::future::join_all;
 use raft_async::membership::Members;
@@ -37,6 +39,12 @@ pub(crate) async fn recover(
         )));
     }
     let (mut folder, client) = (DataDir::open(server, all).await?, cluster.client());
+    let unnamed = folder.members().await?.without(all);
+    if !unnamed.is_empty() {
+        return Err(Error::Usage(format!(
+            "`--cluster` lacks these members: {unnamed}\nhelp: name all former members, also the lost ones, and no new server"
+        )));
+    }
     let answers = join_all(others.iter().map(|id| Status::ask(&client, id, patience.time_limit()))).await;
     let running: Members =
         others.iter().zip(answers).filter(|(_, answer)| answer.is_ok()).map(|(id, _)| id).collect();
@@ -47,5 +55,6 @@ pub(crate) async fn recover(
     }
     folder.retire(server.id, others).await?;
     let config = serve::config(cluster, server, &folder);
-    rescue::make_sole_voter(&config).await.map_err(|halt| Error::Failed(halt.to_string()))
+    rescue::make_sole_voter(&config).await?;
+    Ok(writeln!(io::stdout(), "server {} is the only voter; retired: {}", server.id, folder.retired)?)
 }

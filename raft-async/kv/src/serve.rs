@@ -3,13 +3,14 @@
 use raft_async::{Config, Halt, Kv, Limits, Planted, Sessions, Transport};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use sim_io::runtime::node::shutdown_requested;
+use sim_io::runtime::select;
 use tracing::{info, warn};
 
 use crate::args::Server;
 use crate::cluster::Cluster;
 use crate::data_dir::DataDir;
 use crate::error::Error;
-use crate::test_build;
+use crate::{newcomers, test_build};
 
 pub(crate) async fn serve(cluster: &Cluster, server: &Server) -> Result<(), Error> {
     if !server.allow_test_build {
@@ -20,6 +21,13 @@ pub(crate) async fn serve(cluster: &Cluster, server: &Server) -> Result<(), Erro
     drop(shutdown_requested());
     let limits = allow_many_connections();
     let folder = DataDir::open(server, cluster.servers().keys().copied().collect()).await?;
+    select! {
+        checked = newcomers::check(cluster, server.id, &folder) => checked?,
+        () = shutdown_requested() => {
+            info!("stopped on request");
+            return Ok(());
+        },
+    }
 
     info!(id = server.id.0, %address, data_dir = %folder.path.display(), "starting");
     let reach =
@@ -32,7 +40,7 @@ pub(crate) async fn serve(cluster: &Cluster, server: &Server) -> Result<(), Erro
             Ok(())
         }
         Halt::NoAddress(error) => Err(Error::Failed(format!("cannot listen on {address}: {error}"))),
-        halt => Err(Error::Failed(halt.to_string())),
+        halt => Err(halt.into()),
     }
 }
 

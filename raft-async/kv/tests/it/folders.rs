@@ -12,7 +12,12 @@ use crate::servers::Servers;
 
 /// Servers with copies of these folders in `tests/released`. Those folders never change.
 fn with_released(folders: &[&str]) -> Servers {
-    let servers = Servers::new(folders.len(), QUICK);
+    with_released_among(folders.len(), folders)
+}
+
+/// The same for the first of `count` servers.
+pub fn with_released_among(count: usize, folders: &[&str]) -> Servers {
+    let servers = Servers::new(count, QUICK);
     let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released");
     for (id, folder) in (1..).zip(folders) {
         fs::create_dir(servers.data_dir(id)).expect("created");
@@ -23,13 +28,13 @@ fn with_released(folders: &[&str]) -> Servers {
     servers
 }
 
-fn files_in(folder: &Path) -> BTreeMap<OsString, Vec<u8>> {
+pub fn files_in(folder: &Path) -> BTreeMap<OsString, Vec<u8>> {
     let entries = fs::read_dir(folder).into_iter().flatten().map(|entry| entry.expect("listed"));
     entries.map(|entry| (entry.file_name(), fs::read(entry.path()).expect("read"))).collect()
 }
 
 #[track_caller]
-fn is_refused(servers: &Servers, arguments: &str, reason: &str) {
+pub fn is_refused(servers: &Servers, arguments: &str, reason: &str) {
     let before = files_in(&servers.data_dir(1));
     let (code, text) = outcome(&mut servers.serve(1, arguments));
     assert!(code == 1 && text.contains(reason), "{text}");
@@ -136,42 +141,4 @@ fn a_server_that_has_lost_the_end_of_its_log_halts() {
         }
         is_refused(&servers, "", "files are missing");
     }
-}
-
-fn last_term_when_alone(servers: &mut Servers, id: u16) -> u64 {
-    servers.start(id, "");
-    let last_term = (0..600).find_map(|_| {
-        let (_, text) = outcome(&mut servers.command("status --timeout-ms 200"));
-        text.split_whitespace().find_map(|word| word.strip_prefix("last_term=")?.parse().ok())
-    });
-    servers.stop(id, Signal::KILL);
-    last_term.expect("the server answers")
-}
-
-#[test]
-fn a_survivor_recovers_alone_and_ignores_the_former_members() {
-    let mut servers = with_released(&["48ba09c/1", "48ba09c/2", "48ba09c/3"]);
-    let recover = |servers: &Servers, options: &str| {
-        outcome(servers.command(&format!("recover --id 1 {options} --data-dir")).arg(servers.data_dir(1)))
-    };
-    let before = files_in(&servers.data_dir(1));
-    (2..=3).for_each(|id| servers.start(id, ""));
-    succeeds(&servers, "put 1 5");
-    let (code, text) = recover(&servers, "");
-    assert!(code == 2 && text.contains("highest `last_term`"), "{text}");
-    let (code, text) = recover(&servers, "--accept-data-loss --timeout-ms 120000");
-    assert!(code == 1 && text.contains("servers still answer: 2 and 3"), "{text}");
-    assert_eq!(files_in(&servers.data_dir(1)), before);
-
-    for id in 2..=3 {
-        servers.stop(id, Signal::KILL);
-    }
-    let [behind, ahead] = [1, 2].map(|id| last_term_when_alone(&mut servers, id));
-    assert!(behind < ahead, "`status` shows the better survivor: {behind}, {ahead}");
-    assert_eq!(recover(&servers, "--accept-data-loss --timeout-ms 50"), (0, String::new()));
-    servers.start(1, "");
-    assert_eq!(succeeds(&servers, "get 1"), "111\n", "it lacks the last write");
-    succeeds(&servers, "put 2 1");
-    let (code, text) = ask(&servers, "members --set 1,2");
-    assert!(code == 1 && text.contains("lacks one of them"), "{text}");
 }

@@ -7,3 +7,4 @@ mod commands;
 mod crashes;
 mod folders;
 mod messages;
+mod recovery;

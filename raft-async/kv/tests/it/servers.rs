@@ -92,13 +92,18 @@ impl Servers {
         std::fs::read_to_string(self.log_file(id)).unwrap_or_default()
     }
 
+    /// The option `--cluster` with some of the servers.
+    pub fn cluster_of(&self, ids: impl IntoIterator<Item = u16>) -> String {
+        let servers: Vec<_> = ids.into_iter().map(|id| format!("{id}={}", self.address(id))).collect();
+        format!("--cluster={}", servers.join(","))
+    }
+
     /// `raft-kv` with these servers as its cluster.
     pub fn command(&self, arguments: &str) -> Command {
-        let cluster: Vec<_> = self.addresses().map(|(id, address)| format!("{id}={address}")).collect();
         let mut command =
             signals::command(std::env::var_os("RAFT_KV").unwrap_or(env!("CARGO_BIN_EXE_raft-kv").into()));
         command
-            .args(["--cluster", &cluster.join(",")])
+            .arg(self.cluster_of(self.addresses().map(|(id, _)| id.0)))
             .args(arguments.split_whitespace())
             .stdin(Stdio::null());
         command

@@ -38,7 +38,7 @@ impl From<Halt> for Error {
     fn from(halt: Halt) -> Self {
         Self::Failed(match halt {
             Halt::Corrupt(_) => format!(
-                "{halt}\nhelp: treat this folder as lost, and replace the server by one with a new id"
+                "{halt}\nhelp: replace the server by one with a new id. Keep this folder if it has the only copy of the data"
             ),
             _ => halt.to_string(),
         })

@@ -89,7 +89,7 @@ pub(crate) async fn set_members(cluster: &Cluster, voters: Members, patience: Pa
     let operator = Operator::new(&cluster.client()).await?;
     let changed = operator.change_voters(voters, patience.time_limit()).await;
     let impossible = "no majority of these servers answers, or the `--cluster` of the leader lacks one of them\n\
-                      help: the voters are unchanged. `status` shows which servers answer; a retired server counts as lacking";
+                      help: the voters are unchanged. `status` shows which servers answer. A recovered leader ignores retired servers";
     changed.map_err(|why| explain(why, impossible))
 }
 

@@ -1,6 +1,6 @@
 //! `recover`: makes a stopped server the only voter of a cluster that has lost its quorum.
 //!
-//! Invariants: nothing changes unless the files are intact, every member was asked and is silent, and the loss of data is accepted;
+//! Invariants: nothing changes unless the files can be decoded, every member was asked and is silent, and the loss of data is accepted;
 //! the former members are retired before the log changes, so that none of them can overwrite it later.
 
 use std::io::{self, Write};

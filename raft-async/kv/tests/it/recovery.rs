@@ -78,7 +78,7 @@ fn a_damaged_folder_retires_nobody() {
     fs::remove_file(servers.data_dir(1).join("hard-state")).expect("removed");
     let before = files_in(&servers.data_dir(1));
     let (code, text) = recover_among(&servers, [1, 2, 3]);
-    assert!(code == 1 && text.contains("treat this folder as lost"), "{text}");
+    assert!(code == 1 && text.contains("Keep this folder"), "{text}");
     assert_eq!(files_in(&servers.data_dir(1)), before);
 }
 

@@ -7,23 +7,43 @@ use crate::disk::hard_state::HardState;
 use crate::disk::storage::{self, Recovered};
 use crate::halt::Halt;
 use crate::membership::{Configuration, Members};
-use crate::types::{Command, Entry, Term};
+use crate::types::{Command, Entry, ServerId, Term};
 use sim_runtime::Handle;
 
-/// Changes the files of a stopped server so that it is the only voter, and commits its whole log at its next start.
-///
-/// **This gives up Raft's guarantees.** Acknowledged writes that this server lacks are lost. No other former member may ever reach
-/// it again: remove them from its `servers`.
-///
-/// # Errors
-/// If its files are missing or damaged, or the disk fails. After a failure of the disk it can be called again.
-pub async fn make_sole_voter(config: &Config) -> Result<(), Halt> {
-    let config = &Config { may_be_new: false, ..config.clone() };
-    let Recovered { hard_state, mut segments, mut entries, .. } =
-        storage::recover(config, &Handle::current()).await?;
-    let term = Term(hard_state.get().term.0 + 1);
-    hard_state.save(HardState { term, voted_for: Some(config.id) }).await?;
-    entries.append(Entry { term, command: Command::Configure(Configuration::of(Members::one(config.id))) });
-    segments.encode_batch(&entries);
-    segments.write().await
+/// The files of a stopped server.
+pub struct Survivor {
+    id: ServerId,
+    files: Recovered,
+}
+
+impl Survivor {
+    /// Checks the files as a start of the server does. Like a start, it removes a write that a crash left unfinished.
+    ///
+    /// # Errors
+    /// If files are missing or damaged, or the disk fails.
+    pub async fn open(config: &Config) -> Result<Self, Halt> {
+        let config = &Config { may_be_new: false, ..config.clone() };
+        Ok(Self { id: config.id, files: storage::recover(config, &Handle::current()).await? })
+    }
+
+    /// The members of its latest configuration.
+    pub fn members(&self) -> Members {
+        self.files.entries.configuration().1.members()
+    }
+
+    /// Changes the files so that the server is the only voter, and commits its whole log at its next start.
+    ///
+    /// **This gives up Raft's guarantees.** Acknowledged writes that this server lacks are lost. No other former member may ever
+    /// reach it again: remove them from its `servers`.
+    ///
+    /// # Errors
+    /// If the disk fails. The files can then be opened for another attempt.
+    pub async fn make_sole_voter(self) -> Result<(), Halt> {
+        let Recovered { hard_state, mut segments, mut entries, .. } = self.files;
+        let term = Term(hard_state.get().term.0 + 1);
+        hard_state.save(HardState { term, voted_for: Some(self.id) }).await?;
+        entries.append(Entry { term, command: Command::Configure(Configuration::of(Members::one(self.id))) });
+        segments.encode_batch(&entries);
+        segments.write().await
+    }
 }

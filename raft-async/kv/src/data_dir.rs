@@ -8,15 +8,12 @@
 //! Invariants: nothing is read or written without the lock; a folder that is refused stays as it is.
 //! Not here: the files of Raft (`raft_async::disk`).
 
-use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 
-use raft_async::disk::image;
 use raft_async::membership::Members;
 use raft_async::types::ServerId;
-use raft_async::{Halt, Planted};
 use rustix::fs::{FlockOperation, Mode, OFlags, flock};
 use serde::{Deserialize, Serialize};
 use sim_io::fs::{self, File};
@@ -79,20 +76,6 @@ impl DataDir {
         // Also for a manifest that was found: its writer may have been killed before this sync.
         fs::sync_dir(&path).await?;
         Ok(Self { path, founders, retired, _lock: lock })
-    }
-
-    /// The members of the latest configuration in the files. Changes nothing.
-    pub(crate) async fn members(&self) -> Result<Members, Error> {
-        let mut files = BTreeMap::new();
-        for entry in fs::read_dir(&self.path).await? {
-            let path = self.path.join(entry.file_name());
-            if fs::metadata(&path).await?.is_file() {
-                files.insert(path.clone(), fs::read(path).await?);
-            }
-        }
-        let image = image::decode(&files, &self.path, Planted::NONE).map_err(Halt::Corrupt)?;
-        let members = image.entries.configuration().1.members();
-        Ok(if members.is_empty() { self.founders } else { members })
     }
 
     /// Notes durably that server `id` must never listen to these `others` again.

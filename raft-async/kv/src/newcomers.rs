@@ -7,7 +7,9 @@ use std::io::ErrorKind;
 use std::time::Duration;
 
 use futures::future::try_join_all;
+use raft_async::Config;
 use raft_async::membership::Members;
+use raft_async::rescue::Survivor;
 use raft_async::status::Status;
 use raft_async::types::ServerId;
 use tracing::warn;
@@ -19,9 +21,10 @@ use crate::error::Error;
 /// Time between two reports of a server that does not answer.
 const REMINDER: Duration = Duration::from_secs(3);
 
-/// If server `own` was recovered and is the only member, waits until each other server has shown that it does not vote.
-pub(crate) async fn check(cluster: &Cluster, own: ServerId, folder: &DataDir) -> Result<(), Error> {
-    if folder.retired.is_empty() || folder.members().await? != Members::one(own) {
+/// If the server was recovered and is the only member, waits until each other server has shown that it does not vote.
+pub(crate) async fn check(cluster: &Cluster, config: &Config, folder: &DataDir) -> Result<(), Error> {
+    let own = config.id;
+    if folder.retired.is_empty() || Survivor::open(config).await?.members() != Members::one(own) {
         return Ok(());
     }
     let new = cluster.servers().keys().filter(|id| **id != own && !folder.retired.contains(**id));

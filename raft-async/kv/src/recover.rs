@@ -1,13 +1,13 @@
 //! `recover`: makes a stopped server the only voter of a cluster that has lost its quorum.
 //!
-//! Invariants: nothing changes unless the files can be decoded, every member was asked and is silent, and the loss of data is accepted;
+//! Invariants: nobody is retired unless the files are whole, every member was asked and is silent, and the loss of data is accepted;
 //! the former members are retired before the log changes, so that none of them can overwrite it later.
 
 use std::io::{self, Write};
 
 use futures::future::join_all;
 use raft_async::membership::Members;
-use raft_async::rescue;
+use raft_async::rescue::Survivor;
 use raft_async::status::Status;
 
 use crate::args::{Patience, Server};
@@ -39,12 +39,6 @@ pub(crate) async fn recover(
         )));
     }
     let (mut folder, client) = (DataDir::open(server, all).await?, cluster.client());
-    let unnamed = folder.members().await?.without(all);
-    if !unnamed.is_empty() {
-        return Err(Error::Usage(format!(
-            "`--cluster` lacks these members: {unnamed}\nhelp: name all former members, also the lost ones, and no new server"
-        )));
-    }
     let answers = join_all(others.iter().map(|id| Status::ask(&client, id, patience.time_limit()))).await;
     let running: Members =
         others.iter().zip(answers).filter(|(_, answer)| answer.is_ok()).map(|(id, _)| id).collect();
@@ -53,8 +47,14 @@ pub(crate) async fn recover(
             "these servers still answer: {running}\nhelp: if a majority runs, use `members --set`; otherwise stop all servers first"
         )));
     }
+    let survivor = Survivor::open(&serve::config(cluster, server, &folder)).await?;
+    let unnamed = survivor.members().without(all);
+    if !unnamed.is_empty() {
+        return Err(Error::Usage(format!(
+            "`--cluster` lacks these members: {unnamed}\nhelp: name all former members, also the lost ones, and no new server"
+        )));
+    }
     folder.retire(server.id, others).await?;
-    let config = serve::config(cluster, server, &folder);
-    rescue::make_sole_voter(&config).await?;
+    survivor.make_sole_voter().await?;
     Ok(writeln!(io::stdout(), "server {} is the only voter; retired: {}", server.id, folder.retired)?)
 }

@@ -21,8 +21,9 @@ pub(crate) async fn serve(cluster: &Cluster, server: &Server) -> Result<(), Erro
     drop(shutdown_requested());
     let limits = allow_many_connections();
     let folder = DataDir::open(server, cluster.servers().keys().copied().collect()).await?;
+    let config = config(cluster, server, &folder);
     select! {
-        checked = newcomers::check(cluster, server.id, &folder) => checked?,
+        checked = newcomers::check(cluster, &config, &folder) => checked?,
         () = shutdown_requested() => {
             info!("stopped on request");
             return Ok(());
@@ -34,7 +35,7 @@ pub(crate) async fn serve(cluster: &Cluster, server: &Server) -> Result<(), Erro
         if address.ip().is_loopback() { "every user of this machine" } else { "everyone on the network" };
     warn!("no authentication and no encryption: {reach} can read, change and destroy the data");
     let machine = Sessions::new(Kv::without_tombstones(), Planted::NONE);
-    match raft_async::run_with(config(cluster, server, &folder), machine, limits).await {
+    match raft_async::run_with(config, machine, limits).await {
         Halt::Shutdown => {
             info!("stopped on request");
             Ok(())

@@ -119,17 +119,17 @@ fn a_damaged_snapshot_stops_the_server() {
     is_refused(&servers, "", "refusing to start");
 }
 
-/// The folder has its marker only after a start of this release.
-#[test]
-fn a_server_that_has_lost_the_end_of_its_log_halts() {
-    let losses: [fn(&str, &str) -> bool; 4] = [
+/// Server 1 of three, stopped, after each kind of loss. The folder has its marker only after a start of this release.
+pub fn with_lost_files() -> impl Iterator<Item = Servers> {
+    let losses: [fn(&str, &str) -> bool; 5] = [
         |name, last| name == last,
         |name, _| name.starts_with("log-"),
         |name, _| name.contains("log-"),
         |name, _| !["hard-state", "raft-kv.json"].contains(&name),
+        |name, _| name != "raft-kv.json",
     ];
-    for is_lost in losses {
-        let mut servers = with_released(&["format-1"]);
+    losses.into_iter().map(|is_lost| {
+        let mut servers = with_released_among(3, &["format-1"]);
         servers.start(1, "");
         succeeds(&servers, "put 2 1");
         servers.stop(1, Signal::KILL);
@@ -139,6 +139,13 @@ fn a_server_that_has_lost_the_end_of_its_log_halts() {
         for name in names.iter().filter(|name| is_lost(name, last)) {
             fs::remove_file(servers.data_dir(1).join(name)).expect("removed");
         }
+        servers
+    })
+}
+
+#[test]
+fn a_server_that_has_lost_the_end_of_its_log_halts() {
+    for servers in with_lost_files() {
         is_refused(&servers, "", "files are missing");
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use rustix::process::Signal;
 
 use crate::commands::{QUICK, ask, outcome, succeeds};
-use crate::folders::{files_in, is_refused, with_released_among};
+use crate::folders::{files_in, is_refused, with_lost_files, with_released_among};
 use crate::servers::Servers;
 
 const FOLDERS: [&str; 3] = ["48ba09c/1", "48ba09c/2", "48ba09c/3"];
@@ -65,10 +65,14 @@ fn every_member_must_be_asked() {
     succeeds(&new, "put 1 1");
     new.stop(1, Signal::KILL);
     for servers in [new, with_released_among(5, &FOLDERS)] {
-        let before = files_in(&servers.data_dir(1));
-        let (code, text) = recover_among(&servers, [1, 4, 5]);
-        assert!(code == 2 && text.contains("lacks these members: 2 and 3"), "{text}");
-        assert_eq!(files_in(&servers.data_dir(1)), before);
+        let manifest = || fs::read(servers.data_dir(1).join("raft-kv.json")).expect("read");
+        let before = manifest();
+        // The second refusal shows that the first has not changed the members.
+        for _ in 0..2 {
+            let (code, text) = recover_among(&servers, [1, 4, 5]);
+            assert!(code == 2 && text.contains("lacks these members: 2 and 3"), "{text}");
+        }
+        assert_eq!(manifest(), before);
     }
 }
 
@@ -76,10 +80,12 @@ fn every_member_must_be_asked() {
 fn a_damaged_folder_retires_nobody() {
     let servers = with_released_among(3, &FOLDERS);
     fs::remove_file(servers.data_dir(1).join("hard-state")).expect("removed");
-    let before = files_in(&servers.data_dir(1));
-    let (code, text) = recover_among(&servers, [1, 2, 3]);
-    assert!(code == 1 && text.contains("Keep this folder"), "{text}");
-    assert_eq!(files_in(&servers.data_dir(1)), before);
+    for servers in with_lost_files().chain([servers]) {
+        let before = files_in(&servers.data_dir(1));
+        let (code, text) = recover_among(&servers, [1, 2, 3]);
+        assert!(code == 1 && text.contains("Keep this folder"), "{text}");
+        assert_eq!(files_in(&servers.data_dir(1)), before);
+    }
 }
 
 #[test]

@@ -40,10 +40,13 @@ fn a_lease_without_promises_gives_a_stale_read() {
         let mut faults = timeline.plan.faults.iter();
         faults.any(|fault| matches!(&fault.what, Fault::CutLink(cut) if cut.other == Target::AllServers))
     };
-    for defect in
-        ["lease_no_drift_margin", "lease_from_reply_time", "lease_timer_only", "lease_survives_transfer"]
-    {
-        does_harm(defect, 1, parts_leaders, &["lease used without promises"]);
+    for (defect, failing_seed) in [
+        ("lease_no_drift_margin", 318),
+        ("lease_from_reply_time", 6),
+        ("lease_timer_only", 244),
+        ("lease_survives_transfer", 6),
+    ] {
+        does_harm(defect, quick_or_full(failing_seed, 1), parts_leaders, &["lease used without promises"]);
     }
 }
 
@@ -58,8 +61,8 @@ fn a_wrong_configuration_breaks_safety() {
     };
     let premises =
         ["configuration in force not that of the log", "configuration in a snapshot not that of its log"];
-    does_harm("config_not_rolled_back", quick_or_full(1_571, 1), changes_members, &premises[..1]);
-    does_harm("snapshot_keeps_stale_config", quick_or_full(205, 1), changes_members, &premises);
+    does_harm("config_not_rolled_back", quick_or_full(3_141, 1), changes_members, &premises[..1]);
+    does_harm("snapshot_keeps_stale_config", quick_or_full(270, 1), changes_members, &premises);
 }
 
 #[test]
@@ -78,7 +81,8 @@ fn copies_of_old_replies_elect_a_second_leader() {
     let has_copies = |timeline: &RaftTimeline| {
         PlannedCustomFault::all_in(timeline).iter().any(|fault| fault.name.as_str() == "old datagrams")
     };
-    let mut failing = does_harm("stale_vote", 1, has_copies, &["vote counted but not cast"]);
+    let mut failing =
+        does_harm("stale_vote", quick_or_full(60, 1), has_copies, &["vote counted but not cast"]);
     let raft = Raft::of(Profile::Swarm).simulation();
     let story = raft.tell(&failing).1.plain_lines();
     assert!(story.iter().any(|line| line.contains("gets copies of old datagrams")));

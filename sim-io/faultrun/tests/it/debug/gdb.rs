@@ -4,6 +4,7 @@ use std::io::{BufRead, BufReader, Read};
 use std::process::{Command, Stdio};
 
 use test_needs::needs;
+use test_support::quick_or_full;
 
 use super::{compile, crashing};
 use crate::project::Project;
@@ -97,13 +98,21 @@ fn a_watchpoint_sees_the_writes_of_libraries_and_of_system_calls() {
 
 #[needs(gdb)]
 #[test]
-fn a_run_with_a_thousand_hits_of_a_breakpoint_keeps_its_digest() {
-    let project = crashing("loop", 1_000);
-    let script = "break count\nignore 1 999\ncontinue\nprint requests\ninfo breakpoints\nnext\nfinish\nnext\nnext\nprint requests = 0\n";
+fn a_run_with_many_hits_of_a_breakpoint_keeps_its_digest() {
+    let hits = quick_or_full(100, 1_000);
+    let (project, ignored) = (crashing("loop", hits), hits - 1);
+    let script = &format!(
+        "break count\nignore 1 {ignored}\ncontinue\nprint requests\ninfo breakpoints\nnext\nfinish\nnext\nnext\nprint requests = 0\n"
+    );
     let (seen, said) = session(&project, "--at 1ms --host db", script);
     assert_in_order(
         &seen,
-        &["$1 = 999", "already hit 1000 times", "serve (connection=", "Cannot access memory"],
+        &[
+            &format!("$1 = {ignored}"),
+            &format!("already hit {hits} times"),
+            "serve (connection=",
+            "Cannot access memory",
+        ],
     );
     assert!(said.contains("gdb cannot change memory"), "{said}");
     assert_eq!(digest(&said), digest(&project.run("replay 1").stdout));

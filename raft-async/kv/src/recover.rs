@@ -6,6 +6,7 @@
 use std::io::{self, Write};
 
 use futures::future::join_all;
+use raft_async::Halt;
 use raft_async::membership::Members;
 use raft_async::rescue::Survivor;
 use raft_async::status::Status;
@@ -47,7 +48,12 @@ pub(crate) async fn recover(
             "these servers still answer: {running}\nhelp: if a majority runs, use `members --set`; otherwise stop all servers first"
         )));
     }
-    let survivor = Survivor::open(&serve::config(cluster, server, &folder)).await?;
+    let survivor = Survivor::open(&serve::config(cluster, server, &folder)).await.map_err(|halt| match halt {
+        Halt::Corrupt(why) => Error::Failed(format!(
+            "cannot recover from `{}`: {why}\nhelp: choose another survivor, or a backup. Keep this folder until one has recovered", server.data_dir.display()
+        )),
+        halt => halt.into(),
+    })?;
     let unnamed = survivor.members().without(all);
     if !unnamed.is_empty() {
         return Err(Error::Usage(format!(

@@ -21,6 +21,9 @@ pub(crate) async fn serve(cluster: &Cluster, server: &Server) -> Result<(), Erro
     drop(shutdown_requested());
     let limits = allow_many_connections();
     let folder = DataDir::open(server, cluster.servers().keys().copied().collect()).await?;
+    for id in cluster.servers().keys().filter(|id| folder.retired.contains(**id)) {
+        warn!("ignoring the retired server {id}: remove it from `--cluster`");
+    }
     let config = config(cluster, server, &folder);
     select! {
         checked = newcomers::check(cluster, &config, &folder) => checked?,

@@ -53,6 +53,7 @@ fn a_survivor_recovers_alone_and_ignores_the_former_members() {
     servers.start(1, "");
     assert_eq!(succeeds(&servers, "get 1"), "111\n", "it lacks the last write");
     succeeds(&servers, "put 2 1");
+    assert!(servers.log(1).contains("ignoring the retired server 3"));
     let (code, text) = ask(&servers, "members --set 1,2");
     assert!(code == 1 && text.contains("lacks one of them"), "{text}");
 }
@@ -83,7 +84,7 @@ fn a_damaged_folder_retires_nobody() {
     for servers in with_lost_files().chain([servers]) {
         let before = files_in(&servers.data_dir(1));
         let (code, text) = recover_among(&servers, [1, 2, 3]);
-        assert!(code == 1 && text.contains("Keep this folder"), "{text}");
+        assert!(code == 1 && text.contains("choose another survivor"), "{text}");
         assert_eq!(files_in(&servers.data_dir(1)), before);
     }
 }

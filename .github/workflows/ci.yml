@@ -13,7 +13,7 @@ jobs:
           - .ci/long engines services
           - .ci/long images registries
           - .ci/long full
-          - .ci/long models
+          - .ci/long models mutations
           - .ci/long cpython differential unprivileged
           - .ci/long servers
           - rustup toolchain install 1.88 --profile minimal && .ci/long oldest_rust

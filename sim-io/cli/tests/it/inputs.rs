@@ -39,6 +39,8 @@ pub(crate) fn serve<F: ProgramFlags>(program: &Program<F, ()>) {
 pub(crate) fn start(module: &str, folder: &Path, line: &str) -> Command {
     let mut command = test_support::signals::command(env::current_exe().unwrap());
     command.args([&format!("{module}::command_line"), "--exact", "--ignored"]);
+    // The same output for any number of cores. With one thread and without `--quiet`, the test's name would begin its first line.
+    command.args(["--test-threads=1", "--quiet"]);
     command.env("COMMAND_LINE", format!("service {line}")).current_dir(folder);
     command
 }

@@ -17,6 +17,8 @@ pub(crate) enum LastLink {
     Follow,
     /// It is followed only if a slash comes after it.
     Keep,
+    /// It is followed unless a slash comes after it, since no file can be created there.
+    Create,
     /// It is never followed: the call is about the name.
     Name,
 }
@@ -90,16 +92,27 @@ impl Vfs<'_> {
             bytes.split(|byte| *byte == b'/').filter(|name| !name.is_empty()).map(OsStr::from_bytes);
         let last_name = names.next_back().unwrap_or_default();
         for name in names {
-            folder = self.step(walk, folder, name, true)?.existing()?;
+            folder = self.step(walk, folder, name, Some(LastLink::Follow))?.existing()?;
         }
         let has_slash = bytes.ends_with(b"/");
-        let follows = last == LastLink::Follow || last == LastLink::Keep && has_slash;
-        let mut place = self.step(walk, folder, last_name, follows)?;
+        let onward = match (last, has_slash) {
+            (LastLink::Follow, _) | (LastLink::Keep, true) => Some(LastLink::Follow),
+            (LastLink::Create, false) => Some(LastLink::Create),
+            (LastLink::Name, _) | (LastLink::Keep, false) | (LastLink::Create, true) => None,
+        };
+        let mut place = self.step(walk, folder, last_name, onward)?;
         place.has_slash |= has_slash;
         Ok(place)
     }
 
-    fn step(self, walk: &mut Walk, folder: Location, name: &OsStr, follows: bool) -> Result<Place> {
+    /// With `onward`, a link is followed, and that is the rule for the last name of its target.
+    fn step(
+        self,
+        walk: &mut Walk,
+        folder: Location,
+        name: &OsStr,
+        onward: Option<LastLink>,
+    ) -> Result<Place> {
         require(folder.is_folder(), libc::ENOTDIR)?;
         if !name.is_empty() {
             folder.permit(self.credentials, libc::X_OK)?;
@@ -118,11 +131,13 @@ impl Vfs<'_> {
         if entry.is_none() {
             missing::report(&folder.path, name);
         }
-        if let Some(link) = entry.as_ref().filter(|entry| follows && entry.kind() == libc::S_IFLNK) {
+        if let Some(last) = onward
+            && let Some(link) = entry.as_ref().filter(|entry| entry.kind() == libc::S_IFLNK)
+        {
             walk.links += 1;
             require(walk.links <= MAX_LINKS && !self.restricts(libc::RESOLVE_NO_SYMLINKS), libc::ELOOP)?;
             let Node::Generated(Generated::Shortcut(target)) = &link.node else {
-                return self.walk(walk, folder, &self.read_link(link)?, LastLink::Follow);
+                return self.walk(walk, folder, &self.read_link(link)?, last);
             };
             require(!self.restricts(libc::RESOLVE_NO_MAGICLINKS), libc::ELOOP)?;
             require(walk.boundary.is_none(), libc::EXDEV)?;

@@ -12,6 +12,9 @@ int main(void) {
     CHECK(mkdir("a", 0777) == 0 && mkdir("a/b", 0777) == 0 && symlink("a/b", "down") == 0);
     CHECK(symlink("loop", "loop") == 0 && symlink("down/../new", "broken") == 0);
     FAILS(open("loop", O_RDONLY), ELOOP);
+    CHECK(symlink("loop/", "slash") == 0 && symlink("slash", "to-slash") == 0);
+    FAILS(open("to-slash", O_RDONLY), ELOOP);
+    FAILS(open("to-slash", O_CREAT, 0644), EISDIR);
     FAILS(open("broken", O_CREAT | O_EXCL, 0644), EEXIST);
     FAILS(open("broken", O_CREAT | O_NOFOLLOW, 0644), ELOOP);
     CHECK(open("broken", O_CREAT, 0644) >= 0 && access("a/new", R_OK) == 0);

@@ -99,6 +99,7 @@ async fn find_and_open(
     let last = match () {
         () if has(libc::O_CREAT) && (has(libc::O_EXCL) || has_slash) => LastLink::Name,
         () if has(libc::O_NOFOLLOW) => LastLink::Keep,
+        () if has(libc::O_CREAT) => LastLink::Create,
         () => LastLink::Follow,
     };
     let note = |error: &Errno| note_failure(ctx, *error, folder, path, true);

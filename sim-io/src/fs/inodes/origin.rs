@@ -18,11 +18,12 @@ use std::io;
 use std::sync::Arc;
 
 use sim_ordered::OrderedSet;
+use sim_runtime::rng::mix;
 
 use super::{Inode, InodeExtras, Medium, SharedBytes};
 use crate::fs::attributes::Attributes;
 use crate::fs::content::Content;
-use crate::fs::disk::{self, Body, Disk, Place};
+use crate::fs::disk::{self, Body, Disk, Place, ROOT};
 use crate::fs::names::{FileId, name_key};
 use crate::fs::sparse::SparseBytes;
 
@@ -109,6 +110,8 @@ impl Disk {
             None => (Body::Folder(Default::default()), 1),
             Some(bytes) => (Body::File(Content::from(bytes)), origin.links().max(1)),
         };
+        // The fate of a file must not depend on which of its names is looked up first.
+        let key = if links > 1 { mix(self.inode(ROOT).key, origin.number()) } else { key };
         let id = self.create(body, key);
         self.inode_mut(id).cached = Default::default();
         self.inode_mut(id).inherit(origin, links);

@@ -128,7 +128,7 @@ fn changes_have_the_results_that_they_have_on_linux() {
 fn a_power_loss_leaves_the_same_whether_or_not_the_files_were_looked_up() {
     let (image, _cache) = image();
     let mut losses = 0;
-    for seed in 0..quick_or_full(6, 300) {
+    for seed in 0..quick_or_full(10, 300) {
         let [lazy, eager] = [false, true].map(|looks_first| {
             let (image, seen) = (image.clone(), Rc::<RefCell<String>>::default());
             let left = seen.clone();

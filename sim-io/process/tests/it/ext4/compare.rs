@@ -72,22 +72,33 @@ fn after_last(calls: &[Call], is: impl Fn(Call) -> bool) -> usize {
     calls.iter().rposition(|call| is(*call)).map_or(0, |at| at + 1)
 }
 
+/// Whether the first call cuts a file, and a later one writes to the block of that cut.
+fn rewrites_cut_block(calls: &[Call]) -> bool {
+    let [SetLen(file, end), later @ ..] = calls else { return false };
+    let block = end - end % PAGE;
+    later.iter().any(|call| matches!(*call, Write(name, at, len, _) if name == *file && at < block + PAGE && block < at + len))
+}
+
 impl Schedule {
-    /// `calls` with the events up to the place `upto`.
+    /// `calls` with the events up to the place `upto`, and with all commits between a cut and a write to its block.
     fn apply(&self, calls: &[Call], upto: usize) -> Vec<Call> {
         let last_commit = after_last(calls, Call::is_sync).max(self.commit.unwrap_or(0));
         let mut all = Vec::new();
         for place in 1..=calls.len() {
             all.push(calls[place - 1]);
+            let commits_cut = self.extra == Some(Extra::CommitsCuts)
+                && place < last_commit
+                && matches!(calls[place - 1], SetLen(_, len) if len % PAGE > 0);
             if place > upto {
+                all.extend(
+                    (commits_cut && rewrites_cut_block(&calls[place - 1..last_commit])).then_some(COMMIT),
+                );
                 continue;
             }
             let write_back =
                 |pages| files(&calls[..place]).into_iter().map(move |name| WriteBack(name, 0, pages));
             all.extend(self.writebacks.get(&place).into_iter().flat_map(|pages| write_back(*pages)));
-            let is_earlier_cut =
-                place < last_commit && matches!(calls[place - 1], SetLen(_, len) if len % PAGE > 0);
-            if self.commit == Some(place) || self.extra == Some(Extra::CommitsCuts) && is_earlier_cut {
+            if self.commit == Some(place) || commits_cut {
                 all.push(COMMIT);
             }
             if self.extra == Some(Extra::WritesAfterCommit) && place == self.commit.unwrap_or(last_commit) {
@@ -227,7 +238,8 @@ pub fn compare(
             continue;
         }
         tally.real_states += 1;
-        // A simulated sync decides whether to commit as if the kernel had done nothing by itself before.
+        // A simulated sync decides whether to commit as if the kernel had done nothing by itself before. The same holds for whether
+        // a write joins the commit of a cut.
         let told = schedule.apply(simulated, after_last(calls, Call::is_sync).saturating_sub(1));
         let is_it = |other: &State| *other == state;
         let seeds = if told == simulated { most_seeds } else { SAMPLED_SEEDS };

@@ -51,7 +51,7 @@ const SETUP: [Call; 7] = [
 /// A rename whose fate shows whether a later sync has committed.
 const MOVE: Call = Rename("d/e", "e");
 
-const CASES: [&[Call]; 20] = [
+const CASES: [&[Call]; 21] = [
     &[MOVE],
     &[MOVE, Fsync("a")],
     &[MOVE, Fsync("d")],
@@ -65,6 +65,7 @@ const CASES: [&[Call]; 20] = [
     &[Write("b", 0, 9_000, b'x')],
     &[Write("b", 0, 9_000, b'x'), WriteBack("b", 1, 2), COMMIT],
     &[Write("a", 100, 8_900, b'x'), Fsync("a"), SetLen("a", 50)],
+    &[SetLen("a", 50), Write("a", 50, 100, b'x')],
     &[SetLen("a", 50), Write("a", 50, 100, b'x'), COMMIT],
     &[SetLen("a", 50), COMMIT, Write("a", 50, 100, b'x'), COMMIT],
     &[Write("a", 100, 100, b'x'), Write("a", 9_000, 100, b'y')],

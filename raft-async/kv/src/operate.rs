@@ -36,7 +36,11 @@ pub(crate) async fn status(cluster: &Cluster, patience: Patience) -> Result<(), 
         };
         writeln!(io::stdout(), "id={id} address={address} {state}")?;
     }
-    if silent.is_empty() { Ok(()) } else { Err(Error::Failed(format!("no answer from server {silent}"))) }
+    match silent.len() {
+        0 => Ok(()),
+        1 => Err(Error::Failed(format!("no answer from server {silent}"))),
+        _ => Err(Error::Failed(format!("no answer from servers {silent}"))),
+    }
 }
 
 fn describe(status: &Status) -> String {
@@ -90,16 +94,22 @@ pub(crate) async fn set_members(cluster: &Cluster, voters: Members, patience: Pa
     let changed = operator.change_voters(voters, patience.time_limit()).await;
     let impossible = "no majority of these servers answers, or the `--cluster` of the leader lacks one of them\n\
                       help: the voters are unchanged. `status` shows which servers answer. A recovered leader ignores retired servers";
-    changed.map_err(|why| explain(why, impossible))
+    let unfinished = "`status` shows which servers answer. A new server is a `learner` in `members` until it has the log. \
+                      To stop waiting for it, set the former voters";
+    changed.map_err(|why| explain(why, impossible, unfinished))
 }
 
 pub(crate) async fn transfer(cluster: &Cluster, to: ServerId, patience: Patience) -> Result<(), Error> {
     cluster.address_of(to)?;
     let operator = Operator::new(&cluster.client()).await?;
     let transferred = operator.transfer_leadership(to, patience.time_limit()).await;
-    transferred.map_err(|why| explain(why, &format!("server {to} is not a voter")))
+    let unfinished = "`status` shows which servers answer, and which of them leads";
+    transferred.map_err(|why| explain(why, &format!("server {to} is not a voter"), unfinished))
 }
 
-fn explain(why: NotReached, if_impossible: &str) -> Error {
-    Error::Failed(if why == NotReached::Impossible { if_impossible.to_owned() } else { why.to_string() })
+fn explain(why: NotReached, if_impossible: &str, help_if_unfinished: &str) -> Error {
+    Error::Failed(match why {
+        NotReached::Impossible => if_impossible.to_owned(),
+        NotReached::Busy | NotReached::TimedOut => format!("{why}\nhelp: {help_if_unfinished}"),
+    })
 }

@@ -81,6 +81,25 @@ fn a_server_joins_takes_over_and_stays_alone() {
 }
 
 #[test]
+fn a_new_server_that_does_not_answer_is_a_learner_until_the_change_is_taken_back() {
+    let mut servers = Servers::new(3, QUICK);
+    (1..=2).for_each(|id| servers.start(id, "--create-if-missing --founders 1,2"));
+    let before = succeeds(&servers, "members");
+    let with_learner = format!("{before}id=3 address={} member=learner\n", servers.address(3));
+
+    // On a busy machine, a request can end before the leader has seen it.
+    let has_begun = (0..200).any(|_| {
+        let (code, text) = outcome(&mut servers.command("members --set 1,2,3 --timeout-ms 300"));
+        assert_eq!(code, 1, "{text}");
+        text.contains("set the former voters") && succeeds(&servers, "members") == with_learner
+    });
+    assert!(has_begun, "the error has advice, and `members` shows the learner");
+    succeeds(&servers, "put 1 1");
+    succeeds(&servers, "members --set 1,2");
+    assert_eq!(succeeds(&servers, "members"), before);
+}
+
+#[test]
 fn without_a_server_a_client_gives_up_and_says_what_that_means() {
     let servers = Servers::new(1, "");
     let gives_up = |arguments: &str| outcome(&mut servers.command(&format!("{arguments} --timeout-ms 50")));

@@ -81,22 +81,30 @@ fn a_server_joins_takes_over_and_stays_alone() {
 }
 
 #[test]
-fn a_new_server_that_does_not_answer_is_a_learner_until_the_change_is_taken_back() {
+fn a_change_with_a_stopped_learner_can_be_taken_back_or_completed() {
     let mut servers = Servers::new(3, QUICK);
     (1..=2).for_each(|id| servers.start(id, "--create-if-missing --founders 1,2"));
     let before = succeeds(&servers, "members");
     let with_learner = format!("{before}id=3 address={} member=learner\n", servers.address(3));
 
     // On a busy machine, a request can end before the leader has seen it.
-    let has_begun = (0..200).any(|_| {
-        let (code, text) = outcome(&mut servers.command("members --set 1,2,3 --timeout-ms 300"));
-        assert_eq!(code, 1, "{text}");
-        text.contains("set the former voters") && succeeds(&servers, "members") == with_learner
-    });
-    assert!(has_begun, "the error has advice, and `members` shows the learner");
+    let begin_change = || {
+        let has_begun = (0..200).any(|_| {
+            let (code, text) = outcome(&mut servers.command("members --set 1,2,3 --timeout-ms 300"));
+            assert_eq!(code, 1, "{text}");
+            text.contains("set the former voters") && succeeds(&servers, "members") == with_learner
+        });
+        assert!(has_begun, "the error has advice, and `members` shows the learner");
+    };
+    begin_change();
     succeeds(&servers, "put 1 1");
     succeeds(&servers, "members --set 1,2");
     assert_eq!(succeeds(&servers, "members"), before);
+
+    begin_change();
+    servers.start(3, "--create-if-missing --founders 1,2");
+    succeeds(&servers, "members --set 1,2,3");
+    assert_eq!(succeeds(&servers, "members"), with_learner.replace("learner", "voter"));
 }
 
 #[test]

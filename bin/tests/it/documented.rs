@@ -2,7 +2,7 @@
 
 use crate::common::{bin, stderr};
 
-const DOCUMENTS: [(&str, &str); 9] = [
+const DOCUMENTS: [(&str, &str); 10] = [
     ("README.md", include_str!("../../../README.md")),
     (
         "sim-io/docs/guides/reading_a_failure.md",
@@ -13,7 +13,8 @@ const DOCUMENTS: [(&str, &str); 9] = [
     ("sim-io/docs/guides/raft.md", include_str!("../../../sim-io/docs/guides/raft.md")),
     ("sim-io/docs/guides/paxos.md", include_str!("../../../sim-io/docs/guides/paxos.md")),
     ("sim-io/docs/guides/hotstuff.md", include_str!("../../../sim-io/docs/guides/hotstuff.md")),
-    ("results/README.md", include_str!("../../../results/README.md")),
+    ("results/defects.md", include_str!("../../../results/defects.md")),
+    ("results/raft.md", include_str!("../../../results/raft.md")),
     ("results/performance.md", include_str!("../../../results/performance.md")),
 ];
 

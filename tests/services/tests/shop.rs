@@ -65,7 +65,7 @@ fn nobody_pays_a_shop_that_remembers_twice() -> Simulation {
 }
 
 #[sim_tokio::test]
-#[ignore = "a measurement: see results/README.md"]
+#[ignore = "a measurement: see results/raft.md"]
 fn a_sweep_tries_every_fault_in_every_class() {
     let shop = Simulation::new("shop")
         .processes(1, |_| on_tokio(shop()))

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use sim_io::time::{sleep, timeout};
-use sim_io::{Category, NodeId, Phase, spawn};
+use sim_io::{Category, NodeId, Phase};
 use sim_runtime::Handle;
+use sim_runtime::task::task;
 use sim_runtime::verdict::NOTE;
 
 use super::clientless::scope;
@@ -60,8 +61,7 @@ pub(crate) fn at_phase(context: Context, phase: Phase) {
         devices::ease(&context);
         context
             .change(|state| (state.has_faults, state.healed_ns) = (false, Some(Handle::current().now_ns())));
-        // The line of this call is the identity of the task, which enters the digest of the draws.
-        drop(spawn(watch_recovery(context)));
+        drop(task("recovery deadline").spawn(watch_recovery(context)));
     } else if phase == Phase::End {
         match context.cluster.test.client {
             Some(_) => tally::judge(&context),

@@ -4,46 +4,33 @@
 //!
 //! # Modules
 //!
+//! Each imports only those above it.
+//!
 //! | module | contents |
 //! |---|---|
+//! | `model` | a cluster, its load and its faults, as data |
 //! | `file` | reads a cluster file |
-//! | `cluster` | its services, hosts and clients |
-//! | `network` | their addresses and names |
-//! | `faults`, `workload` | the faults and the workloads that it can name |
-//! | `template` | the test templates that its services bring along |
-//! | `run` | what happens in one run |
-//! | `saved` | keeps the results of the next three in the cache |
-//! | `prepare` | commands that run once, before all runs |
-//! | `first_start` | expensive first starts, which are made once |
-//! | `pace` | the pilot run, which fits the faults to the system |
-//! | `parameters` | what a timeline holds besides its faults |
-//! | `simulation` | all that as a [`sim_io::Simulation`] |
-//! | `images` | gets images into the cache, and the commands for that |
-//! | `scaffold` | a section and a client to fill in, for a Compose project |
-//! | `cli`, `init`, `exec` | the commands |
+//! | `services` | starts, checks and restarts the services of a run |
+//! | `load` | uses them: a workload, a program, or test templates |
+//! | `faults` | the faults of faultrun's own, and what a seed contains |
+//! | `judge` | the course of a run, and its time limits |
+//! | `setup` | the runs that precede a campaign, and the cluster as a [`sim_io::Simulation`] |
+//! | `images` | gets images into the cache |
+//! | `commands` | the command line |
 
+mod model;
 mod file;
-mod cluster;
-mod network;
+mod services;
+mod load;
 mod faults;
-mod workload;
-mod template;
-mod run;
-mod saved;
-mod prepare;
-mod first_start;
-mod pace;
-mod parameters;
-mod simulation;
+mod judge;
+mod setup;
 mod images;
-mod scaffold;
-mod init;
-mod exec;
-mod cli;
+mod commands;
 
 // It registers the reader of stacks.
 use sim_debug as _;
 
 #[doc(hidden)]
-pub use cli::app;
-pub use cli::main;
+pub use commands::app;
+pub use commands::main;

@@ -5,8 +5,8 @@ use std::{env, fs};
 
 use sim_io::{FaultKind, Incident, PlanConfig};
 
-use super::{DEFAULT, Fault, FaultSet, GROUPS};
 use crate::file::{self, ClusterFlags};
+use crate::model::faults::{DEFAULT, Fault, FaultSet, GROUPS};
 
 const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/faults.md");
 const MARKER: &str = "<!-- The rest is generated from sim-io/faultrun/src/faults/manual.rs. -->\n";
@@ -193,7 +193,7 @@ fn code_list(names: impl Iterator<Item = &'static str>) -> String {
 }
 
 fn kinds_of(name: &str) -> impl Iterator<Item = FaultKind> {
-    let faults = super::named(name, &FaultSet::new()).unwrap_or_default();
+    let faults = crate::model::faults::named(name, &FaultSet::new()).unwrap_or_default();
     FaultKind::ALL.into_iter().filter(move |kind| faults.contains(&Fault::Kind(*kind)))
 }
 
@@ -320,7 +320,7 @@ fn the_manual_lists_the_faults() {
         fs::read_to_string(PATH).unwrap() == current,
         "{PATH} is outdated: run this test with UPDATE_MANUAL=1"
     );
-    for name in super::names() {
+    for name in crate::model::faults::names() {
         assert!(current.contains(&format!("`{name}`")), "the manual lacks `{name}`");
     }
 }

@@ -3,57 +3,17 @@
 //! | module | contents |
 //! |---|---|
 //! | `flags` | `-f`, `--profile` and the other flags |
-//! | `reading` | opens files, limits the work, and collects notes |
-//! | `variables`, `env_file` | `${NAME}`, and files such as `.env` |
-//! | `yaml`, `indentation`, `tree` | text to trees with line numbers |
-//! | `project`, `merge` | which files are read, and one tree of them |
-//! | `value`, `scalar`, `words` | typed values |
-//! | `service`, `command`, `mounts`, `volumes` | Compose's keys of one service |
-//! | `images` | the images that services name |
-//! | `topology` | profiles, dependencies and hosts |
-//! | `networks`, `sharing` | how services are connected, and which volumes they share |
-//! | `released` | whether a file may be meant for programs of this machine |
+//! | `syntax` | text to typed values, with line numbers |
+//! | `compose` | Compose's keys |
 //! | `extension` | the keys of `x-faultrun` |
-//! | `faults` | the lists of faults |
-//! | `known` | the failures that it marks as known |
-//! | `outline` | the names and ports of services, for `init` |
-//! | `clients` | its keys `client` and `clients` |
-//! | `templates` | the test templates in images and mounts |
-//! | `programs` | where the programs of commands are |
-//! | `problem` | mistakes, with line and suggestion |
 //!
 //! Invariant: each key has an effect, gets a note, or is an error.
 #![expect(clippy::disallowed_methods, reason = "the file and the environment are real")]
 
 mod flags;
-mod reading;
-mod variables;
-mod env_file;
-mod yaml;
-mod indentation;
-mod tree;
-mod project;
-mod merge;
-mod value;
-mod scalar;
-mod words;
-mod service;
-mod images;
-mod command;
-mod mounts;
-mod volumes;
-mod topology;
-mod networks;
-mod sharing;
-mod released;
+mod syntax;
+mod compose;
 mod extension;
-mod faults;
-mod known;
-mod outline;
-mod clients;
-mod templates;
-mod programs;
-mod problem;
 #[cfg(test)]
 mod tests;
 
@@ -62,22 +22,21 @@ use std::rc::Rc;
 
 use sim_images::Image;
 
+pub(crate) use compose::images::NeededImage;
+pub(crate) use compose::outline::{Outline, ServiceOutline};
+pub(crate) use compose::programs::{Place, Programs};
+pub(crate) use extension::known::advice as known_advice;
 pub(crate) use flags::{ClusterFlags, ProjectFlags, assignment, combine as combine_flags};
-pub(crate) use images::NeededImage;
-pub(crate) use known::advice as known_advice;
-pub(crate) use outline::{Outline, ServiceOutline};
-pub(crate) use problem::suggestion;
-pub(crate) use programs::{Place, Programs};
-pub(crate) use variables::Environment;
 
-use crate::cluster::{Cluster, Service, ServiceId, Test, Words, braced_words};
-use problem::{Problem, Result};
-use project::{EXTENSION, Project};
-use reading::{Reading, VALUE_BYTES};
-use topology::Absence;
-use tree::Line;
-use value::{Fields, Value};
-use variables::Variables;
+use crate::model::cluster::{Cluster, Environment, Service, ServiceId, Test, Words, braced_words};
+use compose::project::{EXTENSION, Project};
+use compose::topology::Absence;
+use compose::{command, images, project, released, topology};
+use syntax::problem::{Problem, Result, suggestion};
+use syntax::reading::{Reading, VALUE_BYTES};
+use syntax::tree::Line;
+use syntax::value::{Fields, Value};
+use syntax::variables::Variables;
 
 /// The names that [`Cluster::fill`] replaces.
 const PLACEHOLDERS: [&str; 6] = ["host", "hosts", "index", "ip", "server", "servers"];
@@ -177,7 +136,7 @@ impl Reader<'_> {
         inputs.extend(self.reading.inputs.take());
         let (file, folder, notes) = (project.file.clone(), project.folder.clone(), self.reading.take_notes());
         let secrets = self.reading.secrets.take();
-        let attachments = crate::network::attach(&networks, &services, &hosts, test.clients);
+        let attachments = crate::model::network::attach(&networks, &services, &hosts, test.clients);
         Ok(Cluster {
             file,
             folder,
@@ -190,8 +149,6 @@ impl Reader<'_> {
             inputs,
             secrets,
             notes,
-            prepared: Default::default(),
-            saved_starts: Default::default(),
         })
     }
 

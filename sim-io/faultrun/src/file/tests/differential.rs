@@ -9,7 +9,7 @@ use serde_json::{Value as Json, json};
 
 use super::random::RandomProject;
 use super::*;
-use crate::cluster::Storage;
+use crate::model::cluster::Storage;
 
 /// Compose gets an empty home, and a socket that does not exist, so it reaches no engine, registry or credentials.
 fn config(folder: &Folder, project: &RandomProject) -> Option<Json> {

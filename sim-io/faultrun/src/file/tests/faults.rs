@@ -2,11 +2,11 @@
 
 use std::fs;
 
-use crate::faults::Fault;
 use crate::file::{self, ClusterFlags};
+use crate::model::faults::Fault;
 
 /// For the services `db1`, `db2` and `mock`, in which `own` is the list of `mock`.
-fn load(top: &str, own: &str, flag: &str) -> Result<crate::cluster::Cluster, String> {
+fn load(top: &str, own: &str, flag: &str) -> Result<crate::model::cluster::Cluster, String> {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("cluster.yaml");
     let own = if own.is_empty() { String::new() } else { format!(", x-faultrun: {{faults: {own}}}") };
@@ -47,7 +47,7 @@ fn names_choose_the_services_of_each_fault() {
     ];
     for case @ (top, own, flag, name, expected) in cases {
         let faults = load(top, own, flag).unwrap().test.faults;
-        let has = |set: &crate::faults::FaultSet| set.iter().any(|fault| fault.name() == name);
+        let has = |set: &crate::model::faults::FaultSet| set.iter().any(|fault| fault.name() == name);
         let mark = |id: usize| match (has(&faults.services[id].struck), has(&faults.services[id].spared)) {
             (true, false) => 'S',
             (false, true) => '-',

@@ -22,7 +22,7 @@ x-faultrun: {client: 'sh "\d" --url=a&b=2 #x'}"#;
     assert_eq!(cluster.services[0].command, ["sh", "#x", "d", "--url=a"]);
     assert_noted(&cluster, "line 3: `command` ends at `&`");
     assert_eq!(cluster.services[1].command, ["sh", "f(x)", "\\d"]);
-    assert_eq!(cluster.test.client.as_ref().unwrap()[0].command[..], ["sh", "\\d", "--url=a&b=2"]);
+    assert_eq!(cluster.test.load.programs()[0].command[..], ["sh", "\\d", "--url=a&b=2"]);
 }
 
 #[test]

@@ -19,7 +19,7 @@ use sim_io::{FaultKind, NodeId};
 use tempfile::TempDir;
 
 use super::*;
-use crate::cluster::{Condition, Contents, Restart};
+use crate::model::cluster::{Condition, Contents, Restart};
 
 const CLIENT: &str = "x-faultrun:\n  client: sh\n";
 

@@ -44,7 +44,7 @@ x-faultrun: {client: [sh, later], faults: [none], environment: {B: later}}";
     assert_eq!(a.depends_on, [(1, Condition::Completed), (2, Condition::Started)]);
     assert_eq!((a.volumes.len(), &a.volumes[1].contents), (2, &Contents::Real(cluster.folder.join("later"))));
     assert_eq!(
-        (&cluster.test.client.as_ref().unwrap()[0].command[1..], cluster.test.environment.len()),
+        (&cluster.test.load.programs()[0].command[1..], cluster.test.environment.len()),
         (&["later".into()][..], 3)
     );
     assert!(cluster.test.faults.is_empty() && cluster.services[3].name == "d");

@@ -1,7 +1,7 @@
 //! Which volumes are shared, in memory, or left out.
 
 use super::*;
-use crate::cluster::{Memory, Storage};
+use crate::model::cluster::{Memory, Storage};
 
 fn read(services: &str, extension: &str) -> Cluster {
     let text = format!("x-s: &s {{command: sh}}\nservices:\n{services}\n{CLIENT}  {extension}");

@@ -1,0 +1,145 @@
+//! `init`: writes a client to fill in beside a Compose file, or else a working example.
+
+use std::fs::{self, File};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use clap::{Args, ValueEnum};
+use sim_cli::files::resolved;
+use sim_cli::out::{Out, escaped};
+use sim_cli::{Error, Status, say};
+
+use super::scaffold::{self, Language, Scaffold};
+use crate::file::Outline;
+
+const CLUSTER_FILE: &str = "cluster.yaml";
+
+#[derive(ValueEnum, Copy, Clone, Debug)]
+enum Example {
+    /// A replicated set in Python, with a bug
+    Store,
+    Etcd,
+    Nats,
+    /// A web service and a worker with PostgreSQL and Redis, with a bug
+    Orders,
+    Postgres,
+    RedisSentinel,
+    Zookeeper,
+}
+
+macro_rules! files {
+    ($folder:literal: $($name:literal),*) => {
+        &[$(($name, include_str!(concat!("../../examples/", $folder, "/", $name)))),*]
+    };
+}
+
+impl Example {
+    fn files(self) -> &'static [(&'static str, &'static str)] {
+        match self {
+            Self::Store => files!("store": "cluster.yaml", "client.py", "server.py"),
+            Self::Etcd => files!("etcd": "cluster.yaml", "client.py"),
+            Self::Nats => files!("nats": "cluster.yaml", "client.py"),
+            Self::Orders => files!("orders": "cluster.yaml", "client.py", "stores.py", "web.py", "worker.py"),
+            Self::Postgres => files!("postgres": "cluster.yaml", "client.py"),
+            Self::RedisSentinel => files!("redis-sentinel": "cluster.yaml", "client.py"),
+            Self::Zookeeper => files!("zookeeper": "cluster.yaml", "client.py"),
+        }
+    }
+}
+
+#[derive(Args, Clone, Debug)]
+pub(crate) struct InitArgs {
+    /// The folder for its files; it is created if it does not exist.
+    #[arg(default_value = ".")]
+    folder: PathBuf,
+    /// Write this example, also beside a Compose file. Its cluster file names the packages that it needs [default: store]
+    #[arg(long, value_enum)]
+    example: Option<Example>,
+    /// Beside a Compose file: the language of the client. By default it is that of the project's files, or else Python.
+    #[arg(long, value_enum, conflicts_with = "example")]
+    language: Option<Language>,
+    /// Beside a Compose file: the workload of the client [default: set]
+    #[arg(long, value_parser = scaffold::workload_parser(), conflicts_with = "example")]
+    workload: Option<String>,
+}
+
+impl InitArgs {
+    pub(crate) fn run(&self, out: &mut Out) -> Result<Status, Error> {
+        let outline = match self.example {
+            Some(_) => None,
+            None => Outline::of_folder(&resolved(&self.folder)).map_err(Error::Other)?,
+        };
+        match outline {
+            Some(outline) => self.write_scaffold(&outline, out)?,
+            None if self.language.is_some() || self.workload.is_some() => {
+                return Err(Error::Other(format!(
+                    "`--language` and `--workload` need a Compose file, and {} has none\n\
+                     help: name the folder of your compose.yaml, or leave them out to get an example",
+                    self.folder.display()
+                )));
+            }
+            None => {
+                let files = self.example.unwrap_or(Example::Store).files();
+                self.write(files, "name a new folder: faultrun init example", out)?;
+                say!(out, "next: faultrun campaign{}", escaped(&self.file_flag()));
+            }
+        }
+        Ok(Status::Clean)
+    }
+
+    fn write_scaffold(&self, outline: &Outline, out: &mut Out) -> Result<(), Error> {
+        let scaffold =
+            Scaffold::new(outline, self.language, self.workload.as_deref()).map_err(Error::Other)?;
+        let (client, flag) = (scaffold.client_file(), self.file_flag());
+        let help = "rename it, or write an example to a new folder: faultrun init example";
+        self.write(&[(CLUSTER_FILE, &scaffold.section()), (client, &scaffold.client())], help, out)?;
+        say!(
+            out,
+            "next: fill in the places marked FILL IN in {}",
+            escaped(&self.shown(client).display().to_string())
+        );
+        if let Some(command) = scaffold.build_command() {
+            say!(out, "then, beside {CLUSTER_FILE}: {command}");
+        }
+        say!(out, "then: faultrun pull{0} && faultrun campaign{0}", escaped(&flag));
+        Ok(())
+    }
+
+    /// Writes the files, unless one of them exists.
+    fn write(&self, files: &[(&str, &str)], help: &str, out: &mut Out) -> Result<(), Error> {
+        let folder = resolved(&self.folder);
+        // A file in a folder of its own needs a new one.
+        let mut entries = files.iter().filter_map(|(name, _)| name.split('/').next());
+        if let Some(taken) = entries.find(|entry| folder.join(entry).symlink_metadata().is_ok()) {
+            return Err(Error::Other(format!(
+                "{} exists already\nhelp: {help}",
+                self.folder.join(taken).display()
+            )));
+        }
+        for (name, text) in files {
+            let path = self.folder.join(name);
+            let parent = path.parent().unwrap_or(&self.folder);
+            fs::create_dir_all(parent).map_err(|error| Error::Write(parent.to_owned(), error))?;
+            let written = File::create_new(&path).and_then(|mut file| file.write_all(text.as_bytes()));
+            written.map_err(|error| Error::Write(path.clone(), error))?;
+            say!(out, "wrote {}", escaped(&self.shown(name).display().to_string()));
+        }
+        Ok(())
+    }
+
+    fn shown(&self, name: &str) -> PathBuf {
+        let path = self.folder.join(name);
+        path.strip_prefix(".").unwrap_or(&path).to_owned()
+    }
+
+    /// The flag with which other commands find the cluster file.
+    fn file_flag(&self) -> String {
+        if self.folder == Path::new(".") {
+            return String::new();
+        }
+        format!(
+            " -f {}",
+            shlex::try_quote(&self.folder.join(CLUSTER_FILE).display().to_string()).unwrap_or_default()
+        )
+    }
+}

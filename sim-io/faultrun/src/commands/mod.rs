@@ -1,0 +1,333 @@
+//! The command line: the commands of every simulation for a cluster file or a storage engine, and those of `faultrun` alone.
+
+mod scaffold;
+mod init;
+mod exec;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use clap::Command;
+use sim_cli::Program;
+use sim_cli::app::{self, App, Conventions, Examples, OwnCommand, Selector};
+use sim_cli::files::{Digests, Tracer};
+use sim_cli::out::{escaped, print_error};
+use sim_engines::EngineFlags;
+
+use crate::file::{self, ClusterFlags};
+use crate::images::{ListArgs, LoadArgs, PruneArgs, PullArgs};
+use crate::model::cluster::Cluster;
+use crate::model::{Parameters, Simulation};
+use crate::setup::Subject;
+use crate::setup::saved::opened_by;
+use exec::ExecArgs;
+use init::InitArgs;
+
+const ABOUT: &str = "Tests a cluster of real servers under simulated faults: finds, replays, shrinks and explains its failures";
+
+const DETAILS: &str = "\
+A Compose file names the servers, as images or as programs of this machine. faultrun runs them, unmodified, on a simulated \
+network, disk and clock. It crashes servers, cuts links and turns the power off, and checks that they recover. With a client, it \
+also checks their answers. A run is determined by its seed, so every failure can be repeated.";
+
+const ENGINE: &str = "Test a storage engine with power losses, up to the first failure, and explain that";
+
+const EXAMPLES: Examples = &[
+    (
+        "faultrun",
+        "# Test the Compose project in this folder\n\
+         faultrun pull\n\
+         faultrun campaign\n\
+         # Write a small cluster with a bug, and find the bug\n\
+         faultrun init\n\
+         faultrun campaign\n\
+         # Explain the failure of seed 6\n\
+         faultrun replay 6 --trace",
+    ),
+    (
+        "init",
+        "# Beside a Compose file: write a section and a client to fill in\n\
+         faultrun init --language go --workload register\n\
+         # Write a cluster of etcd servers to a new folder\n\
+         faultrun init etcd-test --example etcd",
+    ),
+    (
+        "pull",
+        "# Get the images of the Compose file in this folder\n\
+         faultrun pull\n\
+         # Get one image\n\
+         faultrun pull redis:7",
+    ),
+    (
+        "load",
+        "# Read an archive of `docker save`\n\
+         faultrun load app.tar\n\
+         # Read an OCI folder, whose image has no name\n\
+         faultrun load build/oci --name app:1",
+    ),
+    ("images", "# List the images and the saved results\nfaultrun images"),
+    (
+        "prune",
+        "# Remove saved results and replaced images\n\
+         faultrun prune\n\
+         # Also remove one image\n\
+         faultrun prune redis:7",
+    ),
+    (
+        "campaign",
+        "# Run cluster.yaml up to the first failure\n\
+         faultrun campaign\n\
+         # Search for ten minutes, and keep a small timeline of each failure\n\
+         faultrun campaign --seeds 100000 --time 10m --shrink --corpus failures",
+    ),
+    (
+        "replay",
+        "# Explain the failure of seed 6\n\
+         faultrun replay 6 --trace\n\
+         # Write the logs and disks of all servers to a folder\n\
+         faultrun replay 6 --export logs\n\
+         # After a fix: run a saved failure and 200 similar timelines\n\
+         faultrun replay shrunk-6.json --nearby 200\n\
+         # The same with another version of the programs\n\
+         faultrun replay shrunk-6.json --nearby 200 --path fixed/bin",
+    ),
+    (
+        "logs",
+        "# Print what all hosts printed in seed 6, with its faults and operations\n\
+         faultrun logs 6\n\
+         # Only one service, in the last second before the failure\n\
+         faultrun logs 6 --host db --last 1s\n\
+         # The system calls of one host in one millisecond\n\
+         faultrun logs 6 --host db-2 --strace --from 4006ms --until 4007ms",
+    ),
+    (
+        "debug",
+        "# Open a shell at the failure of seed 6\n\
+         faultrun debug 6\n\
+         # List the files of a host at a moment\n\
+         faultrun debug 6 --host db-2 --at 4006ms -- ls -l /data\n\
+         # Serve gdb at a crash, and go back from there\n\
+         faultrun debug shrunk-6.json --gdb",
+    ),
+    ("shrink", "# Save the smallest run with the failure of seed 6 as shrunk-6.json\nfaultrun shrink 6"),
+    (
+        "sweep",
+        "# Try one fault in each run, at 500 moments of seed 1\n\
+         faultrun sweep 1 --no-planned-faults --runs 500",
+    ),
+    ("explore", "# Stop at the first finding, or after 500 runs\nfaultrun explore --runs 500 --fail-fast"),
+    (
+        "check-determinism",
+        "# Run each of the seeds 1 to 10 twice, and compare their runs\n\
+         faultrun check-determinism --seeds 10 --twice\n\
+         # Repeat seeds 1 to 3 under 13 different conditions\n\
+         faultrun check-determinism --seeds 3",
+    ),
+    ("bench", "# Measure with ten seeds\nfaultrun bench --seeds 10 --rounds 3"),
+    (
+        "merge",
+        "# Run one half of the seeds on each of two machines, then combine them\n\
+         faultrun campaign --shard 1/2 --json 1.json\n\
+         faultrun campaign --shard 2/2 --json 2.json\n\
+         faultrun merge 1.json 2.json --json all.json",
+    ),
+    ("exec", "# See whether a program runs in a node\nfaultrun exec -- python3 --version"),
+    (
+        "check-history",
+        "# Check a history that Jepsen has recorded\nfaultrun check-history history.edn --model set",
+    ),
+    ("engine", "# Test SQLite with 200 seeds\nfaultrun engine --driver sqlite --seeds 200"),
+];
+
+/// Runs the command line and returns the exit status.
+pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
+    app().run(&args.into_iter().collect::<Vec<_>>())
+}
+
+/// The command line, for the programs that write its manual pages and completions.
+#[doc(hidden)]
+pub fn app() -> App {
+    let root = Command::new("faultrun").version(env!("CARGO_PKG_VERSION"));
+    let root = root.about(ABOUT).long_about(format!("{ABOUT}.\n\n{DETAILS}"));
+    let init = "Write a client to fill in for a Compose project, or else a working example";
+    let exec = "Run one program in a node, with its output and its exit status";
+    let pull = "Get images from the local docker or podman command, or else from their registries";
+    let load = "Put the images of archives into the cache";
+    let images = "List the cache";
+    let prune = "Remove saved results, and the images without a name, from the cache";
+    App::new(root, EXAMPLES, vec![cluster(), engine()])
+        .command(
+            OwnCommand::new("init", init, |_| Vec::new(), InitArgs::run)
+                .adjusted(|init| init.display_order(0)),
+        )
+        .command(OwnCommand::new("exec", exec, |_| Vec::new(), |args: &ExecArgs, _| args.clone().run()))
+        .command(OwnCommand::new("pull", pull, |_| Vec::new(), PullArgs::run))
+        .command(OwnCommand::new("load", load, |_| Vec::new(), LoadArgs::run))
+        .command(OwnCommand::new("images", images, |_| Vec::new(), ListArgs::run))
+        .command(OwnCommand::new("prune", prune, |_| Vec::new(), PruneArgs::run))
+        .command(OwnCommand::check_history())
+}
+
+fn cluster() -> app::Subject {
+    let subjects = Subjects::default();
+    app::Subject::new("Clusters", Selector::Default, Box::new(subjects.program()))
+        .adjusting(with_defaults_for_servers)
+        .with_conventions(Conventions {
+            marking: Some(file::known_advice),
+            combine_flags: Some(file::combine_flags),
+            inspect_with: &["logs", "debug"],
+        })
+        .stopping_at_first_failure()
+        .before_campaign(move |flags, words, quiet| subjects.measure_pace(flags, words, quiet))
+}
+
+fn engine() -> app::Subject {
+    let details = "The other commands test an engine, too, if they have --driver.";
+    app::Subject::new(
+        "Storage engines",
+        Selector::Flag("driver"),
+        Box::new(Program::new(EngineFlags::simulation)),
+    )
+    .quick_command(Command::new("engine").about(ENGINE).long_about(format!("{ENGINE}.\n\n{details}")))
+}
+
+/// A seed of real servers costs a thousand times as much as one of a protocol. Harsh seeds keep a single server down for most of
+/// a run, so some idle runs are normal.
+fn with_defaults_for_servers(command: Command) -> Command {
+    const IDLE: &str = "Accepted number of runs per million in which almost no write is acknowledged; with more, the exit status is 3";
+    let is_campaign = command.get_name() == "campaign";
+    let command = command.mut_args(|arg| match arg.get_id().as_str() {
+        "idle_allowed" => arg.default_value("250000").help(IDLE),
+        "seeds" if is_campaign => arg.default_value("200"),
+        _ => arg,
+    });
+    let stop = "Run many seeds, and report failures.\n\nWithout --seeds, --time and --shard, it stops at the first failure, or after 200 seeds.";
+    if is_campaign { command.long_about(stop) } else { command }
+}
+
+/// The images of `cluster`, and those in whose place it has programs of this machine.
+fn digests(cluster: &Cluster, flags: &ClusterFlags) -> Digests {
+    let replaces = cluster.services.iter().any(|service| service.warning.is_some());
+    let named = if replaces { file::images(flags).unwrap_or_default() } else { Vec::new() };
+    let replaced =
+        named.into_iter().map(|image| image.name).filter(|name| !cluster.images.contains_key(name));
+    let used = cluster.images.iter().map(|(name, image)| (name.clone(), Some(image.digest().to_string())));
+    used.chain(replaced.map(|name| (name, None))).collect()
+}
+
+fn recall_images(flags: &mut ClusterFlags, images: Digests) {
+    let names = |is_used| {
+        images.iter().filter(move |(_, digest)| digest.is_some() == is_used).map(|(name, _)| name.clone())
+    };
+    flags.recorded_images = Some(names(true).collect());
+    flags.replaced_images = names(false).collect();
+}
+
+/// The clusters that this process has read. Each is read, noted and measured once.
+#[derive(Clone, Default)]
+struct Subjects(Arc<Mutex<BTreeMap<ClusterFlags, Result<Loaded, String>>>>);
+
+#[derive(Clone)]
+struct Loaded {
+    subject: Arc<Subject>,
+    /// The real files that `prepare` and the saved first starts have opened.
+    opened: Arc<BTreeSet<PathBuf>>,
+}
+
+impl Subjects {
+    fn get(&self, flags: &ClusterFlags) -> Result<Arc<Subject>, String> {
+        self.load(flags).map(|loaded| loaded.subject)
+    }
+
+    fn load(&self, flags: &ClusterFlags) -> Result<Loaded, String> {
+        let load = || {
+            let mut subject = None;
+            let opened = opened_by(&mut || subject = Some(file::load(flags).and_then(Subject::new))).into();
+            let subject = subject.expect("the function was called")?;
+            for note in &subject.cluster.notes {
+                print_error(&escaped(&format!("note: {}: {note}", subject.cluster.file.display())));
+            }
+            for warning in subject.cluster.services.iter().filter_map(|service| service.warning.as_ref()) {
+                let cure = match flags.recorded_images {
+                    Some(_) => "the timeline was recorded so".to_owned(),
+                    None => format!("`{}` gets the image", flags.pull_command()),
+                };
+                print_error(&escaped(&format!("warning: {warning}; {cure}")));
+            }
+            Ok(Loaded { subject, opened })
+        };
+        self.0
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .entry(flags.clone())
+            .or_insert_with(load)
+            .clone()
+    }
+
+    fn program(&self) -> Program<ClusterFlags, Parameters> {
+        let paths = |of: fn(&Cluster) -> &BTreeSet<PathBuf>| {
+            let subjects = self.clone();
+            move |flags: &ClusterFlags| {
+                // Relative paths stay the same when a project is moved.
+                let here = std::env::current_dir().unwrap_or_default();
+                let relative = |path: &PathBuf| match path.to_str() {
+                    Some(variable) if variable.starts_with('$') => path.clone(),
+                    _ => Path::new(".").join(path.strip_prefix(&here).unwrap_or(path)),
+                };
+                subjects
+                    .get(flags)
+                    .map_or(Vec::new(), |subject| of(&subject.cluster).iter().map(relative).collect())
+            }
+        };
+        let subjects = self.clone();
+        let digests = move |flags: &ClusterFlags| {
+            subjects.get(flags).map(|subject| digests(&subject.cluster, flags)).unwrap_or_default()
+        };
+        let subjects = self.clone();
+        let tracer = move |flags: &ClusterFlags| {
+            let Loaded { subject, opened } = subjects.load(flags).ok()?;
+            Some(Tracer {
+                project: subject.cluster.folder.clone(),
+                earlier: (*opened).clone(),
+                trace: opened_by,
+            })
+        };
+        let subjects = self.clone();
+        let simulation = move |flags: &ClusterFlags| {
+            let subject = subjects.get(flags)?;
+            Ok(subject
+                .cluster
+                .test
+                .known
+                .iter()
+                .map(String::as_str)
+                .fold(subject.simulation(), Simulation::known_failure))
+        };
+        Program::try_new(simulation)
+            .with_inputs(paths(|cluster| &cluster.inputs))
+            .with_secrets(paths(|cluster| &cluster.secrets))
+            .running_executables(digests, recall_images, tracer)
+    }
+
+    /// Runs the cluster without faults. A campaign ends if it does not serve then.
+    fn measure_pace(&self, flags: &ClusterFlags, words: &[String], quiet: bool) -> Result<(), String> {
+        let words = shlex::try_join(words.iter().map(String::as_str)).unwrap_or_default();
+        let does_not_serve = |evidence| {
+            format!(
+                "the cluster does not serve, even without faults: {evidence}\n\
+                 help: for all logs: faultrun logs 1 {words}"
+            )
+        };
+        let describe = |subject: Arc<Subject>| {
+            Ok(subject.pace().map_err(does_not_serve)?.describe(&subject.cluster.test))
+        };
+        let pace = self.get(flags).and_then(describe)?;
+        if !quiet {
+            print_error(&pace);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,81 @@
+//! The faults of a cluster: those that faultrun defines, and the hosts that each may strike. `seed` says what a seed contains.
+
+mod operator;
+mod losses;
+mod client_pauses;
+mod early_answers;
+mod early_kill;
+mod seed;
+#[cfg(test)]
+mod manual;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use sim_io::fs::FSYNC_IN_FLIGHT;
+use sim_io::nemesis::Aim;
+use sim_io::{FaultKind, PlanConfig};
+use sim_process::METADATA_CHANGED;
+
+use crate::load::workload::driver;
+use crate::model::Simulation;
+use crate::model::cluster::{Cluster, Condition, ServiceId};
+use crate::model::faults::Fault;
+use crate::model::pace::Pace;
+use crate::model::prepared::Prepared;
+
+pub(crate) fn add(
+    cluster: &Arc<Prepared>,
+    simulation: Simulation,
+    pace: impl Fn() -> Pace + Clone + Send + Sync + 'static,
+) -> Simulation {
+    let simulation = simulation.faults(plan(cluster)).enabled_faults(possible_faults(cluster));
+    let own = operator::faults(cluster)
+        .into_iter()
+        .chain(losses::faults(cluster))
+        .chain([client_pauses::definition()]);
+    seed::draw(cluster, aimed(cluster, own.fold(simulation, Simulation::custom_fault)), pace)
+}
+
+/// The names of the enabled faults that a cluster of this size can have.
+fn possible_faults(cluster: &Cluster) -> Vec<String> {
+    let nodes = cluster.hosts.len() + usize::from(cluster.test.clients);
+    let enabled = cluster
+        .test
+        .faults
+        .enabled
+        .iter()
+        .filter(|fault| nodes > 2 || **fault != Fault::Kind(FaultKind::Bridge));
+    enabled.map(|fault| fault.name().to_owned()).collect()
+}
+
+/// Tells the simulation which hosts each kind of fault may strike, and which do the same job.
+fn aimed(cluster: &Cluster, mut simulation: Simulation) -> Simulation {
+    let faults = &cluster.test.faults;
+    let hosts = |fits: &dyn Fn(ServiceId) -> bool| -> Vec<_> {
+        cluster.hosts.iter().filter(|host| fits(host.service)).map(|host| host.node).collect()
+    };
+    for kind in FaultKind::ALL {
+        let struck = hosts(&|service| faults.strikes(&Fault::Kind(kind), service));
+        let spared = hosts(&|service| faults.spares(kind, service));
+        if !struck.is_empty() && struck.len() + spared.len() < cluster.hosts.len() {
+            simulation = simulation.strike_only(&struck, &[kind]);
+        }
+        simulation = simulation.spare(&spared, &[kind]);
+    }
+    // A job that ends before the faults would waste the seeds that strike only it.
+    let is_awaited =
+        |id| cluster.services.iter().any(|other| other.depends_on.contains(&(id, Condition::Completed)));
+    let lasting =
+        cluster.services.iter().enumerate().filter(|(id, service)| !service.is_spare && !is_awaited(*id));
+    for family in lasting.map(|(_, service)| service.family()).collect::<BTreeSet<_>>() {
+        simulation = simulation.service(&hosts(&|service| cluster.services[service].family() == family));
+    }
+    simulation
+}
+
+fn plan(cluster: &Cluster) -> PlanConfig {
+    let mut aims = vec![Aim::Window(FSYNC_IN_FLIGHT), Aim::Point(METADATA_CHANGED)];
+    aims.extend(cluster.test.load.workload().map(|_| Aim::Point(driver::ACKNOWLEDGED)));
+    PlanConfig { aims, take_turns: true, ..cluster.test.faults.plan() }
+}

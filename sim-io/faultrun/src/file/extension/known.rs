@@ -1,0 +1,36 @@
+//! Reads `known` of `x-faultrun`: the failures that fail no campaign.
+
+use crate::file::syntax::problem::Result;
+use crate::file::syntax::value::{Fields, Value};
+use crate::file::yaml_text;
+
+/// The patterns for [`Simulation::known_failure`](sim_io::Simulation::known_failure).
+pub(crate) fn patterns(fields: &Fields<'_>) -> Result<Vec<String>> {
+    let mut patterns = Vec::new();
+    for item in fields.get("known").map(Value::items).unwrap_or_default() {
+        let pattern = if item.is_null() { String::new() } else { item.text()? };
+        if pattern.trim().is_empty() {
+            return Err(item
+                .invalid("write a part of the failure's message; an empty text would match every failure"));
+        }
+        patterns.push(pattern);
+    }
+    Ok(patterns)
+}
+
+/// How a cluster file marks the failures with this pattern.
+pub(crate) fn advice(pattern: &str) -> String {
+    // The kind of an exit keeps these words, since released patterns have them. A pattern may be any part of it.
+    let pattern = pattern.strip_suffix(" it printed").unwrap_or(pattern);
+    format!("add `known: [{}]` to `x-faultrun`", yaml_text(pattern))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pattern_stays_text() {
+        assert_eq!(advice("a: \"$b\""), r#"add `known: ["a: \"$$b\""]` to `x-faultrun`"#);
+    }
+}

@@ -1,0 +1,63 @@
+//! The check of a workload's history, with what only faultrun knows of the run: its plan, and how long it has waited for writes.
+
+use std::cell::OnceCell;
+use std::collections::BTreeMap;
+
+use sim_io::checks::histories::Anomaly;
+use sim_io::checks::histories::export::Promise;
+use sim_io::{Findings, Invariant, NodeId, View, checks};
+use sim_runtime::World;
+
+use super::{latency, tally};
+use crate::load::Context;
+use crate::model::workload::Workload;
+use crate::services::dead_calls;
+
+pub(crate) fn watch(context: Context, workload: Workload, world: &mut World) {
+    if let Some(limit) = context.cluster.test.max_latency {
+        world.watch(checks::clients_return_within(limit, latency::BOUNDED, client_names(&context)));
+    }
+    world.watch(check(context, workload));
+}
+
+fn client_names(context: &Context) -> BTreeMap<NodeId, String> {
+    context.clients().map(|client| (client, context.cluster.name_of(client))).collect()
+}
+
+fn check(context: Context, workload: Workload) -> impl Invariant {
+    let (model, options) = workload.model();
+    // An export names the commands that repeat the check.
+    context.run.shared::<OnceCell<Promise>>().get_or_init(|| Promise { model, options: options.clone() });
+    let clients = client_names(&context);
+    let choosing = context.clients().filter(|client| !context.cluster.gives_server_to(*client)).collect();
+    Check { context, history: checks::history_of_clients(model, options, clients, choosing) }
+}
+
+struct Check<I> {
+    context: Context,
+    history: I,
+}
+
+impl<I: Invariant> Invariant for Check<I> {
+    fn name(&self) -> &'static str {
+        self.history.name()
+    }
+
+    fn observe(&mut self, view: &View<'_>, found: &mut Findings) {
+        self.history.observe(view, found);
+    }
+
+    fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
+        let known = found.failures.len();
+        self.history.finish(view, found);
+        for failure in found.failures[known..].iter_mut().filter(|failure| Anomaly::is_loss(&failure.shape)) {
+            failure.evidence.extend(self.context.state.read(|state| state.overdue.clone()));
+            let dead_call = self.context.state.read(|state| state.dead_call.clone());
+            if let Some(note) = dead_call.filter(|_| failure.shape != Anomaly::LOST) {
+                failure.shape += dead_calls::SHAPE;
+                failure.evidence += &note;
+            }
+        }
+        tally::counters(&self.context).into_iter().for_each(|(name, count)| view.count(name, count));
+    }
+}

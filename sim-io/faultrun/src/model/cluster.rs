@@ -1,0 +1,402 @@
+//! A cluster as its file describes it, with every name resolved.
+//!
+//! Not here: reading the file (`file`), addresses and names (`network`), and anything that changes in a run (`services`).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use sim_images::Image;
+use sim_io::NodeId;
+use sim_io::net::posix::Attachment;
+
+use super::faults::Faults;
+use super::network::Connections;
+use super::template::Template;
+use super::workload::Workload;
+
+/// Where every node finds the folder of the cluster file.
+pub(crate) const CLUSTER_FOLDER: &str = "/cluster";
+
+/// The placeholder for the host that a client is given.
+pub(crate) const SERVER: &str = "{server}";
+
+#[derive(Debug)]
+pub(crate) struct Cluster {
+    /// The first of its files, which notes refer to.
+    pub(crate) file: PathBuf,
+    /// The real folder of that file.
+    pub(crate) folder: PathBuf,
+    pub(crate) services: Vec<Service>,
+    /// Nodes 1 to n.
+    pub(crate) hosts: Vec<Host>,
+    /// The addresses of hosts and clients.
+    pub(crate) attachments: Arc<[Attachment]>,
+    pub(crate) test: Test,
+    /// The images of hosts and clients, by their names in the file.
+    pub(crate) images: BTreeMap<String, Image>,
+    /// Real files and folders that the nodes without an image can read.
+    pub(crate) readable: BTreeSet<PathBuf>,
+    /// The real files that runs are known to depend on.
+    pub(crate) inputs: BTreeSet<PathBuf>,
+    /// The inputs that may hold secrets: env files, the files of `secrets`, and variables of the environment as `$NAME`.
+    pub(crate) secrets: BTreeSet<PathBuf>,
+    /// Remarks on keys and variables, for the user.
+    pub(crate) notes: Vec<String>,
+}
+
+pub(crate) type Environment = BTreeMap<String, String>;
+
+/// The index of a service.
+pub(crate) type ServiceId = usize;
+
+#[derive(Default, Debug)]
+pub(crate) struct Service {
+    pub(crate) name: String,
+    /// `None`: its programs come from this machine.
+    pub(crate) image: Option<Image>,
+    /// Says that they take the place of an image.
+    pub(crate) warning: Option<String>,
+    /// The part of the image's entrypoint and command that precedes `command`. It has no placeholders.
+    pub(crate) words_of_image: Vec<String>,
+    /// The entrypoint and command of the file. It can be empty if the image has them.
+    pub(crate) command: Words,
+    /// In addition to that of the image.
+    pub(crate) environment: Environment,
+    /// The names without a value, which remove a variable of the image.
+    pub(crate) unset: Vec<String>,
+    pub(crate) working_dir: PathBuf,
+    /// `None`: that of the image, or else the usual one of a node.
+    pub(crate) user: Option<String>,
+    pub(crate) groups: Vec<String>,
+    /// `None`: that of the image, or else SIGTERM.
+    pub(crate) stop_signal: Option<i32>,
+    pub(crate) has_init: bool,
+    pub(crate) keeps_input_open: bool,
+    pub(crate) post_start: Vec<Hook>,
+    pub(crate) volumes: Vec<Volume>,
+    pub(crate) health: Option<HealthCheck>,
+    pub(crate) depends_on: Vec<(ServiceId, Condition)>,
+    pub(crate) replicas: u16,
+    pub(crate) restart: Restart,
+    pub(crate) stop_grace: Option<Duration>,
+    pub(crate) hostname: Option<String>,
+    pub(crate) connections: Connections,
+    /// Its `profiles` are off, so only an operator command starts it.
+    pub(crate) is_spare: bool,
+}
+
+impl Service {
+    /// Its name without a final number. `etcd1` and `etcd-2` do the same job.
+    pub(crate) fn family(&self) -> &str {
+        self.name.trim_end_matches(|end: char| end.is_ascii_digit()).trim_end_matches(['-', '_', '.'])
+    }
+
+    /// False for a spare that never starts and could not.
+    pub(crate) fn has_program(&self) -> bool {
+        !self.words_of_image.is_empty() || !self.command.is_empty()
+    }
+}
+
+/// A command that runs beside the program of a service, with these settings in place of the service's.
+#[derive(Debug)]
+pub(crate) struct Hook {
+    pub(crate) command: Words,
+    pub(crate) user: Option<String>,
+    pub(crate) working_dir: Option<PathBuf>,
+    pub(crate) environment: Environment,
+}
+
+/// A program and its arguments, with placeholders.
+pub(crate) type Words = Vec<String>;
+
+#[derive(Clone, Debug)]
+pub(crate) struct Volume {
+    pub(crate) contents: Contents,
+    pub(crate) target: PathBuf,
+    pub(crate) storage: Storage,
+    /// Of a real file or folder on the host's own disk, it counts only with an image.
+    pub(crate) is_read_only: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Storage {
+    /// The disk of the host.
+    Own,
+    /// One file system for all hosts that mount it.
+    Shared(Share),
+    Memory(Memory),
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Share {
+    pub(crate) name: String,
+    /// The part of it that is mounted, as a relative path.
+    pub(crate) folder: PathBuf,
+    pub(crate) is_read_only: bool,
+}
+
+/// The options of a tmpfs.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+pub(crate) struct Memory {
+    pub(crate) size_bytes: Option<u64>,
+    pub(crate) mode: Option<u32>,
+    /// A user and a group.
+    pub(crate) owner: Option<(u32, u32)>,
+}
+
+/// What a volume, secret or config holds at the first start.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Contents {
+    /// An empty folder.
+    Empty,
+    /// A folder with the files that the image has there, if any.
+    OfImage,
+    /// A copy of a real file or folder.
+    Real(PathBuf),
+    /// A file with this text.
+    Text(String),
+}
+
+#[derive(Debug)]
+pub(crate) struct HealthCheck {
+    pub(crate) test: Words,
+    /// Whether `test` comes from the image, and so has no placeholders.
+    pub(crate) is_of_image: bool,
+    pub(crate) interval: Duration,
+    pub(crate) timeout: Duration,
+    /// How long after its first start a host may fail the check.
+    pub(crate) allowance: Duration,
+}
+
+/// What a service waits for in another.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Condition {
+    Started,
+    Healthy,
+    Completed,
+}
+
+/// What follows a program's own exit.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+pub(crate) enum Restart {
+    #[default]
+    Never,
+    /// After a status other than 0, at most so many times.
+    OnFailure(Option<u16>),
+    Always,
+}
+
+#[derive(Debug)]
+pub(crate) struct Host {
+    pub(crate) node: NodeId,
+    pub(crate) name: String,
+    pub(crate) service: ServiceId,
+    /// Among the replicas of its service, from 1.
+    pub(crate) index: u16,
+}
+
+/// The contents of `x-faultrun`.
+#[derive(Debug)]
+pub(crate) struct Test {
+    pub(crate) load: Load,
+    pub(crate) clients: u16,
+    /// Of each client in a run.
+    pub(crate) operations: u16,
+    /// The hosts that clients are given.
+    pub(crate) servers: Vec<NodeId>,
+    /// Of client, set-up and check.
+    pub(crate) environment: Environment,
+    /// Of client, set-up and check. `None`: their programs come from this machine.
+    pub(crate) image: Option<Image>,
+    /// Real files and folders that all nodes can read.
+    pub(crate) reads: Vec<PathBuf>,
+    pub(crate) setup: Option<Words>,
+    pub(crate) check: Option<Words>,
+    pub(crate) known: Vec<String>,
+    pub(crate) faults: Faults,
+    pub(crate) operator: Vec<OperatorCommand>,
+    pub(crate) prepare: Vec<(ServiceId, Words)>,
+    /// `None`: as `Mixed`, for the expensive ones of hosts with an image.
+    pub(crate) first_starts: Option<FirstStarts>,
+    pub(crate) upgrades: Vec<(ServiceId, Words)>,
+    pub(crate) is_journalled: bool,
+    pub(crate) is_fast: bool,
+    /// Whether placeholders are replaced on hosts. On clients, they always are.
+    pub(crate) fills_on_hosts: bool,
+    pub(crate) date: Option<(i32, u32, u32)>,
+    pub(crate) duration: Option<Duration>,
+    pub(crate) settle: Option<Duration>,
+    pub(crate) operation_timeout: Duration,
+    /// Whether a call need not return after `operation_timeout`.
+    pub(crate) allows_hanging_calls: bool,
+    pub(crate) max_latency: Option<Duration>,
+    pub(crate) start_timeout: Duration,
+    pub(crate) recovery_timeout: Duration,
+}
+
+/// What uses the services in a run.
+#[derive(Debug)]
+pub(crate) enum Load {
+    None,
+    Templates(Vec<Template>),
+    /// The exit status of each client decides.
+    Program(Vec<Client>),
+    Workload(Vec<Client>, Workload),
+}
+
+impl Load {
+    pub(crate) fn programs(&self) -> &[Client] {
+        if let Self::Program(programs) | Self::Workload(programs, _) = self { programs } else { &[] }
+    }
+
+    pub(crate) fn has_client(&self) -> bool {
+        !self.programs().is_empty()
+    }
+
+    pub(crate) fn workload(&self) -> Option<Workload> {
+        if let Self::Workload(_, workload) = self { Some(*workload) } else { None }
+    }
+
+    pub(crate) fn templates(&self) -> &[Template] {
+        if let Self::Templates(templates) = self { templates } else { &[] }
+    }
+}
+
+/// The program of a client node. The nodes take the entries of [`Load::programs`] in turn.
+#[derive(Clone, Debug)]
+pub(crate) struct Client {
+    /// Its key, if `client` is a mapping.
+    pub(crate) kind: Option<String>,
+    pub(crate) command: Words,
+}
+
+/// Which runs begin with saved first starts.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum FirstStarts {
+    /// Most.
+    Mixed,
+    /// All.
+    Saved,
+    /// None.
+    Fresh,
+}
+
+/// A command that runs on a host, as a fault.
+#[derive(Debug)]
+pub(crate) struct OperatorCommand {
+    pub(crate) name: String,
+    pub(crate) command: Words,
+    /// `None`: on any host.
+    pub(crate) service: Option<ServiceId>,
+    /// A spare service that starts when the command has succeeded.
+    pub(crate) starts: Option<ServiceId>,
+    /// `None`: about as often as other faults.
+    pub(crate) per_run: Option<f64>,
+}
+
+impl Cluster {
+    /// `None` for a client.
+    pub(crate) fn host(&self, node: NodeId) -> Option<&Host> {
+        self.hosts.get(node.index().checked_sub(1)?)
+    }
+
+    pub(crate) fn service_of(&self, host: &Host) -> &Service {
+        &self.services[host.service]
+    }
+
+    pub(crate) fn hosts_of(&self, service: ServiceId) -> impl Iterator<Item = &Host> {
+        self.hosts.iter().filter(move |host| host.service == service)
+    }
+
+    /// The number of a client, from 1.
+    pub(crate) fn client_number(&self, client: NodeId) -> u16 {
+        client.0 - self.hosts.len() as u16
+    }
+
+    pub(crate) fn name_of(&self, node: NodeId) -> String {
+        match self.host(node) {
+            Some(host) => host.name.clone(),
+            None => format!("client-{}", self.client_number(node)),
+        }
+    }
+
+    /// The host that a client is given.
+    pub(crate) fn server_of(&self, client: NodeId) -> NodeId {
+        self.test.servers[usize::from(self.client_number(client) - 1) % self.test.servers.len()]
+    }
+
+    /// The program of a client, in a cluster that has any.
+    pub(crate) fn program_of(&self, client: NodeId) -> &Client {
+        let programs = self.test.load.programs();
+        &programs[usize::from(self.client_number(client) - 1) % programs.len()]
+    }
+
+    /// `text`, followed by the kind of the client if the file names kinds.
+    pub(crate) fn with_kind(&self, text: &str, client: NodeId) -> String {
+        let kind = self.test.load.programs().first().and_then(|_| self.program_of(client).kind.as_ref());
+        kind.map_or_else(|| text.to_owned(), |kind| format!("{text} ({kind})"))
+    }
+
+    /// The name of a client in the evidence of a failure.
+    pub(crate) fn client_title(&self, client: NodeId) -> String {
+        self.with_kind(&self.name_of(client), client)
+    }
+
+    /// Whether the program of a client learns which host it is given.
+    pub(crate) fn gives_server_to(&self, client: NodeId) -> bool {
+        self.program_of(client)
+            .command
+            .iter()
+            .chain(self.test.environment.values())
+            .flat_map(|text| braced_words(text))
+            .any(|(_, word)| word == SERVER)
+    }
+
+    /// Replaces the placeholders in `text`, for `node`. Other braces stay, since commands contain JSON and shell code.
+    pub(crate) fn fill(&self, text: &str, node: NodeId) -> String {
+        if !self.test.fills_on_hosts && self.host(node).is_some() {
+            return text.to_owned();
+        }
+        let list = |nodes: &mut dyn Iterator<Item = NodeId>| {
+            nodes.map(|node| self.name_of(node)).collect::<Vec<_>>().join(",")
+        };
+        let mut values = vec![
+            ("{host}", self.name_of(node)),
+            ("{ip}", self.address_of(node).to_string()),
+            ("{servers}", list(&mut self.test.servers.iter().copied())),
+        ];
+        values.extend(match self.host(node) {
+            Some(host) => [
+                ("{index}", host.index.to_string()),
+                ("{hosts}", list(&mut self.hosts_of(host.service).map(|host| host.node))),
+            ],
+            None => [
+                ("{index}", self.client_number(node).to_string()),
+                (SERVER, self.name_of(self.server_of(node))),
+            ],
+        });
+        replace_placeholders(text, &values)
+    }
+}
+
+/// The words in braces that can be placeholders, with their positions. `${word}` is a variable of a shell, but `$$` is its process id.
+pub(crate) fn braced_words(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    text.match_indices('{').filter_map(|(start, _)| {
+        let dollars = text[..start].bytes().rev().take_while(|byte| *byte == b'$').count();
+        let end = start + 1 + text[start + 1..].find(['{', '}'])?;
+        (dollars % 2 == 0 && text[end..].starts_with('}')).then(|| (start, &text[start..=end]))
+    })
+}
+
+pub(crate) fn replace_placeholders(text: &str, values: &[(&str, String)]) -> String {
+    let (mut filled, mut copied) = (String::new(), 0);
+    for (start, braced) in braced_words(text) {
+        if let Some((_, value)) = values.iter().find(|(placeholder, _)| *placeholder == braced) {
+            filled.extend([&text[copied..start], value]);
+            copied = start + braced.len();
+        }
+    }
+    filled + &text[copied..]
+}

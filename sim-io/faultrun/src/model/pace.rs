@@ -1,0 +1,159 @@
+//! The times that the pilot run has measured, and those of a seed that follow from them.
+
+use std::time::Duration;
+
+use sim_io::simulation::Draws;
+
+use super::SimulationConfig;
+use super::cluster::Test;
+use super::faults::Fault;
+use super::template::have_only_singletons;
+
+/// Faults last for so many recovery times, with about as many outages.
+const RECOVERIES_PER_RUN: u32 = 6;
+/// Quicker systems still have timeouts of this order.
+pub(crate) const SHORTEST_RECOVERY: Duration = Duration::from_millis(400);
+/// Without a client, a seed takes the recovery time to be at least one of these, in seconds.
+const TIME_SCALES: [u64; 4] = [1, 1, 3, 10];
+/// Faults accompany a client without a workload for at most this time.
+pub(crate) const LONGEST_CLIENT: Duration = Duration::from_secs(60);
+/// After the faults, a client that is known to take longer than that has this time.
+const OUTLASTING_CLIENT: Duration = Duration::from_secs(600);
+
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Pace {
+    /// Without a client: when the last service opened a port or exited, if that was after all were healthy.
+    pub(crate) settled: Duration,
+    pub(crate) ready: Duration,
+    pub(crate) recovery: Duration,
+    /// How long faults go on.
+    pub(crate) duration: Duration,
+    /// How long the cluster can be idle within [`OUTAGE_BUDGET`].
+    pub(crate) affordable: Duration,
+    /// No write was acknowledged after the kill of all hosts, so `recovery` is an estimate.
+    pub(crate) has_stalled: bool,
+}
+
+/// How long faults go on for a workload.
+pub(crate) fn duration(test: &Test, recovery: Duration) -> Duration {
+    test.duration.unwrap_or(recovery * RECOVERIES_PER_RUN)
+}
+
+/// The time between readiness and the first fault, in which a workload stores something to lose.
+pub(crate) fn calm(test: &Test, recovery: Duration) -> Duration {
+    if test.load.workload().is_some() {
+        (recovery / 2).min(duration(test, recovery) / 8)
+    } else {
+        Duration::ZERO
+    }
+}
+
+/// The time of a client without a workload, after faults that ended at `healed`. They can have delayed it by all that time.
+pub(crate) fn client_allowance(test: &Test, healed: Duration) -> Duration {
+    if test.load.workload().is_some() || !test.load.has_client() {
+        Duration::ZERO
+    } else if test.duration.is_none() && healed >= LONGEST_CLIENT {
+        healed.max(OUTLASTING_CLIENT)
+    } else {
+        healed.max(LONGEST_CLIENT)
+    }
+}
+
+/// The time by which a long outage has extended faults that have `lasted` so long. Retries may have backed off for as long.
+pub(crate) fn outage_allowance(test: &Test, recovery: Duration, lasted: Duration) -> Duration {
+    let excess = lasted.saturating_sub(duration(test, recovery));
+    if test.faults.has(&Fault::LongOutage) && excess > recovery {
+        Duration::from_secs(excess.as_secs())
+    } else {
+        Duration::ZERO
+    }
+}
+
+pub(crate) fn settle(test: &Test, recovery: Duration) -> Duration {
+    test.settle.unwrap_or((recovery * 5).max(Duration::from_secs(10)))
+}
+
+impl Pace {
+    /// For a cluster that does not start, so that `replay` can show why.
+    pub(crate) fn unmeasured(test: &Test) -> Self {
+        Self {
+            settled: Duration::ZERO,
+            ready: Duration::ZERO,
+            recovery: SHORTEST_RECOVERY,
+            duration: duration(test, SHORTEST_RECOVERY),
+            affordable: Duration::ZERO,
+            has_stalled: false,
+        }
+    }
+
+    /// Sets the times of a seed.
+    pub(crate) fn apply(mut self, test: &Test, draws: &Draws, config: &mut SimulationConfig) {
+        if !test.load.has_client() {
+            self = self.without_client(test, draws);
+            config.work_from_ms = self.settled.as_millis() as u64;
+        }
+        let millis = |time: Duration| (time.as_millis() as u64).max(1);
+        config.timeout_ms = millis(self.recovery);
+        // A short run still has several faults.
+        let unit_ms = millis(self.recovery.min(self.duration / 3));
+        let gap_ms = draws.percent_of(unit_ms, "gap between faults", &[25, 50, 100, 100]).max(4);
+        let faults = &mut config.faults;
+        let first = self.ready + calm(test, self.recovery);
+        faults.first_ms = millis(first) + draws.stream("first fault").below(gap_ms);
+        faults.heal_at_ms = millis(self.ready + self.duration);
+        (faults.every_min_ms, faults.every_max_ms) = (gap_ms / 4, gap_ms * 7 / 4);
+        faults.lasts_min_us = config.timeout_ms * 1_000 / 200;
+        faults.lasts_max_us = config.timeout_ms * 1_000 * draws.pick("longest fault", &[1, 2, 4]);
+    }
+
+    /// No write shows how long a failover takes, so seeds try several scales. Time in which services only wait is cheap.
+    fn without_client(mut self, test: &Test, draws: &Draws) -> Self {
+        if test.load.templates().is_empty() {
+            // A health check or a restart that comes too early delays the start of another seed by seconds.
+            self.ready = self.ready * 3 / 2;
+        }
+        if has_time_scales(test) {
+            self = self.scaled(test, draws.pick("time scale", &TIME_SCALES));
+        }
+        self
+    }
+
+    fn scaled(mut self, test: &Test, seconds: u64) -> Self {
+        self.recovery =
+            self.recovery.max(Duration::from_secs(seconds)).max(self.duration / RECOVERIES_PER_RUN);
+        self.duration = duration(test, self.recovery);
+        self
+    }
+
+    /// Zero if seeds have no long outages.
+    pub(crate) fn longest_outage(self, test: &Test) -> Duration {
+        let longest = test.faults.longest_outage.unwrap_or(self.affordable);
+        if test.faults.has(&Fault::LongOutage) { longest } else { Duration::ZERO }
+    }
+
+    /// One line for the user.
+    pub(crate) fn describe(self, test: &Test) -> String {
+        let [ready, recovery] = [self.ready, self.recovery].map(|time| time.as_secs_f64());
+        let [shortest, .., longest] = TIME_SCALES.map(|seconds| {
+            let pace = if has_time_scales(test) { self.scaled(test, seconds) } else { self };
+            format!("{:.2}", pace.duration.as_secs_f64())
+        });
+        let duration = if shortest == longest { longest } else { format!("{shortest} to {longest}") };
+        let outage = match self.longest_outage(test) {
+            longest if longest > self.recovery => {
+                format!(", every fourth up to {:.0} s more", longest.as_secs_f64())
+            }
+            _ => String::new(),
+        };
+        let recovery = if self.has_stalled {
+            "no write is acknowledged after a kill of all hosts".to_owned()
+        } else {
+            format!("recovers within {recovery:.2} s")
+        };
+        format!("ready after {ready:.2} s, {recovery}; each run has {duration} s of faults{outage}")
+    }
+}
+
+fn has_time_scales(test: &Test) -> bool {
+    !test.load.has_client() && test.duration.is_none() && !have_only_singletons(test.load.templates())
+}

@@ -1,0 +1,64 @@
+//! What a timeline of a cluster holds besides its faults.
+//!
+//! Invariant: the default is written as `null`, and makes a run behave as in release 48ba09c.
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+use sim_io::NodeId;
+
+/// The rules for clients. A timeline keeps those that it was made with, so that it runs the same in later releases.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Rules {
+    /// A program is killed at `operation_timeout`, and a `set` that has stopped is `lost`. Pilot runs have these rules, too.
+    #[default]
+    Databases,
+    /// Calls must return, pauses do not count towards `operation_timeout`, and writes after the faults are marked.
+    Applications,
+}
+
+/// The parameters of a timeline that does not use saved first starts.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(tag = "first_start", rename_all = "snake_case", deny_unknown_fields)]
+pub(crate) enum FreshStart {
+    Fresh,
+    Interrupted { node: NodeId, at_us: u64, loses_power: bool },
+}
+
+const RULES: &str = "rules";
+const EARLY_FAULTS: &str = "early_faults";
+
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[serde(try_from = "Option<Map<String, Value>>", into = "Value")]
+pub(crate) struct Parameters {
+    pub(crate) fresh_start: Option<FreshStart>,
+    pub(crate) rules: Rules,
+    /// Faults can begin as soon as the cluster is ready, before the workload has stored anything.
+    pub(crate) has_early_faults: bool,
+}
+
+impl From<Parameters> for Value {
+    fn from(parameters: Parameters) -> Self {
+        let mut written = serde_json::json!(parameters.fresh_start);
+        if parameters.rules != Rules::default() {
+            written[RULES] = serde_json::json!(parameters.rules);
+        }
+        if parameters.has_early_faults {
+            written[EARLY_FAULTS] = true.into();
+        }
+        written
+    }
+}
+
+impl TryFrom<Option<Map<String, Value>>> for Parameters {
+    type Error = serde_json::Error;
+
+    fn try_from(written: Option<Map<String, Value>>) -> Result<Self, Self::Error> {
+        let mut members = written.unwrap_or_default();
+        let rules = members.remove(RULES).map(Rules::deserialize).transpose()?.unwrap_or_default();
+        let has_early_faults = members.remove(EARLY_FAULTS).map(bool::deserialize).transpose()? == Some(true);
+        let fresh_start =
+            (!members.is_empty()).then(|| FreshStart::deserialize(Value::Object(members))).transpose()?;
+        Ok(Self { fresh_start, rules, has_early_faults })
+    }
+}

@@ -1,0 +1,146 @@
+//! Runs the `prepare` command of a host once, and keeps the files that it leaves for all runs.
+//!
+//! Invariant: the files are a function of the cluster file and the programs, since the command runs in a node with a fixed seed.
+//! The real machine never sees their names, links or modes.
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use sim_cli::out::print_error;
+use sim_images::{Cache, Tree};
+use sim_io::fs::Side;
+use sim_io::time::timeout;
+use sim_io::{Category, Findings, Invariant, NodeId, Scenario, View};
+use sim_runtime::Handle;
+use sim_runtime::trace::Kind;
+
+use super::saved::{Outcome, Runs, Steps};
+use super::simulation::surroundings;
+use crate::model::cluster::{Cluster, Words};
+use crate::model::prepared::{Disks, Prepared};
+use crate::model::{Node, Simulation};
+use crate::services::launch::{error_text, on_host};
+use crate::services::status::{self, notes};
+
+#[derive(Default)]
+struct Preparation {
+    disks: Disks,
+    notes: Vec<String>,
+}
+
+impl Outcome for Preparation {
+    fn save(&self, cache: &Cache, trees: &mut Vec<Tree>) -> Option<Value> {
+        Some(json!({ "disks": self.disks.save(cache, trees)?, "notes": self.notes }))
+    }
+
+    fn load(data: &Value, trees: &[Tree], cluster: &Cluster) -> Option<Self> {
+        let notes = data["notes"].as_array()?.iter().map(|note| note.as_str().map(str::to_owned));
+        Some(Self {
+            disks: Disks::load(&data["disks"], trees, cluster)?,
+            notes: notes.collect::<Option<_>>()?,
+        })
+    }
+}
+
+/// Prepares the hosts that have such a command.
+pub(crate) fn all(cluster: &Arc<Prepared>, steps: &Steps) -> Result<Disks, String> {
+    if cluster.test.prepare.is_empty() {
+        return Ok(Disks::default());
+    }
+    let print = |prepared: &Preparation| {
+        prepared.notes.iter().for_each(|note| print_error(&format!("{note} in `prepare`")))
+    };
+    let prepared = steps.result(cluster, "`prepare`", |runs| {
+        let mut prepared = Preparation::default();
+        for (service, command) in &cluster.test.prepare {
+            for host in cluster.hosts_of(*service) {
+                if let Err(why) = one(cluster, host.node, command, &mut prepared, runs) {
+                    print(&prepared);
+                    return Err(format!("`prepare` of {} {}", host.name, indented(&why)));
+                }
+            }
+        }
+        Ok(prepared)
+    })?;
+    print(&prepared);
+    Ok(prepared.disks)
+}
+
+/// Indents the later lines of an error, so that every command prints them as lines.
+fn indented(text: &str) -> String {
+    text.replace("\n  ", "\n").replace('\n', "\n  ")
+}
+
+fn one(
+    cluster: &Arc<Prepared>,
+    node: NodeId,
+    command: &Words,
+    prepared: &mut Preparation,
+    runs: &mut Runs,
+) -> Result<(), String> {
+    let (limit, ended) = (cluster.test.start_timeout, Arc::new(OnceLock::new()));
+    let program = {
+        let (cluster, command, ended) = (cluster.clone(), command.clone(), ended.clone());
+        move |me: Node| {
+            let (mut process, ended) =
+                (on_host(&cluster, cluster.host(node).expect("it is a host"), &command), ended.clone());
+            // The process is kept, so that the error can say what it waits for.
+            async move { drop(ended.set(timeout(limit, &mut process).await.map_err(|_| status::waits(me.id)))) }
+        }
+    };
+    let (name, last_words) = (cluster.name_of(node), Arc::new(OnceLock::new()));
+    let kept = last_words.clone();
+    let simulation = Simulation::with_parameters("prepare", Default::default())
+        .workloads(1, program)
+        .node_names(move |_, _| name.clone())
+        .observe(move |_, world| world.attach(LastWords { world: world.handle(), notes: kept.clone() }))
+        .duration(Duration::ZERO);
+    let simulation = surroundings(cluster, simulation);
+    let mut snapshot = simulation.snapshot(&simulation.timeline(1), None, Side::Visible);
+    let report = snapshot.report.as_ref().expect("a snapshot has a report");
+    runs.note(report);
+    prepared.notes.extend(notes(&report.coverage));
+    let last_words = last_words.get().map_or("", String::as_str);
+    match (report.findings.first(), ended.get()) {
+        (Some(failure), _) if failure.category == Category::Hung => {
+            Err(format!("hangs: {}{last_words}", failure.evidence))
+        }
+        (Some(failure), _) => Err(format!("fails: {}: {}{last_words}", failure.property, failure.evidence)),
+        (None, Some(Ok(Ok(())))) => {
+            prepared.disks.add(node, snapshot.disks.swap_remove(0).1);
+            Ok(())
+        }
+        (None, Some(Ok(Err(error)))) => {
+            Err(format!("ends with {}{}", error_text(error), status::stacks(&report.coverage)))
+        }
+        (None, Some(Err(waits))) => {
+            Err(format!("does not end within {limit:?} (`start_timeout`){waits}{last_words}"))
+        }
+        (None, None) => Err(format!("was stopped before its end{last_words}")),
+    }
+}
+
+/// Keeps the last lines and the refused calls of the command, however its run ends.
+struct LastWords {
+    world: Handle,
+    notes: Arc<OnceLock<String>>,
+}
+
+impl Invariant for LastWords {
+    fn name(&self) -> &'static str {
+        "last words"
+    }
+
+    fn concerns(&self, _kind: Kind) -> bool {
+        false
+    }
+
+    fn observe(&mut self, _view: &View<'_>, _found: &mut Findings) {}
+
+    fn finish(&mut self, _view: &View<'_>, _found: &mut Findings) {
+        let nodes = (1..self.world.node_count()).map(NodeId);
+        let lines: String = nodes.map(|node| status::last_lines(&self.world, node)).collect();
+        _ = self.notes.set(lines + &status::refused_calls(&self.world));
+    }
+}

@@ -1,0 +1,110 @@
+//! Keeps the results of the runs that precede a campaign in the cache: `prepare`, first starts and the pilot.
+//!
+//! ```text
+//!   faultrun, the machine, the cluster, the step ──key──► { result, the real files that this and the earlier steps consulted }
+//! ```
+//!
+//! | module | contents |
+//! |---|---|
+//! | `inputs` | the state of real files |
+//! | `disks` | the disks that a step leaves |
+//!
+//! Invariants: a result from the cache equals the one that its runs would give; a cache that cannot be read or written only costs
+//! time; a failure is never kept.
+
+mod inputs;
+mod disks;
+
+use std::fs;
+use std::path::Path;
+use std::sync::{Mutex, PoisonError};
+
+use serde_json::{Value, json};
+use sim_cli::watch;
+use sim_images::{Cache, Digest, Saved, Tree};
+use sim_runtime::verdict::{Category, KILLED_FROM_OUTSIDE, RunReport};
+
+use crate::model::cluster::Cluster;
+use inputs::Inputs;
+pub(crate) use inputs::opened_by;
+
+/// The result of a step.
+pub(crate) trait Outcome: Sized {
+    /// Its data. It puts its files into `cache`, and adds their trees to `trees`.
+    fn save(&self, cache: &Cache, trees: &mut Vec<Tree>) -> Option<Value>;
+    /// The reverse.
+    fn load(data: &Value, trees: &[Tree], cluster: &Cluster) -> Option<Self>;
+}
+
+/// Learns of the runs of a step.
+#[derive(Default)]
+pub(crate) struct Runs {
+    were_disturbed: bool,
+}
+
+impl Runs {
+    /// Real time ends a run that hangs, and the real machine can kill a process. Such a run may go otherwise the next time.
+    pub(crate) fn note(&mut self, report: &RunReport) {
+        let mut failures = report.findings.failures.iter();
+        self.were_disturbed |= failures
+            .any(|failure| failure.category == Category::Hung || failure.property == KILLED_FROM_OUTSIDE);
+    }
+}
+
+/// The steps of one cluster. Each depends on all earlier ones.
+pub(crate) struct Steps {
+    description: String,
+    /// With the inputs of the steps so far. `None` without a cache, and after a step that may not repeat.
+    cache: Mutex<Option<(Cache, Inputs)>>,
+}
+
+impl Steps {
+    pub(crate) fn new(cluster: &Cluster) -> Self {
+        let program = inputs::state_of_file(Path::new("/proc/self/exe"));
+        let cache = program.as_ref().and_then(|_| Cache::of_user().ok());
+        // `Debug` covers every field, also one that is added later. It shows an image as its digest.
+        let description = format!("{program:?} {} {cluster:?}", machine());
+        Self { description, cache: Mutex::new(cache.map(|cache| (cache, Inputs::default()))) }
+    }
+
+    /// The result of `step`, from the cache or from `run`.
+    pub(crate) fn result<T: Outcome>(
+        &self,
+        cluster: &Cluster,
+        step: &str,
+        run: impl FnOnce(&mut Runs) -> Result<T, String>,
+    ) -> Result<T, String> {
+        let run = |runs: &mut Runs| watch::during(step, || run(runs));
+        let (mut state, mut runs) =
+            (self.cache.lock().unwrap_or_else(PoisonError::into_inner), Runs::default());
+        let Some((cache, earlier)) = state.take() else { return run(&mut runs) };
+        let key = Digest::of(format!("{step} {}", self.description).as_bytes());
+        if let Ok(Some(Saved { data, trees, .. })) = cache.saved(key)
+            && let Some(inputs) = Inputs::unchanged(&data["inputs"])
+            && let Some(result) = T::load(&data["result"], &trees, cluster)
+        {
+            inputs.report();
+            *state = Some((cache, inputs));
+            return Ok(result);
+        }
+        let (result, inputs) = earlier.extended_by(|| run(&mut runs));
+        if let (Ok(result), false, Some(json)) = (&result, runs.were_disturbed, inputs.to_json()) {
+            let (label, mut trees) = (format!("{step} of {}", cluster.folder.display()), Vec::new());
+            if let Some(result) = result.save(&cache, &mut trees) {
+                _ = cache
+                    .save(key, &Saved { label, trees, data: json!({ "inputs": json, "result": result }) });
+            }
+            *state = Some((cache, inputs));
+        }
+        result
+    }
+}
+
+/// The kernel, and the features of the processor: programs choose their code by them.
+fn machine() -> String {
+    const FACTS: [&str; 6] = ["vendor_id", "model name", "flags", "Features", "CPU implementer", "CPU part"];
+    let [kernel, processors] =
+        ["/proc/version", "/proc/cpuinfo"].map(|path| fs::read_to_string(path).unwrap_or_default());
+    let first = processors.lines().take_while(|line| !line.is_empty());
+    first.filter(|line| FACTS.iter().any(|fact| line.starts_with(fact))).fold(kernel, |all, line| all + line)
+}

@@ -1,0 +1,109 @@
+//! A cluster as an ordinary [`Simulation`]: hosts are its processes, and clients its workloads.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use sim_io::fs::DiskConfig;
+use sim_io::simulation::SimulationTimeline;
+
+use crate::faults;
+use crate::judge::{self, deadlines};
+use crate::load::workload::{history, probes};
+use crate::load::{Context, Mode, status};
+use crate::model::cluster::Cluster;
+use crate::model::pace::Pace;
+use crate::model::parameters::{FreshStart, Rules};
+use crate::model::prepared::Prepared;
+use crate::model::{Parameters, Run, Simulation};
+use crate::services::{antithesis, devices, peers, supervisor};
+
+/// With faults and checks. `pace` is only called for a seed.
+pub(super) fn whole(
+    cluster: &Arc<Prepared>,
+    pace: impl Fn() -> Pace + Clone + Send + Sync + 'static,
+) -> Simulation {
+    let (test, context) = (&cluster.test, contexts(cluster, Mode::Test));
+    let (at_start, at_phase) = (context.clone(), context.clone());
+    let mut simulation = faults::add(cluster, nodes(cluster, Mode::Test), pace)
+        .faults_after(move |run| deadlines::before_faults(at_start(&run)))
+        .at_phase(move |run, phase| deadlines::at_phase(at_phase(run), phase))
+        .asserting_in(antithesis::ORIGIN)
+        .without_premises()
+        .with_costly_runs();
+    if let Some(workload) = test.load.workload() {
+        simulation = simulation
+            .operations(test.operations.into())
+            .probes(probes::definition(context.clone()))
+            .observe(move |run, world| history::watch(context(run), workload, world));
+    }
+    let (hosts, clients) = (cluster.hosts.len() as u16, test.clients);
+    simulation.also_checking(move |timeline: &SimulationTimeline<Parameters>| {
+        if let Some(FreshStart::Interrupted { node, .. }) = timeline.config.parameters.fresh_start
+            && !(1..=hosts).contains(&node.0)
+        {
+            return Err(format!("it interrupts the first start of {node}, which is no host"));
+        }
+        match (timeline.config.processes, timeline.config.workloads) {
+            (had, _) if had != hosts => {
+                Err(format!("its number of hosts is {had}, and that of the cluster file is {hosts}"))
+            }
+            (_, had) if !(1..=clients).contains(&had) => {
+                Err(format!("its number of clients is {had}, and that of the cluster file is {clients}"))
+            }
+            _ => Ok(()),
+        }
+    })
+}
+
+fn contexts(cluster: &Arc<Prepared>, mode: Mode) -> impl Fn(&Run) -> Context + Clone + use<> {
+    let cluster = cluster.clone();
+    move |run| Context::new(&cluster, mode, run)
+}
+
+/// The nodes with their network and disks, without faults and checks.
+pub(crate) fn nodes(cluster: &Arc<Prepared>, mode: Mode) -> Simulation {
+    let (test, context) = (&cluster.test, contexts(cluster, mode));
+    let (of_host, of_client, named) = (context.clone(), context.clone(), cluster.clone());
+    let of_activity = context.clone();
+    let network = devices::usual_network();
+    // Shrinking tries these parameters in place of those of a timeline, so they have the rules.
+    let rules = if mode == Mode::Test && test.load.workload().is_some() {
+        Rules::Applications
+    } else {
+        Rules::Databases
+    };
+    let simulation = Simulation::with_parameters("cluster", Parameters { rules, ..Parameters::default() })
+        .processes(cluster.hosts.len() as u16, move |me| {
+            supervisor::run(of_host(&me).services, me.id, mode == Mode::Test)
+        })
+        .workloads(test.clients, move |me| judge::run(of_client(&me), me))
+        .node_names(move |_, node| named.name_of(node))
+        .observe(move |run, world| status::describe_nodes(context(run), &world.handle()))
+        .observe(move |run, world| {
+            let context = of_activity(run);
+            if !context.cluster.test.load.has_client() {
+                world.watch(peers::Activity(context.services));
+            }
+        })
+        .network(if test.faults.is_empty() || mode == Mode::Pilot {
+            network.without_faults()
+        } else {
+            network
+        });
+    surroundings(cluster, simulation)
+}
+
+/// Sets the disks, the date and the time limits.
+pub(crate) fn surroundings(cluster: &Cluster, simulation: Simulation) -> Simulation {
+    let test = &cluster.test;
+    let disk = DiskConfig { journalled: test.is_journalled, ..devices::usual_disk() };
+    // The limits of the file end a run before that.
+    let mut simulation = simulation.disk(disk).grace(Duration::from_secs(12 * 3_600));
+    if let Some(grace) = cluster.services.iter().filter_map(|service| service.stop_grace).max() {
+        simulation = simulation.shutdown_grace(grace);
+    }
+    match test.date {
+        Some((year, month, day)) => simulation.start_date(year, month, day),
+        None => simulation,
+    }
+}

@@ -5,6 +5,7 @@
 use std::rc::Rc;
 
 use crate::context;
+use crate::details::Details;
 use crate::node::Owner;
 use crate::trace::{Payload, Record};
 use crate::verdict::{Category, Failure};
@@ -134,6 +135,15 @@ impl Handle {
             record: self.core.trace.borrow().len(),
         };
         self.core.findings.borrow_mut().failures.push(failure);
+    }
+
+    /// The same for a failure in parts.
+    #[doc(hidden)]
+    pub fn fail_with(&self, category: Category, property: &str, shape: &str, details: Details) {
+        self.fail(category, property, shape, String::new());
+        let mut findings = self.core.findings.borrow_mut();
+        let last = findings.failures.len() - 1;
+        findings.amend(last, |_| details);
     }
 
     /// Ends the run after the current step, as when its main task returns. For a run in which nothing more can be learned.

@@ -55,6 +55,7 @@
 //! | [`invariant`] | properties that are checked after every step |
 //! | [`subscriptions`] | events that invariants look for, and whether they occurred |
 //! | [`verdict`] | verdicts and failures |
+//! | `details` | a failure in parts |
 //! | `counter` | what the counters of a run mean, and their sections in reports |
 //! | `stacks` | the stacks of processes that crashed, as notes of a report |
 //! | `refused` | system calls that are not simulated, counted by name |
@@ -107,6 +108,8 @@ pub mod assert;
 pub mod invariant;
 pub mod subscriptions;
 pub mod verdict;
+#[doc(hidden)]
+pub mod details;
 #[doc(hidden)]
 pub mod counter;
 #[doc(hidden)]

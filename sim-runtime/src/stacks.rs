@@ -11,6 +11,7 @@
 
 use crate::Handle;
 use crate::counter::Counter;
+use crate::details::Details;
 use crate::verdict::{Failure, RunReport};
 
 /// The beginning of a stack in evidence.
@@ -59,16 +60,15 @@ pub(crate) fn attach(report: &mut RunReport) {
         return;
     }
     let first = findings.first().and_then(|first| findings.failures.iter().position(|it| it == first));
-    let mut failure = first.map(|at| &mut findings.failures[at]);
-    let mut shown: Vec<&str> = Vec::new();
-    for NotedStack { time_ns, text } in stacks.iter().rev() {
-        match &mut failure {
-            Some(_) if shown.contains(&&**text) => {}
-            Some(failure) if *time_ns <= failure.time_ns && shown.len() < SHOWN => {
-                failure.evidence += &as_note(text);
-                shown.push(text);
-            }
-            _ => report.coverage.add(&Counter::Stack(text).stored_name(), 1),
+    let mut shown = Vec::new();
+    for NotedStack { time_ns, text } in stacks.into_iter().rev() {
+        match first {
+            _ if shown.contains(&text) => {}
+            Some(at) if time_ns <= findings.failures[at].time_ns && shown.len() < SHOWN => shown.push(text),
+            _ => report.coverage.add(&Counter::Stack(&text).stored_name(), 1),
         }
+    }
+    if let Some(at) = first {
+        findings.amend(at, |details| Details { stacks: shown, ..details });
     }
 }

@@ -11,6 +11,7 @@ use sim_ordered::OrderedMap;
 
 use crate::ambient::HostCallUse;
 use crate::assert::Assertions;
+use crate::details::Details;
 use crate::device::Coverage;
 use crate::event::FieldError;
 use crate::rng::{hash_bytes, mix};
@@ -174,8 +175,8 @@ pub struct Findings {
     named: Vec<u64>,
     /// By fingerprint of the failure, where its check has measured it.
     harms: OrderedMap<u64, u64>,
-    /// Fingerprints of failures, with their [abridged evidence](Findings::abridged_evidence).
-    abridged: Vec<(u64, String)>,
+    /// Of the failures that were reported in parts.
+    details: Vec<(Failure, Details)>,
     /// Fingerprints of the failures that the program has marked as known.
     known: Vec<u64>,
     /// Until the report is made.
@@ -231,15 +232,21 @@ impl Findings {
         self.compared.get(&failure.fingerprint())
     }
 
-    /// The evidence of a stuck run without the main task of the run, which always waits. For its story.
+    /// The parts of `failure`. One that was reported as text has only a sentence.
     #[doc(hidden)]
-    pub fn abridged_evidence(&self, failure: &Failure) -> Option<&str> {
-        let wanted = failure.fingerprint();
-        self.abridged.iter().find(|(fingerprint, _)| *fingerprint == wanted).map(|(_, text)| text.as_str())
+    pub fn details(&self, failure: &Failure) -> Details {
+        let kept = self.details.iter().find(|(other, _)| other == failure);
+        kept.map_or_else(|| Details::new(failure.evidence.clone()), |(_, details)| details.clone())
     }
 
-    pub(crate) fn abridge_last(&mut self, evidence: String) {
-        self.abridged.extend(self.failures.last().map(|failure| (failure.fingerprint(), evidence)));
+    /// Changes the parts of the failure at `index`, and renders its evidence from them.
+    #[doc(hidden)]
+    pub fn amend(&mut self, index: usize, change: impl FnOnce(Details) -> Details) {
+        let details = change(self.details(&self.failures[index]));
+        let failure = &mut self.failures[index];
+        self.details.retain(|(other, _)| other != failure);
+        failure.evidence = details.to_string();
+        self.details.push((failure.clone(), details));
     }
 
     /// The failures after the first `known` were found by an invariant that asked for events of these names.

@@ -23,12 +23,12 @@ const LONGEST_QUOTED: usize = 290;
 
 /// The property and the evidence of a failure, as one sentence or as lines.
 pub(super) fn sentences(found: &Findings, failure: &Failure, entries: &TimelineEntries) -> Vec<String> {
-    let failure = &failure.without_stacks();
+    let (details, failure) = (found.details(failure), &failure.without_stacks());
     let in_one_line = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let is_simulators = failure.category == Category::Crash || failure.category.is_about_progress();
     let text = if is_simulators { with_names(&failure.evidence, entries) } else { failure.evidence.clone() };
     let mut lines: Vec<&str> = text.lines().collect();
-    let abridged = found.abridged_evidence(failure).map(|abridged| with_names(abridged, entries));
+    let abridged = details.abridged.map(|abridged| with_names(&abridged, entries));
     if failure.category == Category::Stuck && text.len() > LONGEST_PARAGRAPH {
         // The first line is long: each of its clauses gets a line.
         let mut all = abridged.as_ref().unwrap_or(&text).lines();

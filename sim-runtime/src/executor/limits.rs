@@ -6,6 +6,7 @@
 //! Not here: hanging polls (`monitor.rs`).
 
 use super::state::ExecutorState;
+use crate::details::Details;
 use crate::invariant::AtLimit;
 use crate::node::NodeId;
 use crate::task::TaskEntry;
@@ -65,8 +66,9 @@ impl World {
                 devices = format!("{devices}\n{held}");
             }
         }
-        self.handle.fail(Category::Stuck, property, &kind_of_stuck(core), format!("{why}{all}{devices}"));
-        core.findings.borrow_mut().abridge_last(format!("{why}{abridged}{devices}"));
+        let mut details = Details::new(format!("{why}{all}{devices}"));
+        details.abridged = Some(format!("{why}{abridged}{devices}"));
+        self.handle.fail_with(Category::Stuck, property, &kind_of_stuck(core), details);
         core.end();
     }
 

@@ -4,6 +4,7 @@ use sim_io::simulation::debugging::{Action, At, Request};
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_process::inspect::Ending;
 use sim_runtime::NodeId;
+use sim_runtime::details::Details;
 use sim_runtime::verdict::Category;
 use sim_runtime::waiting_loops::until_known;
 use sim_runtime::words::escaped;
@@ -53,7 +54,7 @@ impl Moment {
         let running = stop.thread.map(|(process, _)| process).or(cause.map(|exit| exit.process));
         let host = (named.or(stop.recorder.filter(|node| *node != NodeId::HOST)))
             .or(running.map(|(node, _)| node))
-            .or_else(|| first_named(&nodes, &stop.failure.as_ref()?.evidence))
+            .or_else(|| stop.failure.as_ref().and_then(|(_, details)| failed_host(&nodes, details)))
             .unwrap_or(NodeId(1));
         let moment = Self { replay, stop, host, nodes };
         moment.announce(request);
@@ -82,9 +83,8 @@ impl Moment {
                     sim_process::signal_name(signal)
                 )
             }
-            (_, _, Some(failure)) if request.at == At::Failure => {
-                let line = failure.evidence.lines().next().unwrap_or_default();
-                format!(": {}: {}", failure.property, line.trim_end_matches("; it printed:"))
+            (_, _, Some((failure, details))) if request.at == At::Failure => {
+                format!(": {}: {}", failure.property, details.headline().lines().next().unwrap_or_default())
             }
             _ if matches!(request.at, At::Time(time_ns) if time_ns / 1_000 > self.stop.time_ns / 1_000) => {
                 "; nothing happens from then until the time of `--at`".to_owned()
@@ -156,8 +156,8 @@ fn millis(time_ns: u64) -> String {
 
 /// The end of a process that has just become the failure.
 fn cause_of_failure(stop: &Stop) -> Option<Exit> {
-    let failure =
-        stop.failure.as_ref().filter(|it| it.category == Category::Crash && stop.thread.is_none())?;
+    let (failure, _) =
+        stop.failure.as_ref().filter(|(it, _)| it.category == Category::Crash && stop.thread.is_none())?;
     let [crash, last] = stop.exits;
     let last = last.filter(|exit| exit.time_ns == failure.time_ns)?;
     let is_cause =
@@ -173,7 +173,9 @@ fn find_host(core: &Core, timeline: &CoreTimeline, name: &str) -> Result<NodeId,
     }
 }
 
-fn first_named(nodes: &[(NodeId, String)], evidence: &str) -> Option<NodeId> {
-    let mut words = evidence.split(|letter: char| !letter.is_alphanumeric() && !"-_".contains(letter));
-    words.find_map(|word| nodes.iter().find(|(_, name)| name == word)).map(|(node, _)| *node)
+/// A failure that was reported as text may name its host.
+fn failed_host(nodes: &[(NodeId, String)], details: &Details) -> Option<NodeId> {
+    let mut words =
+        details.sentence.split(|letter: char| !letter.is_alphanumeric() && !"-_".contains(letter));
+    details.node.or_else(|| Some(words.find_map(|word| nodes.iter().find(|(_, name)| name == word))?.0))
 }

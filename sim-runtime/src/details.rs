@@ -1,0 +1,98 @@
+//! A failure in parts. Its evidence is rendered from them, and stories and debuggers read them.
+//!
+//! Not here: finding the cause in the output of a program (crate `sim-process`).
+
+use std::fmt;
+
+use crate::NodeId;
+use crate::stacks::as_note;
+use crate::verdict::{Category, NOTE};
+
+/// Stands in the shape of an exit whose cause was not printed. Such a kind may have any number of causes.
+pub const UNKNOWN_CAUSE: &str = "cause unknown";
+
+/// Why a program has ended, in its own words.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Cause {
+    /// For people.
+    pub line: String,
+    /// For kinds: without times, numbers and ids.
+    pub words: String,
+}
+
+/// The parts of a failure; see [`Handle::fail_with`](crate::Handle::fail_with). It is displayed as its evidence.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Details {
+    /// What happened. `exit` continues it.
+    pub sentence: String,
+    /// The node that has failed.
+    pub node: Option<NodeId>,
+    /// How its program ended: `exit status 2`.
+    pub exit: Option<String>,
+    /// Why it ended.
+    pub cause: Option<Cause>,
+    /// The last lines that it printed.
+    pub output: Option<String>,
+    /// Further facts.
+    pub notes: Vec<String>,
+    /// What the user can do.
+    pub advice: Vec<String>,
+    /// The [stacks](crate::stacks) of processes that crashed before.
+    pub stacks: Vec<String>,
+    /// The names that earlier releases gave its kind, as `category: property: shape`. Patterns of known failures match them, too.
+    pub former_kinds: Vec<String>,
+    /// For the story of a stuck run: the sentence without the main task, which always waits.
+    pub abridged: Option<String>,
+}
+
+impl Details {
+    /// With nothing but a sentence.
+    pub fn new(sentence: String) -> Self {
+        Self { sentence, ..Self::default() }
+    }
+
+    /// Names the node that has failed.
+    #[must_use]
+    pub fn on(self, node: NodeId) -> Self {
+        Self { node: Some(node), ..self }
+    }
+
+    /// Adds notes.
+    #[must_use]
+    pub fn notes(mut self, notes: impl IntoIterator<Item = String>) -> Self {
+        self.notes.extend(notes);
+        self
+    }
+
+    /// Adds advice.
+    #[must_use]
+    pub fn advice(mut self, advice: impl IntoIterator<Item = String>) -> Self {
+        self.advice.extend(advice);
+        self
+    }
+
+    /// Adds a kind that an earlier release gave this failure.
+    #[must_use]
+    pub fn formerly(mut self, category: Category, property: &str, shape: &str) -> Self {
+        self.former_kinds.push(format!("{category}: {property}: {shape}"));
+        self
+    }
+
+    /// The sentence with the exit.
+    pub fn headline(&self) -> String {
+        match &self.exit {
+            Some(exit) => format!("{} {exit}", self.sentence),
+            None => self.sentence.clone(),
+        }
+    }
+}
+
+impl fmt::Display for Details {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.headline())?;
+        self.output.iter().try_for_each(|output| write!(f, "; it printed:\n{output}"))?;
+        self.notes.iter().chain(&self.advice).try_for_each(|note| write!(f, "{NOTE}{note}"))?;
+        self.stacks.iter().try_for_each(|stack| f.write_str(&as_note(stack)))
+    }
+}

@@ -4,9 +4,10 @@
 
 use std::fmt;
 
-use crate::NodeId;
 use crate::stacks::as_note;
 use crate::verdict::{Category, NOTE};
+use crate::words::without_numbers;
+use crate::{Handle, NodeId};
 
 /// Stands in the shape of an exit whose cause was not printed. Such a kind may have any number of causes.
 pub const UNKNOWN_CAUSE: &str = "cause unknown";
@@ -94,5 +95,25 @@ impl fmt::Display for Details {
         self.output.iter().try_for_each(|output| write!(f, "; it printed:\n{output}"))?;
         self.notes.iter().chain(&self.advice).try_for_each(|note| write!(f, "{NOTE}{note}"))?;
         self.stacks.iter().try_for_each(|stack| f.write_str(&as_note(stack)))
+    }
+}
+
+#[doc(hidden)]
+impl Handle {
+    /// Keeps the kind of an exit, since users' code passes its error on as any type.
+    pub fn note_exit(&self, error: String, kind: String) {
+        self.core.findings.borrow_mut().last_exit = Some((error, kind));
+    }
+
+    /// The main function of the current node has returned an error, which `evidence` quotes.
+    pub fn fail_for_error(&self, property: &str, evidence: String) {
+        let exit = self.core.findings.borrow_mut().last_exit.take();
+        let shape = exit.and_then(|(error, kind)| {
+            Some(format!("{} {kind}", without_numbers(evidence.split_once(&error)?.0)))
+        });
+        let former = without_numbers(&evidence);
+        let details =
+            Details::new(evidence).on(self.owner().node).formerly(Category::Crash, property, &former);
+        self.fail_with(Category::Crash, property, &shape.unwrap_or_default(), details);
     }
 }

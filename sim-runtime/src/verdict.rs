@@ -181,6 +181,8 @@ pub struct Findings {
     known: Vec<u64>,
     /// Until the report is made.
     pub(crate) stacks: Vec<crate::stacks::NotedStack>,
+    /// The error and the kind of the last exit of a node process.
+    pub(crate) last_exit: Option<(String, String)>,
     /// Of the next violation.
     measured: Option<u64>,
     /// A premise was broken in the current step.

@@ -5,7 +5,11 @@
 use std::fmt;
 use std::path::PathBuf;
 
+use sim_runtime::details::{Cause, Details, UNKNOWN_CAUSE};
 use sim_runtime::verdict::NOTE;
+
+use crate::cause::{self, Line};
+use crate::frozen;
 
 /// Why a program has failed.
 #[doc(hidden)]
@@ -15,10 +19,13 @@ pub struct Explanation {
     pub summary: String,
     /// The last lines of its standard error, unless they are among the notes.
     pub printed: Option<String>,
-    /// Further output and refused calls. Each note begins with a line break.
-    pub notes: String,
+    /// Further output and refused calls.
+    pub notes: Vec<String>,
     /// The files that may be missing.
     pub hidden_files: Option<HiddenFiles>,
+    /// The reason that it printed.
+    pub cause: Option<Cause>,
+    pub(crate) formerly_quoted: String,
 }
 
 /// Real files that a node looked for and cannot see.
@@ -39,25 +46,64 @@ impl Explanation {
         Self { summary, ..Self::default() }
     }
 
+    /// Of a program that has printed `last_lines` and then ended with status 0, although it should have gone on.
+    pub fn of_success(last_lines: &[String]) -> Self {
+        let line = |(text, number)| Line { text, number, time_ns: 0, is_stderr: false };
+        let lines: Vec<Line> = last_lines.iter().cloned().zip(0..).map(line).collect();
+        Self {
+            cause: cause::read(lines.iter(), 0, 0),
+            notes: Vec::from_iter(
+                (!lines.is_empty()).then(|| format!("it last printed:\n    {}", last_lines.join("\n    "))),
+            ),
+            ..Self::new("exit status 0".to_owned())
+        }
+    }
+
+    /// What exits with one cause have in common, for the shape of a failure. It ends with the status, so that the pattern for one
+    /// message does not match a longer one.
+    pub fn kind(&self) -> String {
+        let exit = self.summary.lines().next().unwrap_or_default();
+        match &self.cause {
+            Some(cause) => format!("{} ({exit})", cause.words),
+            None => format!("{exit}, {UNKNOWN_CAUSE}"),
+        }
+    }
+
+    /// What stood in the place of [`Explanation::kind`] up to the release bafe595.
+    pub fn former_cause(&self) -> String {
+        let printed = if self.printed.is_some() { "; it printed:" } else { "" };
+        let hidden = self.hidden_files.as_ref().map(|files| format!("{NOTE}{files}")).unwrap_or_default();
+        frozen::cause(&format!("{}{printed}{}{hidden}", self.summary, self.formerly_quoted))
+    }
+
+    /// As a failure. The summary continues `sentence`, as in "db-1 exits with".
+    pub fn to_details(&self, sentence: String) -> Details {
+        let mut details = Details::new(sentence);
+        details.exit = Some(self.summary.clone());
+        details.cause.clone_from(&self.cause);
+        details.output.clone_from(&self.printed);
+        details.notes(self.notes.clone()).notes(self.hidden_files.as_ref().map(HiddenFiles::to_string))
+    }
+
     /// The lines after the summary, each after a line break.
     pub fn details(&self) -> String {
         let printed = self.printed.as_ref().map(|lines| format!("\n{lines}")).unwrap_or_default();
-        let hidden_files = self.hidden_files.as_ref().map(HiddenFiles::to_string).unwrap_or_default();
-        format!("{printed}{}{hidden_files}", self.notes)
+        Details::new(printed).notes(self.to_details(String::new()).notes).to_string()
     }
 }
 
 impl fmt::Display for Explanation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let printed = if self.printed.is_some() { "; it printed:" } else { "" };
-        write!(f, "{}{printed}{}", self.summary, self.details())
+        let mut details = self.to_details(self.summary.clone());
+        details.exit = None;
+        details.fmt(f)
     }
 }
 
 impl fmt::Display for HiddenFiles {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { first, names, advice } = self;
-        write!(f, "{NOTE}the node looked for real files that it cannot see: {names}")?;
+        write!(f, "the node looked for real files that it cannot see: {names}")?;
         write!(
             f,
             "\n  help: {} exists outside the simulation: to let the node read it, {advice}",

@@ -36,6 +36,7 @@
 //! | `watchpoint`, `effect` | types for debuggers |
 //! | `signal_names` | the names of signals |
 //! | `explanation` | the parts of the error of a program |
+//! | `cause`, `frozen` | the cause of an exit, read from the output; its name in earlier releases |
 //! | `other_systems` | the same interface for systems on which node processes cannot run |
 //!
 //! The simulator's own interfaces (`sim_io::net`, `sim_io::time`, [`Run::shared`]) do not work in a node process: calls panic, or
@@ -83,6 +84,8 @@ pub use signal_names::{signal_name, signal_number};
 pub mod consulted;
 mod mounts;
 pub use mounts::{Tmpfs, Volume};
+mod cause;
+mod frozen;
 mod explanation;
 pub use explanation::{Explanation, HiddenFiles};
 #[cfg(supported)]

@@ -10,6 +10,8 @@ use std::rc::Rc;
 
 use sim_runtime::Handle;
 
+use crate::cause::Line;
+
 /// See [`crate::Process::output_limit`].
 const DEFAULT_LIMIT_BYTES: u64 = 256 << 20;
 
@@ -22,6 +24,8 @@ const MAX_LINE_BYTES: u64 = 16 << 20;
 /// The cause of a crash can be this far from the end, above the stacks of all threads.
 const RECENT_LINES: usize = 2_000;
 const RECENT_LINE_CHARS: usize = 1_000;
+/// A line of JSON can only be read whole, and may contain a stack.
+const RECENT_JSON_CHARS: usize = 8_000;
 
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(crate) enum Stream {
@@ -38,7 +42,8 @@ pub(crate) struct Output {
     pub(crate) sinks: [Option<Sink>; 2],
     /// The beginning of a line, for each stream.
     unfinished: [Vec<u8>; 2],
-    recent: [VecDeque<String>; 2],
+    recent: [VecDeque<Line>; 2],
+    line_count: u64,
     is_in_backtrace: bool,
     pub(crate) limit_bytes: Option<u64>,
     used_bytes: u64,
@@ -83,8 +88,13 @@ impl Output {
     }
 
     /// The last lines of a stream, shortened.
-    pub(crate) fn recent(&self, stream: Stream) -> Vec<&str> {
-        self.recent[stream as usize].iter().map(String::as_str).collect()
+    pub(crate) fn recent(&self, stream: Stream) -> Vec<String> {
+        self.recent[stream as usize].iter().map(|line| shortened(&line.text, RECENT_LINE_CHARS)).collect()
+    }
+
+    /// The last lines of one stream, and then those of the other.
+    pub(crate) fn lines(&self) -> impl Iterator<Item = &Line> {
+        self.recent.iter().flatten()
     }
 
     fn is_over_limit(&self) -> bool {
@@ -101,9 +111,12 @@ impl Output {
         if recent.len() == RECENT_LINES {
             recent.pop_front();
         }
-        recent.push_back(match line.char_indices().nth(RECENT_LINE_CHARS) {
-            Some((end, _)) => format!("{}...", &line[..end]),
-            None => line.to_owned(),
+        self.line_count += 1;
+        recent.push_back(Line {
+            text: shortened(line, if line.starts_with('{') { RECENT_JSON_CHARS } else { RECENT_LINE_CHARS }),
+            time_ns: Handle::try_current().map_or(0, |world| world.now_ns()),
+            number: self.line_count,
+            is_stderr: stream == Stream::Stderr,
         });
         if self.admit(line.len()) {
             match stream {
@@ -118,5 +131,12 @@ impl Output {
         let was_in_backtrace = self.is_in_backtrace;
         self.is_in_backtrace = line == "stack backtrace:" || was_in_backtrace && line.starts_with(' ');
         self.is_in_backtrace || was_in_backtrace && line.starts_with("note: ")
+    }
+}
+
+fn shortened(line: &str, chars: usize) -> String {
+    match line.char_indices().nth(chars) {
+        Some((end, _)) => format!("{}...", &line[..end]),
+        None => line.to_owned(),
     }
 }

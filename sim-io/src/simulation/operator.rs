@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use sim_ordered::OrderedMap;
 use sim_runtime::time::sleep;
-use sim_runtime::verdict::Category;
 use sim_runtime::{Handle, NodeId, Owner};
 
 use super::CoreRun;
@@ -40,8 +39,7 @@ impl Operator {
     pub(super) fn process_failed(&self, process: NodeId, error: &str) {
         let world = Handle::current();
         if !self.run.config().has_failing_disk(process) {
-            let evidence = format!("{process} returned {error}");
-            return world.fail(Category::Crash, "a process failed", "", evidence);
+            return world.fail_for_error("a process failed", format!("{process} returned {error}"));
         }
         world.count(STOPPED, 1);
         let stopped = world.owner();

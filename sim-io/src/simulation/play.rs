@@ -242,12 +242,7 @@ impl Core {
                     let error = workload(node(&world, id, &run)).await;
                     note_returned(id, error.as_ref());
                     if let Some(error) = error {
-                        world.fail(
-                            Category::Crash,
-                            "a workload failed",
-                            "",
-                            format!("{id} returned {error}"),
-                        );
+                        world.fail_for_error("a workload failed", format!("{id} returned {error}"));
                     }
                     if has_probes {
                         // They need its node.

@@ -4,7 +4,6 @@
 
 use std::cell::OnceCell;
 
-use sim_runtime::verdict::Category;
 use sim_runtime::{Handle, NodeId};
 
 use super::{Core, CoreRun, Node, Program};
@@ -32,7 +31,7 @@ impl CoreRun {
             async move {
                 if let Some(error) = main.await.filter(|_| !may_fail) {
                     let evidence = format!("the twin of {id} returned {error}");
-                    Handle::current().fail(Category::Crash, "a process failed", "", evidence);
+                    Handle::current().fail_for_error("a process failed", evidence);
                 }
             }
         });

@@ -40,7 +40,8 @@ pub mod frames;
 mod resp;
 mod postgres;
 mod plain;
-mod output;
+#[doc(hidden)]
+pub mod output;
 pub(crate) mod operations;
 pub(crate) mod devices;
 mod files;

@@ -10,9 +10,15 @@ use super::description::without_middle;
 
 const LONGEST: usize = 150;
 
+/// Python begins a traceback with these words.
+pub const TRACEBACK: &str = "Traceback (most recent call last)";
+/// It prints these between the tracebacks of chained exceptions.
+pub const CHAINED: [&str; 2] =
+    ["During handling of the above exception", "The above exception was the direct cause"];
+
 /// How alarming a line is.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Severity {
+pub enum Severity {
     Normal,
     Warning,
     Error,
@@ -33,14 +39,14 @@ pub(super) fn severity_of(event: &Event) -> Severity {
     }
 }
 
-pub(super) fn severity(line: &str) -> Severity {
+/// By its gravest word.
+pub fn severity(line: &str) -> Severity {
     let of = |word: &str| match word.to_ascii_lowercase().as_str() {
         "fatal" | "ftl" | "panic" | "panicked" | "emerg" | "critical" | "assertion" | "crashed" => {
             Severity::Fatal
         }
-        "error" | "err" | "errored" | "failed" | "failure" | "cannot" | "unable" | "invalid" | "bad" => {
-            Severity::Error
-        }
+        "error" | "err" | "errored" | "failed" | "failure" | "cannot" | "unable" | "invalid" | "bad"
+        | "wrong" => Severity::Error,
         word if word.starts_with("corrupt") || word.ends_with("exception") || word.ends_with("error") => {
             Severity::Error
         }
@@ -63,7 +69,7 @@ pub(super) fn shortened(line: &str) -> String {
 }
 
 /// A story has its own times.
-pub(super) fn without_metadata(line: &str) -> String {
+pub fn without_metadata(line: &str) -> String {
     of_json(line).unwrap_or_else(|| without_time(line))
 }
 

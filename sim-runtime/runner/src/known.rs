@@ -7,8 +7,10 @@
 //! Invariants: patterns change no run and no digest; all counts are counters of the coverage, so those of shards add up.
 //! Not here: known causes of nondeterminism (`determinism`).
 
+use sim_ordered::OrderedSet;
+use sim_runtime::details::UNKNOWN_CAUSE;
 use sim_runtime::device::Coverage;
-use sim_runtime::verdict::{Category, Failure, RunReport};
+use sim_runtime::verdict::{Category, Failure, Findings, RunReport};
 use sim_runtime::words::{counted, escaped, without_numbers};
 
 /// Precedes a pattern in the name of its counter, which counts runs.
@@ -62,6 +64,7 @@ impl KnownFailures {
             return;
         }
         let RunReport { findings, coverage, .. } = report;
+        self.note_former_kinds(findings);
         for pattern in &self.0 {
             let has_matched = findings.failures.iter().any(|failure| matches(pattern, failure));
             coverage.add(&format!("{MATCHED}{pattern}"), has_matched.into());
@@ -72,21 +75,43 @@ impl KnownFailures {
             coverage.add(CUT_SHORT, 1);
         }
     }
+
+    /// If a pattern matches only a kind that an earlier release gave a failure, the evidence says so. The pattern then matches
+    /// that note, also in summaries and files, which keep a failure without its details.
+    fn note_former_kinds(&self, findings: &mut Findings) {
+        for index in 0..findings.failures.len() {
+            let failure = &findings.failures[index];
+            let mut kinds = findings.details(failure).former_kinds;
+            kinds.retain(|kind| {
+                self.0.iter().any(|pattern| kind.contains(pattern) && !matches(pattern, failure))
+            });
+            for kind in kinds {
+                findings.amend(index, |details| {
+                    details.notes([format!("earlier releases called this `{kind}`")])
+                });
+            }
+        }
+    }
 }
 
 /// Whether `failure` contains `pattern`, in its line of a report or in the name of its kind.
 pub fn matches(pattern: &str, failure: &Failure) -> bool {
     let Failure { category, property, evidence, .. } = failure;
     let evidence = sim_runtime::stacks::without_stacks(evidence);
-    pattern_of(failure).is_some_and(|kind| {
+    kind_of(failure).is_some_and(|kind| {
         format!("{category}: {kind}").contains(pattern)
             || format!("{category}: {property}: {evidence}").contains(pattern)
     })
 }
 
-/// The pattern that matches all failures of this kind. `None` if it cannot be known: a run that hangs, differs from its repetition
-/// or breaks the harness puts all results in doubt.
+/// The pattern to propose for the failures of this kind. An exit without a cause has none, since it would hide other exits.
 pub fn pattern_of(failure: &Failure) -> Option<String> {
+    kind_of(failure).filter(|_| !failure.shape.contains(UNKNOWN_CAUSE))
+}
+
+/// The name of its kind. `None` if it cannot be known: a run that hangs, differs from its repetition or breaks the harness puts all
+/// results in doubt.
+fn kind_of(failure: &Failure) -> Option<String> {
     let Failure { category, property, shape, evidence, .. } = failure;
     let is_uncontrolled = matches!(category, Category::Hung | Category::Nondeterministic);
     let shape = if shape.is_empty() { without_numbers(evidence) } else { shape.clone() };
@@ -120,6 +145,17 @@ pub fn count_line(pattern: &str, runs: u64) -> String {
             format!("warning: the known failure `{}` occurred in {}", escaped(pattern), counted(runs, "run"))
         }
     }
+}
+
+/// A warning if the failures that `pattern` has matched, given by their fingerprints, are of several kinds.
+pub fn several_kinds<T: Ord>(pattern: &str, fingerprints: impl Iterator<Item = T>) -> Option<String> {
+    let kinds = fingerprints.collect::<OrderedSet<_>>().len();
+    (kinds > 1).then(|| {
+        format!(
+            "warning: the known failure `{}` covers {kinds} kinds of failure; run without it to get a pattern for each",
+            escaped(pattern)
+        )
+    })
 }
 
 /// The number of runs that a known failure has kept from making all their checks.

@@ -197,6 +197,9 @@ fn report_known(known: &KnownFailures, explored: &Explored<CoreConfig, Plan>, ou
         if matched > 0 || explored.stopped != explore::Stopped::Finding {
             say!(out, "{}", known::count_line(pattern, matched));
         }
+        let kinds = explored.findings.iter().filter(|finding| known::matches(pattern, &finding.failure));
+        known::several_kinds(pattern, kinds.map(|it| it.failure.fingerprint()))
+            .inspect(|line| say!(out, "{line}"));
     }
     let cut_short = runs(&|finding| known.contains(&finding.failure));
     known::too_little_tested(cut_short, explored.runs).inspect(|why| say!(out, "{why}")).is_some()

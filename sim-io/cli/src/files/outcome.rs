@@ -385,7 +385,7 @@ impl Outcome {
         self.failures.iter().filter(|failed| failed.known.is_some()).count() as u64
     }
 
-    /// A line for each pattern of known failures: how often it has matched.
+    /// For each pattern of known failures: how often it has matched, and whether it is too general.
     pub(crate) fn known_lines(&self) -> Vec<String> {
         let files = || self.corpus.iter().flat_map(|corpus| &corpus.failures);
         let is_in_corpus = |pattern| files().any(|file| file.known.as_deref() == Some(pattern));
@@ -393,7 +393,13 @@ impl Outcome {
         let may_be_gone = |pattern| self.stopped != Some(Stopped::Failure) && !is_in_corpus(pattern);
         let counts =
             known::counts(&self.coverage).filter(|(pattern, runs)| *runs > 0 || may_be_gone(*pattern));
-        counts.map(|(pattern, runs)| known::count_line(pattern, runs)).collect()
+        let mut lines = Vec::new();
+        for (pattern, runs) in counts {
+            let matched = self.failures.iter().filter(|failed| failed.known.as_deref() == Some(pattern));
+            lines.push(known::count_line(pattern, runs));
+            lines.extend(known::several_kinds(pattern, matched.map(|failed| &failed.fingerprint)));
+        }
+        lines
     }
 
     /// Runs that were not a pass, by kind: the gravest verdicts first, then the most frequent kinds. Known failures come last.

@@ -2,6 +2,7 @@
 //!
 //! Invariant: the first line, which gives the fingerprint, has no output and no note.
 
+use sim_io::story::output::{Severity, severity};
 use sim_ordered::OrderedSet;
 use sim_runtime::verdict::NOTE;
 use sim_runtime::{Handle, NodeId};
@@ -11,6 +12,7 @@ use super::{Ended, Launch, Machine, Thread};
 use crate::abi::Signal;
 use crate::explanation::Explanation;
 use crate::output::Stream;
+use crate::{cause, frozen};
 
 /// How many of the last lines of a stream are shown, and how many earlier ones that report an error.
 const LAST_LINES: usize = 4;
@@ -29,18 +31,27 @@ pub(crate) fn error_of(ended: &Ended, machine: &Machine, launch: &Launch) -> Opt
     let output = launch.output.borrow();
     for (stream, name) in [(Stream::Stderr, "stderr"), (Stream::Stdout, "stdout")] {
         let recent = output.recent(stream);
+        let recent: Vec<&str> = recent.iter().map(String::as_str).collect();
+        error.formerly_quoted += &frozen::quoted(&recent);
         let (earlier, last) = recent.split_at(recent.len().saturating_sub(LAST_LINES));
         if stream == Stream::Stderr && !last.is_empty() && !matches!(ended, Ended::Returned(_)) {
             error.printed = Some(last.join("\n"));
         } else {
-            error.notes += &quoted(&format!("{name} ended with"), last);
+            error.notes.extend(quoted(&format!("{name} ended with"), last));
         }
-        let errors: Vec<_> = earlier.iter().copied().filter(|line| reports_an_error(line)).collect();
-        error.notes +=
-            &quoted(&format!("earlier on {name}"), &errors[errors.len().saturating_sub(ERROR_LINES)..]);
+        error.notes.extend(quoted(&format!("earlier on {name}"), &gravest(earlier)));
     }
+    let world = Handle::current();
+    error.cause = match ended {
+        Ended::Returned(_) => None,
+        Ended::Exited(status) => cause::read(output.lines(), *status, world.now_ns()),
+        Ended::Killed(signal) => cause::read(output.lines(), 128 + signal, world.now_ns()),
+    };
     error.hidden_files = hidden_files(machine, &error.to_string());
-    error.notes += &refused_calls(Handle::current().owner().node);
+    error.notes.extend(refused_calls(world.owner().node));
+    if !matches!(ended, Ended::Returned(_)) {
+        world.note_exit(error.to_string(), error.kind());
+    }
     Some(error)
 }
 
@@ -50,7 +61,8 @@ pub(crate) fn notes(machine: &Machine, text: &str) -> String {
 }
 
 fn denied(node: NodeId, machine: &Machine, text: &str) -> String {
-    refused_calls(node) + &hidden_files(machine, text).map(|files| files.to_string()).unwrap_or_default()
+    let hidden = hidden_files(machine, text).map(|files| files.to_string());
+    refused_calls(node).iter().chain(&hidden).flat_map(|note| [NOTE, note]).collect()
 }
 
 /// For a run that is stuck: the calls in which the threads of a node wait, and what the node was denied.
@@ -69,24 +81,19 @@ pub(super) fn state(node: NodeId, machine: &Machine) -> Option<String> {
     (!waits.is_empty()).then(|| format!("threads of {node}: {}{more}{notes}", waits.join(", ")))
 }
 
-fn quoted(title: &str, lines: &[&str]) -> String {
-    if lines.is_empty() { String::new() } else { format!("{NOTE}{title}:\n    {}", lines.join("\n    ")) }
+fn quoted(title: &str, lines: &[&str]) -> Option<String> {
+    (!lines.is_empty()).then(|| format!("{title}:\n    {}", lines.join("\n    ")))
 }
 
-/// Frames of a stack are indented, or have their arguments in parentheses.
-fn reports_an_error(line: &str) -> bool {
-    const WORDS: [&str; 8] =
-        ["assertion", "crashed", "emerg", "error", "exception", "fatal", "panic", "panicked"];
-    let line = line.to_ascii_lowercase();
-    let ends_a_word = |(at, word): (usize, &str)| {
-        !line[at + word.len()..].starts_with(|next: char| next.is_alphanumeric() || "()._".contains(next))
-    };
-    !line.starts_with([' ', '\t']) && WORDS.iter().any(|word| line.match_indices(word).any(ends_a_word))
+/// The last of the lines that report an error, with preference for fatal ones.
+fn gravest<'a>(lines: &[&'a str]) -> Vec<&'a str> {
+    let rated = lines.iter().enumerate().map(|(at, line)| (severity(line), at));
+    let errors: OrderedSet<_> = rated.filter(|(severity, _)| *severity >= Severity::Error).collect();
+    let shown: OrderedSet<_> = errors.into_iter().rev().take(ERROR_LINES).map(|(_, at)| at).collect();
+    shown.into_iter().map(|at| lines[at]).collect()
 }
 
-fn refused_calls(node: NodeId) -> String {
-    match Handle::current().calls_refused_to(node) {
-        calls if calls.is_empty() => String::new(),
-        calls => format!("{NOTE}refused system calls (not simulated): {}", calls.join(", ")),
-    }
+fn refused_calls(node: NodeId) -> Option<String> {
+    let calls = Handle::current().calls_refused_to(node);
+    (!calls.is_empty()).then(|| format!("refused system calls (not simulated): {}", calls.join(", ")))
 }

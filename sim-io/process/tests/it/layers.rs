@@ -10,6 +10,8 @@ const LAYERS: &[&str] = &[
     "watchpoint",
     "effect",
     "abi",
+    "cause",
+    "frozen",
     "explanation",
     "tap",
     "consulted",

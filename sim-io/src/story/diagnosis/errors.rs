@@ -13,7 +13,7 @@ use super::{Caption, Case, Diagnosis, HELPFUL, NEEDED, TELLING};
 use crate::story::devices::millis;
 use crate::story::labels::Label;
 use crate::story::operations::{Completion, completion};
-use crate::story::output::{Severity, line_of, severity_of};
+use crate::story::output::{CHAINED, Severity, TRACEBACK, line_of, severity_of};
 
 const MOST_ERRORS: usize = 6;
 const MOST_EVENTS: usize = 4;
@@ -22,11 +22,6 @@ const LAST_LINES: usize = 3;
 /// A line is rare if its pattern occurs at most so often in the run.
 const RARE: usize = 3;
 const MOST_RARE: usize = 4;
-
-const TRACEBACK: &str = "Traceback (most recent call last)";
-/// Python prints these between the tracebacks of chained exceptions.
-const CHAINED: [&str; 2] =
-    ["During handling of the above exception", "The above exception was the direct cause"];
 
 pub(super) fn tell(case: &Case<'_>, suspects: &[Suspect], diagnosis: &mut Diagnosis) {
     let first_fault = case.faults().next();

@@ -204,7 +204,14 @@ impl Told {
     fn explained(self, run: impl FnMut(&CoreTimeline) -> Rerun) -> (CoreTimeline, RunReport, Story) {
         let Self { timeline, report, tape, subject, mut story, removable } = self;
         if let Some(failure) = report.findings.first() {
-            let case = Case::new(&story.entries, &story.proof, &tape, failure, subject);
+            let case = Case::new(
+                &story.entries,
+                &story.proof,
+                &tape,
+                failure,
+                report.findings.details(failure),
+                subject,
+            );
             let failing = (!case.is_opaque()).then_some((&story.entries, &story.proof));
             let mut reruns = Reruns::default();
             let needs = explain_with(failing, &report, removable, &mut reruns, run);

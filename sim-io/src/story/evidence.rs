@@ -1,15 +1,14 @@
-//! Reads the evidence of a failure: as sentences, and for the nodes and values that it names.
+//! Reads a failure: as sentences, and for the nodes and values that it is about.
 //!
-//! Any program can report a [`Failure`], and its evidence is free text, often with the output of a process. So this is a guess
-//! from conventions, and it only selects what a story shows.
+//! Where a program has reported it as free text, this is a guess, which only selects what a story shows.
 //!
 //! Not here: the records that prove a failure (`proof.rs`).
 
 use sim_ordered::CompactSort;
 use sim_runtime::NodeId;
+use sim_runtime::details::Details;
 use sim_runtime::event::{Event, Value};
-use sim_runtime::stacks::without_stacks;
-use sim_runtime::verdict::{Category, Failure, Findings};
+use sim_runtime::verdict::{Category, Failure};
 
 use super::description::without_middle;
 use super::entries::TimelineEntries;
@@ -22,13 +21,13 @@ const MOST_QUOTED: usize = 8;
 const LONGEST_QUOTED: usize = 290;
 
 /// The property and the evidence of a failure, as one sentence or as lines.
-pub(super) fn sentences(found: &Findings, failure: &Failure, entries: &TimelineEntries) -> Vec<String> {
-    let (details, failure) = (found.details(failure), &failure.without_stacks());
+pub(super) fn sentences(failure: &Failure, details: &Details, entries: &TimelineEntries) -> Vec<String> {
+    let evidence = failure.without_stacks().evidence;
     let in_one_line = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let is_simulators = failure.category == Category::Crash || failure.category.is_about_progress();
-    let text = if is_simulators { with_names(&failure.evidence, entries) } else { failure.evidence.clone() };
+    let text = if is_simulators { with_names(&evidence, entries) } else { evidence };
     let mut lines: Vec<&str> = text.lines().collect();
-    let abridged = details.abridged.map(|abridged| with_names(&abridged, entries));
+    let abridged = details.abridged.as_ref().map(|abridged| with_names(abridged, entries));
     if failure.category == Category::Stuck && text.len() > LONGEST_PARAGRAPH {
         // The first line is long: each of its clauses gets a line.
         let mut all = abridged.as_ref().unwrap_or(&text).lines();
@@ -86,8 +85,12 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| !c.is_alphanumeric() && c != '_' && c != '.').map(|word| word.trim_matches('.'))
 }
 
-pub(super) fn named_nodes(evidence: &str, entries: &TimelineEntries) -> Vec<NodeId> {
-    let evidence = without_stacks(evidence);
+/// The node that has failed, or else those that the sentence names.
+pub(super) fn named_nodes(details: &Details, entries: &TimelineEntries) -> Vec<NodeId> {
+    details.node.map_or_else(|| nodes_in(&details.sentence, entries), |node| vec![node])
+}
+
+fn nodes_in(evidence: &str, entries: &TimelineEntries) -> Vec<NodeId> {
     let is_named = |(node, name): &(&NodeId, &String)| {
         let is_name = |word: &str| word == *name || word == node.to_string();
         // A host name may have a hyphen.
@@ -97,15 +100,8 @@ pub(super) fn named_nodes(evidence: &str, entries: &TimelineEntries) -> Vec<Node
     entries.names().iter().filter(is_named).map(|(node, _)| *node).collect()
 }
 
-/// The node with which the evidence of a crash begins. The output that it quotes may name others.
-pub(super) fn crashed_node(failure: &Failure, entries: &TimelineEntries) -> Option<NodeId> {
-    let first = failure.evidence.split(' ').next().filter(|_| failure.category == Category::Crash)?;
-    named_nodes(first, entries).pop()
-}
-
 /// Whether a field of the event stands in the evidence.
 pub(super) fn has_value_of(event: &Event, evidence: &str) -> bool {
-    let evidence = without_stacks(evidence);
     event.fields().iter().any(|(_, value)| match value {
         Value::Bool(_) => false,
         Value::Text(text) => !text.is_empty() && evidence.contains(text.as_str()),

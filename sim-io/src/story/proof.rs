@@ -10,13 +10,14 @@
 
 use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
+use sim_runtime::details::Details;
 use sim_runtime::event::Event;
 use sim_runtime::verdict::{Category, Compared, Failure, Findings};
 
 use super::description::Weight;
 use super::devices::millis;
 use super::entries::{Passage, TimelineEntries};
-use super::evidence::{self, crashed_node, has_value_of, named_nodes};
+use super::evidence::{self, has_value_of, named_nodes};
 use super::labels::{Label, Track};
 use super::necessity::Need;
 use super::operations::operation_spans;
@@ -53,17 +54,18 @@ impl Proof {
     pub fn of_first(found: &Findings, entries: &TimelineEntries, tape: &Tape) -> Self {
         let Some(failure) = found.first() else { return Self::default() };
         let noticed = failure.record.min(entries.len());
-        let unknown = Compared::default();
-        let mut roots = compared(failure, found.compared(failure).unwrap_or(&unknown), entries, tape);
+        let (details, unknown) = (&found.details(failure), Compared::default());
+        let mut roots =
+            compared(failure, details, found.compared(failure).unwrap_or(&unknown), entries, tape);
         ends_for_invocations(&mut roots, entries, noticed);
         roots.compact_sort();
         let noticed = end_of_operations(failure, &roots, entries).unwrap_or(noticed);
         // The last one is usually the event that contradicts the others.
         roots.drain((MOST_COMPARED - 1).min(roots.len().saturating_sub(1))..roots.len().saturating_sub(1));
         if roots.is_empty() {
-            roots.extend(last_deed(failure, entries, tape, noticed));
+            roots.extend(last_deed(failure, &named_nodes(details, entries), entries, tape, noticed));
         }
-        let mut sentences = evidence::sentences(found, failure, entries);
+        let mut sentences = evidence::sentences(failure, details, entries);
         let label = |root: &u64| entries[*root].description.known_label();
         let named =
             roots.iter().filter(|root| !matches!(label(root), Some(Label::Operation | Label::LogLine)));
@@ -110,11 +112,15 @@ fn ends_for_invocations(roots: &mut Vec<u64>, entries: &TimelineEntries, noticed
         roots.iter().map(|root| *ends.get(root).unwrap_or(root)).filter(|root| known.insert(*root)).collect();
 }
 
-/// The last entry before the failure that is no detail, on a node that the evidence names if it names any. If that is a printed line,
+/// The last entry before the failure that is no detail, on one of the `named` nodes if there are any. If that is a printed line,
 /// the first of the most alarming lines that its process printed at the end: a stack may follow it.
-fn last_deed(failure: &Failure, entries: &TimelineEntries, tape: &Tape, noticed: u64) -> Option<u64> {
-    let named = crashed_node(failure, entries)
-        .map_or_else(|| named_nodes(&failure.evidence, entries), |node| vec![node]);
+fn last_deed(
+    failure: &Failure,
+    named: &[NodeId],
+    entries: &TimelineEntries,
+    tape: &Tape,
+    noticed: u64,
+) -> Option<u64> {
     let fits = |entry: &u64| {
         let entry = &entries[*entry];
         let is_named = named.is_empty() || named.contains(&entry.node);
@@ -145,7 +151,13 @@ fn last_deed(failure: &Failure, entries: &TimelineEntries, tape: &Tape, noticed:
 /// The events that an invariant compared: those that it named; or else the one that it saw last, and on each other node the
 /// latest of those that it asks for. Where its evidence names nodes, only theirs; where it has their values, the events with
 /// these.
-fn compared(failure: &Failure, by: &Compared, entries: &TimelineEntries, tape: &Tape) -> Vec<u64> {
+fn compared(
+    failure: &Failure,
+    details: &Details,
+    by: &Compared,
+    entries: &TimelineEntries,
+    tape: &Tape,
+) -> Vec<u64> {
     if !by.records.is_empty() {
         return by.records.iter().copied().filter(|record| *record < entries.len()).collect();
     }
@@ -159,11 +171,11 @@ fn compared(failure: &Failure, by: &Compared, entries: &TimelineEntries, tape: &
     if by.names.is_empty() {
         events.retain(|(_, event)| event.name == trigger.name);
     }
-    let named = named_nodes(&failure.evidence, entries);
+    let named = named_nodes(details, entries);
     let mut roots = vec![last];
     for node in entries.names().keys().filter(|node| named.is_empty() || named.contains(node)) {
         let of_node = || events.iter().rev().filter(|(_, event)| event.node == *node);
-        let telling = of_node().find(|(_, event)| has_value_of(event, &failure.evidence));
+        let telling = of_node().find(|(_, event)| has_value_of(event, &details.sentence));
         let latest = of_node().next().filter(|_| *node != trigger.node);
         roots.extend(telling.filter(|_| !named.is_empty()).or(latest).map(|(at, _)| *at));
     }

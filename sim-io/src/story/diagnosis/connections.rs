@@ -11,7 +11,6 @@ use super::{Case, Diagnosis, HELPFUL, TELLING};
 use crate::records::Ended;
 use crate::story::connections::{CLIENT, Connection, SERVER};
 use crate::story::entries::Passage;
-use crate::story::evidence::crashed_node;
 use crate::story::labels::Label;
 
 /// So many broken connections are shown for each event of the violation.
@@ -59,7 +58,7 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
 /// The node that has crashed, and the records since its last event or operation.
 fn before_crash(case: &Case<'_>) -> Option<(NodeId, Range<u64>)> {
     let last_root = case.proof.roots.last().map(|root| case.entries[*root].node);
-    let node = crashed_node(case.failure, case.entries).or(last_root)?;
+    let node = case.details.node.or(last_root)?;
     let is_progress = |at: &u64| {
         let entry = &case.entries[*at];
         entry.node == node

@@ -4,18 +4,18 @@
 
 use sim_ordered::CompactSort;
 use sim_runtime::trace::NodeDown;
+use sim_runtime::verdict::Category;
 use sim_runtime::words::counted;
 
 use super::{Case, Diagnosis, NEEDED, Reruns};
 use crate::fs::FileId;
-use crate::story::evidence::crashed_node;
 use crate::story::files::{ChangeKind, Contents, Loss};
 
 const MOST_READ: usize = 2;
 const MOST_LISTED: usize = 4;
 
 pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) {
-    let crashed = crashed_node(case.failure, case.entries);
+    let crashed = case.details.node.filter(|_| case.failure.category == Category::Crash);
     let losses = case.entries.files.losses.range(..case.end).filter(|(at, _)| {
         reruns.may_need(case.entries, **at)
             && crashed.map_or(case.has_few_faults(), |node| case.entries[**at].node == node)

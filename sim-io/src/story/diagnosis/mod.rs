@@ -42,6 +42,7 @@ use std::collections::BTreeSet;
 
 use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
+use sim_runtime::details::Details;
 use sim_runtime::event::Event;
 use sim_runtime::trace::{NodeDown, Record};
 use sim_runtime::verdict::{Category, Failure, Findings};
@@ -152,6 +153,7 @@ pub(crate) struct Case<'a> {
     tape: &'a Tape,
     proof: &'a Proof,
     failure: &'a Failure,
+    details: Details,
     subject: Subject,
     /// How many records there were at the failure.
     end: u64,
@@ -176,6 +178,7 @@ impl<'a> Case<'a> {
         proof: &'a Proof,
         tape: &'a Tape,
         failure: &'a Failure,
+        details: Details,
         subject: Subject,
     ) -> Self {
         let end = proof.noticed.unwrap_or(failure.record).min(entries.len());
@@ -210,6 +213,7 @@ impl<'a> Case<'a> {
             tape,
             proof,
             failure,
+            details,
             subject,
             end,
             requests: requests::behind(entries, proof, tape, subject),

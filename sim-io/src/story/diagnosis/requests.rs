@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use serde_json::Value;
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::trace::{NodePaused, Record};
@@ -14,6 +15,7 @@ use crate::story::entries::{Passage, TimelineEntries};
 use crate::story::labels::{Label, Track};
 use crate::story::operations::{Completion, completion, operation_spans};
 use crate::story::proof::Proof;
+use crate::story::spans::TimelineSpan;
 use crate::story::spans::spans;
 use crate::story::tape::Tape;
 
@@ -59,9 +61,24 @@ fn carries_data(record: &Record) -> bool {
         || record.get::<io::DatagramSent>().is_some()
 }
 
-/// The last word of an operation or event.
-pub(super) fn value_of(text: &str) -> &str {
-    text.rsplit([' ', '=']).next().unwrap_or_default().trim_matches(['[', ']', '"', '{', '}'])
+/// The last number or text in the input of an operation.
+pub(super) fn value_of(operation: &TimelineSpan, tape: &Tape) -> String {
+    fn last(input: &Value) -> Option<String> {
+        match input {
+            Value::Array(items) => last(items.last()?),
+            Value::Object(fields) => last(fields.values().next_back()?),
+            Value::Number(number) => Some(number.to_string()),
+            other => other.as_str().map(str::to_owned),
+        }
+    }
+    let input = tape.event(operation.begins).and_then(|it| it.text("value").or(it.text("input")).ok());
+    let value = input.and_then(|json| last(&serde_json::from_str(json).ok()?));
+    value.unwrap_or_else(|| last_word(&operation.name))
+}
+
+/// A guess at the value in a program's own words.
+fn last_word(text: &str) -> String {
+    text.rsplit([' ', '=']).next().unwrap_or_default().trim_matches(['[', ']', '"', '{', '}']).to_owned()
 }
 
 pub(super) fn behind(
@@ -85,8 +102,8 @@ pub(super) fn behind(
         if operation.is_none() {
             from = answer.and_then(|answer| answer.asked).unwrap_or(from);
         }
-        let text = operation.map_or(&entries[root].description.text, |operation| &operation.name);
-        let value = value_of(text).to_owned();
+        let text = &entries[root].description.text;
+        let value = operation.map_or_else(|| last_word(text), |operation| value_of(operation, tape));
         let is_success = match operation {
             Some(operation) => completion(entries, operation) == Completion::Ok,
             None => entries[root].description.is(Label::Event),

@@ -159,11 +159,11 @@ fn never_sent(case: &Case<'_>, request: &Request, messages: &[&Message<'_>]) -> 
     }
     let earlier = case.operations.iter().rev().filter(|operation| operation.begins < request.during.start);
     let mut samples = earlier
-        .map(|operation| value_of(&operation.name))
+        .map(|operation| value_of(operation, case.tape))
         .filter(|value| is_telling(value))
         .take(MOST_SAMPLES);
-    let (sample, message) =
-        samples.find_map(|sample| Some((sample, messages.iter().find(|message| message.has(sample))?)))?;
+    let (message, sample) =
+        samples.find_map(|sample| messages.iter().find(|message| message.has(&sample)).zip(Some(sample)))?;
     Some(format!(
         "{} acknowledged {} (#{}), but no message between servers contains it as text, although they contain other values, such as {sample} (#{}). It may have been sent in another form.",
         case.entries.name(request.answer?.server),

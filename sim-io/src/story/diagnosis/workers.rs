@@ -37,7 +37,7 @@ pub(super) struct Suspect {
 
 pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Vec<Suspect> {
     if case.failure.category.is_about_progress() {
-        let mut hosts = named_nodes(&case.failure.evidence, case.entries);
+        let mut hosts = named_nodes(&case.details, case.entries);
         hosts.retain(|host| case.callers.contains(host) && *host > case.subject.last_server);
         let hosts: Vec<NodeId> = case.workers().take(MOST_HOSTS).chain(hosts.into_iter().take(1)).collect();
         hosts.iter().for_each(|host| show_last_calls(case, &requests_of(case, *host), diagnosis));
@@ -70,13 +70,13 @@ fn tell_of(case: &Case<'_>, promise: &Request, worker: NodeId, diagnosis: &mut D
     let is_alike = |other: &&TimelineSpan| {
         function(other) == function(promised)
             && completion(case.entries, other) == Completion::Ok
-            && is_telling(value_of(&other.name))
+            && is_telling(&value_of(other, case.tape))
     };
     let writes: Vec<&TimelineSpan> = case.operations.iter().filter(is_alike).collect();
     let delivery = |write: &TimelineSpan| {
-        all.iter().position(|message| {
-            message.to == worker && message.at > write.begins && message.has(value_of(&write.name))
-        })
+        let value = value_of(write, case.tape);
+        all.iter()
+            .position(|message| message.to == worker && message.at > write.begins && message.has(&value))
     };
     let later = writes.iter().filter(|write| write.begins > promised.begins).take(MOST_SAMPLES);
     let earlier = writes.iter().rev().filter(|write| write.begins <= promised.begins).take(MOST_SAMPLES);
@@ -94,7 +94,7 @@ fn tell_of(case: &Case<'_>, promise: &Request, worker: NodeId, diagnosis: &mut D
         let got = sample.map(|(write, _)| {
             format!(
                 " It had got {} in the answer to such a request (#{}).",
-                value_of(&write.name),
+                value_of(write, case.tape),
                 all[fetch].at
             )
         });
@@ -124,7 +124,7 @@ fn tell_of(case: &Case<'_>, promise: &Request, worker: NodeId, diagnosis: &mut D
     steps.for_each(|place| calls::show(case, *place, HELPFUL, diagnosis));
     let next = fetches.find(|place| all[*place].at > promise.root);
     next.into_iter().for_each(|next| calls::show(case, next, NEEDED, diagnosis));
-    let (value, other) = (&promise.value, value_of(&write.name));
+    let (value, other) = (&promise.value, value_of(write, case.tape));
     let order = if write.begins > promised.begins && all[delivered].at < promise.root {
         format!(
             " The operation with {other} began after that with {value}, and {name} got it before {value} was acknowledged."

@@ -41,8 +41,8 @@ pub struct Details {
     pub advice: Vec<String>,
     /// The [stacks](crate::stacks) of processes that crashed before.
     pub stacks: Vec<String>,
-    /// The names that earlier releases gave its kind, as `category: property: shape`. Patterns of known failures match them, too.
-    pub former_kinds: Vec<String>,
+    /// Its kinds in earlier releases, as category, property and shape. Users' patterns and timelines still have them.
+    pub former_kinds: Vec<(Category, String, String)>,
     /// For the story of a stuck run: the sentence without the main task, which always waits.
     pub abridged: Option<String>,
 }
@@ -76,7 +76,7 @@ impl Details {
     /// Adds a kind that an earlier release gave this failure.
     #[must_use]
     pub fn formerly(mut self, category: Category, property: &str, shape: &str) -> Self {
-        self.former_kinds.push(format!("{category}: {property}: {shape}"));
+        self.former_kinds.push((category, property.to_owned(), shape.to_owned()));
         self
     }
 

@@ -142,11 +142,13 @@ pub(crate) fn without_notes(evidence: &str) -> &str {
 impl Failure {
     /// A number for (category, property, shape): failures that share it are taken for one kind.
     pub fn fingerprint(&self) -> u64 {
-        let category = mix(0, self.category as u64);
         let of_evidence = self.shape.is_empty().then(|| without_numbers(&self.evidence));
-        let shape = of_evidence.as_ref().unwrap_or(&self.shape);
-        hash_bytes(hash_bytes(category, self.property.as_bytes()), shape.as_bytes())
+        fingerprint(self.category, &self.property, of_evidence.as_ref().unwrap_or(&self.shape))
     }
+}
+
+fn fingerprint(category: Category, property: &str, shape: &str) -> u64 {
+    hash_bytes(hash_bytes(mix(0, category as u64), property.as_bytes()), shape.as_bytes())
 }
 
 /// What an invariant looked at when it found a violation: for the story of the run.
@@ -239,6 +241,17 @@ impl Findings {
     pub fn details(&self, failure: &Failure) -> Details {
         let kept = self.details.iter().find(|(other, _)| other == failure);
         kept.map_or_else(|| Details::new(failure.evidence.clone()), |(_, details)| details.clone())
+    }
+
+    /// The failure that has the fingerprint `stored`, or had it in an earlier release.
+    #[doc(hidden)]
+    pub fn of_kind(&self, stored: u64) -> Option<&Failure> {
+        let was = |(category, property, shape): &(Category, String, String)| {
+            fingerprint(*category, property, shape) == stored
+        };
+        self.failures
+            .iter()
+            .find(|it| it.fingerprint() == stored || self.details(it).former_kinds.iter().any(was))
     }
 
     /// Changes the parts of the failure at `index`, and renders its evidence from them.

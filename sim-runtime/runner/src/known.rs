@@ -80,15 +80,11 @@ impl KnownFailures {
     /// that note, also in summaries and files, which keep a failure without its details.
     fn note_former_kinds(&self, findings: &mut Findings) {
         for index in 0..findings.failures.len() {
-            let failure = &findings.failures[index];
-            let mut kinds = findings.details(failure).former_kinds;
-            kinds.retain(|kind| {
-                self.0.iter().any(|pattern| kind.contains(pattern) && !matches(pattern, failure))
-            });
-            for kind in kinds {
-                findings.amend(index, |details| {
-                    details.notes([format!("earlier releases called this `{kind}`")])
-                });
+            for (category, property, shape) in findings.details(&findings.failures[index]).former_kinds {
+                let (kind, failure) = (format!("{category}: {property}: {shape}"), &findings.failures[index]);
+                if self.0.iter().any(|pattern| kind.contains(pattern) && !matches(pattern, failure)) {
+                    findings.amend(index, |it| it.notes([format!("earlier releases called this `{kind}`")]));
+                }
             }
         }
     }

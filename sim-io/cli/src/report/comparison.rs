@@ -41,8 +41,8 @@ impl Comparison {
         let Self { mut lines, status } =
             Self::unescaped(simulation, saved, &by_program(saved, origin, changes), report);
         if recorded_failure_occurs(saved, report) == Some(true) {
-            let is_verdict = report.findings.first().map(Failure::fingerprint)
-                == saved.expected.as_ref().map(|was| was.fingerprint);
+            let is_verdict = report.findings.first()
+                == saved.expected.as_ref().and_then(|was| report.findings.of_kind(was.fingerprint));
             if !is_verdict || !changes.is_empty() {
                 lines.insert(0, "the recorded failure still occurs".to_owned());
             }
@@ -77,7 +77,7 @@ impl Comparison {
                 Self { lines, status: None }
             }
             Some(now)
-                if now.fingerprint() == expected.fingerprint
+                if report.findings.of_kind(expected.fingerprint) == Some(now)
                     && format!("{}: {}", now.category, now.property) == was =>
             {
                 Self { lines: notes(cause, expected, report), status: Some(Status::Failed) }
@@ -134,7 +134,7 @@ fn notes(cause: &str, expected: &Expected, report: &RunReport) -> Vec<String> {
 /// Whether the failure in the file is among those of the run. `None` if the file records no failure.
 pub(crate) fn recorded_failure_occurs(saved: &CoreFile, report: &RunReport) -> Option<bool> {
     let expected = saved.expected.as_ref().filter(|_| saved.is_failure())?;
-    Some(report.findings.failures.iter().any(|failure| failure.fingerprint() == expected.fingerprint))
+    Some(report.findings.of_kind(expected.fingerprint).is_some())
 }
 
 /// The likely cause of a difference, as the end of a sentence about the recorded run.

@@ -67,10 +67,9 @@ fn is_filler(word: &str) -> bool {
 fn is_vague(text: &str) -> bool {
     let says_nothing = |text: &str| without_values(text).iter().all(|word| is_filler(word));
     let is_farewell = |text: &str| without_values(text).iter().any(|word| is_among(word, FAREWELLS));
-    let clauses: Vec<_> = text.split([',', ';', ':', ']']).flat_map(|part| part.split(". ")).collect();
-    clauses.iter().enumerate().all(|(at, clause)| {
+    text.split_inclusive([',', ';', ':', ']']).flat_map(|part| part.split(". ")).all(|clause| {
         // One word before a colon or in brackets is the name of a program or a logger.
-        let names = usize::from(at + 1 < clauses.len());
+        let names = usize::from(clause.ends_with([':', ']']));
         is_farewell(clause) || clause.split(' ').filter(|word| !says_nothing(word)).count() <= names
     })
 }

@@ -31,7 +31,7 @@ const SHUTDOWN_NS: u64 = 10_000_000_000;
 /// The messages about one error are printed within this time, and are among so many.
 const AT_ONCE_NS: u64 = 500_000_000;
 const NEAR: usize = 10;
-/// Of errors that follow each other, as chained exceptions do.
+/// One error causes others, as in chained exceptions.
 const MOST_ERRORS: usize = 4;
 const MOST_VAGUE: usize = 2;
 /// A hash stands for further words, so that a pattern fits in a line or two.
@@ -79,11 +79,11 @@ fn choose(messages: &[Message<'_>]) -> Vec<usize> {
     chosen.extend(on_stderr);
 
     let near = first.max(statement.saturating_sub(NEAR))..=statement;
-    if let Some(error) = near.rev().find(|at| messages[*at].severity >= Severity::Error) {
+    if let Some(error) = near.clone().rfind(|at| messages[*at].severity >= Severity::Error) {
         // A trace has its causes in it, so an ordinary error before it is another matter.
         let least = if messages[error].is_trace { Severity::Fatal } else { Severity::Error };
         let is_related = |at: &usize| messages[*at].is_trace || messages[*at].severity >= least;
-        chosen.extend((first..=error).rev().take_while(is_related).take(MOST_ERRORS));
+        chosen.extend(near.rev().filter(is_related).take(MOST_ERRORS));
         // It may be a heading.
         chosen.extend((error < statement && messages[error].is_vague()).then_some(error + 1));
     }

@@ -78,6 +78,7 @@ fn codes_and_types_are_different_kinds() {
         ("write failed with errno=5", "write failed with errno=28"),
         ("upstream answered HTTP 503", "upstream answered HTTP 401"),
         (r#"{"msg":"no store","code":5}"#, r#"{"msg":"no store","code":28}"#),
+        ("panicked at m.rs:3:1: `Option::unwrap()`", "panicked at m.rs:9:1: `Option::unwrap()`"),
         ("Utf8Error: x", "Base64Error: x"),
         ("orders_v2 is gone", "users_v2 is gone"),
         ("pid file exists\n1>buffered line", "disk is full\n1>buffered line"),

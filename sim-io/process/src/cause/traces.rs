@@ -6,7 +6,7 @@ use super::Line;
 use super::message::Message;
 use super::words::is_exception;
 
-/// Runtimes and their launchers print lines that begin so, whatever the cause.
+/// Runtimes, npm, shells and PostgreSQL print lines that begin so, whatever the cause.
 const BOILERPLATE: [&str; 12] = [
     "Node.js v",
     "(Use `node ",
@@ -40,7 +40,7 @@ pub(super) fn messages<'a>(lines: &[&'a Line]) -> Vec<Message<'a>> {
     for (at, line) in lines.iter().enumerate() {
         // Python draws a margin beside the members of an exception group.
         let text = line.text.trim_start().strip_prefix("| ").unwrap_or(&line.text);
-        let (is_indented, text) = (text.starts_with([' ', '\t']), text.trim());
+        let (is_indented, text) = (text.starts_with("  ") || text.starts_with('\t'), text.trim());
         let is_go_frame = text.contains('.')
             && lines
                 .get(at + 1)

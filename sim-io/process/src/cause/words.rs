@@ -16,7 +16,10 @@ pub(super) fn without_values(text: &str) -> Vec<&str> {
         // After `ERROR:` or `[error]`, which are levels, a number is a count or a process id.
         let key = previous.trim_start_matches(['[', '(']);
         let is_code = key != "ERROR" && is_among(key, BEFORE_CODES) || is_among(key, "code: errno: status:");
-        if is_code && (1..=LONGEST_CODE).contains(&bare.len()) && bare.chars().all(char::is_alphanumeric) {
+        let is_short = (1..=LONGEST_CODE).contains(&bare.len()) && bare.chars().all(char::is_alphanumeric);
+        // Only their lines tell such panics apart.
+        let is_place = previous == "at" && bare.contains(".rs:") && text.contains("`Option::unwrap()`");
+        if is_code && is_short || is_place {
             words.push(bare);
         } else {
             let names = token.split(|c: char| !c.is_alphanumeric() && !"-_".contains(c));

@@ -77,6 +77,21 @@ fn notes_do_not_change_the_kind_of_a_failure() {
 }
 
 #[sim_io::test]
+fn a_proposed_pattern_matches_one_cause_and_a_released_one_all() {
+    let exit = |why: &'static str| alone(move || shell(&format!("echo {why} >&2; exit 1")));
+    let pattern = |why| sim_runner::known::pattern_of(exit(why).run_seed(1).findings.first().unwrap());
+    let is_known = |why, pattern: &str| exit(why).known_failure(pattern).run_seed(1).findings.are_all_known();
+    let proposed = pattern("no lock 7").unwrap();
+    assert!(is_known("no lock 8", &proposed) && !is_known("no lock table", &proposed), "{proposed}");
+    assert_eq!(pattern(""), None);
+    assert!(is_known("no lock", "a workload failed: returned exit status it printed"));
+
+    let found = exit("no lock").run_seed(1).findings;
+    let released = Failure { shape: String::new(), ..found.failures[0].clone() };
+    assert_eq!(found.of_kind(released.fingerprint()), found.first());
+}
+
+#[sim_io::test]
 fn a_hidden_file_is_named_however_the_program_fails() {
     let nodes: [fn() -> Process; 5] = [
         || process(|| fs::read(HIDDEN).map(drop)),

@@ -179,5 +179,6 @@ pub(super) fn status_of(verdict: Category) -> Status {
 fn failure_in_question(saved: &CoreFile, report: &RunReport) -> Option<u64> {
     let recorded = saved.expected.as_ref().filter(|_| saved.is_failure());
     let found = report.findings.first().filter(|_| report.findings.category().is_failure());
-    recorded.map(|expected| expected.fingerprint).or(found.map(Failure::fingerprint))
+    let current = |stored| report.findings.of_kind(stored).map_or(stored, Failure::fingerprint);
+    recorded.map(|expected| current(expected.fingerprint)).or(found.map(Failure::fingerprint))
 }

@@ -1,0 +1,1 @@
+../../../sim-io/faultrun/examples/etcd/client.py

@@ -1,0 +1,1 @@
+../../../sim-io/faultrun/examples/postgres/client.py

@@ -1,0 +1,116 @@
+"""The jobs. Each returns its figures, or raises `CaseError` for a wrong result."""
+
+import os
+import subprocess
+from argparse import Namespace
+
+from . import measured, software, timelines
+from .faultrun import NOT_A_PASS, Faultrun, Outcome, matches
+from .manifest import CASES, Case, CaseError
+
+USUAL_SEEDS = 30
+
+
+def install(faultrun: Faultrun, _options: Namespace) -> dict:
+    software.install(faultrun.case.as_control())
+    return {}
+
+
+def other_defects(case: Case, outcome: Outcome) -> int:
+    """Counts the failures of a control, all of which must have the other defect of its case."""
+    for _, text in outcome.failures():
+        if not (case.other_defect and matches(case.other_defect, text)):
+            raise CaseError(f"the control fails: {text}\nsee {outcome.folder}")
+    return len(outcome.failures())
+
+
+def replay(faultrun: Faultrun, options: Namespace) -> dict:
+    case = faultrun.case
+    origin, timeline = timelines.find(faultrun, options.seconds)
+    if options.store:
+        timelines.store(faultrun, timeline)
+    if not case.control:
+        return {"timeline": origin}
+    fixed = faultrun.of_control()
+    if "faults" in case.control:
+        timeline = timelines.of_seed(fixed, timeline["seed"])
+    outcome = fixed.replay(timeline)
+    return {"timeline": origin, "control": "other defect" if other_defects(case, outcome) else outcome.data["verdict"]}
+
+
+def search(faultrun: Faultrun, options: Namespace) -> dict:
+    timeline, runs, cpu_s = timelines.search(faultrun, options.seconds)
+    if faultrun.case.is_found and not timeline:
+        raise CaseError(f"missed in {runs} runs; see {faultrun.folder}")
+    if timeline and options.store:
+        timelines.store(faultrun, timeline)
+    return {"found": bool(timeline), "runs": runs, "cpu_s": round(cpu_s)}
+
+
+def control(faultrun: Faultrun, options: Namespace) -> dict:
+    seeds = options.seeds or measured.of(faultrun.case, "search").get("runs", USUAL_SEEDS)
+    outcome = faultrun.of_control().campaign(seeds)
+    if outcome.status == NOT_A_PASS or outcome.data["runs"] != seeds:
+        raise CaseError(f"the control is incomplete; see {outcome.folder}")
+    return {"runs": seeds, "failed": other_defects(faultrun.case, outcome)}
+
+
+def shrink(faultrun: Faultrun, options: Namespace) -> dict:
+    timeline = timelines.read(faultrun.case.timeline)
+    outcome = faultrun.run("shrink", "--jobs", 1, "--time", f"{options.seconds}s", "--out", "shrunk.json", timeline=timeline)
+    shrunk = timelines.read(outcome.folder / "shrunk.json")
+    if not faultrun.shows(shrunk):
+        raise CaseError(f"the shrunk run lacks the symptom; see {outcome.folder}")
+    if options.store:
+        timelines.store(faultrun, shrunk)
+    faults = {when: outcome.data[when]["faults"] for when in ("before", "after")}
+    return {"seed": timeline["seed"], "runs": outcome.data["runs"], **faults, "cpu_s": round(outcome.cpu_s)}
+
+
+def native(faultrun: Faultrun, options: Namespace) -> dict:
+    case = faultrun.case
+    command = [CASES / "native", case.name]
+    if case.native == "disk":
+        _, timeline = timelines.find(faultrun, options.seconds)
+        command.append(faultrun.run("replay", "--export", "export", timeline=timeline).folder / "export/server-1/disk/data")
+    paths, variables = software.environment(case)
+    subprocess.run(command, env=os.environ | variables | {"PATH": os.pathsep.join([*paths, os.environ["PATH"]])}, check=True)
+    return {"shown_by": case.native}
+
+
+def survey(faultrun: Faultrun, options: Namespace) -> dict:
+    case = faultrun.case
+    outcome = faultrun.campaign(options.seeds or case.seeds)
+    figures = {"runs": outcome.data["runs"], "cpu_s": round(outcome.cpu_s), "failed": len(outcome.failures())}
+    if case.strikes:
+        kinds = "kill" if "no_power_off" in case.faults else "kill,power_off"
+        strikes = ["--no-planned-faults", "--strike", kinds, "--runs", case.strikes]
+        swept = faultrun.run("sweep", 1, "--file", CASES / "first_start.yaml", *strikes, "--jobs", 1)
+        if swept.data["pilot_failure"]:
+            raise CaseError(f"the first start fails without a fault; see {swept.folder}")
+        total = swept.data["total"]
+        figures.update(strikes=total["tried"], possible=total["possible"], strikes_cpu_s=round(swept.cpu_s), strikes_failed=total["failed"])
+    return figures
+
+
+def twice(faultrun: Faultrun, options: Namespace) -> dict:
+    seeds = options.seeds or USUAL_SEEDS
+    first, second = (faultrun.campaign(seeds, jobs=jobs) for jobs in (1, 2))
+    if first.data["digest"] != second.data["digest"]:
+        raise CaseError(f"the digests differ; see {faultrun.folder}")
+    if any(outcome.data["verdicts"].get("hung") for outcome in (first, second)):
+        raise CaseError(f"a run is hung; see {faultrun.folder}")
+    return {"runs": seeds, "seed_cpu_s": round(first.cpu_s / seeds, 1), "failed": len(first.failures())}
+
+
+# Each job, the cases that it applies to, and its options.
+JOBS = [
+    (install, lambda _: True, []),
+    (replay, lambda case: case.is_found, ["--faultrun", "--seconds", "--store"]),
+    (search, lambda case: case.has_symptom, ["--faultrun", "--seconds", "--store", "--record"]),
+    (control, lambda case: case.control, ["--faultrun", "--seeds", "--record"]),
+    (shrink, lambda case: case.is_found, ["--faultrun", "--seconds", "--store", "--record"]),
+    (native, lambda case: case.native, ["--faultrun", "--seconds"]),
+    (survey, lambda case: case.seeds, ["--faultrun", "--seeds", "--record"]),
+    (twice, lambda case: case.table == "twice", ["--faultrun", "--seeds", "--record"]),
+]

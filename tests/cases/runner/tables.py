@@ -1,0 +1,66 @@
+"""Writes the tables of the results, each between `<!-- cases: NAME -->` and `<!-- end -->`."""
+
+import re
+from collections import defaultdict
+
+from . import measured
+from .manifest import ROOT, Case, CaseError
+
+PAGES = [ROOT / "results/known_bugs.md", ROOT / "results/findings.md"]
+
+# A column has a heading, and a format for the keys of a manifest and the figures of a job.
+BUG = {"software": "{software}", "source": "{source}", "symptom": "{summary}"}
+FOUND = BUG | {"found within seeds": "{runs}", "CPU s": "{cpu_s}", "control": "{control}"}
+SEEDS = {"software": "{software}", "language": "{language}", "seeds": "{runs}", "failing": "{failed}"}
+SWEEP = {"strikes": "{strikes}", "of": "{possible}", "failing strikes": "{strikes_failed}", "their CPU s": "{strikes_cpu_s}"}
+SHRUNK = {"seed": "{seed}", "runs": "{runs}", "faults before": "{before}", "faults after": "{after}", "CPU s": "{cpu_s}"}
+
+# The job and the columns of each table. A table with the name of a job has all cases with figures of that job.
+TABLES = {
+    "servers": ("search", FOUND),
+    "applications": ("search", FOUND),
+    "unread-causes": ("search", FOUND),
+    "missed": ("search", BUG | {"runs": "{runs}", "likely reason": "{remark}"}),
+    "findings": ("", {"symptom and cause": "{summary}", "promise": "{promise}", "known?": "{source}", "shown by": "{native}"}),
+    "shrink": ("shrink", SHRUNK),
+    "survey": ("survey", SEEDS | {"CPU s": "{cpu_s}"} | SWEEP),
+    "twice": ("twice", SEEDS | {"CPU s a seed": "{seed_cpu_s}"}),
+}
+
+
+def control_in_words(case: Case) -> str:
+    figures = measured.of(case, "control")
+    if not figures:
+        return case.control.get("software", "")
+    words = f"{case.control['software']}: 0 of {figures['runs']}"
+    if figures.get("failed"):
+        words += f", and {figures['failed']} with another defect"
+    if figures["commit"] != measured.of(case, "search").get("commit"):
+        words += f" ({figures['commit']})"
+    return words
+
+
+def table(name: str, cases: list[Case]) -> str:
+    job, columns = TABLES[name]
+    cases = [case for case in cases if case.table == name or measured.of(case, name)]
+    builds = {f"{figures['commit']}, {figures['processor']}" for case in cases if (figures := measured.of(case, job))}
+    if len(builds) > 1:
+        columns = columns | {"commit": "{commit}, {processor}"}
+    rows = [["case", *columns], ["---"] * (len(columns) + 1)]
+    for case in cases:
+        values = defaultdict(str, vars(case) | measured.of(case, job), control=control_in_words(case))
+        link = f"[`{case.name}`](../{case.folder.relative_to(ROOT)}/case.toml)"
+        rows.append([link, *(cell.format_map(values).replace("\n", " ") for cell in columns.values())])
+    text = "".join(f"| {' | '.join(row)} |\n" for row in rows)
+    return f"{text}\nCommit: {builds.pop()}.\n" if len(builds) == 1 else text
+
+
+def write(cases: list[Case], *, only_check: bool) -> None:
+    region = re.compile(r"(<!-- cases: (\S+) -->\n).*?(<!-- end -->)", re.DOTALL)
+    for page in PAGES:
+        old = page.read_text()
+        new = region.sub(lambda found: f"{found[1]}\n{table(found[2], cases)}\n{found[3]}", old)
+        if new != old:
+            if only_check:
+                raise CaseError(f"the tables of {page} are out of date\nhelp: run `tests/cases/run tables`")
+            page.write_text(new)

@@ -1,1 +1,0 @@
-../../sim-io/faultrun/examples/etcd/client.py

@@ -1,1 +1,0 @@
-../../sim-io/faultrun/examples/postgres/client.py

@@ -3,8 +3,10 @@
 //! | item | purpose |
 //! |---|---|
 //! | [`quick_or_full`] | a test is short in `cargo test`, and has its full size in `.ci/long full` |
+//! | [`layers`] | the modules of a crate import only those below them |
 //! | [`signals`] | a child process does not inherit ignored or blocked signals |
 
+pub mod layers;
 pub mod signals;
 
 /// Returns `full` if the tests are compiled with the variable `FULL_TESTS`, as in `.ci/long full`, and otherwise `quick`.

@@ -132,6 +132,14 @@ const STACK: &str = "stack of ";
 /// Programs form the names of their notes with this prefix themselves.
 pub const NOTE: &str = "note: ";
 
+/// Counts the programs that start on a machine that forbids fixed addresses.
+pub const RANDOM_ADDRESSES: Counter<'_> = Counter::Note(
+    "a seed may not repeat, since `personality` is forbidden: a program started with random addresses",
+);
+/// The cure for [`RANDOM_ADDRESSES`].
+pub const FIX_ADDRESSES: &str = "start the container with `--security-opt seccomp=unconfined`, or allow \
+    `personality(ADDR_NO_RANDOMIZE)` in its seccomp profile";
+
 impl<'a> Counter<'a> {
     /// Its key in a [`Coverage`].
     pub fn stored_name(self) -> String {

@@ -2,16 +2,16 @@
 //!
 //! ```text
 //!   node process makes a call ──offer──► Viewer of the command ──if it is time──► describes the nodes, prints
+//!   harness ──announce──► Announcer of the command ──if the key is new──► prints
 //! ```
 //!
 //! The thread of the run does all of this, so no other thread holds a lock when the process forks.
 //!
-//! Invariant: a viewer only reads. It can give a run up, and then nobody uses its result.
+//! Invariant: viewers and announcers only read, so a run is the same without them.
 //! Not here: when a status is shown (crate `sim-cli`), and the threads of a node (crate `sim-process`).
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
-use std::ops::ControlFlow;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 
@@ -25,9 +25,13 @@ use crate::node::NodeId;
 const LAST_LINES: usize = 3;
 const LINE_CHARS: usize = 300;
 
-/// Takes the run and a function that describes its nodes. `Break` gives the run up.
-pub type Viewer = fn(&Handle, &dyn Fn() -> String) -> ControlFlow<()>;
+/// Takes the run and a function that describes its nodes.
+pub type Viewer = fn(&Handle, &dyn Fn() -> String);
 
+/// Takes the seed, and the arguments of [`Handle::announce`].
+pub type Announcer = fn(u64, &str, &dyn Fn() -> String);
+
+static ANNOUNCER: OnceLock<Announcer> = OnceLock::new();
 static VIEWER: OnceLock<Viewer> = OnceLock::new();
 static IS_VIEWED: AtomicBool = AtomicBool::new(false);
 static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
@@ -40,10 +44,14 @@ pub fn begin_viewing(viewer: Viewer) {
     IS_VIEWED.store(true, Relaxed);
 }
 
-/// Ends that, and forgets an interruption.
+/// Ends that.
 pub fn end_viewing() {
     IS_VIEWED.store(false, Relaxed);
-    IS_INTERRUPTED.store(false, Relaxed);
+}
+
+/// Passes the announcements of all runs of this process to `announcer`. The first announcer counts.
+pub fn announce_with(announcer: Announcer) {
+    ANNOUNCER.get_or_init(|| announcer);
 }
 
 /// Notes that the user no longer waits for the runs under way. It is async-signal-safe.
@@ -51,7 +59,7 @@ pub fn interrupt() {
     IS_INTERRUPTED.store(true, Relaxed);
 }
 
-/// After [`interrupt`], runs may have been cut short.
+/// Whether [`interrupt`] was called.
 pub fn is_interrupted() -> bool {
     IS_INTERRUPTED.load(Relaxed)
 }
@@ -68,13 +76,10 @@ pub fn has_run_programs() -> bool {
 
 /// Lets the viewer, if there is one, look at the current run.
 #[inline]
-pub fn offer(describe: fn(&Handle) -> String) -> ControlFlow<()> {
-    match VIEWER.get().filter(|_| IS_VIEWED.load(Relaxed)) {
-        Some(viewer) => {
-            let world = Handle::current();
-            unwatched(|| viewer(&world, &|| describe(&world)))
-        }
-        None => ControlFlow::Continue(()),
+pub fn offer(describe: fn(&Handle) -> String) {
+    if let Some(viewer) = VIEWER.get().filter(|_| IS_VIEWED.load(Relaxed)) {
+        let world = Handle::current();
+        unwatched(|| viewer(&world, &|| describe(&world)));
     }
 }
 
@@ -128,6 +133,14 @@ impl Status {
 }
 
 impl Handle {
+    /// Has the command print a line at once, unless a run has used `key` before. `line` must only read.
+    #[doc(hidden)]
+    pub fn announce(&self, key: &str, line: &dyn Fn() -> String) {
+        if let Some(announcer) = ANNOUNCER.get() {
+            unwatched(|| announcer(self.seed(), key, line));
+        }
+    }
+
     /// Has `describe` complete the summary of each node. It must only read.
     #[doc(hidden)]
     pub fn describe_nodes(&self, describe: impl Fn(NodeId, &mut NodeSummary) + 'static) {

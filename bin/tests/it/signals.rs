@@ -57,12 +57,14 @@ fn the_test_above_passes_under_nohup_and_in_the_background() {
 fn a_second_signal_ends_the_process_at_once() {
     let long =
         ["campaign", "--seeds", "2", "--jobs", "1", "--profile", "reference", "--duration-ms", "3600000"];
-    for (first, second, status) in [("-TERM", "-TERM", 143), ("-INT", "-TERM", 143), ("-TERM", "-INT", 130)] {
-        let mut child = signalled(command(&long), first);
-        let_work(&child, 1_200);
-        assert!(child.try_wait().expect("it is a child").is_none(), "the run in progress is finished first");
-        send(second, &child);
-        assert_eq!(child.wait().expect("it ends").code(), Some(status), "{first}, {second}");
+    // `timeout` repeats its signal, which counts once.
+    for (first, statuses) in [("INT", &[130, 143][..]), ("TERM", &[3])] {
+        let mut child = command(&long).stdout(Stdio::null()).spawn().expect("it starts");
+        let_work(&child, 500);
+        let both = format!("kill -{first} {0}; kill -TERM {0}", child.id());
+        assert!(Command::new("sh").args(["-c", &both]).status().expect("it starts").success());
+        let status = child.wait().expect("it ends");
+        assert!(status.code().is_some_and(|code| statuses.contains(&code)), "{first}: {status}");
     }
 }
 

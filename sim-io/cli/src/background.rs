@@ -7,7 +7,20 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
+use sim_runner::interruption::is_overdue;
+
 use crate::status::Error;
+
+/// The result of `work`, or `None` if a signal leaves no time for it.
+pub(crate) fn unless_interrupted<T: Send + 'static>(
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<Option<T>, Error> {
+    if is_overdue() {
+        return Ok(None);
+    }
+    let work = Background::start(work)?;
+    Ok(work.wait_while(|| !is_overdue()).then(|| work.finish()))
+}
 
 /// Work in progress.
 pub(crate) struct Background<T> {

@@ -45,7 +45,7 @@
 //! | module | contents |
 //! |---|---|
 //! | [`out`], [`tabular`], `numbers`, `progress` | output for terminals and pipes |
-//! | [`seeds`], `shard`, `seed_or_file` | values of arguments |
+//! | `shard`, [`seeds`], `seed_or_file` | values of arguments |
 //! | `invocation` | the command that reproduces a run |
 //! | `status` | exit statuses and errors |
 //! | [`signals`], `background` | ending a command early |
@@ -66,8 +66,8 @@ pub mod out;
 pub mod tabular;
 mod numbers;
 mod progress;
-pub mod seeds;
 mod shard;
+pub mod seeds;
 mod seed_or_file;
 mod invocation;
 mod status;

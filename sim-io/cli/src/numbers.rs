@@ -26,6 +26,11 @@ pub(crate) fn per_second(runs: u64, elapsed: Duration) -> u64 {
     u64::try_from(per_second).unwrap_or(u64::MAX)
 }
 
+/// "seed 3, seed 7".
+pub(crate) fn seed_list(seeds: &[u64]) -> String {
+    seeds.iter().map(|seed| format!("seed {seed}")).collect::<Vec<_>>().join(", ")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

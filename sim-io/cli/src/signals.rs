@@ -2,7 +2,7 @@
 //!
 //! | signal | sent by | first | second |
 //! |---|---|---|---|
-//! | SIGINT | Ctrl-C | no new run starts, the results so far are reported | the process ends, status 130 |
+//! | SIGINT | Ctrl-C | the results so far are reported, without waiting for long runs | the process ends, status 130 |
 //! | SIGTERM | `kill`, CI, containers | the same | status 143 |
 //! | SIGHUP | a closed terminal | the same, unless `nohup` ignores it | status 129 |
 //!
@@ -11,8 +11,10 @@
 //! On an abort (a panic while panicking, a stack overflow) no report can be written any more, so the handler
 //! writes the seeds in flight, byte by byte: a signal handler must not allocate.
 
+use std::ffi::OsStr;
 use std::io;
-use std::sync::atomic::{AtomicBool, AtomicI32, Ordering::SeqCst};
+use std::process::Command;
+use std::sync::atomic::{AtomicBool, AtomicI32, AtomicU32, Ordering::SeqCst};
 use std::sync::{Arc, OnceLock};
 
 use signal_hook::consts::{SIGABRT, SIGHUP, SIGINT, SIGTERM};
@@ -40,11 +42,10 @@ fn register_stop(stop: &Arc<AtomicBool>) -> io::Result<()> {
     for signal in ending {
         let stop = stop.clone();
         let handler = move || {
-            if stop.swap(true, SeqCst) {
-                exit_for(signal);
-            }
+            stop.store(true, SeqCst);
+            note(signal);
         };
-        // SAFETY: the handler only uses an atomic and calls `exit_for`.
+        // SAFETY: the handler only uses an atomic and calls `note`.
         #[expect(unsafe_code, reason = "a signal handler is unsafe to install")]
         unsafe {
             signal_hook::low_level::register(signal, handler)?;
@@ -52,6 +53,39 @@ fn register_stop(stop: &Arc<AtomicBool>) -> io::Result<()> {
     }
     HAS_HANDLERS.store(true, SeqCst);
     Ok(())
+}
+
+/// Notes the first signal, and ends the process at the second. It is async-signal-safe.
+fn note(signal: i32) {
+    /// `timeout` sends its signal twice: to the process, and to its group. A tick is 10 ms.
+    const SAME_WITHIN_TICKS: u32 = 15;
+    static FIRST_AT_TICKS: AtomicU32 = AtomicU32::new(0);
+    // SAFETY: all bytes of a `tms` may be zero, and it may be written.
+    #[expect(unsafe_code, reason = "std does not promise that its clocks are async-signal-safe")]
+    let now = status::unwatched(|| unsafe { libc::times(&mut std::mem::zeroed()) }) as u32;
+    let first_at = FIRST_AT_TICKS.compare_exchange(0, now, SeqCst, SeqCst).err().unwrap_or(now);
+    let first = RECEIVED.swap(signal, SeqCst);
+    if first != 0 && (first != signal || now.abs_diff(first_at) > SAME_WITHIN_TICKS) {
+        exit_for(signal);
+    }
+    status::interrupt();
+}
+
+/// A command whose process is killed when the calling thread ends, also by a signal. Only Linux can do that.
+#[doc(hidden)]
+pub fn child(program: impl AsRef<OsStr>) -> Command {
+    #[cfg_attr(not(target_os = "linux"), expect(unused_mut, reason = "nothing is set"))]
+    let mut command = Command::new(program);
+    // SAFETY: the function makes one system call, with integers.
+    #[cfg(target_os = "linux")]
+    #[expect(unsafe_code, reason = "std cannot bind a process to its parent")]
+    unsafe {
+        std::os::unix::process::CommandExt::pre_exec(&mut command, || {
+            libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
+            Ok(())
+        });
+    }
+    command
 }
 
 /// Ends the process with the status of shells for one that `signal` has ended. It is async-signal-safe.
@@ -62,9 +96,8 @@ fn exit_for(signal: i32) -> ! {
 
 /// Whether the handlers of the signals are those of this module.
 static HAS_HANDLERS: AtomicBool = AtomicBool::new(false);
-/// The signal that an [`Interception`] has taken, or 0.
-static INTERCEPTED: AtomicI32 = AtomicI32::new(0);
-static IS_HANDLED_BY_WORK: AtomicBool = AtomicBool::new(false);
+/// The signal that has arrived, or 0.
+static RECEIVED: AtomicI32 = AtomicI32::new(0);
 static IS_BEFORE_SEEDS: AtomicBool = AtomicBool::new(false);
 
 /// Says whether a campaign is being prepared.
@@ -76,13 +109,10 @@ pub(crate) fn set_before_seeds(is_before: bool) {
 /// process. Signals that are ignored, or that the program handles itself, stay so.
 pub(crate) struct Interception {
     previous: Vec<(i32, libc::sigaction)>,
-    was_handled_by_work: bool,
 }
 
 impl Interception {
-    /// `is_handled_by_work`: the caller looks for an interruption, and not only the runs of node processes.
-    pub(crate) fn begin(is_handled_by_work: bool) -> Self {
-        let was_handled_by_work = IS_HANDLED_BY_WORK.swap(is_handled_by_work, SeqCst);
+    pub(crate) fn begin() -> Self {
         let intercept = |signal| {
             let previous = exchange_action(signal, None).ok()?;
             let is_ours = previous.sa_sigaction != libc::SIG_IGN && HAS_HANDLERS.load(SeqCst);
@@ -94,10 +124,7 @@ impl Interception {
                 .ok()?;
             Some((signal, previous))
         };
-        Self {
-            previous: [SIGINT, SIGTERM, SIGHUP].into_iter().filter_map(intercept).collect(),
-            was_handled_by_work,
-        }
+        Self { previous: [SIGINT, SIGTERM, SIGHUP].into_iter().filter_map(intercept).collect() }
     }
 }
 
@@ -107,17 +134,12 @@ impl Drop for Interception {
             // The same call has succeeded before.
             let _ = exchange_action(*signal, Some(action));
         }
-        IS_HANDLED_BY_WORK.store(self.was_handled_by_work, SeqCst);
     }
 }
 
 extern "C" fn on_intercepted(signal: i32) {
-    INTERCEPTED.store(signal, SeqCst);
-    if status::is_interrupted() {
-        exit_for(signal);
-    }
-    status::interrupt();
-    if !IS_HANDLED_BY_WORK.load(SeqCst) && !status::is_offered() {
+    note(signal);
+    if !status::is_offered() {
         end_by_intercepted();
     }
 }
@@ -130,7 +152,7 @@ pub(crate) fn end_by_intercepted() -> ! {
             signal_hook::low_level::exit(Status::NotAPass as i32)
         });
     }
-    let signal = INTERCEPTED.load(SeqCst);
+    let signal = RECEIVED.load(SeqCst);
     let _ = status::unwatched(|| signal_hook::low_level::emulate_default_handler(signal));
     exit_for(signal)
 }

@@ -1,22 +1,22 @@
-//! Shows the state of the nodes of a run that takes long, and when a signal interrupts it.
+//! Shows the state of the nodes of a run that takes long, and when a signal interrupts it. Prints the announcements of runs.
 //!
 //! ```text
 //!   during("the pilot run", ..) ──► runs of node processes ──each system call──► view ──► standard error
 //! ```
 //!
-//! Invariant: real time decides when a run is looked at, and nothing in it. A run that a signal has cut short is never used.
+//! Invariant: real time decides when a run is looked at, and nothing in it.
 //! Not here: the text about the nodes (crate `sim-process`), and progress over many runs (`progress`).
 #![expect(clippy::disallowed_methods, reason = "waiting is about real time")]
 
 use std::cell::Cell;
+use std::collections::BTreeSet;
 use std::io::{IsTerminal, Write};
-use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use sim_runner::variables;
-use sim_runtime::words::printable;
+use sim_runner::{interruption, isolation, variables};
+use sim_runtime::words::{escaped, printable};
 use sim_runtime::{Handle, status};
 
 use crate::signals::{self, Interception};
@@ -29,8 +29,8 @@ const PAUSES: (Duration, Duration) = (Duration::from_millis(1), Duration::from_s
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum OnSignal {
     EndProcess,
-    /// The work checks [`status::is_interrupted`], and reports what it has finished.
-    GiveUpRuns,
+    /// The work abandons its runs, and reports what it has finished.
+    Report,
 }
 
 struct Activity {
@@ -56,7 +56,7 @@ fn activities() -> MutexGuard<'static, Vec<Activity>> {
     ACTIVITIES.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// With `--quiet`, only a signal shows a status.
+/// With `--quiet`, nothing is announced, and only a signal shows a status.
 pub(crate) fn set_quiet(quiet: bool) {
     IS_QUIET.store(quiet, Ordering::Relaxed);
 }
@@ -75,15 +75,14 @@ pub(crate) fn before_seeds<T>(work: impl FnOnce() -> T) -> T {
     result
 }
 
-/// As [`during`], but a signal only gives up the runs that are under way. `work` must not use their results.
+/// As [`during`], for work that has [installed](signals::install) its own handlers.
 pub(crate) fn until_interrupted<T>(name: &str, work: impl FnOnce() -> T) -> T {
-    let _watch = Watch::begin(name, OnSignal::GiveUpRuns);
+    let _watch = Watch::begin(name, OnSignal::Report);
     work()
 }
 
 struct Watch {
-    on_signal: OnSignal,
-    _interception: Interception,
+    _interception: Option<Interception>,
 }
 
 impl Watch {
@@ -98,16 +97,16 @@ impl Watch {
             has_shown_signal: false,
         });
         status::begin_viewing(view);
-        Self { on_signal, _interception: Interception::begin(on_signal == OnSignal::GiveUpRuns) }
+        // A run may make no system call for a long time.
+        interruption::on_overdue(end_if_interrupted);
+        Self { _interception: (on_signal == OnSignal::EndProcess).then(Interception::begin) }
     }
 }
 
 impl Drop for Watch {
     fn drop(&mut self) {
         // The last run has ended before it saw the signal.
-        if self.on_signal == OnSignal::EndProcess && status::is_interrupted() {
-            signals::end_by_intercepted();
-        }
+        end_if_interrupted();
         let mut activities = activities();
         activities.pop();
         if activities.is_empty() {
@@ -116,14 +115,32 @@ impl Drop for Watch {
     }
 }
 
-fn view(world: &Handle, describe: &dyn Fn() -> String) -> ControlFlow<()> {
+fn end_if_interrupted() {
+    if status::is_interrupted()
+        && activities().last().is_some_and(|last| last.on_signal == OnSignal::EndProcess)
+    {
+        signals::end_by_intercepted();
+    }
+}
+
+/// Prints the line of [`Handle::announce`], once for each key.
+pub(crate) fn announce(seed: u64, key: &str, line: &dyn Fn() -> String) {
+    static KEYS: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    let is_silent = IS_QUIET.load(Ordering::Relaxed) || isolation::is_repeat() || status::is_interrupted();
+    if !is_silent && KEYS.lock().unwrap_or_else(PoisonError::into_inner).insert(key.to_owned()) {
+        let run = activities().last().map_or(format!("seed {seed}"), |activity| activity.name.clone());
+        print(&format!("{run}: {}", escaped(&line())));
+    }
+}
+
+fn view(world: &Handle, describe: &dyn Fn() -> String) {
     let (now, is_interrupted) = (Instant::now(), status::is_interrupted());
     let (began, due) = TIMES.get().unwrap_or((now, now));
     if now < due && !is_interrupted {
-        return ControlFlow::Continue(());
+        return;
     }
     let mut activities = activities();
-    let Some(activity) = activities.last_mut() else { return ControlFlow::Continue(()) };
+    let Some(activity) = activities.last_mut() else { return };
     let show = |name: &str, what: &str| {
         let (seed, real_s, us) = (world.seed(), (now - began).as_secs(), world.now_ns() / 1_000);
         let moment = format!("seed {seed} is at {}.{:03}ms of virtual time", us / 1_000, us % 1_000);
@@ -136,7 +153,7 @@ fn view(world: &Handle, describe: &dyn Fn() -> String) -> ControlFlow<()> {
         if activity.on_signal == OnSignal::EndProcess {
             signals::end_by_intercepted();
         }
-        return ControlFlow::Break(());
+        return;
     }
     let (next, pause) = activity.next;
     if now >= next.max(began + activity.first_after) {
@@ -146,11 +163,10 @@ fn view(world: &Handle, describe: &dyn Fn() -> String) -> ControlFlow<()> {
         }
     }
     TIMES.set(Some((began, activity.next.0.max(began + activity.first_after))));
-    ControlFlow::Continue(())
 }
 
-/// Lines of logs are not wrapped.
-fn print(text: &str) {
+/// Prints to standard error while runs are under way. Lines of logs are not wrapped.
+pub(crate) fn print(text: &str) {
     let mut stderr = std::io::stderr();
     // A terminal may have a live line, or the echo of Ctrl-C.
     let clear = if stderr.is_terminal() { "\r\x1b[2K" } else { "" };

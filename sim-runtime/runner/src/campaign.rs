@@ -5,11 +5,12 @@
 //! ```
 //!
 //! Invariants: a run shares nothing with another but the thread; the summary of a set of seeds is the same
-//! for any number of threads and any order; a run that panics, hangs or is cut short is counted, never lost.
+//! for any number of threads and any order; a run that panics or hangs is counted, and one that is abandoned is named.
 //! Not here: printing (the command line's), what a run is (`scenario.rs`), threads (`workers.rs`).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::Duration;
@@ -21,9 +22,11 @@ use sim_runtime::observer::RunContext;
 use sim_runtime::rng::mix;
 use sim_runtime::subscriptions::EventCoverage;
 use sim_runtime::verdict::{Category, Failure, RunReport};
-use sim_runtime::waiting_loops;
+use sim_runtime::{status, waiting_loops};
 
-use crate::determinism::Repeater;
+use crate::determinism::{Repeater, place_of_outside_kill};
+use crate::fork_gate::Running;
+use crate::interruption;
 use crate::isolation::{hung_after, isolated_with};
 use crate::known::HARNESS_PANIC;
 use crate::scenario::{Scenario, run_in};
@@ -195,9 +198,10 @@ pub fn run_each(
     run_one: impl Fn(u64, &RunContext) -> RunReport + Send + Sync + 'static,
     seeds: impl IntoIterator<Item = u64, IntoIter: Send + 'static>,
     settings: &Settings,
-    mut on_run: impl FnMut(Option<&RunReport>, &Summary),
+    on_run: impl FnMut(Option<&RunReport>, &Summary),
 ) -> Summary {
-    run_all(Box::new(run_one), Failures::Trusted, Box::new(seeds.into_iter()), settings, &mut on_run)
+    run_all(Box::new(run_one), Failures::Trusted, Box::new(seeds.into_iter()), settings, &mut at_ends(on_run))
+        .summary
 }
 
 /// [`run_each`] for failures that are shown to a user: each failing run is [made again](crate::determinism::confirm).
@@ -208,9 +212,65 @@ pub fn run_confirmed(
     run_one: impl Fn(u64, &RunContext) -> RunReport + Send + Sync + 'static,
     seeds: impl IntoIterator<Item = u64, IntoIter: Send + 'static>,
     settings: &Settings,
-    mut on_run: impl FnMut(Option<&RunReport>, &Summary),
+    on_run: impl FnMut(Option<&RunReport>, &Summary),
 ) -> Summary {
-    run_all(Box::new(run_one), Failures::Confirmed, Box::new(seeds.into_iter()), settings, &mut on_run)
+    run_all(
+        Box::new(run_one),
+        Failures::Confirmed,
+        Box::new(seeds.into_iter()),
+        settings,
+        &mut at_ends(on_run),
+    )
+    .summary
+}
+
+fn at_ends(mut on_run: impl FnMut(Option<&RunReport>, &Summary)) -> impl FnMut(Event<'_>) {
+    move |event| {
+        if let Event::Ended(report, summary) = event {
+            on_run(report, summary);
+        }
+    }
+}
+
+/// [`run_confirmed`] for a command, which reports events when they occur.
+#[doc(hidden)]
+pub fn run_observed(
+    run_one: impl Fn(u64, &RunContext) -> RunReport + Send + Sync + 'static,
+    seeds: impl IntoIterator<Item = u64, IntoIter: Send + 'static>,
+    settings: &Settings,
+    observe: &mut dyn FnMut(Event<'_>),
+) -> Observed {
+    run_all(Box::new(run_one), Failures::Confirmed, Box::new(seeds.into_iter()), settings, observe)
+}
+
+/// An event of a campaign. The order of events depends on the workers.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug)]
+pub enum Event<'a> {
+    /// The run of this seed is the first with a kind of failure.
+    Found(u64, Found<'a>),
+    /// A run has entered the summary.
+    Ended(Option<&'a RunReport>, &'a Summary),
+    /// These seeds are under way, and none has ended for a moment.
+    Waiting(&'a [u64]),
+}
+
+/// A failure that is not marked as known, and that a second run may not confirm. Its observer must start no run.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug)]
+pub struct Found<'a> {
+    pub failure: &'a Failure,
+    /// `None` after a hang, or a panic of the harness.
+    pub report: Option<&'a RunReport>,
+}
+
+/// The result of [`run_observed`].
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Observed {
+    pub summary: Summary,
+    /// The seeds that were begun and have no result, because of a signal. Later seeds may have one.
+    pub abandoned: Vec<u64>,
 }
 
 /// The function that runs a seed of `scenario`, for [`run_confirmed`].
@@ -232,8 +292,11 @@ fn run_all(
     failures: Failures,
     seeds: Box<dyn Iterator<Item = u64> + Send>,
     settings: &Settings,
-    on_run: &mut dyn FnMut(Option<&RunReport>, &Summary),
-) -> Summary {
+    observe: &mut dyn FnMut(Event<'_>),
+) -> Observed {
+    // The receivers are gone when runs have been abandoned.
+    let ((tell_begun, begun), (tell_failed, unconfirmed)) = (channel(), channel());
+    let seeds = Box::new(seeds.inspect(move |seed| _ = tell_begun.send(*seed)));
     let failed = settings.failed.clone();
     let run = move |seed, progress: &Arc<RunMonitor>| {
         let run = |context: &RunContext| run_one(seed, context);
@@ -247,6 +310,9 @@ fn run_all(
         match failures {
             // Known failures can be frequent, and nobody has to act on them.
             Failures::Confirmed if !report.findings.are_all_known() => {
+                if report.findings.has_new_failure() && place_of_outside_kill(&report).is_none() {
+                    _ = tell_failed.send((seed, report.clone()));
+                }
                 Repeater { run: &run, monitor: Some(progress) }.confirm(report)
             }
             Failures::Confirmed | Failures::Trusted => report,
@@ -261,26 +327,99 @@ fn run_all(
         in_flight: Some(&IN_FLIGHT),
     };
     let mut workers = Workers::start(settings.jobs, work);
-    let mut summary = Summary::default();
+    let mut tally = Tally::new(&settings.distributions, observe);
     while let Some(news) = workers.next() {
-        match news {
-            News::Ended(_, Ok(report)) => {
-                summary.add(&report, &settings.distributions);
-                on_run(Some(&report), &summary);
-            }
-            News::Ended(seed, Err(evidence)) => {
-                summary.add_broken(seed, evidence);
-                on_run(None, &summary);
-            }
-            News::Hung(seed, evidence) => {
-                summary.add_lost(lost(seed, Category::Hung, "a task never yields", evidence));
-                on_run(None, &summary);
-            }
-            News::Quiet => {}
+        tally.under_way.extend(begun.try_iter());
+        unconfirmed.try_iter().for_each(|(seed, report)| tally.note_unconfirmed(seed, report));
+        tally.take(news);
+        if settings.stop.load(Ordering::Relaxed) && interruption::is_overdue() {
+            break;
         }
     }
-    summary.interrupted = workers.has_more();
-    summary
+    tally.under_way.extend(begun.try_iter());
+    tally.finish(workers.has_more())
+}
+
+/// The state of a campaign on the thread that has started it.
+struct Tally<'a> {
+    summary: Summary,
+    distributions: &'a [&'static str],
+    observe: &'a mut dyn FnMut(Event<'_>),
+    under_way: Vec<u64>,
+    /// The first reports of the seeds that are in their second run.
+    unconfirmed: BTreeMap<u64, RunReport>,
+    /// The fingerprints that the observer has seen.
+    kinds: BTreeSet<u64>,
+}
+
+impl<'a> Tally<'a> {
+    fn new(distributions: &'a [&'static str], observe: &'a mut dyn FnMut(Event<'_>)) -> Self {
+        let (summary, under_way, unconfirmed, kinds) = Default::default();
+        Self { summary, distributions, observe, under_way, unconfirmed, kinds }
+    }
+
+    fn take(&mut self, news: News<RunReport>) {
+        match news {
+            // A scheduler may have sent its signal to the node processes, too.
+            News::Ended(_, Ok(report))
+                if status::is_interrupted() && place_of_outside_kill(&report).is_some() => {}
+            News::Ended(seed, Ok(report)) => self.add(seed, &report),
+            News::Ended(seed, Err(evidence)) => {
+                self.add_lost(lost(seed, Category::Crash, HARNESS_PANIC, evidence))
+            }
+            News::Hung(seed, evidence) => {
+                self.add_lost(lost(seed, Category::Hung, "a task never yields", evidence))
+            }
+            News::Quiet => (self.observe)(Event::Waiting(&self.under_way)),
+        }
+    }
+
+    fn note_unconfirmed(&mut self, seed: u64, report: RunReport) {
+        self.note_failure_of(seed, &report);
+        self.unconfirmed.insert(seed, report);
+    }
+
+    fn note_failure_of(&mut self, seed: u64, report: &RunReport) {
+        if let Some(failure) = report.findings.first().filter(|_| report.findings.has_new_failure()) {
+            self.note_failure(seed, Found { failure, report: Some(report) });
+        }
+    }
+
+    fn note_failure(&mut self, seed: u64, found: Found<'_>) {
+        if self.kinds.insert(found.failure.fingerprint()) {
+            // The observer takes locks, just when the second run forks its nodes.
+            let _no_forks = Running::begin_at_once();
+            (self.observe)(Event::Found(seed, found));
+        }
+    }
+
+    fn add(&mut self, seed: u64, report: &RunReport) {
+        self.note_failure_of(seed, report);
+        self.summary.add(report, self.distributions);
+        self.end(seed, Some(report));
+    }
+
+    fn add_lost(&mut self, run: FailedRun) {
+        let seed = run.seed;
+        self.note_failure(seed, Found { failure: &run.first, report: None });
+        self.summary.add_lost(run);
+        self.end(seed, None);
+    }
+
+    fn end(&mut self, seed: u64, report: Option<&RunReport>) {
+        self.under_way.retain(|other| *other != seed);
+        self.unconfirmed.remove(&seed);
+        (self.observe)(Event::Ended(report, &self.summary));
+    }
+
+    /// A seed whose second run is abandoned counts with its first.
+    fn finish(mut self, has_more_seeds: bool) -> Observed {
+        while let Some((seed, report)) = self.unconfirmed.pop_first() {
+            self.add(seed, &report);
+        }
+        let interrupted = has_more_seeds || !self.under_way.is_empty();
+        Observed { summary: Summary { interrupted, ..self.summary }, abandoned: self.under_way }
+    }
 }
 
 fn lost(seed: u64, category: Category, property: &str, evidence: String) -> FailedRun {

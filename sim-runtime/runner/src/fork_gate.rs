@@ -58,6 +58,13 @@ impl Running {
         Self(run)
     }
 
+    /// The same for the thread of a watchdog. It must not queue behind a fork, which may wait for a run that hangs.
+    pub(crate) fn begin_at_once() -> Self {
+        let run = Run::default();
+        gate().running.push(run.clone());
+        Self(run)
+    }
+
     /// The same until this thread ends.
     pub(crate) fn begin_on_this_thread(run: Run) {
         CURRENT.set(Some(Self::begin(run)));

@@ -27,7 +27,7 @@ use sim_runtime::words::printable;
 
 use crate::fork_gate::{self, Running};
 pub use crate::fork_gate::{exclusively, outside};
-use crate::variables;
+use crate::{interruption, variables};
 
 /// The stack of a thread that runs a simulation.
 pub(crate) const STACK_BYTES: usize = 8 << 20;
@@ -109,6 +109,7 @@ fn end_process_if_hung(progress: &Arc<RunMonitor>, hung_after: Duration, ended: 
     let most = hung_after.as_millis() / EVERY.as_millis();
     let (mut last, mut unchanged) = (0, 0);
     while ended.recv_timeout(EVERY) == Err(RecvTimeoutError::Timeout) {
+        interruption::act_if_overdue();
         let mark = progress.mark();
         unchanged =
             if mark == last && mark != 0 && !fork_gate::is_waiting(progress) { unchanged + 1 } else { 0 };

@@ -14,6 +14,7 @@
 //! | `known` | failures that fail no campaign |
 //! | [`scenario`] | timelines, and the trait for programs that run them |
 //! | `variables` | the environment variables of tests and commands |
+//! | `interruption` | how long runs are awaited after a signal |
 //! | [`isolation`] | a new thread for each run |
 //! | `fork_gate` | no run is under way while the process forks |
 //! | [`alone`] | tests in processes of their own |
@@ -36,6 +37,8 @@ pub mod known;
 pub mod scenario;
 #[doc(hidden)]
 pub mod variables;
+#[doc(hidden)]
+pub mod interruption;
 pub mod isolation;
 mod fork_gate;
 pub mod alone;

@@ -33,7 +33,7 @@ spec:
   template:
     spec:
       restartPolicy: Never
-      # After SIGTERM, a shard finishes the seeds that it has begun and writes its result.
+      # After SIGTERM, a shard writes the result of its finished seeds.
       terminationGracePeriodSeconds: 120
       # The seccomp profile RuntimeDefault forbids personality(ADDR_NO_RANDOMIZE), without which a seed of real servers may not
       # repeat. If the log warns of that, use a profile that allows the call, or:

@@ -37,6 +37,7 @@ pub(crate) fn parse(
 
 /// Runs a command and reports its error. Messages go to standard error where one of its `results` goes to standard output.
 pub(crate) fn finish(results: &[&Path], run: impl FnOnce(&mut Out) -> Result<ExitCode, Error>) -> ExitCode {
+    sim_runtime::status::announce_with(crate::watch::announce);
     let ended = messages(results).and_then(|mut out| {
         variables::check_for_runs().map_err(Error::Other)?;
         // Also for a program's own commands, of which nothing else is known.

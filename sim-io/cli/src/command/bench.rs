@@ -78,6 +78,9 @@ impl BenchOptions {
                 seeds_per_second_all_threads: seeds_per_second(&scenario, &self.seeds, &settings, all).0,
                 spin_gain: spins_per_second(all) / spins_per_second(1),
             };
+            if settings.stop.load(Ordering::Relaxed) {
+                break;
+            }
             say!(
                 out,
                 "round {}: {:.1} seeds per second on one thread, {:.1} on {all}; the machine allows a speed-up of {:.2}",
@@ -88,8 +91,11 @@ impl BenchOptions {
             );
             rounds.push(round);
         }
-        if settings.stop.load(Ordering::Relaxed) {
+        let is_interrupted = rounds.len() < usize::from(self.rounds);
+        if is_interrupted {
             say!(out, "interrupted: {} of {} measured", rounds.len(), counted(self.rounds.into(), "round"));
+        }
+        if rounds.is_empty() {
             return Ok(Status::NotAPass);
         }
         let one = median(rounds.iter().map(|round| round.seeds_per_second_one_thread));
@@ -124,7 +130,11 @@ impl BenchOptions {
             "rounds": rounds,
         });
         write_json(file, &result)?;
-        Ok(if summary.failed() > 0 { Status::Failed } else { Status::Clean })
+        Ok(match summary.failed() {
+            1.. => Status::Failed,
+            0 if is_interrupted => Status::NotAPass,
+            0 => Status::Clean,
+        })
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use clap::Args;
@@ -12,10 +12,11 @@ use sim_runner::determinism::{
 };
 use sim_runner::scenario::Scenario;
 use sim_runtime::ambient::GuardSupport;
-use sim_runtime::verdict::Failure;
+use sim_runtime::verdict::{Category, Failure};
 use sim_runtime::words::counted;
 
 use super::options::{HungAfter, ResultFile, Workers, heading};
+use crate::background::unless_interrupted;
 use crate::configured::Configured;
 use crate::files::{Kind, Outputs, write_json};
 use crate::invocation::command_line;
@@ -73,7 +74,7 @@ impl CheckDeterminismOptions {
             ..Settings::default()
         };
         signals::install(&settings.stop)?;
-        let (status, value) = check(&program.build(&mut outputs)?, self, &program.words, &settings, out);
+        let (status, value) = check(program.build(&mut outputs)?, self, &program.words, settings, out)?;
         write_json(file, &value)?;
         Ok(status)
     }
@@ -81,21 +82,22 @@ impl CheckDeterminismOptions {
 
 #[expect(clippy::disallowed_methods, reason = "the duration is real time")]
 fn check<S>(
-    scenario: &S,
+    scenario: S,
     args: &CheckDeterminismOptions,
     flags: &[String],
-    settings: &Settings,
+    settings: Settings,
     out: &mut Out,
-) -> (Status, Value)
+) -> Result<(Status, Value), Error>
 where
-    S: Scenario,
+    S: Scenario + Send + 'static,
     S::Config: PartialEq + Send + Sync,
     S::Plan: PartialEq + Send + Sync,
 {
     let (started, total) = (Instant::now(), args.seeds.count());
-    let progress = Mutex::new((Progress::of_seeds(total, args.quiet), 0));
-    let show = |step| {
-        let (progress, done) = &mut *progress.lock().unwrap_or_else(PoisonError::into_inner);
+    let progress = Arc::new(Mutex::new((Progress::of_seeds(total, args.quiet), 0)));
+    let shown = progress.clone();
+    let show = move |step| {
+        let (progress, done) = &mut *shown.lock().unwrap_or_else(PoisonError::into_inner);
         let doing = match step {
             Step::Comparing { seed, perturbation, number, count } => {
                 format!("seed {seed}: run {} of {} ({perturbation})", number + 1, count + 1)
@@ -106,12 +108,14 @@ where
         let line = || format!("{done} of {} checked; {doing}", counted(total, "seed"));
         progress.show(*done, || doing.clone(), line);
     };
-    let checked = watch::until_interrupted("check-determinism", || {
-        determinism::check_in_steps(scenario, args.seeds.iter(false).collect(), settings, &show)
-    });
-    progress.into_inner().unwrap_or_else(PoisonError::into_inner).0.finish();
+    let result = Arc::new(Mutex::new(Checked { interrupted: true, ..Checked::default() }));
+    let (seeds, so_far) = (args.seeds.iter(false).collect(), result.clone());
+    let work = move || determinism::check_in_steps(&scenario, seeds, &settings, &so_far, &show);
+    watch::until_interrupted("check-determinism", || unless_interrupted(work))?;
+    let checked = result.lock().unwrap_or_else(PoisonError::into_inner).clone();
+    progress.lock().unwrap_or_else(PoisonError::into_inner).0.finish();
     let wall_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
-    if !args.quiet || !checked.divergences.is_empty() {
+    if !args.quiet || checked.interrupted || !checked.divergences.is_empty() {
         say!(out, "{}", checked.to_string().trim_end());
         if let Some(line) = not_explained(&checked.divergences) {
             say!(out, "{line}");
@@ -124,7 +128,7 @@ where
             say!(out, "interrupted: {} of {} checked", checked.seeds, counted(total, "seed"));
         }
     }
-    (status(&checked), to_json(flags, &checked, wall_ms))
+    Ok((status(&checked), to_json(flags, &checked, wall_ms)))
 }
 
 fn status(checked: &Checked) -> Status {
@@ -184,11 +188,15 @@ fn to_json(flags: &[String], checked: &Checked, wall_ms: u64) -> Value {
     let accepted: Vec<_> = (checked.accepted.iter())
         .map(|(known, count)| json!({"cause": known.to_string(), "count": count}))
         .collect();
+    let verdict = match checked.category() {
+        Category::Pass if checked.interrupted => Category::Undecided,
+        verdict => verdict,
+    };
     json!({
         "seeds": checked.seeds,
         "runs": checked.runs,
         "wall_ms": wall_ms,
-        "verdict": checked.category().name(),
+        "verdict": verdict.name(),
         "interrupted": checked.interrupted,
         "perturbations": names,
         "guard": GuardSupport::here().caveat().unwrap_or("tested on this platform"),
@@ -218,7 +226,7 @@ mod tests {
 
     use sim_runner::scenario::Timeline;
     use sim_runtime::observer::RunContext;
-    use sim_runtime::verdict::{Category, RunReport};
+    use sim_runtime::verdict::RunReport;
     use sim_runtime::{Handle, Options};
 
     use super::*;
@@ -252,7 +260,8 @@ mod tests {
         let args = parsed::<CheckDeterminismOptions>("--seeds 2 --quiet");
         let perturbations = vec![Perturbation::Again];
         let settings = Settings { perturbations, fresh: Fresh::Never, ..Settings::default() };
-        let (status, value) = check(&Counted::default(), &args, &[], &settings, &mut Out::default());
+        let (status, value) =
+            check(Counted::default(), &args, &[], settings, &mut Out::default()).expect("it runs");
         assert_eq!(status, Status::Failed);
         assert_eq!((&value["seeds"], &value["verdict"]), (&json!(2), &json!("nondeterministic")));
         let first = &value["divergences"][0];

@@ -4,7 +4,7 @@
 //!
 //! Not here: the search (`sim_runner::explore`).
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -20,17 +20,17 @@ use sim_runtime::condition::Set;
 use sim_runtime::verdict::Category;
 use sim_runtime::words::counted;
 
+use super::finds::Finds;
 use super::options::{ResultFile, heading};
 use super::shrinking;
 use crate::configured::Configured;
-use crate::files::timeline::Origin;
-use crate::files::{Kind, Outputs, save, write_json};
+use crate::files::{Kind, Outputs, write_json};
 use crate::invocation::reproduce_file;
 use crate::out::{Out, escaped, print_error};
 use crate::report::summary::known_mark;
 use crate::seeds::duration;
 use crate::status::{Error, Status};
-use crate::{say, searches, signals};
+use crate::{say, signals, watch};
 
 type Finding = explore::Finding<CoreConfig, Plan>;
 
@@ -120,6 +120,7 @@ impl ExploreOptions {
     /// # Errors
     /// When a file cannot be written, or signal handlers cannot be installed.
     pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
+        watch::set_quiet(self.quiet);
         let mut outputs = Outputs::default();
         let file = outputs.open(self.result.json.as_deref(), Kind::Result)?;
         outputs.folder(&self.out)?;
@@ -127,7 +128,7 @@ impl ExploreOptions {
         signals::install(&settings.stop)?;
         let scenario = Arc::new(program.build(&mut outputs)?);
         let origin = program.origin();
-        let explored = searches::explore(&scenario, &settings, &mut |known| {
+        let mut on_round = |known: &Explored<CoreConfig, Plan>| {
             const EVERY_ROUNDS: usize = 50;
             if !self.quiet && known.frontier.len().is_multiple_of(EVERY_ROUNDS) {
                 let (runs, states) = (counted(known.runs, "run"), counted(known.states, "state"));
@@ -136,15 +137,21 @@ impl ExploreOptions {
                     counted(known.findings.len() as u64, "finding")
                 ));
             }
-        });
+        };
+        let mut finds = Finds::new(&scenario, &origin, &self.out);
+        let explored =
+            explore::explore_observed(&scenario, &settings, &mut on_round, &mut |timeline, found| {
+                finds.add("the search", timeline, found)
+            });
         let is_new = |finding: &Finding| !scenario.known().contains(&finding.failure);
         let mut files = Vec::new();
         for (at, finding) in explored.findings.iter().enumerate() {
-            files.push(keep(self, &scenario, &origin, at, finding, out)?);
+            files.push(keep(&mut finds, &scenario, at, finding, out)?);
             if let Some(advice) = program.conventions.advice(&finding.failure).filter(|_| is_new(finding)) {
                 say!(out, "{}", known::advice_line(&advice));
             }
         }
+        finds.finish();
         let is_cut_short = report_known(scenario.known(), &explored, out);
         if !files.is_empty() {
             let folder = escaped(&self.out.display().to_string());
@@ -207,18 +214,15 @@ fn report_known(known: &KnownFailures, explored: &Explored<CoreConfig, Plan>, ou
 
 /// Saves the timeline of a finding and prints a summary.
 fn keep(
-    args: &ExploreOptions,
+    finds: &mut Finds<'_>,
     simulation: &Core,
-    origin: &Origin,
     at: usize,
     finding: &Finding,
     out: &mut Out,
 ) -> Result<PathBuf, Error> {
     let Finding { failure, root, edits, runs_before, times, .. } = finding;
-    std::fs::create_dir_all(&args.out).map_err(|error| Error::Write(args.out.clone(), error))?;
-    let saved = origin.file(simulation, finding.timeline.clone()).surveyed(simulation, &origin.watch);
-    let path = free_path(&args.out, &format!("{:016x}-{root}", failure.fingerprint()), &saved.to_text());
-    save(&path, Kind::Timeline, &saved.to_text())?;
+    let path =
+        finds.keep(&format!("{:016x}-{root}.json", failure.fingerprint()), &finding.timeline, failure)?;
     let number = at + 1;
     let evidence = escaped(&failure.evidence);
     let mark = known_mark(simulation.known().matching(failure));
@@ -256,16 +260,6 @@ fn in_words(edits: &EditScript) -> String {
         format!("after {after}: {}", changes.join(", "))
     };
     edits.0.iter().map(edit).collect::<Vec<_>>().join("; ")
-}
-
-/// A path in `folder` with this name that does not exist or already has this text. A number is appended to the name of
-/// a file with another text.
-fn free_path(folder: &Path, name: &str, text: &str) -> PathBuf {
-    let names =
-        std::iter::once(format!("{name}.json")).chain((2_u64..).map(|nth| format!("{name}-{nth}.json")));
-    let is_free =
-        |path: &PathBuf| std::fs::read_to_string(path).map_or(!path.exists(), |there| there == text);
-    names.map(|name| folder.join(name)).find(is_free).expect("there are more numbers than files")
 }
 
 fn as_json(explored: &Explored<CoreConfig, Plan>, simulation: &Core, files: &[PathBuf]) -> Value {
@@ -331,23 +325,5 @@ mod tests {
             in_words(&EditScript(vec![Edit { after, changes }])),
             "after n2's \"vote granted\" number 3: without the next fault, other faults from then on"
         );
-    }
-
-    #[test]
-    #[expect(clippy::disallowed_methods, reason = "the folder is a real one")]
-    fn what_another_search_has_left_is_not_replaced() {
-        let folder = std::env::temp_dir().join(format!("explored-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).expect("a folder");
-        let free = |text| free_path(&folder, "kind-1", text);
-        let name = |path: PathBuf| path.file_name().expect("a name").to_string_lossy().into_owned();
-        assert_eq!(name(free("one")), "kind-1.json");
-        std::fs::write(free("one"), "one").expect("it can be written");
-        assert_eq!(name(free("one")), "kind-1.json", "the same may be written again");
-        std::fs::write(free("two"), "two").expect("it can be written");
-        assert_eq!(
-            (name(free("two")), name(free("three"))),
-            ("kind-1-2.json".into(), "kind-1-3.json".into())
-        );
-        std::fs::remove_dir_all(&folder).expect("it can be removed");
     }
 }

@@ -8,7 +8,7 @@ use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, FromArgMatches};
 use serde_json::Value;
 
-use super::options::heading;
+use super::options::{heading, per_million};
 use super::report_files::{HTML, JUNIT, ReportFiles, Reports};
 use crate::files::input::read_text;
 use crate::files::kind::{SWEEP, kind_of};
@@ -17,7 +17,7 @@ use crate::files::parts::{Builds, Part, Parts};
 use crate::files::sweep_result::SweepResult;
 use crate::files::{Destination, Kind, Outputs, corpus_join, is_stdout, write_json};
 use crate::out::{Out, escaped, print_error};
-use crate::report::faults;
+use crate::report::notes;
 use crate::report::summary::print_failures;
 use crate::say;
 use crate::status::{Error, Status};
@@ -36,8 +36,8 @@ pub struct MergeArgs {
     // Before the option, because clap takes each value out of the matches.
     #[command(flatten)]
     is_idle_given: IsIdleGiven,
-    /// Accepted number of runs per million in which no message reaches a server; with more, the exit status is 3.
-    #[arg(long, value_name = "PER_MILLION", default_value_t = IDLE_ALLOWED)]
+    /// Accepted share of runs in which no message reaches a server, such as 5%, or a number per million; with more, the exit status is 3.
+    #[arg(long, value_name = "SHARE", value_parser = per_million, default_value_t = IDLE_ALLOWED)]
     pub idle_allowed: u32,
     /// Add the timelines in the given folders to this one, without duplicates; it is created if it does not exist.
     #[arg(long, value_name = "FOLDER", help_heading = heading::OUTPUT)]
@@ -99,6 +99,7 @@ impl MergeArgs {
 
         parts.print_unfinished();
         let mut whole = Outcome { shard: None, scheduler: None, ..parts.sum() };
+        let ending = whole.conclude(self.idle_allowed);
         write(output, &whole.to_json(), out)?;
         if let Some(target) = &self.corpus {
             for file in corpus_join::join(&folders, target, &whole)? {
@@ -112,16 +113,15 @@ impl MergeArgs {
                 }
             }
         }
-        let ending = whole.status(self.idle_allowed);
         reports.write(&whole, &ending)?;
         if let Some(warning) = whole.coverage.refused_calls_warning() {
             print_error(&escaped(&warning));
         }
         if self.json.is_some() {
             print_failures(&whole, out);
-        }
-        if ending.0 == Status::Clean && self.json.is_none() && faults::none_struck(&whole) {
-            print_error(&ending.1);
+            for line in notes::event_lines(&whole.coverage, &whole.first_seed_by_note) {
+                say!(out, "{line}");
+            }
         }
         Ok(self.announced(ending, out))
     }

@@ -3,6 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `options` | options that several commands have |
+//! | `finds` | prints and saves the failures of a search when it finds them |
 //! | `shrinking` | shrinks and saves one failure, for every command that does |
 //! | `report_files` | the reports of `campaign` and `merge` |
 //! | the others | the commands of these names, with their options |
@@ -11,6 +12,7 @@
 //! program of that time may have a flag of the same name.
 
 pub(crate) mod options;
+mod finds;
 mod shrinking;
 pub(crate) mod report_files;
 pub(crate) mod campaign;
@@ -29,15 +31,14 @@ use std::path::Path;
 use clap::Subcommand;
 
 use crate::configured::Configured;
+use crate::invocation;
 use crate::out::Out;
 use crate::status::{Error, Status};
-use crate::{invocation, watch};
 use bench::BenchOptions;
 use campaign::{CampaignOptions, ShrinkTime};
 use check_determinism::CheckDeterminismOptions;
 use explore::ExploreOptions;
 use logs::LogsOptions;
-use options::HungAfter;
 use replay::{ReplayExtras, ReplayOptions};
 use report_files::ReportFiles;
 use shrink::{ShrinkOptions, TimeLimit};
@@ -114,7 +115,6 @@ impl Command {
 
     pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
         invocation::offer_logs();
-        self.configure_preparation();
         match self {
             Self::Campaign { options, limit, reports } => {
                 campaign::run(options, *limit, reports, program, out)
@@ -126,21 +126,6 @@ impl Command {
             Self::Explore(options) => options.run(program, out),
             Self::CheckDeterminism(options) => options.run(program, out),
             Self::Bench(options) => options.run(program, out),
-        }
-    }
-
-    /// Passes the options of a search to the runs that prepare its simulation.
-    fn configure_preparation(&self) {
-        match self {
-            Self::Campaign { options, .. } => {
-                // The default leaves the limit to `SIM_HUNG_AFTER`.
-                let seconds = Some(options.hung_after_s).filter(|seconds| *seconds != 20);
-                HungAfter { seconds }.apply();
-                watch::set_quiet(options.quiet);
-            }
-            Self::Sweep(options) => watch::set_quiet(options.quiet),
-            Self::Explore(options) => watch::set_quiet(options.quiet),
-            _ => {}
         }
     }
 }

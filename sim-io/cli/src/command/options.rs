@@ -61,6 +61,17 @@ impl Waiting {
     }
 }
 
+/// Parses a share: a percentage such as `2.5%`, or a number per million.
+pub(crate) fn per_million(text: &str) -> Result<u32, &'static str> {
+    let of_percent =
+        |percent: f64| (0.0..=100.0).contains(&percent).then(|| (percent * 10_000.0).round() as u32);
+    let share = match text.strip_suffix('%') {
+        Some(percent) => percent.trim_end().parse().ok().and_then(of_percent),
+        None => text.parse().ok(),
+    };
+    share.ok_or("expected a percentage from 0% to 100%, or a whole number per million")
+}
+
 pub(crate) mod heading {
     pub(crate) const SEARCH: &str = "Search";
     pub(crate) const FAILURES: &str = "Failures";
@@ -97,4 +108,17 @@ pub(crate) fn parsed<A: Args>(line: &str) -> A {
     let command = A::augment_args(clap::Command::new("command").no_binary_name(true));
     let matches = command.try_get_matches_from(line.split_whitespace()).expect(line);
     A::from_arg_matches(&matches).expect(line)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::per_million;
+
+    #[test]
+    fn a_share_is_a_percentage_or_a_number_per_million() {
+        assert_eq!(["25%", "0.07 %", "100%", "25"].map(per_million), [250_000, 700, 1_000_000, 25].map(Ok));
+        for text in ["", "%", "101%", "-1%", "NaN%", "inf%", "5%%", "0.5", "é%"] {
+            assert!(per_million(text).is_err(), "{text}");
+        }
+    }
 }

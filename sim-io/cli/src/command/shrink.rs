@@ -4,6 +4,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use clap::Args;
@@ -95,6 +96,10 @@ impl ShrinkOptions {
             out,
         )?
         else {
+            if settings.stop.load(Ordering::Relaxed) {
+                print_error("interrupted: no run has failed yet, so nothing is saved");
+                return Ok(Status::NotAPass);
+            }
             let passes = Error::Passes(self.what.clone());
             if start.is_failure() && start.simulator_changed() {
                 return Err(Error::Other(format!("{passes}, but {SIMULATOR_CHANGED}")));

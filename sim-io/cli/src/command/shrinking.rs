@@ -18,11 +18,11 @@ use sim_io::simulation::{
     Core, CoreConfig, CoreTimeline, ENDLESS_OPERATIONS, IDLE, PROBING, SimulationConfig,
 };
 use sim_io::story::{Limit, Story, Style};
+use sim_runner::interruption::is_overdue;
 use sim_runner::shrink::{Settings, Shrunk, Watch};
 use sim_runtime::words::counted;
 
 use crate::background::Background;
-use crate::files::milestones::Milestones;
 use crate::files::outcome::{ShrunkRun, further_failures};
 use crate::files::timeline::{CoreFile, Origin, free_path};
 use crate::files::{self, Kind};
@@ -35,9 +35,6 @@ use crate::status::Error;
 
 /// The default of the options that limit the time for shrinking one failure.
 pub(super) const USUAL_TIME: &str = "10m";
-
-/// After a signal, runs in progress and the explanation get this long.
-const GRACE: Duration = Duration::from_secs(3);
 
 type ShrunkTimeline = Shrunk<CoreConfig, Plan>;
 
@@ -94,7 +91,7 @@ impl Target<'_> {
 }
 
 /// Shrinks `start` for at most `time`, saves the result at `target` and prints a summary. `settings.stop` is set by signals. Returns
-/// `None` when `start` passes.
+/// `None` when `start` passes, or a signal has left no time for its run.
 ///
 /// # Errors
 /// When the file cannot be written.
@@ -108,17 +105,16 @@ pub(super) fn shrink_to(
     quiet: bool,
     out: &mut Out,
 ) -> Result<Option<Explained>, Error> {
+    // Announcements would be about runs that the user cannot repeat.
+    crate::watch::set_quiet(true);
     let file = &target.file(simulation, &|_| false);
     let (began, watch, stop) = (Instant::now(), Arc::new(Watch::default()), Arc::<AtomicBool>::default());
     let save = |saved: &CoreFile| files::save(file, Kind::Timeline, &saved.to_text());
     let save_best = || {
         let Some((best, report)) = watch.best() else { return Ok(None) };
-        save(&origin.file(simulation, best.timeline.clone()).with_report(&report, Milestones::default()))
-            .map(|()| Some(best))
+        save(&origin.file_of_run(simulation, best.timeline.clone(), &report)).map(|()| Some(best))
     };
     let is_signalled = || settings.stop.load(Ordering::Relaxed);
-    let mut signalled_at = None;
-    let mut has_time = || !is_signalled() || signalled_at.get_or_insert_with(Instant::now).elapsed() < GRACE;
 
     let shrinking = {
         let (simulation, timeline, watch) = (simulation.clone(), start.clone(), watch.clone());
@@ -137,7 +133,7 @@ pub(super) fn shrink_to(
     if !has_ended {
         stop.store(true, Ordering::Relaxed);
         save_best()?;
-        has_ended = shrinking.wait_while(|| has_time() || watch.best().is_none());
+        has_ended = shrinking.wait_while(|| !is_overdue());
     }
     let interrupted = !has_ended || shrinking.finish().is_some_and(|shrunk| shrunk.interrupted);
     let cut_short = match (interrupted, is_signalled()) {
@@ -163,7 +159,7 @@ pub(super) fn shrink_to(
     let is_explained = explaining.wait_while(|| {
         let line = || format!("saved {}; explaining the failure", escaped(&file.display().to_string()));
         progress.show(shrunk.tried, line, line);
-        has_time()
+        !is_overdue()
     });
     progress.finish();
     let explained = is_explained.then(|| explaining.finish());

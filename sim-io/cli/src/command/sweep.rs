@@ -14,16 +14,17 @@ use clap::builder::{PossibleValuesParser, TypedValueParser};
 use serde_json::json;
 use sim_io::nemesis::PlannedCustomFault;
 use sim_io::simulation::{AnyParameters, Core, CoreTimeline};
-use sim_io::sweep::{Sweep, SweepFault, SweepFinding, SweepProgress, SweepReport};
+use sim_io::sweep::{Sweep, SweepFault, SweepProgress, SweepReport};
 use sim_runner::known;
 use sim_runtime::verdict::Category;
 
+use super::finds::Finds;
 use super::options::{ResultFile, Workers, heading};
 use super::shrinking;
 use crate::configured::Configured;
 use crate::files::sweep_result::Setup;
-use crate::files::timeline::{CoreFile, Origin, free_path, program_version};
-use crate::files::{Kind, Outputs, save, write_json, write_text};
+use crate::files::timeline::{Origin, program_version};
+use crate::files::{Kind, Outputs, write_json, write_text};
 use crate::invocation::{reproduce, reproduce_file, reproduce_file_with};
 use crate::numbers::grouped;
 use crate::out::Out;
@@ -33,7 +34,7 @@ use crate::seed_or_file::SeedOrFile;
 use crate::seeds::duration;
 use crate::shard::{Scheduler, Shard};
 use crate::status::{Error, Status};
-use crate::{say, signals};
+use crate::{say, signals, watch};
 
 const FAULTS: &str = "Faults";
 
@@ -90,7 +91,7 @@ pub(crate) struct SweepOptions {
     pub(crate) result: ResultFile,
     /// Print only failures and totals.
     #[arg(long, help_heading = heading::OUTPUT)]
-    pub(super) quiet: bool,
+    quiet: bool,
 }
 
 fn fault_parser() -> impl TypedValueParser<Value = SweepFault> {
@@ -109,6 +110,7 @@ fn start_time(text: &str) -> Result<Duration, String> {
 impl SweepOptions {
     /// Sweeps, saves the failures and prints the result.
     pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
+        watch::set_quiet(self.quiet);
         let mut outputs = Outputs::default();
         let file = outputs.open(self.result.json.as_deref(), Kind::Result)?;
         let page = outputs.open(self.html.as_deref(), Kind::Page)?;
@@ -119,11 +121,16 @@ impl SweepOptions {
 
         let mut progress = Progress::endless(self.quiet);
         let sweep = self.sweep(simulation.clone(), saved.timeline()).stop_on(stop.clone());
-        let mut report = sweep.run_with_progress(|SweepProgress { runs, planned, failed, .. }| {
+        let mut on_run = |SweepProgress { runs, planned, failed, .. }| {
             let line =
                 || format!("{} of {} runs, {} failed", grouped(runs), grouped(planned), grouped(failed));
             progress.show(runs, line, line);
-        });
+        };
+        let mut finds = Finds::new(&simulation, &origin, &self.out);
+        let mut report =
+            sweep.run_observed(&|pilot| watch::before_seeds(pilot), &mut on_run, &mut |timeline, found| {
+                finds.add("the sweep", timeline, found)
+            });
         progress.finish();
 
         if !self.quiet {
@@ -134,7 +141,8 @@ impl SweepOptions {
         }
         let mut paths = Vec::new();
         for finding in &mut report.findings {
-            let path = self.save(&simulation, &origin, finding)?;
+            let name = format!("{:016x}-{}.json", finding.failure.fingerprint(), finding.timeline.seed);
+            let path = finds.keep(&name, &finding.timeline, &finding.failure)?;
             finding.reproduce = Some(reproduce_file(&path));
             finding.lines().iter().for_each(|line| say!(out, "{line}"));
             if let Some(advice) = program.conventions.advice(&finding.failure).filter(|_| !finding.is_known) {
@@ -142,6 +150,7 @@ impl SweepOptions {
             }
             paths.push(path);
         }
+        finds.finish();
         let shard = self.shard.unwrap_or(Shard::WHOLE);
         let part = self.shard.map(|shard| format!(", shard {shard}")).unwrap_or_default();
         write_text(page, &report.page(&format!("{}, sweep of {}{part}", simulation.name(), self.what)))?;
@@ -214,41 +223,15 @@ impl SweepOptions {
             _ if self.no_planned_faults => {
                 timeline.plan.faults.clear();
                 PlannedCustomFault::take_from(&mut timeline);
-                let name = format!("pilot-{}", timeline.seed);
-                reproduce_file(&self.write(simulation, &name, &origin.file(simulation, timeline))?)
+                let name = format!("pilot-{}.json", timeline.seed);
+                let finds = Finds::new(simulation, origin, &self.out);
+                reproduce_file(&finds.save(&name, &origin.file(simulation, timeline))?)
             }
             SeedOrFile::Seed(seed) => reproduce(*seed, &origin.arguments),
             SeedOrFile::File(path) => reproduce_file_with(path, given),
         };
         crate::report::run::print_reproduction(&command, out);
         Ok(())
-    }
-
-    fn save(
-        &self,
-        simulation: &Core,
-        origin: &Origin,
-        finding: &SweepFinding<AnyParameters>,
-    ) -> Result<PathBuf, Error> {
-        let file = origin.file(simulation, finding.timeline.clone());
-        // A run that hangs would hang again, and take this process with it.
-        let file = if finding.failure.category == Category::Hung {
-            file
-        } else {
-            file.surveyed(simulation, &origin.watch)
-        };
-        let name = format!("{:016x}-{}", finding.failure.fingerprint(), finding.timeline.seed);
-        self.write(simulation, &name, &file)
-    }
-
-    /// Writes a timeline file to the folder, over no file with another timeline.
-    fn write(&self, simulation: &Core, name: &str, file: &CoreFile) -> Result<PathBuf, Error> {
-        let text = file.to_text();
-        std::fs::create_dir_all(&self.out).map_err(|error| Error::Write(self.out.clone(), error))?;
-        let path =
-            free_path(simulation, &self.out.join(format!("{name}.json")), &|old| old.to_text() == text);
-        save(&path, Kind::Timeline, &text)?;
-        Ok(path)
     }
 
     fn shrink_findings(

@@ -24,6 +24,9 @@ pub(super) fn read(file: &Path) -> Result<Outcome, Error> {
         let (runs, seeds) = (counted(outcome.runs, "run"), counted(outcome.share(), "seed"));
         return Err(invalid(format!("it has {runs} for {seeds}")));
     }
+    if outcome.abandoned_seeds.len() as u64 > outcome.share() - outcome.runs {
+        return Err(invalid("it has more abandoned seeds than seeds without a run".to_owned()));
+    }
     Ok(outcome)
 }
 

@@ -56,6 +56,10 @@ impl Watch {
         )
     }
 
+    pub(crate) fn can_trace(&self) -> bool {
+        self.0.is_some()
+    }
+
     /// Calls `run`, and returns the files that its runs have read.
     pub(crate) fn during(&self, run: &mut dyn FnMut()) -> Files {
         let Some((tracer, named)) = self.0.as_deref() else {

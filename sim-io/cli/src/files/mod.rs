@@ -26,6 +26,7 @@ pub(crate) mod timeline;
 pub(crate) mod corpus;
 // Results of searches, and their sum over shards and over stops.
 pub(crate) mod parts;
+pub(crate) mod faults;
 pub(crate) mod outcome;
 mod campaign_part;
 pub(crate) mod sweep_result;

@@ -26,10 +26,10 @@ use sim_runtime::device::Coverage;
 use sim_runtime::verdict::{Category, Failure, Findings};
 
 use super::corpus::CorpusOutcome;
+use super::faults;
 use super::inputs::Inputs;
 use crate::invocation::reproduce;
 use crate::numbers::{counted, grouped, per_second};
-use crate::report::faults;
 use crate::seeds::Seeds;
 use crate::shard::{Scheduler, Shard};
 use crate::status::Status;
@@ -160,6 +160,9 @@ pub struct Outcome {
     /// Present if the seeds that were not run follow the others in this direction.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) unfinished: Option<Direction>,
+    /// The exceptions to that: seeds that were under way at a signal.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) abandoned_seeds: Vec<u64>,
     /// The checksum of the executable. Releases 97254d4 and 0502f30 did not write one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) program: Option<String>,
@@ -198,6 +201,12 @@ pub struct Outcome {
     /// What the runs did not check, in words.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) not_checked: Vec<String>,
+    /// The lowest seed that has each note of `coverage`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) first_seed_by_note: BTreeMap<String, u64>,
+    /// The reasons for the exit status 3, in words.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) not_a_pass: Vec<String>,
     /// Distributions of some counters over the runs.
     pub distributions: BTreeMap<String, Distribution>,
     /// Enabled events that never happened.
@@ -227,14 +236,12 @@ pub struct Outcome {
 
 impl Outcome {
     /// The outcome of the runs in `summary`, which are of a campaign over `seeds` with the program's `flags`.
-    #[expect(clippy::too_many_arguments, reason = "each is a part of the result")]
     pub(crate) fn of(
         seeds: &Seeds,
         shard: Option<Shard>,
         flags: &[String],
         scenario: &Core,
         summary: &Summary,
-        run_digests: BTreeMap<u64, u64>,
         elapsed: Duration,
         stopped: Option<Stopped>,
     ) -> Self {
@@ -265,6 +272,7 @@ impl Outcome {
             shard,
             scheduler: shard.and_then(|_| Scheduler::current()),
             unfinished: None,
+            abandoned_seeds: Vec::new(),
             program: None,
             inputs: Inputs::default(),
             flags: flags.join(" "),
@@ -274,13 +282,15 @@ impl Outcome {
             digest: hex(summary.digest),
             wall_ms: elapsed.as_millis() as u64,
             seeds_per_second: per_second(summary.runs, elapsed),
-            run_digests: run_digests.into_iter().map(|(seed, digest)| (seed, hex(digest))).collect(),
+            run_digests: BTreeMap::new(),
             stopped,
             interrupted: stopped == Some(Stopped::Interrupt),
             verdicts: Category::ALL.iter().map(|c| (*c, summary.count(*c))).collect(),
             coverage: summary.coverage.clone(),
             refused_calls: refused_calls(&summary.coverage),
             not_checked: not_checked(&summary.coverage),
+            first_seed_by_note: BTreeMap::new(),
+            not_a_pass: Vec::new(),
             distributions: distributions
                 .map(|(name, values)| ((*name).to_owned(), distribution(values)))
                 .collect(),
@@ -322,6 +332,8 @@ impl Outcome {
         self.run_digests.extend(other.run_digests);
         self.stopped = self.stopped.max(other.stopped);
         self.interrupted |= other.interrupted;
+        self.abandoned_seeds.extend(other.abandoned_seeds);
+        keep_lowest(&mut self.first_seed_by_note, other.first_seed_by_note);
         add(&mut self.verdicts, other.verdicts);
         self.coverage.merge(&other.coverage);
         self.refused_calls = refused_calls(&self.coverage);
@@ -415,6 +427,28 @@ impl Outcome {
         kinds
     }
 
+    /// Each enabled fault, and how often it struck.
+    pub(crate) fn fault_counts(&self) -> Vec<(&str, u64)> {
+        faults::counts(&self.coverage, self.enabled_faults.as_deref())
+    }
+
+    /// Whether the runs have found no failure, and had none of the enabled faults.
+    pub(crate) fn lacks_faults(&self) -> bool {
+        let counts = self.fault_counts();
+        self.runs > 0
+            && self.failed() == 0
+            && !counts.is_empty()
+            && counts.iter().all(|(_, count)| *count == 0)
+    }
+
+    /// [`Outcome::status`], which it also records for readers of the JSON.
+    pub(crate) fn conclude(&mut self, idle_allowed_per_million: u32) -> (Status, String) {
+        let (status, verdict) = self.status(idle_allowed_per_million);
+        self.not_a_pass =
+            if status == Status::NotAPass { self.gaps(idle_allowed_per_million) } else { Vec::new() };
+        (status, verdict)
+    }
+
     /// The exit status, and the verdict in one line.
     pub fn status(&self, idle_allowed_per_million: u32) -> (Status, String) {
         let (mut reasons, gaps) = (self.failure_counts(), self.gaps(idle_allowed_per_million));
@@ -450,9 +484,6 @@ impl Outcome {
         }
         if !self.refused_calls.is_empty() {
             reasons.push(format!("{} refused", counted(self.refused_calls.values().sum(), "system call")));
-        }
-        if status == Status::Clean && faults::none_struck(self) {
-            reasons.push("faults were enabled, but none struck".to_owned());
         }
         (status, reasons.join("; "))
     }
@@ -493,6 +524,8 @@ impl Outcome {
             gaps.push(format!("interrupted: {} of {} run", grouped(self.runs), counted(share, "seed")));
         } else if self.runs == 0 {
             gaps.push("no seeds run".to_owned());
+        } else if self.lacks_faults() {
+            gaps.push(format!("faults were enabled, but none struck in {runs}"));
         }
         if let Some(corpus) = &self.corpus {
             let undecided = corpus.failures.len() - corpus.failed() - corpus.known();
@@ -547,6 +580,13 @@ pub(crate) fn digest(text: &str) -> Result<u64, NotADigest> {
     u64::from_str_radix(text, 16).map_err(|_| NotADigest(text.to_owned()))
 }
 
+pub(crate) fn keep_lowest(seeds: &mut BTreeMap<String, u64>, more: impl IntoIterator<Item = (String, u64)>) {
+    for (key, seed) in more {
+        let lowest = seeds.entry(key).or_insert(seed);
+        *lowest = seed.min(*lowest);
+    }
+}
+
 fn add<K: Ord>(sums: &mut BTreeMap<K, u64>, more: BTreeMap<K, u64>) {
     for (key, n) in more {
         *sums.entry(key).or_default() += n;
@@ -561,7 +601,7 @@ mod tests {
         let runs = verdicts.iter().map(|(_, n)| n).sum();
         let summary = Summary { runs, verdicts: verdicts.iter().copied().collect(), ..Summary::default() };
         let (seeds, simulation) = ("9".parse().expect("seeds"), sim_io::Simulation::new("any"));
-        Outcome::of(&seeds, None, &[], simulation.core(), &summary, BTreeMap::new(), Duration::ZERO, None)
+        Outcome::of(&seeds, None, &[], simulation.core(), &summary, Duration::ZERO, None)
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! `campaign --resume-from`: continues a campaign or a shard that was stopped.
 //!
-//! Invariant: a campaign finishes each seed that it has begun. So the number of runs and their direction tell which seeds
+//! Invariant: a campaign finishes or lists each seed that it has begun. So that list, the number of runs and their direction tell which seeds
 //! a partial result has, and the result of both parts together is that of a campaign without a stop.
 
 use std::io::ErrorKind;
@@ -43,6 +43,7 @@ pub(crate) fn earlier(file: &Path, start: &Outcome, direction: Direction) -> Res
 pub(crate) fn joined(mut earlier: Outcome, mut rest: Outcome) -> Outcome {
     let wall_ms = earlier.wall_ms.saturating_add(rest.wall_ms);
     (earlier.stopped, earlier.interrupted) = (None, false);
+    earlier.abandoned_seeds.clear();
     if rest.corpus.is_some() {
         earlier.corpus = None;
     }

@@ -30,10 +30,14 @@ use super::inputs::Inputs;
 use super::kind::{TIMELINE, other_kind};
 use super::milestones::{Milestones, survey};
 use super::processor::Processor;
-use crate::status::{TIMELINE_FORMAT, Unreadable};
+use crate::background::unless_interrupted;
+use crate::status::{Error, TIMELINE_FORMAT, Unreadable};
 
 /// The version of the simulator. Increase the last number with every change that makes a stored timeline run differently.
 const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+6");
+
+/// Stands in place of the evidence.
+const WITHHELD: &str = "not recorded, since it may quote a secret";
 
 /// The version of this program, a checksum of its executable: two processes that have it run every timeline alike.
 #[expect(clippy::disallowed_methods, reason = "the executable is a real file")]
@@ -168,7 +172,7 @@ impl<P: Parameters> TimelineFile<P> {
     pub(crate) fn with_report(self, report: &RunReport, milestones: Milestones) -> Self {
         let mut expected = Expected::of(report, milestones);
         if self.has_secrets() && !expected.evidence.is_empty() {
-            "not recorded, since it may quote a secret".clone_into(&mut expected.evidence);
+            WITHHELD.clone_into(&mut expected.evidence);
         }
         Self { expected: Some(expected), simulator: Some(SIMULATOR.to_owned()), ..self }
     }
@@ -257,15 +261,6 @@ impl CoreFile {
         Self { files_read, waiting_loops: waiting_loops::of_seed(self.seed), ..self }
             .with_report(&report, milestones)
     }
-
-    /// The same for a run with this failure, where running it again is safe: a run that hangs would block this thread, and
-    /// one that panicked outside its world may do so again.
-    pub(crate) fn surveyed_if_safe(self, simulation: &Core, watch: &Watch, failure: &Failure) -> Self {
-        if failure.category == Category::Hung {
-            return self;
-        }
-        catch_unwind(AssertUnwindSafe(|| self.clone().surveyed(simulation, watch))).unwrap_or(self)
-    }
 }
 
 /// What a simulation was built from. It is taken before the first run, since files may change while a command runs.
@@ -286,6 +281,38 @@ impl Origin {
             processor: self.processor.clone(),
             ..CoreFile::of(simulation.name(), &self.arguments, timeline)
         }
+    }
+
+    /// The same with the result of a finished run. Its files were not traced, so it may have read a secret.
+    pub(crate) fn file_of_run(
+        &self,
+        simulation: &Core,
+        timeline: CoreTimeline,
+        report: &RunReport,
+    ) -> CoreFile {
+        let mut file = self.file(simulation, timeline).with_report(report, Milestones::default());
+        if let Some(expected) = file.expected.as_mut().filter(|_| self.watch.can_trace()) {
+            WITHHELD.clone_into(&mut expected.evidence);
+        }
+        file
+    }
+
+    /// The same with the result of a further run, or `None` if a signal leaves no time for that. A run that hangs is not repeated,
+    /// and one that panics outside its world has no result.
+    pub(crate) fn file_of_failure(
+        &self,
+        simulation: &Core,
+        timeline: CoreTimeline,
+        failure: &Failure,
+    ) -> Result<Option<CoreFile>, Error> {
+        let (file, simulation, watch) =
+            (self.file(simulation, timeline), simulation.clone(), self.watch.clone());
+        if failure.category == Category::Hung {
+            return Ok(Some(file));
+        }
+        unless_interrupted(move || {
+            catch_unwind(AssertUnwindSafe(|| file.clone().surveyed(&simulation, &watch))).unwrap_or(file)
+        })
     }
 }
 

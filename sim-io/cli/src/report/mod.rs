@@ -6,7 +6,6 @@
 //! | `run` | the verdict and the story of one run |
 //! | `changes` | how the flags and files of a replay differ from those in its timeline file |
 //! | `comparison` | how a run differs from the result in its timeline file |
-//! | `faults` | how often each fault struck in a campaign |
 //! | `table` | all counters of a campaign |
 //! | `summary` | its failures and totals |
 //! | `pull_request` | the same as Markdown |
@@ -16,7 +15,6 @@ pub(crate) mod notes;
 pub(crate) mod run;
 pub(crate) mod changes;
 pub(crate) mod comparison;
-pub(crate) mod faults;
 pub(crate) mod table;
 pub(crate) mod summary;
 pub(crate) mod pull_request;

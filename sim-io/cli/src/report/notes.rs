@@ -1,6 +1,8 @@
 //! What a reader should know of runs even if they pass: how much of their plan they carried out, the counters that are notes, and
 //! what they did not check.
 
+use std::collections::BTreeMap;
+
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
 
@@ -18,16 +20,17 @@ pub mod planned {
     pub const ACKNOWLEDGED_AFTER_FAULTS: &str = "planned operations acknowledged after the faults";
 }
 
-/// The lines for the counters of one run or many.
-pub(crate) fn lines(coverage: &Coverage) -> Vec<String> {
-    [event_lines(coverage), not_checked_lines(coverage)].concat()
+/// The lines for the counters of one run or many. A campaign has `first_seeds` for its notes.
+pub(crate) fn lines(coverage: &Coverage, first_seeds: &BTreeMap<String, u64>) -> Vec<String> {
+    [event_lines(coverage, first_seeds), not_checked_lines(coverage)].concat()
 }
 
-pub(super) fn event_lines(coverage: &Coverage) -> Vec<String> {
-    let notes =
-        coverage.counters().filter(|(counter, count)| matches!(counter, Counter::Note(_)) && *count > 0);
-    let notes =
-        notes.map(|(counter, count)| format!("{} {}", escaped(&counter.shown()), counted(count, "time")));
+pub(crate) fn event_lines(coverage: &Coverage, first_seeds: &BTreeMap<String, u64>) -> Vec<String> {
+    let notes = coverage.counters().filter(|(_, count)| *count > 0).filter_map(|(counter, count)| {
+        let Counter::Note(note) = counter else { return None };
+        let seed = first_seeds.get(note).map(|seed| format!(", first in seed {seed}")).unwrap_or_default();
+        Some(format!("{} {}{seed}", escaped(&counter.shown()), counted(count, "time")))
+    });
     acknowledged(coverage).into_iter().chain(notes).chain(stacks(coverage)).collect()
 }
 

@@ -10,6 +10,7 @@ use sim_runtime::verdict::Category;
 
 use super::notes;
 use super::summary::known_mark;
+use crate::background::unless_interrupted;
 use crate::files::outcome::{Failed, Outcome};
 use crate::out::escaped;
 
@@ -22,7 +23,9 @@ pub(crate) fn summary(simulation: &Core, outcome: &Outcome, verdict: &str) -> St
     if let Some(warning) = outcome.coverage.refused_calls_warning() {
         text += &format!("    {}\n\n", escaped(&warning));
     }
-    for line in outcome.known_lines().into_iter().chain(notes::lines(&outcome.coverage)) {
+    for line in
+        outcome.known_lines().into_iter().chain(notes::lines(&outcome.coverage, &outcome.first_seed_by_note))
+    {
         text += &format!("    {line}\n\n");
     }
     let mut add = |failure: FailureSummary| write!(text, "{failure}").expect("a string takes it");
@@ -44,16 +47,17 @@ pub(crate) fn summary(simulation: &Core, outcome: &Outcome, verdict: &str) -> St
     }
     for runs in outcome.kinds().iter().take(KINDS) {
         let Failed { seed, verdict, property, evidence, reproduce, known, .. } = runs[0];
+        let (simulation, seed) = (simulation.clone(), *seed);
+        let tell = move || simulation.tell(&simulation.timeline(seed)).1;
         // A run that hangs would hang again, and a known failure needs no explanation.
-        let told = (*verdict != Category::Hung && known.is_none())
-            .then(|| simulation.tell(&simulation.timeline(*seed)).1);
+        let told = (*verdict != Category::Hung && known.is_none()).then(|| unless_interrupted(tell).ok()?);
         let lines = |story: sim_io::story::Story| story.lines(Limit::default(), Style::default());
         add(FailureSummary {
             program: program.clone(),
             run: format!("seed {seed}"),
             what: format!("{}{verdict}: {property}: {evidence}", known_mark(known.as_deref())),
             reproduce: reproduce.clone(),
-            story: told.map(lines).unwrap_or_default(),
+            story: told.flatten().map(lines).unwrap_or_default(),
         });
     }
     text

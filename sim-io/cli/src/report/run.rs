@@ -1,5 +1,7 @@
 //! The result of one run, as text and as JSON.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Value, json};
 use sim_io::story::{Limit, Story};
 use sim_runtime::verdict::{Failure, RunReport};
@@ -33,7 +35,7 @@ pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
     say!(out, "  digest {:016x} (behaviour {behaviour:016x}, draws {draws:016x})", report.digest());
     let (records, steps) = (counted(report.records, "record"), counted(report.steps, "step"));
     say!(out, "  {} ms of virtual time, {records}, {steps}", report.virtual_ns / 1_000_000);
-    for line in notes::lines(&report.coverage) {
+    for line in notes::lines(&report.coverage, &BTreeMap::new()) {
         say!(out, "  {line}");
     }
     if let Some(warning) = report.coverage.refused_calls_warning() {

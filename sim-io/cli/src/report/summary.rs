@@ -8,10 +8,10 @@ use sim_io::checks::OPERATIONS_OK;
 use sim_runner::known;
 use sim_runtime::counter;
 
-use super::{faults, notes, table};
+use super::{notes, table};
 use crate::files::corpus::FailedFile;
 use crate::files::outcome::{Failed, Outcome, Stopped};
-use crate::numbers::{counted, grouped, per_second};
+use crate::numbers::{counted, grouped, per_second, seed_list};
 use crate::out::{Out, escaped, escaped_lines};
 use crate::say;
 use crate::seeds::Seeds;
@@ -121,7 +121,7 @@ pub(super) fn totals(outcome: &Outcome) -> Vec<String> {
         let operations = counted(operations, "operation");
         lines.push(format!("{operations} completed; per run: minimum {fewest}, median {median}"));
     }
-    lines.extend(notes::event_lines(&outcome.coverage));
+    lines.extend(notes::event_lines(&outcome.coverage, &outcome.first_seed_by_note));
     if !outcome.premise.is_empty() {
         let rules: Vec<_> = outcome
             .premise
@@ -147,11 +147,23 @@ pub(super) fn untested(outcome: &Outcome) -> Vec<String> {
     gaps.chain(others).chain(files).collect()
 }
 
+/// For a campaign in which no fault struck.
+pub(crate) fn advice_on_faults(outcome: &Outcome) -> Option<String> {
+    let need = match outcome.fault_counts()[..] {
+        [("bridge", _)] => "`bridge` needs three nodes",
+        [("kill_process", _)] => "`kill_process` needs a server with child processes",
+        _ => "a fault needs a target, and a run that lasts until it is due",
+    };
+    (outcome.lacks_faults() && !outcome.interrupted).then(|| {
+        format!("help: {need}; run more seeds, or choose other faults from sim-io/docs/reference/faults.md")
+    })
+}
+
 /// Kinds of faults on one line, unless the user has chosen them by name.
 const FAULTS: usize = 6;
 
 fn faults_line(outcome: &Outcome) -> Option<String> {
-    let mut totals = faults::counts(outcome);
+    let mut totals = outcome.fault_counts();
     totals.retain(|(_, total)| *total > 0);
     let most = if outcome.enabled_faults.is_some() { totals.len() } else { FAULTS };
     let mut faults: Vec<_> = totals
@@ -200,6 +212,9 @@ fn print_digest(outcome: &Outcome, out: &mut Out) {
         Some(Stopped::Failure) => say!(out, "stopped at the first failure: {runs} of {share} run"),
         // The verdict says so.
         Some(Stopped::Interrupt) | None => {}
+    }
+    if !outcome.abandoned_seeds.is_empty() {
+        say!(out, "begun, but not finished: {}", seed_list(&outcome.abandoned_seeds));
     }
     let shard = outcome.shard.map(|shard| format!(", shard {shard}")).unwrap_or_default();
     let seeds = match outcome.stopped {

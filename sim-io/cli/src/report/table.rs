@@ -9,7 +9,6 @@ use sim_runner::scenario::Scenario;
 use sim_runtime::counter::Counter;
 use sim_runtime::verdict::Category;
 
-use super::faults;
 use crate::files::outcome::Outcome;
 use crate::numbers::counted;
 use crate::out::{Out, escaped};
@@ -75,7 +74,7 @@ pub(crate) fn not_covered(outcome: &Outcome) -> Vec<String> {
     if is_by_name {
         counters.retain(|name| !FaultKind::ALL.iter().any(|kind| kind.counters().contains(name)));
         counters.retain(|name| matches!(Counter::of_stored_name(name), Counter::Other(_) | Counter::Note(_)));
-        let unstruck = faults::counts(outcome).into_iter().filter(|(_, count)| *count == 0);
+        let unstruck = outcome.fault_counts().into_iter().filter(|(_, count)| *count == 0);
         let names: Vec<_> = unstruck.map(|(name, _)| name).collect();
         faults =
             (!names.is_empty()).then(|| format!("{} (enabled, never struck in {runs})", names.join(", ")));

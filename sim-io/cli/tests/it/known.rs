@@ -31,7 +31,8 @@ struct Flags {
 
 fn simulation(&Flags { loses, ends, crashes, forgets }: &Flags) -> Simulation {
     let simulation = Simulation::new("store").duration(Duration::from_millis(100));
-    simulation.faults(PlanConfig::only(&[FaultKind::Kill])).processes(1, move |_| async move {
+    let faults = if forgets { PlanConfig::only(&[FaultKind::Kill]) } else { PlanConfig::none() };
+    simulation.faults(faults).processes(1, move |_| async move {
         let world = Handle::current();
         let has_restarted = sim_io::fs::read("/state").await.is_ok();
         if if forgets { has_restarted } else { world.seed().is_multiple_of(loses) } {

@@ -1,8 +1,10 @@
 //! Refused calls and runs that differ, in the results of the commands.
 #![allow(clippy::disallowed_methods, reason = "the commands run in real processes")]
 
+mod at_once;
 mod inputs;
 mod known;
+mod layers;
 mod logs;
 mod replaying;
 mod reports;

@@ -37,15 +37,12 @@ pub(crate) fn add(
     seed::draw(cluster, aimed(cluster, own.fold(simulation, Simulation::custom_fault)), pace)
 }
 
-/// The names of the enabled faults that a cluster of this size can have.
+/// The names of the enabled faults that a cluster of this size can have. An only fault stays, so that its absence is no pass.
 fn possible_faults(cluster: &Cluster) -> Vec<String> {
     let nodes = cluster.hosts.len() + usize::from(cluster.test.clients);
-    let enabled = cluster
-        .test
-        .faults
-        .enabled
-        .iter()
-        .filter(|fault| nodes > 2 || **fault != Fault::Kind(FaultKind::Bridge));
+    let enabled = cluster.test.faults.enabled.iter().filter(|fault| {
+        nodes > 2 || cluster.test.faults.enabled.len() == 1 || **fault != Fault::Kind(FaultKind::Bridge)
+    });
     enabled.map(|fault| fault.name().to_owned()).collect()
 }
 

@@ -88,11 +88,16 @@ fn only_enabled_faults_are_not_covered_and_they_have_their_names() {
 }
 
 #[test]
-fn a_pass_in_which_no_fault_struck_says_so() {
-    let project = Project::scripted("workload: unique-ids, operations: 3", "n=$((n + 1)); ok $n");
-    let verdict = "no failure in 1 run; faults were enabled, but none struck";
-    project.run("campaign --seeds 1 --faults kill_process --quiet --json 1.json").expect(0, &[verdict]);
-    project.run("merge 1.json").expect(0, &[verdict]);
+fn a_campaign_in_which_no_fault_struck_is_not_a_pass() {
+    let project =
+        Project::new("services:\n  db: {command: sleep 1000}\nx-faultrun: {client: sleep 1, clients: 1}");
+    let verdict = "faults were enabled, but none struck in 2 runs";
+    for fault in ["kill_process", "bridge"] {
+        let campaign = format!("campaign --seeds 2 --faults {fault} --quiet --json 1.json");
+        project.run(&campaign).expect(3, &[verdict, &format!("help: `{fault}` needs ")]);
+        project.run("merge 1.json --junit r.xml").expect(3, &[verdict, "\"not_a_pass\""]);
+        assert!(project.read("1.json").contains(verdict) && project.read("r.xml").contains("<error "));
+    }
 }
 
 #[test]

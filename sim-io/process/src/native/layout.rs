@@ -4,6 +4,8 @@
 use std::io::{self, Write};
 use std::sync::OnceLock;
 
+use sim_runtime::counter::FIX_ADDRESSES;
+
 static IS_REFUSED: OnceLock<bool> = OnceLock::new();
 
 /// Applies to the programs that this thread executes. Makes one system call and allocates nothing.
@@ -26,7 +28,7 @@ pub(super) fn warn_if_refused() {
         let warning = format!(
             "warning: cannot switch off address space randomisation: `personality` fails: {}\n  \
              note: the addresses in node processes differ from run to run, so a seed may not repeat\n  \
-             help: allow `personality(ADDR_NO_RANDOMIZE)` in the seccomp profile of the container\n",
+             help: {FIX_ADDRESSES}\n",
             io::Error::last_os_error()
         );
         // Past the capture of the test harness. A closed standard error must not fail the run.

@@ -249,8 +249,11 @@ fn run(main: Main, simulation: UnixStream, unsupervised: Unsupervised) -> ! {
         libc::sigfillset(&raw mut all);
         libc::pthread_sigmask(libc::SIG_BLOCK, &raw const all, std::ptr::null_mut());
     }
-    // A simulation that is gone needs no answer.
-    let _ = send_listener(&simulation, listener);
+    // A simulation that ended before `PR_SET_PDEATHSIG` took effect sends no signal.
+    if send_listener(&simulation, listener).is_err() {
+        // SAFETY: it has no demands.
+        unsafe { libc::_exit(1) };
+    }
     drop(simulation);
     loop {
         // SAFETY: it has no demands. The process ends with its main thread.

@@ -28,7 +28,7 @@ const MESSAGE_TAKES: Duration = Duration::from_micros(50);
 
 /// The thread has stopped. A message is no progress: it takes no virtual time, so a loop that only logs would never end.
 pub(super) async fn note_event(thread: &Thread, event: Option<&Event>) {
-    status::offer_sometimes(thread).await;
+    status::offer_sometimes();
     match event {
         Some(Event::Call(call)) if HostCall::of(call) == Some(HostCall::Exported) => {
             note_silence(thread, MESSAGE_TAKES).await;
@@ -45,8 +45,8 @@ fn note_progress(launch: &Launch) {
 /// `thread` has made no call for `waited` more. At the limit, this ends the run and never returns.
 pub(super) async fn note_silence(thread: &Thread, waited: Duration) {
     match waited > MESSAGE_TAKES {
-        true => status::offer(thread).await,
-        false => status::offer_sometimes(thread).await,
+        true => status::offer(),
+        false => status::offer_sometimes(),
     }
     let launch = &thread.process.launch;
     let silent_for = launch.silent_for.get() + waited;

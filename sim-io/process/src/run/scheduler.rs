@@ -8,7 +8,7 @@ use futures::future::LocalBoxFuture;
 use sim_io::fs::Disks;
 use sim_ordered::OrderedMap;
 use sim_runtime::Handle;
-use sim_runtime::counter::Counter;
+use sim_runtime::counter::RANDOM_ADDRESSES;
 
 use super::parking::Parking;
 use super::thread::live;
@@ -25,10 +25,6 @@ use crate::objects::OpenFile;
 use crate::objects::pipe::PipeEnd;
 use crate::objects::stdio::StandardStream;
 use crate::syscalls::table;
-
-const RANDOM_ADDRESSES: Counter<'_> = Counter::Note(
-    "a seed may not repeat, since `personality` is forbidden: a program started with random addresses",
-);
 
 /// A program and its descendants. Dropping it kills them.
 pub(crate) struct Running {

@@ -16,19 +16,14 @@ use std::cell::Cell;
 use sim_runtime::{Handle, NodeId, status};
 
 use super::waits::waits_of;
-use crate::machine::Thread;
 
-/// Lets the command show the status. Never returns if that gives the run up.
-pub(super) async fn offer(thread: &Thread) {
-    if status::offer(describe).is_break() {
-        Handle::current().end_run();
-        thread.process.launch.has_ended_run.set(true);
-        std::future::pending().await
-    }
+/// Lets the command show the status.
+pub(super) fn offer() {
+    status::offer(describe);
 }
 
 /// For frequent events. The command reads the real clock, which is dear while the time stamp counter is trapped.
-pub(super) async fn offer_sometimes(thread: &Thread) {
+pub(super) fn offer_sometimes() {
     const EVENTS_PER_OFFER: u32 = 256;
     thread_local! {
         static EVENTS: Cell<u32> = const { Cell::new(0) };
@@ -36,7 +31,7 @@ pub(super) async fn offer_sometimes(thread: &Thread) {
     if EVENTS.replace(EVENTS.get().wrapping_add(1)).is_multiple_of(EVENTS_PER_OFFER)
         || status::is_interrupted()
     {
-        offer(thread).await;
+        offer();
     }
 }
 

@@ -32,7 +32,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use sim_ordered::OrderedSet;
-use sim_runner::campaign::{self, MOST_JOBS, Settings, Summary};
+use sim_runner::campaign::{self, Event, Found, MOST_JOBS, Observed, Settings};
 use sim_runner::known;
 use sim_runner::scenario::Scenario;
 use sim_runtime::World;
@@ -224,16 +224,37 @@ impl<P: Parameters> Sweep<P> {
 
     /// [`Sweep::run`], with a call after each run.
     pub fn run_with_progress(self, mut on_run: impl FnMut(SweepProgress)) -> SweepReport<P> {
-        self.core.run(&mut on_run).typed()
+        self.core.run(&|run| run(), &mut on_run, &mut |_, _| {}).typed()
+    }
+
+    /// [`Sweep::run_with_progress`] for a command. `watch_pilot` calls the pilot run, and `on_found` gets each kind of failure at once.
+    #[doc(hidden)]
+    pub fn run_observed(
+        self,
+        watch_pilot: &WatchPilot<'_>,
+        on_run: &mut dyn FnMut(SweepProgress),
+        on_found: &mut OnFound<'_>,
+    ) -> SweepReport<P> {
+        self.core.run(watch_pilot, on_run, on_found).typed()
     }
 }
 
+type WatchPilot<'a> = dyn Fn(&mut dyn FnMut()) + 'a;
+type OnFound<'a> = dyn FnMut(&CoreTimeline, Found<'_>) + 'a;
+
 impl CoreSweep {
     #[expect(clippy::disallowed_methods, reason = "the budget is one of real time")]
-    fn run(self, on_run: &mut dyn FnMut(SweepProgress)) -> SweepReport<AnyParameters> {
+    fn run(
+        self,
+        watch_pilot: &WatchPilot<'_>,
+        on_run: &mut dyn FnMut(SweepProgress),
+        on_found: &mut OnFound<'_>,
+    ) -> SweepReport<AnyParameters> {
         let deadline = self.max_time.and_then(|time| Instant::now().checked_add(time));
         let from_ns = self.from.as_nanos().try_into().unwrap_or(u64::MAX);
-        let mut pilot = Pilot::run(&self.simulation, &self.timeline, from_ns);
+        let mut pilot = None;
+        watch_pilot(&mut || pilot = Some(Pilot::run(&self.simulation, &self.timeline, from_ns)));
+        let mut pilot = pilot.expect("the function was called");
         if pilot.report.findings.category() != Category::Pass {
             // Every strike would be blamed for that.
             (pilot.moments, pilot.classes) = Default::default();
@@ -254,7 +275,11 @@ impl CoreSweep {
         let missed = Arc::new(Mutex::new(OrderedSet::new()));
         let run_one = runner(self.simulation.clone(), strikes.clone(), missed.clone());
         let (mut known_runs, mut cut_short) = (0, OrderedSet::new());
-        let summary = campaign::run_confirmed(run_one, queue, &self.settings, |report, summary| {
+        let observed = campaign::run_observed(run_one, queue, &self.settings, &mut |event| {
+            if let Event::Found(index, found) = event {
+                on_found(&strikes.timeline(strikes.order[index as usize]).0, found);
+            }
+            let Event::Ended(report, summary) = event else { return };
             if let Some(report) = report.filter(|report| report.findings.are_all_known()) {
                 known_runs += 1;
                 cut_short.extend((known::cut_short(&report.coverage) > 0).then_some(report.seed));
@@ -264,14 +289,15 @@ impl CoreSweep {
         });
 
         let is_last = |failure: &Failure| is_fail_fast && !self.simulation.known.contains(failure);
-        let (made, is_interrupted) = counted_runs(&own[..planned], &summary, &is_last);
+        let (made, is_interrupted) = counted_runs(&own[..planned], &observed, &is_last);
         let missed = missed.lock().unwrap_or_else(PoisonError::into_inner);
         let runs = report::Runs {
             own: &own,
             made,
             missed: &missed,
             cut_short: &cut_short,
-            summary: &summary,
+            abandoned: &observed.abandoned,
+            summary: &observed.summary,
             is_interrupted,
         };
         SweepReport::new(self.simulation, &strikes, &runs)
@@ -301,11 +327,12 @@ fn runner(
 
 /// How many of the `planned` runs count, and whether time or a signal has ended the sweep.
 ///
-/// Workers take runs in order and finish them, so those that were made are the first. Runs after the first failure of a sweep
+/// Workers take runs in order, so those that were begun are the first. Runs after the first failure of a sweep
 /// that fails fast are ignored, because their number depends on the workers.
-fn counted_runs(planned: &[u64], summary: &Summary, is_last: &dyn Fn(&Failure) -> bool) -> (usize, bool) {
+fn counted_runs(planned: &[u64], observed: &Observed, is_last: &dyn Fn(&Failure) -> bool) -> (usize, bool) {
+    let Observed { summary, abandoned } = observed;
     match summary.failures.iter().find(|run| run.first.category.is_failure() && is_last(&run.first)) {
-        Some(first) => (planned.partition_point(|index| *index <= first.seed), false),
-        None => (summary.runs as usize, (summary.runs as usize) < planned.len()),
+        Some(first) => (planned.partition_point(|index| *index <= first.seed), !abandoned.is_empty()),
+        None => (summary.runs as usize + abandoned.len(), (summary.runs as usize) < planned.len()),
     }
 }

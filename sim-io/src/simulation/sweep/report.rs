@@ -154,8 +154,10 @@ impl<P> fmt::Debug for SweepReport<P> {
 pub(super) struct Runs<'a> {
     /// All strikes of the shard.
     pub own: &'a [u64],
-    /// How many of them, from the first, were run.
+    /// How many of them, from the first, were begun.
     pub made: usize,
+    /// Those that have no result, because of a signal.
+    pub abandoned: &'a [u64],
     pub missed: &'a OrderedSet<u64>,
     /// Those that a known failure has kept from making all their checks.
     pub cut_short: &'a OrderedSet<u64>,
@@ -194,7 +196,7 @@ impl SweepReport<AnyParameters> {
         for (place, index) in runs.own.iter().enumerate() {
             let strike = strikes.order[*index as usize];
             let mut counts = StrikeCounts { possible: 1, ..StrikeCounts::default() };
-            if place < runs.made {
+            if place < runs.made && !runs.abandoned.contains(index) {
                 *if runs.missed.contains(index) { &mut counts.missed } else { &mut counts.tried } = 1;
                 let at = not_passed.binary_search_by_key(index, |run| run.seed).ok();
                 match at.map(|at| &not_passed[at].first) {

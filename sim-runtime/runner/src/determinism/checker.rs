@@ -55,13 +55,6 @@ pub(super) struct OfSeed {
     pub(super) silent: OrderedSet<Perturbation>,
 }
 
-impl OfSeed {
-    pub(super) fn add(&mut self, other: Self) {
-        self.divergences.extend(other.divergences);
-        self.silent.extend(other.silent);
-    }
-}
-
 /// The first run of a timeline.
 pub(super) struct Baseline {
     pub(super) run: Recording,
@@ -122,8 +115,11 @@ where
     }
 
     /// How many runs there were, and how often each known cause was found.
-    pub(super) fn into_counts(self) -> (u64, Vec<u64>) {
-        (self.runs.into_inner(), self.accepted.into_inner().unwrap_or_else(PoisonError::into_inner))
+    pub(super) fn counts(&self) -> (u64, Vec<u64>) {
+        (
+            self.runs.load(Ordering::Relaxed),
+            self.accepted.lock().unwrap_or_else(PoisonError::into_inner).clone(),
+        )
     }
 
     pub(super) fn check_seed(&self, seed: u64, progress: &dyn Fn(Step)) -> OfSeed {

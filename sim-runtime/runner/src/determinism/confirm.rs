@@ -12,6 +12,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use sim_runtime::ambient::{GuardSupport, HostVariation};
+use sim_runtime::counter::{FIX_ADDRESSES, RANDOM_ADDRESSES};
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, KILLED_FROM_OUTSIDE, RunReport};
@@ -19,6 +20,7 @@ use sim_runtime::verdict::{Category, Failure, KILLED_FROM_OUTSIDE, RunReport};
 use super::cause::{CauseKind, Evidence, explain};
 use super::divergence::{Difference, Side};
 use super::perturbation::Perturbation;
+use super::process::Fresh;
 use super::run_log::{Recording, RunLog};
 use crate::isolation::{as_repeat, isolated, isolated_with};
 use crate::scenario::{Scenario, Timeline, run_in};
@@ -66,7 +68,9 @@ impl Repeater<'_> {
             return report;
         }
         let second = self.isolated(|context| self.try_run(&context));
-        if second.as_ref().and_then(place_of_outside_kill).is_some() {
+        let is_excused =
+            |second| place_of_outside_kill(second).is_some() || agree_despite_addresses(&report, second);
+        if second.as_ref().is_some_and(is_excused) {
             return report;
         }
         let how = match second.as_ref().map(|second| (second.findings.first(), second.digest())) {
@@ -84,16 +88,16 @@ impl Repeater<'_> {
             Some((None, _)) => "the seed passes in a second run".to_owned(),
             None => "the harness panics in a second run".to_owned(),
         };
+        let diagnosis = match has_random_addresses(&report) {
+            true => format!("  likely cause: this machine forbids fixed addresses\n  help: {FIX_ADDRESSES}"),
+            false => self.diagnose(),
+        };
         let failure = Failure {
             category: Category::Nondeterministic,
             property: "runs of one seed differ".to_owned(),
             // Different failures stay different kinds.
             shape: format!("{:016x}", first.fingerprint()),
-            evidence: format!(
-                "the first run fails: {}\n  warning: {how}\n{}",
-                in_words(first),
-                self.diagnose()
-            ),
+            evidence: format!("the first run fails: {}\n  warning: {how}\n{diagnosis}", in_words(first),),
             ..*first
         };
         report.findings.failures.push(failure);
@@ -137,9 +141,13 @@ impl Repeater<'_> {
             }
             _ => cause.to_string(),
         };
+        let in_test = if Fresh::is_command() {
+            ""
+        } else {
+            "add `check_determinism` to the attribute of the test, or "
+        };
         format!(
-            "  {place}\n  likely cause: {cause}\n  help: to narrow it down, add `check_determinism` to the attribute of the \
-             test, or run the command `check-determinism`"
+            "  {place}\n  likely cause: {cause}\n  help: to narrow it down, {in_test}run the command `check-determinism`"
         )
     }
 
@@ -167,7 +175,18 @@ impl Repeater<'_> {
     }
 }
 
-fn place_of_outside_kill(report: &RunReport) -> Option<usize> {
+fn has_random_addresses(report: &RunReport) -> bool {
+    report.coverage.get(&RANDOM_ADDRESSES.stored_name()) > 0
+}
+
+/// Whether two runs agree as far as they can where addresses are random: any output may contain one.
+pub(crate) fn agree_despite_addresses(first: &RunReport, second: &RunReport) -> bool {
+    let [one, other] =
+        [first, second].map(|report| report.findings.first().map(|it| (it.category, &it.property)));
+    has_random_addresses(first) && one == other
+}
+
+pub(crate) fn place_of_outside_kill(report: &RunReport) -> Option<usize> {
     report.findings.failures.iter().position(|failure| failure.property == KILLED_FROM_OUTSIDE)
 }
 

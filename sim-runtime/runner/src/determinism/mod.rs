@@ -40,15 +40,15 @@ use std::sync::PoisonError;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::thread;
 
-use sim_ordered::{CompactSort, OrderedSet};
+use sim_ordered::OrderedSet;
 use sim_runtime::status;
 use sim_runtime::verdict::Category;
 
 use crate::scenario::Scenario;
 
 pub use cause::{Cause, CauseKind};
-pub(crate) use confirm::Repeater;
 pub use confirm::confirm;
+pub(crate) use confirm::{Repeater, agree_despite_addresses, place_of_outside_kill};
 pub use divergence::{Divergence, HostCallNote, Side};
 pub use known::KnownCause;
 pub use perturbation::Perturbation;
@@ -113,6 +113,20 @@ pub struct Checked {
 }
 
 impl Checked {
+    fn add(&mut self, OfSeed { divergences, silent }: OfSeed) {
+        self.seeds += 1;
+        let order = |divergence: &Divergence| (divergence.seed, divergence.perturbation);
+        for divergence in divergences {
+            let at = self.divergences.partition_point(|other| order(other) <= order(&divergence));
+            self.divergences.insert(at, divergence);
+        }
+        for perturbation in silent {
+            if self.skipped.iter().all(|(other, _)| *other != perturbation) {
+                self.skipped.push((perturbation, "a process gave no answer".to_owned()));
+            }
+        }
+    }
+
     /// The verdict over all seeds.
     pub fn category(&self) -> Category {
         if self.divergences.is_empty() { Category::Pass } else { Category::Nondeterministic }
@@ -163,11 +177,13 @@ where
     S::Config: PartialEq + Send + Sync,
     S::Plan: PartialEq + Send + Sync,
 {
-    check_in_steps(scenario, seeds.into_iter().collect(), settings, &|step| {
+    let checked = Mutex::default();
+    check_in_steps(scenario, seeds.into_iter().collect(), settings, &checked, &|step| {
         if let Step::Finished { seeds } = step {
             progress(seeds);
         }
-    })
+    });
+    checked.into_inner().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// How far a check has come.
@@ -182,15 +198,15 @@ pub enum Step {
     Finished { seeds: u64 },
 }
 
-/// [`check`] with more progress. After [`status::interrupt`], it leaves out the seeds that are under way.
+/// [`check`] with more progress. `result` has the finished seeds at any time, so a caller need not wait for the others.
 #[doc(hidden)]
 pub fn check_in_steps<S>(
     scenario: &S,
     seeds: Vec<u64>,
     settings: &Settings,
+    result: &Mutex<Checked>,
     progress: &(dyn Fn(Step) + Sync),
-) -> Checked
-where
+) where
     S: Scenario,
     S::Config: PartialEq + Send + Sync,
     S::Plan: PartialEq + Send + Sync,
@@ -198,20 +214,17 @@ where
     let call = process::count_call();
     match process::part(call) {
         Part::Parent => {}
-        Part::Bystander => return Checked::default(),
+        Part::Bystander => return,
         Part::Child(request, expected, path) => {
             let timeline =
                 serde_json::from_value(request.timeline.clone()).expect("it was written by `check`");
             let recording = perform(scenario, &timeline, &request.conditions);
-            if status::is_interrupted() {
-                return Checked { interrupted: true, ..Checked::default() };
-            }
             process::answer(&path, &Answer::of(recording, &expected));
         }
     }
     let children = Children { fresh: &settings.fresh, call };
     let has_processes = settings.fresh != Fresh::Never;
-    let mut checked = Checked::default();
+    let mut checked = Checked { interrupted: !seeds.is_empty(), ..Checked::default() };
     for perturbation in &settings.perturbations {
         match perturbation.obstacle(has_processes) {
             Some(why) => checked.skipped.push((*perturbation, why.to_owned())),
@@ -220,7 +233,8 @@ where
     }
     let next = AtomicU64::new(0);
     let checker = Checker::new(scenario, children, settings, &checked.perturbations);
-    let found = Mutex::new((OfSeed::default(), 0_u64));
+    let result = || result.lock().unwrap_or_else(PoisonError::into_inner);
+    *result() = checked.clone();
     let work = || loop {
         if settings.stop.load(Ordering::Relaxed) {
             return;
@@ -228,13 +242,17 @@ where
         let place = next.fetch_add(1, Ordering::Relaxed) as usize;
         let Some(seed) = seeds.get(place) else { return };
         let of_seed = checker.check_seed(*seed, progress);
+        // A signal ends the fresh processes.
         if status::is_interrupted() {
             return;
         }
-        let mut found = found.lock().unwrap_or_else(PoisonError::into_inner);
-        found.0.add(of_seed);
-        found.1 += 1;
-        progress(Step::Finished { seeds: found.1 });
+        let mut result = result();
+        result.add(of_seed);
+        let (runs, accepted) = checker.counts();
+        result.runs = runs;
+        result.accepted = settings.accept.iter().cloned().zip(accepted).collect();
+        result.interrupted = result.seeds < seeds.len() as u64;
+        progress(Step::Finished { seeds: result.seeds });
     };
     thread::scope(|scope| {
         for _ in 1..settings.jobs.max(1) {
@@ -242,18 +260,4 @@ where
         }
         work();
     });
-    let (OfSeed { mut divergences, silent }, done) =
-        found.into_inner().unwrap_or_else(PoisonError::into_inner);
-    divergences.compact_sort_by_key(|divergence: &Divergence| (divergence.seed, divergence.perturbation));
-    let (runs, accepted) = checker.into_counts();
-    let silent = silent.into_iter().map(|perturbation| (perturbation, "a process gave no answer".to_owned()));
-    Checked {
-        seeds: done,
-        runs,
-        skipped: checked.skipped.into_iter().chain(silent).collect(),
-        accepted: settings.accept.iter().cloned().zip(accepted).collect(),
-        divergences,
-        interrupted: done < seeds.len() as u64,
-        perturbations: checked.perturbations,
-    }
 }

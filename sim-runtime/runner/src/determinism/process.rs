@@ -169,7 +169,7 @@ impl Children<'_> {
         expected: Option<&[u64]>,
     ) -> Option<Answer> {
         static REQUESTS: AtomicU64 = AtomicU64::new(0);
-        let arguments = self.fresh.arguments()?;
+        let arguments = self.fresh.arguments().filter(|_| !status::is_interrupted())?;
         let number = REQUESTS.fetch_add(1, Ordering::Relaxed);
         let folder = env::temp_dir().join(format!("sim-one-run-{}-{number}", process::id()));
         fs::create_dir_all(&folder).ok()?;

@@ -91,6 +91,9 @@ impl fmt::Display for Checked {
             }
         }
         let diverging = self.diverging_seeds();
+        if self.interrupted && self.seeds == 0 {
+            return Ok(());
+        }
         if diverging == 0 {
             return writeln!(f, "all runs of a seed are the same");
         }

@@ -40,13 +40,20 @@ pub(super) struct Limits {
     pub(super) stop: Arc<AtomicBool>,
 }
 
-/// Runs `batch`, up to the first timeline whose result `is_last`. The error is the reason for an abort.
+/// The results of a batch. Some are missing only after an abort.
+pub(super) struct Results {
+    pub(super) ran: Vec<Option<Ran>>,
+    pub(super) abort: Option<Stopped>,
+}
+
+/// Runs `batch`, up to the first timeline whose result `is_last`. `on_run` gets each result at once, with its place.
 pub(super) fn run<S: Scenario + Send + 'static>(
     scenario: &Arc<S>,
     batch: Vec<Timeline<S::Config, S::Plan>>,
     limits: &Limits,
     is_last: fn(&Ran) -> bool,
-) -> Result<Vec<Ran>, Stopped> {
+    on_run: &mut dyn FnMut(usize, &Ran),
+) -> Results {
     let seeds: Vec<u64> = batch.iter().map(|timeline| timeline.seed).collect();
     let (scenario, most_steps, stop) = (scenario.clone(), limits.most_steps, Arc::<AtomicBool>::default());
     let has_last = stop.clone();
@@ -75,9 +82,10 @@ pub(super) fn run<S: Scenario + Send + 'static>(
         failed: Arc::default(),
         in_flight: None,
     };
-    let results = collect(work, &seeds, limits, is_last);
+    let mut ran = seeds.iter().map(|_| None).collect();
+    let abort = collect(work, &seeds, limits, is_last, on_run, &mut ran).err();
     stop.store(true, Ordering::Relaxed);
-    results
+    Results { ran, abort }
 }
 
 #[expect(
@@ -89,15 +97,17 @@ fn collect(
     seeds: &[u64],
     limits: &Limits,
     is_last: fn(&Ran) -> bool,
-) -> Result<Vec<Ran>, Stopped> {
+    on_run: &mut dyn FnMut(usize, &Ran),
+    results: &mut Vec<Option<Ran>>,
+) -> Result<(), Stopped> {
     let mut workers = Workers::start(limits.workers.min(seeds.len()).clamp(1, MOST_JOBS), work);
-    let mut results: Vec<Option<Ran>> = seeds.iter().map(|_| None).collect();
     let mut latest = Instant::now();
     while let Some(news) = workers.next() {
         match news {
             News::Ended(place, ran) if (place as usize) < results.len() => {
                 let lost = |panic| Ran { report: Err(panic), coverage: RunCoverage::default() };
                 let ran = ran.map_or_else(lost, |ran| *ran);
+                on_run(place as usize, &ran);
                 if is_last(&ran) {
                     results.truncate(place as usize + 1);
                 }
@@ -122,5 +132,5 @@ fn collect(
             return Err(Stopped::Hung);
         }
     }
-    Ok(results.into_iter().flatten().collect())
+    Ok(())
 }

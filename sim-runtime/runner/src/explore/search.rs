@@ -23,6 +23,9 @@ use super::coverage::{CoverageKind, NewCoverage, VIOLATION};
 use super::edit_script::{Change, Edit, EditScript, changed};
 use super::frontier::{Entry, Frontier};
 use super::report::{Explored, Finding, FirstHit, RootReport, Stopped};
+use crate::campaign::Found;
+use crate::determinism::agree_despite_addresses;
+use crate::fork_gate::Running;
 use crate::known::HARNESS_PANIC;
 use crate::scenario::{Scenario, Timeline};
 
@@ -124,17 +127,38 @@ struct Search<S: Scenario> {
     hit: OrderedMap<&'static Site, ()>,
     /// Roots that were begun in a row and showed nothing new.
     flat_roots: u64,
+    /// After an abort, the finished runs still count, but no finding is confirmed.
+    abort: Option<Stopped>,
 }
 
 /// Searches. `on_round` is called after each round with the results so far.
-#[expect(
-    clippy::disallowed_methods,
-    reason = "the deadline is about real time; it decides nothing but the end"
-)]
 pub fn explore<S>(
     scenario: &Arc<S>,
     settings: &Settings,
     mut on_round: impl FnMut(&Explored<S::Config, S::Plan>),
+) -> Explored<S::Config, S::Plan>
+where
+    S: Scenario + Send + Sync + 'static,
+    S::Config: Send + Sync,
+    S::Plan: Send + Sync,
+{
+    explore_observed(scenario, settings, &mut on_round, &mut |_, _| {})
+}
+
+type OnRound<'a, S> = dyn FnMut(&Explored<<S as Scenario>::Config, <S as Scenario>::Plan>) + 'a;
+type OnFound<'a, S> = dyn FnMut(&TimelineOf<S>, Found<'_>) + 'a;
+
+/// [`explore`] for a command. `on_found` gets each failure at once.
+#[doc(hidden)]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the deadline is about real time; it decides nothing but the end"
+)]
+pub fn explore_observed<S>(
+    scenario: &Arc<S>,
+    settings: &Settings,
+    on_round: &mut OnRound<'_, S>,
+    on_found: &mut OnFound<'_, S>,
 ) -> Explored<S::Config, S::Plan>
 where
     S: Scenario + Send + Sync + 'static,
@@ -157,10 +181,11 @@ where
         kinds: OrderedMap::new(),
         hit: OrderedMap::new(),
         flat_roots: 0,
+        abort: None,
         settings: settings.clone(),
     };
     loop {
-        match search.round() {
+        match search.round(on_found) {
             None => on_round(&search.known),
             Some(stopped) => {
                 search.known.stopped = stopped;
@@ -178,25 +203,32 @@ where
     S::Plan: Send + Sync,
 {
     /// One round; why there is no other.
-    fn round(&mut self) -> Option<Stopped> {
+    fn round(&mut self, on_found: &mut OnFound<'_, S>) -> Option<Stopped> {
         let batch = self.batch();
         if batch.is_empty() {
             return Some(self.why_nothing_is_left());
         }
         let timelines = batch.iter().map(|job| (*job.timeline).clone()).collect();
         let is_last: fn(&Ran) -> bool = if self.settings.stops_at_first { is_new_finding } else { |_| false };
-        let ran = match batch::run(&self.scenario, timelines, &self.limits, is_last) {
-            Ok(ran) => ran,
-            Err(aborted) => return Some(aborted),
+        let mut on_run = |place: usize, ran: &Ran| {
+            let report = ran.report.as_ref().ok().filter(|_| is_new_finding(ran));
+            if let Some(failure) = report.and_then(|report| report.findings.first()) {
+                let _no_forks = Running::begin_at_once();
+                on_found(&batch[place].timeline, Found { failure, report });
+            }
         };
-        for (job, ran) in batch.into_iter().zip(ran) {
+        let results = batch::run(&self.scenario, timelines, &self.limits, is_last, &mut on_run);
+        self.abort = results.abort;
+        for (job, ran) in batch.into_iter().zip(results.ran) {
+            let Some(ran) = ran else { continue };
             let ends_search = is_last(&ran);
-            if let Err(aborted) = self.take(job, ran) {
-                return Some(aborted);
-            }
+            self.take(job, ran);
             if ends_search {
-                return Some(Stopped::Finding);
+                return Some(self.abort.unwrap_or(Stopped::Finding));
             }
+        }
+        if self.abort.is_some() {
+            return self.abort;
         }
         for (root, report) in self.known.roots.iter().enumerate() {
             if report.runs >= self.settings.exploration.max_runs_per_seed {
@@ -243,7 +275,7 @@ where
     }
 
     /// Takes the result of one run.
-    fn take(&mut self, job: Job<TimelineOf<S>>, ran: Ran) -> Result<(), Stopped> {
+    fn take(&mut self, job: Job<TimelineOf<S>>, ran: Ran) {
         let is_found = is_found(&ran);
         let Ran { report, coverage } = ran;
         self.known.runs += 1;
@@ -270,9 +302,8 @@ where
             self.frontier.record_success(key);
         }
         if failed_at_ns.is_some() {
-            self.note_finding(&job, report, runs_before)?;
+            self.note_finding(&job, report, runs_before);
         }
-        Ok(())
     }
 
     fn note_assertions(&mut self, report: &RunReport, root: usize) {
@@ -327,24 +358,21 @@ where
         job: &Job<TimelineOf<S>>,
         report: Result<RunReport, String>,
         runs_before: u64,
-    ) -> Result<(), Stopped> {
-        let (failure, digest) = match &report {
-            Ok(report) => (report.findings.first().cloned(), Some(report.digest())),
-            Err(text) => (Some(harness_panic(text)), None),
+    ) {
+        let failure = match &report {
+            Ok(report) => report.findings.first().cloned(),
+            Err(text) => Some(harness_panic(text)),
         };
-        let Some(failure) = failure else { return Ok(()) };
+        let Some(failure) = failure else { return };
         self.known.roots[job.root].failed += 1;
         let kind =
             (failure.fingerprint(), report.as_ref().is_ok_and(|report| report.findings.are_all_known()));
         if let Some(at) = self.kinds.get(&kind) {
             self.known.findings[*at].times += 1;
-            return Ok(());
+            return;
         }
-        let again =
-            batch::run(&self.scenario, vec![(*job.timeline).clone()], &self.limits, |_| false)?.remove(0);
-        self.known.checks += 1;
-        let reproduced = again.report.as_ref().ok().map(RunReport::digest) == digest;
-        let failure = if reproduced { failure } else { unreproduced(&failure) };
+        let differs = self.abort.is_none() && self.differs_in_second_run(job, report.as_ref().ok());
+        let failure = if differs { unreproduced(&failure) } else { failure };
         self.kinds.insert(kind, self.known.findings.len());
         self.known.findings.push(Finding {
             timeline: (*job.timeline).clone(),
@@ -354,7 +382,20 @@ where
             runs_before,
             times: 1,
         });
-        Ok(())
+    }
+
+    fn differs_in_second_run(&mut self, job: &Job<TimelineOf<S>>, first: Option<&RunReport>) -> bool {
+        let timelines = vec![(*job.timeline).clone()];
+        let mut results = batch::run(&self.scenario, timelines, &self.limits, |_| false, &mut |_, _| {});
+        self.abort = results.abort;
+        let Some(second) = results.ran.remove(0) else { return false };
+        self.known.checks += 1;
+        match (first, second.report.ok()) {
+            (Some(first), Some(second)) => {
+                first.digest() != second.digest() && !agree_despite_addresses(first, &second)
+            }
+            (first, second) => first.is_some() != second.is_some(),
+        }
     }
 }
 

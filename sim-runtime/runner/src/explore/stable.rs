@@ -8,7 +8,7 @@ use std::time::Duration;
 use sim_ordered::OrderedSet;
 use sim_runtime::words::counted;
 
-use super::batch::{self, Limits};
+use super::batch::{self, Limits, Results};
 use crate::campaign::Summary;
 use crate::scenario::Scenario;
 
@@ -68,11 +68,12 @@ where
     while next <= max_seeds {
         let to = max_seeds.min(next + AT_ONCE * workers.max(1) as u64 - 1);
         let batch = (next..=to).map(|seed| scenario.timeline(seed)).collect();
-        let Ok(ran) = batch::run(scenario, batch, &limits, |_| false) else {
+        let Results { ran, abort: None } = batch::run(scenario, batch, &limits, |_| false, &mut |_, _| {})
+        else {
             stable.summary.interrupted = true;
             return stable;
         };
-        for (seed, ran) in (next..=to).zip(ran) {
+        for (seed, ran) in (next..=to).zip(ran.into_iter().flatten()) {
             let fresh = ran.coverage.items.iter().filter(|item| seen.insert(item.key)).count();
             match ran.report {
                 Ok(report) => stable.summary.add(&report, &[]),

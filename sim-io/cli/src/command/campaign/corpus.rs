@@ -2,26 +2,25 @@
 //!
 //! ```text
 //!   FOLDER/*.json ──► run each, in order of name ──────► CorpusOutcome
-//!   failing seeds ──► one timeline per fingerprint ──► FOLDER/FINGERPRINT-SEED.json
 //! ```
 //!
 //! Invariants: a file that cannot be read does not stop the campaign, which then is not a pass; no stored timeline is lost.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use sim_io::simulation::Core;
-use sim_runner::campaign::{self, Settings, Summary};
-use sim_runner::scenario::{Scenario, run_in};
+use sim_runner::campaign::{self, Event, Observed, Settings};
+use sim_runner::scenario::run_in;
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::hash_bytes;
 use sim_runtime::verdict::{Category, RunReport};
 
+use crate::command::finds;
 use crate::configured::Configured;
-use crate::files::corpus::{CorpusOutcome, FailedFile, UnreadableFile, file_name, files_in};
-use crate::files::timeline::{CoreFile, Origin, free_path};
-use crate::files::{Kind, check_folder, save};
+use crate::files::check_folder;
+use crate::files::corpus::{CorpusOutcome, FailedFile, UnreadableFile, files_in};
+use crate::files::timeline::CoreFile;
 use crate::invocation::reproduce_file;
 use crate::shard::Shard;
 use crate::status::Error;
@@ -49,6 +48,8 @@ impl Corpus {
         for file in files_in(folder)?.into_iter().filter(is_mine) {
             match program.read(&file) {
                 Ok((simulation, saved, _)) => timelines.push((file, simulation, saved)),
+                // Another shard has removed its provisional file.
+                Err(_) if file.symlink_metadata().is_err() => {}
                 Err(error) => unreadable.push(UnreadableFile { file, error: error.to_string() }),
             }
         }
@@ -76,8 +77,15 @@ impl Corpus {
             }
             RunReport { seed: place, ..report }
         };
-        let summary = campaign::run_confirmed(run_one, 0..count, settings, |report, _| {
-            let Some(report) = report else { return };
+        let Observed { summary, .. } = campaign::run_observed(run_one, 0..count, settings, &mut |event| {
+            if let Event::Found(place, found) = event {
+                finds::announce(
+                    &files.timelines[place as usize].0.display().to_string(),
+                    found.failure,
+                    None,
+                );
+            }
+            let Event::Ended(Some(report), _) = event else { return };
             let ((file, _, saved), verdict) =
                 (&files.timelines[report.seed as usize], report.findings.category());
             if !saved.is_failure() || verdict.is_failure() {
@@ -110,37 +118,4 @@ impl Corpus {
             unreadable: files.unreadable.clone(),
         }
     }
-}
-
-/// Saves one timeline of each kind of failure in `folder`, that of the lowest seed. Known failures are left out.
-///
-/// # Errors
-/// [`Error::Write`].
-pub(super) fn keep_failures(
-    folder: &Path,
-    simulation: &Core,
-    origin: &Origin,
-    summary: &Summary,
-) -> Result<Vec<PathBuf>, Error> {
-    let mut kinds = BTreeSet::new();
-    let mut kept = Vec::new();
-    for run in summary
-        .failures
-        .iter()
-        .filter(|run| run.first.category.is_failure() && !simulation.known().contains(&run.first))
-    {
-        let kind = run.first.fingerprint();
-        if kinds.insert(kind) {
-            let file = folder.join(file_name(kind, &origin.arguments, run.seed));
-            let timeline = origin.file(simulation, simulation.timeline(run.seed));
-            let file = free_path(simulation, &file, &|old| old.timeline() == timeline.timeline());
-            save(
-                &file,
-                Kind::Timeline,
-                &timeline.surveyed_if_safe(simulation, &origin.watch, &run.first).to_text(),
-            )?;
-            kept.push(file);
-        }
-    }
-    Ok(kept)
 }

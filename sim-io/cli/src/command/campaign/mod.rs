@@ -7,8 +7,9 @@
 mod options;
 mod corpus;
 mod stop;
+mod per_seed;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -16,35 +17,35 @@ use std::time::{Duration, Instant};
 
 use sim_io::checks::OPERATIONS_OK;
 use sim_io::simulation::Core;
-use sim_runner::campaign::{self, FailedRun, Settings, Summary, by_seed};
+use sim_runner::campaign::{self, Event, FailedRun, Observed, Settings, Summary, by_seed};
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::Category;
 
 pub(crate) use options::{CampaignOptions, ShrinkTime};
 
+use super::finds::{self, Finds};
+use super::options::HungAfter;
 use super::report_files::ReportFiles;
 use super::{replay, shrinking};
 use crate::configured::Configured;
 use crate::conventions::Conventions;
 use crate::files::corpus::{CorpusOutcome, UnreadableFile, file_name};
-use crate::files::outcome::{Direction, Outcome, RunSize, Stopped, further_failures};
+use crate::files::outcome::{Direction, Outcome, Stopped};
 use crate::files::timeline::{Origin, program_version};
 use crate::files::{Kind, Outputs, check_folder, resume, write_json, write_text};
 use crate::invocation::reproduce_file;
-use crate::numbers::{counted, grouped};
+use crate::numbers::{counted, grouped, seed_list};
 use crate::out::{Out, escaped, print_error};
 use crate::progress::Progress;
 use crate::report::comparison::SIMULATOR_CHANGED;
 use crate::report::run::tell_briefly;
-use crate::report::{faults, pull_request, summary, table};
+use crate::report::{pull_request, summary, table};
 use crate::shard::Shard;
 use crate::status::{Error, Status};
 use crate::{say, signals, watch};
 use corpus::Corpus;
+use per_seed::PerSeed;
 use stop::StopCondition;
-
-/// With at most this many seeds, the JSON has the digest of each run, for comparison with `replay`.
-const DIGESTS_KEPT: u64 = 10_000;
 
 /// Runs the campaign and prints its summary.
 ///
@@ -57,6 +58,9 @@ pub(crate) fn run(
     program: &Configured<'_>,
     out: &mut Out,
 ) -> Result<Status, Error> {
+    // For the runs that prepare the simulation. The default leaves the limit to `SIM_HUNG_AFTER`.
+    HungAfter { seconds: Some(options.hung_after_s).filter(|seconds| *seconds != 20) }.apply();
+    watch::set_quiet(options.quiet);
     let mut outputs = Outputs::default();
     // It may be the file of `--resume-from`, since the new result contains the earlier one.
     let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
@@ -88,7 +92,10 @@ pub(crate) fn run(
     signals::install(&campaign.settings.stop)?;
 
     let corpus = corpus.map(|corpus| corpus.run(&campaign.settings)).inspect(warn_of_passes);
-    let (summary, outcome, mut elapsed) = campaign.run_seeds(done);
+    let mut finds =
+        options.corpus.as_ref().map(|folder| Finds::new(&campaign.simulation, &campaign.origin, folder));
+    let abandoned = earlier.as_ref().map_or(&[][..], |earlier| &earlier.abandoned_seeds);
+    let (summary, outcome, mut elapsed) = campaign.run_seeds(done, abandoned, finds.as_mut());
     let mut outcome = Outcome { corpus, ..outcome };
     if let Some(earlier) = earlier {
         outcome = resume::joined(earlier, outcome);
@@ -97,22 +104,24 @@ pub(crate) fn run(
     outcome.unfinished = (!outcome.is_finished()).then_some(campaign.direction());
 
     summary::print_failures(&outcome, out);
-    campaign.keep_failures(&summary, out)?;
+    if let Some(finds) = finds {
+        campaign.keep_failures(&summary, finds, out)?;
+    }
     if options.shrink {
         campaign.shrink_failures(&summary, &mut outcome, shrink_time, out)?;
     }
     campaign.print_totals(&outcome, elapsed, out);
-    let ending = outcome.status(options.idle_allowed);
+    let ending = outcome.conclude(options.idle_allowed);
     // Before the summary, which repeats runs.
     reports.write(&outcome, &ending)?;
     let (status, verdict) = ending;
-    if !options.quiet || options.time.is_some() || status != Status::Clean || faults::none_struck(&outcome) {
+    if !options.quiet || options.time.is_some() || status != Status::Clean {
         say!(out, "{verdict}");
     }
+    write_json(file, &outcome.to_json())?;
     if summary_file.is_some() {
         write_text(summary_file, &pull_request::summary(&campaign.simulation, &outcome, &verdict))?;
     }
-    write_json(file, &outcome.to_json())?;
     Ok(status)
 }
 
@@ -158,19 +167,13 @@ impl<'a> Campaign<'a> {
         if self.options.reverse { Direction::Descending } else { Direction::Ascending }
     }
 
-    fn outcome(
-        &self,
-        summary: &Summary,
-        digests: BTreeMap<u64, u64>,
-        elapsed: Duration,
-        stopped: Option<Stopped>,
-    ) -> Outcome {
+    fn outcome(&self, summary: &Summary, elapsed: Duration, stopped: Option<Stopped>) -> Outcome {
         let (CampaignOptions { seeds, shard, .. }, flags) = (self.options, &self.origin.arguments);
         let mut outcome = Outcome {
             program: self.build.clone(),
             inputs: self.origin.inputs.clone(),
             inspect_with: self.conventions.inspect_with.iter().map(|command| (*command).to_owned()).collect(),
-            ..Outcome::of(seeds, *shard, flags, &self.simulation, summary, digests, elapsed, stopped)
+            ..Outcome::of(seeds, *shard, flags, &self.simulation, summary, elapsed, stopped)
         };
         for (failed, run) in outcome.failures.iter_mut().zip(&summary.failures) {
             failed.to_mark_as_known = self.conventions.advice(&run.first).filter(|_| failed.known.is_none());
@@ -183,7 +186,7 @@ impl<'a> Campaign<'a> {
         let Some(file) = &self.options.resume_from else { return Ok(None) };
         let start = Outcome {
             corpus: self.options.corpus.as_ref().map(|_| CorpusOutcome::default()),
-            ..self.outcome(&Summary::default(), BTreeMap::new(), Duration::ZERO, None)
+            ..self.outcome(&Summary::default(), Duration::ZERO, None)
         };
         resume::earlier(file, &start, self.direction())
     }
@@ -197,55 +200,67 @@ impl<'a> Campaign<'a> {
         Ok(Some(corpus))
     }
 
-    /// Runs the seeds of the shard after the first `done`. Returns their results, and the time that they took.
+    /// Runs the seeds that an earlier part with `done` runs has `left` unfinished, and those after them. Returns their results, and the time that they took.
     #[expect(clippy::disallowed_methods, reason = "seeds per second are about real time")]
-    fn run_seeds(&self, done: u64) -> (Summary, Outcome, Duration) {
+    fn run_seeds(
+        &self,
+        done: u64,
+        left: &[u64],
+        mut finds: Option<&mut Finds<'_>>,
+    ) -> (Summary, Outcome, Duration) {
         let Self { options, settings, .. } = self;
         let total = options.seeds.count();
         let share = self.shard().share(total) - done;
         let mut progress = Progress::of_seeds(share, options.quiet);
         let started = Instant::now();
         let condition = StopCondition::new(options, started, settings);
-        let (mut digests, mut details, mut known) = (BTreeMap::new(), BTreeMap::new(), 0);
-        let seeds = condition.limit(options.seeds.of_shard(self.shard(), options.reverse, done));
-        let run_one = by_seed(self.simulation.clone());
-        let summary = campaign::run_confirmed(run_one, seeds, settings, |report, summary| {
-            let kept = report.filter(|_| total <= DIGESTS_KEPT);
-            digests.extend(kept.map(|report| (report.seed, report.digest())));
-            if let Some(report) = report.filter(|report| !report.findings.failures.is_empty()) {
-                let size = RunSize {
-                    faults: faults::total(&report.coverage),
-                    virtual_ms: report.virtual_ns / 1_000_000,
-                };
-                details.insert(report.seed, (further_failures(&report.findings), Some(size)));
+        let (mut per_seed, mut known, mut has_named_overrun) = (PerSeed::new(total), 0, false);
+        let later = options.seeds.of_shard(self.shard(), options.reverse, done + left.len() as u64);
+        let seeds = condition.limit(Vec::from(left).into_iter().chain(later));
+        let mut observe = |event: Event<'_>| match event {
+            Event::Found(seed, found) => match &mut finds {
+                Some(finds) => finds.add(&format!("seed {seed}"), &self.simulation.timeline(seed), found),
+                None => finds::announce(&format!("seed {seed}"), found.failure, None),
+            },
+            Event::Ended(report, summary) => {
+                if let Some(report) = report {
+                    per_seed.add(report);
+                    known += u64::from(report.findings.are_all_known());
+                }
+                show_progress(&mut progress, summary, known, share);
             }
-            known += u64::from(report.is_some_and(|report| report.findings.are_all_known()));
-            let failures = || match summary.failed() - known {
-                0 if known > 0 => "no new failures".to_owned(),
-                0 => "no failures".to_owned(),
-                failed => counted(failed, "failure"),
-            };
-            let line =
-                || format!("{} of {} run, {}", grouped(summary.runs), counted(share, "seed"), failures());
-            progress.show(summary.runs, failures, line);
-        });
+            Event::Waiting(seeds) if !has_named_overrun && !seeds.is_empty() && condition.is_overrun() => {
+                has_named_overrun = true;
+                watch::print(&format!(
+                    "note: `--time` is over; still running: {}; Ctrl-C reports the finished seeds",
+                    seed_list(seeds)
+                ));
+            }
+            Event::Waiting(_) => {}
+        };
+        let Observed { summary, mut abandoned } =
+            campaign::run_observed(by_seed(self.simulation.clone()), seeds, settings, &mut observe);
         let elapsed = started.elapsed();
         progress.finish();
+        let begun = summary.runs as usize + abandoned.len();
+        abandoned.extend(left.iter().skip(begun));
         let stopped = if summary.interrupted { Some(Stopped::Interrupt) } else { condition.reason() };
-        let mut outcome = self.outcome(&summary, digests, elapsed, stopped);
-        for failed in &mut outcome.failures {
-            (failed.also, failed.size) = details.remove(&failed.seed).unwrap_or_default();
-        }
-        (summary, outcome, elapsed)
+        let outcome = Outcome { abandoned_seeds: abandoned, ..self.outcome(&summary, elapsed, stopped) };
+        (summary, per_seed.complete(outcome), elapsed)
     }
 
-    /// Adds the failures to the corpus, if there is one.
-    fn keep_failures(&self, summary: &Summary, out: &mut Out) -> Result<(), Error> {
-        let Some(folder) = &self.options.corpus else { return Ok(()) };
-        std::fs::create_dir_all(folder).map_err(|error| Error::Write(folder.clone(), error))?;
-        for kept in corpus::keep_failures(folder, &self.simulation, &self.origin, summary)? {
-            say!(out, "saved: {}", escaped(&kept.display().to_string()));
+    /// Adds the lowest seed of each kind of failure to the corpus. Known failures are left out.
+    fn keep_failures(&self, summary: &Summary, mut finds: Finds<'_>, out: &mut Out) -> Result<(), Error> {
+        let mut kinds = BTreeSet::new();
+        for FailedRun { seed, first, .. } in &summary.failures {
+            let is_new = first.category.is_failure() && !self.simulation.known().contains(first);
+            if is_new && kinds.insert(first.fingerprint()) {
+                let name = file_name(first.fingerprint(), &self.origin.arguments, *seed);
+                let kept = finds.keep(&name, &self.simulation.timeline(*seed), first)?;
+                say!(out, "saved: {}", escaped(&kept.display().to_string()));
+            }
         }
+        finds.finish();
         Ok(())
     }
 
@@ -305,10 +320,22 @@ impl<'a> Campaign<'a> {
         if !self.options.quiet {
             summary::print(outcome, elapsed, self.settings.jobs, self.options.coverage, out);
         }
+        summary::advice_on_faults(outcome).iter().for_each(|line| say!(out, "{line}"));
         if let Some(warning) = outcome.coverage.refused_calls_warning() {
             say!(out, "{}", escaped(&warning));
         }
     }
+}
+
+/// `known` of the runs have only known failures.
+fn show_progress(progress: &mut Progress, summary: &Summary, known: u64, seeds: u64) {
+    let failures = || match summary.failed() - known {
+        0 if known > 0 => "no new failures".to_owned(),
+        0 => "no failures".to_owned(),
+        failed => counted(failed, "failure"),
+    };
+    let line = || format!("{} of {} run, {}", grouped(summary.runs), counted(seeds, "seed"), failures());
+    progress.show(summary.runs, failures, line);
 }
 
 /// A stored failure that does not occur is no proof of a fix.

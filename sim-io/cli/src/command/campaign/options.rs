@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 
-use crate::command::options::{ResultFile, Workers, heading};
+use crate::command::options::{ResultFile, Workers, heading, per_million};
 use crate::command::report_files::ReportFiles;
 use crate::command::shrinking::USUAL_TIME;
 use crate::seeds::{Seeds, duration};
@@ -29,8 +29,8 @@ pub(crate) struct CampaignOptions {
     /// Run the seeds in descending order; the result is the same.
     #[arg(long, help_heading = heading::SEARCH)]
     pub(crate) reverse: bool,
-    /// Accepted number of runs per million in which no message reaches a server; with more, the exit status is 3.
-    #[arg(long, value_name = "PER_MILLION", default_value_t = 10_000, help_heading = heading::SEARCH)]
+    /// Accepted share of runs in which no message reaches a server, such as 5%, or a number per million; with more, the exit status is 3.
+    #[arg(long, value_name = "SHARE", value_parser = per_million, default_value_t = 10_000, help_heading = heading::SEARCH)]
     pub(crate) idle_allowed: u32,
     /// Report a run as hung after this many seconds of real time without progress.
     #[arg(long, value_name = "SECONDS", default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..=86_400), help_heading = heading::SEARCH)]

@@ -46,6 +46,12 @@ impl StopCondition {
         self.time.is_some_and(|time| self.started.elapsed() >= time).then_some(Stopped::Time)
     }
 
+    /// Whether the time limit has passed by more than a user would overlook.
+    pub(super) fn is_overrun(&self) -> bool {
+        let slack = |time: Duration| (time / 10).min(Duration::from_secs(1));
+        self.time.is_some_and(|time| self.started.elapsed().saturating_sub(time) > slack(time))
+    }
+
     /// Why seeds were left out, if any.
     pub(super) fn reason(&self) -> Option<Stopped> {
         *self.reason.lock().unwrap_or_else(PoisonError::into_inner)

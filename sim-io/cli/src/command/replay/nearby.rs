@@ -92,14 +92,14 @@ impl NearbyArgs {
         {
             let nearby = simulation.nearby(timeline, run.seed);
             let path = free_path(simulation, &file_for(what), &|old| old.timeline() == nearby);
-            let saved =
-                origin.file(simulation, nearby).surveyed_if_safe(simulation, &origin.watch, &run.first);
+            let saved = origin.file_of_failure(simulation, nearby.clone(), &run.first)?;
+            let saved = saved.unwrap_or_else(|| origin.file(simulation, nearby));
             save(&path, Kind::Timeline, &saved.to_text())?;
             let (property, evidence) = (escaped(&run.first.property), escaped_lines(&run.first.evidence));
             say!(out, "  {}: {property}: {evidence}", run.first.category);
             say!(out, "  reproduce: {}", reproduce_file(&path));
             file = Some(path.display().to_string());
-        } else {
+        } else if !summary.interrupted {
             say!(
                 out,
                 "  this is evidence of a fix only if the same command finds failures in the program without it"

@@ -8,21 +8,12 @@ use sim_io::simulation::{IDLE, PROBING};
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
 
-use crate::files::outcome::Outcome;
-
-/// Each enabled fault with its count, which may be 0.
-pub(crate) fn counts(outcome: &Outcome) -> Vec<(&str, u64)> {
-    let coverage = &outcome.coverage;
-    match &outcome.enabled_faults {
+/// Each enabled fault with its count, which may be 0. `enabled` has the names, where the user chooses faults by name.
+pub(super) fn counts<'a>(coverage: &'a Coverage, enabled: Option<&'a [String]>) -> Vec<(&'a str, u64)> {
+    match enabled {
         Some(names) => names.iter().map(|name| (name.as_str(), named(coverage, name))).collect(),
         None => counted(coverage),
     }
-}
-
-/// Whether faults were enabled, and the runs had none.
-pub(crate) fn none_struck(outcome: &Outcome) -> bool {
-    let counts = counts(outcome);
-    outcome.runs > 0 && !counts.is_empty() && counts.iter().all(|(_, count)| *count == 0)
 }
 
 /// The number of faults that began.

@@ -1,0 +1,113 @@
+//! Prints and saves each kind of failure when a search finds it, and saves its final timeline when the search has ended.
+//!
+//! ```text
+//!   first run of a kind ──► standard error, NAME-found.json
+//!   end of the search ──► one more run ──► NAME.json ──► NAME-found.json is removed
+//! ```
+//!
+//! Invariants: a search that is killed loses no kind of failure. The first run of a kind depends on the workers; standard output
+//! and the files of a finished search do not.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use sim_io::simulation::{Core, CoreTimeline};
+use sim_runner::campaign::Found;
+use sim_runtime::verdict::Failure;
+
+use crate::files::timeline::{CoreFile, Origin, free_path};
+use crate::files::{Kind, save};
+use crate::out::{escaped, escaped_lines};
+use crate::status::Error;
+use crate::watch;
+
+/// Enough for a cause. The final report has all of the evidence.
+const EVIDENCE_LINES: usize = 6;
+
+/// Prints a failure of the run with the name `run`, and the file that has its timeline.
+pub(super) fn announce(run: &str, failure: &Failure, file: Option<&Path>) {
+    let evidence: Vec<_> = failure.evidence.lines().take(EVIDENCE_LINES).collect();
+    let (run, property, evidence) =
+        (escaped(run), escaped(&failure.property), escaped_lines(&evidence.join("\n")));
+    let file = file.map(|file| format!("\n  timeline: {}", escaped(&file.display().to_string())));
+    watch::print(&format!(
+        "found in {run}: {}: {property}: {evidence}{}",
+        failure.category,
+        file.unwrap_or_default()
+    ));
+}
+
+/// The folder for the failures of one search.
+pub(super) struct Finds<'a> {
+    simulation: &'a Core,
+    origin: &'a Origin,
+    folder: &'a Path,
+    /// For each fingerprint, the file that was written at once, if that succeeded.
+    provisional: BTreeMap<u64, Option<PathBuf>>,
+}
+
+impl<'a> Finds<'a> {
+    pub(super) fn new(simulation: &'a Core, origin: &'a Origin, folder: &'a Path) -> Self {
+        Self { simulation, origin, folder, provisional: BTreeMap::new() }
+    }
+
+    /// Saves and announces a failure, if its kind is new. An error does not end the search.
+    pub(super) fn add(&mut self, run: &str, timeline: &CoreTimeline, Found { failure, report }: Found<'_>) {
+        let kind = failure.fingerprint();
+        if self.provisional.contains_key(&kind) {
+            return;
+        }
+        let file = match report {
+            Some(report) => self.origin.file_of_run(self.simulation, timeline.clone(), report),
+            None => self.origin.file(self.simulation, timeline.clone()),
+        };
+        let saved = self.write(&format!("{kind:016x}-{}-found.json", timeline.seed), &file, &|_| false);
+        announce(run, failure, saved.as_deref().ok());
+        if let Err(error) = &saved {
+            watch::print(&escaped(&format!("warning: {error}")));
+        }
+        self.provisional.insert(kind, saved.ok());
+    }
+
+    /// Saves the final timeline of a kind under `name`, over no file with another timeline. If a signal leaves no time for its run,
+    /// the provisional file stays.
+    pub(super) fn keep(
+        &mut self,
+        name: &str,
+        timeline: &CoreTimeline,
+        failure: &Failure,
+    ) -> Result<PathBuf, Error> {
+        let Some(file) = self.origin.file_of_failure(self.simulation, timeline.clone(), failure)? else {
+            return match self.provisional.remove(&failure.fingerprint()).flatten() {
+                Some(path) => Ok(path),
+                None => self.write(name, &self.origin.file(self.simulation, timeline.clone()), &|_| false),
+            };
+        };
+        self.save(name, &file)
+    }
+
+    /// Saves `file` under `name`, over no file with another timeline or other flags.
+    pub(super) fn save(&self, name: &str, file: &CoreFile) -> Result<PathBuf, Error> {
+        self.write(name, file, &|old| old.timeline() == file.timeline() && old.arguments == file.arguments)
+    }
+
+    /// Removes the provisional files, once all final ones are saved.
+    pub(super) fn finish(self) {
+        for file in self.provisional.into_values().flatten() {
+            // The user may have moved it.
+            let _ = fs::remove_file(file);
+        }
+    }
+
+    fn write(
+        &self,
+        name: &str,
+        file: &CoreFile,
+        may_replace: &dyn Fn(&CoreFile) -> bool,
+    ) -> Result<PathBuf, Error> {
+        fs::create_dir_all(self.folder).map_err(|error| Error::Write(self.folder.to_owned(), error))?;
+        let path = free_path(self.simulation, &self.folder.join(name), may_replace);
+        save(&path, Kind::Timeline, &file.to_text()).map(|()| path)
+    }
+}

@@ -78,7 +78,8 @@ fn the_examples_are_valid_command_lines_that_fit_a_terminal() {
 #[test]
 #[allow(clippy::disallowed_methods, reason = "the page is a real file")]
 fn the_manual_lists_the_commands() {
-    let current = app().manual_page();
+    let shared = fs::read_to_string(PAGE.replace("raft-sim.md", "faultrun.md")).unwrap();
+    let current = app().manual_page_beside("faultrun", &shared);
     if env::var_os("UPDATE_MANUAL").is_some() {
         fs::write(PAGE, &current).unwrap();
     }

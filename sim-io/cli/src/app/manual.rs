@@ -1,17 +1,54 @@
 //! Writes the reference of an executable's commands as Markdown, from their definitions.
 //!
-//! The flags of each subject stand once, at the end, and not in every command that has them.
+//! The flags of each subject stand once, at the end, and not in every command that has them. An option of several commands is
+//! described at the first, and the others link to that.
+
+use std::collections::BTreeMap;
 
 use clap::builder::StyledStr;
 use clap::{Arg, ArgAction};
 
 use super::{App, Selector, Subject};
 
-pub(super) fn page(app: &App) -> String {
+/// For each row of a table of options, a link to the section that has it.
+#[derive(Default)]
+pub(super) struct Described(BTreeMap<String, String>);
+
+impl Described {
+    /// The rows in `text`, the page of the executable `name`.
+    pub(super) fn in_page(name: &str, text: &str) -> Self {
+        let mut rows = BTreeMap::new();
+        for (title, body) in text.split("\n## ").skip(1).filter_map(|section| section.split_once('\n')) {
+            let link = format!("[{name}: {title}]({name}.md#{})", anchor(title));
+            rows.extend(body.split_inclusive('\n').map(|row| (row.to_owned(), link.clone())));
+        }
+        Self(rows)
+    }
+
+    /// The tables of the section `title` with its new arguments, and links for the others.
+    fn describe<'a>(&mut self, title: &str, arguments: impl Iterator<Item = &'a Arg>) -> Vec<String> {
+        let (mut new, mut shared) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+        for arg in arguments.filter(|arg| is_listed(arg)) {
+            match self.0.get(&row(arg)).zip(arg.get_long()) {
+                Some((link, long)) => shared.entry(link.clone()).or_default().push(format!("`--{long}`")),
+                None => new.push(arg),
+            }
+        }
+        self.0.extend(new.iter().map(|arg| (row(arg), format!("[{title}](#{})", anchor(title)))));
+        let links = shared.iter().map(|(link, names)| format!("As in {link}: {}.", names.join(", ")));
+        tables(title, new).into_iter().chain(links).collect()
+    }
+}
+
+fn anchor(title: &str) -> String {
+    title.to_lowercase().replace(' ', "-")
+}
+
+pub(super) fn page(app: &App, mut described: Described) -> String {
     let mut root = app.definition().disable_help_subcommand(true);
     root.build();
     let name = root.get_name();
-    let commands = visible(&root);
+    let commands: Vec<_> = root.get_subcommands().filter(|command| !command.is_hide_set()).collect();
     let row = |command: &&clap::Command| {
         format!("| [`{0}`](#{0}) | {1} |\n", command.get_name(), cell(&text(command.get_about())))
     };
@@ -29,21 +66,15 @@ pub(super) fn page(app: &App) -> String {
         "`{name} help COMMAND` prints the same in a terminal. [Verdicts and exit statuses](verdicts.md) explains how a command ends."
     ));
     for command in commands {
-        blocks.extend(command_section(app, command));
+        blocks.extend(command_section(app, command, &mut described));
     }
     for (number, subject) in app.subjects.iter().enumerate() {
-        blocks.extend(subject_section(app, subject, number == 0));
+        blocks.extend(subject_section(app, subject, number == 0, &mut described));
     }
     blocks.iter().map(|block| block.trim_end()).collect::<Vec<_>>().join("\n\n") + "\n"
 }
 
-fn visible(root: &clap::Command) -> Vec<&clap::Command> {
-    let mut commands: Vec<_> = root.get_subcommands().filter(|command| !command.is_hide_set()).collect();
-    commands.sort_by_key(|command| (command.get_display_order(), command.get_name()));
-    commands
-}
-
-fn command_section(app: &App, command: &clap::Command) -> Vec<String> {
+fn command_section(app: &App, command: &clap::Command, described: &mut Described) -> Vec<String> {
     let usage = command.clone().help_template("{usage}").render_help();
     let mut blocks = vec![
         format!("## {}", command.get_name()),
@@ -53,21 +84,20 @@ fn command_section(app: &App, command: &clap::Command) -> Vec<String> {
     blocks.extend(example(app, command.get_name()));
     let subject_of =
         |arg: &Arg| app.subjects.iter().find(|subject| arg.get_help_heading() == Some(subject.title));
-    blocks.extend(tables(command.get_arguments().filter(|arg| subject_of(arg).is_none())));
+    let own = command.get_arguments().filter(|arg| subject_of(arg).is_none());
+    blocks.extend(described.describe(command.get_name(), own));
     if let Some(subject) = command.get_arguments().find_map(subject_of) {
         let is_quick =
             subject.quick_command.as_ref().is_some_and(|quick| quick.get_name() == command.get_name());
         let subjects = if is_quick { std::slice::from_ref(subject) } else { &app.subjects[..] };
-        let link = |subject: &Subject| {
-            format!("[{}](#options-for-{})", subject.title, subject.title.to_lowercase().replace(' ', "-"))
-        };
+        let link = |subject: &Subject| format!("[{}](#options-for-{})", subject.title, anchor(subject.title));
         let links: Vec<_> = subjects.iter().map(link).collect();
         blocks.push(format!("It also has the options for what it tests: {}.", links.join(", ")));
     }
     blocks
 }
 
-fn subject_section(app: &App, subject: &Subject, is_default: bool) -> Vec<String> {
+fn subject_section(app: &App, subject: &Subject, is_default: bool, described: &mut Described) -> Vec<String> {
     let choice = subject.choice_words(app.choice.as_ref()).join(" ");
     let chosen = match subject.selector {
         _ if is_default => "This is what the commands test by default.".to_owned(),
@@ -78,14 +108,15 @@ fn subject_section(app: &App, subject: &Subject, is_default: bool) -> Vec<String
     };
     let mut flags = subject.flags(None);
     flags.build();
-    let flags: Vec<_> = flags.get_arguments().filter(|arg| is_listed(arg)).collect();
-    let mut blocks = vec![format!("## Options for {}", subject.title), chosen, table(&flags)];
+    let title = format!("Options for {}", subject.title);
+    let mut blocks = vec![format!("## {title}"), chosen];
+    blocks.extend(described.describe(&title, flags.get_arguments()));
     // The commands of the default subject have sections of their own.
     for own in subject.commands.iter().filter(|own| !is_default && !own.definition.is_hide_set()) {
         let mut command = own.definition.clone();
         command.build();
-        let options: Vec<_> = command.get_arguments().filter(|arg| is_listed(arg)).collect();
-        blocks.extend([format!("`{} {choice}` has these options:", command.get_name()), table(&options)]);
+        blocks.push(format!("`{} {choice}` has these options:", command.get_name()));
+        blocks.extend(described.describe(&title, command.get_arguments()));
     }
     blocks
 }
@@ -102,27 +133,29 @@ fn is_listed(arg: &Arg) -> bool {
     !arg.is_hide_set() && !matches!(arg.get_action(), ArgAction::Help)
 }
 
-/// One table for each heading of the help.
-fn tables<'a>(arguments: impl Iterator<Item = &'a Arg>) -> Vec<String> {
+/// One table for each heading of the help. A heading does not repeat the `title` of its section.
+fn tables(title: &str, arguments: Vec<&Arg>) -> Vec<String> {
     let mut groups = vec![(None, Vec::new())];
-    for arg in arguments.filter(|arg| is_listed(arg)) {
+    for arg in arguments {
         match groups.iter_mut().find(|(heading, _)| *heading == arg.get_help_heading()) {
             Some((_, group)) => group.push(arg),
             None => groups.push((arg.get_help_heading(), vec![arg])),
         }
     }
     let titled = |(heading, group): (Option<&str>, Vec<&Arg>)| {
+        let heading = heading.filter(|heading| !title.ends_with(heading));
         heading.map(|heading| format!("**{heading}**\n\n")).unwrap_or_default() + &table(&group)
     };
     groups.into_iter().filter(|(_, group)| !group.is_empty()).map(titled).collect()
 }
 
 fn table(arguments: &[&Arg]) -> String {
-    let row = |arg: &&Arg| {
-        let short = arg.get_short().map(|short| format!("`-{short}`, ")).unwrap_or_default();
-        format!("| {short}{} | {} |\n", cell(&format!("`{arg}`")), cell(&meaning(arg)))
-    };
-    format!("| argument | meaning |\n|---|---|\n{}", arguments.iter().map(row).collect::<String>())
+    format!("| argument | meaning |\n|---|---|\n{}", arguments.iter().copied().map(row).collect::<String>())
+}
+
+fn row(arg: &Arg) -> String {
+    let short = arg.get_short().map(|short| format!("`-{short}`, ")).unwrap_or_default();
+    format!("| {short}{} | {} |\n", cell(&format!("`{arg}`")), cell(&meaning(arg)))
 }
 
 fn meaning(arg: &Arg) -> String {

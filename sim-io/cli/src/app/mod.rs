@@ -11,6 +11,7 @@
 //! | `own_command` | a command that only one executable has |
 //! | `subject` | a program under test, as it is registered |
 //! | `choice` | which subject a command line is about |
+//! | `groups` | the order and the headings of the commands in the help |
 //! | `manual` | the definitions as a page of the manual |
 
 pub(crate) mod usage;
@@ -18,6 +19,7 @@ pub(crate) mod execution;
 mod own_command;
 mod subject;
 mod choice;
+mod groups;
 mod manual;
 
 use std::ffi::OsString;
@@ -108,7 +110,12 @@ impl App {
 
     /// The reference of all commands, as Markdown.
     pub fn manual_page(&self) -> String {
-        manual::page(self)
+        manual::page(self, manual::Described::default())
+    }
+
+    /// The same without the descriptions that `text` has, which is the reference of the executable `name` in the same folder.
+    pub fn manual_page_beside(&self, name: &str, text: &str) -> String {
+        manual::page(self, manual::Described::in_page(name, text))
     }
 
     fn parse(&self, args: &[OsString]) -> Result<(&Subject, ArgMatches), clap::Error> {
@@ -138,13 +145,7 @@ impl App {
                 command.after_help(help)
             });
         let help = format!("{}{EXIT_STATUS}\n\n{MANUAL}", self.example_help(self.root.get_name()));
-        // The place before the commands for any program is for one that sets its own `display_order`.
-        self.root
-            .clone()
-            .subcommand_required(true)
-            .next_display_order(1)
-            .subcommands(commands)
-            .after_help(help)
+        groups::add(self.root.clone(), commands.collect()).subcommand_required(true).after_help(help)
     }
 
     fn example(&self, command: &str) -> Option<&'static str> {

@@ -112,16 +112,9 @@ impl Subject {
 
     /// The commands for any program with this program's flags, and those of this subject alone.
     pub(super) fn definitions(&self, choice: Option<&Arg>) -> Vec<clap::Command> {
-        let (usual, flags) = (
-            Command::augment_subcommands(clap::Command::new("usual").next_display_order(1)),
-            self.flags(choice),
-        );
+        let (usual, flags) = (Command::augment_subcommands(clap::Command::new("usual")), self.flags(choice));
         let debug = sim_io::simulation::debugging::is_available().then(|| {
-            let after = usual.find_subcommand("shrink").map_or(0, clap::Command::get_display_order);
-            DebugOptions::augment_args(clap::Command::new(DEBUG))
-                .about(debug::ABOUT)
-                .long_about(None)
-                .display_order(after)
+            DebugOptions::augment_args(clap::Command::new(DEBUG)).about(debug::ABOUT).long_about(None)
         });
         let usual = usual.get_subcommands().cloned().chain(debug).map(|command| with_flags(command, &flags));
         usual.chain(self.commands.iter().map(|own| own.definition.clone().args(choice))).collect()

@@ -159,10 +159,7 @@ pub fn app() -> App {
     let images = "List the cache";
     let prune = "Remove saved results, and the images without a name, from the cache";
     App::new(root, EXAMPLES, vec![cluster(), engine()])
-        .command(
-            OwnCommand::new("init", init, |_| Vec::new(), InitArgs::run)
-                .adjusted(|init| init.display_order(0)),
-        )
+        .command(OwnCommand::new("init", init, |_| Vec::new(), InitArgs::run))
         .command(OwnCommand::new("exec", exec, |_| Vec::new(), |args: &ExecArgs, _| args.clone().run()))
         .command(OwnCommand::new("pull", pull, |_| Vec::new(), PullArgs::run))
         .command(OwnCommand::new("load", load, |_| Vec::new(), LoadArgs::run))
@@ -197,7 +194,7 @@ fn engine() -> app::Subject {
 /// A seed of real servers costs a thousand times as much as one of a protocol. Harsh seeds keep a single server down for most of
 /// a run, so some idle runs are normal.
 fn with_defaults_for_servers(command: Command) -> Command {
-    const IDLE: &str = "Accepted number of runs per million in which almost no write is acknowledged; with more, the exit status is 3";
+    const IDLE: &str = "Accepted share of runs in which almost no write is acknowledged, such as 5%, or a number per million; with more, the exit status is 3";
     let is_campaign = command.get_name() == "campaign";
     let command = command.mut_args(|arg| match arg.get_id().as_str() {
         "idle_allowed" => arg.default_value("250000").help(IDLE),

@@ -18,8 +18,14 @@ fn the_help_says_what_faultrun_is() {
     let help = output("help");
     assert_eq!(help, output("--help"));
     assert!(help.starts_with("Tests a cluster of real servers"), "{help}");
-    for part in ["Commands:\n  init ", "Examples:\n", "\n  faultrun init\n", "Exit status:\n", "sim-io/docs"]
-    {
+    for part in [
+        "Commands:\n  init ",
+        "Commands for a failure:\n  replay ",
+        "Examples:\n",
+        "\n  faultrun init\n",
+        "Exit status:\n",
+        "sim-io/docs",
+    ] {
         assert!(help.contains(part), "no `{part}` in:\n{help}");
     }
 }

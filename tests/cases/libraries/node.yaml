@@ -8,6 +8,6 @@ x-faultrun:
   reads: ["${MODULES}"]
   client: python3 client.py {server}
   clients: 2
-  operations: ${OPERATIONS:-60}
+  operations: 60
   workload: set
   consistency: linearizable

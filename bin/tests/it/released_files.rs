@@ -130,8 +130,9 @@ fn format_2_keeps_every_value() {
 
 /// They have custom faults, rare moments, probes and a strike of a sweep.
 #[test]
-fn timelines_of_48ba09c_keep_their_bytes() {
-    for name in TIMELINES_OF_48BA09C {
+fn timelines_since_48ba09c_keep_their_bytes() {
+    for name in TIMELINES_OF_48BA09C.into_iter().chain(["bafe595/raft-shrunk.json", "bafe595/raft-plan.json"])
+    {
         assert_eq!(RAFT_SIM.stdout(&released(""), &format!("replay {name} --plan")), stored(name), "{name}");
     }
 }

@@ -3,16 +3,19 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use test_needs::needs;
 use test_released::Executable;
 
 use crate::project::Project;
+use crate::services_with_images::add_image;
 
 pub const FAULTRUN: Executable = Executable {
     path: env!("CARGO_BIN_EXE_faultrun"),
     releases: concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released"),
 };
+
+const RELEASES: [&str; 2] = ["48ba09c", "bafe595"];
 
 pub fn released(name: &str) -> PathBuf {
     Path::new(FAULTRUN.releases).join(name)
@@ -33,48 +36,78 @@ fn all_flags_are_accepted_with_their_defaults() {
 
 #[test]
 fn all_json_keys_exist_with_their_types() {
-    let project = Project::new(&stored("cluster.yaml")).with("history.edn", &stored("history.edn"));
+    let project = Project::new(&stored("cluster.yaml"))
+        .with("history.edn", &stored("history.edn"))
+        .with("services.yaml", &stored("services.yaml"));
     FAULTRUN.assert_keys(&project.path("."));
 }
 
-/// It is not run, because its course depends on the machine's Python.
+/// Opens a timeline in its folder, and returns that folder.
+#[track_caller]
+fn assert_keeps_its_bytes(name: &str) -> PathBuf {
+    let (folder, file) = name.rsplit_once('/').expect(name);
+    assert_eq!(FAULTRUN.stdout(&released(folder), &format!("replay {file} --plan")), stored(name), "{name}");
+    released(folder)
+}
+
+/// They are not run, because their course depends on the machine's Python.
 #[needs(python3)]
 #[test]
-fn a_timeline_of_the_example_keeps_its_bytes() {
-    let timeline = FAULTRUN.stdout(&released("48ba09c/store"), "replay timeline.json --plan");
-    assert_eq!(timeline, stored("48ba09c/store/timeline.json"));
-}
-
-/// It has operator commands, an upgrade, a rolling deploy, rare moments and probes.
-#[test]
-fn a_cluster_with_every_key_runs_its_timeline() {
-    let folder = released("48ba09c/every-key");
-    assert_eq!(
-        FAULTRUN.stdout(&folder, "replay timeline.json --plan"),
-        stored("48ba09c/every-key/timeline.json")
-    );
-    let run = FAULTRUN.json(&folder, "replay timeline.json --json -");
-    assert_eq!(run["property"], "set", "the client stores nothing: {run}");
-}
-
-#[test]
-fn a_shrunk_failure_still_fails() {
-    let run = FAULTRUN.json(&released(""), "replay 48ba09c/shrunk.json --json -");
-    let expected = &parse(&stored("48ba09c/shrunk.json"))["expected"];
-    assert_eq!([&run["verdict"], &run["property"]], [&expected["verdict"], &expected["property"]]);
-}
-
-#[test]
-fn results_of_campaigns_and_sweeps_merge() {
-    let folder = released("48ba09c");
-    let merged = FAULTRUN.json(&folder, "merge store/campaign.json");
-    for key in ["failures", "inputs", "coverage", "run_digests"] {
-        assert_eq!(merged[key], parse(&stored("48ba09c/store/campaign.json"))[key], "{key}");
+fn timelines_of_python_servers_keep_their_bytes() {
+    for name in ["48ba09c/store/timeline.json", "bafe595/store/timeline.json", "bafe595/first-start.json"] {
+        assert_keeps_its_bytes(name);
     }
-    for (name, key) in [("shard", "/runs"), ("sweep", "/total/tried")] {
-        let number = |result: Value| result.pointer(key).and_then(Value::as_u64).expect(key);
-        let parts = [1, 2].map(|part| number(parse(&stored(&format!("48ba09c/{name}-{part}.json")))));
-        let whole = FAULTRUN.json(&folder, &format!("merge {name}-1.json {name}-2.json"));
-        assert_eq!(number(whole), parts[0] + parts[1], "{name}");
+}
+
+/// They have operator commands, an upgrade, a rolling deploy, rare moments, probes, and the faults of applications.
+#[test]
+fn clusters_with_every_key_run_their_timelines() {
+    for (release, property) in RELEASES.into_iter().zip(["set", "fenced-lock"]) {
+        let folder = assert_keeps_its_bytes(&format!("{release}/every-key/timeline.json"));
+        let run = FAULTRUN.json(&folder, "replay timeline.json --json -");
+        assert_eq!(run["property"], property, "the client stores nothing: {run}");
+    }
+    assert_keeps_its_bytes("bafe595/every-key/long-outage.json");
+}
+
+#[test]
+fn a_cluster_with_every_key_of_images_runs() {
+    let project = Project::new(&stored("bafe595/every-key/images.yaml"));
+    add_image(&project, "shop-web", &json!({}));
+    project.run("replay 1 --faults kill").expect(0, &[]);
+}
+
+#[test]
+fn shrunk_failures_still_fail() {
+    for name in RELEASES.map(|release| format!("{release}/shrunk.json")) {
+        let run = FAULTRUN.json(&released(""), &format!("replay {name} --json -"));
+        let expected = &parse(&stored(&name))["expected"];
+        assert_eq!(
+            [&run["verdict"], &run["property"]],
+            [&expected["verdict"], &expected["property"]],
+            "{name}"
+        );
+    }
+}
+
+#[test]
+fn results_of_campaigns_keep_their_contents() {
+    for name in ["48ba09c/store/campaign.json", "bafe595/store/campaign.json", "bafe595/known.json"] {
+        let merged = FAULTRUN.json(&released(""), &format!("merge {name}"));
+        for key in ["failures", "inputs", "coverage", "run_digests", "not_checked"] {
+            assert_eq!(merged[key], parse(&stored(name))[key], "{name}: {key}");
+        }
+    }
+}
+
+#[test]
+fn shards_of_campaigns_and_sweeps_merge() {
+    for release in RELEASES {
+        for (name, key) in [("shard", "/runs"), ("sweep", "/total/tried")] {
+            let number = |result: Value| result.pointer(key).and_then(Value::as_u64).expect(key);
+            let parts = [1, 2].map(|part| number(parse(&stored(&format!("{release}/{name}-{part}.json")))));
+            let whole = FAULTRUN.json(&released(release), &format!("merge {name}-1.json {name}-2.json"));
+            assert_eq!(number(whole), parts[0] + parts[1], "{release}: {name}");
+        }
     }
 }

@@ -1,0 +1,3 @@
+services:
+  base:
+    command: sleep 1000

@@ -24,7 +24,7 @@ use sim_io::{NodeId, Scenario, select};
 use sim_process::Activity;
 use sim_runtime::Handle;
 
-use super::saved::{Outcome, Runs, Steps};
+use super::saved::{Outcome, Runs, Steps, seed_of};
 use super::simulation::surroundings;
 use crate::model::cluster::{Cluster, FirstStarts, Host};
 use crate::model::prepared::{Disks, Prepared, SavedStarts};
@@ -154,7 +154,8 @@ fn start_alone(
         let (year, month, day) = day_before(cluster.test.date.unwrap_or((2020, 1, 1)));
         simulation = simulation.start_date(year, month, day);
     }
-    let mut snapshot = simulation.snapshot(&simulation.timeline(1), None, Side::Visible);
+    let seed = seed_of(if is_first { "first start" } else { "second start" }, &cluster.name_of(node));
+    let mut snapshot = simulation.snapshot(&simulation.timeline(seed), None, Side::Visible);
     let report = snapshot.report.as_ref().expect("a snapshot has a report");
     runs.note(report);
     let cost = (*cost.get()?).filter(|_| report.findings.failures.is_empty())?;

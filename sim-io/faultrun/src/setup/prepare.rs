@@ -15,7 +15,7 @@ use sim_io::{Category, Findings, Invariant, NodeId, Scenario, View};
 use sim_runtime::Handle;
 use sim_runtime::trace::Kind;
 
-use super::saved::{Outcome, Runs, Steps};
+use super::saved::{Outcome, Runs, Steps, seed_of};
 use super::simulation::surroundings;
 use crate::model::cluster::{Cluster, Words};
 use crate::model::prepared::{Disks, Prepared};
@@ -97,7 +97,8 @@ fn one(
         .observe(move |_, world| world.attach(LastWords { world: world.handle(), notes: kept.clone() }))
         .duration(Duration::ZERO);
     let simulation = surroundings(cluster, simulation);
-    let mut snapshot = simulation.snapshot(&simulation.timeline(1), None, Side::Visible);
+    let seed = seed_of("prepare", &cluster.name_of(node));
+    let mut snapshot = simulation.snapshot(&simulation.timeline(seed), None, Side::Visible);
     let report = snapshot.report.as_ref().expect("a snapshot has a report");
     runs.note(report);
     prepared.notes.extend(notes(&report.coverage));

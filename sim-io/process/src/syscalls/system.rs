@@ -37,8 +37,8 @@ pub(super) fn getrandom(ctx: &Context, to: Ptr<u8>, len: usize, flags: u32) -> R
     const CHUNK_BYTES: usize = 64 << 10;
     const SOURCES: u32 = libc::GRND_RANDOM | libc::GRND_INSECURE;
     require(flags & !(SOURCES | libc::GRND_NONBLOCK) == 0 && flags & SOURCES != SOURCES, libc::EINVAL)?;
-    // std's request for the keys of its hash maps.
-    let is_for_hash_keys = len == 16 && flags & (libc::GRND_INSECURE | libc::GRND_NONBLOCK) != 0;
+    // std's request for the keys of its hash maps, which all threads get alike. libuuid asks for 16 bytes with `GRND_NONBLOCK`.
+    let is_for_hash_keys = len == 16 && flags & libc::GRND_INSECURE != 0 && !ctx.machine.files.has_image();
     let source = if is_for_hash_keys { HostCall::HashKeys } else { HostCall::Entropy };
     let len = len.min(MAX_BYTES);
     for done in (0..len).step_by(CHUNK_BYTES) {

@@ -22,6 +22,7 @@ use std::sync::{Mutex, PoisonError};
 use serde_json::{Value, json};
 use sim_cli::watch;
 use sim_images::{Cache, Digest, Saved, Tree};
+use sim_runtime::rng::{hash_name, mix};
 use sim_runtime::verdict::{Category, KILLED_FROM_OUTSIDE, RunReport};
 
 use crate::model::cluster::Cluster;
@@ -98,6 +99,11 @@ impl Steps {
         }
         result
     }
+}
+
+/// The seed of the run in which `host` makes a step. Its random bytes stay on the disk, so no other run may draw them again.
+pub(crate) fn seed_of(step: &str, host: &str) -> u64 {
+    mix(hash_name(step), hash_name(host)) | 1 << 63
 }
 
 /// The kernel, and the features of the processor: programs choose their code by them.

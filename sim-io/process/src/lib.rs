@@ -32,6 +32,7 @@
 //! | `output` | printed lines as events |
 //! | `mounts` | [`Tmpfs`] and [`Volume`] |
 //! | `consulted` | reports the real paths that runs depend on |
+//! | `engine` | the name server and other parts of a container engine |
 //! | `tap` | a listener to files of reports |
 //! | `watchpoint`, `effect` | types for debuggers |
 //! | `signal_names` | the names of signals |
@@ -70,6 +71,8 @@ mod input;
 mod output;
 #[doc(hidden)]
 pub mod tap;
+#[doc(hidden)]
+pub mod engine;
 #[cfg(supported)]
 mod faults;
 #[cfg(supported)]

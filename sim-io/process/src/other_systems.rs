@@ -105,6 +105,27 @@ impl Process {
         self
     }
 
+    /// On Linux with glibc: sets the namespaces that outlast a restart.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn keeps(self, _namespaces: crate::engine::KeptNamespaces) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: answers DNS queries.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn name_server(self, _server: crate::engine::NameServer) -> Self {
+        self
+    }
+
+    /// On Linux with glibc: adds a program that the simulator carries out.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn built_in(self, _path: &'static str, _program: crate::engine::BuiltIn) -> Self {
+        self
+    }
+
     /// On Linux with glibc: tells a debugger that a crash fails the run.
     #[doc(hidden)]
     #[must_use]

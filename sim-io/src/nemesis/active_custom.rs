@@ -19,6 +19,7 @@ use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::rng::hash_name;
 use sim_runtime::{Handle, NodeId};
 
+use super::quiet::Quiet;
 use crate::plan::{CustomKind, FaultName, Values};
 use crate::records::FaultDetails;
 
@@ -70,6 +71,12 @@ pub(crate) struct CustomFaults {
     pub twins: RefCell<OrderedMap<NodeId, NodeId>>,
     /// See [`treat_as_client`](super::treat_as_client).
     pub(super) spared: RefCell<Vec<NodeId>>,
+    quiet: Rc<Quiet>,
+}
+
+/// The quiet periods of the current run.
+pub fn quiet() -> Rc<Quiet> {
+    Handle::current().device::<CustomFaults>().quiet.clone()
 }
 
 impl CustomFaults {

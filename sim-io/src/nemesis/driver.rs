@@ -16,14 +16,17 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
+use sim_runtime::counter::Counter;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::probe::{Moment, Opened};
 use sim_runtime::rng::hash_name;
 use sim_runtime::time::sleep;
 use sim_runtime::{Handle, JoinHandle, NodeId, Owner, probe, task};
 
+use super::active_custom::quiet;
 use super::cluster::{Cluster, Effect, End, is_spared};
 use super::deploy::Deploy;
+use super::quiet::{EndsFaults, Quiet};
 use super::{built_in, custom};
 use crate::frozen::Plan;
 use crate::fs::{Disks, FSYNC_IN_FLIGHT};
@@ -41,6 +44,7 @@ const FIRED: &str = "aimed faults fired";
 const NEVER_FIRED: &str = "aimed faults never fired";
 const IDLE: &str = "faults that found nothing to do";
 sim_runtime::declare_counters!(FaultPlan: FIRED, NEVER_FIRED, IDLE);
+const LEFT_OUT: Counter<'_> = Counter::Note("a fault was left out (a program had asked for a quiet period)");
 const CLIENTS: &str = "clients killed or paused";
 
 /// See `sim_process::METADATA_CHANGED`.
@@ -112,7 +116,9 @@ pub(crate) async fn run_full(
         outages,
         strikes_clients,
         ending: RefCell::default(),
+        quiet: quiet(),
     });
+    nemesis.quiet.driver.replace(Some(Rc::<Nemesis>::downgrade(&nemesis)));
     nemesis.declare_counters();
     nemesis.watch_moments();
     let drive = |(at, fault): (usize, &Entry)| {
@@ -174,6 +180,25 @@ struct Nemesis {
     strikes_clients: bool,
     /// The tasks that end the faults of automatic moments.
     ending: RefCell<Vec<JoinHandle<()>>>,
+    quiet: Rc<Quiet>,
+}
+
+impl EndsFaults for Nemesis {
+    fn end_active(self: Rc<Self>) {
+        let active: Vec<u32> = self.active.borrow().keys().copied().collect();
+        for id in active.into_iter().filter(|id| disturbs(self.fault(*id))) {
+            let nemesis = self.clone();
+            drop(task("end of a fault").key(id.into()).spawn(async move {
+                nemesis.deploy.await_exit(&nemesis.world, id).await;
+                nemesis.end(id);
+            }));
+        }
+    }
+}
+
+/// Probes are entries of the plan, too.
+fn disturbs(fault: &Entry) -> bool {
+    !matches!(fault.action, Action::Probing(_))
 }
 
 impl Striker for Nemesis {
@@ -186,6 +211,7 @@ impl Striker for Nemesis {
         let (node, peer) = (moment.call.owner.node, moment.call.peer);
         let is_reached = |kind| self.reach.has_call(kind, node, peer);
         !self.is_client(node)
+            && !self.is_quiet()
             && self.fault(id).action.limited_as().is_none_or(is_reached)
             && together.all(|(_, fault)| fault.fits(moment) && is_reached(fault.whole()))
     }
@@ -197,7 +223,7 @@ impl Striker for Nemesis {
 
     fn timing(&self, id: u32, node: NodeId) -> Timing {
         let fault = self.fault(id);
-        if fault.action.moment_fault().is_some_and(MomentFault::changes_call) {
+        if self.is_quiet() || fault.action.moment_fault().is_some_and(MomentFault::changes_call) {
             return Timing::During;
         }
         let (action, cluster) = (&fault.action, self.cluster(fault, Some(node)));
@@ -294,6 +320,10 @@ impl Nemesis {
         self.world.count(FIRED, 1);
     }
 
+    fn is_quiet(&self) -> bool {
+        self.world.now_ns() < self.quiet.until_ns()
+    }
+
     fn is_client(&self, node: NodeId) -> bool {
         node.0 > self.plan.servers || is_spared(&self.world, node)
     }
@@ -375,6 +405,10 @@ impl Nemesis {
 
     /// Applies the fault; false when it found nothing to do.
     fn begin(&self, fault: &Entry, hit: Option<NodeId>) -> bool {
+        if self.is_quiet() && disturbs(fault) {
+            self.world.count(LEFT_OUT.interned(), 1);
+            return false;
+        }
         let (id, kind) = (u64::from(fault.id), self.table.kind_of(&fault.action));
         let cluster = self.cluster(fault, hit);
         let Some(Effect { nodes, begin }) = self.effect(&fault.action, &cluster) else {
@@ -447,9 +481,9 @@ impl Nemesis {
         }
     }
 
-    /// Ends the fault.
+    /// Ends the fault, unless a quiet period has done so.
     fn end(&self, id: u32) {
-        let Active { kind, end, .. } = self.active.borrow_mut().remove(&id).expect("the fault has begun");
+        let Some(Active { kind, end, .. }) = self.active.borrow_mut().remove(&id) else { return };
         end();
         self.world.emit(FaultEnded { id: u64::from(id), kind: hash_name(kind) });
     }

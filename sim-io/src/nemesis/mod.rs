@@ -11,6 +11,7 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `quiet` | periods without faults that a program asks for |
 //! | `active_custom` | the custom faults that are active, and the program's question about them |
 //! | `cluster` | nodes, links and disks as a fault finds them, and effects that several faults share |
 //! | `built_in`, `custom`, `moment_faults` | the effects of built-in faults, of custom ones, and of those that strike one call or caller |
@@ -20,6 +21,7 @@
 //! Invariants: whatever the nemesis did is undone when [`run`] returns; a plan decides nothing while it runs
 //! except which node a role or a window means.
 
+mod quiet;
 mod active_custom;
 mod cluster;
 mod built_in;
@@ -30,7 +32,7 @@ mod driver;
 
 pub use active_custom::ActiveFault;
 #[doc(hidden)]
-pub use active_custom::{FAULT_QUERY_BYTES, answer_fault_query, query_faults_with};
+pub use active_custom::{FAULT_QUERY_BYTES, answer_fault_query, query_faults_with, quiet};
 #[doc(hidden)]
 pub use cluster::treat_as_client;
 #[doc(hidden)]
@@ -38,6 +40,8 @@ pub use deploy::ASKED as DEPLOY_STOPS;
 #[doc(hidden)]
 pub use driver::METADATA_CHANGED;
 pub use driver::run;
+#[doc(hidden)]
+pub use quiet::Quiet;
 
 pub(crate) use active_custom::{Actions, CustomFaults};
 pub(crate) use deploy::Deploy;

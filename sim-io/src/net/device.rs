@@ -507,7 +507,7 @@ impl Device for Net {
             if token < ERROR_TOKEN {
                 datagrams.arrive(world, net, token as u32)
             } else {
-                datagrams.error_arrives(world, net, (token - ERROR_TOKEN) as usize);
+                datagrams.reply_arrives(world, net, token);
                 Woken::default()
             }
         };

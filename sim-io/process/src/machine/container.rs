@@ -8,10 +8,15 @@
 //! Not here: the signals that process 1 ignores (`signals`).
 
 use std::cell::{Cell, RefCell};
+use std::path::Path;
 use std::rc::{Rc, Weak};
+
+use sim_io::net::Tcp;
+use sim_runtime::Handle;
 
 use super::{Ended, Machine, Process};
 use crate::abi::Pid;
+use crate::engine::KeptNamespaces;
 
 /// The place of a program among the processes of its node.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
@@ -50,6 +55,23 @@ impl Machine {
     /// The process that stands for process 1. An init passes signals and output on to its command.
     pub(crate) fn behind_init(&self, id: Pid) -> Pid {
         self.container.command().filter(|_| id == Pid::INIT).map_or(id, |command| command.id)
+    }
+
+    /// Gives a container that starts again new namespaces. The files at the paths `mounted` are not part of them.
+    pub(crate) fn renew_namespaces(&self, kept: KeptNamespaces, mounted: &[&Path]) {
+        let world = Handle::current();
+        if self.container.has_stopped.get() {
+            self.restart_ids();
+        } else if world.owner().incarnation == 1 {
+            return;
+        }
+        if !kept.network {
+            world.device::<Tcp>().renew_ports(self.files.node);
+        }
+        if !kept.ipc {
+            self.files.clear_shared_memory(mounted);
+            self.shared.semaphores.borrow_mut().retain(|(node, _), _| *node != self.files.node);
+        }
     }
 
     /// Makes the new first process of a program the command, if its role says so.

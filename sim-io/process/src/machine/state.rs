@@ -28,8 +28,10 @@ pub(crate) struct Machine {
     /// With the zombies.
     pub(super) processes: RefCell<OrderedMap<Pid, Rc<Process>>>,
     pub(super) threads: RefCell<OrderedMap<Tid, Rc<Thread>>>,
-    /// How many ids of processes and threads have been used. None is used twice.
+    /// How many ids of processes and threads have been used. None is used twice, until a container starts again.
     used_ids: Cell<c_int>,
+    /// Added to an id, it gives a number that no earlier start of the container has had.
+    pub(crate) id_offset: Cell<c_int>,
     /// The thread that runs, or whose call is handled.
     pub(crate) current_thread: RefCell<Weak<Thread>>,
     /// See [`crate::Process::host_name`].
@@ -88,7 +90,17 @@ impl Machine {
     }
 
     pub(crate) fn new_id(&self) -> Tid {
-        Tid(Pid::FIRST.0 + self.used_ids.replace(self.used_ids.get() + 1))
+        loop {
+            let id = Pid::FIRST.0 + self.used_ids.replace(self.used_ids.get() + 1);
+            // A program may have started while the container was stopped.
+            if self.process(Pid(id)).is_err() && self.thread(Tid(id)).is_err() {
+                return Tid(id);
+            }
+        }
+    }
+
+    pub(super) fn restart_ids(&self) {
+        self.id_offset.update(|offset| offset.wrapping_add(Pid::FIRST.0 + self.used_ids.take()));
     }
 
     /// It may be a zombie.

@@ -9,6 +9,7 @@ use sim_images::Image;
 use sim_ordered::OrderedMap;
 
 use super::Process;
+use crate::engine::{BuiltIn, KeptNamespaces, NameServer};
 use crate::signal_number;
 use crate::vfs::Source;
 
@@ -122,7 +123,8 @@ impl Container {
 
     /// Runs the entrypoint with the command, as `docker run` does. The node fails if there is neither.
     ///
-    /// The program is [process 1](Process::process_one), and has the image's [stop signal](Process::stop_signal).
+    /// The program is [process 1](Process::process_one), and has the image's [stop signal](Process::stop_signal). Each start
+    /// has free ports, empty shared memory, and process ids that begin again.
     pub fn run(&self) -> Process {
         let process = self.process(&self.words()).process_one();
         let Some(name) = &self.image.config().stop_signal else { return process };
@@ -150,6 +152,30 @@ impl Container {
 }
 
 impl Process {
+    /// Sets the namespaces that this start of a container takes over from the last one.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn keeps(mut self, namespaces: KeptNamespaces) -> Self {
+        self.settings.kept_namespaces = namespaces;
+        self
+    }
+
+    /// Has `server` answer at 127.0.0.11:53 until the node goes down, and names it in `/etc/resolv.conf`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn name_server(mut self, server: NameServer) -> Self {
+        self.settings.files.name_server = Some(server);
+        self
+    }
+
+    /// Makes `program` an executable file at the absolute `path`, until the node goes down. Its folder does not list it.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn built_in(mut self, path: &'static str, program: BuiltIn) -> Self {
+        self.settings.files.built_in = Some((path, program));
+        self
+    }
+
     /// [`Process::initial_folder`], but it hides what an image has at `path`.
     #[doc(hidden)]
     #[must_use]

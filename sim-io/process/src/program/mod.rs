@@ -28,6 +28,7 @@ use sim_io::simulation::Outcome;
 use self::user::UserSettings;
 use crate::abi::Signal;
 use crate::effect::Effect;
+use crate::engine::KeptNamespaces;
 use crate::explanation::Explanation;
 use crate::input::Input;
 use crate::machine::timing::{MAX_PROCESSORS, TimingOptions};
@@ -110,6 +111,7 @@ pub(crate) struct Settings {
     role: Role,
     stop_signal: Option<Signal>,
     renews_address: bool,
+    kept_namespaces: KeptNamespaces,
     timing: TimingOptions,
     traces_calls: bool,
     output_limit_bytes: Option<u64>,
@@ -482,6 +484,10 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
     launch.output.borrow_mut().sinks = settings.sinks;
     if launch.role != Role::Ordinary {
         machine.files.unmount_all();
+        if settings.files.image.is_some() {
+            let mounted: Vec<_> = settings.files.initial.iter().map(|(path, _)| path.as_path()).collect();
+            machine.renew_namespaces(settings.kept_namespaces, &mounted);
+        }
     }
     vfs::prepare(&machine, &settings.files)
         .and_then(|home| {

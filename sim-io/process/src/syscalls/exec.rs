@@ -12,17 +12,23 @@ use std::os::fd::AsRawFd;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use sim_guard::unwatched;
+use sim_runtime::time::sleep;
 
 use super::Context;
 use super::files::open::{Executable, open_executable};
+use super::files::paths::find_path;
+use super::wait::exit_group;
 use crate::abi::{Errno, Fd, Ptr, Result, Signal, require};
+use crate::engine::BuiltIn;
 use crate::machine::Image;
 use crate::native::exec::{Start, pin_glibc_level, prepare_program};
 use crate::native::interpreter::Format;
 use crate::native::loader::LinkedProgram;
 use crate::native::seccomp::Answer;
+use crate::objects::fs::{Generated, Node};
 use crate::objects::refuse_with;
 use crate::vfs::tools;
 
@@ -33,11 +39,16 @@ const MAX_SCRIPTS: usize = 5;
 const MAX_ARGUMENT_BYTES: usize = 6 << 20;
 const MAX_ARGUMENTS: usize = MAX_ARGUMENT_BYTES / size_of::<u64>();
 
-pub(super) fn execve(ctx: &Context, path: Ptr<u8>, arguments: Ptr<u64>, environment: u64) -> Result<Answer> {
-    execveat(ctx, WORKING_FOLDER, path, arguments, environment, 0)
+pub(super) async fn execve(
+    ctx: &Context,
+    path: Ptr<u8>,
+    arguments: Ptr<u64>,
+    environment: u64,
+) -> Result<Answer> {
+    execveat(ctx, WORKING_FOLDER, path, arguments, environment, 0).await
 }
 
-pub(super) fn execveat(
+pub(super) async fn execveat(
     ctx: &Context,
     folder: Fd,
     path_at: Ptr<u8>,
@@ -47,7 +58,15 @@ pub(super) fn execveat(
 ) -> Result<Answer> {
     let path = ctx.memory.path(path_at)?;
     require(flags & !(libc::AT_EMPTY_PATH | libc::AT_SYMLINK_NOFOLLOW) == 0, libc::EINVAL)?;
-    let Resolved { program, linker, prefix } = resolve(ctx, folder, &path, flags)?;
+    let Resolved { program, linker, prefix } = match resolve(ctx, folder, &path, flags) {
+        Err(denied @ Errno(libc::EACCES)) => match find_path(ctx, folder, &path, flags)?.node {
+            Node::Generated(Generated::Program(program)) => {
+                return run_built_in(ctx, program, arguments).await;
+            }
+            _ => return Err(denied),
+        },
+        resolved => resolved?,
+    };
     let linked = linker
         .as_ref()
         .map(|linker| unwatched(|| LinkedProgram::new(&program.file, &linker.file)))
@@ -109,6 +128,18 @@ pub(super) fn execveat(
         ctx.thread.give_up(Signal(libc::SIGSEGV));
     }
     Ok(Answer::NoReturn)
+}
+
+/// The process ends when the program has run.
+async fn run_built_in(ctx: &Context, program: BuiltIn, arguments: Ptr<u64>) -> Result<Answer> {
+    /// The tasks that the program has started run before its caller goes on.
+    const RUNNING_TIME: Duration = Duration::from_millis(1);
+    let result = program(strings(ctx, arguments)?.get(1..).unwrap_or_default());
+    if let Err(error) = &result {
+        ctx.process.launch.output.borrow_mut().write(libc::STDERR_FILENO, format!("{error}\n").as_bytes());
+    }
+    sleep(RUNNING_TIME).await;
+    exit_group(ctx, if result.is_ok() { 0 } else { 2 }).map(Answer::from)
 }
 
 /// The files that run for a path.
@@ -195,18 +226,24 @@ fn pointers(ctx: &Context, array: Ptr<u64>) -> Result<Vec<u64>> {
     Ok(entries)
 }
 
+/// The strings of such an array.
+fn strings(ctx: &Context, array: Ptr<u64>) -> Result<Vec<OsString>> {
+    let (mut strings, mut room) = (Vec::new(), MAX_ARGUMENT_BYTES);
+    for address in pointers(ctx, array)? {
+        let string = ctx.memory.string(address, room)?;
+        room = room.checked_sub(string.len() + 1).ok_or(Errno(libc::E2BIG))?;
+        strings.push(OsString::from_vec(string));
+    }
+    Ok(strings)
+}
+
 /// The environment of the new program, if it differs from the given one. Linux judges one that cannot be read or is too large.
 fn changed_environment(ctx: &Context, array: u64, pins_level: bool) -> Option<Vec<OsString>> {
     let tap = ctx.process.launch.tap.as_ref();
     if tap.is_none() && !pins_level {
         return None;
     }
-    let (mut given, mut room) = (Vec::new(), MAX_ARGUMENT_BYTES);
-    for address in pointers(ctx, Ptr::new(array)).ok()? {
-        let variable = ctx.memory.string(address, room).ok()?;
-        room = room.checked_sub(variable.len() + 1)?;
-        given.push(OsString::from_vec(variable));
-    }
+    let given = strings(ctx, Ptr::new(array)).ok()?;
     let mut changed = given.clone();
     if let Some(tap) = tap {
         tap.starts(&mut changed);

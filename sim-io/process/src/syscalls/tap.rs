@@ -18,7 +18,8 @@ fn tap(ctx: &Context) -> Option<&dyn Tap> {
 }
 
 fn caller(ctx: &Context) -> Caller {
-    Caller { process: ctx.process.id.0, thread: ctx.thread.id().0 }
+    let unique = |id| ctx.machine.id_offset.get().wrapping_add(id);
+    Caller { process: unique(ctx.process.id.0), thread: unique(ctx.thread.id().0) }
 }
 
 pub(super) fn note_lookup(ctx: &Context, path: &Path) {

@@ -19,6 +19,7 @@ use super::{LastLink, Mountable, Vfs};
 use crate::HOME;
 use crate::abi::{Errno, Result, require};
 use crate::consulted::{self, Aspect};
+use crate::engine::{BuiltIn, NameServer};
 use crate::machine::Machine;
 use crate::native::grants::{Program, normal};
 use crate::objects::fs::{BLOCK_BYTES, Files, Location, Node, initialise};
@@ -78,6 +79,8 @@ pub(crate) struct FileSettings {
     pub(crate) volume_disks: Vec<(String, InitialDisk)>,
     pub(crate) limit_bytes: Option<u64>,
     pub(crate) has_tools: bool,
+    pub(crate) name_server: Option<NameServer>,
+    pub(crate) built_in: Option<(&'static str, BuiltIn)>,
 }
 
 /// Prepares the machine for a program, and returns the home folder.
@@ -109,6 +112,10 @@ pub(crate) fn prepare(machine: &Rc<Machine>, settings: &FileSettings) -> io::Res
         let (path, mut sinks) = (normal(&folder.join(path)), files.sinks.borrow_mut());
         sinks.retain(|(known, _)| *known != path);
         sinks.push((path, sink.clone()));
+    }
+    files.built_in.update(|earlier| settings.built_in.or(earlier));
+    if let Some(server) = &settings.name_server {
+        machine.sockets.name_server.get_or_init(|| server.clone());
     }
     if files.has_image() { vfs.mount_over_image(settings, folder) } else { vfs.add_files(settings, folder) }?;
     vfs.mount_all(settings, folder)?;

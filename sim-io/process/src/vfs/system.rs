@@ -202,6 +202,12 @@ const CONTAINER_ENTRIES: &[(&str, Content)] = &[
     ("/sys/fs/cgroup/pids.max", Fixed("max")),
 ];
 
+/// The entries that a node with a name server has instead.
+const NAME_SERVER_ENTRIES: &[(&str, Content)] = &[
+    ("/etc/nsswitch.conf", Fixed("passwd: files\ngroup: files\nhosts: files dns")),
+    ("/etc/resolv.conf", Fixed("nameserver 127.0.0.11\noptions ndots:0")),
+];
+
 /// What every processor of the architecture has.
 const BASIC_FEATURES: &str = if cfg!(target_arch = "x86_64") {
     "flags\t\t: fpu tsc cx8 cmov mmx fxsr sse sse2 lm"
@@ -244,7 +250,10 @@ impl Vfs<'_> {
             let name = text.strip_prefix(PROCESSORS)?.strip_prefix('/')?;
             self.processor_names().any(|known| known == name).then_some(Folder)
         };
-        Some(Node::Generated(match self.system_tree().get(text).copied().or_else(is_processor)? {
+        let usual = self.system_tree().get(text).copied().or_else(is_processor)?;
+        let has_name_server = self.machine.sockets.name_server.get().is_some();
+        let replaced = NAME_SERVER_ENTRIES.iter().find(|(known, _)| has_name_server && *known == text);
+        Some(Node::Generated(match replaced.map_or(usual, |(_, content)| *content) {
             Folder => Generated::Folder,
             Fixed(text) => Generated::Text(Rc::new(move || format!("{text}\n").into())),
             Computed(text) => {

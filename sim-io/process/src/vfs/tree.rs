@@ -47,6 +47,11 @@ impl Vfs<'_> {
         if let Some(rest @ [b'0'..=b'9', ..]) = path.as_os_str().as_bytes().strip_prefix(b"/proc/") {
             return self.process_entry(str::from_utf8(rest).ok()?).map(Node::Generated);
         }
+        if let Some((_, program)) =
+            self.machine.files.built_in.get().filter(|(at, _)| path.as_os_str() == *at)
+        {
+            return Some(Node::Generated(Generated::Program(program)));
+        }
         let real = &self.machine.files.real;
         let grants = real.grants.borrow();
         let named = || real.find(grants.exact(path)?).map(Node::Real);

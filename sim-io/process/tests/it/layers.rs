@@ -12,6 +12,7 @@ const LAYERS: &[&str] = &[
     "frozen",
     "explanation",
     "tap",
+    "engine",
     "consulted",
     "mounts",
     "native",

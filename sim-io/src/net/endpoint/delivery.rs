@@ -17,6 +17,8 @@ use crate::records::Lost;
 
 /// Marks the timer of an ICMP error.
 pub(in crate::net) const ERROR_TOKEN: u64 = 1 << 32;
+/// Marks the timer of an answer of the name server.
+pub(super) const ANSWER_TOKEN: u64 = ERROR_TOKEN | 1 << 33;
 /// The payload that fits into an ICMP error.
 const QUOTED_BYTES: usize = 520;
 
@@ -114,8 +116,21 @@ impl Datagrams {
         }
     }
 
+    /// A timer with [`ERROR_TOKEN`] fires.
     #[cold]
-    pub(in crate::net) fn error_arrives(&mut self, world: &Handle, net: &mut NetworkState, index: usize) {
+    pub(in crate::net) fn reply_arrives(&mut self, world: &Handle, net: &mut NetworkState, token: u64) {
+        let index = token as u32 as usize;
+        if token & ANSWER_TOKEN != ANSWER_TOKEN {
+            return self.error_arrives(world, net, index);
+        }
+        let (endpoint, answer) = self.endpoints.answers.remove(index);
+        if let Some(endpoint) = endpoint.upgrade() {
+            let notices = &mut self.endpoints.notices;
+            endpoint.borrow_mut().receive(&Rc::new(answer), net.config.receive_buffer_bytes, notices);
+        }
+    }
+
+    fn error_arrives(&mut self, world: &Handle, net: &mut NetworkState, index: usize) {
         let ((from, to), datagram) = self.endpoints.returning.remove(index);
         let (closed, sender) = (datagram.envelope.to, datagram.envelope.from);
         if !net.links.is_cut(from, to)

@@ -6,19 +6,24 @@ use std::io;
 use std::net::{IpAddr, Ipv4Addr, Shutdown, SocketAddr};
 use std::rc::{Rc, Weak};
 
+use sim_runtime::device::{Device, DeviceApi};
 use sim_runtime::{Handle, NodeId};
 
+use super::delivery::ANSWER_TOKEN;
 use super::table::{Datagram, Endpoint, Envelope, Membership, SharedEndpoint};
 use crate::net::device::Net;
 use crate::net::network_state::{Network, SharedNetwork};
 use crate::net::posix::{
-    BoundIp, Change, Interface, Observer, Options, Ready, Route, Shut, fail, notify, unspecified,
+    BoundIp, Change, Interface, NAME_SERVER, Observer, Options, Ready, Route, Shut, fail, notify, unspecified,
 };
+use crate::net::socket::OVERHEAD_BYTES;
 use crate::net::udp::MAX_DATAGRAM_BYTES;
 
 /// `igmp_max_memberships`.
 const MAX_MEMBERSHIPS: usize = 20;
 const MAX_V6_DATAGRAM_BYTES: usize = 65_527;
+/// Without this delay, a program that repeats a failed lookup would make many more calls than one that repeats a `connect`.
+const LOOKUP_NS: u64 = 500_000;
 
 /// The fields of the IP header that a sender chooses.
 #[derive(Copy, Clone, Debug)]
@@ -222,6 +227,19 @@ impl DatagramSocket {
         Ok(())
     }
 
+    /// Has an answer from [`NAME_SERVER`] arrive shortly. It leaves no record, and no fault strikes it.
+    pub fn expect_answer(&self, bytes: Vec<u8>) {
+        let to = SocketAddr::new(Ipv4Addr::LOCALHOST.into(), self.local_addr().port());
+        let Network { net, datagrams, .. } = &mut *self.network.borrow_mut();
+        let (memory, arrived_ns) = (net.memory(self.node), self.world.now_ns() + LOOKUP_NS);
+        let _charge = memory.charge(bytes.len() + OVERHEAD_BYTES);
+        if !memory.is_exhausted() {
+            let answer = Datagram { envelope: Envelope::plain(NAME_SERVER, to), bytes, arrived_ns, _charge };
+            let index = datagrams.endpoints.answers.insert((Rc::downgrade(&self.endpoint), answer));
+            self.world.at(arrived_ns, Net::ID, ANSWER_TOKEN | index as u64);
+        }
+    }
+
     fn envelope(&self, route: Route, port: u16, header: IpHeader) -> Envelope {
         let Endpoint { options, local, .. } = &*self.endpoint.borrow();
         let chosen = header.interface.or(options.multicast_interface).filter(|_| route.to.is_multicast());
@@ -279,7 +297,7 @@ impl DatagramSocket {
     pub fn receive(&self) -> Option<Rc<Datagram>> {
         let endpoint = &mut *self.endpoint.borrow_mut();
         if let Some(moments) = &self.network.borrow().net.moments
-            && !endpoint.received.is_empty()
+            && endpoint.received.front().is_some_and(|next| next.envelope.from != NAME_SERVER)
         {
             crate::net::moments::pass_receive(moments, endpoint.owner, None);
         }

@@ -136,6 +136,8 @@ pub(in crate::net) struct Endpoints {
     pub(in crate::net) envelopes: OrderedMap<u32, (Envelope, Charge)>,
     /// Datagrams that ICMP errors are carrying back, with the link that they take.
     pub(super) returning: Slab<((NodeId, NodeId), Datagram)>,
+    /// The answers of the name server that are under way.
+    pub(super) answers: Slab<(Weak<RefCell<Endpoint>>, Datagram)>,
     pub(in crate::net) notices: Notices,
 }
 

@@ -17,7 +17,7 @@ use std::rc::Weak;
 pub use super::addresses::Attachment;
 pub use memory::{BufferMemory, Charge};
 pub use options::{Keepalive, Options};
-pub use route::{BROADCAST, Interface};
+pub use route::{BROADCAST, Interface, NAME_SERVER};
 pub(super) use route::{BoundIp, Route, unspecified};
 
 /// An event at a socket. Each is one edge for edge-triggered waits.

@@ -4,7 +4,7 @@
 //! attached to other networks. IPv4-mapped addresses appear here as IPv4 addresses.
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use sim_runtime::NodeId;
 
@@ -14,6 +14,8 @@ use crate::net::addresses::Addresses;
 /// The broadcast address of the network.
 pub const BROADCAST: Ipv4Addr = Ipv4Addr::new(10, 0, 255, 255);
 const LOOPBACK_BROADCAST: Ipv4Addr = Ipv4Addr::new(127, 255, 255, 255);
+/// Where a container engine answers DNS queries.
+pub const NAME_SERVER: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::new(127, 0, 0, 11)), 53);
 
 /// A network interface of a node, by its index.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

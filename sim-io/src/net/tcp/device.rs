@@ -380,6 +380,12 @@ impl Tcp {
         self.network.borrow_mut().net.addresses.renew(node);
     }
 
+    /// Frees the ports that earlier connections of `node` hold, as a new network namespace does. For `sim-process`.
+    #[doc(hidden)]
+    pub fn renew_ports(&self, node: NodeId) {
+        self.network.borrow_mut().streams.kernel.listeners.leases(node).release_connections();
+    }
+
     /// Whether a program of `node` listens on any port.
     pub fn is_listening(&self, node: NodeId) -> bool {
         self.network.borrow_mut().streams.kernel.listeners.has_listener(node)

@@ -113,6 +113,11 @@ impl Leases {
         self.held.retain(|_, lease| matches!(lease.purpose, Purpose::Connected(_) | Purpose::TimeWait));
     }
 
+    pub(super) fn release_connections(&mut self) {
+        self.held.retain(|_, lease| matches!(lease.purpose, Purpose::Bound | Purpose::Listening));
+        self.time_waits.clear();
+    }
+
     pub(super) fn release_all(&mut self) {
         self.held.clear();
         self.time_waits.clear();

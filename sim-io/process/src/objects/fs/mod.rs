@@ -27,13 +27,14 @@ mod mounts;
 mod locks;
 mod inotify;
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::path::PathBuf;
 use std::rc::Rc;
 
 use sim_io::fs::inodes::{Inode, Medium};
 use sim_runtime::{Handle, NodeId};
 
+use crate::engine::BuiltIn;
 use crate::output::Sink;
 pub(crate) use file::{Entry, File};
 pub use image::{image_entry_of, origin_of};
@@ -60,6 +61,8 @@ pub(crate) struct Files {
     pub(crate) watches: inotify::Watches,
     /// See [`crate::Process::on_file_write`].
     pub(crate) sinks: RefCell<Vec<(PathBuf, Sink)>>,
+    /// See [`crate::Process::built_in`].
+    pub(crate) built_in: Cell<Option<(&'static str, BuiltIn)>>,
 }
 
 impl Default for Files {
@@ -78,6 +81,7 @@ impl Default for Files {
             locks: locks::Locks::default(),
             watches: inotify::Watches::default(),
             sinks: RefCell::default(),
+            built_in: Cell::default(),
         }
     }
 }

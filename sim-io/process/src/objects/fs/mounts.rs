@@ -3,7 +3,7 @@
 //! Not here: making mounts (`vfs::mounts`), and the power of volumes (`sim_io::fs`).
 
 use std::cell::RefCell;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use sim_io::fs::inodes::{Inode, Store};
@@ -69,6 +69,29 @@ impl Files {
             // A new tmpfs may get the numbers of an old one.
             self.cache.release_unmapped();
         }
+    }
+
+    /// Removes the System V segments and the contents of `/dev/shm`, except at the paths `kept`.
+    pub(crate) fn clear_shared_memory(&self, kept: &[&Path]) {
+        let mut folders = vec![(PathBuf::from("/"), self.memory.clone())];
+        let (lasting, mut entries) =
+            ([Path::new("/dev/shm"), &Path::new("/").join(Self::SEGMENTS)], Vec::new());
+        while let Some((above, folder)) = folders.pop() {
+            for (name, entry) in folder.entries() {
+                let path = above.join(&name);
+                if !lasting.iter().chain(kept).any(|inner| inner.starts_with(&path)) {
+                    entries.push((folder.clone(), name));
+                }
+                if entry.is_folder() && !kept.contains(&path.as_path()) {
+                    folders.push((path, entry));
+                }
+            }
+        }
+        for (folder, name) in entries.into_iter().rev() {
+            // No fault strikes memory.
+            _ = folder.remove(&name);
+        }
+        self.cache.release_unmapped();
     }
 
     /// Called once, before the machine mounts a volume.

@@ -104,6 +104,7 @@ pub(crate) enum Generated {
     Text(Rc<dyn Fn() -> Vec<u8>>),
     /// A text that can be written too.
     Setting(Rc<dyn Fn() -> Vec<u8>>, Rc<dyn Fn(Vec<u8>) -> Result<()>>),
+    Program(crate::engine::BuiltIn),
     Link(PathBuf),
     /// A link of `/proc`, which leads to its target without a lookup.
     Shortcut(Rc<Location>),
@@ -174,6 +175,7 @@ impl Location {
             Node::Generated(Generated::Folder) => libc::S_IFDIR | 0o555,
             Node::Generated(Generated::Ancestor) => libc::S_IFDIR | 0o755,
             Node::Generated(Generated::Text(_)) => libc::S_IFREG | 0o444,
+            Node::Generated(Generated::Program(_)) => libc::S_IFREG | 0o555,
             Node::Generated(Generated::Setting(..)) => libc::S_IFREG | 0o644,
             Node::Generated(Generated::Link(_) | Generated::Shortcut(_)) => libc::S_IFLNK | 0o777,
             Node::Generated(Generated::Device(_)) => libc::S_IFCHR | 0o666,

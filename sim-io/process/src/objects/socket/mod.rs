@@ -5,6 +5,7 @@
 //! | `object` | `Socket`: blocking, timeouts and the options of all families |
 //! | `protocol` | the trait of the four protocols, and their messages |
 //! | `tcp`, `udp` | the Internet protocols, on `sim_io::net` |
+//! | `name_stream` | the name server's end of a TCP connection |
 //! | `unix`, `unix_data`, `in_flight` | Unix sockets: names and connections, messages, passed descriptors |
 //! | `netlink`, `routing`, `interfaces` | the lists of interfaces, addresses and routes |
 //! | `summary`, `diagnostics` | the lists of sockets |
@@ -15,6 +16,7 @@ mod object;
 mod protocol;
 mod tcp;
 mod udp;
+mod name_stream;
 mod unix;
 mod unix_data;
 mod in_flight;

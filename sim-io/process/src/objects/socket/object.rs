@@ -1,6 +1,6 @@
 //! `Socket`: creation, blocking, timeouts, and the options of all families.
 
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
 use std::ffi::c_int;
 use std::net::Shutdown;
 use std::path::PathBuf;
@@ -24,6 +24,7 @@ use super::tcp::Tcp;
 use super::udp::Udp;
 use super::unix::{Namespace, Unix};
 use crate::abi::{Errno, Result, Ucred, require};
+use crate::engine::NameServer;
 use crate::native::memory::Memory;
 use crate::objects::blocking::{AGAIN, buffer_memory, retry};
 use crate::objects::{Events, Object, Transfer, WaitQueue, anonymous_status, refuse_with};
@@ -96,6 +97,7 @@ impl Identity {
 pub(crate) struct Sockets {
     inodes: Cell<u64>,
     unix: Rc<Namespace>,
+    pub(crate) name_server: OnceCell<NameServer>,
 }
 
 impl Sockets {
@@ -119,8 +121,8 @@ impl Sockets {
         let protocol: Box<dyn Protocol> = match (family, kind) {
             (AF_UNIX, _) => Box::new(Unix::new(identity.kind, Rc::downgrade(&self.unix))),
             (AF_NETLINK, _) => Box::new(Netlink::new((protocol == libc::NETLINK_SOCK_DIAG).then_some(list))),
-            (_, SOCK_STREAM) => Box::new(Tcp::new(family == AF_INET6)),
-            _ => Box::new(Udp::new(family == AF_INET6)),
+            (_, SOCK_STREAM) => Box::new(Tcp::new(family == AF_INET6, self.name_server.get().cloned())),
+            _ => Box::new(Udp::new(family == AF_INET6, self.name_server.get().cloned())),
         };
         Ok(self.wrap(identity, protocol))
     }

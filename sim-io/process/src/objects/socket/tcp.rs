@@ -4,18 +4,22 @@
 
 use std::cell::{Cell, RefCell};
 use std::ffi::c_int;
-use std::net::Shutdown;
+use std::io;
+use std::net::{Shutdown, SocketAddr};
 use std::rc::Rc;
 
 use libc::{SOL_SOCKET, SOL_TCP};
+use sim_io::net::posix::NAME_SERVER;
 use sim_io::net::tcp::{TcpSocket, TcpState};
 
 use super::address::{Address, encode, ints};
 use super::interfaces;
+use super::name_stream::NameStream;
 use super::options::{Name, Options};
 use super::protocol::{Incoming, Outgoing, Protocol, awaited_bytes};
 use super::summary::Usage;
 use crate::abi::{Errno, Result, Ucred, require};
+use crate::engine::NameServer;
 use crate::objects::blocking::AGAIN;
 use crate::objects::{Events, Transfer, WaitQueue, refuse_with};
 
@@ -29,14 +33,29 @@ pub(super) struct Tcp {
     is_v6: bool,
     algorithm: Cell<&'static str>,
     queue: Rc<WaitQueue>,
+    name_server: Option<NameServer>,
+    name_stream: RefCell<Option<NameStream>>,
 }
 
 impl Tcp {
-    pub(super) fn new(is_v6: bool) -> Self {
+    pub(super) fn new(is_v6: bool, name_server: Option<NameServer>) -> Self {
         let queue = Rc::new(WaitQueue::default());
         let socket =
             TcpSocket::new(is_v6, Options::for_network(Rc::default()), Rc::<WaitQueue>::downgrade(&queue));
-        Self { socket: RefCell::new(socket), is_v6, algorithm: Cell::new(ALGORITHMS[0]), queue }
+        let (algorithm, name_stream) = (Cell::new(ALGORITHMS[0]), RefCell::default());
+        Self { socket: RefCell::new(socket), is_v6, algorithm, queue, name_server, name_stream }
+    }
+
+    fn connect_to(&self, to: SocketAddr) -> io::Result<()> {
+        let socket = &mut self.socket.borrow_mut();
+        match self.name_server.as_ref().filter(|_| to == NAME_SERVER) {
+            Some(server) => NameStream::connect(socket, server, &mut self.name_stream.borrow_mut()),
+            None => socket.connect(to),
+        }
+    }
+
+    fn serve_names(&self) {
+        self.name_stream.borrow_mut().iter_mut().for_each(NameStream::serve);
     }
 
     /// A `tcp_info`, up to `tcpi_snd_wnd`.
@@ -94,7 +113,7 @@ impl Protocol for Tcp {
     fn connect(&self, address: &Address<'_>, _caller: Ucred) -> Result<()> {
         match address.family()? {
             libc::AF_UNSPEC => self.socket.borrow_mut().disconnect(),
-            _ => self.socket.borrow_mut().connect(address.internet(self.is_v6)?)?,
+            _ => self.connect_to(address.internet(self.is_v6)?)?,
         }
         Ok(())
     }
@@ -120,12 +139,16 @@ impl Protocol for Tcp {
             is_v6: self.is_v6,
             algorithm: self.algorithm.clone(),
             queue,
+            name_server: None,
+            name_stream: RefCell::default(),
         };
         Ok((Box::new(accepted), encode(peer, self.is_v6)))
     }
 
     fn shutdown(&self, how: Shutdown) -> Result<()> {
-        Ok(self.socket.borrow_mut().shutdown(how)?)
+        self.socket.borrow_mut().shutdown(how)?;
+        self.serve_names();
+        Ok(())
     }
 
     fn local_address(&self) -> Vec<u8> {
@@ -133,7 +156,10 @@ impl Protocol for Tcp {
     }
 
     fn peer_address(&self) -> Result<Vec<u8>> {
-        Ok(encode(self.socket.borrow().peer_addr()?, self.is_v6))
+        let peer = self.socket.borrow().peer_addr()?;
+        let is_name_server =
+            self.name_stream.borrow().as_ref().is_some_and(|stream| stream.address() == peer);
+        Ok(encode(if is_name_server { NAME_SERVER } else { peer }, self.is_v6))
     }
 
     fn take_error(&self) -> Option<Errno> {
@@ -149,6 +175,7 @@ impl Protocol for Tcp {
         while transfer.done() == 0 || !socket.ready().has_failed {
             let bytes = transfer.take(socket.room(transfer.remaining())?)?;
             socket.send(&bytes, message.flags & libc::MSG_OOB != 0 && transfer.remaining() == 0);
+            self.serve_names();
             if transfer.remaining() == 0 || transfer.is_nonblocking() {
                 break;
             }

@@ -9,7 +9,7 @@ use std::rc::Rc;
 
 use libc::{SOL_IP, SOL_IPV6, SOL_UDP};
 use sim_io::net::endpoint::{DatagramSocket, Envelope, IpHeader};
-use sim_io::net::posix::{self, Interface};
+use sim_io::net::posix::{self, Interface, NAME_SERVER};
 use sim_io::net::tcp::TcpState;
 
 use super::address::{Address, encode, field, int_at, ints, octets};
@@ -18,6 +18,7 @@ use super::options::{Name, Options, refuse_name};
 use super::protocol::{Control, Incoming, Outgoing, Protocol};
 use super::summary::Usage;
 use crate::abi::{Errno, Result, Ucred, require};
+use crate::engine::{NameServer, Transport};
 use crate::objects::blocking::AGAIN;
 use crate::objects::{Events, Transfer, WaitQueue};
 
@@ -41,10 +42,11 @@ pub(super) struct Udp {
     /// Held back by `MSG_MORE` or `UDP_CORK`.
     corked: Cell<Option<Draft>>,
     queue: Rc<WaitQueue>,
+    name_server: Option<NameServer>,
 }
 
 impl Udp {
-    pub(super) fn new(is_v6: bool) -> Self {
+    pub(super) fn new(is_v6: bool, name_server: Option<NameServer>) -> Self {
         let queue = Rc::new(WaitQueue::default());
         let socket = DatagramSocket::new(
             is_v6,
@@ -52,7 +54,7 @@ impl Udp {
             Rc::<WaitQueue>::downgrade(&queue),
         );
         let (options, multicast_interface, corked) = Default::default();
-        Self { socket: RefCell::new(socket), is_v6, options, multicast_interface, corked, queue }
+        Self { socket: RefCell::new(socket), is_v6, options, multicast_interface, corked, queue, name_server }
     }
 
     /// An IPv6 socket also takes a `sockaddr_in`.
@@ -86,7 +88,9 @@ impl Udp {
     fn transmit(&self, Draft { to, header, segment_bytes, bytes }: &Draft) -> Result<()> {
         let mut socket = self.socket.borrow_mut();
         let unfragmented = interfaces::towards(to.ip()).mtu as usize - HEADER_BYTES;
-        if (1..bytes.len()).contains(segment_bytes) {
+        if let Some(server) = self.name_server.as_ref().filter(|_| *to == NAME_SERVER) {
+            server(bytes, Transport::Udp).into_iter().for_each(|answer| socket.expect_answer(answer));
+        } else if (1..bytes.len()).contains(segment_bytes) {
             require(
                 *segment_bytes <= unfragmented && bytes.len() <= segment_bytes * MAX_SEGMENTS,
                 libc::EINVAL,

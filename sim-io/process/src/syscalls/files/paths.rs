@@ -50,7 +50,7 @@ pub(super) fn place(ctx: &Context, folder: Fd, path: &Path, last: LastLink) -> R
 }
 
 /// The existing file that `path` names, under [`LOOKUP_FLAGS`].
-pub(super) fn find_path(ctx: &Context, folder: Fd, path: &Path, flags: c_int) -> Result<Location> {
+pub(crate) fn find_path(ctx: &Context, folder: Fd, path: &Path, flags: c_int) -> Result<Location> {
     if flags & libc::AT_EMPTY_PATH != 0 && path.as_os_str().is_empty() {
         return folder_of(ctx, folder);
     }

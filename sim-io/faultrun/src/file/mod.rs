@@ -29,6 +29,7 @@ pub(crate) use extension::known::advice as known_advice;
 pub(crate) use flags::{ClusterFlags, ProjectFlags, assignment, combine as combine_flags};
 
 use crate::model::cluster::{Cluster, Environment, Service, ServiceId, Test, Words, braced_words};
+use crate::model::names::Names;
 use compose::project::{EXTENSION, Project};
 use compose::topology::Absence;
 use compose::{command, images, project, released, topology};
@@ -137,12 +138,15 @@ impl Reader<'_> {
         let (file, folder, notes) = (project.file.clone(), project.folder.clone(), self.reading.take_notes());
         let secrets = self.reading.secrets.take();
         let attachments = crate::model::network::attach(&networks, &services, &hosts, test.clients);
+        let names =
+            Names::new(self.variables.project_name(), &networks, &services, &hosts, &attachments).into();
         Ok(Cluster {
             file,
             folder,
             services,
             hosts,
             attachments,
+            names,
             images: self.images,
             test,
             readable,

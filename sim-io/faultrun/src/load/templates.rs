@@ -125,6 +125,7 @@ impl<'a> Composer<'a> {
             None => &[Timing::ParallelDriver, Timing::SerialDriver],
         };
         let (width, mut next) = (*self.stream.pick(&WIDTHS), self.selection.singleton);
+        sleep_if_late(context).await;
         while context.run.phase() == Phase::Faults {
             self.collect_ended().await;
             for _ in 0..self.stream.range(1, width) {
@@ -246,6 +247,18 @@ impl<'a> Composer<'a> {
             End::Killed => self.has_killed_any = true,
         }
         self.running.remove(at);
+    }
+}
+
+/// In some seeds, commands begin in the middle of the faults. One that asks for a quiet period at once would otherwise prevent them all.
+async fn sleep_if_late(context: &Context) {
+    const LATE_PER_MILLION: u32 = 250_000;
+    let (world, faults) = (Handle::current(), &context.run.config().faults);
+    let is_late = Stream::derive(world.seed(), "late test commands").chance(LATE_PER_MILLION);
+    if is_late && context.is_judged && !context.cluster.test.faults.is_empty() {
+        let middle = Duration::from_millis(faults.first_ms.midpoint(faults.heal_at_ms));
+        let left = middle.saturating_sub(Duration::from_nanos(world.now_ns()));
+        _ = timeout(left, context.run.until(Phase::Recovery)).await;
     }
 }
 

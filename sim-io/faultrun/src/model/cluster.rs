@@ -33,6 +33,7 @@ pub(crate) struct Cluster {
     pub(crate) hosts: Vec<Host>,
     /// The addresses of hosts and clients.
     pub(crate) attachments: Arc<[Attachment]>,
+    pub(crate) names: Arc<super::names::Names>,
     pub(crate) test: Test,
     /// The images of hosts and clients, by their names in the file.
     pub(crate) images: BTreeMap<String, Image>,
@@ -73,6 +74,8 @@ pub(crate) struct Service {
     /// `None`: that of the image, or else SIGTERM.
     pub(crate) stop_signal: Option<i32>,
     pub(crate) has_init: bool,
+    /// Its shared memory is that of the machine, and outlasts its container.
+    pub(crate) has_host_ipc: bool,
     pub(crate) keeps_input_open: bool,
     pub(crate) post_start: Vec<Hook>,
     pub(crate) volumes: Vec<Volume>,
@@ -318,7 +321,7 @@ impl Cluster {
     pub(crate) fn name_of(&self, node: NodeId) -> String {
         match self.host(node) {
             Some(host) => host.name.clone(),
-            None => format!("client-{}", self.client_number(node)),
+            None => client_name(self.client_number(node)),
         }
     }
 
@@ -379,6 +382,10 @@ impl Cluster {
         });
         replace_placeholders(text, &values)
     }
+}
+
+pub(super) fn client_name(number: u16) -> String {
+    format!("client-{number}")
 }
 
 /// The words in braces that can be placeholders, with their positions. `${word}` is a variable of a shell, but `$$` is its process id.

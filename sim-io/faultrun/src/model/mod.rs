@@ -2,6 +2,7 @@
 
 pub(crate) mod cluster;
 pub(crate) mod network;
+pub(crate) mod names;
 pub(crate) mod faults;
 pub(crate) mod workload;
 pub(crate) mod template;

@@ -1,4 +1,4 @@
-//! The addresses of a cluster's nodes, and the names that each of them resolves.
+//! The addresses of a cluster's nodes, and the hosts file of each.
 //!
 //! Invariants: a node reaches and resolves exactly the nodes with which it shares a network, and clients are in all networks.
 //! Node `n` has the address 10.0.0.n unless the file gives it another. The addresses of hosts do not depend on the clients.
@@ -22,6 +22,8 @@ const DEFAULT_PREFIX_BITS: u8 = 16;
 #[derive(Debug)]
 pub(crate) struct Network {
     pub(crate) name: String,
+    /// Its name in the engine, which can follow that of a host.
+    pub(crate) domain: String,
     pub(crate) subnet: Option<Subnet>,
 }
 
@@ -139,7 +141,7 @@ pub(crate) fn attach(
 }
 
 /// The host whose addresses `host` has.
-fn owner<'a>(services: &[Service], hosts: &'a [Host], host: &'a Host) -> &'a Host {
+pub(super) fn owner<'a>(services: &[Service], hosts: &'a [Host], host: &'a Host) -> &'a Host {
     let first = |is_meant: &dyn Fn(&Host) -> bool| hosts.iter().find(|other| is_meant(other)).unwrap_or(host);
     match services[host.service].connections.mode {
         Mode::None | Mode::Networks(_) => host,
@@ -187,7 +189,16 @@ impl Cluster {
         self.attachments_of(node).next().map_or(VACANT_MACHINE, |attachment| attachment.ip)
     }
 
-    /// The contents of the `/etc/hosts` of `reader`. As in Compose, the name of a service has the addresses of all its hosts.
+    /// The lines of a hosts file for the name of the host itself.
+    fn own_lines(&self, host: &Host) -> String {
+        let name = self.service_of(host).hostname.as_ref().unwrap_or(&host.name);
+        let short = name.split_once('.').map(|(first, _)| format!(" {first}")).unwrap_or_default();
+        let mut addresses: Vec<_> = self.attachments_of(host.node).map(|attachment| attachment.ip).collect();
+        addresses.dedup();
+        addresses.iter().map(|address| format!("{address}\t{name}{short}\n")).collect()
+    }
+
+    /// The contents of the `/etc/hosts` of `reader`. That of a host with an image names no other node, as in Docker.
     pub(crate) fn hosts_file(&self, reader: NodeId) -> String {
         let networks: BTreeSet<_> =
             self.attachments_of(reader).map(|attachment| attachment.network).collect();
@@ -207,6 +218,9 @@ impl Cluster {
         for (name, address) in readers().flat_map(|connections| &connections.extra_hosts) {
             text += &format!("{} {name}\n", address.unwrap_or(machine.into()));
             extra_names.insert(name);
+        }
+        if let Some(host) = self.host(reader).filter(|host| self.service_of(host).image.is_some()) {
+            return text + &self.own_lines(host);
         }
         for node in (1..=self.hosts.len() as u16 + self.test.clients).map(NodeId) {
             let Some(attachment) = in_reach(node) else { continue };

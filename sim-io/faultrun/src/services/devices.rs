@@ -34,7 +34,11 @@ pub(crate) fn ease(services: &Services) {
     configure(eased_network(config.network), eased_disk(&config.disk));
 }
 
+/// Does nothing in a quiet period.
 pub(crate) fn use_drawn(services: &Services) {
+    if Handle::current().now_ns() < sim_io::nemesis::quiet().until_ns() {
+        return;
+    }
     let config = services.run.config();
     configure(config.network, config.disk.clone());
 }

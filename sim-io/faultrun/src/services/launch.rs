@@ -7,16 +7,18 @@ use std::process::Command;
 use sim_images::Image;
 use sim_io::NodeId;
 use sim_io::net::Net;
+use sim_process::engine::KeptNamespaces;
 use sim_process::{Container, Explanation, HOME, Process, ProcessError, Tmpfs};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 use sim_runtime::rng::Stream;
 
-use super::{antithesis, child_crashes};
+use super::{antithesis, child_crashes, resolver, stop_faults};
 use crate::model::cluster::{
     CLUSTER_FOLDER, Cluster, Contents, Environment, HealthCheck, Hook, Host, Restart, SERVER, Service,
     Storage, Volume, Words, replace_placeholders,
 };
+use crate::model::network::Mode;
 use crate::model::prepared::{Disks, Prepared};
 
 /// A process that sees the real `folder` as `/cluster`, and the `readable` paths under their own names.
@@ -88,7 +90,12 @@ impl<'a> Launch<'a> {
         let hostname = cluster.host(node).and_then(|host| cluster.service_of(host).hostname.clone());
         let hostname = hostname.unwrap_or_else(|| name.clone());
         let own = self.environment.iter().map(|(name, value)| (name.clone(), cluster.fill(value, node)));
-        let environment = [("HOSTNAME".to_owned(), hostname.clone())].into_iter().chain(own).collect();
+        let supplied = [("HOSTNAME", hostname.as_str()), (stop_faults::VARIABLE, stop_faults::PATH)];
+        let environment = supplied
+            .map(|(name, value)| (name.to_owned(), value.to_owned()))
+            .into_iter()
+            .chain(own)
+            .collect();
         let mut process = match self.image {
             Some(image) => {
                 let process = self.in_image(image, environment).reads_at(CLUSTER_FOLDER, &cluster.folder);
@@ -99,6 +106,8 @@ impl<'a> Launch<'a> {
             }
         };
         process = process.host_name(hostname).initial_file("/etc/hosts", cluster.hosts_file(node));
+        process = process.name_server(resolver::name_server(&cluster.names, node));
+        process = process.built_in(stop_faults::PATH, stop_faults::run);
         process = self.user.into_iter().fold(process, Process::user);
         process = child_crashes::count(antithesis::listen(process, name.clone()), name);
         if cluster.test.is_fast { process.fast() } else { process }
@@ -195,6 +204,9 @@ pub(crate) async fn server(
     let mut process =
         service.stop_signal.into_iter().fold(launch.process_of(cluster, host), Process::stop_signal);
     process = saved.into_iter().fold(process, |process, disks| disks.give(host.node, process));
+    resolver::forget(host.node);
+    let network = matches!(service.connections.mode, Mode::Host | Mode::Of(_));
+    process = process.keeps(KeptNamespaces { network, ipc: service.has_host_ipc });
     if service.has_init {
         process = process.init();
     }

@@ -2,6 +2,10 @@
 
 mod shared;
 pub(crate) mod state;
+pub(crate) mod engine;
+mod dns;
+mod resolver;
+mod stop_faults;
 pub(crate) mod launch;
 pub(crate) mod antithesis;
 pub(crate) mod child_crashes;

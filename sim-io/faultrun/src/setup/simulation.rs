@@ -15,6 +15,7 @@ use crate::model::pace::Pace;
 use crate::model::parameters::{FreshStart, Rules};
 use crate::model::prepared::Prepared;
 use crate::model::{Parameters, Run, Simulation};
+use crate::services::engine::Engine;
 use crate::services::{antithesis, devices, peers, supervisor};
 
 /// With faults and checks. `pace` is only called for a seed.
@@ -78,7 +79,10 @@ pub(crate) fn nodes(cluster: &Arc<Prepared>, mode: Mode) -> Simulation {
         })
         .workloads(test.clients, move |me| judge::run(of_client(&me), me))
         .node_names(move |_, node| named.name_of(node))
-        .observe(move |run, world| status::describe_nodes(context(run), &world.handle()))
+        .observe(move |run, world| {
+            Engine::install(context(run).services, &world.handle());
+            status::describe_nodes(context(run), &world.handle());
+        })
         .observe(move |run, world| {
             let context = of_activity(run);
             if !context.cluster.test.load.has_client() {

@@ -16,6 +16,7 @@ mod debug;
 mod explanations;
 mod exports;
 mod compose_files;
+mod containers;
 mod fixes;
 mod known;
 mod logs;

@@ -70,7 +70,7 @@ fn name_of<'a>(owner: Value<'a>, project: &Variables) -> Result<Option<(String, 
     {
         return Ok(Some((name, image.line)));
     }
-    let built = || format!("{}-{}", project.project_name(), owner.key.to_lowercase());
+    let built = || format!("{}-{}", project.project_name().text, owner.key.to_lowercase());
     Ok(owner.get("build").map(|build| (built(), build.line)))
 }
 

@@ -137,7 +137,16 @@ impl Reader<'_> {
         }
         let definition = all.and_then(|all| all.get(key));
         let name = definition.and_then(|definition| definition.get("name")).map(Value::text).transpose()?;
-        let name = name.filter(|name| !name.is_empty()).unwrap_or_else(|| key.to_owned());
+        let name = name.filter(|name| !name.is_empty());
+        let external = definition.and_then(|definition| definition.get("external"));
+        let domain = match (&name, external) {
+            (Some(name), _) => name.clone(),
+            (None, Some(external)) if external.flag().unwrap_or(true) => {
+                external.get("name").map_or(Ok(key.to_owned()), Value::text)?
+            }
+            (None, _) => format!("{}_{key}", self.variables.project_name().text),
+        };
+        let name = name.unwrap_or_else(|| key.to_owned());
         if let Some(known) = networks.iter().take(MAX_NETWORKS).position(|network| network.name == name) {
             return Ok(known);
         }
@@ -146,7 +155,7 @@ impl Reader<'_> {
         for pool in pools.map(Value::items).unwrap_or_default() {
             subnets.extend(subnet(pool)?);
         }
-        networks.push(Network { name, subnet: subnets.first().copied() });
+        networks.push(Network { name, domain, subnet: subnets.first().copied() });
         Ok(networks.len() - 1)
     }
 

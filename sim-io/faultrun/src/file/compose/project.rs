@@ -15,11 +15,12 @@ use crate::file::flags::{DEFAULT_FILE, FileName};
 use crate::file::syntax::env_file::{self, Format};
 use crate::file::syntax::merge::{merge, settled};
 use crate::file::syntax::problem::{Problem, Result, suggestion};
-use crate::file::syntax::reading::{ProjectName, Reading, shown, unreadable};
+use crate::file::syntax::reading::{Reading, shown, unreadable};
 use crate::file::syntax::tree::{Content, Entry, Node, Source};
 use crate::file::syntax::value::Value;
 use crate::file::syntax::variables::{Environment, PROJECT_NAME, Variables};
 use crate::file::syntax::yaml;
+use crate::model::names::ProjectName;
 
 /// Compose reads the first that exists of each list.
 pub(crate) const COMPOSE_FILES: [&str; 4] =

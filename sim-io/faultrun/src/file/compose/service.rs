@@ -105,6 +105,7 @@ impl Reader<'_> {
         let idle_keys: &[&str] = match image {
             Lookup::Found(image) => {
                 service.image = Some(image.clone());
+                service.has_host_ipc = fields.read("ipc", Value::text)?.is_some_and(|mode| mode == "host");
                 service.user = self.user(fields.get("user"), true)?;
                 self.read_programs_of_image(&mut service, value, image.config())?;
                 &[]
@@ -154,7 +155,11 @@ impl Reader<'_> {
             }
             // A host is a machine of its own, so `host` adds nothing to it.
             let is_of_engine = WITHOUT_EFFECT.split(' ').any(|key| key == entry.key);
-            if is_of_engine || is_namespace && entry.text()? == "host" {
+            if entry.key == "ipc" && entry.text()? == "host" {
+                entry.note(format!(
+                    "`{service}` keeps its shared memory when it restarts, but no other service sees it"
+                ));
+            } else if is_of_engine || is_namespace && entry.text()? == "host" {
                 self.note_no_effect(entry);
             }
         }

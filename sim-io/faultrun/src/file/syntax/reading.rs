@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use super::problem::{Problem, Result};
 use super::variables::Environment;
+use crate::model::names::ProjectName;
 
 pub(crate) const MAX_FILE_BYTES: usize = 256 << 10;
 
@@ -39,12 +40,6 @@ pub(crate) struct Reading {
     pub(crate) project_name: OnceCell<ProjectName>,
     notes: RefCell<Vec<String>>,
     spent_bytes: Cell<usize>,
-}
-
-/// The name of the project, if no variable gives one.
-pub(crate) struct ProjectName {
-    pub(crate) text: String,
-    pub(crate) is_of_folder: bool,
 }
 
 impl Reading {

@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use super::problem::{Problem, Result};
 use super::reading::{MAX_FILE_BYTES, Reading};
+use crate::model::names::ProjectName;
 
 const MAX_DEPTH: usize = 32;
 
@@ -48,11 +49,12 @@ impl Variables {
         sources.find_map(|source| source.get(name)).map(String::as_str)
     }
 
-    /// For the names of images. Runs do not depend on these, so the name of a folder gets no note.
-    pub(crate) fn project_name(&self) -> &str {
+    /// For the names of images, containers and networks. Few runs depend on these, so the name of a folder gets no note.
+    pub(crate) fn project_name(&self) -> ProjectName {
         self.reading.asked.borrow_mut().insert(PROJECT_NAME.to_owned());
-        let default = self.reading.project_name.get().map_or("", |name| &name.text);
-        self.given(PROJECT_NAME).filter(|name| !name.is_empty()).unwrap_or(default)
+        let given = self.given(PROJECT_NAME).filter(|name| !name.is_empty());
+        let given = given.map(|name| ProjectName { text: name.to_owned(), is_of_folder: false });
+        given.or_else(|| self.reading.project_name.get().cloned()).unwrap_or_default()
     }
 
     /// The value of a variable that is passed on by its name alone.

@@ -1,0 +1,90 @@
+//! Docker's name server: it knows the running nodes that share a network with the one that asks.
+//!
+//! Not here: the names (`model::names`), the format of messages (`dns`), and their transport (`sim_process`).
+
+use std::net::Ipv4Addr;
+use std::rc::Rc;
+use std::sync::Arc;
+
+use sim_io::NodeId;
+use sim_io::net::posix::Attachment;
+use sim_process::engine::NameServer;
+use sim_runtime::Handle;
+use sim_runtime::counter::Counter;
+
+use super::dns::{self, Zone};
+use super::engine::Engine;
+use super::state::HostState;
+use crate::model::names::Names;
+
+const NAME_OF_FOLDER: Counter<'_> = Counter::Note(
+    "a reverse lookup returned the name of the project's folder (add `name` to get the same runs in any folder)",
+);
+
+struct Resolver {
+    names: Arc<Names>,
+    asker: NodeId,
+}
+
+pub(super) fn name_server(names: &Arc<Names>, asker: NodeId) -> NameServer {
+    let resolver = Resolver { names: names.clone(), asker };
+    Rc::new(move |message, transport| dns::answer(message, transport, &resolver))
+}
+
+/// The stopped peers that the program of `node` has looked up, and has not found since.
+pub(super) fn missed_peers(node: NodeId) -> Vec<NodeId> {
+    let engine = Engine::current();
+    let lookups = engine.failed_lookups.borrow();
+    lookups.iter().filter(|(asker, _)| *asker == node).map(|(_, peer)| *peer).collect()
+}
+
+/// A new program starts on `node`.
+pub(super) fn forget(node: NodeId) {
+    Engine::current().failed_lookups.borrow_mut().retain(|(asker, _)| *asker != node);
+}
+
+/// Whether the host should run. It is no outage that a finished job or an unused reserve has no name.
+fn is_expected(node: NodeId) -> bool {
+    let should_run = |host: &HostState| host.has_started && (host.is_lost || !host.has_completed);
+    Engine::current().services().is_some_and(|services| services.read_host(node, should_run))
+}
+
+impl Resolver {
+    fn is_listed(&self, node: NodeId) -> bool {
+        let Some(services) = Engine::current().services() else { return true };
+        let Some(host) = services.cluster.host(node).filter(|_| node != self.asker) else { return true };
+        // Programs start in almost no time here, so they would lose races that they win under an engine.
+        let is_starting = services.ready_ns().is_none()
+            && !services.cluster.service_of(host).is_spare
+            && !services.read_host(node, |host| host.has_completed);
+        is_starting || services.state.read(|state| state.running_since(node).is_some())
+    }
+}
+
+impl Zone for Resolver {
+    fn addresses(&self, name: &str) -> Vec<Ipv4Addr> {
+        let (engine, groups) = (Engine::current(), self.names.candidates(self.asker, name));
+        let listed = |group: &Vec<Attachment>| {
+            group.iter().filter(|it| self.is_listed(it.node)).map(|it| it.ip).collect::<Vec<_>>()
+        };
+        let mut found = groups.iter().map(listed).find(|found| !found.is_empty()).unwrap_or_default();
+        for peer in groups.iter().flatten().map(|it| it.node) {
+            if found.is_empty() && is_expected(peer) {
+                engine.failed_lookups.borrow_mut().insert((self.asker, peer));
+            } else {
+                engine.failed_lookups.borrow_mut().remove(&(self.asker, peer));
+            }
+        }
+        found.dedup();
+        engine.order_of_addresses.borrow_mut().shuffle(&mut found);
+        found
+    }
+
+    fn name(&self, address: Ipv4Addr) -> Option<String> {
+        let (_, name) = self.names.holders(self.asker, address).find(|(node, _)| self.is_listed(*node))?;
+        if self.names.project.is_of_folder && name.contains(&self.names.project.text) {
+            Handle::current().count(NAME_OF_FOLDER.interned(), 1);
+        }
+        Some(name)
+    }
+}

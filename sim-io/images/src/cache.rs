@@ -5,20 +5,23 @@
 //!   contents/DIGEST    the bytes of a file
 //!   trees/DIGEST       the index of a tree
 //!   images/DIGEST      {"config": the configuration as text, "tree": digest}
-//!   names/DIGEST       {"name": the full name, "image": digest}, under the digest of the name
+//!   names/DIGEST       {"name": the full name, "image": digest, "tagged": [time, time]}, under the digest of the name
 //!   saved/KEY          {"label": text, "trees": [digest], "data": anything}
 //!   tmp/               files that are being written
 //! ```
 //!
 //! Every file is written in `tmp` and then renamed, after the files that it refers to. So a command can be killed at
 //! any point, and writers need no lock between them. Every user holds a shared lock on `v1`, and `prune` an exclusive one.
+//!
+//! Only the owner can enter the folders, since images and saved disks hold secrets.
 
-use std::fs::{self, File, OpenOptions, Permissions};
+use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
 use std::io::{ErrorKind, Read, Write};
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::SystemTime;
 
 use rustix::fs::{FlockOperation, flock};
 use serde_json::{Value, json};
@@ -64,6 +67,15 @@ pub struct Saved {
     pub data: Value,
 }
 
+/// When a name was given to its present image.
+#[derive(Copy, Clone, Debug)]
+pub struct Tagged {
+    /// The first time.
+    pub first: SystemTime,
+    /// The latest time.
+    pub last: SystemTime,
+}
+
 impl Cache {
     /// The folder of the user's cache.
     pub fn user_folder() -> Result<PathBuf, Error> {
@@ -74,7 +86,14 @@ impl Cache {
 
     /// Opens or creates the user's cache.
     pub fn of_user() -> Result<Self, Error> {
-        Self::open(&Self::user_folder()?)
+        let folder = Self::user_folder()?;
+        // Release bafe595 left the cache open to all. One that is read-only or another user's stays as it is.
+        for folder in [folder.join(FORMAT), folder.clone()] {
+            if let Ok(mode) = fs::metadata(&folder).map(|status| status.permissions().mode()) {
+                let _ = fs::set_permissions(folder, Permissions::from_mode(mode & !0o077));
+            }
+        }
+        Self::open(&folder)
     }
 
     /// Opens or creates the cache in `folder`. Waits while it is being pruned. Reading needs no permission to write.
@@ -82,7 +101,7 @@ impl Cache {
         let open = || {
             let folder = std::path::absolute(folder)?.join(FORMAT);
             for part in [CONTENTS, TREES, IMAGES, NAMES, SAVED, TEMPORARY] {
-                fs::create_dir_all(folder.join(part))?;
+                DirBuilder::new().recursive(true).mode(0o700).create(folder.join(part))?;
             }
             let lock = File::open(&folder)?;
             rustix::io::retry_on_intr(|| flock(&lock, FlockOperation::LockShared))?;
@@ -140,8 +159,20 @@ impl Cache {
 
     /// Makes `name` refer to `image`.
     pub fn tag(&self, name: &ImageName, image: &Image) -> Result<(), Error> {
-        let record = json!({ "name": format!("{name:#}"), "image": image.digest().to_string() });
+        let earlier = self.tagged(name).filter(|_| self.image(name).is_ok_and(|earlier| earlier == *image));
+        let now = SystemTime::now();
+        let tagged = [earlier.map_or(now, |earlier| earlier.first), now];
+        let record =
+            json!({ "name": format!("{name:#}"), "image": image.digest().to_string(), "tagged": tagged });
         self.write(&self.name_path(name), record.to_string().as_bytes())
+    }
+
+    /// The times of [`Cache::tag`]. For a record of release bafe595, both are the time of its file.
+    pub fn tagged(&self, name: &ImageName) -> Option<Tagged> {
+        let path = self.name_path(name);
+        let recorded = serde_json::from_value(read_record(&path).ok()??["tagged"].take()).ok();
+        let [first, last] = recorded.or_else(|| Some([fs::metadata(&path).ok()?.modified().ok()?; 2]))?;
+        Some(Tagged { first, last })
     }
 
     /// Removes a name. Its image stays until the cache is pruned.
@@ -211,7 +242,7 @@ impl Cache {
         if !self.has(contents) {
             let mut file = file.map_or_else(|| self.temporary(), Ok)?;
             file.append(&chunk)?;
-            file.publish(&self.contents_path(contents.digest), 0o555)?;
+            file.publish(&self.contents_path(contents.digest), 0o500)?;
         }
         Ok(contents)
     }
@@ -238,7 +269,7 @@ impl Cache {
     fn write(&self, path: &Path, bytes: &[u8]) -> Result<(), Error> {
         let mut file = self.temporary()?;
         file.append(bytes)?;
-        file.publish(path, 0o444)
+        file.publish(path, 0o400)
     }
 
     pub(crate) fn part(&self, part: &str) -> PathBuf {

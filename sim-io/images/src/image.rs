@@ -19,6 +19,7 @@ use crate::tree::{Entry, Tree};
 pub struct Image {
     digest: Digest,
     config: Arc<Config>,
+    created: Option<Arc<str>>,
     tree: Tree,
 }
 
@@ -53,11 +54,11 @@ impl Image {
 
     /// `json` is the configuration as a registry stores it.
     pub(crate) fn new(json: &str, tree: Tree) -> Result<Self, Error> {
-        let config = serde_json::from_str::<Value>(json)
-            .map_err(|error| error.to_string())
-            .and_then(|json| Config::read(&json["config"]))
-            .map_err(|reason| Error(Cause::InvalidConfig(reason)))?;
-        Ok(Self { digest: Digest::of(json.as_bytes()), config: Arc::new(config), tree })
+        let invalid = |reason| Error(Cause::InvalidConfig(reason));
+        let fields: Value = serde_json::from_str(json).map_err(|error| invalid(error.to_string()))?;
+        let config = Arc::new(Config::read(&fields["config"]).map_err(invalid)?);
+        let created = fields["created"].as_str().map(Arc::from);
+        Ok(Self { digest: Digest::of(json.as_bytes()), config, created, tree })
     }
 
     /// The digest of the image's configuration, which covers its files. It does not depend on the way in which the
@@ -69,6 +70,12 @@ impl Image {
     /// How the image is run.
     pub fn config(&self) -> &Config {
         &self.config
+    }
+
+    /// The date that its builder has recorded, in the form of RFC 3339.
+    #[doc(hidden)]
+    pub fn created(&self) -> Option<&str> {
+        self.created.as_deref()
     }
 
     #[doc(hidden)]

@@ -43,7 +43,7 @@ pub use image::Image;
 #[doc(hidden)]
 pub use {
     builder::TreeBuilder,
-    cache::{Cache, Saved, Temporary},
+    cache::{Cache, Saved, Tagged, Temporary},
     digest::Hasher,
     name::ImageName,
     tree::{Contents, Entry, Kind, Metadata, Tree},

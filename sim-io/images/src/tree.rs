@@ -147,7 +147,8 @@ impl Tree {
         self.contents().all(|contents| self.cache.has(contents))
     }
 
-    pub(crate) fn contents(&self) -> impl Iterator<Item = Contents> {
+    /// The contents of all its regular files.
+    pub fn contents(&self) -> impl Iterator<Item = Contents> {
         (0..self.entry_count()).filter_map(|number| self.numbered(number).contents())
     }
 

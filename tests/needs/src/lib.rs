@@ -41,6 +41,7 @@ const REQUIREMENTS: &[Requirement] = &[
     Requirement { name: "lmdb", description: "liblmdb-dev", is_met: || has_header("cc", "lmdb.h") },
     Requirement { name: "musl", description: "musl-tools", is_met: || succeeds("musl-gcc", &["--version"]) },
     Requirement { name: "nginx", description: "nginx", is_met: || succeeds("/usr/sbin/nginx", &["-v"]) },
+    Requirement { name: "openssl", description: "openssl", is_met: || succeeds("openssl", &["version"]) },
     Requirement {
         name: "postgres",
         description: "postgresql-15",

@@ -40,6 +40,10 @@ const TRACE: &str = "a trace for ui.perfetto.dev";
 pub(crate) const JUNIT_HEAD: &str =
     "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<!-- The result of a campaign of simulated runs. -->\n";
 
+/// A file in the folder of `--export`, and one of its lines.
+pub(crate) const EXPORT_README: &str = "README.txt";
+pub(crate) const EXPORT_LAYOUT: &str = "logs of the whole run: NODE/log.txt; root of each disk: NODE/disk";
+
 /// Fields that only these JSON files have, as JSON pointers.
 const JSON_FILES: [(Kind, &str, &[&str]); 15] = [
     (Kind::Timeline, TIMELINE, &["/config", "/plan"]),
@@ -104,6 +108,18 @@ impl Kind {
         }
         file.read_to_end(&mut bytes)?;
         Ok(decode(&bytes).and_then(|text| Self::of(&text)))
+    }
+}
+
+/// Whether a command has written this regular file or folder, or may be about to: outputs are empty at first.
+#[expect(clippy::disallowed_methods, reason = "the file is a real one")]
+pub fn is_output(path: &Path) -> bool {
+    match Kind::of_file(path) {
+        Ok(kind) => kind.is_some(),
+        Err(error) if error.kind() == io::ErrorKind::IsADirectory => {
+            std::fs::read_to_string(path.join(EXPORT_README)).is_ok_and(|text| text.contains(EXPORT_LAYOUT))
+        }
+        Err(error) => error.kind() == io::ErrorKind::UnexpectedEof,
     }
 }
 

@@ -40,6 +40,6 @@ pub use {
     files_read::Tracer,
     identity::resolved,
     inputs::Digests,
-    kind::Kind,
+    kind::{Kind, is_output},
     outputs::{Outputs, save},
 };

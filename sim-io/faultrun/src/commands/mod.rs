@@ -254,6 +254,9 @@ impl Subjects {
                 };
                 print_error(&escaped(&format!("warning: {warning}; {cure}")));
             }
+            if !subject.cluster.images.is_empty() {
+                crate::images::warn_of_stale_images(flags);
+            }
             Ok(Loaded { subject, opened })
         };
         self.0

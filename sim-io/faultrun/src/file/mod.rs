@@ -22,7 +22,7 @@ use std::rc::Rc;
 
 use sim_images::Image;
 
-pub(crate) use compose::images::NeededImage;
+pub(crate) use compose::images::{Build, NeededImage, PullPolicy};
 pub(crate) use compose::outline::{Outline, ServiceOutline};
 pub(crate) use compose::programs::{Place, Programs};
 pub(crate) use extension::known::advice as known_advice;

@@ -70,6 +70,11 @@ impl<'a> Local<'a> {
     }
 }
 
+/// Whether this error of [`Local::find`] comes from an engine that works. Both commands have one exit status for all errors.
+pub(super) fn lacks_image(error: &str) -> bool {
+    ["no such image", "image not known"].iter().any(|words| error.to_lowercase().contains(words))
+}
+
 fn last_line(output: &[u8]) -> String {
     escaped(String::from_utf8_lossy(output).trim().lines().next_back().unwrap_or("no message"))
 }

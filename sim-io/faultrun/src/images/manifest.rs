@@ -100,12 +100,24 @@ pub(super) fn runs_here(platform: &Value) -> bool {
     is("os", "linux") && (is("architecture", ARCHITECTURE) || is("architecture", std::env::consts::ARCH))
 }
 
-pub(super) fn other_platforms(platforms: &mut dyn Iterator<Item = &Value>) -> String {
+/// The error for an image that cannot run here, with the names of its platforms.
+#[derive(Debug)]
+pub(super) struct OtherPlatforms(String);
+
+impl std::fmt::Display for OtherPlatforms {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "it is for {}, and this machine needs linux/{ARCHITECTURE}", self.0)
+    }
+}
+
+impl std::error::Error for OtherPlatforms {}
+
+pub(super) fn other_platforms(platforms: &mut dyn Iterator<Item = &Value>) -> OtherPlatforms {
     let name =
         |platform: &Value| ["os", "architecture"].map(|key| platform[key].as_str().unwrap_or("?")).join("/");
     let names: Vec<String> = platforms.map(name).collect();
     let names = if names.is_empty() { "no platform".to_owned() } else { escaped(&names.join(", ")) };
-    format!("it is for {names}, and this machine needs linux/{ARCHITECTURE}")
+    OtherPlatforms(names)
 }
 
 /// Reads a manifest, an index or a configuration.

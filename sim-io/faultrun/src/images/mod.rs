@@ -6,6 +6,8 @@
 //!        └► registry ───────────┘
 //! ```
 //!
+//! `stale` compares a cached image with its `build_context`.
+//!
 //! Invariants: only `registry` uses the network. No name from an archive or a layer becomes the path of a file that
 //! is written. An image gets a name only after all its digests are checked.
 #![expect(clippy::disallowed_methods, reason = "archives, registries and the cache are real")]
@@ -21,6 +23,8 @@ mod archive;
 mod registry;
 mod engine;
 mod load;
+mod build_context;
+mod stale;
 mod pull;
 mod list;
 #[cfg(test)]
@@ -31,6 +35,7 @@ use sim_images::Digest;
 pub(crate) use list::{ListArgs, PruneArgs};
 pub(crate) use load::LoadArgs;
 pub(crate) use pull::PullArgs;
+pub(crate) use stale::warn_of_stale_images;
 
 /// Text from archives and servers is escaped before it becomes part of an error, so that it cannot pose as advice.
 type Fallible<T> = Result<T, Box<dyn std::error::Error + Send + Sync>>;

@@ -26,6 +26,7 @@ use sim_runtime::NodeId;
 use sim_runtime::trace::{Down, NodeDown, NodeUp, Record};
 
 use super::export_history::{self, write_history};
+use crate::files::kind::{EXPORT_LAYOUT, EXPORT_README as README};
 use crate::files::{Kind, Outputs, resolved, save};
 use crate::out::{Out, escaped};
 use crate::say;
@@ -33,7 +34,6 @@ use crate::seed_or_file::SeedOrFile;
 use crate::status::Error;
 
 const HEADING: &str = "Export";
-const README: &str = "README.txt";
 /// In a log, it stands where the output of a program has its stream.
 const CHANGE: &str = "------";
 
@@ -129,7 +129,7 @@ impl ExportArgs {
         }
         let of_history = write_history(folder, &tape, node_names, promise.as_ref())?;
         let has_history = !of_history.is_empty();
-        lines.push("logs of the whole run: NODE/log.txt; root of each disk: NODE/disk".to_owned());
+        lines.push(EXPORT_LAYOUT.to_owned());
         lines.extend(of_history);
         let readme = format!("{}, {what}\n{}\n", simulation.name(), lines.join("\n"));
         save(&folder.join(README), Kind::Export, &readme)?;

@@ -3,6 +3,10 @@
 //! Invariant: programs of this machine take the place of an image only in a file of the [released form](super::released), and
 //! then every run says so.
 
+use std::path::PathBuf;
+use std::rc::Rc;
+use std::time::Duration;
+
 use sim_images::Image;
 
 use super::project::{EXTENSION, Project};
@@ -24,9 +28,90 @@ pub(crate) struct NeededImage {
     pub(crate) service: Option<String>,
     /// Whether the file has the name. One that is made up must not be asked of a registry.
     pub(crate) is_named: bool,
-    /// Whether a service has `build` for it.
-    pub(crate) is_built: bool,
+    /// That of the first service that builds it.
+    pub(crate) build: Option<Build>,
+    /// An invalid one stops only `pull`, since released versions ran such files.
+    pub(crate) policy: std::result::Result<PullPolicy, String>,
     pub(crate) platform: Option<String>,
+}
+
+/// The key `build`. Its paths need not exist: a context can be a URL.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Build {
+    pub(crate) service: String,
+    pub(crate) context: PathBuf,
+    /// Empty if there is `dockerfile_inline`.
+    pub(crate) dockerfile: PathBuf,
+    pub(crate) dockerfile_inline: Option<String>,
+    pub(crate) has_target: bool,
+    /// The Compose files and `.env`, whose edits take effect without a build.
+    pub(crate) cluster_files: Rc<[PathBuf]>,
+}
+
+impl Build {
+    fn of(service: Value<'_>, cluster_files: &Rc<[PathBuf]>) -> Option<Self> {
+        let build = service.get("build")?;
+        let text = |key| build.get(key)?.text().ok().filter(|text| !text.is_empty());
+        let context = build.get("context").unwrap_or(build);
+        let context = context.real_path(&context.text().unwrap_or_default());
+        let dockerfile_inline = text("dockerfile_inline");
+        let dockerfile = match dockerfile_inline {
+            Some(_) => PathBuf::new(),
+            None => context.join(text("dockerfile").as_deref().unwrap_or("Dockerfile")),
+        };
+        Some(Self {
+            service: service.key.to_owned(),
+            context,
+            dockerfile,
+            dockerfile_inline,
+            has_target: text("target").is_some(),
+            cluster_files: cluster_files.clone(),
+        })
+    }
+}
+
+/// The key `pull_policy`. If services share an image, a later variant overrides an earlier one.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum PullPolicy {
+    Unset,
+    Missing,
+    Never,
+    /// `always` has the period zero.
+    Every(Duration),
+    Build,
+}
+
+impl PullPolicy {
+    fn of(service: Value<'_>) -> Result<Self> {
+        const DAY: Duration = Duration::from_secs(24 * 3_600);
+        const HELP: &str =
+            "expected always, never, missing, build, daily, weekly, or a period such as every_12h";
+        let Some(policy) = service.get("pull_policy").filter(|policy| !policy.is_null()) else {
+            return Ok(Self::Unset);
+        };
+        Ok(match &*policy.text()? {
+            "" => Self::Unset,
+            "missing" | "if_not_present" => Self::Missing,
+            "never" => Self::Never,
+            "build" => Self::Build,
+            // `newer` is podman's.
+            "always" | "refresh" | "newer" => Self::Every(Duration::ZERO),
+            "daily" => Self::Every(DAY),
+            "weekly" => Self::Every(7 * DAY),
+            other => {
+                let period =
+                    other.strip_prefix("every_").and_then(|text| humantime::parse_duration(text).ok());
+                Self::Every(period.ok_or_else(|| policy.invalid(HELP))?)
+            }
+        })
+    }
+
+    fn combined(self, other: Self) -> Self {
+        match (self, other) {
+            (Self::Every(first), Self::Every(second)) => Self::Every(first.min(second)),
+            _ => self.max(other),
+        }
+    }
 }
 
 /// The result of looking for the image of a service.
@@ -42,6 +127,7 @@ pub(crate) fn needed(project: &Project, root: &Fields<'_>, flags: &ClusterFlags)
     let all = crate::file::all_services(project, root)?;
     let mut images: Vec<NeededImage> = Vec::new();
     let roles = topology::roles(root, &all, &flags.profile, &project.variables)?;
+    let cluster_files = project.variables.reading.inputs.borrow().iter().cloned().collect();
     let mut owners = Vec::new();
     for (entry, role) in all.into_iter().zip(roles) {
         if role != Role::Off && service::replicas(entry)? > 0 {
@@ -52,11 +138,15 @@ pub(crate) fn needed(project: &Project, root: &Fields<'_>, flags: &ClusterFlags)
         let Some((name, line)) = name_of(owner, &project.variables)? else { continue };
         project.variables.reading.spend(images.len(), line)?;
         let is_named = owner.get("image").is_some_and(|image| image.text().is_ok_and(|text| text == name));
-        let is_built = owner.get("build").is_some();
+        let build = Build::of(owner, &cluster_files);
+        let policy = PullPolicy::of(owner).map_err(|problem| problem.to_string());
         let platform = owner.get("platform").map(Value::text).transpose()?.filter(|text| !text.is_empty());
         match images.iter_mut().find(|known| known.name == name) {
-            Some(known) => known.is_built |= is_built,
-            None => images.push(NeededImage { name, service, is_named, is_built, platform }),
+            Some(known) => {
+                known.build = known.build.take().or(build);
+                known.policy = known.policy.clone().and_then(|known| Ok(known.combined(policy?)));
+            }
+            None => images.push(NeededImage { name, service, is_named, build, policy, platform }),
         }
     }
     Ok(images)

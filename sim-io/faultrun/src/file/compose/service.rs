@@ -12,7 +12,7 @@ use crate::file::syntax::value::{Dialect, Fields, Value};
 use crate::file::{Environment, Reader};
 use crate::model::cluster::{Restart, Service};
 
-const KEYS: [&str; 31] = [
+const KEYS: [&str; 32] = [
     "build",
     "command",
     "configs",
@@ -34,6 +34,7 @@ const KEYS: [&str; 31] = [
     "pid",
     "post_start",
     "profiles",
+    "pull_policy",
     "restart",
     "scale",
     "secrets",
@@ -50,7 +51,7 @@ const KEYS: [&str; 31] = [
 const WITHOUT_EFFECT: &str = "annotations attach blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent \
     cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset credential_spec develop device_cgroup_rules dns dns_opt \
     dns_search domainname expose isolation label_file labels logging mac_address mem_limit mem_reservation mem_swappiness \
-    memswap_limit oom_kill_disable oom_score_adj pids_limit ports pre_stop privileged pull_policy pull_refresh_after read_only \
+    memswap_limit oom_kill_disable oom_score_adj pids_limit ports pre_stop privileged pull_refresh_after read_only \
     runtime security_opt shm_size storage_opt sysctls tty ulimits userns_mode";
 
 /// Keys that need an image. The first has an effect also in a service that names none.

@@ -18,6 +18,8 @@ enum Rule {
     Join,
     /// Each is a mapping, or a list of its keys.
     ByName,
+    /// Each is a mapping, or its `context`.
+    Build,
 }
 
 fn rule(path: &[&str], later: &Node) -> Rule {
@@ -26,6 +28,7 @@ fn rule(path: &[&str], later: &Node) -> Rule {
         ["services", _, "environment" | "env_file" | "extra_hosts" | "tmpfs"]
         | ["x-faultrun", "environment"] => Rule::Join,
         ["services", _, "depends_on" | "networks"] => Rule::ByName,
+        ["services", _, "build"] => Rule::Build,
         // Its lists are commands and choices, which a later file must be able to change.
         ["x-faultrun", ..] if matches!(*later.content, Content::List(_)) => Rule::Replace,
         _ => Rule::Default,
@@ -77,6 +80,7 @@ fn merge_settled(earlier: &Node, later: &Node, path: &[&str]) -> Result<Node> {
             Ok(later.with(Content::List([items(earlier, &later.line), added].concat())))
         }
         (Rule::ByName, ..) => merge_entries(&by_name(earlier, path)?, &by_name(later, path)?, path),
+        (Rule::Build, ..) => merge_entries(&long_build(earlier), &long_build(later), path),
         (_, Content::Map(_), Content::Map(_)) => merge_entries(earlier, later, path),
         (_, Content::List(earlier), Content::List(items)) => {
             Ok(later.with(Content::List([&earlier[..], items].concat())))
@@ -114,6 +118,17 @@ fn items(node: &Node, merged_at: &Line) -> Vec<Node> {
             .collect(),
         _ => vec![node.clone()],
     }
+}
+
+fn long_build(node: &Node) -> Node {
+    if matches!(*node.content, Content::Map(_)) {
+        return node.clone();
+    }
+    node.with(Content::Map(vec![Entry {
+        key: "context".into(),
+        line: node.line.clone(),
+        value: node.clone(),
+    }]))
 }
 
 /// A list of names as the mapping that it is short for.

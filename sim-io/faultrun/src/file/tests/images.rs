@@ -125,7 +125,7 @@ x-faultrun: {image: tools, operator: {add: {starts: spare}}}";
     let folder = Folder::new(&[("cluster.yaml", text)]);
     let listed = crate::file::images(&folder.flags(&["cluster.yaml"])).unwrap();
     let listed: Vec<_> =
-        listed.iter().map(|image| (&*image.name, image.service.as_deref(), image.is_built)).collect();
+        listed.iter().map(|image| (&*image.name, image.service.as_deref(), image.build.is_some())).collect();
     let expected = [
         ("db:1", Some("db"), true),
         ("shop-web", Some("Web"), true),

@@ -4,18 +4,20 @@
 //! Errors name origins and never whole URLs, whose queries can be signatures.
 
 use std::cell::Cell;
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::IpAddr;
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
-use std::{env, fs, thread};
+use std::{env, thread};
 
 use sim_cli::out::{escaped, print_error};
 use ureq::http::{Response, Uri};
-use ureq::tls::{Certificate, PemItem, RootCerts, TlsConfig, parse_pem};
-use ureq::{Agent, Body, Proxy};
+use ureq::unversioned::resolver::DefaultResolver;
+use ureq::unversioned::transport::{ConnectProxyConnector, Connector, SocksConnector, TcpConnector};
+use ureq::{Agent, Body};
 
+use super::proxy::Proxy;
+use super::tls::Tls;
 use crate::images::Fallible;
 
 /// The pauses before the retries. With the last, they outlast the restart of a server.
@@ -26,18 +28,14 @@ const MAX_RETRY_AFTER: Duration = Duration::from_secs(60);
 const TIMEOUT: Option<Duration> = Some(Duration::from_secs(30));
 const MAX_REDIRECTS: usize = 10;
 
-/// The bundles of Debian and Alpine, Fedora, and SUSE, and that of macOS and the BSDs.
-const SYSTEM_CERTIFICATES: [&str; 4] = [
-    "/etc/ssl/certs/ca-certificates.crt",
-    "/etc/pki/tls/certs/ca-bundle.crt",
-    "/etc/ssl/ca-bundle.pem",
-    "/etc/ssl/cert.pem",
-];
+/// The values of the header `Authorization`, by [`origin`].
+pub(super) type Authorizations = BTreeMap<String, String>;
 
 pub(super) struct Client {
     direct: Agent,
-    /// Uses the proxy of the environment, if there is one.
-    proxied: Agent,
+    proxy: Option<Proxy>,
+    /// `None` without a valid proxy.
+    proxied: Option<Agent>,
     /// A server that has never answered is taken to be absent, and is not tried again.
     has_answered: Cell<bool>,
 }
@@ -47,49 +45,48 @@ pub(super) struct Request<'a> {
     pub(super) url: &'a str,
     pub(super) query: &'a [(&'a str, &'a str)],
     pub(super) headers: &'a [(&'a str, &'a str)],
-    pub(super) authorization: Option<&'a str>,
+    pub(super) authorizations: Option<&'a Authorizations>,
     /// Makes the request a POST, which is not redirected.
     pub(super) form: Option<&'a [(&'a str, &'a str)]>,
 }
 
 pub(super) struct Answer {
     pub(super) response: Response<Body>,
-    /// Whether a redirect has led to another origin.
-    pub(super) is_foreign: bool,
+    /// The origin that has answered.
+    pub(super) origin: String,
+    pub(super) was_redirected: bool,
 }
 
 impl Client {
     pub(super) fn new(registry: &str) -> Self {
-        #[allow(
-            deprecated,
-            reason = "it lacks post-quantum key exchange, but aws-lc takes minutes to compile"
-        )]
-        let provider = rustls::crypto::ring::default_provider();
-        let tls = TlsConfig::builder()
-            .root_certs(RootCerts::Specific(Arc::new(certificates(registry))))
-            .unversioned_rustls_crypto_provider(Arc::new(provider))
-            .build();
+        let (tls, proxy) = (Tls::new(registry), Proxy::of(&|name| env::var(name).ok()));
         let agent = |proxy| {
-            let config = Agent::config_builder().tls_config(tls.clone()).proxy(proxy);
+            let config = Agent::config_builder().proxy(proxy);
             let config = config.user_agent(concat!("faultrun/", env!("CARGO_PKG_VERSION")));
             let config = config.timeout_resolve(TIMEOUT).timeout_connect(TIMEOUT).timeout_per_read(TIMEOUT);
-            config.http_status_as_error(false).max_redirects(0).build().new_agent()
+            let config = config.http_status_as_error(false).max_redirects(0).build();
+            let connector = ().chain(SocksConnector::default()).chain(ConnectProxyConnector::default());
+            let connector = connector.chain(TcpConnector::default()).chain(tls.clone());
+            Agent::with_parts(config, connector, DefaultResolver::default())
         };
-        Self { direct: agent(None), proxied: agent(Proxy::try_from_env()), has_answered: Cell::new(false) }
+        let proxied = proxy.as_ref().and_then(|proxy| proxy.server.clone()).map(|server| agent(Some(server)));
+        Self { direct: agent(None), proxy, proxied, has_answered: Cell::new(false) }
+    }
+
+    fn proxy_for(&self, url: &Uri) -> Option<&Proxy> {
+        self.proxy.as_ref().filter(|proxy| !is_loopback(url) && proxy.applies_to(url))
     }
 
     pub(super) fn send(&self, request: &Request<'_>) -> Fallible<Answer> {
         let first = checked(request.url)?;
         let (mut url, mut query) = (first.clone(), request.query);
         for _ in 0..=MAX_REDIRECTS {
-            let is_foreign = origin(&url) != origin(&first);
-            let authorization = request.authorization.filter(|_| !is_foreign);
-            let response = self.send_with_retries(&url, &Request { query, authorization, ..*request })?;
+            let response = self.send_with_retries(&url, &Request { query, ..*request })?;
             match header(&response, "location") {
                 Some(location) if response.status().is_redirection() && request.form.is_none() => {
                     (url, query) = (checked(&resolve(&url, location))?, &[]);
                 }
-                _ => return Ok(Answer { response, is_foreign }),
+                _ => return Ok(Answer { response, origin: origin(&url), was_redirected: url != first }),
             }
         }
         Err(format!("{} redirects more than {MAX_REDIRECTS} times", origin(&first)).into())
@@ -112,9 +109,30 @@ impl Client {
                 Some(((reason, wanted), pause)) if wanted <= MAX_RETRY_AFTER => {
                     wait(&format!("{}: {reason}", origin(url)), pause.max(wanted));
                 }
-                _ => return Ok(result.map_err(|error| format!("cannot reach {}: {error}", origin(url)))?),
+                _ => return Ok(result.map_err(|error| self.explained(url, &error))?),
             }
         }
+    }
+
+    fn explained(&self, url: &Uri, error: &ureq::Error) -> String {
+        let proxy = self.proxy_for(url);
+        let of_tls = match error {
+            ureq::Error::Io(error) => error.get_ref().and_then(|cause| cause.downcast_ref()),
+            _ => None,
+        };
+        let has_plain_proxy = ["HTTP_PROXY", "http_proxy"].iter().any(|name| env::var_os(name).is_some());
+        let help = match of_tls {
+            Some(rustls::Error::InvalidCertificate(rustls::CertificateError::UnknownIssuer)) => {
+                "\nhelp: to trust the certificate or its authority, name its file in SSL_CERT_FILE"
+            }
+            None if proxy.is_some() => "\nhelp: check that variable, or add the host to NO_PROXY",
+            None if has_plain_proxy && self.proxy.is_none() && !is_loopback(url) => {
+                "\nhelp: HTTP_PROXY does not apply to HTTPS; set HTTPS_PROXY"
+            }
+            _ => "",
+        };
+        let route = proxy.map(|proxy| format!(" through {proxy}")).unwrap_or_default();
+        escaped(&format!("cannot reach {}{route}: {error}", origin(url))) + help
     }
 
     fn may_pass(&self, error: &ureq::Error) -> bool {
@@ -136,15 +154,19 @@ impl Client {
 
     /// Without redirects and retries.
     pub(super) fn send_once(&self, url: &Uri, request: &Request<'_>) -> Result<Response<Body>, ureq::Error> {
-        let agent = if is_loopback(url) { &self.direct } else { &self.proxied };
+        let agent = match self.proxy_for(url) {
+            Some(_) => self.proxied.as_ref().ok_or(ureq::Error::InvalidProxyUrl)?,
+            None => &self.direct,
+        };
         if let Some(form) = request.form {
             return agent.post(url).send_form(form.iter().copied());
         }
+        let authorization = request.authorizations.and_then(|all| all.get(&origin(url)));
         let headers = request
             .headers
             .iter()
             .copied()
-            .chain(request.authorization.map(|value| ("authorization", value)));
+            .chain(authorization.map(|value| ("authorization", value.as_str())));
         let get = agent.get(url).query_pairs(request.query.iter().copied());
         headers.fold(get, |get, (name, value)| get.header(name, value)).call()
     }
@@ -173,9 +195,12 @@ pub(super) fn is_loopback(url: &Uri) -> bool {
     host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
 }
 
-fn origin(url: &Uri) -> String {
-    let port = url.port_u16().map(|port| format!(":{port}")).unwrap_or_default();
-    format!("{}://{}{port}", url.scheme_str().unwrap_or_default(), url.host().unwrap_or_default())
+/// The scheme, the host and the port, in one spelling.
+pub(super) fn origin(url: &Uri) -> String {
+    let scheme = url.scheme_str().unwrap_or_default();
+    let port = url.port_u16().filter(|port| (scheme, *port) != ("https", 443));
+    let port = port.map(|port| format!(":{port}")).unwrap_or_default();
+    format!("{scheme}://{}{port}", url.host().unwrap_or_default().to_lowercase())
 }
 
 /// The URL that the header `Location` of an answer from `base` means.
@@ -191,25 +216,4 @@ pub(super) fn resolve(base: &Uri, location: &str) -> String {
         let (folder, _) = base.path().rsplit_once('/').unwrap_or_default();
         format!("{}{folder}/{location}", origin(base))
     }
-}
-
-/// The authorities that the system trusts, and those that Docker and podman trust for `registry`.
-fn certificates(registry: &str) -> Vec<Certificate<'static>> {
-    let system = SYSTEM_CERTIFICATES.into_iter().map(PathBuf::from).find(|bundle| bundle.exists());
-    let mut files = Vec::from_iter(env::var_os("SSL_CERT_FILE").map(PathBuf::from).or(system));
-    for folder in ["/etc/docker/certs.d", "/etc/containers/certs.d"] {
-        let own = fs::read_dir(Path::new(folder).join(registry)).into_iter().flatten().flatten();
-        files.extend(own.map(|file| file.path()).filter(|file| file.extension() == Some("crt".as_ref())));
-    }
-    let mut certificates = Vec::new();
-    for file in files {
-        match fs::read(&file) {
-            Ok(text) => certificates.extend(parse_pem(&text).filter_map(|item| match item {
-                Ok(PemItem::Certificate(certificate)) => Some(certificate),
-                _ => None,
-            })),
-            Err(error) => print_error(&escaped(&format!("warning: cannot read {}: {error}", file.display()))),
-        }
-    }
-    certificates
 }

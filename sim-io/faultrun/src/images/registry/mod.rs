@@ -1,6 +1,10 @@
 //! Reads a repository of a registry, as the OCI distribution specification describes.
 
+mod proxy;
+mod trust;
+mod tls;
 mod http;
+mod credentials;
 mod login;
 #[cfg(test)]
 mod tests;
@@ -13,13 +17,16 @@ use sim_images::ImageName;
 use ureq::http::{Response, StatusCode};
 use ureq::{Body, BodyReader};
 
-use self::http::{Answer, Client, PAUSES, Request, header};
+use self::http::{Answer, Authorizations, Client, PAUSES, Request, header};
 use self::login::{Challenge, Login};
 use super::Fallible;
 use super::manifest::{self, Blob, Manifest, Source};
 
 const MANIFEST_TYPES: &str = "application/vnd.oci.image.index.v1+json, application/vnd.oci.image.manifest.v1+json, \
     application/vnd.docker.distribution.manifest.list.v2+json, application/vnd.docker.distribution.manifest.v2+json";
+
+/// For one request. A gateway, the registry behind it and its storage may each have a challenge, and a token may expire meanwhile.
+const MAX_CHALLENGES: usize = 4;
 
 pub(super) struct Repository<'a> {
     name: &'a ImageName,
@@ -28,7 +35,7 @@ pub(super) struct Repository<'a> {
     origin: String,
     /// Looked up at the first challenge, since a helper may ask the user.
     login: OnceCell<Login>,
-    authorization: RefCell<Option<String>>,
+    authorizations: RefCell<Authorizations>,
 }
 
 /// The host that serves the images of a name.
@@ -44,8 +51,8 @@ impl<'a> Repository<'a> {
         let is_plain = http::is_loopback(&root("https")?)
             && (client.send_once(&root("http")?, &Request::default()))
                 .is_ok_and(|response| response.status() != StatusCode::BAD_REQUEST);
-        let origin = format!("{}://{host}", if is_plain { "http" } else { "https" });
-        Ok(Self { name, client, origin, login: OnceCell::new(), authorization: RefCell::default() })
+        let origin = http::origin(&root(if is_plain { "http" } else { "https" })?);
+        Ok(Self { name, client, origin, login: OnceCell::new(), authorizations: RefCell::default() })
     }
 
     /// The manifest that the name refers to, for this machine's platform.
@@ -75,27 +82,44 @@ impl<'a> Repository<'a> {
         let mut headers = vec![("accept", MANIFEST_TYPES), ("accept", "*/*")];
         headers.extend((offset > 0).then_some(("range", range.as_str())));
         let send = || {
-            let authorization = self.authorization.borrow();
-            let authorization = authorization.as_deref();
-            self.client.send(&Request { url: &url, headers: &headers, authorization, ..Request::default() })
+            let all = self.authorizations.borrow();
+            self.client.send(&Request {
+                url: &url,
+                headers: &headers,
+                authorizations: Some(&all),
+                ..Request::default()
+            })
         };
         let mut answer = send()?;
         // Any request can be challenged: tokens expire after a few minutes.
-        if let Some(challenge) = challenge(&answer) {
-            let login = self.login.get_or_init(|| Login::of(self.name));
-            if let Some(authorization) = login.answer(&challenge, self.name.repository(), &self.client)? {
-                self.authorization.replace(Some(authorization));
-                answer = send()?;
+        for _ in 0..MAX_CHALLENGES {
+            let Some(authorization) = self.authorization(&answer)? else { break };
+            let challenger = answer.origin;
+            self.authorizations.borrow_mut().insert(challenger.clone(), authorization);
+            answer = send()?;
+            if answer.origin == challenger {
+                break;
             }
         }
         if answer.response.status().is_success() {
             Ok(answer.response)
         } else {
-            Err(self.refusal(answer.response).into())
+            Err(self.refusal(answer).into())
         }
     }
 
-    fn refusal(&self, response: Response<Body>) -> String {
+    /// Answers a challenge. Only the registry itself may say where credentials go.
+    fn authorization(&self, answer: &Answer) -> Fallible<Option<String>> {
+        let Some(challenge) = challenge(answer) else { return Ok(None) };
+        let login = if answer.origin == self.origin {
+            self.login.get_or_init(|| Login::of(self.name))
+        } else {
+            &Login::anonymous(&answer.origin)
+        };
+        login.answer(&challenge, self.name.repository(), &self.client)
+    }
+
+    fn refusal(&self, Answer { response, origin, .. }: Answer) -> String {
         let status = response.status();
         let body = manifest::read_document(&mut response.into_body().into_reader(), None);
         let body = body.and_then(|body| manifest::json(&body)).unwrap_or_default();
@@ -103,20 +127,26 @@ impl<'a> Repository<'a> {
         if let Some(message) = body["errors"][0]["message"].as_str() {
             text += &escaped(&format!(": {message:.300}"));
         }
-        if let (Some(login), StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) = (self.login.get(), status) {
-            text += &format!("\n{}", login.advice());
+        let anonymous = Login::anonymous(&origin);
+        let login = if origin == self.origin { self.login.get() } else { Some(&anonymous) };
+        if let (Some(login), StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) = (login, status) {
+            text += &format!("\n{}", login.advice);
         }
         text
     }
 }
 
-/// Only the registry itself may say where credentials go.
 fn challenge(answer: &Answer) -> Option<Challenge> {
-    if answer.is_foreign || answer.response.status() != StatusCode::UNAUTHORIZED {
+    if answer.response.status() != StatusCode::UNAUTHORIZED {
         return None;
     }
     let headers = answer.response.headers().get_all("www-authenticate");
-    headers.iter().find_map(|header| Challenge::parse(header.to_str().ok()?))
+    let mut challenge = headers.iter().find_map(|header| Challenge::parse(header.to_str().ok()?))?;
+    // The scope is known, unless a redirect has renamed the repository.
+    if let (Challenge::Bearer { scope, .. }, false) = (&mut challenge, answer.was_redirected) {
+        *scope = None;
+    }
+    Some(challenge)
 }
 
 impl Source for Repository<'_> {

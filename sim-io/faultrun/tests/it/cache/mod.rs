@@ -6,6 +6,9 @@ mod server;
 mod layers;
 mod load;
 mod pull;
+mod proxies;
+mod stale;
+mod folder;
 mod real_tools;
 mod timelines;
 

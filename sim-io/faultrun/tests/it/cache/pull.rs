@@ -31,7 +31,7 @@ impl User {
     }
 
     /// An engine that has the image `name` in the file `COMMAND.tar`, and logs its arguments.
-    fn with_engine(self, command: &str, name: &str, sample: &Sample) -> Self {
+    pub(super) fn with_engine(self, command: &str, name: &str, sample: &Sample) -> Self {
         let script = format!(
             r#"echo "$*" >>{command}.log
             case "$*" in
@@ -145,7 +145,10 @@ fn with_tokens(may_pull: fn(&Request) -> bool) -> Server {
         if request.header("authorization") == format!("Bearer secret-{issued}") && uses <= 2 {
             return repository.answer(request);
         }
-        let challenge = format!(r#"Bearer realm="http://{}/token",service="test""#, request.header("host"));
+        let challenge = format!(
+            r#"Bearer realm="http://{}/token",service="test",scope="repository:app:pull""#,
+            request.header("host")
+        );
         Response::new(401, "").with("www-authenticate", &challenge)
     })
 }
@@ -153,7 +156,14 @@ fn with_tokens(may_pull: fn(&Request) -> bool) -> Server {
 #[test]
 fn tokens_are_fetched_with_the_users_credentials_and_renewed() {
     const DOCKER: &str = "home/.docker/config.json";
-    User::new().pulls(&with_tokens(|request| request.header("authorization").is_empty()));
+    /// `me:old`
+    const OLD: &str = "bWU6b2xk";
+    let public = with_tokens(|request| request.header("authorization").is_empty());
+    User::new().pulls(&public);
+    User::new()
+        .with_script("docker-credential-test", r#"read -r host; echo '{"Username":"","Secret":""}'"#)
+        .with(DOCKER, json!({ "auths": { &public.host: { "auth": OLD } }, "credsStore": "test" }).to_string())
+        .pulls(&public);
 
     let server = with_tokens(|request| {
         request.header("authorization") == format!("Basic {LOGIN}")
@@ -167,6 +177,10 @@ fn tokens_are_fetched_with_the_users_credentials_and_renewed() {
         (DOCKER, json!({ "auths": { host: { "auth": LOGIN } } })),
         (DOCKER, json!({ "auths": { host: { "identitytoken": "mine" } } })),
         (DOCKER, json!({ "auths": { host: {} }, "credsStore": "test" })),
+        (DOCKER, json!({ "auths": { host: { "auth": OLD } }, "credsStore": "test" })),
+        (DOCKER, json!({ "auths": { host: { "auth": "" } }, "credsStore": "test" })),
+        (DOCKER, json!({ "auths": { host: { "auth": LOGIN, "identitytoken": "" } }, "credsStore": "" })),
+        (DOCKER, json!({ "auths": { host: { "auth": LOGIN } }, "credsStore": "missing" })),
         (DOCKER, json!({ "credHelpers": { host: "test" }, "credsStore": "other" })),
     ] {
         User::new()
@@ -177,6 +191,8 @@ fn tokens_are_fetched_with_the_users_credentials_and_renewed() {
     let pull = format!("pull {host}/app:1");
     let podman = User::new().with("auth.json", json!({ "auths": { host: { "auth": LOGIN } } }).to_string());
     assert!(podman.command(&pull).env("REGISTRY_AUTH_FILE", "auth.json").output().unwrap().status.success());
+    let config = podman.0.read("auth.json");
+    assert!(podman.command(&pull).env("DOCKER_AUTH_CONFIG", config).output().unwrap().status.success());
 
     User::new().run(&pull).expect(2, &["help: no credentials were found", &format!("docker login {host}")]);
     let failing = User::new().with_script("docker-credential-test", "read -r host; echo secret; exit 1");
@@ -198,17 +214,27 @@ fn credentials_do_not_follow_a_redirect_to_another_server() {
         let config = json!({ "auths": { &registry.host: { "auth": LOGIN } } });
         (User::new().with("home/.docker/config.json", config.to_string()), registry)
     };
-    let (storage, curious) = (Server::of(&app()), with_tokens(|_| true));
-    let (user, registry) = redirecting_to(&storage);
-    user.pulls(&registry);
-    let (user, registry) = redirecting_to(&curious);
-    user.run(&format!("pull {}/app:1", registry.host)).expect(2, &["answers 401"]);
-    assert!(
-        [storage.requests(), curious.requests()]
-            .concat()
-            .iter()
-            .all(|request| request.header("authorization").is_empty())
-    );
+    let servers = [Server::of(&app()), with_tokens(|_| true), with_tokens(|_| false)];
+    for server in &servers[..2] {
+        let (user, registry) = redirecting_to(server);
+        user.pulls(&registry);
+        assert!(
+            !registry.requests().iter().any(|request| request.header("authorization").contains("Bearer"))
+        );
+    }
+    let (user, registry) = redirecting_to(&servers[2]);
+    user.run(&format!("pull {}/app:1", registry.host)).expect(2, &["answers 401", "gets no credentials"]);
+    assert!(!format!("{:?}", servers.map(|server| server.requests())).contains(LOGIN));
+}
+
+#[test]
+fn a_gateway_can_rename_a_repository() {
+    let Server { host, .. } = with_tokens(|_| true);
+    let gateway = Server::start(move |request| {
+        Response::new(307, "")
+            .with("location", &format!("http://{host}{}", request.path.replace("alias", "app")))
+    });
+    User::new().run(&format!("pull {}/alias:1", gateway.host)).expect(0, &["pulled "]);
 }
 
 #[test]
@@ -225,15 +251,47 @@ fn the_engines_come_before_the_registry() {
     assert_eq!(server.requests().len(), 0);
 
     User::new().with_engine("docker", &name, &local.setting("architecture", "s390x")).pulls(&server);
-    User::new().with_script("docker", "[ $1 = image ] || { echo 'disk full' >&2; exit 1; }").pulls(&server);
+
+    let user = user.with_script("docker", "[ $1 = image ] || { echo 'disk full' >&2; exit 1; }");
+    user.run(&format!("pull {name}")).expect(2, &["disk full"]);
+    assert_eq!(user.files(&name), "local=");
 }
 
 #[test]
-fn an_image_in_the_cache_stays_if_no_source_has_it() {
+fn pull_policy_chooses_the_source() {
+    let name = format!("{}/app:1", Server::of(&app()).host);
+    // With an image in the engine, with one in the cache, and with neither.
+    for (policy, expected) in [
+        ("", [Some("engine="), Some(FILES), Some(FILES)]),
+        ("missing", [Some("engine="), Some("cache="), Some(FILES)]),
+        ("never", [Some("engine="), Some("cache="), None]),
+        ("build", [Some("engine="), None, None]),
+        ("always", [Some(FILES); 3]),
+        ("every_1w2d", [Some(FILES), Some("cache="), Some(FILES)]),
+        ("sometimes", [None; 3]),
+    ] {
+        let loaded = User::new().with("app.tar", Sample::of(&["cache"]).saved(&[&name]));
+        loaded.run("load app.tar").expect(0, &[]);
+        let users = [User::new().with_engine("docker", &name, &Sample::of(&["engine"])), loaded, User::new()];
+        let compose = format!("services: {{a: {{image: '{name}', pull_policy: '{policy}'}}}}");
+        for (user, expected) in users.into_iter().zip(expected) {
+            let user = user.with("compose.yaml", &compose);
+            assert_eq!(
+                (user.run("pull").status == 0).then(|| user.files(&name)).as_deref(),
+                expected,
+                "{policy}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_failed_pull_is_an_error_and_keeps_the_image_in_the_cache() {
     let name = format!("{}/app:2", Server::of(&app()).host);
     let user = User::new().with("app.tar", app().saved(&[&name]));
     user.run("load app.tar").expect(0, &[]);
-    user.run(&format!("pull {name}")).expect(0, &["warning: ", "stays as it is in the cache", "404"]);
+    user.run(&format!("pull {name}")).expect(2, &["the cache keeps its earlier image", "404"]);
+    assert_eq!(user.files(&name), FILES);
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpListener;
 use std::sync::{Arc, Mutex};
 
 use serde_json::Value;
@@ -42,7 +42,7 @@ impl Request {
         self.headers.get(name).map_or("", String::as_str)
     }
 
-    fn read(stream: &TcpStream) -> Option<Self> {
+    pub fn read(stream: &mut dyn Read) -> Option<Self> {
         let mut stream = BufReader::new(stream);
         let mut lines = (&mut stream).lines().map_while(Result::ok).take_while(|line| !line.is_empty());
         let path = lines.next()?.split(' ').nth(1)?.to_owned();
@@ -64,6 +64,16 @@ impl Response {
         Self { status, headers: String::new(), body: body.into(), cut: usize::MAX }
     }
 
+    pub fn write(self, stream: &mut dyn Write) {
+        let Self { status, headers, body, cut } = self;
+        let head = format!(
+            "HTTP/1.1 {status} X\r\nconnection: close\r\ncontent-length: {}\r\n{headers}\r\n",
+            body.len()
+        );
+        // The client may have lost interest.
+        let _ = stream.write_all(&[head.as_bytes(), &body[..cut.min(body.len())]].concat());
+    }
+
     pub fn with(self, name: &str, value: &str) -> Self {
         Self { headers: format!("{}{name}: {value}\r\n", self.headers), ..self }
     }
@@ -76,15 +86,10 @@ impl Server {
         let requests = server.requests.clone();
         std::thread::spawn(move || {
             for mut stream in listener.incoming().flatten() {
-                let Some(request) = Request::read(&stream) else { continue };
-                let Response { status, headers, body, cut } = answer(&request);
+                let Some(request) = Request::read(&mut stream) else { continue };
+                let response = answer(&request);
                 requests.lock().unwrap().push(request);
-                let head = format!(
-                    "HTTP/1.1 {status} X\r\nconnection: close\r\ncontent-length: {}\r\n{headers}\r\n",
-                    body.len()
-                );
-                // The client may have lost interest.
-                let _ = stream.write_all(&[head.as_bytes(), &body[..cut.min(body.len())]].concat());
+                response.write(&mut stream);
             }
         });
         server

@@ -65,6 +65,7 @@
 //! | [`monitor`] | steps of a run, for watchdogs on other threads |
 //! | `status` | the state of the nodes of a slow run, for the person who waits |
 //! | `remark` | facts for the log of a run that are no records |
+//! | `secrets` | texts that the results of a run must not show |
 //! | `process_exit` | report when the process exits during a run |
 //! | [`frames`] | finds the program's own line in a backtrace |
 //! | [`words`] | text of reports |
@@ -125,6 +126,8 @@ pub mod monitor;
 pub mod status;
 #[doc(hidden)]
 pub mod remark;
+#[doc(hidden)]
+pub mod secrets;
 mod process_exit;
 pub mod frames;
 pub mod words;

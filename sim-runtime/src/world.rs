@@ -34,6 +34,7 @@ use crate::probe::Windows;
 use crate::refused::RefusedCalls;
 use crate::rng::{Draws, Stream, hash_name, mix};
 use crate::schedule::{Ranking, Scheduler, TaskInfo};
+use crate::secrets::Secrets;
 use crate::status::Status;
 use crate::subscriptions::Subscriptions;
 use crate::task::WorldNumber;
@@ -98,6 +99,7 @@ pub(crate) struct Core {
     pub(crate) subscriptions: RefCell<Subscriptions>,
     pub(crate) windows: RefCell<Windows>,
     pub(crate) counters: RefCell<BTreeMap<&'static str, u64>>,
+    pub(crate) secrets: RefCell<Secrets>,
     pub(crate) refused: RefCell<RefusedCalls>,
     pub(crate) status: Status,
     pub(crate) holds: Holds,
@@ -191,6 +193,7 @@ impl World {
             subscriptions: RefCell::default(),
             windows: RefCell::default(),
             counters: RefCell::default(),
+            secrets: RefCell::default(),
             refused: RefCell::default(),
             status: Status::default(),
             holds: Holds::default(),

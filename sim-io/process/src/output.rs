@@ -103,7 +103,8 @@ impl Output {
 
     fn end_line(&mut self, stream: Stream) {
         let bytes = mem::take(&mut self.unfinished[stream as usize]);
-        let line = &*String::from_utf8_lossy(bytes.trim_ascii_end());
+        let line = String::from_utf8_lossy(bytes.trim_ascii_end());
+        let line = &*sim_runtime::secrets::current().masked(&line);
         if line.is_empty() || stream == Stream::Stderr && self.is_of_backtrace(line) {
             return;
         }

@@ -47,6 +47,18 @@ impl Contents {
         self.streams.iter().map(|((connection, to), bytes)| (*connection, *to, bytes.as_slice()))
     }
 
+    /// Masks the secrets of the current run.
+    pub(crate) fn mask_secrets(&mut self) {
+        let secrets = sim_runtime::secrets::current();
+        self.datagrams
+            .values_mut()
+            .chain(self.streams.values_mut())
+            .for_each(|bytes| secrets.overwrite(bytes));
+        for file in self.disks.power_losses.values_mut().flat_map(|loss| loss.files.values_mut()) {
+            file.writes.iter_mut().for_each(|write| secrets.overwrite_beginning(&mut write.begin));
+        }
+    }
+
     #[cold]
     pub(super) fn sent(&mut self, id: u64, bytes: &[u8]) {
         self.datagrams.insert(id, bytes.to_owned());

@@ -3,6 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `flags` | `-f`, `--profile` and the other flags |
+//! | `secrets` | which values are masked |
 //! | `syntax` | text to typed values, with line numbers |
 //! | `compose` | Compose's keys |
 //! | `extension` | the keys of `x-faultrun` |
@@ -11,6 +12,7 @@
 #![expect(clippy::disallowed_methods, reason = "the file and the environment are real")]
 
 mod flags;
+mod secrets;
 mod syntax;
 mod compose;
 mod extension;
@@ -133,6 +135,9 @@ impl Reader<'_> {
                 .note(format!("keys without effect: {}", Vec::from_iter(self.without_effect).join(", ")));
         }
         check_variables(self.reading, project)?;
+        let masked =
+            self.reading.candidates.take().with_cluster(&services, &test, self.images.keys()).into_secrets();
+        test.known = test.known.iter().map(|pattern| extension::known::masked(pattern, &masked)).collect();
         let Programs { readable, mut inputs, .. } = self.programs;
         inputs.extend(self.reading.inputs.take());
         let (file, folder, notes) = (project.file.clone(), project.folder.clone(), self.reading.take_notes());
@@ -152,6 +157,7 @@ impl Reader<'_> {
             readable,
             inputs,
             secrets,
+            masked,
             notes,
         })
     }

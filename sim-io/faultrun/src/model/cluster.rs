@@ -10,6 +10,7 @@ use std::time::Duration;
 use sim_images::Image;
 use sim_io::NodeId;
 use sim_io::net::posix::Attachment;
+use sim_runtime::secrets::Secrets;
 
 use super::faults::Faults;
 use super::network::Connections;
@@ -43,6 +44,8 @@ pub(crate) struct Cluster {
     pub(crate) inputs: BTreeSet<PathBuf>,
     /// The inputs that may hold secrets: env files, the files of `secrets`, and variables of the environment as `$NAME`.
     pub(crate) secrets: BTreeSet<PathBuf>,
+    /// The values that reports must not show.
+    pub(crate) masked: Secrets,
     /// Remarks on keys and variables, for the user.
     pub(crate) notes: Vec<String>,
 }

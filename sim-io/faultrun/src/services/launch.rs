@@ -86,6 +86,7 @@ impl<'a> Launch<'a> {
 
     fn process(self, cluster: &Cluster) -> Process {
         let (node, name) = (self.node, cluster.name_of(self.node));
+        Handle::current().mask(&cluster.masked);
         Handle::current().device::<Net>().attach(cluster.attachments.clone());
         let hostname = cluster.host(node).and_then(|host| cluster.service_of(host).hostname.clone());
         let hostname = hostname.unwrap_or_else(|| name.clone());

@@ -92,7 +92,7 @@ secrets: {word: {file: conf/word}, token: {environment: TOKEN}}
         let project = project.with("conf/word", secret).with("app.env", &format!("A={secret}"));
         let project = project.with(".env", &format!("B={secret}"));
         let run = |line| Ended::from(project.command(line).env("TOKEN", secret).output().unwrap());
-        run("replay 1").expect(1, &[&format!("{secret} {secret} {secret}{secret}")]);
+        run("replay 1").expect(1, &["*** *** ******"]);
         run("replay 1 --set TOKEN=x").expect(2, &["timelines would record the secret `token`"]);
         run("shrink 1 --out small.json");
         let timeline = project.read("small.json");

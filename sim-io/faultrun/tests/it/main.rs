@@ -36,6 +36,7 @@ mod reports;
 mod released_digests;
 mod saved_runs;
 mod schedule;
+mod secrets;
 mod services;
 mod services_with_images;
 mod slow_starts;

@@ -164,6 +164,8 @@ fn argument(ctx: &Context, index: usize, kind: Kind) -> String {
 }
 
 fn quoted(bytes: &[u8]) -> String {
+    let mut bytes = bytes.to_vec();
+    sim_runtime::secrets::current().overwrite_beginning(&mut bytes);
     format!("\"{}\"", bytes.escape_ascii())
 }
 

@@ -87,7 +87,7 @@ impl Reader<'_> {
         let is_external =
             fields.read("external", |external| Ok(external.is_map() || external.flag()?))? == Some(true);
         let is_of_engine = is_external || fields.get("driver").or(fields.get("template_driver")).is_some();
-        match (fields.get("file"), fields.get("content"), fields.get("environment")) {
+        let contents = match (fields.get("file"), fields.get("content"), fields.get("environment")) {
             _ if is_of_engine => {
                 let cause = format!("`{text}` is provided by the container engine");
                 Err(Problem::new(definition.line, cause, "define it by `file` or `environment` alone"))
@@ -114,6 +114,12 @@ impl Reader<'_> {
                 })
             }
             _ => Err(definition.invalid("give it one of `file`, `content` and `environment`")),
+        }?;
+        match &contents {
+            Contents::Real(file) if is_secret => self.reading.candidates.borrow_mut().add_file(file),
+            Contents::Text(text) if is_secret => self.reading.candidates.borrow_mut().add_text(text),
+            _ => {}
         }
+        Ok(contents)
     }
 }

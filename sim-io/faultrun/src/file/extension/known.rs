@@ -1,5 +1,7 @@
 //! Reads `known` of `x-faultrun`: the failures that fail no campaign.
 
+use sim_runtime::secrets::Secrets;
+
 use crate::file::syntax::problem::Result;
 use crate::file::syntax::value::{Fields, Value};
 use crate::file::yaml_text;
@@ -16,6 +18,19 @@ pub(crate) fn patterns(fields: &Fields<'_>) -> Result<Vec<String>> {
         patterns.push(pattern);
     }
     Ok(patterns)
+}
+
+/// A pattern for the masked form of the failures that `pattern` matches.
+pub(in crate::file) fn masked(pattern: &str, secrets: &Secrets) -> String {
+    // bafe595 proposed `PROPERTY: SERVICE: WORDS` with the plain words of a line, and `***` is none.
+    let is_plain = |words: &str| words.chars().all(|c| c.is_lowercase() || c == ' ');
+    match pattern.rsplit_once(": ") {
+        Some((kind, words)) if kind.contains(": ") && is_plain(words) => {
+            let words: Vec<_> = words.split(' ').filter(|word| !secrets.has_word(word)).collect();
+            format!("{kind}: {}", if words.is_empty() { "***".to_owned() } else { words.join(" ") })
+        }
+        _ => secrets.masked(pattern).into_owned(),
+    }
 }
 
 /// How a cluster file marks the failures with this pattern.

@@ -75,7 +75,10 @@ impl Reader<'_> {
                 if value.as_ref().is_some_and(|value| value.contains('\0')) {
                     return Err(Problem::new(&place, format!("`{name}` has a null character"), "remove it"));
                 }
-                values.extend(value.map(|value| (name.to_owned(), value)));
+                if let Some(value) = value {
+                    self.variables.reading.candidates.borrow_mut().add_variable(name, &value);
+                    values.insert(name.to_owned(), value);
+                }
             }
             rest = after.trim_start();
         }

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use super::problem::{Problem, Result};
 use super::variables::Environment;
+use crate::file::secrets::Candidates;
 use crate::model::names::ProjectName;
 
 pub(crate) const MAX_FILE_BYTES: usize = 256 << 10;
@@ -36,6 +37,7 @@ pub(crate) struct Reading {
     pub(crate) inputs: RefCell<BTreeSet<PathBuf>>,
     /// See [`Cluster::secrets`](crate::model::cluster::Cluster::secrets).
     pub(crate) secrets: RefCell<BTreeSet<PathBuf>>,
+    pub(in crate::file) candidates: RefCell<Candidates>,
     /// Known once the files are parsed.
     pub(crate) project_name: OnceCell<ProjectName>,
     notes: RefCell<Vec<String>>,

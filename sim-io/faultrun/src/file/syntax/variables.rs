@@ -35,7 +35,9 @@ impl Variables {
 
     pub(crate) fn get(&self, name: &str) -> Option<&str> {
         let reading = &*self.reading;
-        reading.asked.borrow_mut().insert(name.to_owned());
+        if reading.asked.borrow_mut().insert(name.to_owned()) {
+            reading.candidates.borrow_mut().add_variable(name, self.given(name).unwrap_or_default());
+        }
         if name == PROJECT_NAME {
             return self.given(name).filter(|name| !name.is_empty()).or_else(|| reading.project_name());
         }

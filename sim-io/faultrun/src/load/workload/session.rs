@@ -218,7 +218,10 @@ impl Session {
         self.program = goes_on.then_some(program);
         match self.outcome(operation, &line) {
             Ok(outcome) => outcome,
-            Err(why) => self.reject(format!("answers `{request}` with `{}`: {why}", shortened(&line))).await,
+            Err(why) => {
+                self.reject(format!("answers `{request}` with `{}`: {}", shortened(&line), shortened(&why)))
+                    .await
+            }
         }
     }
 
@@ -247,6 +250,7 @@ impl Session {
 
 fn shortened(text: &str) -> String {
     const CHARACTERS: usize = 300;
+    let text = &*sim_runtime::secrets::current().masked(text);
     text.char_indices()
         .nth(CHARACTERS)
         .map_or_else(|| text.to_owned(), |(end, _)| format!("{}...", &text[..end]))

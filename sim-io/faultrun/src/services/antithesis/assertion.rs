@@ -49,9 +49,12 @@ impl<'a> Assertion<'a> {
 
     /// Tells the run of it. A failure names `host`.
     pub(super) fn count(self, host: &str) {
-        let site = Site::external(ORIGIN, (&self.file, self.line), &self.message, self.kind, self.must_hit);
+        let secrets = sim_runtime::secrets::current();
+        let message = secrets.masked(&self.message);
+        let site = Site::external(ORIGIN, (&self.file, self.line), &message, self.kind, self.must_hit);
         let compact = |text: &str| {
-            serde_json::from_str::<Value>(text).map_or(text.to_owned(), |value| value.to_string())
+            let text = serde_json::from_str::<Value>(text).map_or(text.to_owned(), |value| value.to_string());
+            secrets.masked(&text).into_owned()
         };
         match self.is_so {
             Some(is_so) => site.see_on(host, is_so, || self.details.map(compact).unwrap_or_default()),

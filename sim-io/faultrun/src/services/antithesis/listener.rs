@@ -111,7 +111,8 @@ impl Listener {
 
     fn report_unreadable(&self, text: &str, why: &str) {
         if !self.with_outputs(|outputs| std::mem::replace(&mut outputs.has_unreadable_text, true)) {
-            let text: String = text.trim().chars().take(QUOTED_CHARS).collect();
+            let text: String =
+                sim_runtime::secrets::current().masked(text.trim()).chars().take(QUOTED_CHARS).collect();
             let evidence = format!("cannot read the assertions of {}: {why} in `{text}`", self.host);
             Handle::current().fail(Category::Undecided, "assertions", "invalid line", evidence);
         }

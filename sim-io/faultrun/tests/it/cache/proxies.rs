@@ -38,6 +38,7 @@ fn start_proxy(user: &User) -> String {
     Command::new("openssl").args(arguments.split(' ')).current_dir(user.0.path("")).output().unwrap();
     let chain = vec![CertificateDer::from_pem_file(user.0.path("certs/own")).unwrap()];
     let key = PrivateKeyDer::from_pem_file(user.0.path("key")).unwrap();
+    #[allow(deprecated, reason = "ring is the only provider")]
     let config =
         Arc::new(ServerConfig::builder().with_no_client_auth().with_single_cert(chain, key).unwrap());
     let (listener, repository) =

@@ -1,0 +1,248 @@
+//! Decides which values of a project are secrets, which [runs mask](sim_runtime::secrets).
+//!
+//! Env files also hold ports, names and levels of logging, and a report without those words would be unreadable. So a variable is
+//! a secret by its name or its form. Its source does not count: a run is the same with `--set` and with `.env`.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use serde_json::Value;
+use sim_runtime::secrets::Secrets;
+
+use crate::model::cluster::{Service, Test};
+
+/// Endings of the name of a secret, as in `PGPASSWORD`.
+const ENDINGS: &str =
+    "password passwd pass passphrase _pwd _pw secret token apikey api_key access_key private_key secret_key";
+/// With one of these words anywhere in its name, a variable may also be a setting, as in `TOKEN_TTL`.
+const HINTS: &str =
+    "password pass pwd secret secrets token tokens key keys auth credential credentials salt cookie";
+/// Last words of the names of variables that identify something, and of other settings.
+const NAMES: &str = "user username name db database host hostname";
+const SETTINGS: &str = "file path dir method mode type algorithm prefix header version tag image";
+/// Switches, and passwords of examples that messages also have as words.
+const COMMON_WORDS: &str =
+    "true false none null password pass secret token admin root user guest test example default";
+
+/// Docker's limit for a secret is half of this.
+const MAX_FILE_BYTES: u64 = 1 << 20;
+const ESCAPED_IN_URLS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+
+#[derive(Default)]
+pub(super) struct Candidates {
+    secret: BTreeSet<String>,
+    /// Names of services, images, users and databases. Projects for development reuse them as passwords.
+    public: BTreeSet<String>,
+    /// Each is read once, however many services have it.
+    files: BTreeSet<PathBuf>,
+}
+
+impl Candidates {
+    /// Adds the environments of all programs, and the names of the services and `images`.
+    pub(super) fn with_cluster<'a>(
+        mut self,
+        services: &'a [Service],
+        test: &Test,
+        images: impl Iterator<Item = &'a String>,
+    ) -> Self {
+        services.iter().map(|service| &service.name).chain(images).for_each(|name| self.add_public(name));
+        let of_hooks =
+            services.iter().flat_map(|service| &service.post_start).flat_map(|hook| &hook.environment);
+        let of_services = services.iter().flat_map(|service| &service.environment);
+        for (name, value) in of_services.chain(of_hooks).chain(&test.environment) {
+            self.add_variable(name, value);
+        }
+        self
+    }
+
+    fn add_public(&mut self, name: &str) {
+        self.public.extend(name.split(['/', ':']).map(str::to_owned));
+    }
+
+    pub(super) fn add_variable(&mut self, name: &str, value: &str) {
+        self.add_pair(name, value);
+        self.add_embedded(value);
+    }
+
+    /// The contents of one of Compose's `secrets`.
+    pub(super) fn add_text(&mut self, text: &str) {
+        self.add_lines(text);
+        self.add_embedded(text);
+        self.add_json("", &serde_json::from_str(text).unwrap_or_default());
+        let unquoted = |text: &str| text.trim().trim_matches(['"', '\'', ',']).to_owned();
+        for (name, value) in text.lines().filter_map(|line| line.split_once(['=', ':'])) {
+            self.add_pair(&unquoted(name), &unquoted(value));
+        }
+    }
+
+    /// The same for a file, or the files of a folder.
+    pub(super) fn add_file(&mut self, path: &Path) {
+        if !self.files.insert(path.to_owned()) {
+            return;
+        }
+        let in_folder = fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path());
+        for path in in_folder.chain([path.to_owned()]).filter(|path| path.is_file()) {
+            let mut bytes = Vec::new();
+            // No program can print a file that cannot be read.
+            let _ = File::open(path).and_then(|file| file.take(MAX_FILE_BYTES).read_to_end(&mut bytes));
+            self.add_text(&String::from_utf8_lossy(&bytes));
+        }
+    }
+
+    fn add_json(&mut self, name: &str, value: &Value) {
+        match value {
+            Value::String(text) => self.add_variable(name, text),
+            Value::Array(items) => items.iter().for_each(|item| self.add_json(name, item)),
+            Value::Object(fields) => fields.iter().for_each(|(name, value)| self.add_json(name, value)),
+            _ => {}
+        }
+    }
+
+    /// Passwords in URLs, and the pairs of queries, options and connection strings.
+    fn add_embedded(&mut self, text: &str) {
+        for word in text.split_whitespace() {
+            for password in word.split("://").filter_map(password_of_address) {
+                self.add_lines(password);
+                self.add_lines(&percent_decode_str(password).decode_utf8_lossy());
+            }
+            for (name, value) in word.split(['?', '&', ';']).filter_map(|pair| pair.split_once('=')) {
+                self.add_pair(name, value.trim_matches(['"', '\'']));
+            }
+        }
+    }
+
+    fn add_pair(&mut self, name: &str, value: &str) {
+        let name = name.to_lowercase().replace(['-', '.'], "_");
+        let last_word = name.rsplit('_').next().unwrap_or_default();
+        let is_hinted = name.split('_').any(|word| is_in(HINTS, word));
+        let has_secret_name = ENDINGS.split(' ').any(|ending| name.ends_with(ending));
+        if is_in(NAMES, last_word) {
+            self.public.insert(value.to_owned());
+        } else if has_secret_name && !value.starts_with("/run/secrets/") {
+            self.add_lines(value);
+        } else if !is_in(SETTINGS, last_word) {
+            if is_hinted && may_be_key(value) {
+                self.add_lines(value);
+            }
+            let parts = value.split(|c: char| !c.is_ascii_alphanumeric() && !"-_+".contains(c));
+            self.secret.extend(
+                parts.filter(|part| !value.starts_with('/') && looks_random(part)).map(str::to_owned),
+            );
+        }
+    }
+
+    /// Output is masked line by line.
+    fn add_lines(&mut self, text: &str) {
+        self.secret.extend(text.lines().map(|line| line.trim().to_owned()));
+    }
+
+    pub(super) fn into_secrets(self) -> Secrets {
+        let is_harmless = |text: &str| {
+            let is_small_number = text.parse::<u16>().is_ok();
+            let is_public = self.public.contains(text) && !looks_random(text);
+            text.len() < 4 || is_small_number || is_public || is_in(COMMON_WORDS, &text.to_lowercase())
+        };
+        Secrets::new(
+            self.secret.iter().filter(|text| !is_harmless(text)).flat_map(|text| spellings(text)).collect(),
+        )
+    }
+}
+
+/// Of `user:password@host`. An image with a digest and Kafka's `1@a:9093,2@b:9093` have that form, too.
+fn password_of_address(text: &str) -> Option<&str> {
+    let (login, host) = text.rsplit_once('@')?;
+    let (user, password) = login.split_once(':')?;
+    let is_list = user.contains('@') && password.contains(',');
+    (!is_list && !host.starts_with("sha256:")).then_some(password)
+}
+
+fn is_in(list: &str, word: &str) -> bool {
+    list.split(' ').any(|known| known == word)
+}
+
+/// False for a number, a word, a path and a URL.
+fn may_be_key(value: &str) -> bool {
+    let is_word = value.len() < 12 && value.chars().all(char::is_alphabetic);
+    let is_place = value.starts_with(['/', '.']) && !looks_random(value) || value.contains("://");
+    value.len() >= 8 && value.parse::<u64>().is_err() && !is_word && !is_place
+}
+
+/// Names such as `e2e-tests-database` and `release-2024-01` have fewer digits, or have them apart from their letters.
+fn looks_random(text: &str) -> bool {
+    let is_mixed =
+        |pair: &&[u8]| pair.iter().any(u8::is_ascii_digit) && pair.iter().any(u8::is_ascii_alphabetic);
+    let changes = text.as_bytes().windows(2).filter(is_mixed).count();
+    text.len() >= 12 && text.bytes().filter(u8::is_ascii_digit).count() >= 3 && changes >= 2
+}
+
+/// The secret itself, and as a part of JSON, of a URL and of Base64.
+fn spellings(secret: &str) -> Vec<String> {
+    let json = Value::from(secret).to_string();
+    let json = &json[1..json.len() - 1];
+    let json_of_go = json.replace('&', "\\u0026").replace('<', "\\u003c").replace('>', "\\u003e");
+    let in_url = utf8_percent_encode(secret, ESCAPED_IN_URLS).to_string();
+    let mut all = vec![secret.to_owned(), json.to_owned(), json_of_go, in_url, STANDARD.encode(secret)];
+    // Base64 encodes groups of three bytes, which can begin anywhere in the secret.
+    all.extend(
+        (0..3)
+            .map(|start| STANDARD.encode(secret.as_bytes()[start..].as_chunks::<3>().0.as_flattened()))
+            .filter(|text| text.len() >= 8),
+    );
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use sim_runtime::rng::Stream;
+
+    use super::*;
+
+    fn masked(variables: &str, file: &str, text: &str) -> String {
+        let mut candidates = Candidates::default();
+        candidates.add_public("library/postgres:16");
+        for (name, value) in variables.split(' ').filter_map(|pair| pair.split_once('=')) {
+            candidates.add_variable(name, value);
+        }
+        candidates.add_text(file);
+        candidates.into_secrets().masked(text).into_owned()
+    }
+
+    #[test]
+    fn settings_and_names_are_no_secrets() {
+        let variables = "A_TOKEN=1 ALLOW_EMPTY_PASSWORD=True A_PASSWORD=postgres B_PASSWORD=shop B_USER=shop \
+            C_PASSWORD=password MODE=production LEVEL=debug TOKEN_TTL=86400000 AUTH_METHOD=scram-sha-256 AUTH=disabled \
+            PASSWORD_FILE=/run/secrets/db AUTH_URL=http://auth:80/login LOCK_KEY=leader TOPIC=e2e-tests-orders \
+            PEERS=1@kafka:9093,2@other:9093 JAVA_HOME=/usr/lib/jdk8u292-b10";
+        assert_eq!(masked(variables, "{\n\"type\": \"production\"\n}\n", variables), variables);
+    }
+
+    #[test]
+    fn secrets_are_known_by_name_form_or_file_in_each_spelling() {
+        for (variables, file, text, expected) in [
+            ("PGPASSWORD=lion SECRET_KEY_BASE=two-lions", "", "lion two-lions", "*** ***"),
+            ("URL=pg://me:a%40bc@db/x?token=lion", "", "me:a%40bc@db a@bc lion", "me:***@db *** ***"),
+            ("HOOK=https://a.test/T0a1B2c3D4e5", "", "a.test/T0a1B2c3D4e5", "a.test/***"),
+            ("A_SECRET=a\"b&c", "", r#"a\"b&c a\"b\u0026c a%22b%26c"#, "*** *** ***"),
+            ("A_PASS=swordfish", "", "Basic Ym9iOnN3b3JkZmlzaA==", "Basic Ym9iOnN3***aA=="),
+            ("", "first line\r\npassword: 'lion'\n", "first line, lion", "***, ***"),
+            ("", r#"{"a":[{"private_key":"lion\ntiger"}]}"#, "tiger", "***"),
+        ] {
+            assert_eq!(masked(variables, file, text), expected);
+        }
+    }
+
+    #[test]
+    fn a_secret_of_any_form_is_masked() {
+        let mut random = Stream::derive(1, "secrets");
+        let pieces = ["://", ":", "@", "=", "%", "%ff", "é", " ", "\"", "\\", "pass", "user", "&", "{"];
+        for _ in 0..1_000 {
+            let secret = format!("ab{}cd", (0..8).map(|_| *random.pick(&pieces)).collect::<String>());
+            assert_eq!(masked("", &secret, &secret), "***", "{secret}");
+        }
+    }
+}

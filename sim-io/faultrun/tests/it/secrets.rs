@@ -1,0 +1,81 @@
+//! Secrets are masked in all reports.
+
+use std::process::Command;
+
+use test_needs::needs;
+
+use crate::project::{Ended, Project};
+
+const REPORTS: &str =
+    "--corpus out/corpus --html out/page --junit out/junit --summary out/summary --json out/json";
+
+fn with_secrets(project: Project) -> Project {
+    std::fs::create_dir(project.path("out")).unwrap();
+    project.with(".env", "DB_PASSWORD=Swordfish\nMODE=production").with("token", "sword<\"&>7\n")
+}
+
+#[track_caller]
+fn assert_masked(project: &Project, ended: &Ended) {
+    let found = Command::new("grep").args(["-rilE", r"\bsword"]).arg(project.path("out")).output().unwrap();
+    assert_eq!(found.status.code(), Some(1), "{found:?}");
+    assert!(!format!("{ended:?}").to_lowercase().replace("password", "").contains("sword"), "{ended:?}");
+}
+
+#[test]
+fn the_output_of_a_server_is_masked_and_known_patterns_match() {
+    let cluster = "
+services:
+  app:
+    command: sh /cluster/app.sh $DB_PASSWORD $MODE
+    secrets: [token]
+secrets: {token: {file: token}}
+x-faultrun: {faults: [kill], known: []}";
+    let script = r#"[ -e started ] || { : >started; exec sleep 99999; }
+        printf 'error: app rejects %.3s' $1; echo "${1#???} in $2 with $(cat /run/secrets/token)"; exit 1"#;
+    let project = with_secrets(Project::new(cluster).with("app.sh", script));
+    let ended = project
+        .run(&format!("campaign --jobs 1 {REPORTS}"))
+        .expect(1, &["app rejects *** in production with ***"]);
+    assert_masked(&project, &ended);
+    let logs = ended.reproduction().replacen("replay", "logs --strace", 1).replace(" --trace", "");
+    let logs = project.run(&logs);
+    assert!(logs.stdout.contains("write(1"), "{logs:?}");
+    assert_masked(&project, &logs);
+
+    let proposed = ended.stdout.split('`').find(|part| part.starts_with("known: [")).unwrap();
+    let of_bafe595 =
+        "known: ['a server cannot restart: app: error app rejects swordfish in production with']";
+    let mut project = project;
+    for known in [proposed, of_bafe595, "known: ['rejects Swordfish in']"] {
+        project = project.with("cluster.yaml", &cluster.replace("known: []", known));
+        let ended = project.run(&format!("campaign --seeds 4 {REPORTS}"));
+        assert!(ended.status != 1 && ended.stdout.contains("known failure"), "{known}: {ended:?}");
+        assert_masked(&project, &ended);
+    }
+}
+
+#[test]
+fn the_answers_of_a_client_are_masked() {
+    let keys = "workload: set, environment: [DB_PASSWORD]";
+    let answer = r#"echo "log $DB_PASSWORD"; echo "{\"type\":\"$DB_PASSWORD\"}""#;
+    let project = with_secrets(Project::scripted(keys, answer));
+    assert_masked(&project, &project.run("replay 1 --trace --html out/page").expect(1, &["***"]));
+}
+
+#[needs(socat)]
+#[test]
+fn traffic_and_assertions_are_masked() {
+    let cluster = "
+services:
+  db:
+    command: socat TCP-LISTEN:80,fork PIPE
+x-faultrun: {client: sh client.sh, clients: 1, faults: none, environment: [DB_PASSWORD]}";
+    let client = r#"echo "AUTH $DB_PASSWORD" | socat - TCP:db:80,retry=9 | grep -q Swordfish || exit 0
+        fields='"assert_type":"always","hit":true,"must_hit":true,"condition":false'
+        echo "{\"antithesis_assert\":{$fields,\"message\":\"$DB_PASSWORD\",\"details\":[\"$DB_PASSWORD\"]}}" \
+            >>$ANTITHESIS_SDK_LOCAL_OUTPUT"#;
+    let project = with_secrets(Project::new(cluster).with("client.sh", client));
+    let ended = project.run("replay 1 --trace --html out/page --perfetto out/trace --json out/json");
+    assert_masked(&project, &ended.expect(1, &["***"]));
+    assert!(project.read("out/page").contains("AUTH ***"));
+}

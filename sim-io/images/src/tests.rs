@@ -114,7 +114,7 @@ fn contents_of_any_size_are_stored_once_and_read_only() {
         let [first, second] = [(); 2].map(|()| cache.store(&mut &bytes[..]).unwrap());
         assert_eq!([first, second], [Contents { digest: Digest::of(&bytes), size: size as u64 }; 2]);
         let path = cache.contents_path(first.digest);
-        assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o555);
+        assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o500);
         assert!(std::fs::read(path).unwrap() == bytes);
     }
     assert_eq!(cache.size().unwrap(), (3 << 20) + 1);

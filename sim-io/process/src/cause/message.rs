@@ -10,7 +10,8 @@ const LEVEL_KEYS: &str = "level lvl levelname loglevel log.level severity s @l @
 const MESSAGE_KEYS: &str = "msg message event @m @mt @message";
 const ERROR_KEYS: &str = "err error errors exception cause reason code errno type kind";
 const STACK_KEYS: &str = "stack stacktrace stack_trace errorverbose";
-const HARMLESS_LEVELS: &str = "trace debug dbg info inf notice warn warning wrn";
+const INFO_LEVELS: &str = "trace debug dbg info inf notice";
+const WARNING_LEVELS: &str = "warn warning wrn";
 
 /// Programs announce their start and their end with these words.
 const GREETINGS: &str = "starting started ready listening serving";
@@ -37,13 +38,17 @@ impl<'a> Message<'a> {
         let text = without_colours(text);
         let text = of_record(&text).unwrap_or_else(|| without_metadata(&text));
         let text = without_thread(&text).split_whitespace().collect::<Vec<_>>().join(" ");
-        let is_harmless = without_values(&text).first().is_some_and(|word| is_among(word, HARMLESS_LEVELS));
+        let is_harmless = has_level(&text, INFO_LEVELS) || has_level(&text, WARNING_LEVELS);
         let severity = if is_harmless { Severity::Normal } else { severity(&text) };
         Self { line, is_trace: text.starts_with("panicked at "), text, severity }
     }
 
     pub(super) fn append(&mut self, text: &str) {
         self.text = format!("{} {text}", self.text);
+    }
+
+    pub(super) fn is_informational(&self) -> bool {
+        has_level(&self.text, INFO_LEVELS)
     }
 
     /// Whether it only says that the program starts or ends.
@@ -56,12 +61,19 @@ impl<'a> Message<'a> {
 
     /// Whether another message probably has the reason for this one: "startup failed", "closing the pool".
     pub(super) fn is_vague(&self) -> bool {
-        !self.is_trace && is_vague(&self.text)
+        let is_cleanup =
+            self.severity == Severity::Normal && self.text.trim_end_matches('.').ends_with(" closed");
+        !self.is_trace && (is_cleanup || is_vague(&self.text))
     }
 }
 
+fn has_level(text: &str, levels: &str) -> bool {
+    let is_file = |word| text.contains(&format!("{word}."));
+    without_values(text).first().is_some_and(|word| is_among(word, levels) && !is_file(*word))
+}
+
 fn is_filler(word: &str) -> bool {
-    [FILLERS, GREETINGS, FAREWELLS, HARMLESS_LEVELS].iter().any(|list| is_among(word, list))
+    [FILLERS, GREETINGS, FAREWELLS, INFO_LEVELS, WARNING_LEVELS].iter().any(|list| is_among(word, list))
 }
 
 fn is_vague(text: &str) -> bool {
@@ -101,7 +113,8 @@ fn of_record(text: &str) -> Option<String> {
         // Of pino and bunyan, and of MongoDB.
         "60" | "F" => "fatal",
         "50" | "E" => "error",
-        "10" | "20" | "30" | "40" | "I" | "W" => "info",
+        "40" | "W" => "warn",
+        "10" | "20" | "30" | "I" => "info",
         name => name,
     });
     // Other fields hold values, unless they are sentences.

@@ -26,7 +26,7 @@ use sim_runtime::rng::hash_bytes;
 use crate::signal_names::signal_number;
 use message::Message;
 
-/// An older line does not explain an exit. Docker gives a program this long to shut down.
+/// After a longer silence, no message explains an exit. Docker gives a program this long to shut down.
 const SHUTDOWN_NS: u64 = 10_000_000_000;
 /// The messages about one error are printed within this time, and are among so many.
 const AT_ONCE_NS: u64 = 500_000_000;
@@ -52,7 +52,7 @@ pub(crate) fn read<'a>(lines: impl Iterator<Item = &'a Line>, status: i32, exit_
     let died_of = |name| signal_number(name).is_some_and(|signal| status == 128 + signal);
     let is_sudden = ["ILL", "BUS", "FPE", "KILL", "SEGV", "PIPE"].into_iter().any(died_of);
     let is_crash = is_sudden || died_of("ABRT");
-    let oldest_ns = exit_ns.saturating_sub(if is_crash { AT_ONCE_NS } else { SHUTDOWN_NS });
+    let oldest_ns = if is_crash { exit_ns.saturating_sub(AT_ONCE_NS) } else { 0 };
     let (stderr, stdout): (Vec<_>, Vec<_>) =
         lines.filter(|line| line.time_ns >= oldest_ns).partition(|line| line.is_stderr);
     let mut messages = traces::messages(&stdout);
@@ -65,7 +65,8 @@ pub(crate) fn read<'a>(lines: impl Iterator<Item = &'a Line>, status: i32, exit_
         None if is_sudden => return None,
         _ => {}
     }
-    (!messages.is_empty()).then(|| joined(choose(&messages).into_iter().map(|at| &messages[at])))
+    let is_recent = messages.last()?.line.time_ns + SHUTDOWN_NS >= exit_ns;
+    is_recent.then(|| joined(choose(&messages).into_iter().map(|at| &messages[at])))
 }
 
 /// The places of the messages that may name the cause, in order.
@@ -79,6 +80,8 @@ fn choose(messages: &[Message<'_>]) -> Vec<usize> {
     chosen.extend(on_stderr);
 
     let near = first.max(statement.saturating_sub(NEAR))..=statement;
+    // Other threads go on logging their work.
+    chosen.extend(near.clone().rfind(|at| !messages[*at].is_informational() && !messages[*at].is_vague()));
     if let Some(error) = near.clone().rfind(|at| messages[*at].severity >= Severity::Error) {
         // A trace has its causes in it, so an ordinary error before it is another matter.
         let least = if messages[error].is_trace { Severity::Fatal } else { Severity::Error };

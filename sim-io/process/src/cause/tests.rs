@@ -55,7 +55,9 @@ fn no_surroundings_make_two_causes_one_kind() {
     let later = [
         "",
         "shutting down",
-        "(pause)\nINFO [main] shop.Pool: closing the pool\nbye",
+        "pool closed",
+        "INFO metrics were sent",
+        "(pause)\n(pause)\nINFO [main] shop.Pool: closing the pool\nbye",
         "FATAL: startup failed",
         "shop: exiting due to previous error",
         r#"{"level":"info","msg":"server stopped"}"#,

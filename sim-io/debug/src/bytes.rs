@@ -4,10 +4,6 @@ pub(crate) fn from(bytes: &[u8], at: u64) -> Option<&[u8]> {
     bytes.get(usize::try_from(at).ok()?..)
 }
 
-pub(crate) fn u16_at(bytes: &[u8], at: u64) -> Option<u64> {
-    Some(u16::from_le_bytes(*from(bytes, at)?.first_chunk()?).into())
-}
-
 pub(crate) fn u32_at(bytes: &[u8], at: u64) -> Option<u64> {
     Some(u32::from_le_bytes(*from(bytes, at)?.first_chunk()?).into())
 }

@@ -12,9 +12,8 @@ use std::io::{self, Seek, SeekFrom, Write};
 use std::ops::Range;
 
 use sim_guard::unwatched;
+use sim_process::elf::{HEADER_BYTES, MACHINE, PT_LOAD, SEGMENT_BYTES};
 use sim_process::inspect::{Mapping, ProcessView, ThreadView};
-
-use crate::binary::elf::{HEADER_BYTES, PT_LOAD, SEGMENT_BYTES};
 
 const PAGE_BYTES: u64 = 4_096;
 const CHUNK_BYTES: u64 = 1 << 20;
@@ -22,7 +21,6 @@ const CHUNK_BYTES: u64 = 1 << 20;
 const MAX_GAP_BYTES: u64 = 256 << 10;
 
 const ET_CORE: u16 = 4;
-const MACHINE: u16 = if cfg!(target_arch = "aarch64") { 183 } else { 62 };
 const PT_NOTE: u64 = 4;
 const NT_PRSTATUS: u32 = 1;
 const NT_PRFPREG: u32 = 2;
@@ -64,7 +62,7 @@ pub fn write_core(
             let len = range.end - range.start;
             put_words(
                 &mut head,
-                &[PT_LOAD | flags << 32, end, range.start, 0, *stored_bytes, len, PAGE_BYTES],
+                &[u64::from(PT_LOAD) | flags << 32, end, range.start, 0, *stored_bytes, len, PAGE_BYTES],
             );
             copy(process, range.start..range.start + stored_bytes, out, end)?;
             end += stored_bytes;

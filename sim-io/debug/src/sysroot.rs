@@ -8,10 +8,11 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use sim_guard::unwatched;
+use sim_process::elf::{SEGMENT_BYTES, Segment};
 use sim_process::inspect::ProcessView;
 
-use crate::binary::elf::{Elf, SEGMENT_BYTES};
-use crate::bytes::{text_at, u32_at, u64_at};
+use crate::binary::elf::Elf;
+use crate::bytes::{text_at, u64_at};
 use crate::core_file::is_backed;
 
 /// The most entries that are read from a list in memory, which may be damaged.
@@ -83,8 +84,8 @@ fn files(process: &ProcessView) -> BTreeMap<PathBuf, PathBuf> {
 fn libraries(process: &ProcessView) -> Option<Vec<(PathBuf, u64)>> {
     const AT_PHDR: u64 = 3;
     const AT_PHNUM: u64 = 5;
-    const PT_DYNAMIC: u64 = 2;
-    const PT_PHDR: u64 = 6;
+    const PT_DYNAMIC: u32 = 2;
+    const PT_PHDR: u32 = 6;
     const DT_DEBUG: u64 = 21;
     let read = |address: u64, len: usize| {
         let mut bytes = vec![0; len];
@@ -100,7 +101,7 @@ fn libraries(process: &ProcessView) -> Option<Vec<(PathBuf, u64)>> {
     let (table, count) = (value_of(&vector, AT_PHDR)?, value_of(&vector, AT_PHNUM)?);
     let segments = read(table, (count as usize).min(MAX_ENTRIES) * SEGMENT_BYTES as usize);
     let address_of =
-        |kind| u64_at(segments.chunks(SEGMENT_BYTES as usize).find(|it| u32_at(it, 0) == Some(kind))?, 16);
+        |kind| Some(segments.as_chunks().0.iter().map(Segment::parse).find(|it| it.kind == kind)?.address);
     let dynamic = table.wrapping_sub(address_of(PT_PHDR)?).wrapping_add(address_of(PT_DYNAMIC)?);
     // `struct r_debug` leads to a list of `struct link_map`.
     let mut next = u64_at(&read(value_of(&read(dynamic, MAX_ENTRIES), DT_DEBUG)?, 16), 8)?;

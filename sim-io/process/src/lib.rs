@@ -28,6 +28,7 @@
 //! | `objects` | the targets of descriptors: files, sockets, pipes |
 //! | `native` | real processes, and the limits on their access to the real machine; all unsafe code |
 //! | `abi` | the types of Linux's interface |
+//! | `elf` | the headers of executables |
 //! | `input` | lines that a process reads |
 //! | `output` | printed lines as events |
 //! | `mounts` | [`Tmpfs`] and [`Volume`] |
@@ -77,6 +78,8 @@ pub mod engine;
 mod faults;
 #[cfg(supported)]
 pub use faults::kill_process;
+#[doc(hidden)]
+pub mod elf;
 mod watchpoint;
 mod effect;
 #[doc(hidden)]

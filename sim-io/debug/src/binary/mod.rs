@@ -2,7 +2,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `elf` | segments and sections |
+//! | `elf` | the contents of sections |
 //! | `registers` | the registers of a frame on each architecture |
 //! | `unwind_tables` | `.eh_frame` and `.debug_frame` |
 //! | `symbols` | names from a symbol table, and their demangling |
@@ -22,6 +22,7 @@ pub(crate) mod cache;
 
 use elf::Elf;
 use registers::{ReadWord, Registers};
+use sim_process::elf::{PT_LOAD, Segment};
 
 type Reader = gimli::EndianArcSlice<gimli::LittleEndian>;
 
@@ -44,7 +45,7 @@ pub(crate) enum Unwound {
 }
 
 pub(crate) struct Binary {
-    loads: Vec<[u64; 3]>,
+    segments: Vec<Segment>,
     tables: unwind_tables::UnwindTables,
     symbols: symbols::Symbols,
     lines: Option<lines::Lines>,
@@ -56,7 +57,7 @@ impl Binary {
     pub(crate) fn new(elf: &Elf, debug: Option<&Elf>) -> Self {
         let described = debug.unwrap_or(elf);
         Self {
-            loads: elf.loads(),
+            segments: elf.segments.clone(),
             tables: unwind_tables::UnwindTables::new(elf, described),
             symbols: symbols::Symbols::new(elf, described),
             lines: lines::Lines::new(described),
@@ -66,8 +67,8 @@ impl Binary {
 
     /// The address of the byte at `offset` in the file.
     pub(crate) fn address_at(&self, offset: u64) -> Option<u64> {
-        self.loads.iter().find_map(|[start, len, address]| {
-            offset.checked_sub(*start).filter(|within| within < len)?.checked_add(*address)
+        self.segments.iter().filter(|segment| segment.kind == PT_LOAD).find_map(|it| {
+            offset.checked_sub(it.offset).filter(|within| *within < it.file_bytes)?.checked_add(it.address)
         })
     }
 

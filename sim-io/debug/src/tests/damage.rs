@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use sim_process::elf::Header;
 use sim_process::inspect::Mapping;
 use sim_runtime::rng::hash_bytes;
 use test_needs::needs;
@@ -11,7 +12,7 @@ use super::Program;
 use crate::binary::Binary;
 use crate::binary::elf::Elf;
 use crate::binary::registers::Registers;
-use crate::bytes::{string_at, u16_at, u32_at, u64_at};
+use crate::bytes::{string_at, u64_at};
 use crate::stack::walk::{Space, walk};
 
 const BASE: u64 = 0x5000_0000;
@@ -47,19 +48,19 @@ impl Space for RandomSpace {
 }
 
 /// The name, the offset and the length of each section of an intact file, and of its headers.
-fn parts(file: &[u8]) -> Vec<(&[u8], [u64; 2])> {
-    let (table, count) = (u64_at(file, 40).unwrap(), u16_at(file, 60).unwrap());
-    let place = |index: u64| [24_u64, 32].map(|field| u64_at(file, table + 64 * index + field).unwrap());
-    let names = place(u16_at(file, 62).unwrap())[0];
-    let name = |index: u64| string_at(file, names + u32_at(file, table + 64 * index).unwrap()).unwrap();
-    let sections = (0..count).map(|index| (name(index), place(index)));
-    sections.chain([(&b"header"[..], [0, 512]), (&b"header"[..], [table, 64 * count])]).collect()
+fn parts<'a>(file: &fs::File, bytes: &'a [u8]) -> Vec<(&'a [u8], [u64; 2])> {
+    let header = Header::of(file).unwrap();
+    let sections = header.sections(file);
+    let name = |offset: u64| string_at(bytes, sections[header.names_index].offset + offset).unwrap();
+    let table = [u64_at(bytes, 40).unwrap(), 64 * sections.len() as u64];
+    let named = sections.iter().map(|it| (name(it.name_offset), [it.offset, it.len]));
+    named.chain([(&b"header"[..], [0, 512]), (&b"header"[..], table)]).collect()
 }
 
 /// Damages the parts whose names contain one of `words`, in turn.
 fn fuzz(program: &Program, words: &[&str], seeds: u64) {
     let intact = fs::read(&program.path).unwrap();
-    let mut parts = parts(&intact);
+    let mut parts = parts(&fs::File::open(&program.path).unwrap(), &intact);
     let text = parts.iter().find(|(name, _)| *name == b".text").unwrap().1;
     parts.retain(|(name, _)| words.iter().any(|word| String::from_utf8_lossy(name).contains(word)));
     let mut named = 0;

@@ -2,12 +2,11 @@
 
 use std::ffi::OsStr;
 use std::fs::File;
-use std::mem::offset_of;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 
-use libc::{Elf64_Ehdr, Elf64_Phdr};
+use crate::elf::Header;
 
 /// Linux reads this much of a script (`BINPRM_BUF_SIZE`).
 const HEAD_BYTES: usize = 256;
@@ -36,20 +35,10 @@ pub(crate) enum Format {
 
 impl Format {
     pub(crate) fn of(file: &File) -> Option<Self> {
-        const MACHINE: u16 = if cfg!(target_arch = "x86_64") { libc::EM_X86_64 } else { libc::EM_AARCH64 };
-        let head = read(file, 0, HEAD_BYTES)?;
-        match &head[..] {
-            [b'#', b'!', rest @ ..] => Self::of_script(rest),
-            [0x7f, b'E', b'L', b'F', class, ..] => {
-                let machine = u16::from_ne_bytes(field(&head, offset_of!(Elf64_Ehdr, e_machine))?);
-                if (*class, machine) != (libc::ELFCLASS64, MACHINE) {
-                    return Some(Self::ForeignElf);
-                }
-                Some(Self::Elf {
-                    linker: dynamic_linker(file, &head).map(|name| OsStr::from_bytes(&name).into()),
-                })
-            }
-            _ => None,
+        match Header::of(file) {
+            Some(header) if header.is_native => Some(Self::Elf { linker: dynamic_linker(file, &header) }),
+            Some(_) => Some(Self::ForeignElf),
+            None => Self::of_script(read(file, 0, HEAD_BYTES)?.strip_prefix(b"#!")?),
         }
     }
 
@@ -67,29 +56,15 @@ impl Format {
     }
 }
 
-const ENTRY_BYTES: usize = size_of::<Elf64_Phdr>();
-
-/// The table of segments of an ELF file that begins with `head`.
-pub(super) fn program_headers(file: &File, head: &[u8]) -> Option<Vec<u8>> {
-    let table_at = u64::from_ne_bytes(field(head, offset_of!(Elf64_Ehdr, e_phoff))?);
-    let count = u16::from_ne_bytes(field(head, offset_of!(Elf64_Ehdr, e_phnum))?);
-    read(file, table_at, usize::from(count) * ENTRY_BYTES)
-}
-
-fn dynamic_linker(file: &File, head: &[u8]) -> Option<Vec<u8>> {
-    let table = program_headers(file, head)?;
-    let entry = table.chunks(ENTRY_BYTES).find(|entry| entry.starts_with(&libc::PT_INTERP.to_ne_bytes()))?;
-    let name_at = u64::from_ne_bytes(field(entry, offset_of!(Elf64_Phdr, p_offset))?);
-    let name = read(file, name_at, libc::PATH_MAX as usize)?;
-    name.split(|byte| *byte == 0).next().filter(|name| !name.is_empty()).map(Vec::from)
-}
-
-pub(super) fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
-    bytes.get(offset..)?.first_chunk().copied()
+fn dynamic_linker(file: &File, header: &Header) -> Option<PathBuf> {
+    let segment = header.segments(file).into_iter().find(|segment| segment.kind == libc::PT_INTERP)?;
+    let bytes = read(file, segment.offset, libc::PATH_MAX as usize)?;
+    let name = bytes.split(|byte| *byte == 0).next().filter(|name| !name.is_empty())?;
+    Some(OsStr::from_bytes(name).into())
 }
 
 /// At most `len` bytes.
-pub(super) fn read(file: &File, offset: u64, len: usize) -> Option<Vec<u8>> {
+fn read(file: &File, offset: u64, len: usize) -> Option<Vec<u8>> {
     let mut bytes = vec![0; len];
     let count = file.read_at(&mut bytes, offset).ok()?;
     bytes.truncate(count);

@@ -10,44 +10,19 @@
 
 use std::ffi::c_int;
 use std::fs::File;
-use std::mem::offset_of;
 use std::os::fd::AsRawFd;
 
-use libc::{Elf64_Ehdr, Elf64_Phdr};
-
-use super::interpreter::{field, program_headers, read};
 use super::memory::page_bytes;
 use super::tracee::Tracee;
 use crate::abi::{Errno, Result};
+use crate::elf::{Header, Segment};
 
 /// The address of a position-independent program. It is below the heap that Linux gives to the linker.
 const BASE: u64 = if cfg!(target_arch = "x86_64") { 0x5500_0000_0000 } else { 0x48_0000_0000 };
 /// No address or size of a valid program is larger, so sums of a few cannot overflow.
 const MAX_ADDRESS: u64 = 1 << 48;
 
-#[derive(Debug)]
-struct Segment {
-    kind: u32,
-    flags: u32,
-    offset: u64,
-    address: u64,
-    file_bytes: u64,
-    memory_bytes: u64,
-}
-
 impl Segment {
-    fn parse(header: &[u8]) -> Option<Self> {
-        let word = |at| field(header, at).map(u64::from_ne_bytes).filter(|value| *value < MAX_ADDRESS);
-        Some(Self {
-            kind: u32::from_ne_bytes(field(header, offset_of!(Elf64_Phdr, p_type))?),
-            flags: u32::from_ne_bytes(field(header, offset_of!(Elf64_Phdr, p_flags))?),
-            offset: word(offset_of!(Elf64_Phdr, p_offset))?,
-            address: word(offset_of!(Elf64_Phdr, p_vaddr))?,
-            file_bytes: word(offset_of!(Elf64_Phdr, p_filesz))?,
-            memory_bytes: word(offset_of!(Elf64_Phdr, p_memsz))?,
-        })
-    }
-
     fn protection(&self) -> c_int {
         let bit = |flag, protection| if self.flags & flag == 0 { 0 } else { protection };
         bit(libc::PF_R, libc::PROT_READ)
@@ -82,27 +57,18 @@ fn map_zeros(thread: &Tracee, start: u64, len: u64, protection: c_int, flags: c_
 }
 
 /// The headers of an ELF file.
-#[derive(Debug)]
 struct Layout {
-    is_position_independent: bool,
-    entry: u64,
-    table_offset: u64,
+    header: Header,
     segments: Vec<Segment>,
 }
 
 impl Layout {
     fn of(file: &File) -> Option<Self> {
-        let head = read(file, 0, size_of::<Elf64_Ehdr>())?;
-        let word = |at| field(&head, at).map(u64::from_ne_bytes).filter(|value| *value < MAX_ADDRESS);
-        let kind = u16::from_ne_bytes(field(&head, offset_of!(Elf64_Ehdr, e_type))?);
-        let table = program_headers(file, &head)?;
-        let layout = Self {
-            is_position_independent: kind == libc::ET_DYN,
-            entry: word(offset_of!(Elf64_Ehdr, e_entry))?,
-            table_offset: word(offset_of!(Elf64_Ehdr, e_phoff))?,
-            segments: table.chunks(size_of::<Elf64_Phdr>()).map(Segment::parse).collect::<Option<_>>()?,
-        };
-        (matches!(kind, libc::ET_EXEC | libc::ET_DYN) && layout.loaded().next().is_some()).then_some(layout)
+        let header = Header::of(file).filter(|header| matches!(header.kind, libc::ET_EXEC | libc::ET_DYN))?;
+        let segments = header.segments(file);
+        let numbers = segments.iter().flat_map(|it| [it.offset, it.address, it.file_bytes, it.memory_bytes]);
+        let is_bounded = numbers.chain([header.entry]).all(|number| number < MAX_ADDRESS);
+        Some(Self { header, segments }).filter(|layout| is_bounded && layout.loaded().next().is_some())
     }
 
     fn loaded(&self) -> impl Iterator<Item = &Segment> {
@@ -112,7 +78,7 @@ impl Layout {
     /// The address of the program headers, before the base is added.
     fn table_address(&self) -> u64 {
         let within = |segment: &Segment| {
-            let offset = self.table_offset.checked_sub(segment.offset)?;
+            let offset = self.header.segments_offset.checked_sub(segment.offset)?;
             (offset < segment.file_bytes).then_some(segment.address + offset)
         };
         self.loaded().find_map(within).unwrap_or(0)
@@ -130,20 +96,20 @@ impl<'a> LinkedProgram<'a> {
     /// Fails with ENOEXEC for a damaged program, and with ELIBBAD for a damaged linker.
     pub(crate) fn new(file: &'a File, linker: &File) -> Result<Self> {
         let layout = Layout::of(file).ok_or(Errno(libc::ENOEXEC))?;
-        Ok(Self { file, layout, linker_entry: Layout::of(linker).ok_or(Errno(libc::ELIBBAD))?.entry })
+        Ok(Self { file, layout, linker_entry: Layout::of(linker).ok_or(Errno(libc::ELIBBAD))?.header.entry })
     }
 
     /// For a thread that is stopped at the first instruction of the linker. `vector` is its auxiliary vector.
     pub(super) fn map(&self, thread: &Tracee, vector: &mut [[u64; 2]]) -> Result<()> {
         let layout = &self.layout;
-        let base = if layout.is_position_independent { BASE } else { 0 };
+        let base = if layout.header.kind == libc::ET_DYN { BASE } else { 0 };
         layout.loaded().try_for_each(|segment| segment.map(thread, self.file, base))?;
         let registers = thread.registers()?;
         for [key, value] in vector {
             match *key {
                 libc::AT_PHDR => *value = base + layout.table_address(),
                 libc::AT_PHNUM => *value = layout.segments.len() as u64,
-                libc::AT_ENTRY => *value = base + layout.entry,
+                libc::AT_ENTRY => *value = base + layout.header.entry,
                 libc::AT_BASE => *value = registers.instruction_pointer().wrapping_sub(self.linker_entry),
                 _ => {}
             }
@@ -179,7 +145,7 @@ mod tests {
     #[test]
     #[expect(clippy::disallowed_methods, reason = "programs are real files")]
     fn a_damaged_executable_gives_bounded_addresses_or_none() {
-        let intact = read(&File::open("/proc/self/exe").unwrap(), 0, 1_024).unwrap();
+        let intact = crate::elf::read(&File::open("/proc/self/exe").unwrap(), 0, 1_024).unwrap();
         let (file, mut accepted) = (create_memory_file("program").unwrap(), 0);
         for seed in 0..1_000 {
             let random = |draw: u8| hash_bytes(seed, &[draw]) as usize;

@@ -7,6 +7,7 @@ const LAYERS: &[&str] = &[
     "signal_names",
     "watchpoint",
     "effect",
+    "elf",
     "abi",
     "cause",
     "frozen",

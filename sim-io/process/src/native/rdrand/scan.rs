@@ -5,15 +5,13 @@
 //! a long sequence of valid instructions.
 
 use std::fs::File;
-use std::mem::offset_of;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::sync::{Arc, Mutex};
 
-use libc::{Elf64_Ehdr, Elf64_Phdr, Elf64_Shdr};
 use sim_ordered::OrderedMap;
 
 use super::Instruction;
-use crate::native::interpreter::{field, program_headers, read};
+use crate::elf::Header;
 
 const OPCODE: [u8; 2] = [0x0f, 0xc7];
 /// Decoding from a wrong start finds the true boundaries well within so many bytes.
@@ -62,45 +60,17 @@ struct Code {
 /// Sections are exact. Without them, a segment can also hold constants.
 fn code_of(file: &File) -> Option<Vec<Code>> {
     const EXECUTABLE_SECTION: u64 = 4;
-    let head = read(file, 0, size_of::<Elf64_Ehdr>()).filter(|head| head.starts_with(b"\x7fELF\x02"))?;
-    let word = |bytes: &[u8], at| field(bytes, at).map(u64::from_ne_bytes);
-    let half = |bytes: &[u8], at| field(bytes, at).map(u32::from_ne_bytes);
-    let entry = word(&head, offset_of!(Elf64_Ehdr, e_entry))?;
-    let code = |header: &[u8], [offset, address, len]: [usize; 3]| {
-        let from_entry = word(header, address)?.wrapping_sub(entry);
-        Some(Code { offset: word(header, offset)?, from_entry, len: word(header, len)? })
-    };
-    let count = usize::from(u16::from_ne_bytes(field(&head, offset_of!(Elf64_Ehdr, e_shnum))?));
-    let table = read(file, word(&head, offset_of!(Elf64_Ehdr, e_shoff))?, count * size_of::<Elf64_Shdr>());
-    let section = |header: &[u8]| {
-        word(header, offset_of!(Elf64_Shdr, sh_flags)).filter(|flags| flags & EXECUTABLE_SECTION != 0)?;
-        code(
-            header,
-            [
-                offset_of!(Elf64_Shdr, sh_offset),
-                offset_of!(Elf64_Shdr, sh_addr),
-                offset_of!(Elf64_Shdr, sh_size),
-            ],
-        )
-    };
-    let sections: Vec<_> =
-        table.unwrap_or_default().chunks(size_of::<Elf64_Shdr>()).filter_map(section).collect();
+    let header = Header::of(file).filter(|header| header.is_native)?;
+    let code =
+        |offset, address: u64, len| Code { offset, from_entry: address.wrapping_sub(header.entry), len };
+    let mut sections = header.sections(file);
+    sections.retain(|section| section.flags & EXECUTABLE_SECTION != 0);
     if !sections.is_empty() {
-        return Some(sections);
+        return Some(sections.iter().map(|it| code(it.offset, it.address, it.len)).collect());
     }
-    let segment = |header: &[u8]| {
-        half(header, offset_of!(Elf64_Phdr, p_type)).filter(|kind| *kind == libc::PT_LOAD)?;
-        half(header, offset_of!(Elf64_Phdr, p_flags)).filter(|flags| flags & libc::PF_X != 0)?;
-        code(
-            header,
-            [
-                offset_of!(Elf64_Phdr, p_offset),
-                offset_of!(Elf64_Phdr, p_vaddr),
-                offset_of!(Elf64_Phdr, p_filesz),
-            ],
-        )
-    };
-    Some(program_headers(file, &head)?.chunks(size_of::<Elf64_Phdr>()).filter_map(segment).collect())
+    let mut segments = header.segments(file);
+    segments.retain(|segment| segment.kind == libc::PT_LOAD && segment.flags & libc::PF_X != 0);
+    Some(segments.iter().map(|it| code(it.offset, it.address, it.file_bytes)).collect())
 }
 
 impl Code {

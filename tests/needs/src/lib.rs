@@ -18,6 +18,7 @@ struct Requirement {
 }
 
 const REQUIREMENTS: &[Requirement] = &[
+    Requirement { name: "absent", description: "a tool that no machine has", is_met: || false },
     Requirement {
         name: "chromium",
         description: "chromium",
@@ -66,6 +67,10 @@ pub fn needs(names: TokenStream, test: TokenStream) -> TokenStream {
     let is_ci = option_env!("CI") == Some("true");
     let prefix = match ignore_reason(REQUIREMENTS, &names.to_string(), is_ci) {
         Ok(None) => return test,
+        // The compiler warns of a second `ignore`.
+        Ok(Some(_)) if test.clone().into_iter().any(|token| path_ending_in("ignore", &token).is_some()) => {
+            return test;
+        }
         Ok(Some(reason)) => format!("#[ignore = {reason:?}]"),
         Err(error) => format!("::core::compile_error!({error:?});"),
     };
@@ -80,19 +85,22 @@ pub fn quick(arguments: TokenStream, test: TokenStream) -> TokenStream {
         return test;
     }
     let mut tokens: Vec<TokenTree> = test.into_iter().collect();
-    let attribute = tokens.iter_mut().find_map(|token| Some((test_path(token)?, token)));
+    let attribute = tokens.iter_mut().find_map(|token| Some((path_ending_in("test", token)?, token)));
     let (mut path, attribute) = attribute.expect("expected a test attribute below `quick`");
     path.push(Group::new(Delimiter::Parenthesis, arguments).into());
     *attribute = Group::new(Delimiter::Bracket, path.into_iter().collect()).into();
     tokens.into_iter().collect()
 }
 
-/// The path in the brackets of an attribute, if it ends with `test`.
-fn test_path(token: &TokenTree) -> Option<Vec<TokenTree>> {
+/// The path in the brackets of an attribute, if it ends with `name`.
+fn path_ending_in(name: &str, token: &TokenTree) -> Option<Vec<TokenTree>> {
     let TokenTree::Group(brackets) = token else { return None };
-    let path: Vec<_> =
-        brackets.stream().into_iter().take_while(|part| !matches!(part, TokenTree::Group(_))).collect();
-    (brackets.delimiter() == Delimiter::Bracket && path.last()?.to_string() == "test").then_some(path)
+    let path: Vec<_> = brackets
+        .stream()
+        .into_iter()
+        .take_while(|part| !matches!(part, TokenTree::Group(_)) && part.to_string() != "=")
+        .collect();
+    (brackets.delimiter() == Delimiter::Bracket && path.last()?.to_string() == name).then_some(path)
 }
 
 fn ignore_reason(known: &[Requirement], names: &str, is_ci: bool) -> Result<Option<String>, String> {

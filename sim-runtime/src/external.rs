@@ -10,7 +10,7 @@ use crate::context;
 use crate::device::DeviceApi;
 use crate::handle::Handle;
 use crate::node::{NodeId, Owner};
-use crate::verdict::{Category, KILLED_FROM_OUTSIDE};
+use crate::verdict::Category;
 use crate::waiting_loops::{self, WaitingLoop};
 
 /// The current task runs an external program, until this is dropped.
@@ -68,13 +68,6 @@ impl ExternalProgram {
         self.world.fail(Category::Hung, waiting_loops::FOUND, "node process", evidence);
         self.world.core.end();
     }
-
-    /// Ends the run with the verdict `undecided`: the real machine has killed a process, so the rest would not follow from the seed.
-    #[doc(hidden)]
-    pub fn end_run_as_killed(&self, evidence: String) {
-        self.world.fail(Category::Undecided, KILLED_FROM_OUTSIDE, "node process", evidence);
-        self.world.core.end();
-    }
 }
 
 impl Drop for ExternalProgram {
@@ -84,6 +77,14 @@ impl Drop for ExternalProgram {
             shutdown.external_programs = shutdown.external_programs.saturating_sub(1);
         }
     }
+}
+
+/// Ends the run with the verdict `undecided`, because of the real machine. The rest would not follow from the seed.
+#[doc(hidden)]
+pub fn end_run_undecided(property: &str, evidence: String) {
+    let world = Handle::current();
+    world.fail(Category::Undecided, property, "node process", evidence);
+    world.core.end();
 }
 
 /// Tells the watchdog that the run on this thread goes on, although the executor takes no step.

@@ -135,11 +135,25 @@ pub const FOREIGN_WAKE: &str = "foreign wake";
 #[doc(hidden)]
 pub const KILLED_FROM_OUTSIDE: &str = "a node process was killed from outside";
 
+/// The property of a run in which a node used too much real memory.
+#[doc(hidden)]
+pub const MEMORY_LIMIT: &str = "a node exceeds the memory limit";
+
+/// The property of a run on a machine that lacks or forbids something that node processes need.
+#[doc(hidden)]
+pub const UNFIT_MACHINE: &str = "node processes cannot start";
+
 pub(crate) fn without_notes(evidence: &str) -> &str {
     evidence.split_once(NOTE).map_or(evidence, |(before, _)| before)
 }
 
 impl Failure {
+    /// Whether the real machine has ended the run, at a moment that does not follow from the seed.
+    #[doc(hidden)]
+    pub fn is_from_machine(&self) -> bool {
+        [KILLED_FROM_OUTSIDE, MEMORY_LIMIT, UNFIT_MACHINE].contains(&self.property.as_str())
+    }
+
     /// A number for (category, property, shape): failures that share it are taken for one kind.
     pub fn fingerprint(&self) -> u64 {
         let of_evidence = self.shape.is_empty().then(|| without_numbers(&self.evidence));

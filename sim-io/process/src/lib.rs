@@ -102,6 +102,7 @@ pub use sim_images::{Error as ImageError, Image};
 #[cfg(supported)]
 #[doc(hidden)]
 pub use {
+    native::requirements::check_machine,
     objects::fs::{image_entry_of, origin_of},
     program::{Activity, forget_surroundings, guest},
     run::waits_of,

@@ -1,6 +1,8 @@
 //! A real process that is dead although the simulator has not killed it.
 
 use sim_runtime::Handle;
+use sim_runtime::external::end_run_undecided;
+use sim_runtime::verdict::KILLED_FROM_OUTSIDE;
 
 use super::{Ended, Process, Thread};
 use crate::abi::Signal;
@@ -15,7 +17,7 @@ impl Process {
                 self.id.0,
                 Handle::current().owner().node,
             );
-            self.launch.with_program(|program| program.end_run_as_killed(evidence));
+            self.launch.with_program(|_| end_run_undecided(KILLED_FROM_OUTSIDE, evidence));
             self.launch.has_ended_run.set(true);
         }
         self.end(Ended::Killed(signal.0));

@@ -6,6 +6,7 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `requirements` | checks that the machine allows all this |
 //! | `start` | starts the first process of a program |
 //! | `node` | the simulator's own code in that process |
 //! | `host_call` | messages from that code to the simulation |
@@ -38,6 +39,7 @@
 //! Invariant: no call of a node changes a real file, reads a hidden one, or reaches a real socket or a foreign process.
 //! Not here: defence against hostile code. The policy reads a path before Linux does, and a program could change it in between.
 
+pub(crate) mod requirements;
 pub(crate) mod start;
 pub(crate) mod host_call;
 pub(crate) mod limits;

@@ -31,6 +31,12 @@ pub(crate) fn run(main: Main, listener: &AtomicI32, unsupervised: Unsupervised) 
     let number = seccomp::hand_over_system_calls(unsupervised);
     let number = number.unwrap_or_else(|error| -error.raw_os_error().unwrap_or(libc::ENOSYS));
     listener.store(number, Ordering::Relaxed);
+    if number < 0 {
+        // The program must not run on the real machine. The first thread reports the error, and the simulation kills the process.
+        loop {
+            std::thread::park();
+        }
+    }
     sim_guard::set_process_clock(vdso::read_clock);
     read_phase_with(vdso::read_phase);
     query_faults_with(|query| HostCall::Fault.exchange(query));

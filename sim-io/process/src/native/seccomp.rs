@@ -97,7 +97,16 @@ fn filter(unsupervised: Unsupervised) -> Vec<sock_filter> {
 /// # Errors
 /// Those of the kernel: EINVAL and ENOSYS before Linux 5.19.
 pub(crate) fn hand_over_system_calls(unsupervised: Unsupervised) -> io::Result<RawFd> {
-    let mut program = filter(unsupervised);
+    install(&mut filter(unsupervised))
+}
+
+/// Fails as [`hand_over_system_calls`] does, but lets every call pass. Allocates nothing.
+pub(super) fn try_listener() -> io::Result<RawFd> {
+    let code = (libc::BPF_RET | libc::BPF_K) as u16;
+    install(&mut [sock_filter { code, jt: 0, jf: 0, k: libc::SECCOMP_RET_ALLOW }])
+}
+
+fn install(program: &mut [sock_filter]) -> io::Result<RawFd> {
     let program = sock_fprog { len: program.len() as u16, filter: program.as_mut_ptr() };
     let flags = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV;
     // SAFETY: the arguments are those that the calls are documented with, and the program lives until they return.

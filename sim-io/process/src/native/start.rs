@@ -37,6 +37,7 @@ use super::exec::prepare_test;
 use super::memory::Memory;
 use super::policy::Policy;
 use super::ptrace::{self, Resume};
+use super::requirements::check_machine;
 use super::seccomp::{Listener, Unsupervised};
 use super::tree::{RealGroup, RealTree};
 use super::{fresh, inherited, landlock, layout, limits, node, signal_mask, tsc_switch};
@@ -163,10 +164,13 @@ fn start_test(command: &mut Command) -> io::Result<Child> {
             }
         });
     }
-    let child = command.spawn()?;
+    // Not checked before, since a test without node processes needs less.
+    let explained = |error| check_machine().err().map_or(error, io::Error::other);
+    let child = command.spawn().map_err(explained)?;
     let id = child.id() as i32;
     retry_on_intr(|| waitpid(Some(Pid::from_child(&child)), WaitOptions::empty()))?;
-    prepare_test(Memory(id), ptrace::registers(id)?.stack_pointer())?;
+    prepare_test(Memory(id), ptrace::registers(id)?.stack_pointer())
+        .map_err(|errno| explained(errno.into()))?;
     ptrace::resume(id, Resume::Untraced, 0)?;
     Ok(child)
 }

@@ -24,6 +24,8 @@ use std::time::Duration;
 
 use sim_io::fs::InitialDisk;
 use sim_io::simulation::Outcome;
+use sim_runtime::external::end_run_undecided;
+use sim_runtime::verdict::UNFIT_MACHINE;
 
 use self::user::UserSettings;
 use crate::abi::Signal;
@@ -34,6 +36,7 @@ use crate::input::Input;
 use crate::machine::timing::{MAX_PROCESSORS, TimingOptions};
 use crate::machine::{CrashListener, Launch, Machine, Role, facts};
 use crate::native::grants::Program;
+use crate::native::requirements::check_machine;
 use crate::native::start::Main;
 use crate::objects::pipe::PipeEnd;
 use crate::objects::stdio::Stdin;
@@ -446,6 +449,11 @@ impl Future for Process {
         let running = match &mut self.state {
             State::Running(running) => running,
             State::New(main) => {
+                // An error of the future would be taken for a failure of the program.
+                if let Err(obstacle) = check_machine() {
+                    end_run_undecided(UNFIT_MACHINE, obstacle);
+                    return Poll::Pending;
+                }
                 let main = main.take().expect("a future is not polled after its end");
                 let settings = mem::take(&mut self.settings);
                 self.state = State::Running(Box::new(Supervised::new(start(main, settings)?)));

@@ -15,7 +15,7 @@ use sim_runtime::ambient::{GuardSupport, HostVariation};
 use sim_runtime::counter::{FIX_ADDRESSES, RANDOM_ADDRESSES};
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::observer::RunContext;
-use sim_runtime::verdict::{Category, Failure, KILLED_FROM_OUTSIDE, RunReport};
+use sim_runtime::verdict::{Category, Failure, RunReport};
 
 use super::cause::{CauseKind, Evidence, explain};
 use super::divergence::{Difference, Side};
@@ -187,7 +187,7 @@ pub(crate) fn agree_despite_addresses(first: &RunReport, second: &RunReport) -> 
 }
 
 pub(crate) fn place_of_outside_kill(report: &RunReport) -> Option<usize> {
-    report.findings.failures.iter().position(|failure| failure.property == KILLED_FROM_OUTSIDE)
+    report.findings.failures.iter().position(Failure::is_from_machine)
 }
 
 fn in_words(failure: &Failure) -> String {

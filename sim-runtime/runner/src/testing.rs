@@ -11,6 +11,7 @@
 //! | `SIM_LOGS=1` | print the log of the run of `SIM_SEED`, or of the first failing run; `SIM_LOGS=n1,calls` has one node, with its system calls |
 //! | `SIM_SUMMARY=FILE` | add the first failure of each test to this file, as Markdown |
 //! | `SIM_REPORT=1` | print which faults and events occurred, and which did not (with `--nocapture`) |
+//! | `SIM_MEMORY_LIMIT=8g` | let the processes of each node use this much real memory |
 //! | `SIM_STRACE=n1,n3` | print the system calls of these node processes, or of `all` |
 //! | `SIM_DEBUG="--host n1 --gdb"` | with `SIM_SEED`: a shell, stacks, a core file or gdb, with the options of `faultrun debug` |
 //! | `SIM_HUNG_AFTER=60` | the seconds of real time after which a task that never yields is reported (20) |

@@ -21,7 +21,7 @@ pub enum Traced {
 /// # Errors
 /// The message for an invalid one.
 pub fn check_for_runs() -> Result<(), String> {
-    hung_after().and(progress_after()).and(traced()).map(drop)
+    hung_after().and(progress_after()).and(traced()).and(memory_limit_bytes()).map(drop)
 }
 
 /// The same with those that only tests read.
@@ -64,6 +64,24 @@ pub(crate) fn hung_after() -> Result<Duration, String> {
 pub fn progress_after() -> Result<Option<Duration>, String> {
     let seconds = number("SIM_PROGRESS_AFTER", 0, "a number of seconds without a unit")?;
     Ok(seconds.map(|seconds| Duration::from_secs(seconds.min(u32::MAX.into()))))
+}
+
+/// Reads `SIM_MEMORY_LIMIT`.
+///
+/// # Errors
+/// The message for an invalid value.
+#[doc(hidden)]
+pub fn memory_limit_bytes() -> Result<Option<u64>, String> {
+    let parse = |text: &str| {
+        let (number, unit) = text.split_at(text.find(|letter: char| !letter.is_ascii_digit())?);
+        let unit_bytes = match unit.to_ascii_lowercase().as_str() {
+            "m" | "mb" | "mib" => 1 << 20,
+            "g" | "gb" | "gib" => 1 << 30,
+            _ => return None,
+        };
+        number.parse::<u64>().ok()?.checked_mul(unit_bytes).filter(|bytes| *bytes > 0)
+    };
+    read("SIM_MEMORY_LIMIT", "a size above zero, such as `512m` or `8g`", parse)
 }
 
 /// The part of the log that a test prints.

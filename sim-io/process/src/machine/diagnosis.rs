@@ -49,6 +49,7 @@ pub(crate) fn error_of(ended: &Ended, machine: &Machine, launch: &Launch) -> Opt
     };
     error.hidden_files = hidden_files(machine, &error.to_string());
     error.notes.extend(refused_calls(world.owner().node));
+    error.notes.extend(launch.shell_limit_note.take());
     if !matches!(ended, Ended::Returned(_)) {
         world.note_exit(error.to_string(), error.kind());
     }

@@ -36,7 +36,9 @@ pub(crate) struct Launch {
     pub(crate) program: RefCell<Option<ExternalProgram>>,
     /// The real time for which a thread has run without a system call.
     pub(crate) silent_for: Cell<Duration>,
-    /// It hangs, or was killed from outside.
+    /// One of its processes may have failed because of `ulimit`.
+    pub(crate) shell_limit_note: RefCell<Option<String>>,
+    /// It hangs, uses too much memory, or was killed from outside.
     pub(crate) has_ended_run: Cell<bool>,
     pub(crate) output: Rc<RefCell<Output>>,
     pub(crate) tap: Option<Box<dyn Tap>>,

@@ -21,6 +21,7 @@
 //! | `timers` | timers that send signals |
 //! | `descriptors` | the descriptor table |
 //! | `limits` | resource limits |
+//! | `memory_limit` | the limit on real memory |
 //! | `signals` | pending signals, masks and their effects |
 //! | `futexes` | the queues of futexes, and robust lists |
 //! | `semaphores` | System V semaphores |
@@ -48,6 +49,7 @@ mod rounds;
 pub(crate) mod timers;
 pub(crate) mod descriptors;
 pub(crate) mod limits;
+mod memory_limit;
 mod signals;
 pub(crate) mod futexes;
 pub(crate) mod semaphores;

@@ -65,6 +65,8 @@ pub(crate) struct AddressSpace {
     pub(crate) futexes: Futexes,
     pub(crate) aio: AioContexts,
     pub(super) shown_clocks: ShownClocks,
+    /// Its real memory, unless a thread has run since that was measured.
+    pub(super) occupied_bytes: Cell<Option<u64>>,
     /// `PR_SET_DUMPABLE`. The real process stays dumpable, so that the simulator can access its memory.
     pub(crate) is_undumpable: Cell<bool>,
 }
@@ -78,6 +80,7 @@ impl AddressSpace {
             futexes: Futexes::default(),
             aio: AioContexts::default(),
             shown_clocks: ShownClocks::default(),
+            occupied_bytes: Cell::default(),
             is_undumpable: self.is_undumpable.clone(),
         }
     }

@@ -43,6 +43,8 @@ pub(crate) struct Machine {
     /// See [`crate::Activity`].
     pub(crate) calls: Cell<u64>,
     pub(crate) executions: Cell<u64>,
+    /// In real time.
+    pub(super) next_memory_check: Cell<std::time::Duration>,
     pub(super) readings: super::readings::Readings,
     pub(crate) files: Rc<Files>,
     pub(crate) shared: Rc<SharedState>,

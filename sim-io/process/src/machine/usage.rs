@@ -41,7 +41,7 @@ impl Process {
     /// Measures its memory.
     pub(crate) fn resident_kib(&self) -> u64 {
         let is_measured = !self.has_ended() && self.space().image.executable.is_some();
-        let data_kib = is_measured.then(|| self.memory.data_kib()).flatten().unwrap_or(0);
+        let data_kib = if is_measured { self.memory.data_kib() } else { 0 };
         let stacks_kib = self
             .threads
             .borrow()

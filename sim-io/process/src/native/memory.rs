@@ -5,7 +5,7 @@
 
 use std::ffi::{CString, OsString, c_int, c_void};
 use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::mem::MaybeUninit;
 use std::os::fd::FromRawFd;
 use std::os::unix::ffi::OsStringExt;
@@ -79,16 +79,6 @@ pub(crate) fn bytes_of<T: Plain>(value: &T) -> &[u8] {
 
 /// Every method fails with EFAULT where the process has no such memory. An address is a [`Ptr`] or a `u64`.
 impl Memory {
-    /// The size of the private writable mappings, without the first stack. Only the calls of the process decide it.
-    #[expect(clippy::disallowed_methods, reason = "the mappings are real")]
-    pub(crate) fn data_kib(self) -> Option<u64> {
-        // Servers ask many times a second. With room for all of it, the file takes two reads instead of eight.
-        let mut status = Vec::with_capacity(4_096);
-        let read = || File::open(format!("/proc/{}/status", self.0))?.take(u64::MAX).read_to_end(&mut status);
-        sim_guard::unwatched(read).ok()?;
-        String::from_utf8_lossy(&status).split_once("\nVmData:")?.1.split_whitespace().next()?.parse().ok()
-    }
-
     /// Fills `values` from `address` on.
     pub(crate) fn read<T: Plain>(self, address: impl Into<Ptr<T>>, values: &mut [T]) -> Result<()> {
         let len = size_of_val(values);

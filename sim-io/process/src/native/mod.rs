@@ -11,6 +11,7 @@
 //! | `node` | the simulator's own code in that process |
 //! | `host_call` | messages from that code to the simulation |
 //! | `limits` | real resource limits |
+//! | `footprint` | the real memory that processes occupy |
 //! | `layout` | the same addresses in each run |
 //! | `signal_mask` | unblocks the signals that the simulator needs |
 //! | `tree` | the real processes of a program |
@@ -43,6 +44,7 @@ pub(crate) mod requirements;
 pub(crate) mod start;
 pub(crate) mod host_call;
 pub(crate) mod limits;
+pub(crate) mod footprint;
 pub(crate) mod layout;
 pub(crate) mod tracee;
 pub(crate) mod stack;

@@ -40,7 +40,7 @@ use super::ptrace::{self, Resume};
 use super::requirements::check_machine;
 use super::seccomp::{Listener, Unsupervised};
 use super::tree::{RealGroup, RealTree};
-use super::{fresh, inherited, landlock, layout, limits, node, signal_mask, tsc_switch};
+use super::{footprint, fresh, inherited, landlock, layout, limits, node, signal_mask, tsc_switch};
 use crate::HOME;
 
 /// The main function of a process. Returns its error, if it has one.
@@ -97,6 +97,7 @@ fn fork(main: &mut Option<Main>, unsupervised: Unsupervised) -> io::Result<Optio
         }
     })?;
     let group = RealGroup::new(id);
+    footprint::prefer_for_oom_kill(id);
     match receive_listener(&ours) {
         Ok(listener) => {
             let listener = Listener::new(listener);

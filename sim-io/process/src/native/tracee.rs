@@ -171,6 +171,21 @@ impl Tracee {
         self.next_stop().map(|stop| self.fault(stop))
     }
 
+    /// The same, and calls `watch` from time to time until it has stopped. Only a kill interrupts an `mmap` with `MAP_POPULATE`.
+    pub(super) fn stop_watching(&self, watch: &dyn Fn()) -> Result<Option<SigInfo>> {
+        ptrace::interrupt(self.id())?;
+        let poll = || isolation::outside(|| child_signal::poll(self.tree.listener.as_fd(), LOOK_EVERY));
+        while matches!(self.state.get(), State::Running)
+            && matches!(poll(), Polled::Signalled | Polled::TimedOut)
+        {
+            if let Some(stop) = self.find_stop(self.waitable_id(), libc::WNOHANG) {
+                return Ok(self.fault(stop));
+            }
+            watch();
+        }
+        self.next_stop().map(|stop| self.fault(stop))
+    }
+
     /// Lets a stopped thread run one instruction, which must not be a system call. Returns its fault, if it has one.
     pub(crate) fn step(&self) -> Result<Option<SigInfo>> {
         // Thousands of steps take seconds on a busy machine.
@@ -251,13 +266,16 @@ impl Tracee {
     /// Waits for a thread that will stop before it makes a call.
     pub(super) fn next_stop(&self) -> Result<Stop> {
         require(!matches!(self.state.get(), State::Killed(_)), libc::ESRCH)?;
-        // A wait for the whole group takes time for each of its threads.
-        let only = Some(self.id()).filter(|id| *id != self.process && !self.is_executing.get());
-        let stop = isolation::outside(|| self.find_stop(only, 0));
+        let stop = isolation::outside(|| self.find_stop(self.waitable_id(), 0));
         if matches!(self.state.get(), State::Running) {
             self.state.set(State::Killed(Signal(libc::SIGKILL)));
         }
         stop.ok_or(Errno(libc::ESRCH))
+    }
+
+    /// Its id, if it can be waited for alone. A wait for the whole group takes time for each of its threads.
+    fn waitable_id(&self) -> Option<c_int> {
+        Some(self.id()).filter(|id| *id != self.process && !self.is_executing.get())
     }
 
     /// Without `only`, it reaps the other threads that have ended: Linux reports neither a first thread nor an `execve` before that.

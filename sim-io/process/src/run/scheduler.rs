@@ -120,6 +120,7 @@ impl Running {
             Work::Remove(task) => drop(self.threads.remove(&task)),
             Work::Release(process) => {
                 call_trace::exit(&process);
+                process.note_shell_limit(process.id == self.first.id);
                 crate::inspect::crash::note_crash(&process);
                 debugged::note_exit(&self.machine, &process, process.id == self.first.id);
                 let threads = process.threads();

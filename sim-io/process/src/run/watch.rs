@@ -39,6 +39,7 @@ pub(super) async fn next_event(
         Err(Interruption::Fault(info)) => Some(Event::Fault(*info)),
         Err(Interruption::Killed) => Some(Event::Killed(Signal(libc::SIGKILL))),
     };
+    check_memory(machine, thread).await;
     machine.spinners.wake_changed();
     if let Some(Event::Fault(info)) = &event
         && let Some(reading) = Reading::of(&thread.real, info)
@@ -103,6 +104,7 @@ pub(super) async fn until_halt(machine: &Machine, thread: &Thread) -> Result<Hal
         if let Some(event) = thread.real.wait(patience) {
             return Ok(Halt::Event(event));
         }
+        check_memory(machine, thread).await;
         // Otherwise nothing could end a spin, and the thread is reported as hung, with its stack.
         let may_be_released =
             machine.thread_count() > 1 || !thread.process.launch.timers.is_empty() || has_cpu_timers(thread);
@@ -111,12 +113,22 @@ pub(super) async fn until_halt(machine: &Machine, thread: &Thread) -> Result<Hal
         }
         hang::note_silence(thread, patience).await;
         if may_be_released {
-            if let Some(cycle) = detector.look(&thread.real)? {
+            if let Some(cycle) =
+                detector.look(&thread.real, &|| machine.enforce_memory_limit(&thread.process))?
+            {
                 return Ok(Halt::Spin(cycle));
             }
             thread.real.resume();
             patience = detector.interval();
         }
+    }
+}
+
+/// Never returns if the node exceeds its limit.
+async fn check_memory(machine: &Machine, thread: &Thread) {
+    machine.enforce_memory_limit(&thread.process);
+    if thread.process.launch.has_ended_run.get() {
+        std::future::pending().await
     }
 }
 

@@ -72,9 +72,9 @@ impl Detector {
         (MIN_INTERVAL * (1 + self.looks / 16)).min(LOOK_EVERY)
     }
 
-    /// Stops the running thread, and returns its cycle if it has been found to spin.
-    pub(crate) fn look(&mut self, thread: &Tracee) -> Result<Option<Cycle>, Interruption> {
-        if let Some(fault) = thread.stop()? {
+    /// Stops the running thread, and returns its cycle if it has been found to spin. See [`Tracee::stop_watching`] for `watch`.
+    pub(crate) fn look(&mut self, thread: &Tracee, watch: &dyn Fn()) -> Result<Option<Cycle>, Interruption> {
+        if let Some(fault) = thread.stop_watching(watch)? {
             return Err(Interruption::Fault(fault.into()));
         }
         self.looks = self.looks.saturating_add(1);

@@ -146,8 +146,8 @@ fn notes(process: &ProcessView, mappings: &[Mapping], current: u32, signal: i32)
         let status = thread_status(&thread, signal);
         let status = status.ok_or_else(|| io::Error::other(format!("thread {} has ended", thread.id())))?;
         put_note(&mut notes, NT_PRSTATUS, &status);
-        if let Some((code, address)) = thread.fault(signal).filter(|_| thread.id() == current) {
-            put_note(&mut notes, NT_SIGINFO, &signal_info(signal, code, address));
+        if let Some(info) = thread.signal_info(signal).filter(|_| thread.id() == current) {
+            put_note(&mut notes, NT_SIGINFO, &info);
         }
         thread.float_registers().iter().for_each(|registers| put_note(&mut notes, NT_PRFPREG, registers));
     }
@@ -162,14 +162,6 @@ fn process_info(process: &ProcessView) -> Vec<u8> {
     for (text, field) in [(process.name(), 40..55), (process.command_line().join(" "), 56..135)] {
         info[field].iter_mut().zip(text.bytes()).for_each(|(place, byte)| *place = byte);
     }
-    info
-}
-
-/// `siginfo_t` of a fault.
-fn signal_info(signal: i32, code: i32, address: u64) -> Vec<u8> {
-    let mut info = [signal, 0, code, 0].map(i32::to_le_bytes).as_flattened().to_vec();
-    put_words(&mut info, &[address]);
-    info.resize(128, 0);
     info
 }
 

@@ -67,7 +67,7 @@ fn prepare_place(root: &Path, path: &Path) -> io::Result<Option<PathBuf>> {
 }
 
 /// The real file for each path by which a debugger looks for a mapped file.
-fn files(process: &ProcessView) -> BTreeMap<PathBuf, PathBuf> {
+pub(crate) fn files(process: &ProcessView) -> BTreeMap<PathBuf, PathBuf> {
     let mut mappings = process.mappings();
     mappings.retain(is_backed);
     let mut files: BTreeMap<_, _> =

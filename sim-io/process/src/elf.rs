@@ -62,6 +62,7 @@ pub struct Segment {
     pub address: u64,
     pub file_bytes: u64,
     pub memory_bytes: u64,
+    pub alignment: u64,
 }
 
 impl Segment {
@@ -73,6 +74,7 @@ impl Segment {
             address: number(&bytes[16..24]),
             file_bytes: number(&bytes[32..40]),
             memory_bytes: number(&bytes[40..48]),
+            alignment: number(&bytes[48..]),
         }
     }
 }

@@ -5,13 +5,19 @@
 //! | `registers` | their order in the protocol |
 //! | `traveller` | moves forward and back |
 //! | `target` | answers gdb's requests |
+//! | `files` | the files that it can read |
+//! | `thread_locals` | the addresses of thread-local variables |
+//! | `queries` | the requests that `gdbstub` does not know |
 #![expect(clippy::disallowed_methods, reason = "gdb is a real program")]
 
 mod registers;
 mod traveller;
 mod target;
+mod files;
+mod thread_locals;
+mod queries;
 
-use std::io::{self, BufRead, BufReader, BufWriter, Write};
+use std::io::{self, BufRead, BufReader, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::path::PathBuf;
 
@@ -26,6 +32,7 @@ use sim_io::simulation::{Core, CoreTimeline};
 
 use crate::session::files::gdb_command;
 use crate::session::{Moment, say};
+use queries::Queries;
 use target::{Debuggee, Motion};
 use traveller::{Event, Traveller};
 
@@ -92,17 +99,24 @@ pub(crate) fn serve(
     })
 }
 
-struct Output(BufWriter<TcpStream>);
+struct Output {
+    stream: TcpStream,
+    unsent: Vec<u8>,
+    /// For the end of the next reply.
+    addition: Vec<u8>,
+}
 
 impl Connection for Output {
     type Error = io::Error;
 
     fn write(&mut self, byte: u8) -> io::Result<()> {
-        Write::write_all(&mut self.0, &[byte])
+        self.unsent.push(byte);
+        Ok(())
     }
 
     fn flush(&mut self) -> io::Result<()> {
-        Write::flush(&mut self.0)
+        queries::append(&mut self.unsent, &mut self.addition);
+        Write::write_all(&mut self.stream, &std::mem::take(&mut self.unsent))
     }
 }
 
@@ -113,7 +127,9 @@ fn converse(stream: TcpStream, debuggee: &mut Debuggee) -> io::Result<bool> {
     }
     stream.set_nodelay(true)?;
     let mut input = BufReader::new(stream.try_clone()?);
-    let stub = GdbStub::builder(Output(BufWriter::new(stream))).packet_buffer_size(PACKET_BYTES).build();
+    let mut queries = Queries::default();
+    let output = Output { stream, unsent: Vec::new(), addition: Vec::new() };
+    let stub = GdbStub::builder(output).packet_buffer_size(PACKET_BYTES).build();
     let mut stub = stub.map_err(invalid)?.run_state_machine(debuggee).map_err(invalid)?;
     loop {
         let next = match stub {
@@ -123,6 +139,7 @@ fn converse(stream: TcpStream, debuggee: &mut Debuggee) -> io::Result<bool> {
                 }
                 let Some(&byte) = input.fill_buf().ok().and_then(<[u8]>::first) else { return Ok(false) };
                 input.consume(1);
+                idle.borrow_conn().addition.extend(queries.receive(byte, debuggee).unwrap_or_default());
                 idle.incoming_data(debuggee, byte)
             }
             Stub::Running(mut running) => {
@@ -130,11 +147,16 @@ fn converse(stream: TcpStream, debuggee: &mut Debuggee) -> io::Result<bool> {
                 input.get_ref().set_nonblocking(true)?;
                 let reason = perform(debuggee, &mut || is_interrupted(&mut input));
                 input.get_ref().set_nonblocking(false)?;
+                queries.selected = None;
                 running.report_stop(debuggee, reason)
             }
             // It has come after the stop.
             Stub::CtrlCInterrupt(interrupt) => interrupt.interrupt_handled(debuggee, None::<StopReason<u64>>),
-            Stub::Disconnected(gone) => return Ok(gone.get_reason() == DisconnectReason::Disconnect),
+            Stub::Disconnected(mut gone) => {
+                // gdb may have gone already.
+                let _ = gone.borrow_conn().flush();
+                return Ok(gone.get_reason() == DisconnectReason::Disconnect);
+            }
         };
         stub = next.map_err(invalid)?;
     }

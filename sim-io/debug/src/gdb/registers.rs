@@ -20,12 +20,13 @@ impl Arch for X86_64 {
 /// The indexes in `user_regs_struct`.
 pub(super) const RIP: usize = 16;
 pub(super) const RSP: usize = 19;
+pub(super) const FS_BASE: usize = 21;
 /// `rax`, `rbx`, `rcx`, `rdx`, `rsi`, `rdi`, `rbp`, `rsp`, `r8` to `r15`, `rip`
 const GENERAL: [usize; 17] = [10, 5, 11, 12, 13, 14, 4, RSP, 9, 8, 7, 6, 3, 2, 1, 0, RIP];
 /// `eflags`, `cs`, `ss`, `ds`, `es`, `fs`, `gs`
 const NARROW: [usize; 7] = [18, 17, 20, 23, 24, 25, 26];
 /// `orig_rax`, `fs_base`, `gs_base`
-const OF_LINUX: [usize; 3] = [15, 21, 22];
+const OF_LINUX: [usize; 3] = [15, FS_BASE, 22];
 
 /// The bytes of the answer to `g`.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]

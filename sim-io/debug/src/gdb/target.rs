@@ -17,6 +17,7 @@ use gdbstub::target::ext::breakpoints::{
     Breakpoints, BreakpointsOps, HwWatchpoint, HwWatchpointOps, SwBreakpoint, SwBreakpointOps, WatchKind,
 };
 use gdbstub::target::ext::exec_file::{ExecFile, ExecFileOps};
+use gdbstub::target::ext::host_io::HostIoOps;
 use gdbstub::target::ext::monitor_cmd::{ConsoleOutput, MonitorCmd, MonitorCmdOps};
 use gdbstub::target::ext::thread_extra_info::{ThreadExtraInfo, ThreadExtraInfoOps};
 use gdbstub::target::{Target, TargetError, TargetResult};
@@ -43,6 +44,8 @@ pub(super) struct Debuggee {
     pub(super) traveller: Traveller,
     pub(super) traps: Traps,
     pub(super) motion: Motion,
+    /// The contents of the files that gdb has open.
+    pub(super) open_files: BTreeMap<u32, Vec<u8>>,
     /// The code at all breakpoints so far. Going back can come to a time before its library was loaded.
     known_code: BTreeMap<u64, [u8; 4]>,
 }
@@ -50,7 +53,13 @@ pub(super) struct Debuggee {
 impl Debuggee {
     pub(super) fn new(traveller: Traveller) -> Self {
         let motion = Motion::Forward { step: None, is_alone: false };
-        Self { traveller, traps: Traps::default(), motion, known_code: BTreeMap::new() }
+        Self {
+            traveller,
+            traps: Traps::default(),
+            motion,
+            open_files: BTreeMap::new(),
+            known_code: BTreeMap::new(),
+        }
     }
 
     /// The current thread comes first.
@@ -62,7 +71,11 @@ impl Debuggee {
         current.into_iter().chain(others).filter_map(|id| Tid::new(id as usize)).collect()
     }
 
-    fn of_thread<T: Send + 'static>(&self, id: Tid, look: fn(&ThreadView) -> Option<T>) -> Option<T> {
+    pub(super) fn of_thread<T: Send + 'static>(
+        &self,
+        id: Tid,
+        look: impl FnOnce(&ThreadView) -> Option<T> + Send + 'static,
+    ) -> Option<T> {
         self.traveller
             .look(move |process| look(process.threads().iter().find(|it| it.id() == number(id))?))?
     }
@@ -89,7 +102,7 @@ fn number(thread: Tid) -> u32 {
     thread.get() as u32
 }
 
-fn copy(bytes: &[u8], offset: u64, most: usize, into: &mut [u8]) -> usize {
+pub(super) fn copy(bytes: &[u8], offset: u64, most: usize, into: &mut [u8]) -> usize {
     let rest = bytes.get(offset as usize..).unwrap_or_default();
     let len = rest.len().min(most).min(into.len());
     into[..len].copy_from_slice(&rest[..len]);
@@ -118,6 +131,7 @@ macro_rules! supports {
         }
     )*};
 }
+pub(super) use supports;
 
 impl Target for Debuggee {
     type Arch = X86_64;
@@ -131,6 +145,7 @@ impl Target for Debuggee {
         support_breakpoints: BreakpointsOps<'_, Self>,
         support_auxv: AuxvOps<'_, Self>,
         support_exec_file: ExecFileOps<'_, Self>,
+        support_host_io: HostIoOps<'_, Self>,
         support_monitor_cmd: MonitorCmdOps<'_, Self>,
     }
 }

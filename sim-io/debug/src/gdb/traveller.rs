@@ -57,6 +57,11 @@ impl Traveller {
         Self { core, timeline, replay: Some(replay), stop, program: id, thread, is_at_end }
     }
 
+    /// Whether the reason of the stop is about this program, and not another one.
+    pub(super) fn has_caused_stop(&self) -> bool {
+        self.stop.thread.map(|(process, _)| process) == self.stop.program.as_ref().map(|it| it.process)
+    }
+
     fn replay(&mut self) -> &mut Replay {
         self.replay.as_mut().expect("there is a replay")
     }
@@ -218,7 +223,7 @@ impl Traveller {
 }
 
 /// The number in `len` bytes. Memory that is not there counts as zeros.
-fn word(process: &ProcessView, address: u64, len: u8) -> u64 {
+pub(super) fn word(process: &ProcessView, address: u64, len: u8) -> u64 {
     let mut bytes = [0; 8];
     process.read(address, &mut bytes[..len.into()]);
     u64::from_le_bytes(bytes)

@@ -6,7 +6,7 @@ use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use sim_io::simulation::debugging::Request;
-use sim_process::inspect::{Ending, ProcessView};
+use sim_process::inspect::{Ending, ProcessView, ThreadView};
 use sim_runtime::words::escaped;
 
 use super::{Moment, say};
@@ -62,6 +62,10 @@ pub(super) fn save_core(moment: &Moment, request: &Request, path: &Path) -> Resu
     };
     let command = moment.replay.look(move |_| {
         let (process, temporary) = (program.view().expect("it was just chosen"), temporary_for(&target));
+        // The thread that ran last may have exited.
+        let living: Vec<_> = process.threads().iter().map(ThreadView::id).collect();
+        let latest = living.into_iter().max_by_key(|id| (*id == thread, program.finished.get(id)));
+        let thread = latest.expect("a process has a thread");
         let written = File::create_new(&temporary)
             .and_then(|mut file| write_core(&process, thread, signal, &mut file))
             .and_then(|()| fs::rename(&temporary, &target));

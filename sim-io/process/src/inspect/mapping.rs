@@ -20,6 +20,8 @@ pub struct Mapping {
     pub is_shared: bool,
     /// The file, as the node names it. `None` for anonymous memory.
     pub path: Option<PathBuf>,
+    /// The name of anonymous memory, such as `[heap]`.
+    pub label: Option<String>,
     /// A path from which this process can read the file, until the run goes on.
     pub real: Option<PathBuf>,
 }

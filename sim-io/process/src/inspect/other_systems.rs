@@ -84,7 +84,7 @@ impl ThreadView {
         match *self {}
     }
 
-    pub fn fault(&self, _signal: i32) -> Option<(i32, u64)> {
+    pub fn signal_info(&self, _signal: i32) -> Option<Vec<u8>> {
         match *self {}
     }
 

@@ -15,7 +15,7 @@ use sim_runtime::NodeId;
 
 use super::{Mapping, Registers};
 use crate::machine::{Machine, Process, Thread};
-use crate::native::memory::page_bytes;
+use crate::native::memory::{bytes_of, page_bytes};
 use crate::native::vdso;
 use crate::objects::fs::{self as files, mappings_of};
 
@@ -105,6 +105,7 @@ impl ProcessView {
                 is_executable: has('x'),
                 is_shared: mapping.is_shared(),
                 path,
+                label: mapping.name.starts_with('[').then(|| mapping.name.clone()),
                 real: real.flatten(),
             }
         };
@@ -227,10 +228,11 @@ impl ThreadView {
         self.0.real.float_registers().ok()
     }
 
-    /// `si_code` and `si_addr` of its latest fault, if that has raised `signal`.
-    pub fn fault(&self, signal: i32) -> Option<(i32, u64)> {
-        let (info, _) = self.0.signals.last_fault.get().filter(|(info, _)| info.number == signal)?;
-        Some((info.code, u64::from(info.pid as u32) | u64::from(info.uid) << 32))
+    /// The `siginfo_t` with which it has got `signal`. A fault comes first, since its handler may raise the signal again.
+    pub fn signal_info(&self, signal: i32) -> Option<Vec<u8>> {
+        let signals = &self.0.signals;
+        let known = [signals.last_fault.get().map(|(info, _)| info), signals.last_unhandled.get()];
+        known.iter().flatten().find(|info| info.number == signal).map(|info| bytes_of(info).to_vec())
     }
 
     /// The name of the system call in which it waits.

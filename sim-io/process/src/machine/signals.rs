@@ -97,6 +97,8 @@ pub(crate) struct ThreadSignals {
     pub(crate) awaited: Cell<SigSet>,
     /// Its latest fault, and the address of that instruction.
     pub(crate) last_fault: Cell<Option<(SigInfo, u64)>>,
+    /// Its latest signal without a handler, for debuggers.
+    pub(crate) last_unhandled: Cell<Option<SigInfo>>,
     mask: Cell<SigSet>,
     /// The mask to restore after a call with a temporary one.
     saved_mask: Cell<Option<SigSet>>,
@@ -279,6 +281,7 @@ impl Thread {
             }
             let mut is_abort = false;
             while let Some(info) = self.take_signal(signal.into()) {
+                self.signals.last_unhandled.set(Some(info));
                 is_abort |=
                     (info.number, info.code, info.pid) == (libc::SIGABRT, libc::SI_TKILL, Pid::INIT.0);
             }

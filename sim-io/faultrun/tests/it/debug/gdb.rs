@@ -174,3 +174,39 @@ fn gdb_goes_back_to_the_panic_of_a_go_program_and_a_step_enters_a_signal_handler
     let (seen, _) = session(&project, "", script);
     assert_in_order(&seen, &["#0  runtime.gopanic", "main.main", "main.go:4", "runtime.sigtramp"]);
 }
+
+fn with_threads(compiler: &str) -> Project {
+    let cluster = "services:\n  db: {command: /cluster/threads}\nx-faultrun: {client: sleep 5, clients: 1, faults: none}";
+    let project = Project::new(cluster).with("threads.c", include_str!("threads.c"));
+    compile(&project, &format!("{compiler} -g -w -pthread -o threads threads.c"));
+    project
+}
+
+#[needs(gdb)]
+#[test]
+fn gdb_shows_errno_the_signal_and_the_mappings() {
+    let script = "print (int) errno\nprint $_siginfo.si_signo\nprint $_siginfo._sifields._sigfault.si_addr\n\
+                  info proc mappings\nset sysroot target:\nthread 2\nbt\nprint $_siginfo.si_signo\n";
+    let (seen, _) = session(&with_threads("cc"), "", script);
+    assert_in_order(
+        &seen,
+        &["$1 = 9", "$2 = 11", "0x2324", "/threads", "libc.so.6", "[stack]", "in main", "$4 = 5"],
+    );
+}
+
+#[needs(gdb, musl)]
+#[test]
+fn gdb_shows_the_variables_of_each_thread() {
+    for compiler in ["cc", "musl-gcc"] {
+        let project = with_threads(compiler);
+        compile(&project, &format!("{compiler} -g -shared -fPIC -DLIBRARY -o lib.so threads.c"));
+        let (seen, _) = session(&project, "", "print own\nprint of_library\nthread 2\nprint own\n");
+        assert_in_order(&seen, &["$1 = 22", "$2 = 33", "$3 = 11"]);
+    }
+    assert_in_order(&session(&with_threads("cc -static"), "", "print own\n").0, &["$1 = 22"]);
+}
+
+#[test]
+fn a_core_file_is_written_after_the_last_running_thread_has_exited() {
+    with_threads("cc").run("debug 1 --host db --at 500ms --core core").expect(0, &["written: core"]);
+}

@@ -8,13 +8,20 @@ permissions:
   contents: read
 jobs:
   build:
-    runs-on: ubuntu-latest
+    strategy:
+      fail-fast: false
+      matrix:
+        # The script tries its files, which an emulator could not run.
+        include:
+          - { architecture: x86_64, runner: ubuntu-latest }
+          - { architecture: aarch64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     container:
       # An executable from this image needs glibc 2.34. Distributions that come with Linux 5.19 or later have that, and no test
       # runs on an older one.
       image: rust:1.95.0-bookworm
-      options: --init
+      options: --init --security-opt seccomp=unconfined
     steps:
       - uses: actions/checkout@v4
         with:
@@ -23,6 +30,6 @@ jobs:
       - run: .ci/release target/dist
       - uses: actions/upload-artifact@v4
         with:
-          name: faultrun-x86_64-linux
+          name: faultrun-${{ matrix.architecture }}-linux
           path: target/dist
           if-no-files-found: error

@@ -186,7 +186,9 @@ fn engine() -> app::Subject {
     app::Subject::new(
         "Storage engines",
         Selector::Flag("driver"),
-        Box::new(Program::new(EngineFlags::simulation)),
+        Box::new(Program::try_new(|flags: &EngineFlags| {
+            sim_process::check_machine().map(|()| flags.simulation())
+        })),
     )
     .quick_command(Command::new("engine").about(ENGINE).long_about(format!("{ENGINE}.\n\n{details}")))
 }
@@ -241,6 +243,7 @@ impl Subjects {
 
     fn load(&self, flags: &ClusterFlags) -> Result<Loaded, String> {
         let load = || {
+            sim_process::check_machine()?;
             let mut subject = None;
             let opened = opened_by(&mut || subject = Some(file::load(flags).and_then(Subject::new))).into();
             let subject = subject.expect("the function was called")?;

@@ -17,7 +17,6 @@ use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{FaultKind, NodeId, Scenario};
 use sim_process::Activity;
 use sim_runtime::Handle;
-use sim_runtime::verdict::KILLED_FROM_OUTSIDE;
 
 use super::saved::{Outcome, Runs};
 use super::simulation;
@@ -74,9 +73,10 @@ impl Pace {
         });
         let report = pilot.run_seed(seed);
         runs.note(&report);
-        if report.findings.failures.iter().any(|failure| failure.property == KILLED_FROM_OUTSIDE) {
+        if let Some(failure) = report.findings.failures.iter().find(|failure| failure.is_from_machine()) {
             print_error(&format!(
-                "warning: {KILLED_FROM_OUTSIDE} in the pilot run, so seeds may have other faults than usual"
+                "warning: {} in the pilot run, so seeds may have other faults than usual",
+                failure.property
             ));
         }
         let keeps_failing =

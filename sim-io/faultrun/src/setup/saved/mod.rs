@@ -23,7 +23,7 @@ use serde_json::{Value, json};
 use sim_cli::watch;
 use sim_images::{Cache, Digest, Saved, Tree};
 use sim_runtime::rng::{hash_name, mix};
-use sim_runtime::verdict::{Category, KILLED_FROM_OUTSIDE, RunReport};
+use sim_runtime::verdict::{Category, RunReport};
 
 use crate::model::cluster::Cluster;
 use inputs::Inputs;
@@ -47,8 +47,8 @@ impl Runs {
     /// Real time ends a run that hangs, and the real machine can kill a process. Such a run may go otherwise the next time.
     pub(crate) fn note(&mut self, report: &RunReport) {
         let mut failures = report.findings.failures.iter();
-        self.were_disturbed |= failures
-            .any(|failure| failure.category == Category::Hung || failure.property == KILLED_FROM_OUTSIDE);
+        self.were_disturbed |=
+            failures.any(|failure| failure.category == Category::Hung || failure.is_from_machine());
     }
 }
 

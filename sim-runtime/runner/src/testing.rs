@@ -231,6 +231,9 @@ where
         (Wanted::Many(_), None) => false,
     };
     let Some(run) = failing else {
+        if let Some(run) = summary.failures.iter().find(|run| run.first.is_from_machine()) {
+            fail(format!("seed {}: undecided: {}: {}", run.seed, run.first.property, run.first.evidence));
+        }
         let cut_short = known::too_little_tested(known::cut_short(&summary.coverage), summary.runs);
         return if let Some(why) = cut_short.or_else(|| vacuous(&summary)) {
             fail(why.to_string())

@@ -61,18 +61,19 @@ pub(super) fn save_core(moment: &Moment, request: &Request, path: &Path) -> Resu
         _ => None,
     };
     let command = moment.replay.look(move |_| {
-        let (process, temporary) = (program.view().expect("it was just chosen"), temporary_for(&target));
+        let (view, temporary) = (program.view(), temporary_for(&target));
+        let process = view.as_ref().expect("it was just chosen");
         // The thread that ran last may have exited.
         let living: Vec<_> = process.threads().iter().map(ThreadView::id).collect();
         let latest = living.into_iter().max_by_key(|id| (*id == thread, program.finished.get(id)));
         let thread = latest.expect("a process has a thread");
         let written = File::create_new(&temporary)
-            .and_then(|mut file| write_core(&process, thread, signal, &mut file))
+            .and_then(|mut file| write_core(process, thread, signal, &mut file))
             .and_then(|()| fs::rename(&temporary, &target));
         if written.is_err() {
             let _ = fs::remove_file(temporary);
         }
-        written.and_then(|()| gdb_command(&process, &with_suffix(&target, ".root")))
+        written.and_then(|()| gdb_command(process, &with_suffix(&target, ".root")))
     });
     let command = command.map_err(|error| cannot_write(path, &error))?;
     say(&format!("written: {}", path.display()));

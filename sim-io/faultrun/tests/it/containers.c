@@ -64,6 +64,12 @@ static void resolve(char **pairs) {
     }
 }
 
+static void follow(const char *name) {
+    while (gethostbyname(name)) usleep(500000);
+    while (!gethostbyname(name)) usleep(500000);
+    dprintf(1, "%s is back\n", name), pause();
+}
+
 // Draws from each source, and fails if an earlier start has drawn the same. Prints a part.
 static void draw(void) {
     char drawn[6][16], earlier[16];
@@ -100,6 +106,7 @@ static void echo(void) {
 int main(int count, char **words) {
     if (!strcmp(words[1], "occupy")) occupy();
     if (!strcmp(words[1], "resolve")) listening(53), resolve(words + 2);
+    if (!strcmp(words[1], "follow")) follow(words[2]);
     if (!strcmp(words[1], "draw")) draw();
     if (!strcmp(words[1], "ping")) ping(words[2], atoi(words[3]));
     if (!strcmp(words[count - 1], "echo")) echo();

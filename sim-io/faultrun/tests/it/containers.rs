@@ -85,7 +85,7 @@ services:
   db: {image: base, command: /cluster/app echo}
   app:
     image: base
-    command: [sh, -c, 'for n in 0 1; do until /cluster/app resolve db=$$n; do sleep 0.5; done; done; echo db is back; sleep 1d']
+    command: /cluster/app follow db
     x-faultrun: {faults: []}
 x-faultrun: {faults: [kill], duration: 10s}
 ";

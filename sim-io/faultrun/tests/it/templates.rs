@@ -119,7 +119,7 @@ fn a_command_runs_in_its_own_service_and_a_killed_one_rules_out_finally() {
         ("tests/unused/first_only", "false"),
         ("tests/parallel_driver_misplaced", "false"),
     ]);
-    let ended = project.run("campaign --seeds 1 --faults kill").expect(
+    let ended = project.run("campaign --seeds 3..4 --faults kill").expect(
         0,
         &[
             "note: no `finally_` command ran, because another test command had been killed 1 time",

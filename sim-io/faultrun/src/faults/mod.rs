@@ -17,7 +17,8 @@ use sim_io::nemesis::Aim;
 use sim_io::{FaultKind, PlanConfig};
 use sim_process::METADATA_CHANGED;
 
-use crate::load::workload::driver;
+use crate::load::workload::{driver, probes};
+use crate::load::{Context, Mode};
 use crate::model::Simulation;
 use crate::model::cluster::{Cluster, Condition, ServiceId};
 use crate::model::faults::Fault;
@@ -30,10 +31,14 @@ pub(crate) fn add(
     pace: impl Fn() -> Pace + Clone + Send + Sync + 'static,
 ) -> Simulation {
     let simulation = simulation.faults(plan(cluster)).enabled_faults(possible_faults(cluster));
-    let own = operator::faults(cluster)
-        .into_iter()
-        .chain(losses::faults(cluster))
-        .chain([client_pauses::definition()]);
+    // The order of the definitions gives the faults of a seed their ids.
+    let mut simulation = operator::faults(cluster).into_iter().fold(simulation, Simulation::custom_fault);
+    if cluster.test.load.workload().is_some() {
+        let cluster = cluster.clone();
+        simulation =
+            simulation.probes(probes::definition(move |run| Context::new(&cluster, Mode::Test, run)));
+    }
+    let own = losses::faults(cluster).into_iter().chain([client_pauses::definition()]);
     seed::draw(cluster, aimed(cluster, own.fold(simulation, Simulation::custom_fault)), pace)
 }
 
@@ -61,10 +66,11 @@ fn aimed(cluster: &Cluster, mut simulation: Simulation) -> Simulation {
         simulation = simulation.spare(&spared, &[kind]);
     }
     // A job that ends before the faults would waste the seeds that strike only it.
-    let is_awaited =
-        |id| cluster.services.iter().any(|other| other.depends_on.contains(&(id, Condition::Completed)));
-    let lasting =
-        cluster.services.iter().enumerate().filter(|(id, service)| !service.is_spare && !is_awaited(*id));
+    let lasting = cluster
+        .services
+        .iter()
+        .enumerate()
+        .filter(|(id, service)| !service.is_spare && !cluster.awaits(*id, Condition::Completed));
     for family in lasting.map(|(_, service)| service.family()).collect::<BTreeSet<_>>() {
         simulation = simulation.service(&hosts(&|service| cluster.services[service].family() == family));
     }

@@ -57,6 +57,7 @@ fn command(cluster: &Arc<Prepared>, index: usize) -> CustomFault {
     let cluster = cluster.clone();
     fault.describe(move |_| format!("is given the command `{name}`")).on_begin(move |run, fault| {
         let (services, node, world) = (Services::new(&cluster, run), fault.node, Handle::current());
+        services.state.change_quietly(|state| state.has_had_command = true);
         let task = async move {
             let (cluster, command) = (&services.cluster, &services.cluster.test.operator[index]);
             let process =

@@ -83,7 +83,7 @@ fn first_start(cluster: &Prepared, draws: &Draws, config: &mut SimulationConfig)
         .collect();
     let until_healthy = |(node, time): &(NodeId, Duration)| {
         let check = cluster.host(*node).and_then(|host| cluster.service_of(host).health.as_ref());
-        *time + check.map_or(Duration::ZERO, |check| check.interval.min(*time))
+        *time + check.map_or(Duration::ZERO, |check| check.poll.min(*time))
     };
     let mut delay_ms = times.iter().map(until_healthy).max().unwrap_or_default().as_millis() as u64;
     config.parameters.fresh_start = Some(FreshStart::Fresh);

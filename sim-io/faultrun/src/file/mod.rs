@@ -175,8 +175,8 @@ impl Reader<'_> {
             self.reading.note(format!("`{name}` has `profiles`, and no operator command starts it"));
             return Ok(());
         }
-        if let Some(health) = service.health.as_mut().filter(|health| health.interval > test.start_timeout) {
-            health.interval = command::DEFAULT_POLL;
+        if let Some(health) = service.health.as_mut().filter(|health| health.poll > test.start_timeout) {
+            health.poll = command::DEFAULT_POLL;
             entry.note(format!(
                 "`{name}` is checked every 250 ms, since its `interval` is above `start_timeout`"
             ));

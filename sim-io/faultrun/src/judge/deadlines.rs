@@ -2,36 +2,55 @@
 
 use std::time::Duration;
 
-use sim_io::time::{sleep, timeout};
-use sim_io::{Category, Phase};
+use sim_io::nemesis::treat_as_client;
+use sim_io::time::sleep;
+use sim_io::{Category, Phase, select};
 use sim_runtime::Handle;
 use sim_runtime::task::task;
 
 use super::scope;
+use super::services::{overdue, unreachable};
+use crate::load::templates::testing_hosts;
 use crate::load::workload::{open_calls, tally};
 use crate::load::{self, Context, Stage};
 use crate::model::pace;
-use crate::services::supervisor::absent;
-use crate::services::{dead_calls, devices, first_start, give_up, status};
+use crate::services::status::{self, Obstacle};
+use crate::services::{dead_calls, devices, first_start, give_up, ports};
 
-/// Returns when every client has been answered. Otherwise the run ends.
+const PORT_POLL: Duration = Duration::from_millis(100);
+
+/// Returns when every client has been answered, and the published ports are open. Otherwise the run ends.
 pub(crate) async fn start(context: &Context) {
-    let limit = context.cluster.test.start_timeout;
-    sleep(Duration::from_millis(context.run.config().work_from_ms)).await;
-    if timeout(limit, context.until_all_reach(Stage::Working)).await.is_err() {
-        let (shape, cause) = obstacle(context);
-        let notes = status::notes_on_start(&context.services, load::status::starting_nodes(context))
-            + &first_start::note(&context.services);
-        give_up(
-            Category::Stuck,
-            "start",
-            &shape,
-            format!("not ready within {limit:?} (`start_timeout`): {cause}{notes}"),
-        );
+    let (services, limit) = (&context.services, context.cluster.test.start_timeout);
+    let work_from = Duration::from_millis(context.run.config().work_from_ms);
+    let from_ns = Handle::current().now_ns() + work_from.as_nanos() as u64;
+    let ready = async {
+        sleep(work_from).await;
+        context.until_all_reach(Stage::Working).await;
+        while unreachable(services).is_some() {
+            sleep(PORT_POLL).await;
+        }
+    };
+    let obstacle = select! {
+        () = ready => None,
+        obstacle = overdue(services, limit) => Some(obstacle),
+        obstacle = overdue_load(context, || from_ns, limit) => unreachable(services).or(Some(obstacle)),
+    };
+    if let Some(obstacle) = obstacle {
+        let mut notes = status::notes_on_start(services, load::status::starting_nodes(context));
+        notes.extend(first_start::note(services));
+        end_as_stuck("start", &format!("not ready within {limit:?} (`start_timeout`): "), obstacle, notes);
         return std::future::pending().await;
     }
+    ports::remember(services);
+    let spared = testing_hosts(services);
+    spared.iter().copied().for_each(treat_as_client);
+    scope::report(services, &spared);
     tracing::info!("the cluster is ready");
-    context.services.state.change(|state| state.ready_ns = Some(Handle::current().now_ns()));
+    services.state.change(|state| {
+        state.ready_ns = Some(Handle::current().now_ns());
+        state.hosts.values_mut().for_each(|host| host.restarts.postponed_ns = None);
+    });
 }
 
 /// Holds the faults back until the cluster is ready.
@@ -47,47 +66,52 @@ pub(crate) async fn before_faults(context: Context) {
 pub(crate) fn at_phase(context: Context, phase: Phase) {
     if phase == Phase::Recovery {
         devices::ease(&context.services);
-        context
-            .services
-            .state
-            .change(|state| (state.has_faults, state.healed_ns) = (false, Some(Handle::current().now_ns())));
+        let now_ns = Handle::current().now_ns();
+        context.services.state.change(|state| {
+            (state.has_faults, state.healed_ns, state.recovered_ns) = (false, Some(now_ns), now_ns)
+        });
         drop(task("recovery deadline").spawn(watch_recovery(context)));
     } else if phase == Phase::End {
         tally::judge(&context);
-        scope::judge(&context.services);
     }
 }
 
 async fn watch_recovery(context: Context) {
-    let test = &context.cluster.test;
-    let limit = context.patience();
+    let (services, test) = (&context.services, &context.cluster.test);
     let allowance = pace::client_allowance(test, Duration::from_nanos(Handle::current().now_ns()));
     context.allow(allowance);
-    let deadline = || Duration::from_nanos(context.state.read(|state| state.waits_from_ns)) + limit;
-    while let left = deadline().saturating_sub(Duration::from_nanos(Handle::current().now_ns()))
+    let (of_services, of_load) = (test.health_timeout + services.outage_allowance(), context.patience());
+    let (obstacle, limit, source, slowness) = select! {
+        obstacle = overdue(services, of_services) => {
+            (obstacle, of_services, pace::source_of_limit(services.outage_allowance()).to_owned(), None)
+        },
+        obstacle = overdue_load(&context, || context.state.read(|state| state.waits_from_ns), of_load) => {
+            let source = match allowance.as_secs() {
+                0 => context.source_of_patience().to_owned(),
+                seconds => format!("{}, and {seconds} s for the client", context.source_of_patience()),
+            };
+            (obstacle, of_load, source, devices::slow_settings(services))
+        },
+    };
+    let mut notes = status::absent(services);
+    notes.extend([open_calls::note(&context), dead_calls::note(services), slowness].into_iter().flatten());
+    end_as_stuck("recovery", &format!("{limit:?} after the faults ({source}), "), obstacle, notes);
+}
+
+/// Returns when the load has had `limit` since `from_ns`, with healthy services.
+async fn overdue_load(context: &Context, from_ns: impl Fn() -> u64, limit: Duration) -> Obstacle {
+    while let left = context.services.time_left(from_ns(), limit)
         && !left.is_zero()
     {
         sleep(left).await;
     }
-    let (shape, cause) = obstacle(&context);
-    let for_client = if allowance.is_zero() {
-        String::new()
-    } else {
-        format!(", and {} s for the client", allowance.as_secs())
-    };
-    // Without a client, slow faults leave no backlog.
-    let slowness =
-        test.load.has_client().then(|| devices::slow_settings(&context.services)).unwrap_or_default();
-    let open_call = absent(&context.services)
-        + &open_calls::note(&context)
-        + &dead_calls::note(&context.services).unwrap_or_default();
-    let source = context.source_of_patience();
-    let evidence = format!("{limit:?} after the faults ({source}{for_client}), {cause}{open_call}{slowness}");
-    give_up(Category::Stuck, "recovery", &shape, evidence);
+    context.state.read(|state| load::status::obstacle(context, state))
 }
 
-/// What the run waits for: as the shape of a failure, and in full.
-fn obstacle(context: &Context) -> (String, String) {
-    let of_services = context.services.state.read(|state| status::obstacle(&context.services, state));
-    of_services.unwrap_or_else(|| context.state.read(|state| load::status::obstacle(context, state)))
+pub(crate) fn end_as_stuck(property: &str, opening: &str, obstacle: Obstacle, notes: Vec<String>) {
+    let Obstacle { subject, cause, mut details } = obstacle;
+    details.sentence.insert_str(0, opening);
+    let details = details.notes(notes).formerly(Category::Stuck, property, &subject);
+    let shape = cause.map_or(subject.clone(), |cause| format!("{subject}: {cause}"));
+    give_up(Category::Stuck, property, &shape, details);
 }

@@ -1,11 +1,11 @@
-//! Says what a run without a client does not check, and marks one that has checked no recovery.
+//! Says what a run does not check, and marks one that has nothing to check.
 
-use sim_io::moments::is_pilot_of_sweep;
 use sim_io::{Category, NodeId};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 
-use crate::model::cluster::Host;
+use crate::model::cluster::{Host, Load};
+use crate::services::ports;
 use crate::services::state::{HostState, Services};
 
 const ADD_A_WORKLOAD: &str = "To add a workload, set `client` and `workload` under `x-faultrun`; `faultrun init FOLDER` writes an example";
@@ -14,7 +14,8 @@ const ADD_A_WORKLOAD: &str = "To add a workload, set `client` and `workload` und
 pub(super) fn report(services: &Services, spared: &[NodeId]) {
     let (cluster, world) = (&services.cluster, Handle::current());
     let not_checked = |property: &str| world.count(Counter::NotChecked(property).interned(), 1);
-    if cluster.test.load.templates().is_empty() {
+    let has_client = cluster.test.load.has_client();
+    if let Load::None = cluster.test.load {
         let what = if cluster.test.check.is_some() {
             "answers during the faults"
         } else {
@@ -22,13 +23,19 @@ pub(super) fn report(services: &Services, spared: &[NodeId]) {
         };
         not_checked(&format!("{what}, because no client uses the services. {ADD_A_WORKLOAD}"));
     }
-    if cluster.test.faults.is_empty() {
+    if cluster.test.faults.is_empty() && !has_client {
         not_checked("recovery, because no fault is enabled");
     }
+    for host in services.running_hosts().filter(|host| host.index == 1) {
+        if let unopened @ [_, ..] = &ports::unopened(services, host)[..] {
+            let (ports, name) = (ports::listed(unopened), &cluster.service_of(host).name);
+            not_checked(&format!(
+                "the published {ports} of `{name}`, where nothing listened before the faults"
+            ));
+        }
+    }
     let of_services = |text: &str, fits: &dyn Fn(&Host, &HostState) -> bool| {
-        let fits = |host: &&Host| {
-            services.state.read(|state| state.hosts.get(&host.node).is_some_and(|state| fits(host, state)))
-        };
+        let fits = |host: &&Host| services.read_host(host.node, |state| fits(host, state));
         let mut names: Vec<_> = cluster
             .hosts
             .iter()
@@ -45,6 +52,8 @@ pub(super) fn report(services: &Services, spared: &[NodeId]) {
             && !state.has_completed
             && cluster.service_of(host).health.is_none()
             && !spared.contains(&host.node)
+ // The answers to a client say more.
+ && !has_client
     };
     of_services(
         "the health of {}: with no `healthcheck`, listening on the same ports again is enough",
@@ -61,24 +70,12 @@ pub(super) fn report(services: &Services, spared: &[NodeId]) {
     of_services("kills and power losses of {}, where test commands run and no port is open", &|host, _| {
         spared.contains(&host.node)
     });
-    if services.running_hosts().next().is_none() {
+    if services.running_hosts().next().is_none() && !has_client {
         world.fail(
             Category::Idle,
             "services",
             "none runs",
             "all services had exited before the faults".to_owned(),
         );
-    }
-}
-
-/// For a run that is over.
-pub(crate) fn judge(services: &Services) {
-    let needs_fault = !services.cluster.test.faults.is_empty() && !is_pilot_of_sweep(&Handle::current());
-    if needs_fault
-        && !services.cluster.test.load.has_client()
-        && !services.state.read(|state| state.has_had_fault)
-    {
-        let evidence = "no fault began while the services ran".to_owned();
-        Handle::current().fail(Category::Idle, "faults", "none began", evidence);
     }
 }

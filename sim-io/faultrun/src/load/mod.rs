@@ -6,6 +6,11 @@ pub(crate) mod program;
 pub(crate) mod workload;
 pub(crate) mod status;
 
+use std::time::Duration;
+
+use sim_io::nemesis::treat_as_client;
+use sim_io::time::sleep;
+
 use crate::model::Node;
 pub(crate) use state::{Context, Mode, Stage};
 
@@ -19,4 +24,22 @@ pub(crate) trait Steps {
 
     /// The services have recovered.
     async fn finish(&mut self) {}
+}
+
+/// Nothing uses the services.
+pub(crate) struct NoLoad;
+
+impl Steps for NoLoad {
+    async fn work(&mut self, context: &Context, me: &Node) {
+        treat_as_client(me.id);
+        // No answer shows that a program which listens has finished its start.
+        sleep(Duration::from_secs(1)).await;
+        context.advance(me.id, Stage::Working);
+        context.services.until_ready().await;
+    }
+}
+
+/// The pause before another attempt at the start. A cluster that never answers would otherwise cost thousands.
+pub(crate) fn retry_pause(usual: Duration, waited: Duration) -> Duration {
+    usual.max(waited.saturating_sub(Duration::from_secs(30)) / 16)
 }

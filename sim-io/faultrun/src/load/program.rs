@@ -5,7 +5,7 @@ use sim_io::Category;
 use super::{Context, Stage, Steps};
 use crate::model::Node;
 use crate::services::launch::{error_text, on_client};
-use crate::services::{devices, give_up, supervisor};
+use crate::services::{devices, give_up};
 
 pub(crate) struct Program;
 
@@ -19,10 +19,11 @@ impl Steps for Program {
         let cluster = &context.cluster;
         let command = &cluster.program_of(me.id).command;
         if let (Err(error), true) = (on_client(cluster, me.id, command).await, context.is_judged) {
-            let evidence = format!("{} ends with {}", cluster.client_title(me.id), error_text(&error));
-            let evidence = evidence + &devices::slow_settings(&context.services);
-            let shape = cluster.with_kind(&supervisor::cause(&error.to_string()), me.id);
-            give_up(Category::Invariant, "the client's exit status", &shape, evidence);
+            let (property, error) = ("the client's exit status", error_text(&error));
+            let details = (error.to_details(format!("{} ends with", cluster.client_title(me.id))).on(me.id))
+                .notes(devices::slow_settings(&context.services))
+                .formerly(Category::Invariant, property, &cluster.with_kind(&error.former_cause(), me.id));
+            give_up(Category::Invariant, property, &cluster.with_kind(&error.kind(), me.id), details);
         }
     }
 }

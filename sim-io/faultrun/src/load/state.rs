@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sim_io::NodeId;
+use sim_process::Explanation;
 use sim_runtime::Handle;
+use sim_runtime::details::Details;
 
 use super::workload::open_calls::OpenCall;
 use super::workload::tally::Tally;
@@ -26,7 +28,7 @@ pub(crate) enum Mode {
 pub(crate) struct State {
     pub(crate) clients: BTreeMap<NodeId, ClientState>,
     pub(crate) is_set_up: bool,
-    pub(crate) setup_error: Option<String>,
+    pub(crate) setup_error: Option<Explanation>,
     /// The evidence for a run that gets stuck in its current step; see [`Context::awaiting`].
     pub(crate) awaited: Option<String>,
     pub(crate) ledger: Ledger,
@@ -39,8 +41,8 @@ pub(crate) struct State {
     pub(crate) tally: Tally,
     /// `recovery_timeout` counts from this time, if that is after the faults; see [`Context::allow`].
     pub(crate) waits_from_ns: u64,
-    /// The first server that lacked acknowledged writes when its time was up, as a note for the evidence.
-    pub(crate) overdue: Option<String>,
+    /// The first server that lacked acknowledged writes when its time was up, as notes for the evidence.
+    pub(crate) overdue: Vec<String>,
     /// The note of `dead_calls` at that time.
     pub(crate) dead_call: Option<String>,
 }
@@ -68,7 +70,7 @@ pub(crate) struct ClientState {
     /// The host that its program is given, once that is another than its own.
     pub(crate) further_server: Option<NodeId>,
     /// The result of its last operation, unless that was `ok`.
-    pub(crate) trouble: Option<String>,
+    pub(crate) trouble: Option<Details>,
     /// Its last operation had no answer in time.
     pub(crate) has_timed_out: bool,
     /// It has asked for the lock since its last successful `release`, and was not refused.
@@ -136,18 +138,12 @@ impl Context {
 
     /// The part of [`Context::patience`] that a long outage has added.
     pub(crate) fn outage_allowance(&self) -> Duration {
-        let lasted_ns = self.services.state.read(|state| state.healed_ns?.checked_sub(state.ready_ns?));
-        let lasted = Duration::from_nanos(lasted_ns.filter(|_| self.is_patient).unwrap_or(0));
-        pace::outage_allowance(&self.cluster.test, self.services.recovery(), lasted)
+        if self.is_patient { self.services.outage_allowance() } else { Duration::ZERO }
     }
 
     /// The words for [`Context::patience`].
     pub(crate) fn source_of_patience(&self) -> &'static str {
-        if self.outage_allowance().is_zero() {
-            "`recovery_timeout`"
-        } else {
-            "`recovery_timeout` plus the long outage"
-        }
+        pace::source_of_limit(self.outage_allowance())
     }
 
     /// The recovery has made a step, and the next one begins after `pause`. It has the whole `recovery_timeout`.

@@ -2,11 +2,11 @@
 
 use sim_io::NodeId;
 use sim_runtime::Handle;
-use sim_runtime::verdict::NOTE;
+use sim_runtime::details::Details;
 
 use super::state::{ClientState, Context, Stage, State};
 use crate::model::workload::Workload;
-use crate::services::status::{first_line, of_host};
+use crate::services::status::{Obstacle, of_host};
 
 /// Adds the state of each node to the status of the run.
 pub(crate) fn describe_nodes(context: Context, world: &Handle) {
@@ -29,14 +29,14 @@ fn of_client(context: &Context, node: NodeId, state: &State) -> Option<String> {
             .map(|node| context.cluster.name_of(node))
             .collect();
         return Some(match &state.setup_error {
-            Some(error) => format!("waits for `setup`, which has ended with {}", first_line(error)),
+            Some(error) => format!("waits for `setup`, which has ended with {}", error.summary),
             None if hosts.is_empty() => "waits for `setup`".to_owned(),
             None => format!("waits for {} to be healthy", hosts.join(", ")),
         });
     }
     let client = state.clients.get(&node);
     let last =
-        client.and_then(|client| client.trouble.as_ref()).map(|trouble| format!(": {}", first_line(trouble)));
+        client.and_then(|client| client.trouble.as_ref()).map(|trouble| format!(": {}", trouble.headline()));
     let doing = match client.map(|client| client.stage).unwrap_or_default() {
         Stage::Starting => "waits for its first answer",
         Stage::Working if context.services.ready_ns().is_none() => "waits for the other clients",
@@ -55,32 +55,30 @@ pub(crate) fn starting_nodes(context: &Context) -> Vec<NodeId> {
     client.into_iter().flat_map(|client| [client, context.cluster.server_of(client)]).collect()
 }
 
-/// What the run waits for: as the shape of a failure, and in full.
-pub(crate) fn obstacle(context: &Context, state: &State) -> (String, String) {
-    let cluster = &context.cluster;
+/// What the load waits for, while the services are healthy.
+pub(crate) fn obstacle(context: &Context, state: &State) -> Obstacle {
+    let (cluster, plain) =
+        (&context.cluster, |subject, text: &str| Obstacle::new(subject, Details::new(text.to_owned())));
     if let Some(evidence) = &state.awaited {
-        return (evidence.clone(), evidence.clone());
+        return plain(evidence, evidence);
     }
     if !state.is_set_up {
-        let end = state
-            .setup_error
-            .as_ref()
-            .map_or("does not end".to_owned(), |error| format!("ends with {error}"));
-        return ("set-up".to_owned(), format!("`setup` {end}"));
+        let Some(error) = &state.setup_error else { return plain("set-up", "`setup` does not end") };
+        let details = error.to_details("`setup` ends with".to_owned());
+        return Obstacle { cause: Some(error.kind()), ..Obstacle::new("set-up", details) };
     }
     let waiting = [Stage::Working, Stage::Reading, Stage::Finished]
         .map(|stage| context.client_before(stage, state).zip(Some(stage)));
     let Some((client, stage)) = waiting.into_iter().flatten().next() else {
-        return ("check".to_owned(), "the final check does not end".to_owned());
+        return plain("check", "the final check does not end");
     };
     let further_server = state.clients.get(&client).and_then(|client| client.further_server);
     let (name, server) = (cluster.client_title(client), further_server.unwrap_or(cluster.server_of(client)));
     if cluster.test.load.workload().is_none() {
-        let help = format!("{NOTE}if it only needs more time, raise `recovery_timeout`");
-        return (
-            cluster.with_kind("client", client),
-            format!("{name} does not end{}{help}", context.services.last_lines(client)),
-        );
+        let details = (Details::new(format!("{name} does not end")).on(client))
+            .notes(context.services.last_lines(client))
+            .advice(["if it only needs more time, raise `recovery_timeout`".to_owned()]);
+        return Obstacle::new(&cluster.with_kind("client", client), details);
     }
     let what = match (cluster.test.load.workload(), stage) {
         (Some(Workload::Lock { .. }), _) => "the lock cannot be taken",
@@ -88,21 +86,21 @@ pub(crate) fn obstacle(context: &Context, state: &State) -> (String, String) {
         (_, Stage::Reading) => "no write is acknowledged",
         _ => "a server does not answer reads",
     };
-    let (trouble, has_no_answer) = match state.clients.get(&client) {
-        Some(ClientState { trouble: Some(trouble), has_timed_out, .. }) => (trouble.as_str(), *has_timed_out),
-        _ => ("no answer yet", true),
+    let (mut details, has_no_answer) = match state.clients.get(&client) {
+        Some(ClientState { trouble: Some(trouble), has_timed_out, .. }) => (trouble.clone(), *has_timed_out),
+        _ => (Details::new("no answer yet".to_owned()), true),
     };
-    let is_silent = stage == Stage::Working && has_no_answer;
-    let help = if is_silent {
-        format!("{NOTE}a client must print each answer as one line, and flush it")
-    } else if further_server.is_some() {
-        format!("{NOTE}each host in `servers` must answer reads, also one without a client of its own")
+    let advice = if stage == Stage::Working && has_no_answer {
+        Some("a client must print each answer as one line, and flush it")
     } else {
-        String::new()
+        further_server
+            .map(|_| "each host in `servers` must answer reads, also one without a client of its own")
     };
-    let lines = context.services.last_lines(server);
-    (
-        what.to_owned(),
-        format!("{what}: for {name}, which was given {}, {trouble}{lines}{help}", cluster.name_of(server)),
+    details
+        .sentence
+        .insert_str(0, &format!("{what}: for {name}, which was given {}, ", cluster.name_of(server)));
+    Obstacle::new(
+        what,
+        details.on(server).notes(context.services.last_lines(server)).advice(advice.map(str::to_owned)),
     )
 }

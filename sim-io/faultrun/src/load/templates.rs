@@ -17,17 +17,17 @@ use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{Category, NodeId, Phase};
 use sim_runtime::assert::{Duty, Shape, Site};
 use sim_runtime::counter::Counter;
+use sim_runtime::details::Details;
 use sim_runtime::rng::Stream;
-use sim_runtime::verdict::NOTE;
 use sim_runtime::{Handle, JoinHandle, Owner};
 
-use super::Context;
-use crate::model::pace;
+use super::{Context, NoLoad, Steps};
 use crate::model::template::{Selection, TestCommand, Timing};
+use crate::model::{Node, pace};
 use crate::services::antithesis::{ORIGIN, is_setup_complete};
 use crate::services::devices::slow_settings;
-use crate::services::give_up;
 use crate::services::launch::{error_text, on_host};
+use crate::services::{Services, give_up, ports};
 
 /// Commands start at about so many moments of a run. Each start of an interpreter costs CPU time.
 const ROUNDS: u32 = 16;
@@ -63,27 +63,8 @@ pub(crate) struct Composer<'a> {
     last: Option<&'a TestCommand>,
 }
 
-impl<'a> Composer<'a> {
-    /// `None` without templates.
-    pub(crate) fn new(context: &'a Context) -> Option<Self> {
-        let (templates, seed) = (context.cluster.test.load.templates(), Handle::current().seed());
-        templates
-            .iter()
-            .flat_map(|template| &template.commands)
-            .for_each(|command| success_of(command).declare());
-        Some(Self {
-            context,
-            selection: Selection::of_seed(templates, seed)?,
-            stream: Stream::derive(seed, "test commands"),
-            running: Vec::new(),
-            has_started_any: false,
-            has_killed_any: false,
-            has_result: false,
-            last: None,
-        })
-    }
-
-    pub(crate) async fn until_setup_complete(&self) {
+impl Steps for Composer<'_> {
+    async fn ready(&mut self) {
         let (patience, began) =
             (SETUP_PATIENCE.min(self.context.cluster.test.start_timeout / 2), Instant::now());
         let wait = async {
@@ -97,17 +78,60 @@ impl<'a> Composer<'a> {
         self.context.awaiting("no service has sent `setup_complete`".to_owned(), wait).await;
     }
 
-    pub(crate) async fn run_first(&mut self) {
+    async fn work(&mut self, context: &Context, me: &Node) {
+        self.run_first().await;
+        NoLoad.work(context, me).await;
+        self.drive().await;
+    }
+
+    /// Runs the `eventually_` or `finally_` command, which may destroy the system.
+    async fn finish(&mut self) {
+        self.run_alone(self.last).await;
+        if !self.has_result {
+            let evidence =
+                format!("no command of the template `{}` ran to its end", self.selection.template.name);
+            Handle::current().fail(Category::Idle, "test commands", "none ended", evidence);
+        }
+    }
+}
+
+/// The hosts that only run test commands, unless there are no others. Such commands keep records in files that they do not sync.
+pub(crate) fn testing_hosts(services: &Services) -> Vec<NodeId> {
+    let commands = || services.cluster.test.load.templates().iter().flat_map(|template| &template.commands);
+    let (testing, tested): (Vec<_>, Vec<_>) = services.running_hosts().partition(|host| {
+        commands().any(|command| command.service == host.service) && ports::open(host.node).is_empty()
+    });
+    testing.iter().map(|host| host.node).filter(|_| !tested.is_empty()).collect()
+}
+
+impl<'a> Composer<'a> {
+    pub(crate) fn new(context: &'a Context) -> Self {
+        let (templates, seed) = (context.cluster.test.load.templates(), Handle::current().seed());
+        templates
+            .iter()
+            .flat_map(|template| &template.commands)
+            .for_each(|command| success_of(command).declare());
+        Self {
+            context,
+            selection: Selection::of_seed(templates, seed).expect("there are templates"),
+            stream: Stream::derive(seed, "test commands"),
+            running: Vec::new(),
+            has_started_any: false,
+            has_killed_any: false,
+            has_result: false,
+            last: None,
+        }
+    }
+
+    async fn run_first(&mut self) {
         let cluster = &self.context.cluster;
         for command in &self.selection.template.commands {
             let has_exited = |node| self.context.services.change_host(node, |host| host.has_completed);
             if cluster.hosts_of(command.service).all(|host| has_exited(host.node)) {
                 let service = &cluster.services[command.service].name;
-                let evidence = format!(
-                    "`{service}` has exited, so {} cannot run{NOTE}keep it running, for example with `sleep infinity`",
-                    command.path
-                );
-                return give_up(Category::Stuck, "start", "test commands", evidence);
+                let details = Details::new(format!("`{service}` has exited, so {} cannot run", command.path))
+                    .advice(["keep it running, for example with `sleep infinity`".to_owned()]);
+                return give_up(Category::Stuck, "start", "test commands", details);
             }
         }
         self.run_alone(self.selection.first).await;
@@ -115,7 +139,7 @@ impl<'a> Composer<'a> {
     }
 
     /// Starts drivers and `anytime_` commands until the faults end, and returns when none is left. A pilot run has one round.
-    pub(crate) async fn drive(&mut self) {
+    async fn drive(&mut self) {
         let (context, template) = (self.context, self.selection.template);
         let gap_us = (pace::duration(&context.cluster.test, context.services.recovery()) / ROUNDS)
             .as_micros()
@@ -178,17 +202,6 @@ impl<'a> Composer<'a> {
         self.last = finally.filter(|_| awaits_commands && !self.has_killed_any).or(eventually);
         if self.last.is_none() && finally.is_some() {
             Handle::current().count(NO_FINALLY.interned(), 1);
-        }
-    }
-
-    /// Runs the `eventually_` or `finally_` command, which may destroy the system.
-    pub(crate) async fn run_last(&mut self) {
-        self.context.allow(Duration::ZERO);
-        self.run_alone(self.last).await;
-        if !self.has_result {
-            let evidence =
-                format!("no command of the template `{}` ran to its end", self.selection.template.name);
-            Handle::current().fail(Category::Idle, "test commands", "none ended", evidence);
         }
     }
 
@@ -282,10 +295,11 @@ async fn execute(context: Context, command: TestCommand, node: NodeId) -> End {
         }
     }
     if context.is_judged || command.timing == Timing::First {
-        let slowness =
-            if command.timing.is_under_faults() { slow_settings(&context.services) } else { String::new() };
-        let evidence = format!("{path} on {} ends with {}{slowness}", host.name, error_text(&error));
-        give_up(Category::Invariant, "test command", path, evidence);
+        let error = error_text(&error);
+        let details = (error.to_details(format!("{path} on {} ends with", host.name)).on(node))
+            .notes(slow_settings(&context.services).filter(|_| command.timing.is_under_faults()))
+            .formerly(Category::Invariant, "test command", path);
+        give_up(Category::Invariant, "test command", &format!("{path}: {}", error.kind()), details);
     }
     End::Exited
 }

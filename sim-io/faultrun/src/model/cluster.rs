@@ -3,6 +3,7 @@
 //! Not here: reading the file (`file`), addresses and names (`network`), and anything that changes in a run (`services`).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -83,6 +84,8 @@ pub(crate) struct Service {
     pub(crate) post_start: Vec<Hook>,
     pub(crate) volumes: Vec<Volume>,
     pub(crate) health: Option<HealthCheck>,
+    /// The TCP ports in the container that `ports` publishes.
+    pub(crate) published: Vec<RangeInclusive<u16>>,
     pub(crate) depends_on: Vec<(ServiceId, Condition)>,
     pub(crate) replicas: u16,
     pub(crate) restart: Restart,
@@ -170,10 +173,15 @@ pub(crate) struct HealthCheck {
     pub(crate) test: Words,
     /// Whether `test` comes from the image, and so has no placeholders.
     pub(crate) is_of_image: bool,
+    /// The pause between the checks of a first start. It can be shorter than Docker's.
+    pub(crate) poll: Duration,
+    /// Docker's pause between checks.
     pub(crate) interval: Duration,
     pub(crate) timeout: Duration,
-    /// How long after its first start a host may fail the check.
-    pub(crate) allowance: Duration,
+    /// So many failures in a row make a host unhealthy.
+    pub(crate) retries: u32,
+    /// Failures in this time after a start do not count.
+    pub(crate) start_period: Duration,
 }
 
 /// What a service waits for in another.
@@ -239,7 +247,10 @@ pub(crate) struct Test {
     pub(crate) allows_hanging_calls: bool,
     pub(crate) max_latency: Option<Duration>,
     pub(crate) start_timeout: Duration,
+    /// For each step of the load after the faults.
     pub(crate) recovery_timeout: Duration,
+    /// The same key for the services. Its default does not depend on the load.
+    pub(crate) health_timeout: Duration,
 }
 
 /// What uses the services in a run.
@@ -314,6 +325,11 @@ impl Cluster {
 
     pub(crate) fn hosts_of(&self, service: ServiceId) -> impl Iterator<Item = &Host> {
         self.hosts.iter().filter(move |host| host.service == service)
+    }
+
+    /// Whether any service waits for this `condition` of `service`.
+    pub(crate) fn awaits(&self, service: ServiceId, condition: Condition) -> bool {
+        self.services.iter().any(|other| other.depends_on.contains(&(service, condition)))
     }
 
     /// The number of a client, from 1.

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+use sim_io::NodeId;
 use sim_io::simulation::Draws;
 
 use super::SimulationConfig;
@@ -20,18 +22,20 @@ pub(crate) const LONGEST_CLIENT: Duration = Duration::from_secs(60);
 /// After the faults, a client that is known to take longer than that has this time.
 const OUTLASTING_CLIENT: Duration = Duration::from_secs(600);
 
-#[derive(Copy, Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Pace {
-    /// Without a client: when the last service opened a port or exited, if that was after all were healthy.
+    /// When the last service opened a port or exited, if that was after all were healthy.
     pub(crate) settled: Duration,
     pub(crate) ready: Duration,
     pub(crate) recovery: Duration,
     /// How long faults go on.
     pub(crate) duration: Duration,
-    /// How long the cluster can be idle within [`OUTAGE_BUDGET`].
+    /// How long the cluster can be idle at an acceptable cost.
     pub(crate) affordable: Duration,
     /// No write was acknowledged after the kill of all hosts, so `recovery` is an estimate.
     pub(crate) has_stalled: bool,
+    /// See [`Parameters::lasting`](super::Parameters::lasting).
+    pub(crate) lasting: Vec<NodeId>,
 }
 
 /// How long faults go on for a workload.
@@ -69,6 +73,11 @@ pub(crate) fn outage_allowance(test: &Test, recovery: Duration, lasted: Duration
     }
 }
 
+/// The words for a limit after the faults that includes an [`outage_allowance`].
+pub(crate) fn source_of_limit(allowance: Duration) -> &'static str {
+    if allowance.is_zero() { "`recovery_timeout`" } else { "`recovery_timeout` plus the long outage" }
+}
+
 pub(crate) fn settle(test: &Test, recovery: Duration) -> Duration {
     test.settle.unwrap_or((recovery * 5).max(Duration::from_secs(10)))
 }
@@ -83,6 +92,7 @@ impl Pace {
             duration: duration(test, SHORTEST_RECOVERY),
             affordable: Duration::ZERO,
             has_stalled: false,
+            lasting: Vec::new(),
         }
     }
 
@@ -90,8 +100,9 @@ impl Pace {
     pub(crate) fn apply(mut self, test: &Test, draws: &Draws, config: &mut SimulationConfig) {
         if !test.load.has_client() {
             self = self.without_client(test, draws);
-            config.work_from_ms = self.settled.as_millis() as u64;
         }
+        config.work_from_ms = self.settled.as_millis() as u64;
+        config.parameters.lasting = self.lasting;
         let millis = |time: Duration| (time.as_millis() as u64).max(1);
         config.timeout_ms = millis(self.recovery);
         // A short run still has several faults.
@@ -126,16 +137,16 @@ impl Pace {
     }
 
     /// Zero if seeds have no long outages.
-    pub(crate) fn longest_outage(self, test: &Test) -> Duration {
+    pub(crate) fn longest_outage(&self, test: &Test) -> Duration {
         let longest = test.faults.longest_outage.unwrap_or(self.affordable);
         if test.faults.has(&Fault::LongOutage) { longest } else { Duration::ZERO }
     }
 
     /// One line for the user.
-    pub(crate) fn describe(self, test: &Test) -> String {
+    pub(crate) fn describe(&self, test: &Test) -> String {
         let [ready, recovery] = [self.ready, self.recovery].map(|time| time.as_secs_f64());
         let [shortest, .., longest] = TIME_SCALES.map(|seconds| {
-            let pace = if has_time_scales(test) { self.scaled(test, seconds) } else { self };
+            let pace = if has_time_scales(test) { &self.clone().scaled(test, seconds) } else { self };
             format!("{:.2}", pace.duration.as_secs_f64())
         });
         let duration = if shortest == longest { longest } else { format!("{shortest} to {longest}") };

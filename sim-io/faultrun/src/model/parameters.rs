@@ -1,6 +1,6 @@
 //! What a timeline of a cluster holds besides its faults.
 //!
-//! Invariant: the default is written as `null`, and makes a run behave as in release 48ba09c.
+//! Invariant: the default is written as `null`, and has the rules for clients of release 48ba09c.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -26,15 +26,18 @@ pub(crate) enum FreshStart {
 }
 
 const RULES: &str = "rules";
+const LASTING: &str = "lasting";
 const EARLY_FAULTS: &str = "early_faults";
 
-#[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(try_from = "Option<Map<String, Value>>", into = "Value")]
 pub(crate) struct Parameters {
     pub(crate) fresh_start: Option<FreshStart>,
     pub(crate) rules: Rules,
     /// Faults can begin as soon as the cluster is ready, before the workload has stored anything.
     pub(crate) has_early_faults: bool,
+    /// The hosts whose programs have kept running in the pilot run. Others may be jobs, which end with status 0.
+    pub(crate) lasting: Vec<NodeId>,
 }
 
 impl From<Parameters> for Value {
@@ -45,6 +48,9 @@ impl From<Parameters> for Value {
         }
         if parameters.has_early_faults {
             written[EARLY_FAULTS] = true.into();
+        }
+        if !parameters.lasting.is_empty() {
+            written[LASTING] = serde_json::json!(parameters.lasting);
         }
         written
     }
@@ -57,8 +63,9 @@ impl TryFrom<Option<Map<String, Value>>> for Parameters {
         let mut members = written.unwrap_or_default();
         let rules = members.remove(RULES).map(Rules::deserialize).transpose()?.unwrap_or_default();
         let has_early_faults = members.remove(EARLY_FAULTS).map(bool::deserialize).transpose()? == Some(true);
+        let lasting = members.remove(LASTING).map(Vec::deserialize).transpose()?.unwrap_or_default();
         let fresh_start =
             (!members.is_empty()).then(|| FreshStart::deserialize(Value::Object(members))).transpose()?;
-        Ok(Self { fresh_start, rules, has_early_faults })
+        Ok(Self { fresh_start, rules, has_early_faults, lasting })
     }
 }

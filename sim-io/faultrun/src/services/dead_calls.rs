@@ -3,7 +3,6 @@
 
 use sim_io::net::Tcp;
 use sim_runtime::Handle;
-use sim_runtime::verdict::NOTE;
 
 use super::state::Services;
 
@@ -17,7 +16,7 @@ pub(crate) fn note(services: &Services) -> Option<String> {
     let (caller, server, port) = calls.into_iter().find(|(caller, ..)| cluster.host(*caller).is_some())?;
     let [caller, server] = [caller, server].map(|node| cluster.name_of(node));
     Some(format!(
-        "{NOTE}{caller} waits for an answer on a dead connection: {server}, port {port}, has forgotten it. Without a timeout or a \
+        "{caller} waits for an answer on a dead connection: {server}, port {port}, has forgotten it. Without a timeout or a \
          short keepalive, {caller} does not learn that"
     ))
 }

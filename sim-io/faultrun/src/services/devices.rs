@@ -11,7 +11,6 @@ use std::time::Duration;
 use sim_io::fs::{DiskConfig, Disks};
 use sim_io::net::{Net, NetConfig, TcpConfig};
 use sim_runtime::Handle;
-use sim_runtime::verdict::NOTE;
 
 use super::state::Services;
 
@@ -75,17 +74,17 @@ fn eased_disk(drawn: &DiskConfig) -> DiskConfig {
     }
 }
 
-/// A note for the evidence of a failure that slowness can cause. Empty if the seed has drawn nothing slow.
-pub(crate) fn slow_settings(services: &Services) -> String {
+/// A note for the evidence of a failure that slowness can cause. `None` if the seed has drawn nothing slow.
+pub(crate) fn slow_settings(services: &Services) -> Option<String> {
     let config = services.run.config();
     let settings = notable(&config.network, &config.disk);
     if settings.is_empty() {
-        return String::new();
+        return None;
     }
-    format!(
-        "{NOTE}during its faults, this seed has {}. That matters if slowness can cause this failure",
+    Some(format!(
+        "during its faults, this seed has {}. That matters if slowness can cause this failure",
         settings.join("; ")
-    )
+    ))
 }
 
 fn notable(network: &NetConfig, disk: &DiskConfig) -> Vec<String> {

@@ -1,96 +1,235 @@
-//! Where the exit of a server means something else than its `restart` policy says. With a client, only a fault
-//! that has killed one of its processes does that.
+//! What the exit of a server means: a failure, the end of a job, or a restart.
+//!
+//! Invariant: an unexpected exit is a failure, or a note with its cause.
 
-use sim_io::time::Instant;
-use sim_process::ProcessError;
+use std::time::Duration;
+
+use sim_io::Category;
+use sim_process::{Explanation, ProcessError};
 use sim_runtime::Handle;
+use sim_runtime::counter::Counter;
 
-use super::child_crashes::signal_of;
-use super::state::Services;
-use super::supervisor::STABLE_AFTER;
-use crate::model::cluster::{Host, Restart};
+use super::child_crashes::{count_restart, crash_signal, signal_of};
+use super::launch::error_text;
+use super::peers::{self, Miss};
+use super::restarts::STABLE_AFTER;
+use super::sparing::how_to_spare;
+use super::state::{Services, Trouble};
+use super::{first_start, give_up};
+use crate::model::cluster::{Host, Restart, Service};
 
-/// SIGABRT is not among them, since programs abort on purpose.
+/// The pilot run has seen each lasting program run for at least this time. Scripts wait up to a minute for other services.
+pub(crate) const OBSERVED: Duration = Duration::from_secs(60);
+
+/// No policy covers these. SIGABRT is not among them, since programs abort on purpose.
 const CRASHES: [&str; 4] = ["ILL", "BUS", "FPE", "SEGV"];
 
-pub(crate) enum Exit {
-    /// The policy decides.
-    Usual,
-    /// No policy covers it.
-    Crash,
-    /// Status 0, from a program that has served others.
-    EndOfService,
-    /// Status 0, from any other program.
-    EndOfJob,
-    /// We have restarted it after a fault, while a service that it may need was away. An operator would try again, and
-    /// `docker compose up` would have waited for `depends_on`.
-    RestartedEarly,
-    /// A fault has killed one of its processes, and it has no policy. It is restarted, as after the fault `kill`.
-    AfterProcessKill,
-    /// After such a fault, status 0 keeps `on-failure` from restarting it.
-    Unnoticed,
+pub(super) struct Exit<'a> {
+    pub(super) services: &'a Services,
+    pub(super) host: &'a Host,
+    pub(super) explanation: Explanation,
+    pub(super) lifetime: Duration,
+    /// As a shell reports it.
+    status: Option<u8>,
+    was_healthy: bool,
+    /// A fault had killed one of its processes.
+    has_lost_process: bool,
+    /// It was failing to reach another host.
+    miss: Option<Miss>,
+    /// It has ended with 0, and is not known to keep running otherwise.
+    is_end_of_job: bool,
 }
 
-impl Exit {
-    /// Of a program that has run since `began`.
-    pub(crate) fn of(
-        services: &Services,
-        host: &Host,
+pub(super) enum Consequence {
+    Failure { advice: Option<String> },
+    Completion,
+    Restart(Reason),
+}
+
+/// Why a program that is restarted has ended.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Reason {
+    EndOfJob,
+    /// A fault or the absence of a peer explains it.
+    Fault,
+    /// We have restarted it while a peer was away, and no policy tries again. An operator would, and `docker compose up` would have
+    /// waited for `depends_on`.
+    RestartedEarly,
+    Unknown,
+}
+
+impl<'a> Exit<'a> {
+    /// Notes in the state that the program of `host` has ended.
+    pub(super) fn record(
+        services: &'a Services,
+        host: &'a Host,
         error: Option<&ProcessError>,
-        began: Instant,
-        was_healthy: bool,
+        lifetime: Duration,
     ) -> Self {
-        let is_restarting =
-            Handle::current().incarnation(host.node) > 1 && (!was_healthy || began.elapsed() < STABLE_AFTER);
-        let is_crash = signal_of(error.and_then(ProcessError::status), &CRASHES).is_some();
-        let policy = services.cluster.service_of(host).restart;
-        let has_lost_process = services.change_host(host.node, |host| host.lost_process.take())
-            == Some(Handle::current().incarnation(host.node));
-        match error {
-            _ if has_lost_process && policy == Restart::Never && !is_crash => Self::AfterProcessKill,
-            None if has_lost_process && matches!(policy, Restart::OnFailure(_)) => Self::Unnoticed,
-            _ if services.cluster.test.load.has_client() => Self::Usual,
-            None if has_served(services, host) => Self::EndOfService,
-            None => Self::EndOfJob,
-            Some(_) if is_crash => Self::Crash,
-            Some(_) if is_restarting && may_have_missed_others(services, host, began) => Self::RestartedEarly,
-            Some(_) => Self::Usual,
+        let (world, node, miss) = (Handle::current(), host.node, peers::miss(services, host.node));
+        // A program that has outlived its observation may be a long job.
+        let is_premature = lifetime < OBSERVED || miss.is_some() || services.ready_ns().is_none();
+        let is_end_of_job =
+            error.is_none() && !(is_premature && services.run.parameters().lasting.contains(&node));
+        let explanation = error.map_or_else(|| Explanation::of_success(&world.last_lines(node)), error_text);
+        services.change_host(node, |state| {
+            (state.running, state.trouble) = (None, Some(Trouble::Exit(explanation.clone())));
+            Self {
+                services,
+                host,
+                explanation,
+                lifetime,
+                status: error.map_or(Some(0), ProcessError::status),
+                was_healthy: state.healthy.take().is_some(),
+                has_lost_process: state.lost_process.take() == Some(world.incarnation(node)),
+                miss,
+                is_end_of_job,
+            }
+        })
+    }
+
+    fn service(&self) -> &Service {
+        self.services.cluster.service_of(self.host)
+    }
+
+    /// The program has been restarted so many times since the boot of its host.
+    pub(super) async fn consequence(&self, restarts: u32) -> Consequence {
+        let (services, policy, has_failed) = (self.services, self.service().restart, self.status != Some(0));
+        if signal_of(self.status, &CRASHES).is_some() {
+            return Consequence::Failure { advice: None };
+        }
+        let is_covered = match policy {
+            Restart::Always => true,
+            Restart::OnFailure(most) => has_failed && most.is_none_or(|most| restarts < u32::from(most)),
+            // As after the fault `kill`.
+            Restart::Never => self.has_lost_process,
+        };
+        // A correct server stops when its disk fails.
+        let may_lack_disk = has_failed && services.cluster.test.faults.fail_disks_of(self.host.service);
+        if is_covered || may_lack_disk {
+            let is_struck = self.has_lost_process || may_lack_disk && services.healed_ns().is_none();
+            return Consequence::Restart(if self.is_end_of_job && !is_struck {
+                Reason::EndOfJob
+            } else if is_struck || self.miss.is_some() {
+                Reason::Fault
+            } else {
+                Reason::Unknown
+            });
+        }
+        let may_end = match services.has_served(self.host) {
+            true => services.state.read(|state| state.has_had_command),
+            false => self.is_end_of_job,
+        };
+        if may_end && !has_failed && !self.has_lost_process {
+            Consequence::Completion
+        } else if (has_failed || policy == Restart::Never) && self.was_restarted_early(restarts).await {
+            Consequence::Restart(Reason::RestartedEarly)
+        } else {
+            Consequence::Failure { advice: self.advice() }
         }
     }
-}
 
-fn has_served(services: &Services, host: &Host) -> bool {
-    let has_check = services.cluster.service_of(host).health.is_some();
-    services.state.read(|state| {
-        let known = &state.hosts[&host.node];
-        state.ready_ns.is_some() && (has_check && known.was_healthy || !known.usual_ports.is_empty())
-    })
-}
+    async fn was_restarted_early(&self, restarts: u32) -> bool {
+        let (services, node) = (self.services, self.host.node);
+        let is_our_restart = Handle::current().incarnation(node) > 1
+            || restarts > 0 && self.service().restart == Restart::Never;
+        // Nothing else shows when a worker has started.
+        let is_connecting = self.miss == Some(Miss::NeverAnswered) && !services.has_served(self.host);
+        let is_starting = !self.was_healthy || self.lifetime < STABLE_AFTER || is_connecting;
+        is_our_restart
+            && is_starting
+            && (self.miss.is_some() || peers::has_called_unhealthy(services, node).await)
+    }
 
-fn may_have_missed_others(services: &Services, host: &Host, began: Instant) -> bool {
-    // A database listens before it answers, so a recent start counts, too.
-    let since_ns =
-        Handle::current().now_ns().saturating_sub((began.elapsed() + STABLE_AFTER).as_nanos() as u64);
-    let is_other = |other: &&Host| other.node != host.node;
-    services.state.read(|state| {
-        let mut starts =
-            services.cluster.hosts.iter().filter(is_other).map(|other| state.running_since(other.node));
-        let is_disturbed = state.has_faults
-            || state.healed_ns > Some(since_ns)
-            || starts.any(|start| start > Some(since_ns))
-            || services.unhealthy_hosts(state).any(|other| is_other(&other));
-        is_disturbed && state.callers.contains(&host.node)
-    })
-}
+    fn advice(&self) -> Option<String> {
+        let text = match (self.status, self.service().restart) {
+            (Some(0), _) if self.has_lost_process => {
+                "a fault has killed one of its processes, and `restart: on-failure` needs another status"
+            }
+            (Some(0), _) => "if this exit is intended, set `restart: always`",
+            (_, Restart::OnFailure(Some(most))) => {
+                &format!("it has used up the restarts of `on-failure:{most}`")
+            }
+            _ if !self.was_healthy => &format!(
+                "{} was not healthy yet; wait for it with `depends_on` and `condition: service_healthy`, or set `restart: on-failure`",
+                self.starting_peer()?
+            ),
+            _ if crash_signal(self.status).is_some() => return None,
+            _ => "if this exit is intended, set `restart: on-failure`",
+        };
+        Some(text.to_owned())
+    }
 
-/// A likely cause for the failure of a first start: a service that the host may have called was not healthy yet.
-pub(crate) fn advice_on_start(services: &Services, host: &Host) -> Option<String> {
-    services.state.read(|state| {
-        let is_starting = |other: &&Host| other.service != host.service && state.running_since(other.node).is_some();
-        let other = services.unhealthy_hosts(state).find(is_starting).filter(|_| state.callers.contains(&host.node))?;
-        Some(format!(
-            "{} was not healthy yet; wait for it with `depends_on` and `condition: service_healthy`, or set `restart: on-failure`",
-            other.name
-        ))
-    })
+    /// A likely cause for the failure of a first start: a host that it has called, and that is not healthy yet.
+    fn starting_peer(&self) -> Option<String> {
+        let (services, called) = (self.services, peers::called(self.services, self.host.node));
+        let peer = services.unhealthy_nodes().into_iter().find(|node| called.contains(node))?;
+        services.ready_ns().is_none().then(|| services.cluster.name_of(peer))
+    }
+
+    /// Ends the run, since the cluster cannot become whole again.
+    pub(super) fn fail(mut self, advice: Option<String>) {
+        const RESTART: &str = "a server cannot restart";
+        const EXITED: &str = "a server exited";
+        let (services, host) = (self.services, self.host);
+        let has_started = self.was_healthy || self.has_lost_process;
+        let (property, verb) = match (has_started, Handle::current().incarnation(host.node) > 1) {
+            (false, true) => (RESTART, "cannot restart:"),
+            (false, false) if services.ready_ns().is_none() => ("a server cannot start", "cannot start:"),
+            _ => (EXITED, "exits with"),
+        };
+        // A program that has served before does not lack a hidden file.
+        if !has_started
+            && services.read_host(host.node, |state| state.was_healthy && state.upgraded_from.is_none())
+        {
+            self.explanation.hidden_files = None;
+        }
+        let [shape, former] = [self.explanation.kind(), self.explanation.former_cause()]
+            .map(|cause| format!("{}: {cause}", self.service().name));
+        let details = (self.explanation.to_details(format!("{} {verb}", host.name)).on(host.node))
+            .advice([advice, first_start::note(services), how_to_spare(services, host)].into_iter().flatten())
+            .formerly(Category::Crash, property, &former)
+            // Health checks came at other times.
+            .formerly(Category::Crash, if property == EXITED { RESTART } else { EXITED }, &former);
+        give_up(Category::Crash, property, &shape, details);
+    }
+
+    pub(super) fn complete(&self) {
+        let has_left = self.services.ready_ns().is_some();
+        if has_left {
+            self.note("exited by itself");
+        }
+        self.services.change_host(self.host.node, |host| {
+            (host.has_completed, host.is_job, host.has_left) = (true, true, has_left);
+        });
+    }
+
+    pub(super) fn note_restart(&self, reason: Reason) {
+        let (status, kind) = (self.explanation.summary.as_str(), self.explanation.kind());
+        if reason == Reason::RestartedEarly {
+            tracing::warn!(status, "cannot restart yet, and is tried again");
+            self.note(&format!(
+                "could not restart while other services were away, and was tried again after `{kind}`"
+            ));
+        } else {
+            tracing::warn!(status, "exits by itself, and is restarted");
+            self.note("exited by itself");
+            count_restart(&self.host.name, self.status);
+            if reason != Reason::EndOfJob {
+                self.note(&format!("was restarted after `{kind}`"));
+            }
+        }
+        self.services.state.change(|state| {
+            let host = state.host(self.host.node);
+            host.is_periodic = reason == Reason::EndOfJob;
+            host.is_job |= host.is_periodic;
+            if reason == Reason::Unknown {
+                state.note_relapse(self.lifetime);
+            }
+        });
+    }
+
+    fn note(&self, event: &str) {
+        Handle::current().count(Counter::Note(&format!("{} {event}", self.service().name)).interned(), 1);
+    }
 }

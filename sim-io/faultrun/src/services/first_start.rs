@@ -10,7 +10,6 @@ use std::time::Duration;
 use sim_io::time::sleep;
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
-use sim_runtime::verdict::NOTE;
 
 use super::Services;
 use super::launch::server;
@@ -53,14 +52,14 @@ pub(crate) async fn interrupt(services: &Services) {
 }
 
 /// A note for the evidence of a server that fails or does not become ready.
-pub(crate) fn note(services: &Services) -> String {
+pub(crate) fn note(services: &Services) -> Option<String> {
     let Some(FreshStart::Interrupted { node, loses_power, .. }) = services.run.parameters().fresh_start
     else {
-        return String::new();
+        return None;
     };
     let (name, outage) =
         (services.cluster.name_of(node), if loses_power { "lost its power" } else { "was killed" });
-    format!(
-        "{NOTE}{name} {outage} during its first start; to leave that out, set `first_start: saved` in `x-faultrun`"
-    )
+    Some(format!(
+        "{name} {outage} during its first start; to leave that out, set `first_start: saved` in `x-faultrun`"
+    ))
 }

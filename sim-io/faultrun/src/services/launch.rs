@@ -266,8 +266,3 @@ pub(crate) fn explained(error: &ProcessError, advice: &str) -> Explanation {
 pub(crate) fn error_text(error: &ProcessError) -> Explanation {
     explained(error, "add `reads: [PATH]` to `x-faultrun`, or copy it with `volumes`")
 }
-
-/// The end of a program that should have gone on.
-pub(crate) fn exit_without_error() -> Explanation {
-    Explanation::new("exit status 0".to_owned())
-}

@@ -1,4 +1,17 @@
-//! The supervisor of the services: their order, launch, health and restarts.
+//! The supervisor of the services. It treats them alike under every load.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `shared`, `state` | what the engine knows of each host |
+//! | `engine`, `resolver`, `dns`, `stop_faults` | what programs can ask of it: names, and a time without faults |
+//! | `launch` | a command as a process of a node |
+//! | `antithesis`, `child_crashes` | the assertions of programs, and the crashes of their children |
+//! | `devices`, `first_start` | the links and disks that a run begins with |
+//! | `supervisor` | the life of a host: dependencies, start, exit, restart |
+//! | `health`, `ports` | whether a program is healthy |
+//! | `peers`, `exits` | whether it has reached the others, and what its exit means |
+//! | `restarts` | when it starts again |
+//! | `sparing`, `dead_calls`, `status` | notes and advice for failures |
 
 mod shared;
 pub(crate) mod state;
@@ -12,22 +25,25 @@ pub(crate) mod child_crashes;
 pub(crate) mod devices;
 pub(crate) mod first_start;
 pub(crate) mod supervisor;
+mod health;
 pub(crate) mod ports;
 pub(crate) mod peers;
 pub(crate) mod exits;
+mod restarts;
 pub(crate) mod sparing;
 pub(crate) mod dead_calls;
 pub(crate) mod status;
 
 use sim_io::Category;
 use sim_runtime::Handle;
+use sim_runtime::details::Details;
 
 pub(crate) use shared::Shared;
 pub(crate) use state::Services;
 
 /// Reports a failure after which the run can show nothing more.
-pub(crate) fn give_up(category: Category, property: &str, shape: &str, evidence: String) {
+pub(crate) fn give_up(category: Category, property: &str, shape: &str, details: Details) {
     let world = Handle::current();
-    world.fail(category, property, shape, evidence);
+    world.fail_with(category, property, shape, details);
     world.end_run();
 }

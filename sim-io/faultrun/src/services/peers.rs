@@ -1,36 +1,234 @@
-//! Notes whether a fault has begun, and which hosts connect to others.
+//! Whether the program of a host has failed to reach another host. The trace of its TCP connections shows that.
+//!
+//! Invariant: only the last attempt at each port counts. A program that got through after an outage has reached its peer.
 
-use sim_io::records::{ConnectionStarted, FaultBegan};
-use sim_io::simulation::IDLE;
-use sim_io::{Findings, Invariant, View};
-use sim_runtime::rng::hash_name;
-use sim_runtime::trace::{Kind, Payload};
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::time::Duration;
 
+use sim_io::records::{
+    ConnectionEnded, ConnectionOpened, ConnectionStarted, Ended, FaultBegan, FaultEnded, FlightDelivered,
+    FlightLost, FlightSent,
+};
+use sim_io::time::timeout;
+use sim_io::{Findings, Invariant, NodeId, View};
+use sim_runtime::trace::{Kind, Payload, Record};
+use sim_runtime::{Handle, Owner};
+
+use super::restarts::STABLE_AFTER;
 use super::state::Services;
+use super::{health, resolver};
 
-pub(crate) struct Activity(pub(crate) Services);
+/// A shorter silence is no reason to give up.
+const SHORTEST_TIMEOUT: Duration = Duration::from_millis(50);
 
-impl Invariant for Activity {
+/// How a program has failed to reach a peer.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Miss {
+    NeverAnswered,
+    NoLongerAnswered,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Route {
+    caller: NodeId,
+    peer: NodeId,
+    port: u16,
+}
+
+/// The connections of one program to one port.
+#[derive(Default)]
+struct Contact {
+    open: u32,
+    /// When the peer last answered, or the wait for it began.
+    heard_ns: u64,
+    /// When the last of them ended.
+    closed_ns: u64,
+    was_answered: bool,
+    /// Since the last answer, a connection was refused, was reset or has timed out.
+    has_error: bool,
+    /// Since then, a connection has begun or a segment was lost.
+    is_pending: bool,
+    /// Since then, the program has sent bytes.
+    has_asked: bool,
+    /// The peer has closed the newest connection first.
+    was_closed_by_peer: bool,
+}
+
+/// A fault that has begun.
+struct Strike {
+    id: u64,
+    /// Bit n for node n.
+    nodes: u64,
+    until_ns: u64,
+}
+
+#[derive(Default)]
+struct Calls {
+    contacts: BTreeMap<Route, Contact>,
+    /// The open ones, by their number in the trace.
+    connections: BTreeMap<u64, Route>,
+    strikes: Vec<Strike>,
+}
+
+impl Calls {
+    fn add(&mut self, record: &Record, hosts: u16) -> Option<()> {
+        let now_ns = record.time_ns;
+        if let Some(FaultBegan { id, nodes, .. }) = record.get() {
+            self.strikes.push(Strike { id, nodes, until_ns: u64::MAX });
+        } else if let Some(FaultEnded { id, .. }) = record.get() {
+            self.strikes.iter_mut().rfind(|strike| strike.id == id)?.until_ns = now_ns;
+        } else if let Some(ConnectionStarted { connection, to, ports }) = record.get() {
+            let route = Route { caller: record.node, peer: NodeId(to as u16), port: ports as u16 };
+            if route.caller != route.peer
+                && [route.caller, route.peer].iter().all(|node| (1..=hosts).contains(&node.0))
+            {
+                self.connections.insert(connection, route);
+                let contact = self.contacts.entry(route).or_default();
+                if contact.open == 0 && !contact.is_pending {
+                    contact.heard_ns = now_ns;
+                }
+                (contact.open, contact.is_pending) = (contact.open + 1, true);
+            }
+        } else if let Some(ConnectionOpened { connection, side: 0 }) = record.get() {
+            self.hear(connection, now_ns)?.was_closed_by_peer = false;
+        } else if let Some(FlightDelivered { connection, from, len: 1.., .. }) = record.get() {
+            if self.connections.get(&connection)?.peer == from {
+                self.hear(connection, now_ns)?.was_answered = true;
+            }
+        } else if let Some(FlightLost { connection, .. }) = record.get() {
+            self.contact(connection)?.is_pending = true;
+        } else if let Some(FlightSent { connection, to, len, begin, .. }) = record.get() {
+            // The handshake has the place 0, and no bytes either.
+            let (is_own, is_end) = (self.connections.get(&connection)?.peer == to, len == 0 && begin > 0);
+            let contact = self.contact(connection)?;
+            contact.has_asked |= is_own && len > 0;
+            contact.was_closed_by_peer |= !is_own && is_end;
+            // A program can end its stream, and still wait for the answer.
+            if is_own && is_end && !contact.has_asked {
+                self.close(connection, now_ns);
+            }
+        } else if let Some(ConnectionEnded { connection, how, side: 0, .. }) = record.get() {
+            self.close(connection, now_ns)?.has_error |=
+                matches!(how, Ended::Refused | Ended::TimedOut | Ended::Reset);
+        }
+        Some(())
+    }
+
+    fn contact(&mut self, connection: u64) -> Option<&mut Contact> {
+        self.contacts.get_mut(self.connections.get(&connection)?)
+    }
+
+    fn hear(&mut self, connection: u64, now_ns: u64) -> Option<&mut Contact> {
+        let contact = self.contact(connection)?;
+        (contact.heard_ns, contact.has_error, contact.is_pending, contact.has_asked) =
+            (now_ns, false, false, false);
+        Some(contact)
+    }
+
+    fn close(&mut self, connection: u64, now_ns: u64) -> Option<&mut Contact> {
+        let contact = self.contacts.get_mut(&self.connections.remove(&connection)?)?;
+        (contact.open, contact.closed_ns) = (contact.open - 1, now_ns);
+        Some(contact)
+    }
+
+    fn has_failed(&self, services: &Services, route: Route, contact: &Contact) -> bool {
+        let until_ns = if contact.open > 0 { Handle::current().now_ns() } else { contact.closed_ns };
+        let is_silent = Duration::from_nanos(until_ns - contact.heard_ns) >= SHORTEST_TIMEOUT;
+        let ends = 1 << route.caller.0 | 1 << route.peer.0;
+        let is_struck =
+            self.strikes.iter().any(|strike| strike.nodes & ends != 0 && strike.until_ns > contact.heard_ns);
+        services.state.read(|state| {
+            // A database listens before it answers.
+            let is_recent =
+                |start_ns| Duration::from_nanos(contact.heard_ns.saturating_sub(start_ns)) < STABLE_AFTER;
+            let is_restarted = |start_ns| Some(start_ns) > state.ready_ns && is_recent(start_ns);
+            let is_away = state.running_since(route.peer).is_none_or(is_restarted);
+            // A program that has done without a port before the faults does not need it.
+            let is_usual = state.ready_ns.is_none()
+                || state.hosts.values().any(|host| host.usual_ports.contains(&route.port));
+            let is_waiting = contact.has_asked || !contact.was_answered;
+            let has_timed_out = is_silent && (contact.is_pending || is_struck || is_waiting && is_away);
+            is_usual && (contact.has_error || has_timed_out || contact.was_closed_by_peer && is_away)
+        })
+    }
+}
+
+fn calls(services: &Services) -> Rc<RefCell<Calls>> {
+    services.run.shared()
+}
+
+/// A new program starts on `node`.
+pub(super) fn forget(services: &Services, node: NodeId) {
+    let calls = calls(services);
+    calls.borrow_mut().contacts.retain(|route, _| route.caller != node);
+    calls.borrow_mut().connections.retain(|_, route| route.caller != node);
+}
+
+/// The hosts to which the program of `node` has tried to connect.
+pub(crate) fn called(services: &Services, node: NodeId) -> BTreeSet<NodeId> {
+    calls(services)
+        .borrow()
+        .contacts
+        .keys()
+        .filter(|route| route.caller == node)
+        .map(|route| route.peer)
+        .collect()
+}
+
+/// Whether it is failing to reach one of them, or to resolve the name of a stopped host.
+pub(super) fn miss(services: &Services, node: NodeId) -> Option<Miss> {
+    let calls = calls(services);
+    let calls = calls.borrow();
+    let contacts = || calls.contacts.iter().filter(|(route, _)| route.caller == node);
+    let failed = contacts().filter(|(route, contact)| calls.has_failed(services, **route, contact));
+    let how = |peer| match contacts().any(|(route, contact)| route.peer == peer && contact.was_answered) {
+        true => Miss::NoLongerAnswered,
+        false => Miss::NeverAnswered,
+    };
+    failed.map(|(route, _)| route.peer).chain(resolver::missed_peers(node)).map(how).min()
+}
+
+/// Whether one of them fails its health check now. Such a server may accept connections, and answer each request with an error.
+pub(super) async fn has_called_unhealthy(services: &Services, node: NodeId) -> bool {
+    let (world, cluster) = (Handle::current(), &services.cluster);
+    for peer in called(services, node).into_iter().filter_map(|peer| cluster.host(peer)) {
+        let is_running = services.state.read(|state| state.running_since(peer.node)).is_some()
+            && !world.is_paused(peer.node);
+        let Some(check) = cluster.service_of(peer).health.as_ref().filter(|_| is_running) else { continue };
+        let (owner, services) =
+            (Owner { node: peer.node, incarnation: world.incarnation(peer.node) }, services.clone());
+        let passes = world.spawn_on(owner, "health check", node.0.into(), async move {
+            health::probe(&services, services.cluster.host(owner.node).expect("it is a host")).await.is_ok()
+        });
+        if !matches!(timeout(check.timeout, passes).await, Ok(Ok(true))) {
+            return true;
+        }
+    }
+    false
+}
+
+/// Reads the trace for the functions of this module.
+pub(crate) struct CallObserver(pub(crate) Services);
+
+impl Invariant for CallObserver {
     fn name(&self) -> &'static str {
-        "activity"
+        "calls of services"
     }
 
     fn concerns(&self, kind: Kind) -> bool {
-        [FaultBegan::KIND, ConnectionStarted::KIND].contains(&kind)
+        let of_connections = [ConnectionStarted::KIND, ConnectionOpened::KIND, ConnectionEnded::KIND];
+        let of_flights = [FlightSent::KIND, FlightDelivered::KIND, FlightLost::KIND];
+        of_connections.contains(&kind)
+            || of_flights.contains(&kind)
+            || [FaultBegan::KIND, FaultEnded::KIND].contains(&kind)
     }
 
     fn observe(&mut self, view: &View<'_>, _found: &mut Findings) {
-        self.0.state.change_quietly(|state| {
-            for record in view.fresh() {
-                state.has_had_fault |=
-                    record.get::<FaultBegan>().is_some_and(|fault| fault.kind != hash_name(IDLE.as_str()));
-                if record
-                    .get::<ConnectionStarted>()
-                    .is_some_and(|connection| connection.to != u64::from(record.node.0))
-                {
-                    state.callers.insert(record.node);
-                }
-            }
-        });
+        let (calls, hosts) = (calls(&self.0), self.0.cluster.hosts.len() as u16);
+        for record in view.fresh() {
+            calls.borrow_mut().add(record, hosts);
+        }
     }
 }

@@ -3,51 +3,58 @@
 //! Ports on 127.0.0.1 do not count: no other host can use them, and entrypoints run temporary servers there. No connection is made,
 //! since a server need not survive a caller who says nothing.
 
-use std::time::Duration;
+use std::ops::RangeInclusive;
 
 use sim_io::NodeId;
 use sim_io::net::Tcp;
-use sim_io::time::{Instant, sleep};
 use sim_runtime::Handle;
 
-use super::state::{Services, State};
-
-/// A port counts if it is open twice, this far apart.
-const CONFIRMATION: Duration = Duration::from_secs(1);
-const FIRST_POLL: Duration = Duration::from_millis(10);
+use super::state::Services;
+use crate::model::cluster::Host;
+use crate::model::network::Mode;
 
 pub(crate) fn open(node: NodeId) -> Vec<u16> {
     Handle::current().device::<Tcp>().open_ports(node)
 }
 
 /// Notes the usual ports of all hosts.
-pub(crate) async fn remember(services: &Services) {
-    let before: Vec<_> = services.cluster.hosts.iter().map(|host| (host.node, open(host.node))).collect();
-    sleep(CONFIRMATION).await;
-    for (node, before) in before {
-        let ports = open(node).into_iter().filter(|port| before.contains(port)).collect();
-        services.change_host(node, |host| host.usual_ports = ports);
+pub(crate) fn remember(services: &Services) {
+    for host in &services.cluster.hosts {
+        services.state.change_quietly(|state| state.host(host.node).usual_ports = open(host.node));
     }
 }
 
-/// Returns at once if no ports were noted.
-pub(crate) async fn until_open_again(services: &Services, node: NodeId) {
-    let began = Instant::now();
-    while let Some(port) = services.state.read(|state| missing(state, node)) {
-        let trouble = format!(
-            "it listened on port {port} before the faults, and does not now{}",
-            services.last_lines(node)
-        );
-        services.change_host(node, |host| host.trouble = Some(trouble));
-        sleep(FIRST_POLL.max(began.elapsed() / 8)).await;
+/// The items of `ports` at which nothing listens. A host can publish those of others that share its network.
+pub(crate) fn unopened<'a>(services: &'a Services, host: &Host) -> Vec<&'a RangeInclusive<u16>> {
+    let (cluster, service) = (&services.cluster, services.cluster.service_of(host));
+    // An engine discards `ports` in the network of its machine.
+    if !matches!(service.connections.mode, Mode::Networks(_)) {
+        return Vec::new();
     }
+    let sharing =
+        cluster.hosts.iter().filter(|other| cluster.address_of(other.node) == cluster.address_of(host.node));
+    let open: Vec<u16> = sharing.flat_map(|other| open(other.node)).collect();
+    service.published.iter().filter(|ports| !open.iter().any(|port| ports.contains(port))).collect()
 }
 
-fn missing(state: &State, node: NodeId) -> Option<u16> {
-    let change = |node: NodeId| Change::new(&state.hosts[&node].usual_ports, &open(node));
-    let others =
-        || state.hosts.keys().filter(|other| **other != node).flat_map(|other| change(*other).opened);
-    change(node).lost(|port| others().any(|opened| opened == port))
+/// As in `port 80` or `ports 80, 90-99`.
+pub(crate) fn listed(ports: &[&RangeInclusive<u16>]) -> String {
+    let text = |range: &&RangeInclusive<u16>| match (range.start(), range.end()) {
+        (first, last) if first == last => first.to_string(),
+        (first, last) => format!("{first}-{last}"),
+    };
+    let noun = if matches!(ports, [one] if one.start() == one.end()) { "port" } else { "ports" };
+    format!("{noun} {}", ports.iter().map(text).collect::<Vec<_>>().join(", "))
+}
+
+/// A usual port on which it does not listen now.
+pub(super) fn closed(services: &Services, node: NodeId) -> Option<u16> {
+    services.state.read(|state| {
+        let change = |node: NodeId| Change::new(&state.hosts[&node].usual_ports, &open(node));
+        let others =
+            || state.hosts.keys().filter(|other| **other != node).flat_map(|other| change(*other).opened);
+        change(node).lost(|port| others().any(|opened| opened == port))
+    })
 }
 
 /// How the ports of a host differ from its usual ones.

@@ -8,7 +8,6 @@ use std::rc::Rc;
 
 use sim_io::{FaultKind, NodeId};
 use sim_runtime::trace::{Down, NodeDown};
-use sim_runtime::verdict::NOTE;
 use sim_runtime::{Handle, Owner};
 
 use super::state::Services;
@@ -69,10 +68,10 @@ impl Drop for NoteOfEnd {
 }
 
 /// A note for the evidence of a host that has failed. If no fault has ended one of its processes, it proposes to spare it all faults.
-pub(crate) fn how_to_spare(services: &Services, host: &Host) -> String {
+pub(crate) fn how_to_spare(services: &Services, host: &Host) -> Option<String> {
     let exposure = &services.cluster.test.faults.services[host.service];
     if exposure.struck.is_empty() || services.ready_ns().is_none() {
-        return String::new();
+        return None;
     }
     let strikes = services.run.shared::<Strikes>();
     let strikes = strikes.0.borrow();
@@ -85,8 +84,8 @@ pub(crate) fn how_to_spare(services: &Services, host: &Host) -> String {
     } else {
         spared.map(|fault| format!("no_{}", fault.name())).collect::<Vec<_>>().join(", ")
     };
-    format!(
-        "{NOTE}if `{}` is not what you test, spare it with `x-faultrun: {{faults: [{list}]}}`; that can also hide a bug of your own",
+    Some(format!(
+        "if `{}` is not what you test, spare it with `x-faultrun: {{faults: [{list}]}}`; that can also hide a bug of your own",
         services.cluster.service_of(host).name
-    )
+    ))
 }

@@ -5,13 +5,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sim_io::NodeId;
+use sim_process::{Activity, Explanation};
 use sim_runtime::device::DeviceApi;
 use sim_runtime::{Handle, Owner};
 
+use super::restarts::Restarts;
 use super::{Shared, status};
-use crate::model::Run;
 use crate::model::cluster::{Host, ServiceId};
 use crate::model::prepared::Prepared;
+use crate::model::{Run, pace};
+
+/// The start of a program costs about as much as so many system calls.
+const CALLS_PER_PROGRAM: u64 = 200;
 
 #[derive(Default)]
 pub(crate) struct State {
@@ -22,14 +27,43 @@ pub(crate) struct State {
     pub(crate) ready_ns: Option<u64>,
     pub(crate) has_faults: bool,
     pub(crate) healed_ns: Option<u64>,
-    /// Whether a fault has begun, and the hosts that have tried to connect to others. Only known without a client.
-    pub(crate) has_had_fault: bool,
-    pub(crate) callers: BTreeSet<NodeId>,
+    /// Whether an operator command has begun. It may have removed a server from its cluster.
+    pub(crate) has_had_command: bool,
+    /// When a host last became healthy, or the faults ended.
+    pub(crate) recovered_ns: u64,
+    /// If a host has failed again after the faults: the longest time for which one had been healthy before.
+    pub(crate) relapse: Option<Duration>,
+    pub(crate) watch: Watch,
+}
+
+/// How far the services have been watched since the load has ended.
+#[derive(Copy, Clone, PartialEq, Eq, Default)]
+pub(crate) enum Watch {
+    #[default]
+    NotBegun,
+    Running,
+    /// Each host must pass a check that begins at this time or later.
+    LastCheck(u64),
+    Passed,
+}
+
+/// Why a host is not healthy.
+#[derive(Clone)]
+pub(crate) enum Trouble {
+    Exit(Explanation),
+    FailedCheck(Explanation),
+    SlowCheck(Duration),
+    ClosedPort(u16),
 }
 
 impl State {
     pub(crate) fn host(&mut self, node: NodeId) -> &mut HostState {
         self.hosts.entry(node).or_default()
+    }
+
+    /// Notes that a host has failed after it was healthy for `time`.
+    pub(super) fn note_relapse(&mut self, time: Duration) {
+        self.relapse = self.relapse.max(self.healed_ns.map(|_| time));
     }
 
     /// When the program of a host was started, if it runs.
@@ -54,18 +88,23 @@ pub(crate) struct HostState {
     pub(crate) lost_process: Option<u32>,
     /// It has completed after the cluster was ready.
     pub(crate) has_left: bool,
-    /// It has exited with 0, is restarted, and has not become healthy since. Only set without a client.
+    /// It has ended as a job does, is restarted, and has not become healthy since.
     pub(crate) is_periodic: bool,
-    /// Where it listened before the faults. Only noted without a client.
+    /// Where it listened before the faults.
     pub(crate) usual_ports: Vec<u16>,
-    /// The time and the description of the last failure after which its policy restarted it.
-    pub(crate) last_failure: Option<(u64, String)>,
+    /// It has ended as a job does, at any time.
+    pub(crate) is_job: bool,
+    /// When the last check that it has passed began.
+    pub(crate) checked_ns: u64,
+    /// How often its checks have made it unhealthy again since the faults.
+    pub(crate) flaps: u32,
+    pub(crate) restarts: Restarts,
     /// The number of commands of `post_start` that have succeeded.
     pub(crate) finished_hooks: usize,
     /// The last incarnation with the old command.
     pub(crate) upgraded_from: Option<u32>,
     /// Its last exit or failed health check since it was healthy.
-    pub(crate) trouble: Option<String>,
+    pub(crate) trouble: Option<Trouble>,
 }
 
 /// The services of a cluster in one run.
@@ -106,6 +145,16 @@ impl Services {
         Duration::from_millis(self.run.config().timeout_ms)
     }
 
+    /// The time that a long outage adds to the limits after the faults.
+    pub(crate) fn outage_allowance(&self) -> Duration {
+        let lasted_ns = self.state.read(|state| state.healed_ns?.checked_sub(state.ready_ns?));
+        pace::outage_allowance(
+            &self.cluster.test,
+            self.recovery(),
+            Duration::from_nanos(lasted_ns.unwrap_or(0)),
+        )
+    }
+
     /// The hosts that should run, and are not healthy.
     pub(crate) fn unhealthy_hosts<'a>(&'a self, state: &'a State) -> impl Iterator<Item = &'a Host> {
         self.cluster.hosts.iter().filter(|host| {
@@ -135,8 +184,46 @@ impl Services {
         self.state.until(|state| self.unhealthy_hosts(state).next().is_none()).await;
     }
 
-    /// A note for the evidence of a failure; empty if the node has printed nothing.
-    pub(crate) fn last_lines(&self, node: NodeId) -> String {
+    /// Whether it had a port when the cluster was ready, or has passed its health check.
+    pub(crate) fn has_served(&self, host: &Host) -> bool {
+        let has_check = self.cluster.service_of(host).health.is_some();
+        self.ready_ns().is_some()
+            && self
+                .read_host(host.node, |known| has_check && known.was_healthy || !known.usual_ports.is_empty())
+    }
+
+    /// Whether this seed watches the services closely after the faults, whatever that costs. Seed 1 does, and every eighth.
+    pub(crate) fn is_thorough(&self) -> bool {
+        Handle::current().seed() % 8 == 1
+    }
+
+    /// What remains of a `limit` of the load that began at `from_ns`. It begins again when the services have recovered, so that they
+    /// get their own verdict first.
+    pub(crate) fn time_left(&self, from_ns: u64, limit: Duration) -> Duration {
+        self.state.read(|state| match state.watch {
+            Watch::Running | Watch::LastCheck(_) => limit,
+            Watch::NotBegun if self.unhealthy_hosts(state).next().is_some() => limit,
+            Watch::NotBegun => limit.saturating_sub(since(from_ns.max(state.recovered_ns))),
+            Watch::Passed => limit.saturating_sub(since(from_ns)),
+        })
+    }
+
+    /// A note for the evidence of a failure, if the node has printed anything.
+    pub(crate) fn last_lines(&self, node: NodeId) -> Option<String> {
         status::last_lines(&Handle::current(), node)
     }
+}
+
+/// The global time since `time_ns`; zero if that is still to come.
+pub(crate) fn since(time_ns: u64) -> Duration {
+    Duration::from_nanos(Handle::current().now_ns().saturating_sub(time_ns))
+}
+
+/// The cost of what these nodes have done since their boots, in system calls.
+pub(crate) fn work(nodes: impl IntoIterator<Item = NodeId>) -> u64 {
+    nodes
+        .into_iter()
+        .map(Activity::of)
+        .map(|activity| activity.calls + activity.programs * CALLS_PER_PROGRAM)
+        .sum()
 }

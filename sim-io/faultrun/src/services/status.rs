@@ -5,16 +5,51 @@
 use sim_io::NodeId;
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
+use sim_runtime::details::Details;
 use sim_runtime::device::Coverage;
 use sim_runtime::stacks::as_note;
-use sim_runtime::verdict::NOTE;
 
-use super::sparing::how_to_spare;
-use super::state::{Services, State};
+use super::state::{Services, State, Trouble};
 use crate::model::cluster::{Condition, Host};
 
-pub(crate) fn first_line(text: &str) -> &str {
-    text.lines().next().unwrap_or_default().trim_end_matches("; it printed:")
+/// What a run waits for when its time is up.
+pub(crate) struct Obstacle {
+    /// The shape of the failure is `subject: cause`. Up to the release bafe595, it was the subject.
+    pub(crate) subject: String,
+    pub(crate) cause: Option<String>,
+    pub(crate) details: Details,
+}
+
+impl Obstacle {
+    pub(crate) fn new(subject: &str, details: Details) -> Self {
+        Self { subject: subject.to_owned(), cause: None, details }
+    }
+}
+
+impl Trouble {
+    /// As the end of `sentence`.
+    pub(crate) fn details(&self, sentence: &str) -> Details {
+        match self {
+            Self::Exit(error) => error.to_details(format!("{sentence}: it exits with")),
+            Self::FailedCheck(error) => error.to_details(format!("{sentence}: its health check ends with")),
+            Self::SlowCheck(limit) => {
+                Details::new(format!("{sentence}: its health check takes more than {limit:?}"))
+            }
+            Self::ClosedPort(port) => Details::new(format!(
+                "{sentence}: it listened on port {port} before the faults, and does not now"
+            )),
+        }
+    }
+
+    /// For the shape of a failure.
+    pub(crate) fn kind(&self) -> String {
+        match self {
+            Self::Exit(error) => error.kind(),
+            Self::FailedCheck(error) => format!("its health check fails: {}", error.kind()),
+            Self::SlowCheck(_) => "its health check times out".to_owned(),
+            Self::ClosedPort(_) => "a port is closed".to_owned(),
+        }
+    }
 }
 
 pub(crate) fn of_host(services: &Services, host: &Host, state: &State) -> String {
@@ -25,7 +60,7 @@ pub(crate) fn of_host(services: &Services, host: &Host, state: &State) -> String
             None => "has not started".to_owned(),
         };
     };
-    let last = known.trouble.as_ref().map(|trouble| format!(": {}", first_line(trouble))).unwrap_or_default();
+    let last = known.trouble.as_ref().map(|trouble| trouble.details("").headline()).unwrap_or_default();
     if known.has_completed {
         "has exited with status 0".to_owned()
     } else if state.running_since(host.node).is_none() {
@@ -60,17 +95,17 @@ pub(crate) fn awaited_dependencies(services: &Services, host: &Host, state: &Sta
     (!all.is_empty()).then(|| format!("{} (`depends_on`)", all.join(", ")))
 }
 
-fn note(title: &str, lines: &[String]) -> String {
-    if lines.is_empty() { String::new() } else { format!("{NOTE}{title}:\n    {}", lines.join("\n    ")) }
+fn note(title: &str, lines: &[String]) -> Option<String> {
+    (!lines.is_empty()).then(|| format!("{title}:\n    {}", lines.join("\n    ")))
 }
 
-/// A note with the last lines of a node; empty if it has printed nothing.
-pub(crate) fn last_lines(world: &Handle, node: NodeId) -> String {
+/// A note with the last lines of a node, if it has printed any.
+pub(crate) fn last_lines(world: &Handle, node: NodeId) -> Option<String> {
     note(&format!("{} last printed", world.node_summary(node).name), &world.last_lines(node))
 }
 
 /// A note with the calls in which the processes of a node wait.
-pub(crate) fn waits(node: NodeId) -> String {
+pub(crate) fn waits(node: NodeId) -> Option<String> {
     note(
         &format!("the processes of {}", Handle::current().node_summary(node).name),
         &sim_process::waits_of(node),
@@ -78,7 +113,7 @@ pub(crate) fn waits(node: NodeId) -> String {
 }
 
 /// Notes with the refused calls of all nodes. Nodes with the same calls share one.
-pub(crate) fn refused_calls(world: &Handle) -> String {
+pub(crate) fn refused_calls(world: &Handle) -> Vec<String> {
     let mut groups: Vec<(Vec<String>, Vec<String>)> = Vec::new();
     for node in (1..world.node_count()).map(NodeId) {
         let (calls, name) = (world.calls_refused_to(node), world.node_summary(node).name);
@@ -89,49 +124,31 @@ pub(crate) fn refused_calls(world: &Handle) -> String {
         }
     }
     let note = |(calls, names): &(Vec<String>, Vec<String>)| {
-        format!("{NOTE}refused system calls (not simulated) of {}: {}", names.join(", "), calls.join(", "))
+        format!("refused system calls (not simulated) of {}: {}", names.join(", "), calls.join(", "))
     };
     groups.iter().map(note).collect()
 }
 
 /// Notes on a cluster that is not ready: the waits of the nodes that hold it up, and all refused calls.
-pub(crate) fn notes_on_start(services: &Services, of_load: Vec<NodeId>) -> String {
+pub(crate) fn notes_on_start(services: &Services, of_load: Vec<NodeId>) -> Vec<String> {
     const SHOWN_NODES: usize = 3;
     let hosts = services.unhealthy_nodes();
     let nodes = if hosts.is_empty() { of_load } else { hosts };
-    let waits = nodes.into_iter().map(waits).filter(|note| !note.is_empty()).take(SHOWN_NODES);
-    waits.collect::<String>() + &refused_calls(&Handle::current())
+    nodes.into_iter().filter_map(waits).take(SHOWN_NODES).chain(refused_calls(&Handle::current())).collect()
 }
 
-/// What the run waits for: as the shape of a failure, and in full.
-pub(crate) fn obstacle(services: &Services, state: &State) -> Option<(String, String)> {
-    let cluster = &services.cluster;
-    let has_started = |node: NodeId| state.hosts.get(&node).is_some_and(|host| host.has_started);
-    // Many applications are unhealthy only because their database is.
-    let has_excuse = |host: &Host| {
-        let is_needed =
-            |other: &Host| cluster.service_of(host).depends_on.iter().any(|(on, _)| *on == other.service);
-        !cluster.test.load.has_client() && services.unhealthy_hosts(state).any(is_needed)
-    };
-    let host =
-        services.unhealthy_hosts(state).min_by_key(|host| (!has_started(host.node), has_excuse(host)))?;
-    let trouble = match state.hosts.get(&host.node).and_then(|host| host.trouble.clone()) {
-        Some(trouble) => trouble,
-        None if has_started(host.node) => {
-            format!("it has passed no check{}", services.last_lines(host.node))
-        }
-        None => {
-            let awaited = awaited_dependencies(services, host, state);
-            format!("it waits for {}", awaited.as_deref().unwrap_or("`depends_on`"))
+/// A note on each host that has gone for good since the cluster was ready.
+pub(crate) fn absent(services: &Services) -> Vec<String> {
+    let note = |host: &Host| match services.read_host(host.node, |host| (host.is_lost, host.has_left)) {
+        (true, _) => Some(format!("{} was lost for good (`lost_host`)", host.name)),
+        (_, has_left) => {
+            has_left.then(|| format!("{} has exited with status 0, and is not restarted", host.name))
         }
     };
-    Some((
-        format!("{} is not healthy", cluster.service_of(host).name),
-        format!("{} is not healthy: {trouble}{}", host.name, how_to_spare(services, host)),
-    ))
+    services.cluster.hosts.iter().filter_map(note).collect()
 }
 
-/// Prints the notes of a run that has no summary. `suffix` says which run it is.
+/// The notes of a run that has no summary.
 pub(crate) fn notes(coverage: &Coverage) -> Vec<String> {
     let notes = coverage.counters().filter(|(counter, _)| matches!(counter, Counter::Note(_)));
     notes.map(|(counter, _)| counter.shown().to_string()).collect()

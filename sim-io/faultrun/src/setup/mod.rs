@@ -4,6 +4,7 @@ pub(crate) mod saved;
 mod simulation;
 mod prepare;
 mod first_start;
+mod survey;
 mod pilot;
 
 use std::sync::{Arc, OnceLock};

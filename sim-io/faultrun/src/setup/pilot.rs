@@ -1,32 +1,35 @@
 //! Fits the faults to the system. A pilot run measures when the cluster is ready and how long it takes to recover.
 //!
 //! ```text
-//!   ready ──► all hosts are killed ──► a write ──► one host is frozen ──► a write ──► .. the next host ──► idle
+//!   ready ──► survey ──► all hosts are killed ──► a write ──► one host is frozen ──► a write ──► .. the next host ──► idle
 //! ```
+//!
+//! A load can need a second run for the steps after the survey: see [`starts_again`].
 //!
 //! Invariant: the pace is a function of the file and the programs, and a timeline holds all that follows from it.
 
-use std::cell::Cell;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde::Deserialize;
+use serde_json::Value;
 use sim_cli::out::print_error;
 use sim_images::{Cache, Tree};
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{FaultKind, NodeId, Scenario};
-use sim_process::Activity;
 use sim_runtime::Handle;
+use sim_runtime::task::task;
 
 use super::saved::{Outcome, Runs};
-use super::simulation;
-use crate::judge::{self, deadlines};
+use super::{simulation, survey};
+use crate::judge::deadlines;
 use crate::load::{Context, Mode, Stage};
-use crate::model::cluster::{Cluster, Host, Load};
+use crate::model::cluster::{Cluster, Host, Load, Test};
 use crate::model::faults::Fault;
 use crate::model::pace::{LONGEST_CLIENT, Pace, SHORTEST_RECOVERY, duration};
 use crate::model::prepared::Prepared;
 use crate::model::template::pilot_seeds;
+use crate::services::state::{since, work};
 
 /// The pilot waits this long for a failover, which the system may not have.
 const LONGEST_FAILOVER: Duration = Duration::from_secs(10);
@@ -41,37 +44,40 @@ const IDLE_TIME: Duration = Duration::from_secs(5);
 /// The longest outage may cost the calls of so many pilot runs, or this number if that is more. One seed in four has an outage, which
 /// lasts half as long on average.
 const OUTAGE_BUDGET: (u64, u64) = (1, 15_000);
-/// The start of a program costs about as much as so many calls.
-const CALLS_PER_PROGRAM: u64 = 200;
 
 impl Pace {
     /// Runs the pilot. The error says why the cluster does not start.
     pub(crate) fn measure(cluster: &Arc<Prepared>, runs: &mut Runs) -> Result<Self, String> {
-        let seeds = pilot_seeds(cluster.test.load.templates());
-        let paces = seeds
-            .into_iter()
-            .map(|seed| Self::of_seed(cluster, seed, runs))
-            .collect::<Result<Vec<_>, _>>()?;
-        let longest = |time: fn(&Self) -> Duration| paces.iter().map(time).max().unwrap_or_default();
-        Ok(Self {
-            settled: longest(|pace| pace.settled),
-            ready: longest(|pace| pace.ready),
-            recovery: longest(|pace| pace.recovery),
-            duration: longest(|pace| pace.duration),
-            affordable: longest(|pace| pace.affordable),
-            has_stalled: paces.iter().any(|pace| pace.has_stalled),
-        })
+        let mut pace = Self::of_seed(cluster, 1, None, runs)?;
+        if starts_again(&cluster.test, &pace) {
+            // If a crash has ended the survey, it ends this run too, and the seeds report it.
+            pace = Self::of_seed(cluster, 1, Some(pace.clone()), runs).unwrap_or(pace);
+        }
+        for seed in pilot_seeds(cluster.test.load.templates()).into_iter().skip(1) {
+            let other = Self::of_seed(cluster, seed, Some(pace.clone()), runs)?;
+            pace.ready = pace.ready.max(other.ready);
+            pace.recovery = pace.recovery.max(other.recovery);
+            pace.duration = pace.duration.max(other.duration);
+            pace.affordable = pace.affordable.max(other.affordable);
+        }
+        Ok(pace)
     }
 
-    fn of_seed(cluster: &Arc<Prepared>, seed: u64, runs: &mut Runs) -> Result<Self, String> {
-        let measured = Arc::new(Mutex::new(None));
+    fn of_seed(
+        cluster: &Arc<Prepared>,
+        seed: u64,
+        surveyed: Option<Self>,
+        runs: &mut Runs,
+    ) -> Result<Self, String> {
+        let work_from_ms = surveyed.as_ref().map_or(0, |pace| pace.settled.as_millis() as u64);
+        let measured = Measured::default();
         let (pilot_cluster, result) = (cluster.clone(), measured.clone());
         let pilot = simulation::nodes(cluster, Mode::Pilot).faults_after(move |run| {
-            let (context, result) = (Context::new(&pilot_cluster, Mode::Pilot, &run), result.clone());
-            // A bug may end the pilot at any outage, so it reports after each.
-            pilot(context, move |pace| *result.lock().expect("no holder panics") = Some(pace))
+            pilot(Context::new(&pilot_cluster, Mode::Pilot, &run), surveyed.clone(), result.clone())
         });
-        let report = pilot.run_seed(seed);
+        let mut timeline = pilot.timeline(seed);
+        timeline.config.work_from_ms = work_from_ms;
+        let report = pilot.replay(&timeline);
         runs.note(&report);
         if let Some(failure) = report.findings.failures.iter().find(|failure| failure.is_from_machine()) {
             print_error(&format!(
@@ -80,8 +86,8 @@ impl Pace {
             ));
         }
         let keeps_failing =
-            report.findings.failures.iter().any(|failure| failure.property == judge::KEEPS_FAILING);
-        let pace = measured.lock().expect("no holder panics").filter(|_| !keeps_failing);
+            report.findings.failures.iter().any(|failure| failure.property == survey::KEEPS_FAILING);
+        let pace = measured.get().filter(|_| !keeps_failing);
         pace.ok_or_else(|| {
             report.findings.first().map(|failure| failure.evidence.clone()).unwrap_or_default()
         })
@@ -90,59 +96,89 @@ impl Pace {
 
 impl Outcome for Pace {
     fn save(&self, _: &Cache, _: &mut Vec<Tree>) -> Option<Value> {
-        let Self { settled, ready, recovery, duration, affordable, has_stalled } = self;
-        let times = [settled, ready, recovery, duration, affordable].map(|time| time.as_nanos() as u64);
-        Some(json!([times, has_stalled]))
+        serde_json::to_value(self).ok()
     }
 
     fn load(data: &Value, _: &[Tree], _: &Cluster) -> Option<Self> {
-        let time = |index: usize| data[0][index].as_u64().map(Duration::from_nanos);
-        Some(Self {
-            settled: time(0)?,
-            ready: time(1)?,
-            recovery: time(2)?,
-            duration: time(3)?,
-            affordable: time(4)?,
-            has_stalled: data[1].as_bool()?,
-        })
+        Self::deserialize(data).ok()
     }
 }
 
-async fn pilot(context: Context, report: impl Fn(Pace)) {
+/// The pace so far; `None` until the cluster is ready. A bug can end the pilot run at any step.
+#[derive(Clone, Default)]
+struct Measured(Arc<Mutex<Option<Pace>>>);
+
+impl Measured {
+    fn get(&self) -> Option<Pace> {
+        self.0.lock().expect("no holder panics").clone()
+    }
+
+    fn change(&self, test: &Test, change: impl FnOnce(&mut Pace)) {
+        change(self.0.lock().expect("no holder panics").get_or_insert_with(|| Pace::unmeasured(test)));
+    }
+}
+
+/// A load that has begun before the services had settled has not taken its usual time. And a workload is killed as soon as it is
+/// ready, when programs are most fragile.
+fn starts_again(test: &Test, surveyed: &Pace) -> bool {
+    match test.load {
+        Load::None => false,
+        Load::Templates(_) | Load::Program(_) => !surveyed.settled.is_zero(),
+        Load::Workload(..) => true,
+    }
+}
+
+async fn pilot(context: Context, surveyed: Option<Pace>, measured: Measured) {
     let (world, test) = (Handle::current(), &context.cluster.test);
     deadlines::start(&context).await;
-    let ready = Duration::from_nanos(world.now_ns());
-    let mut client_time = None;
-    let mut recovery = SHORTEST_RECOVERY;
-    let (settled, affordable) = (Cell::new(Duration::ZERO), Cell::new(UNMEASURED_OUTAGE));
-    let has_stalled = Cell::new(false);
-    let report = |recovery: Duration, client_time: Option<Duration>| {
-        let (settled, ready) = (settled.get(), ready + settled.get());
-        let recovery = Duration::from_millis(recovery.as_millis().next_multiple_of(100) as u64);
-        let duration = test.duration.or(client_time).unwrap_or_else(|| duration(test, recovery));
-        let duration = duration.max(Duration::from_millis(10));
-        report(Pace {
-            settled,
-            ready,
-            recovery,
-            duration,
-            affordable: affordable.get(),
-            has_stalled: has_stalled.get(),
+    let ready = since(0);
+    measured.change(test, |pace| (pace.ready, pace.affordable) = (ready, UNMEASURED_OUTAGE));
+    let load = task("time of the load").spawn(time_of_load(context.clone()));
+    if let Some(Pace { settled, lasting, .. }) = surveyed {
+        measured.change(test, |pace| (pace.settled, pace.lasting) = (settled, lasting));
+    } else {
+        if test.load.workload().is_some() {
+            drop(task("end of the writes").spawn(pause_after_write(context.clone())));
+        }
+        let report = |settled, lasting| {
+            measured.change(test, |pace| {
+                (pace.ready, pace.settled, pace.lasting) = (ready + settled, settled, lasting)
+            })
+        };
+        survey::run(&context.services, report).await;
+        if measured.get().is_some_and(|pace| starts_again(test, &pace)) {
+            return world.end_run();
+        }
+    }
+    measure_recovery(&context, load.await.ok().flatten(), &measured).await;
+    world.end_run();
+}
+
+/// `None` for a load that has no end of its own.
+async fn time_of_load(context: Context) -> Option<Duration> {
+    let (Load::Templates(_) | Load::Program(_), began) = (&context.cluster.test.load, Instant::now()) else {
+        return None;
+    };
+    _ = timeout(LONGEST_CLIENT, context.until_all_reach(Stage::Finished)).await;
+    Some(began.elapsed())
+}
+
+/// A minute of writes would cost as much as many seeds.
+async fn pause_after_write(context: Context) {
+    time_to_serve(&context, LONGEST_FAILOVER, false).await;
+    context.clients().for_each(|client| Handle::current().pause(client));
+}
+
+async fn measure_recovery(context: &Context, time_of_load: Option<Duration>, measured: &Measured) {
+    let (world, test) = (Handle::current(), &context.cluster.test);
+    let (has_workload, ready) = (test.load.workload().is_some(), since(0));
+    let report = |recovery: Duration, has_stalled| {
+        measured.change(test, |pace| {
+            pace.recovery = Duration::from_millis(recovery.as_millis().next_multiple_of(100) as u64);
+            let duration = test.duration.or(time_of_load).unwrap_or(duration(test, pace.recovery));
+            (pace.duration, pace.has_stalled) = (duration.max(Duration::from_millis(10)), has_stalled);
         });
     };
-    report(recovery, client_time);
-    if let Load::None = test.load {
-        let report = |time| {
-            settled.set(time);
-            report(recovery, None);
-        };
-        judge::watch_late_starts(&context.services, report).await;
-    } else if test.load.workload().is_none() {
-        let began = Instant::now();
-        let _ = timeout(LONGEST_CLIENT, context.until_all_reach(Stage::Finished)).await;
-        client_time = Some(began.elapsed());
-        report(recovery, client_time);
-    }
     // A mock need not survive a restart.
     let may_stop = |host: &&Host| {
         [FaultKind::Kill, FaultKind::PowerOff].iter().any(|kind| !test.faults.spares(*kind, host.service))
@@ -153,37 +189,28 @@ async fn pilot(context: Context, report: impl Fn(Pace)) {
     running.iter().for_each(|node| world.kill(*node, 0));
     running.iter().for_each(|node| world.boot(*node));
     // A restart that succeeds takes about as long as the start. One that fails can end the pilot run.
-    has_stalled.set(test.load.workload().is_some());
-    let estimate = if has_stalled.get() { ready.min(LONGEST_FAILOVER) } else { Duration::ZERO };
-    report(recovery.max(estimate), client_time);
-    let restart = time_to_serve(&context, test.recovery_timeout, true).await;
-    has_stalled.set(has_stalled.get() && restart.is_none());
-    recovery = recovery.max(restart.unwrap_or(estimate));
-    report(recovery, client_time);
-    for node in
-        running.iter().take(FROZEN_HOSTS).filter(|_| running.len() > 1 && test.load.workload().is_some())
-    {
+    let estimate = if has_workload { ready.min(LONGEST_FAILOVER) } else { Duration::ZERO };
+    report(SHORTEST_RECOVERY.max(estimate), has_workload);
+    let restart = time_to_serve(context, test.recovery_timeout, true).await;
+    let (mut recovery, has_stalled) =
+        (SHORTEST_RECOVERY.max(restart.unwrap_or(estimate)), has_workload && restart.is_none());
+    report(recovery, has_stalled);
+    for node in running.iter().take(FROZEN_HOSTS).filter(|_| running.len() > 1 && has_workload) {
         world.freeze(*node);
-        recovery = recovery.max(time_to_serve(&context, LONGEST_FAILOVER, false).await.unwrap_or_default());
-        report(recovery, client_time);
+        recovery = recovery.max(time_to_serve(context, LONGEST_FAILOVER, false).await.unwrap_or_default());
+        report(recovery, has_stalled);
         world.resume(*node);
         sleep(recovery / 2).await;
     }
     if test.faults.has(&Fault::LongOutage) && test.faults.longest_outage.is_none() {
-        affordable.set(affordable_idle_time(&context, before_kill).await);
-        report(recovery, client_time);
+        let affordable = affordable_idle_time(context, before_kill).await;
+        measured.change(test, |pace| pace.affordable = affordable);
     }
-    world.end_run();
-}
-
-/// The cost of what these nodes have done since their boots, in system calls.
-fn work(nodes: impl Iterator<Item = NodeId>) -> u64 {
-    nodes.map(Activity::of).map(|activity| activity.calls + activity.programs * CALLS_PER_PROGRAM).sum()
 }
 
 /// Stops the clients, and measures the hosts. `earlier` is the work of the pilot run before their last boot.
 async fn affordable_idle_time(context: &Context, earlier: u64) -> Duration {
-    let (world, of_hosts) = (Handle::current(), || work(context.run.processes().into_iter()));
+    let (world, of_hosts) = (Handle::current(), || work(context.run.processes()));
     context.clients().for_each(|client| world.pause(client));
     let before = of_hosts();
     let budget = ((earlier + before + work(context.clients())) * OUTAGE_BUDGET.0).max(OUTAGE_BUDGET.1);

@@ -13,6 +13,7 @@ use sim_io::fs::Side;
 use sim_io::time::timeout;
 use sim_io::{Category, Findings, Invariant, NodeId, Scenario, View};
 use sim_runtime::Handle;
+use sim_runtime::details::Details;
 use sim_runtime::trace::Kind;
 
 use super::saved::{Outcome, Runs, Steps, seed_of};
@@ -102,12 +103,16 @@ fn one(
     let report = snapshot.report.as_ref().expect("a snapshot has a report");
     runs.note(report);
     prepared.notes.extend(notes(&report.coverage));
-    let last_words = last_words.get().map_or("", String::as_str);
+    let with_notes = |text, waits| {
+        Details::new(text).notes(waits).notes(last_words.get().cloned().unwrap_or_default()).to_string()
+    };
     match (report.findings.first(), ended.get()) {
         (Some(failure), _) if failure.category == Category::Hung => {
-            Err(format!("hangs: {}{last_words}", failure.evidence))
+            Err(with_notes(format!("hangs: {}", failure.evidence), None))
         }
-        (Some(failure), _) => Err(format!("fails: {}: {}{last_words}", failure.property, failure.evidence)),
+        (Some(failure), _) => {
+            Err(with_notes(format!("fails: {}: {}", failure.property, failure.evidence), None))
+        }
         (None, Some(Ok(Ok(())))) => {
             prepared.disks.add(node, snapshot.disks.swap_remove(0).1);
             Ok(())
@@ -116,16 +121,16 @@ fn one(
             Err(format!("ends with {}{}", error_text(error), status::stacks(&report.coverage)))
         }
         (None, Some(Err(waits))) => {
-            Err(format!("does not end within {limit:?} (`start_timeout`){waits}{last_words}"))
+            Err(with_notes(format!("does not end within {limit:?} (`start_timeout`)"), waits.clone()))
         }
-        (None, None) => Err(format!("was stopped before its end{last_words}")),
+        (None, None) => Err(with_notes("was stopped before its end".to_owned(), None)),
     }
 }
 
 /// Keeps the last lines and the refused calls of the command, however its run ends.
 struct LastWords {
     world: Handle,
-    notes: Arc<OnceLock<String>>,
+    notes: Arc<OnceLock<Vec<String>>>,
 }
 
 impl Invariant for LastWords {
@@ -141,7 +146,7 @@ impl Invariant for LastWords {
 
     fn finish(&mut self, _view: &View<'_>, _found: &mut Findings) {
         let nodes = (1..self.world.node_count()).map(NodeId);
-        let lines: String = nodes.map(|node| status::last_lines(&self.world, node)).collect();
-        _ = self.notes.set(lines + &status::refused_calls(&self.world));
+        let lines = nodes.filter_map(|node| status::last_lines(&self.world, node));
+        _ = self.notes.set(lines.chain(status::refused_calls(&self.world)).collect());
     }
 }

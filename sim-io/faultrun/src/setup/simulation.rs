@@ -8,7 +8,7 @@ use sim_io::simulation::SimulationTimeline;
 
 use crate::faults;
 use crate::judge::{self, deadlines};
-use crate::load::workload::{history, probes};
+use crate::load::workload::history;
 use crate::load::{Context, Mode, status};
 use crate::model::cluster::Cluster;
 use crate::model::pace::Pace;
@@ -34,7 +34,6 @@ pub(super) fn whole(
     if let Some(workload) = test.load.workload() {
         simulation = simulation
             .operations(test.operations.into())
-            .probes(probes::definition(context.clone()))
             .observe(move |run, world| history::watch(context(run), workload, world));
     }
     let (hosts, clients) = (cluster.hosts.len() as u16, test.clients);
@@ -65,7 +64,6 @@ fn contexts(cluster: &Arc<Prepared>, mode: Mode) -> impl Fn(&Run) -> Context + C
 pub(crate) fn nodes(cluster: &Arc<Prepared>, mode: Mode) -> Simulation {
     let (test, context) = (&cluster.test, contexts(cluster, mode));
     let (of_host, of_client, named) = (context.clone(), context.clone(), cluster.clone());
-    let of_activity = context.clone();
     let network = devices::usual_network();
     // Shrinking tries these parameters in place of those of a timeline, so they have the rules.
     let rules = if mode == Mode::Test && test.load.workload().is_some() {
@@ -74,20 +72,13 @@ pub(crate) fn nodes(cluster: &Arc<Prepared>, mode: Mode) -> Simulation {
         Rules::Databases
     };
     let simulation = Simulation::with_parameters("cluster", Parameters { rules, ..Parameters::default() })
-        .processes(cluster.hosts.len() as u16, move |me| {
-            supervisor::run(of_host(&me).services, me.id, mode == Mode::Test)
-        })
+        .processes(cluster.hosts.len() as u16, move |me| supervisor::run(of_host(&me).services, me.id))
         .workloads(test.clients, move |me| judge::run(of_client(&me), me))
         .node_names(move |_, node| named.name_of(node))
         .observe(move |run, world| {
             Engine::install(context(run).services, &world.handle());
             status::describe_nodes(context(run), &world.handle());
-        })
-        .observe(move |run, world| {
-            let context = of_activity(run);
-            if !context.cluster.test.load.has_client() {
-                world.watch(peers::Activity(context.services));
-            }
+            world.attach(peers::CallObserver(context(run).services));
         })
         .network(if test.faults.is_empty() || mode == Mode::Pilot {
             network.without_faults()

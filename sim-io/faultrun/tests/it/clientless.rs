@@ -62,16 +62,6 @@ fn a_service_that_nobody_reaches_is_not_idle() {
 
 #[needs(socat)]
 #[test]
-fn a_slow_starter_must_listen_again_after_a_kill() {
-    let project = compose("\n  web: {command: sh -c 'sleep 20; mkdir lock && listen; sleep 1d'}");
-    let ended = project
-        .run(KILLS)
-        .expect(1, &["stuck: recovery", "web-1 is not healthy: it listened on port 80 before"]);
-    project.run(ended.reproduction()).expect(1, &["port 80", "File exists"]);
-}
-
-#[needs(socat)]
-#[test]
 #[ignore = "takes some seconds"]
 fn the_unhealthy_dependency_is_named_and_not_its_application() {
     let services = "
@@ -137,29 +127,6 @@ fn a_dependency_without_a_condition_has_a_head_start_and_no_more() {
     project
         .run("campaign --set DELAY=9")
         .expect(2, &["app-1 cannot start", "db-1 was not healthy yet; wait for it"]);
-}
-
-#[needs(socat)]
-#[test]
-#[ignore = "takes some seconds"]
-fn a_policy_hides_neither_a_crash_loop_nor_a_segmentation_fault() {
-    let after_restart = |then: &str, policy: &str| {
-        let command = format!("sh -c 'mkdir lock && listen; (listen) & sleep 3; kill $$!; {then}'");
-        compose(&format!("\n  s:\n    command: {command}\n    restart: {policy}\nx-faultrun: {{duration: 1s, recovery_timeout: 20s}}"))
-            .run(KILLS)
-    };
-    after_restart("exit 7", "always")
-        .expect(1, &["stuck: recovery", "s-1 is not healthy: it exits with exit status 7"]);
-    after_restart("kill -SEGV $$$$", "always").expect(1, &["crash: a server exited", "SIGSEGV"]);
-    after_restart("exit 0", "on-failure")
-        .expect(1, &["s-1 exits with exit status 0", "set `restart: always`"]);
-}
-
-#[test]
-fn a_job_that_its_policy_repeats_is_no_crash_loop() {
-    compose("\n  job: {command: sleep 1, restart: always}\nx-faultrun: {duration: 3s}")
-        .run("replay 1 --faults kill")
-        .expect(0, &["note: job exited by itself"]);
 }
 
 #[test]

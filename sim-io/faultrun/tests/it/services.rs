@@ -52,9 +52,9 @@ fn an_exit_fails_the_run_unless_the_policy_restarts_it() {
     with_server(once, "    restart: on-failure\n")
         .run(campaign)
         .expect(0, &["note: s exited by itself 1 time"]);
-    with_server(&once.replace("exit 4", "kill -SEGV $$$$"), "    restart: always\n")
+    with_server(&once.replace("exit 4", "kill -ABRT $$$$"), "    restart: always\n")
         .run(campaign)
-        .expect(0, &["note: s-1 was restarted after it died of SIGSEGV 1 time"]);
+        .expect(0, &["note: s-1 was restarted after it died of SIGABRT 1 time"]);
     with_server("sleep 3; exit 4", "    restart: on-failure:1\n")
         .run(campaign)
         .expect(1, &["a server exited"]);

@@ -159,7 +159,7 @@ x-faultrun: {client: sleep 1, faults: none, start_timeout: 3s}";
 fn prepare_that_does_not_end_says_why() {
     let project = cluster("exec cat /tmp/never", "prepare: {db: sh /cluster/db.sh}");
     let parts = [
-        "does not end within 60s",
+        "does not end within 300s",
         "openat on /tmp/never",
         "db-1 last printed:\n    recovering the log",
         "/proc/zoneinfo",

@@ -153,16 +153,17 @@ impl Reader<'_> {
         let retries =
             fields.read("retries", |retries| retries.count(u32::MAX))?.filter(|own| *own > 0).or(retries);
         let poll = time("start_interval")?.or(start_interval).or(interval);
-        let failures = interval.unwrap_or(DEFAULT_TIME).saturating_mul(retries.unwrap_or(3));
         Ok(Some(HealthCheck {
             test,
             is_of_image: own_test.is_none(),
-            interval: match image {
+            poll: match image {
                 Some(_) => poll.unwrap_or(DEFAULT_TIME).clamp(Duration::from_millis(1), LONGEST_IMAGE_POLL),
                 None => poll.unwrap_or(DEFAULT_POLL),
             },
             timeout: time("timeout")?.or(timeout).unwrap_or(DEFAULT_TIME),
-            allowance: time("start_period")?.or(start_period).unwrap_or_default().saturating_add(failures),
+            interval: interval.unwrap_or(DEFAULT_TIME),
+            retries: retries.unwrap_or(3),
+            start_period: time("start_period")?.or(start_period).unwrap_or_default(),
         }))
     }
 }

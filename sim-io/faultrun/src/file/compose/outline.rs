@@ -58,7 +58,12 @@ impl ServiceOutline {
     fn of(service: Value<'_>) -> Self {
         let items = |key| service.get(key).map(Value::items).unwrap_or_default();
         let mut ports = Vec::new();
-        for port in items("ports").into_iter().chain(items("expose")).filter_map(tcp_port) {
+        for port in items("ports")
+            .into_iter()
+            .chain(items("expose"))
+            .filter_map(service::tcp_ports)
+            .map(|ports| *ports.start())
+        {
             if !ports.contains(&port) {
                 ports.push(port);
             }
@@ -74,14 +79,4 @@ impl ServiceOutline {
         let depends_on = items("depends_on").into_iter().flat_map(names).collect();
         Self { name: service.key.to_owned(), ports, source, depends_on }
     }
-}
-
-/// Of an item such as `127.0.0.1:8080:80/tcp` or `{target: 80}`. A range counts as its first port.
-fn tcp_port(item: Value<'_>) -> Option<u16> {
-    let text = item.get("target").unwrap_or(item).text().ok()?;
-    let (ports, protocol) = text.split_once('/').unwrap_or((&text, "tcp"));
-    let protocol =
-        item.get("protocol").and_then(|given| given.text().ok()).unwrap_or_else(|| protocol.to_owned());
-    let port = ports.rsplit(':').next()?.split('-').next()?.parse().ok()?;
-    protocol.eq_ignore_ascii_case("tcp").then_some(port)
 }

@@ -1,5 +1,6 @@
 //! Reads one entry of `services`, with Compose's meaning of each key.
 
+use std::ops::RangeInclusive;
 use std::path::{Component, Path, PathBuf};
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use crate::file::syntax::value::{Dialect, Fields, Value};
 use crate::file::{Environment, Reader};
 use crate::model::cluster::{Restart, Service};
 
-const KEYS: [&str; 32] = [
+const KEYS: [&str; 33] = [
     "build",
     "command",
     "configs",
@@ -32,6 +33,7 @@ const KEYS: [&str; 32] = [
     "network_mode",
     "networks",
     "pid",
+    "ports",
     "post_start",
     "profiles",
     "pull_policy",
@@ -51,7 +53,7 @@ const KEYS: [&str; 32] = [
 const WITHOUT_EFFECT: &str = "annotations attach blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent \
     cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset credential_spec develop device_cgroup_rules dns dns_opt \
     dns_search domainname expose isolation label_file labels logging mac_address mem_limit mem_reservation mem_swappiness \
-    memswap_limit oom_kill_disable oom_score_adj pids_limit ports pre_stop privileged pull_refresh_after read_only \
+    memswap_limit oom_kill_disable oom_score_adj pids_limit pre_stop privileged pull_refresh_after read_only \
     runtime security_opt shm_size storage_opt sysctls tty ulimits userns_mode";
 
 /// Keys that need an image. The first has an effect also in a service that names none.
@@ -101,8 +103,20 @@ impl Reader<'_> {
             restart: deploy_restart.or(fields.read("restart", restart)?).unwrap_or(Restart::Never),
             stop_grace: fields.read("stop_grace_period", stop_grace)?,
             hostname: fields.read("hostname", host_name)?.flatten(),
+            published: fields
+                .get("ports")
+                .map(Value::items)
+                .unwrap_or_default()
+                .into_iter()
+                .filter_map(tcp_ports)
+                .collect(),
             ..Service::default()
         };
+        fields
+            .get("ports")
+            .filter(|_| service.published.is_empty())
+            .into_iter()
+            .for_each(|key| self.note_no_effect(key));
         let idle_keys: &[&str] = match image {
             Lookup::Found(image) => {
                 service.image = Some(image.clone());
@@ -282,6 +296,17 @@ pub(crate) fn or_leave_out(help: &str, service: &str) -> String {
     format!(
         "{help}\nhelp: to leave `{service}` out, give it `deploy: {{replicas: 0}}`, for example in an override file"
     )
+}
+
+/// The ports in the container of an item such as `127.0.0.1:8080:80/tcp`, `90-99` or `{target: 80}`.
+pub(super) fn tcp_ports(item: Value<'_>) -> Option<RangeInclusive<u16>> {
+    let text = item.get("target").unwrap_or(item).text().ok()?;
+    let (ports, protocol) = text.split_once('/').unwrap_or((&text, "tcp"));
+    let protocol =
+        item.get("protocol").and_then(|given| given.text().ok()).unwrap_or_else(|| protocol.to_owned());
+    let inner = ports.rsplit(':').next()?;
+    let (first, last) = inner.split_once('-').unwrap_or((inner, inner));
+    protocol.eq_ignore_ascii_case("tcp").then_some(first.parse().ok()?..=last.parse().ok()?)
 }
 
 fn stop_grace(value: Value<'_>) -> Result<Duration> {

@@ -58,6 +58,10 @@ pub(super) const KEYS: [&str; 31] = [
     "workload",
 ];
 
+/// The default limits. Services can be slow to start, and an engine's delays between restarts grow to a minute.
+const SERVICE_SECONDS: u64 = 300;
+const CLIENT_SECONDS: u64 = 60;
+
 const FIRST_STARTS: [(&str, FirstStarts); 3] =
     [("mixed", FirstStarts::Mixed), ("saved", FirstStarts::Saved), ("fresh", FirstStarts::Fresh)];
 
@@ -100,8 +104,7 @@ impl Reader<'_> {
                 help,
             ));
         }
-        // Files that were written for an engine have slow starts, and its delays between restarts grow to a minute.
-        let patience = if client.is_some() { 60 } else { 300 };
+        let patience = if client.is_some() { CLIENT_SECONDS } else { SERVICE_SECONDS };
         let mut reads = Vec::new();
         for path in fields.get("reads").map(Value::items).unwrap_or_default() {
             let real = path.real_path(&path.text()?);
@@ -166,7 +169,8 @@ impl Reader<'_> {
                 .read("hanging_calls", |choice| choice.choice(&[("fail", false), ("allow", true)]))?
                 .unwrap_or(false),
             max_latency,
-            start_timeout: limit("start_timeout", patience)?,
+            start_timeout: limit("start_timeout", SERVICE_SECONDS)?,
+            health_timeout: limit("recovery_timeout", SERVICE_SECONDS)?,
             recovery_timeout: limit("recovery_timeout", patience)?,
             environment,
         })

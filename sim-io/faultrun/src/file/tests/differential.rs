@@ -159,7 +159,7 @@ fn ours(cluster: &Cluster) -> Json {
             "working_dir": service.working_dir,
             "restart": restart,
             "grace": service.stop_grace.map(|grace| grace.as_micros()),
-            "health": health.map(|check| (&check.test, check.interval.as_micros(), check.timeout.as_micros())),
+            "health": health.map(|check| (&check.test, check.poll.as_micros(), check.timeout.as_micros())),
         })
     };
     let running = cluster.services.iter().filter(|service| !service.is_spare);

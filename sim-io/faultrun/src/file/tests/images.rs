@@ -62,7 +62,11 @@ fn a_health_check_inherits_each_value() {
     folder.add_image("i", &json!({"Cmd": ["cmd"], "Shell": ["bash", "-c"], "Healthcheck": check}));
     let described = |keys: &str| {
         let check = folder.service(&format!("healthcheck: {{{keys}}}")).health?;
-        Some(format!("{} {:?}", check.test.join(" "), [check.interval, check.timeout, check.allowance]))
+        Some(format!(
+            "{} {:?}",
+            check.test.join(" "),
+            [check.poll, check.timeout, check.start_period + check.interval * check.retries]
+        ))
     };
     assert_eq!(described("").as_deref(), Some("probe [2s, 1s, 8s]"));
     assert_eq!(described("interval: 1m, retries: 0").as_deref(), Some("probe [5s, 1s, 240s]"));

@@ -110,14 +110,15 @@ fn zero_is_the_default_and_long_times_are_valid() {
     let health = a.health.as_ref().unwrap();
     assert_eq!(health.test, ["sh", "-c", "a", "b"]);
     assert_eq!(
-        [health.interval, health.timeout, health.allowance].map(|time| time.as_millis()),
+        [health.poll, health.timeout, health.start_period + health.interval * health.retries]
+            .map(|time| time.as_millis()),
         [250, 30_000, 7_290_000]
     );
     assert_eq!(
         ([a.restart, b.restart], a.stop_grace),
         ([Restart::OnFailure(None); 2], Some(Duration::from_secs(86_400)))
     );
-    assert_eq!(b.health.as_ref().unwrap().interval, health.interval);
+    assert_eq!(b.health.as_ref().unwrap().poll, health.poll);
     assert_noted(&cluster, "shortened to 24h");
     assert_noted(&cluster, "`b` is checked every 250 ms");
 }

@@ -125,7 +125,9 @@ fn keys_have_the_meaning_of_compose() {
     assert_eq!(cluster.fill(&db.environment["SELF"], NodeId(2)), "db-2 2 10.0.0.2 db-1,db-2 {other}");
     assert_eq!((db.restart, web.restart), (Restart::OnFailure(Some(2)), Restart::Never));
     let health = db.health.as_ref().unwrap();
-    assert_eq!((&health.test[2][..], health.allowance), ("true", Duration::from_secs(185)));
+    assert_eq!((&health.test[2][..], health.retries), ("true", 2));
+    assert_eq!([health.interval, health.start_period], [90, 5].map(Duration::from_secs));
+    assert_eq!(db.published, [80..=80]);
     assert_eq!(web.environment.keys().collect::<Vec<_>>(), ["A", "LEVEL", "PATH"]);
     assert_eq!((&web.environment["A"][..], &web.depends_on[..]), ("b=c", &[(0, Condition::Healthy)][..]));
     let volumes: Vec<_> = web
@@ -140,7 +142,7 @@ fn keys_have_the_meaning_of_compose() {
         "{hosts}"
     );
     assert_eq!(cluster.fill("{server} {servers}", NodeId(5)), "web-1 web-1");
-    assert_eq!(cluster.notes[0], "keys without effect: ports, resources");
+    assert_eq!(cluster.notes[0], "keys without effect: resources");
     assert!(cluster.notes[1].starts_with("$LEVEL comes from the environment"), "{:?}", cluster.notes);
     let kinds = cluster.test.faults.plan().kinds;
     assert_eq!(

@@ -11,9 +11,10 @@ use sim_io::checks::Invocation;
 use sim_io::checks::histories::Kind;
 use sim_io::fs::{Disks, FSYNC_IN_FLIGHT};
 use sim_io::probe::{ACKNOWLEDGED_DURING_SYNC, Moment, point};
-use sim_io::time::sleep;
+use sim_io::time::{Instant, sleep};
 use sim_io::{NodeId, Phase, select};
 use sim_runtime::counter::Counter;
+use sim_runtime::details::Details;
 use sim_runtime::probe::is_window_open;
 use sim_runtime::rng::{Stream, mix};
 use sim_runtime::{Handle, Owner};
@@ -21,7 +22,7 @@ use sim_runtime::{Handle, Owner};
 use super::open_calls;
 use super::probes::{Access, Request, Requests};
 use super::session::{Outcome, Session, Silence};
-use crate::load::Context;
+use crate::load::{Context, retry_pause};
 use crate::model::Node;
 use crate::model::cluster::Cluster;
 use crate::model::workload::{Operation, Slot, Workload};
@@ -83,6 +84,7 @@ impl<'a> Driver<'a> {
     /// Repeats the first requests until they show that the server is set up. They are not in the history.
     pub(super) async fn until_served(&mut self) {
         let requests = self.workload.first_requests(Handle::current().seed());
+        let began = Instant::now();
         loop {
             let mut is_served = true;
             for request in &requests {
@@ -104,7 +106,7 @@ impl<'a> Driver<'a> {
             if is_served {
                 return;
             }
-            self.pause(RETRY).await;
+            self.pause(retry_pause(RETRY, began.elapsed())).await;
         }
     }
 
@@ -280,14 +282,17 @@ impl<'a> Driver<'a> {
 
     /// For the evidence of a run that gets stuck.
     fn keep_trouble(&self, operation: &Operation, outcome: &Outcome) {
-        let end = match outcome {
-            Outcome::Ok(_) => None,
-            Outcome::Fail(reason) => Some(format!("fail: {reason}")),
-            Outcome::Info(reason) => Some(format!("info: {reason}")),
-            Outcome::Unanswered(silence) => Some(format!("info: {}", silence.in_full())),
+        let ends_as = |kind, reason: &str| {
+            format!("`{}` ends as {kind}: {reason}", operation.request())
+                .trim_end_matches([':', ' '])
+                .to_owned()
         };
-        let trouble =
-            end.map(|end| format!("`{}` ends as {}", operation.request(), end.trim_end_matches([':', ' '])));
+        let trouble = match outcome {
+            Outcome::Ok(_) => None,
+            Outcome::Fail(reason) => Some(Details::new(ends_as("fail", reason))),
+            Outcome::Info(reason) => Some(Details::new(ends_as("info", reason))),
+            Outcome::Unanswered(silence) => Some(silence.in_full(&ends_as("info", ""))),
+        };
         self.context.change_client(self.me.id, |client| {
             client.trouble = trouble;
             client.has_timed_out = matches!(outcome, Outcome::Unanswered(Silence::TimedOut(_)));

@@ -15,12 +15,12 @@ use sim_io::checks::histories::Anomaly;
 use sim_io::time::{Instant, sleep};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
-use sim_runtime::verdict::NOTE;
+use sim_runtime::details::Details;
 
 use super::driver::{Driver, RETRY};
 use crate::model::pace;
 use crate::model::workload::{Operation, Workload};
-use crate::services::{dead_calls, supervisor};
+use crate::services::{dead_calls, status};
 
 const NO_CHOICE: Counter<'_> =
     Counter::Note("the final reads of a run may have missed servers, because `client` has no `{server}`");
@@ -62,11 +62,13 @@ async fn read_all(driver: &mut Driver<'_>, began: Instant) {
             &context.state.read(|state| state.ledger.lost_appends(workload, &result))[..]
         {
             let (name, count) = (context.cluster.name_of(server), lost.len());
-            let note = context.state.read(|state| state.overdue.clone()).unwrap_or_default();
+
             let evidence = format!(
-                "lost: the append of {first} was committed, but the final read at {name} lacks it ({count} lost){note}"
+                "lost: the append of {first} was committed, but the final read at {name} lacks it ({count} lost)"
             );
-            Handle::current().fail(Category::Invariant, "durability", Anomaly::LOST, evidence);
+            let details =
+                Details::new(evidence).on(server).notes(context.state.read(|state| state.overdue.clone()));
+            Handle::current().fail_with(Category::Invariant, "durability", Anomaly::LOST, details);
         }
     }
     if late > 0 {
@@ -107,20 +109,22 @@ async fn until_complete(
         if shortfall.writes == 0 || shortfall.is_explained && age >= settle {
             return result;
         }
-        if age >= limit {
+        // A worker that is slow to recover has not lost its jobs.
+        let end = limit.max(age + context.services.time_left(0, context.patience()));
+        if age >= end {
             let name = context.cluster.name_of(driver.server());
             let lack = match workload {
                 Workload::Jobs { .. } => "accepted jobs had still not run".to_owned(),
                 _ => format!("{name} still lacked acknowledged writes"),
             };
             let note = format!(
-                "{NOTE}lost, not late: {lack} after {limit:?} (`settle` and {})",
+                "lost, not late: {lack} after {limit:?} (`settle` and {})",
                 context.source_of_patience()
             );
-            if context.state.read(|state| state.overdue.is_none()) {
-                let note = note + &supervisor::absent(&context.services);
+            if context.state.read(|state| state.overdue.is_empty()) {
+                let notes = [vec![note], status::absent(&context.services)].concat();
                 let dead_call = dead_calls::note(&context.services);
-                context.state.change(|state| (state.overdue, state.dead_call) = (Some(note), dead_call));
+                context.state.change(|state| (state.overdue, state.dead_call) = (notes, dead_call));
             }
             return result;
         }
@@ -128,7 +132,7 @@ async fn until_complete(
             (age * 3 / 2).max(age + RETRY).min(settle)
         } else {
             missing_after_settle = shortfall.writes;
-            (age * 2).max(age + RETRY).min(limit)
+            (age * 2).max(age + RETRY).min(end)
         };
         let pause = next.saturating_sub(began.elapsed());
         context.allow(pause);

@@ -50,12 +50,16 @@ impl<I: Invariant> Invariant for Check<I> {
     fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
         let known = found.failures.len();
         self.history.finish(view, found);
-        for failure in found.failures[known..].iter_mut().filter(|failure| Anomaly::is_loss(&failure.shape)) {
-            failure.evidence.extend(self.context.state.read(|state| state.overdue.clone()));
-            let dead_call = self.context.state.read(|state| state.dead_call.clone());
-            if let Some(note) = dead_call.filter(|_| failure.shape != Anomaly::LOST) {
-                failure.shape += dead_calls::SHAPE;
-                failure.evidence += &note;
+        for index in known..found.failures.len() {
+            let shape = &mut found.failures[index].shape;
+            if Anomaly::is_loss(shape) {
+                let (overdue, dead_call) =
+                    self.context.state.read(|state| (state.overdue.clone(), state.dead_call.clone()));
+                let dead_call = dead_call.filter(|_| shape != Anomaly::LOST);
+                if dead_call.is_some() {
+                    *shape += dead_calls::SHAPE;
+                }
+                found.amend(index, |details| details.notes(overdue).notes(dead_call));
             }
         }
         tally::counters(&self.context).into_iter().for_each(|(name, count)| view.count(name, count));

@@ -10,15 +10,16 @@
 
 use std::time::Duration;
 
-use sim_io::time::sleep;
+use sim_io::time::{sleep, timeout};
 use sim_io::{Category, NodeId, select};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
+use sim_runtime::details::Details;
 use sim_runtime::task::task;
-use sim_runtime::verdict::NOTE;
 
 use super::session::Program;
 use crate::load::Context;
+use crate::load::state::State;
 use crate::model::workload::Operation;
 
 /// Programs that one client keeps at a time. Each takes memory, and in a long outage every call can time out.
@@ -64,7 +65,11 @@ pub(super) fn keep(
     drop(task("open call").key(sent_ns).spawn(async move {
         let deadline = async {
             context.services.state.until(|state| state.healed_ns.is_some()).await;
-            sleep(time_left(&context, sent_ns)).await;
+            while let left = time_left(&context, sent_ns)
+                && !left.is_zero()
+            {
+                sleep(left).await;
+            }
         };
         let is_overdue = select! {
             () = program.returns() => false,
@@ -92,7 +97,7 @@ fn open(calls: &[OpenCall]) -> usize {
 /// After the faults: how long a call that was sent at `sent_ns` may still take.
 fn time_left(context: &Context, sent_ns: u64) -> Duration {
     let from_ns = context.services.healed_ns().unwrap_or_default().max(sent_ns);
-    context.patience().saturating_sub(Duration::from_nanos(Handle::current().now_ns() - from_ns))
+    context.services.time_left(from_ns, context.patience())
 }
 
 /// The node of `client` has started. The programs that it had kept have ended with it.
@@ -110,13 +115,12 @@ pub(super) fn forget(context: &Context, client: NodeId) {
 ///
 /// That is left to the end because a cluster that answers nothing at all is better described by `deadlines`.
 pub(super) async fn judge(context: &Context, client: NodeId) {
-    let Some(newest_ns) =
-        context.state.read(|state| Some(state.clients.get(&client)?.open_calls.last()?.sent_ns))
-    else {
-        return;
-    };
-    context.allow(time_left(context, newest_ns));
-    context.state.until(|state| open(&state.clients[&client].open_calls) == 0).await;
+    let have_ended = |state: &State| open(&state.clients[&client].open_calls) == 0;
+    while !context.state.read(have_ended) {
+        // Services that are slow to recover extend their time.
+        context.allow(context.patience());
+        _ = timeout(context.patience(), context.state.until(have_ended)).await;
+    }
     let Some(call) = context
         .state
         .read(|state| Some(state.clients[&client].open_calls.first()?.describe(context, client)))
@@ -124,27 +128,29 @@ pub(super) async fn judge(context: &Context, client: NodeId) {
         return;
     };
     let evidence = format!(
-        "a call never returns: {call}, although it had {:?} without faults ({}){NOTE}a call without a timeout waits for \
-         ever if its peer vanishes, as in a power loss. Give it one; to accept such calls, set `hanging_calls: allow` in `x-faultrun`",
+        "a call never returns: {call}, although it had {:?} without faults ({})",
         context.patience(),
         context.source_of_patience()
     );
-    Handle::current().fail(
+    let advice = "a call without a timeout waits for ever if its peer vanishes, as in a power loss. Give it one; to accept such calls, \
+                  set `hanging_calls: allow` in `x-faultrun`";
+    Handle::current().fail_with(
         Category::Stuck,
         "calls return",
         &context.cluster.with_kind("no answer", client),
-        evidence,
+        Details::new(evidence).on(client).advice([advice.to_owned()]),
     );
 }
 
-/// A note for a run that is stuck, since a kept program can hold locks. Empty if no call from the time of the faults is open.
-pub(crate) fn note(context: &Context) -> String {
+/// A note for a run that is stuck, since a kept program can hold locks. `None` if no call from the time of the faults is open.
+pub(crate) fn note(context: &Context) -> Option<String> {
     context.state.read(|state| {
-        let mut calls = state.clients.iter().filter_map(|(node, client)| Some((*node, client.open_calls.first()?)));
-        let Some((client, call)) = calls.find(|(_, call)| Some(call.sent_ns) < context.services.healed_ns()) else {
-            return String::new();
-        };
+        let mut calls =
+            state.clients.iter().filter_map(|(node, client)| Some((*node, client.open_calls.first()?)));
+        let (client, call) = calls.find(|(_, call)| Some(call.sent_ns) < context.services.healed_ns())?;
         let call = call.describe(context, client);
-        format!("{NOTE}{call}. Its program was kept; with `hanging_calls: allow`, it is killed at `operation_timeout`")
+        Some(format!(
+            "{call}. Its program was kept; with `hanging_calls: allow`, it is killed at `operation_timeout`"
+        ))
     })
 }

@@ -12,11 +12,12 @@ use sim_io::sync::mpsc::{Receiver, bounded};
 use sim_io::time::{Instant, sleep};
 use sim_io::{Category, NodeId, select};
 use sim_process::{Explanation, Process, Stdin};
+use sim_runtime::details::Details;
 
 use crate::load::Context;
 use crate::model::workload::{Operation, Workload};
 use crate::services::give_up;
-use crate::services::launch::{client_of, error_text, exit_without_error};
+use crate::services::launch::{client_of, error_text};
 
 /// More output without a line break is taken for a line.
 const MAX_LINE_BYTES: usize = 16 << 20;
@@ -67,12 +68,14 @@ pub(super) enum Silence {
 }
 
 impl Silence {
-    /// With the output of the client.
-    pub(super) fn in_full(&self) -> String {
+    /// As the end of `sentence`, with the output of the client.
+    pub(super) fn in_full(&self, sentence: &str) -> Details {
         match self {
-            Self::Ended(error) => format!("the client ended with {error}"),
-            Self::TimedOut(_) => format!("{} (`operation_timeout`)", self.in_brief()),
-            Self::Closed => self.in_brief(),
+            Self::Ended(error) => error.to_details(format!("{sentence}: the client ended with")),
+            Self::TimedOut(_) => {
+                Details::new(format!("{sentence}: {} (`operation_timeout`)", self.in_brief()))
+            }
+            Self::Closed => Details::new(format!("{sentence}: {}", self.in_brief())),
         }
     }
 
@@ -200,7 +203,7 @@ impl Session {
         let (line, goes_on) = select! {
             line = program.answers.recv() => (line.ok_or(Silence::Closed), true),
             ended = &mut program.process => {
-                let error = ended.err().map_or_else(exit_without_error, |error| error_text(&error));
+                let error = ended.err().map_or(Explanation::of_success(&[]), |error| error_text(&error));
                 (program.answers.try_recv().ok_or(Silence::Ended(error)), false)
             },
             () = timer => (Err(Silence::TimedOut(limit)), false),
@@ -243,7 +246,12 @@ impl Session {
 
     async fn reject(&self, complaint: String) -> Outcome {
         let evidence = format!("{} {complaint}", self.context.cluster.client_title(self.node));
-        give_up(Category::Crash, "invalid answer of the client", "protocol", evidence);
+        give_up(
+            Category::Crash,
+            "invalid answer of the client",
+            "protocol",
+            Details::new(evidence).on(self.node),
+        );
         pending().await
     }
 }

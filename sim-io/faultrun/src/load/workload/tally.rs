@@ -6,6 +6,7 @@ use sim_cli::planned;
 use sim_io::{Category, Phase};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
+use sim_runtime::details::Details;
 
 use crate::load::Context;
 use crate::model::workload::{Operation, Workload};
@@ -64,11 +65,11 @@ pub(crate) fn judge(context: &Context) {
     {
         let evidence =
             format!("only {acknowledged} of {sent} writes were acknowledged before the faults ended");
-        Handle::current().fail(
+        Handle::current().fail_with(
             Category::Idle,
             "acknowledged writes",
             "too few",
-            evidence + &devices::slow_settings(&context.services),
+            Details::new(evidence).notes(devices::slow_settings(&context.services)),
         );
     }
 }

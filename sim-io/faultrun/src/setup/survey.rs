@@ -1,0 +1,70 @@
+//! The first part of the pilot run. It learns, without any fault, when the services have settled, and which of them keep running.
+
+use std::time::Duration;
+
+use sim_io::time::{Instant, sleep};
+use sim_io::{NodeId, select};
+
+use crate::judge::deadlines::end_as_stuck;
+use crate::judge::services::{WATCH_CALLS, overdue, wait_while_cheap};
+use crate::model::cluster::Host;
+use crate::services::exits::OBSERVED;
+use crate::services::state::since;
+use crate::services::{Services, ports};
+
+const POLL: Duration = Duration::from_millis(250);
+
+/// The property of a pilot run in which a service still fails when `start_timeout` is over.
+pub(super) const KEEPS_FAILING: &str = "a server keeps failing";
+
+/// Watches a cluster that is ready. `report` gets the time from which runs can begin, where zero means at once, and the lasting hosts.
+/// A crash ends the pilot run, so it reports all the time.
+pub(super) async fn run(services: &Services, report: impl Fn(Duration, Vec<NodeId>)) {
+    let settled = select! {
+        settled = until_quiet(services, &report) => settled,
+        obstacle = overdue(services, services.cluster.test.start_timeout) => {
+            let name = obstacle.details.node.map(|node| services.cluster.name_of(node)).unwrap_or_default();
+            end_as_stuck(KEEPS_FAILING, &format!("{name} keeps failing; at `start_timeout`, "), obstacle, Vec::new());
+            std::future::pending().await
+        },
+    };
+    ports::remember(services);
+    report(settled, lasting(services, |host| services.has_served(host)));
+    // Only time tells a worker from a long job.
+    if !lasting(services, |host| !services.has_served(host)).is_empty() {
+        wait_while_cheap(services, WATCH_CALLS).await;
+    }
+    report(settled, lasting(services, |_| true));
+}
+
+/// Returns the time of the last change, when no port has opened or closed and no program has ended for a minute.
+async fn until_quiet(services: &Services, report: &impl Fn(Duration, Vec<NodeId>)) -> Duration {
+    let of_host = |host: &Host| {
+        (
+            ports::open(host.node),
+            services.read_host(host.node, |host| (host.has_completed, host.restarts.failures)),
+        )
+    };
+    let look =
+        || (services.unhealthy_nodes(), services.cluster.hosts.iter().map(of_host).collect::<Vec<_>>());
+    let (began, limit) = (Instant::now(), OBSERVED + services.cluster.test.start_timeout);
+    let (mut seen, mut settled, mut changed) = (look(), Duration::ZERO, began);
+    while changed.elapsed() < OBSERVED && began.elapsed() < limit || !services.unhealthy_nodes().is_empty() {
+        // Other seeds take somewhat longer.
+        let next = (since(0) + POLL) * 11 / 10;
+        report(next, lasting(services, |host| services.has_served(host)));
+        sleep(POLL).await;
+        if let now = look()
+            && now != seen
+        {
+            (seen, settled, changed) = (now, next, Instant::now());
+        }
+    }
+    settled
+}
+
+/// Those of the hosts that `fit` which run, and have never ended as a job does.
+fn lasting(services: &Services, fits: impl Fn(&Host) -> bool) -> Vec<NodeId> {
+    let hosts = services.running_hosts().filter(|host| fits(host)).map(|host| host.node);
+    hosts.filter(|node| !services.read_host(*node, |host| host.is_job)).collect()
+}

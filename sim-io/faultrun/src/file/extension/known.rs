@@ -35,8 +35,6 @@ pub(in crate::file) fn masked(pattern: &str, secrets: &Secrets) -> String {
 
 /// How a cluster file marks the failures with this pattern.
 pub(crate) fn advice(pattern: &str) -> String {
-    // The kind of an exit keeps these words, since released patterns have them. A pattern may be any part of it.
-    let pattern = pattern.strip_suffix(" it printed").unwrap_or(pattern);
     format!("add `known: [{}]` to `x-faultrun`", yaml_text(pattern))
 }
 

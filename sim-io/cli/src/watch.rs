@@ -35,6 +35,7 @@ enum OnSignal {
 
 struct Activity {
     name: String,
+    began: Instant,
     on_signal: OnSignal,
     /// The age at which a run is shown.
     first_after: Duration,
@@ -81,6 +82,12 @@ pub(crate) fn until_interrupted<T>(name: &str, work: impl FnOnce() -> T) -> T {
     work()
 }
 
+/// Whether the innermost activity has taken so long that the user gets news of it.
+pub(crate) fn is_slow() -> bool {
+    !IS_QUIET.load(Ordering::Relaxed)
+        && activities().last().is_some_and(|last| last.began.elapsed() >= last.first_after)
+}
+
 struct Watch {
     _interception: Option<Interception>,
 }
@@ -91,6 +98,7 @@ impl Watch {
         let next = (Instant::now(), first_after.max(PAUSES.0) * 2);
         activities().push(Activity {
             name: name.to_owned(),
+            began: Instant::now(),
             on_signal,
             first_after,
             next,

@@ -51,7 +51,7 @@ fn command_line() {
             let run = *RUNS.lock().unwrap().entry(seed).and_modify(|runs| *runs += 1).or_insert(1);
             if seed == endless_seed && run >= endless_run {
                 sim_cli::out::print_error("the endless run begins");
-                thread::sleep(Duration::from_secs(600));
+                thread::sleep(Duration::from_secs(120));
             }
         })
     }));
@@ -60,6 +60,7 @@ fn command_line() {
 /// Sends `signal` to a command once its endless run has begun and it has printed `sign`. Returns its status and output.
 fn signalled(folder: &Path, line: &str, endless: &str, sign: &str, signal: &str) -> (Option<i32>, String) {
     let mut command = start("at_once", folder, line);
+    command.env("SIM_PROGRESS_AFTER", "0");
     let mut child =
         command.env("ENDLESS", endless).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let (mut errors, mut text) = (BufReader::new(child.stderr.take().unwrap()), String::new());
@@ -145,6 +146,11 @@ fn a_seed_that_overruns_the_time_is_named() {
 }
 
 #[test]
+fn a_slow_replay_prints_its_failure_before_the_second_run() {
+    signalled(tempdir().unwrap().path(), "replay 3", "3/2", "found in seed 3: crash", "-TERM");
+}
+
+#[test]
 fn a_finished_campaign_keeps_only_the_lowest_seed_of_a_kind() {
     let folder = tempdir().unwrap();
     let text = output("at_once", folder.path(), "campaign --seeds 9 --reverse --jobs 1 --corpus saved", 1);
@@ -196,4 +202,11 @@ fn with_random_addresses_a_failure_that_repeats_keeps_its_verdict() {
     for part in ["found in seed 6: crash", "found in seed 6: nondeterministic", "seccomp=unconfined"] {
         assert!(text.contains(part) && !text.contains("attribute"), "{text}");
     }
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_helper_program_does_not_outlive_its_caller() {
+    let caller = thread::spawn(|| sim_cli::signals::child("sleep").arg("30").spawn());
+    assert_eq!(caller.join().unwrap().unwrap().wait().unwrap().code(), None);
 }

@@ -1,9 +1,10 @@
 //! Takes an image from the local `docker` or `podman` command. The command finds its engine itself.
 
 use std::io::ErrorKind;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use sim_cli::out::escaped;
+use sim_cli::signals;
 use sim_images::{Digest, Image, ImageName, Saved};
 
 use super::Fallible;
@@ -25,7 +26,7 @@ impl<'a> Local<'a> {
     /// Fails with the command's own words if it does not have the image. `None` if it is not installed.
     pub(super) fn find(command: &'static str, name: &'a ImageName) -> Option<Fallible<Self>> {
         let inspect = ["image", "inspect", "--format", "{{.Id}}", &name.to_string()];
-        Some(match Command::new(command).args(inspect).stdin(Stdio::null()).output() {
+        Some(match signals::child(command).args(inspect).stdin(Stdio::null()).output() {
             Err(error) if error.kind() == ErrorKind::NotFound => return None,
             Err(error) => Err(error.into()),
             Ok(output) if output.status.success() => Ok(Self { command, name, id: output.stdout }),
@@ -52,7 +53,7 @@ impl<'a> Local<'a> {
     fn save(&self, store: &Store) -> Fallible<Archive> {
         // A file, since a full pipe would block the command.
         let messages = store.cache.temporary()?;
-        let mut child = Command::new(self.command)
+        let mut child = signals::child(self.command)
             .args(["save", &self.name.to_string()])
             .stdin(Stdio::null())
             .stdout(Stdio::piped())

@@ -24,6 +24,7 @@ pub(super) use nearby::USUAL_COUNT;
 pub use options::StoryFormat;
 pub(crate) use options::{ReplayExtras, ReplayOptions};
 
+use super::finds;
 use crate::configured::Configured;
 use crate::files::files_read::Files;
 use crate::files::timeline::{CoreFile, Origin, program_version};
@@ -65,6 +66,12 @@ pub(crate) fn run(
     let (report, files) = watch::during("replay", || {
         let told = tell(options, &simulation, &timeline, page, trace_events, out)?;
         let (report, files) = play(&simulation, &saved, &origin, told);
+        // The second run will take as long.
+        if let Some(first) =
+            report.findings.first().filter(|first| first.category.is_failure() && watch::is_slow())
+        {
+            finds::announce(&what.to_string(), first, None);
+        }
         Ok::<_, Error>((confirm(&*simulation, &timeline, report), files))
     })?;
     let verdict = report.findings.category();

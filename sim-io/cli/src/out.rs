@@ -183,6 +183,14 @@ pub fn print_error(text: &str) {
     let _ = writeln!(stderr, "{text}");
 }
 
+/// The same while runs are under way, in place of the live line of a terminal.
+pub(crate) fn print_news(text: &str) {
+    let mut stderr = io::stderr();
+    let clear = if stderr.is_terminal() { "\r\x1b[2K" } else { "" };
+    let text = format!("{clear}{}\n", fitted(text, columns(&stderr)));
+    let _ = stderr.write_all(text.as_bytes());
+}
+
 /// The same for help that follows an error. It may be a long list, so lines in files are broken, too.
 pub(crate) fn print_help(text: &str) {
     let mut stderr = io::stderr();

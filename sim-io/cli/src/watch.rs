@@ -19,6 +19,7 @@ use sim_runner::{interruption, isolation, variables};
 use sim_runtime::words::{escaped, printable};
 use sim_runtime::{Handle, status};
 
+use crate::out::print_news;
 use crate::signals::{self, Interception};
 
 /// A run is shown when it has taken this long. Each later pause is twice as long, up to the longest.
@@ -137,7 +138,7 @@ pub(crate) fn announce(seed: u64, key: &str, line: &dyn Fn() -> String) {
     let is_silent = IS_QUIET.load(Ordering::Relaxed) || isolation::is_repeat() || status::is_interrupted();
     if !is_silent && KEYS.lock().unwrap_or_else(PoisonError::into_inner).insert(key.to_owned()) {
         let run = activities().last().map_or(format!("seed {seed}"), |activity| activity.name.clone());
-        print(&format!("{run}: {}", escaped(&line())));
+        print_news(&format!("{run}: {}", escaped(&line())));
     }
 }
 
@@ -173,8 +174,8 @@ fn view(world: &Handle, describe: &dyn Fn() -> String) {
     TIMES.set(Some((began, activity.next.0.max(began + activity.first_after))));
 }
 
-/// Prints to standard error while runs are under way. Lines of logs are not wrapped.
-pub(crate) fn print(text: &str) {
+/// Lines of logs are not wrapped.
+fn print(text: &str) {
     let mut stderr = std::io::stderr();
     // A terminal may have a live line, or the echo of Ctrl-C.
     let clear = if stderr.is_terminal() { "\r\x1b[2K" } else { "" };

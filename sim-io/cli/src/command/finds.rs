@@ -18,9 +18,8 @@ use sim_runtime::verdict::Failure;
 
 use crate::files::timeline::{CoreFile, Origin, free_path};
 use crate::files::{Kind, save};
-use crate::out::{escaped, escaped_lines};
+use crate::out::{escaped, escaped_lines, print_news};
 use crate::status::Error;
-use crate::watch;
 
 /// Enough for a cause. The final report has all of the evidence.
 const EVIDENCE_LINES: usize = 6;
@@ -31,7 +30,7 @@ pub(super) fn announce(run: &str, failure: &Failure, file: Option<&Path>) {
     let (run, property, evidence) =
         (escaped(run), escaped(&failure.property), escaped_lines(&evidence.join("\n")));
     let file = file.map(|file| format!("\n  timeline: {}", escaped(&file.display().to_string())));
-    watch::print(&format!(
+    print_news(&format!(
         "found in {run}: {}: {property}: {evidence}{}",
         failure.category,
         file.unwrap_or_default()
@@ -65,7 +64,7 @@ impl<'a> Finds<'a> {
         let saved = self.write(&format!("{kind:016x}-{}-found.json", timeline.seed), &file, &|_| false);
         announce(run, failure, saved.as_deref().ok());
         if let Err(error) = &saved {
-            watch::print(&escaped(&format!("warning: {error}")));
+            print_news(&escaped(&format!("warning: {error}")));
         }
         self.provisional.insert(kind, saved.ok());
     }

@@ -123,6 +123,9 @@ impl MergeArgs {
                 say!(out, "{line}");
             }
         }
+        if ending.0 == Status::Clean && self.json.is_none() && whole.none_struck() {
+            print_error(&ending.1);
+        }
         Ok(self.announced(ending, out))
     }
 

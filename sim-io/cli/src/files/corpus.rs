@@ -46,6 +46,9 @@ pub struct UnreadableFile {
 pub struct CorpusOutcome {
     /// Number of files that were run.
     pub files: u64,
+    /// How often the faults that the campaign enables struck in them.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub faults: u64,
     /// Files whose run was not a pass, by name.
     pub failures: Vec<FailedFile>,
     /// Files that used to fail and pass now with the same simulator, by name.
@@ -56,11 +59,18 @@ pub struct CorpusOutcome {
     pub unreadable: Vec<UnreadableFile>,
 }
 
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks for it")]
+fn is_zero(count: &u64) -> bool {
+    *count == 0
+}
+
 /// A [`CorpusOutcome`] of any release.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct StoredOutcome {
     files: u64,
+    #[serde(default)]
+    faults: u64,
     failures: Vec<FailedFile>,
     fixed: Option<Vec<PathBuf>>,
     /// The name of `fixed` in release 97254d4.
@@ -74,8 +84,8 @@ struct StoredOutcome {
 
 impl From<StoredOutcome> for CorpusOutcome {
     fn from(stored: StoredOutcome) -> Self {
-        let StoredOutcome { files, failures, fixed, mended, not_reproduced, unreadable } = stored;
-        Self { files, failures, fixed: fixed.unwrap_or(mended), not_reproduced, unreadable }
+        let StoredOutcome { files, faults, failures, fixed, mended, not_reproduced, unreadable } = stored;
+        Self { files, faults, failures, fixed: fixed.unwrap_or(mended), not_reproduced, unreadable }
     }
 }
 
@@ -93,6 +103,7 @@ impl CorpusOutcome {
     /// Adds the results of other files.
     pub fn merge(&mut self, other: Self) {
         self.files += other.files;
+        self.faults = self.faults.saturating_add(other.faults);
         self.failures.extend(other.failures);
         self.failures.sort_unstable();
         self.fixed.extend(other.fixed);

@@ -9,7 +9,7 @@ use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
 
 /// Each enabled fault with its count, which may be 0. `enabled` has the names, where the user chooses faults by name.
-pub(super) fn counts<'a>(coverage: &'a Coverage, enabled: Option<&'a [String]>) -> Vec<(&'a str, u64)> {
+pub(crate) fn counts<'a>(coverage: &'a Coverage, enabled: Option<&'a [String]>) -> Vec<(&'a str, u64)> {
     match enabled {
         Some(names) => names.iter().map(|name| (name.as_str(), named(coverage, name))).collect(),
         None => counted(coverage),

@@ -155,7 +155,8 @@ fn json_file(value: &Value) -> Option<(Kind, &'static str)> {
 /// Whether `text` is a summary to which nobody has added anything. Released summaries have no mark, only their form: a heading
 /// with the verdict, and failures with their blocks of code.
 fn is_summary(text: &str) -> bool {
-    const VERDICTS: [&str; 7] = [
+    const VERDICTS: [&str; 8] = [
+        ": faults were enabled, but none struck",
         ": no failure in ",
         ": no new failure in ",
         ": a known failure cut ",
@@ -218,6 +219,7 @@ mod tests {
             "1 of 2 runs failed: 1 kind",
             "1 of 1 corpus timeline failed",
             "1 of 1 run undecided",
+            "faults were enabled, but none struck in 2 runs",
             "9 of 9 runs idle, more than 0 per million",
             "interrupted: 1 of 9 seeds run",
         ] {

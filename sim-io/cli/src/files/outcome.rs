@@ -432,13 +432,18 @@ impl Outcome {
         faults::counts(&self.coverage, self.enabled_faults.as_deref())
     }
 
-    /// Whether the runs have found no failure, and had none of the enabled faults.
+    /// Whether faults were enabled, and neither the seeds nor the corpus had one.
+    pub(crate) fn none_struck(&self) -> bool {
+        let (counts, in_corpus) =
+            (self.fault_counts(), self.corpus.as_ref().map_or(0, |corpus| corpus.faults));
+        self.runs > 0 && in_corpus == 0 && !counts.is_empty() && counts.iter().all(|(_, count)| *count == 0)
+    }
+
+    /// Whether that keeps it from being a pass.
     pub(crate) fn lacks_faults(&self) -> bool {
-        let counts = self.fault_counts();
-        self.runs > 0
-            && self.failed() == 0
-            && !counts.is_empty()
-            && counts.iter().all(|(_, count)| *count == 0)
+        /// Released Rust programs pass with a few seeds that have no fault by chance. This many are no chance.
+        const MANY_RUNS: u64 = 100;
+        self.none_struck() && self.failed() == 0 && (self.enabled_faults.is_some() || self.runs >= MANY_RUNS)
     }
 
     /// [`Outcome::status`], which it also records for readers of the JSON.
@@ -484,6 +489,9 @@ impl Outcome {
         }
         if !self.refused_calls.is_empty() {
             reasons.push(format!("{} refused", counted(self.refused_calls.values().sum(), "system call")));
+        }
+        if status == Status::Clean && self.none_struck() {
+            reasons.push("faults were enabled, but none struck".to_owned());
         }
         (status, reasons.join("; "))
     }

@@ -31,8 +31,7 @@ struct Flags {
 
 fn simulation(&Flags { loses, ends, crashes, forgets }: &Flags) -> Simulation {
     let simulation = Simulation::new("store").duration(Duration::from_millis(100));
-    let faults = if forgets { PlanConfig::only(&[FaultKind::Kill]) } else { PlanConfig::none() };
-    simulation.faults(faults).processes(1, move |_| async move {
+    simulation.faults(PlanConfig::only(&[FaultKind::Kill])).processes(1, move |_| async move {
         let world = Handle::current();
         let has_restarted = sim_io::fs::read("/state").await.is_ok();
         if if forgets { has_restarted } else { world.seed().is_multiple_of(loses) } {
@@ -184,4 +183,12 @@ fn a_test_fails_if_most_runs_end_early() -> Simulation {
 #[should_panic(expected = "an empty text matches every failure")]
 fn a_pattern_must_not_be_empty() {
     drop(simulation(&losing(1)).known_failure(""));
+}
+
+#[test]
+fn many_runs_without_an_enabled_fault_are_no_pass() {
+    for (seeds, status) in [(2, 0), (100, 3)] {
+        let line = format!("campaign --seeds {seeds} --forgets --quiet");
+        expect(tempdir().unwrap().path(), &line, status, &["faults were enabled, but none struck"]);
+    }
 }

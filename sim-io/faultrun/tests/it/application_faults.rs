@@ -92,7 +92,7 @@ fn the_background_servers_of_a_script_lose_no_process() {
         "a: {command: sh -c 'sleep 9999 & wait'}\n  b: {command: sh -c 'sleep 9999 & exec sleep 9999'}";
     let project = with_set(services, "faults: kill_process");
     assert!(project.run("replay 1 --plan").stdout.contains("\"kill_process\""));
-    let ended = project.run("campaign --seeds 4").expect(0, &[]);
+    let ended = project.run("campaign --seeds 4").expect(3, &[]);
     assert!(!ended.stdout.contains("faults: kill_process"), "{}", ended.stdout);
 }
 

@@ -18,9 +18,9 @@ use sim_runtime::verdict::{Category, RunReport};
 
 use crate::command::finds;
 use crate::configured::Configured;
-use crate::files::check_folder;
 use crate::files::corpus::{CorpusOutcome, FailedFile, UnreadableFile, files_in};
 use crate::files::timeline::CoreFile;
+use crate::files::{check_folder, faults};
 use crate::invocation::reproduce_file;
 use crate::shard::Shard;
 use crate::status::Error;
@@ -61,8 +61,8 @@ impl Corpus {
         &self.unreadable
     }
 
-    /// Runs every timeline.
-    pub(super) fn run(self, settings: &Settings) -> CorpusOutcome {
+    /// Runs every timeline. `enabled_faults` are those of the campaign.
+    pub(super) fn run(self, settings: &Settings, enabled_faults: Option<&[String]>) -> CorpusOutcome {
         let files = Arc::new(self);
         let count = files.timelines.len() as u64;
         let (mut fixed, mut not_reproduced) = (Vec::new(), Vec::new());
@@ -112,6 +112,7 @@ impl Corpus {
         };
         CorpusOutcome {
             files: summary.runs,
+            faults: faults::counts(&summary.coverage, enabled_faults).iter().map(|(_, count)| count).sum(),
             failures: summary.failures.iter().map(failed).collect(),
             fixed,
             not_reproduced,

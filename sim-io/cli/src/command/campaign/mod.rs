@@ -35,7 +35,7 @@ use crate::files::timeline::{Origin, program_version};
 use crate::files::{Kind, Outputs, check_folder, resume, write_json, write_text};
 use crate::invocation::reproduce_file;
 use crate::numbers::{counted, grouped, seed_list};
-use crate::out::{Out, escaped, print_error};
+use crate::out::{Out, escaped, print_error, print_news};
 use crate::progress::Progress;
 use crate::report::comparison::SIMULATOR_CHANGED;
 use crate::report::run::tell_briefly;
@@ -91,7 +91,9 @@ pub(crate) fn run(
     }
     signals::install(&campaign.settings.stop)?;
 
-    let corpus = corpus.map(|corpus| corpus.run(&campaign.settings)).inspect(warn_of_passes);
+    let corpus = corpus
+        .map(|corpus| corpus.run(&campaign.settings, campaign.simulation.enabled_faults()))
+        .inspect(warn_of_passes);
     let mut finds =
         options.corpus.as_ref().map(|folder| Finds::new(&campaign.simulation, &campaign.origin, folder));
     let abandoned = earlier.as_ref().map_or(&[][..], |earlier| &earlier.abandoned_seeds);
@@ -115,7 +117,7 @@ pub(crate) fn run(
     // Before the summary, which repeats runs.
     reports.write(&outcome, &ending)?;
     let (status, verdict) = ending;
-    if !options.quiet || options.time.is_some() || status != Status::Clean {
+    if !options.quiet || options.time.is_some() || status != Status::Clean || outcome.none_struck() {
         say!(out, "{verdict}");
     }
     write_json(file, &outcome.to_json())?;
@@ -231,7 +233,7 @@ impl<'a> Campaign<'a> {
             }
             Event::Waiting(seeds) if !has_named_overrun && !seeds.is_empty() && condition.is_overrun() => {
                 has_named_overrun = true;
-                watch::print(&format!(
+                print_news(&format!(
                     "note: `--time` is over; still running: {}; Ctrl-C reports the finished seeds",
                     seed_list(seeds)
                 ));

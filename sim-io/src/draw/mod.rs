@@ -20,8 +20,8 @@
 //! | probes | those with rare moments, or the program's choice | nothing: one entry lasts throughout | | `probing` |
 //! | the program's `draw_faults` | those with built-in kinds | any change of the faults | `swarm: NAME` | |
 //!
-//! `faultrun` uses the program's `draw`: its `pace.rs` replaces the timeout and the times of faults that the swarm has drawn with
-//! times that fit the measured cluster. The plan is drawn from those.
+//! `faultrun` uses the program's `draw` to fit the times of faults to the measured cluster, and edits the plan afterwards. Its
+//! `faults/seed.rs` lists all these edits.
 //!
 //! A stream is derived from the seed and its name, so one more stream changes no other. Within the stream of one fault the order is:
 //! its kind (for outages), its duration, its trigger, then its targets and parameters (`kind`, `fault`).

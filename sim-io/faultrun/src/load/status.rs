@@ -63,9 +63,11 @@ pub(crate) fn obstacle(context: &Context, state: &State) -> Obstacle {
         return plain(evidence, evidence);
     }
     if !state.is_set_up {
-        let Some(error) = &state.setup_error else { return plain("set-up", "`setup` does not end") };
-        let details = error.to_details("`setup` ends with".to_owned());
-        return Obstacle { cause: Some(error.kind()), ..Obstacle::new("set-up", details) };
+        let (cause, details) = match &state.setup_error {
+            Some(error) => (error.kind(), error.to_details("`setup` ends with".to_owned())),
+            None => ("it does not end".to_owned(), Details::new("`setup` does not end".to_owned())),
+        };
+        return Obstacle { cause: Some(cause), ..Obstacle::new("set-up", details) };
     }
     let waiting = [Stage::Working, Stage::Reading, Stage::Finished]
         .map(|stage| context.client_before(stage, state).zip(Some(stage)));

@@ -50,7 +50,7 @@ impl Pace {
     pub(crate) fn measure(cluster: &Arc<Prepared>, runs: &mut Runs) -> Result<Self, String> {
         let mut pace = Self::of_seed(cluster, 1, None, runs)?;
         if starts_again(&cluster.test, &pace) {
-            // If a crash has ended the survey, it ends this run too, and the seeds report it.
+            // If a crash has ended the survey, it can end this run too, and the seeds report it.
             pace = Self::of_seed(cluster, 1, Some(pace.clone()), runs).unwrap_or(pace);
         }
         for seed in pilot_seeds(cluster.test.load.templates()).into_iter().skip(1) {

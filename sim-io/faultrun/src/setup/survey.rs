@@ -7,7 +7,7 @@ use sim_io::{NodeId, select};
 
 use crate::judge::deadlines::end_as_stuck;
 use crate::judge::services::{WATCH_CALLS, overdue, wait_while_cheap};
-use crate::model::cluster::Host;
+use crate::model::cluster::{Host, Load};
 use crate::services::exits::OBSERVED;
 use crate::services::state::since;
 use crate::services::{Services, ports};
@@ -52,7 +52,9 @@ async fn until_quiet(services: &Services, report: &impl Fn(Duration, Vec<NodeId>
     while changed.elapsed() < OBSERVED && began.elapsed() < limit || !services.unhealthy_nodes().is_empty() {
         // Other seeds take somewhat longer.
         let next = (since(0) + POLL) * 11 / 10;
-        report(next, lasting(services, |host| services.has_served(host)));
+        // Seeds meet a crash of this run before their faults. A load may be its cause, and must then begin.
+        let is_unused = matches!(services.cluster.test.load, Load::None);
+        report(if is_unused { next } else { settled }, lasting(services, |host| services.has_served(host)));
         sleep(POLL).await;
         if let now = look()
             && now != seen

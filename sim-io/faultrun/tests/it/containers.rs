@@ -121,7 +121,7 @@ fn a_quiet_period_ends_the_faults_for_its_time() {
         let script = script.replace("STOP", "$ANTITHESIS_STOP_FAULTS");
         fs::write(&driver, format!("#!/bin/sh -e\n{script}; sleep 1; /cluster/app ping 10.0.0.1 6")).unwrap();
         fs::set_permissions(driver, fs::Permissions::from_mode(0o755)).unwrap();
-        project.run("campaign --seeds 8 --jobs 1 --idle-allowed 1000000")
+        project.run("campaign --seeds 8 --jobs 1")
     };
     run("sleep 5; test -x STOP; STOP 8; STOP 0.5").expect(0, &["a fault was left out"]);
     run("STOP 1000").expect(0, &[]);

@@ -99,7 +99,7 @@ x-faultrun: {client: sh client.sh, clients: 1, workload: unique-ids, recovery_ti
     let timeline = project.run("replay 1 --plan").stdout;
     let project = project.with("early.json", &timeline);
     project.run("replay early.json").expect(1, &["File exists"]);
-    project.run("campaign --seeds 1 --faults pause").expect(0, &[]);
+    project.run("replay 1 --faults pause").expect(0, &[]);
     project.edited("mkdir", "mkdir -p").run("replay early.json").expect(0, &[]);
 }
 

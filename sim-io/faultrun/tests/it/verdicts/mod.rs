@@ -48,7 +48,7 @@ struct Row {
 }
 
 fn row(app: &'static str, keys: &'static str) -> Row {
-    Row { app, keys, check: "", db: "tool serve", keys_of_db: "", faults: "kill:app", seeds: 1 }
+    Row { app, keys, check: "", db: "tool serve", keys_of_db: "", faults: "kill:app", seeds: 2 }
 }
 
 const ALWAYS: &str = "restart: always";
@@ -201,7 +201,7 @@ fn exits_while_its_peer_is_away() {
     let connects = Row {
         db: "sleep 0.8; tool serve",
         faults: "kill",
-        seeds: 3,
+        seeds: 6,
         ..row("tool ask db || exit; sleep 1d", "depends_on: [db]")
     };
     connects.expect(0, &tried);
@@ -214,7 +214,7 @@ fn exits_while_its_peer_is_away() {
         ..connects
     }
     .expect(0, &tried);
-    Row { app: "tool hold db; die 'connection lost'", keys: ALWAYS, faults: "kill:db", seeds: 1, ..connects }
+    Row { app: "tool hold db; die 'connection lost'", keys: ALWAYS, faults: "kill:db", seeds: 2, ..connects }
         .expect(0, &["app was restarted after"]);
 }
 
@@ -271,4 +271,12 @@ fn a_busy_service_is_watched_for_a_minute_in_some_seeds_and_the_others_say_so() 
     let project = Row { check: busy, ..project }.project(LOADS[0]);
     project.run("replay 1").expect(1, &["gave up"]);
     project.run("replay 2").expect(0, &["watched for less than a minute"]);
+}
+
+#[test]
+fn a_name_that_does_not_resolve_excuses_a_restart() {
+    let app = row("tool ask db || exit; sleep 1d", "image: base, depends_on: [db]");
+    let project = Row { faults: "kill", ..app }.project(LOADS[0]);
+    crate::services_with_images::add_image(&project, "base", &serde_json::json!({}));
+    project.run("campaign --seeds 10 --jobs 1").expect(0, &["tried again after `unknown host"]);
 }

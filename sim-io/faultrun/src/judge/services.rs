@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use sim_io::select;
 use sim_io::time::{sleep, timeout};
+use sim_io::{NodeId, select};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 use sim_runtime::details::Details;
@@ -137,7 +137,7 @@ pub(super) fn unreachable(services: &Services) -> Option<Obstacle> {
 /// Returns when all hosts have stayed healthy for a whole watch, and have then passed one more check.
 pub(super) async fn until_stable(services: &Services) {
     loop {
-        services.state.change(|state| state.watch = Watch::Running);
+        services.state.change(|state| (state.watch, state.is_in_use) = (Watch::Running, false));
         services.all_hosts_healthy().await;
         select! {
             () = services.state.until(|state| services.unhealthy_hosts(state).next().is_some()) => {},
@@ -166,9 +166,11 @@ async fn watch(services: &Services) {
         sleep(services.state.read(time_left)).await;
         let asked_ns = Handle::current().now_ns();
         services.state.change(|state| state.watch = Watch::LastCheck(asked_ns));
-        let has_passed =
-            |host: &HostState| host.healthy.is_none() || host.is_lost || host.checked_ns >= asked_ns;
-        services.state.until(|state| state.hosts.values().all(has_passed)).await;
+        let has_passed = |(node, host): (&NodeId, &HostState)| {
+            let is_between_jobs = host.is_periodic && !services.run.parameters().lasting.contains(node);
+            !host.has_started || host.has_completed || is_between_jobs || host.checked_ns >= asked_ns
+        };
+        services.state.until(|state| state.hosts.iter().all(has_passed)).await;
         if services.state.read(time_left).is_zero() {
             return;
         }

@@ -16,6 +16,7 @@ impl Steps for Program {
         }
         context.advance(me.id, Stage::Working);
         context.services.until_ready().await;
+        context.services.state.change_quietly(|state| state.is_in_use = true);
         let cluster = &context.cluster;
         let command = &cluster.program_of(me.id).command;
         if let (Err(error), true) = (on_client(cluster, me.id, command).await, context.is_judged) {

@@ -81,6 +81,7 @@ impl Steps for Composer<'_> {
     async fn work(&mut self, context: &Context, me: &Node) {
         self.run_first().await;
         NoLoad.work(context, me).await;
+        context.services.state.change_quietly(|state| state.is_in_use = true);
         self.drive().await;
     }
 

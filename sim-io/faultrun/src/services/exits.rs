@@ -31,7 +31,7 @@ pub(super) struct Exit<'a> {
     pub(super) lifetime: Duration,
     /// As a shell reports it.
     status: Option<u8>,
-    was_healthy: bool,
+    has_come_up: bool,
     /// A fault had killed one of its processes.
     has_lost_process: bool,
     /// It was failing to reach another host.
@@ -73,14 +73,15 @@ impl<'a> Exit<'a> {
             error.is_none() && !(is_premature && services.run.parameters().lasting.contains(&node));
         let explanation = error.map_or_else(|| Explanation::of_success(&world.last_lines(node)), error_text);
         services.change_host(node, |state| {
-            (state.running, state.trouble) = (None, Some(Trouble::Exit(explanation.clone())));
+            (state.running, state.healthy, state.trouble) =
+                (None, None, Some(Trouble::Exit(explanation.clone())));
             Self {
                 services,
                 host,
                 explanation,
                 lifetime,
                 status: error.map_or(Some(0), ProcessError::status),
-                was_healthy: state.healthy.take().is_some(),
+                has_come_up: state.has_come_up,
                 has_lost_process: state.lost_process.take() == Some(world.incarnation(node)),
                 miss,
                 is_end_of_job,
@@ -108,7 +109,9 @@ impl<'a> Exit<'a> {
         let may_lack_disk = has_failed && services.cluster.test.faults.fail_disks_of(self.host.service);
         if is_covered || may_lack_disk {
             let is_struck = self.has_lost_process || may_lack_disk && services.healed_ns().is_none();
-            return Consequence::Restart(if self.is_end_of_job && !is_struck {
+            let is_unproven = self.service().health.is_some()
+                && !services.read_host(self.host.node, |host| host.was_healthy);
+            return Consequence::Restart(if self.is_end_of_job && !is_struck && !is_unproven {
                 Reason::EndOfJob
             } else if is_struck || self.miss.is_some() {
                 Reason::Fault
@@ -116,11 +119,7 @@ impl<'a> Exit<'a> {
                 Reason::Unknown
             });
         }
-        let may_end = match services.has_served(self.host) {
-            true => services.state.read(|state| state.has_had_command),
-            false => self.is_end_of_job,
-        };
-        if may_end && !has_failed && !self.has_lost_process {
+        if !has_failed && !self.has_lost_process && self.may_end() {
             Consequence::Completion
         } else if (has_failed || policy == Restart::Never) && self.was_restarted_early(restarts).await {
             Consequence::Restart(Reason::RestartedEarly)
@@ -129,13 +128,27 @@ impl<'a> Exit<'a> {
         }
     }
 
+    /// Whether it may stay down after an exit with 0.
+    fn may_end(&self) -> bool {
+        if !self.services.has_served(self.host) {
+            return self.is_end_of_job;
+        }
+        // A job can have a port, for example for its metrics.
+        let may_be_job =
+            self.is_end_of_job && self.service().published.is_empty() && self.service().health.is_none();
+        self.services.state.read(|state| {
+            state.has_had_command || may_be_job && !state.has_faults && state.healed_ns.is_none()
+        })
+    }
+
     async fn was_restarted_early(&self, restarts: u32) -> bool {
         let (services, node) = (self.services, self.host.node);
         let is_our_restart = Handle::current().incarnation(node) > 1
             || restarts > 0 && self.service().restart == Restart::Never;
         // Nothing else shows when a worker has started.
-        let is_connecting = self.miss == Some(Miss::NeverAnswered) && !services.has_served(self.host);
-        let is_starting = !self.was_healthy || self.lifetime < STABLE_AFTER || is_connecting;
+        let is_connecting = self.miss == Some(Miss::NeverAnswered)
+            && services.read_host(node, |host| host.usual_ports.is_empty());
+        let is_starting = !self.has_come_up || self.lifetime < STABLE_AFTER || is_connecting;
         is_our_restart
             && is_starting
             && (self.miss.is_some() || peers::has_called_unhealthy(services, node).await)
@@ -150,7 +163,7 @@ impl<'a> Exit<'a> {
             (_, Restart::OnFailure(Some(most))) => {
                 &format!("it has used up the restarts of `on-failure:{most}`")
             }
-            _ if !self.was_healthy => &format!(
+            _ if !self.has_come_up => &format!(
                 "{} was not healthy yet; wait for it with `depends_on` and `condition: service_healthy`, or set `restart: on-failure`",
                 self.starting_peer()?
             ),
@@ -172,7 +185,7 @@ impl<'a> Exit<'a> {
         const RESTART: &str = "a server cannot restart";
         const EXITED: &str = "a server exited";
         let (services, host) = (self.services, self.host);
-        let has_started = self.was_healthy || self.has_lost_process;
+        let has_started = self.has_come_up || self.has_lost_process;
         let (property, verb) = match (has_started, Handle::current().incarnation(host.node) > 1) {
             (false, true) => (RESTART, "cannot restart:"),
             (false, false) if services.ready_ns().is_none() => ("a server cannot start", "cannot start:"),
@@ -219,10 +232,12 @@ impl<'a> Exit<'a> {
                 self.note(&format!("was restarted after `{kind}`"));
             }
         }
+        // A worker may end with 0 while it waits for the others.
+        let is_typical = self.services.ready_ns().is_some() && self.miss.is_none();
         self.services.state.change(|state| {
             let host = state.host(self.host.node);
             host.is_periodic = reason == Reason::EndOfJob;
-            host.is_job |= host.is_periodic;
+            host.is_job |= host.is_periodic && is_typical;
             if reason == Reason::Unknown {
                 state.note_relapse(self.lifetime);
             }

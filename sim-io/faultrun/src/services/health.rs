@@ -13,14 +13,15 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use sim_io::Category;
 use sim_io::net::Tcp;
 use sim_io::time::{Instant, sleep, timeout};
+use sim_io::{Category, select};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 
 use super::exits::OBSERVED;
 use super::launch::{error_text, health_check};
+use super::restarts::STABLE_AFTER;
 use super::state::{Services, State, Trouble, Watch};
 use super::{give_up, ports, status};
 use crate::model::cluster::{Condition, HealthCheck, Host};
@@ -80,8 +81,13 @@ impl Monitor<'_> {
         let (world, services, node) = (Handle::current(), self.services, self.host.node);
         let (mut began, mut streak) = (Instant::now(), self.awaited_check().map(Streak::new));
         loop {
-            if self.check.is_some() && services.state.read(|state| state.has_faults) {
-                services.state.until(|state| !state.has_faults).await;
+            if let Some(check) = self.check
+                && services.state.read(|state| state.has_faults)
+            {
+                select! {
+                    () = services.state.until(|state| !state.has_faults) => {},
+                    never = self.watch_ports(check) => match never {},
+                }
                 began = Instant::now();
             }
             let before = self.began.elapsed();
@@ -101,10 +107,21 @@ impl Monitor<'_> {
         services.state.change(|state| {
             let host = state.host(node);
             (host.healthy, host.was_healthy, host.trouble) = (Some(world.incarnation(node)), true, None);
+            host.has_come_up = true;
             if !std::mem::take(&mut host.is_periodic) {
                 state.recovered_ns = world.now_ns();
             }
         });
+    }
+
+    /// While no check runs, its ports show when the start is over.
+    async fn watch_ports(&self, check: &HealthCheck) -> Infallible {
+        while ports::closed(self.services, self.host.node).is_some() {
+            sleep(LONGEST_PAUSE).await;
+        }
+        sleep(STABLE_AFTER.max(check.start_period)).await;
+        self.services.change_host(self.host.node, |host| host.has_come_up = true);
+        std::future::pending().await
     }
 
     /// Its check, if the start of another service depends on it.

@@ -17,11 +17,13 @@ use sim_runtime::trace::{Kind, Payload, Record};
 use sim_runtime::{Handle, Owner};
 
 use super::restarts::STABLE_AFTER;
-use super::state::Services;
+use super::state::{Services, since};
 use super::{health, resolver};
 
 /// A shorter silence is no reason to give up.
 const SHORTEST_TIMEOUT: Duration = Duration::from_millis(50);
+/// The same for a connection without an open request, on which only a heartbeat can be missing.
+const SHORTEST_HEARTBEAT: Duration = Duration::from_secs(1);
 
 /// How a program has failed to reach a peer.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,8 +54,8 @@ struct Contact {
     is_pending: bool,
     /// Since then, the program has sent bytes.
     has_asked: bool,
-    /// The peer has closed the newest connection first.
-    was_closed_by_peer: bool,
+    /// When the peer has closed the newest connection, if it did so first.
+    closed_by_peer_ns: Option<u64>,
 }
 
 /// A fault that has begun.
@@ -61,6 +63,7 @@ struct Strike {
     id: u64,
     /// Bit n for node n.
     nodes: u64,
+    from_ns: u64,
     until_ns: u64,
 }
 
@@ -76,7 +79,7 @@ impl Calls {
     fn add(&mut self, record: &Record, hosts: u16) -> Option<()> {
         let now_ns = record.time_ns;
         if let Some(FaultBegan { id, nodes, .. }) = record.get() {
-            self.strikes.push(Strike { id, nodes, until_ns: u64::MAX });
+            self.strikes.push(Strike { id, nodes, from_ns: now_ns, until_ns: u64::MAX });
         } else if let Some(FaultEnded { id, .. }) = record.get() {
             self.strikes.iter_mut().rfind(|strike| strike.id == id)?.until_ns = now_ns;
         } else if let Some(ConnectionStarted { connection, to, ports }) = record.get() {
@@ -92,7 +95,7 @@ impl Calls {
                 (contact.open, contact.is_pending) = (contact.open + 1, true);
             }
         } else if let Some(ConnectionOpened { connection, side: 0 }) = record.get() {
-            self.hear(connection, now_ns)?.was_closed_by_peer = false;
+            self.hear(connection, now_ns)?.closed_by_peer_ns = None;
         } else if let Some(FlightDelivered { connection, from, len: 1.., .. }) = record.get() {
             if self.connections.get(&connection)?.peer == from {
                 self.hear(connection, now_ns)?.was_answered = true;
@@ -104,7 +107,9 @@ impl Calls {
             let (is_own, is_end) = (self.connections.get(&connection)?.peer == to, len == 0 && begin > 0);
             let contact = self.contact(connection)?;
             contact.has_asked |= is_own && len > 0;
-            contact.was_closed_by_peer |= !is_own && is_end;
+            if is_end && !is_own {
+                contact.closed_by_peer_ns = Some(now_ns);
+            }
             // A program can end its stream, and still wait for the answer.
             if is_own && is_end && !contact.has_asked {
                 self.close(connection, now_ns);
@@ -134,24 +139,39 @@ impl Calls {
     }
 
     fn has_failed(&self, services: &Services, route: Route, contact: &Contact) -> bool {
-        let until_ns = if contact.open > 0 { Handle::current().now_ns() } else { contact.closed_ns };
-        let is_silent = Duration::from_nanos(until_ns - contact.heard_ns) >= SHORTEST_TIMEOUT;
-        let ends = 1 << route.caller.0 | 1 << route.peer.0;
-        let is_struck =
-            self.strikes.iter().any(|strike| strike.nodes & ends != 0 && strike.until_ns > contact.heard_ns);
         services.state.read(|state| {
-            // A database listens before it answers.
+            // A database listens before it answers, so a recent start counts, too.
             let is_recent =
                 |start_ns| Duration::from_nanos(contact.heard_ns.saturating_sub(start_ns)) < STABLE_AFTER;
             let is_restarted = |start_ns| Some(start_ns) > state.ready_ns && is_recent(start_ns);
             let is_away = state.running_since(route.peer).is_none_or(is_restarted);
+            let was_cut_off =
+                is_away && contact.closed_by_peer_ns.is_some_and(|time_ns| since(time_ns) < STABLE_AFTER);
             // A program that has done without a port before the faults does not need it.
             let is_usual = state.ready_ns.is_none()
                 || state.hosts.values().any(|host| host.usual_ports.contains(&route.port));
-            let is_waiting = contact.has_asked || !contact.was_answered;
-            let has_timed_out = is_silent && (contact.is_pending || is_struck || is_waiting && is_away);
-            is_usual && (contact.has_error || has_timed_out || contact.was_closed_by_peer && is_away)
+            is_usual && (contact.has_error || was_cut_off || self.has_timed_out(route, contact, is_away))
         })
+    }
+
+    /// Whether the program has waited in vain, for a reason that lies outside it.
+    fn has_timed_out(&self, route: Route, contact: &Contact, is_peer_away: bool) -> bool {
+        let end_ns = if contact.open > 0 { Handle::current().now_ns() } else { contact.closed_ns };
+        let silence =
+            |from_ns: u64| Duration::from_nanos(end_ns.saturating_sub(from_ns.max(contact.heard_ns)));
+        let ends = 1 << route.caller.0 | 1 << route.peer.0;
+        let mut strikes =
+            self.strikes.iter().filter(|strike| strike.nodes & ends != 0 && strike.from_ns < end_ns);
+        if contact.is_pending || contact.has_asked || !contact.was_answered {
+            let has_reason = contact.is_pending
+                || is_peer_away
+                || strikes.any(|strike| strike.until_ns > contact.heard_ns);
+            has_reason && silence(0) >= SHORTEST_TIMEOUT
+        } else {
+            strikes.any(|strike| {
+                silence(strike.from_ns) >= SHORTEST_HEARTBEAT && silence(strike.until_ns) < SHORTEST_HEARTBEAT
+            })
+        }
     }
 }
 

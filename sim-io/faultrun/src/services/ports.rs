@@ -53,7 +53,10 @@ pub(super) fn closed(services: &Services, node: NodeId) -> Option<u16> {
         let change = |node: NodeId| Change::new(&state.hosts[&node].usual_ports, &open(node));
         let others =
             || state.hosts.keys().filter(|other| **other != node).flat_map(|other| change(*other).opened);
-        change(node).lost(|port| others().any(|opened| opened == port))
+        // A port that all replicas have cannot move, though a new one opens it too.
+        let is_single =
+            |port| state.hosts.values().filter(|host| host.usual_ports.contains(&port)).count() == 1;
+        change(node).lost(|port| is_single(port) && others().any(|opened| opened == port))
     })
 }
 

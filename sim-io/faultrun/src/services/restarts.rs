@@ -18,7 +18,7 @@ use sim_runtime::Handle;
 
 use super::exits::{Exit, Reason};
 use super::state::{Services, State};
-use crate::model::cluster::Host;
+use crate::model::cluster::{Host, Restart};
 
 /// Docker's delays between restarts, and the time after which it returns to the first.
 const FIRST_DELAY: Duration = Duration::from_millis(100);
@@ -49,10 +49,6 @@ pub(crate) struct Restarts {
 }
 
 impl Restarts {
-    fn is_postponed(&self) -> bool {
-        self.is_due && self.equal >= LOOP && self.last_start.is_none()
-    }
-
     fn add(&mut self, exit: &Exit<'_>, reason: Reason) {
         let kind = exit.explanation.kind();
         // A program that has run much longer than before had recovered.
@@ -99,7 +95,7 @@ impl Backoff {
 
 /// A start that is postponed stays so when a fault restarts the host.
 pub(super) async fn after_boot(services: &Services, host: &Host) {
-    if services.read_host(host.node, |host| host.restarts.is_postponed()) {
+    if is_postponed(services, host) {
         return until_due(services, host, Duration::ZERO).await;
     }
     services.state.change_quietly(|state| {
@@ -110,9 +106,18 @@ pub(super) async fn after_boot(services: &Services, host: &Host) {
     });
 }
 
+/// A longer delay must neither make a limited number of restarts last longer, nor make a client give up after the faults.
+fn is_postponed(services: &Services, host: &Host) -> bool {
+    let is_in_loop =
+        |restarts: &Restarts| restarts.is_due && restarts.equal >= LOOP && restarts.last_start.is_none();
+    services.read_host(host.node, |host| is_in_loop(&host.restarts))
+        && !matches!(services.cluster.service_of(host).restart, Restart::OnFailure(Some(_)))
+        && !services.state.read(|state| state.is_in_use && state.healed_ns.is_some())
+}
+
 async fn until_due(services: &Services, host: &Host, usual: Duration) {
     let (is_postponed, equal) =
-        services.read_host(host.node, |host| (host.restarts.is_postponed(), host.restarts.equal));
+        (is_postponed(services, host), services.read_host(host.node, |host| host.restarts.equal));
     let delay = async {
         match if is_postponed { DELAYS_IN_LOOP.get(equal - LOOP) } else { Some(&usual) } {
             Some(delay) => sleep(*delay).await,

@@ -29,6 +29,8 @@ pub(crate) struct State {
     pub(crate) healed_ns: Option<u64>,
     /// Whether an operator command has begun. It may have removed a server from its cluster.
     pub(crate) has_had_command: bool,
+    /// Whether programs with time limits of their own use the services.
+    pub(crate) is_in_use: bool,
     /// When a host last became healthy, or the faults ended.
     pub(crate) recovered_ns: u64,
     /// If a host has failed again after the faults: the longest time for which one had been healthy before.
@@ -80,6 +82,8 @@ pub(crate) struct HostState {
     /// The incarnation whose program is healthy.
     pub(crate) healthy: Option<u32>,
     pub(crate) was_healthy: bool,
+    /// Its current program has been healthy, or has listened for some time while no checks ran.
+    pub(super) has_come_up: bool,
     /// It has exited with 0, and is not restarted.
     pub(crate) has_completed: bool,
     /// A fault has taken it for good.
@@ -92,7 +96,7 @@ pub(crate) struct HostState {
     pub(crate) is_periodic: bool,
     /// Where it listened before the faults.
     pub(crate) usual_ports: Vec<u16>,
-    /// It has ended as a job does, at any time.
+    /// It has completed, or has ended with 0 for no outside reason while the cluster was ready.
     pub(crate) is_job: bool,
     /// When the last check that it has passed began.
     pub(crate) checked_ns: u64,

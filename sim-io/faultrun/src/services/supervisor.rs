@@ -63,7 +63,8 @@ fn may_start(services: &Services, host: &Host, state: &State) -> bool {
 async fn run_program<'a>(services: &'a Services, host: &'a Host) -> Exit<'a> {
     let (world, cluster, node) = (Handle::current(), &services.cluster, host.node);
     let is_upgraded = services.change_host(node, |state| {
-        (state.has_started, state.healthy) = (true, None);
+        (state.has_started, state.has_come_up) = (true, false);
+        state.healthy = None;
         state.running = Some((Owner { node, incarnation: world.incarnation(node) }, world.now_ns()));
         state.upgraded_from.is_some()
     });

@@ -1,3 +1,5 @@
+//! The causes in real and in random output.
+
 use sim_runtime::rng::Stream;
 
 use super::*;

@@ -122,7 +122,7 @@ fn never_opens_a_published_port() {
 #[test]
 fn exits() {
     row("first || die 'stale lock'; tool serve", "").expect(1, &["app-1 cannot restart", "stale lock"]);
-    row("tool serve 20", "").expect(1, &["app-1 exits with exit status 0"]);
+    row("tool serve 20", "ports: [80]").expect(1, &["app-1 exits with exit status 0"]);
     row("first || kill -SEGV $$; tool serve", ALWAYS).expect(1, &["SIGSEGV"]);
 }
 
@@ -192,6 +192,7 @@ fn is_slow() {
 #[test]
 fn is_a_job() {
     row("sleep 100", "").expect(0, &[]);
+    Row { faults: "kill", ..row("tool serve 8", "") }.expect(0, &["counts as a finished job"]);
     row("sleep 20", ALWAYS).expect(0, &["app exited by itself"]);
 }
 
@@ -279,4 +280,36 @@ fn a_name_that_does_not_resolve_excuses_a_restart() {
     let project = Row { faults: "kill", ..app }.project(LOADS[0]);
     crate::services_with_images::add_image(&project, "base", &serde_json::json!({}));
     project.run("campaign --seeds 10 --jobs 1").expect(0, &["tried again after `unknown host"]);
+}
+
+#[test]
+fn exits_with_0_do_not_make_a_broken_service_a_job() {
+    let campaign = |row: Row| row.project(LOADS[0]).run("campaign --jobs 1 --seeds 4 --fail-fast");
+    campaign(row("echo detached", "restart: always, healthcheck: {test: 'false'}"))
+        .expect(2, &["it exits with exit status 0"]);
+    let early = row("tool ask db || exit 0; first && sleep 1d; echo 'already running'", ALWAYS);
+    campaign(Row { db: "sleep 1; tool serve", ..early }).expect(1, &["already running"]);
+}
+
+#[test]
+fn a_health_check_does_not_excuse_an_exit_long_after_a_restart() {
+    let app =
+        "first && tool serve; /cluster/tool serve & sleep 16; tool hold db; kill $!; die 'connection lost'";
+    let project =
+        Row { faults: "kill", ..row(app, CHECKED) }.project(LOADS[0]).edited("duration: 6s", "duration: 90s");
+    let ended =
+        project.run("campaign --jobs 1 --seeds 12").expect(1, &["app-1 exits with", "connection lost"]);
+    assert!(!ended.stdout.contains("tried again"), "{}", ended.stdout);
+}
+
+#[test]
+fn fewer_starts_change_no_verdict() {
+    let expiring = "first && tool serve; [ -s since ] || date +%s >since; [ $(($(date +%s) - $(cat since))) -gt 60 ] || die locked; tool serve";
+    row(expiring, "restart: 'on-failure:5'")
+        .project(LOADS[0])
+        .run("replay 1")
+        .expect(1, &["used up the restarts"]);
+    let client = "sleep 7; for try in $(seq 15); do ./tool ask app && exit; sleep 10; done; exit 1";
+    let project = row(expiring, ALWAYS).project(("", ", client: sh client.sh")).with("client.sh", client);
+    project.run("campaign --jobs 1 --seeds 2").expect(0, &["app was restarted after `locked"]);
 }

@@ -50,24 +50,29 @@ def search(faultrun: Faultrun, limit_cpu_s: int) -> tuple[dict | None, int, floa
     return None, runs, cpu_s
 
 
+def failing_nearby(faultrun: Faultrun, timeline: dict, limit_cpu_s: int) -> Iterator[dict]:
+    for count in NEARBY:
+        tried = faultrun.run("replay", "--quiet", "--nearby", count, "--jobs", 1, timeline=timeline)
+        if file := tried.data["nearby"]["file"]:
+            yield read(tried.folder / file)
+        if tried.cpu_s * NEARBY[-1] / count > limit_cpu_s:
+            return
+
+
 def candidates(faultrun: Faultrun, limit_cpu_s: int) -> Iterator[tuple[str, dict]]:
     """Timelines that may have the symptom, each with its origin. The cheapest comes first."""
     case = faultrun.case
-    if case.timeline.exists():
-        stored = read(case.timeline)
+    stored = read(case.timeline) if case.timeline.exists() else None
+    if stored:
         yield "stored", stored
-        if not limit_cpu_s:
-            return
-        for count in NEARBY:
-            tried = faultrun.run("replay", "--quiet", "--nearby", count, "--jobs", 1, timeline=stored)
-            if file := tried.data["nearby"]["file"]:
-                yield "nearby", read(tried.folder / file)
-            if tried.cpu_s * NEARBY[-1] / count > limit_cpu_s:
-                break
+    if not limit_cpu_s:
+        return
     earlier = measured.of(case, "search")
     if earlier.get("found") and not case.sweep:
         yield "recorded seed", of_seed(faultrun, earlier["runs"])
-    if limit_cpu_s and (found := search(faultrun, limit_cpu_s)[0]):
+    if stored:
+        yield from (("nearby", timeline) for timeline in failing_nearby(faultrun, stored, limit_cpu_s))
+    if found := search(faultrun, limit_cpu_s)[0]:
         yield "searched", found
 
 

@@ -16,7 +16,7 @@ db = None
 def transaction(steps, *arguments):
     global db
     try:
-        db = db or psycopg.connect("host=db user=test dbname=postgres connect_timeout=2 tcp_user_timeout=1000")
+        db = db or psycopg.connect("host=db user=test dbname=postgres connect_timeout=2 tcp_user_timeout=1000 keepalives_idle=30 keepalives_interval=5")
         value = steps(*arguments)
         db.commit()
         return {"type": "ok", "value": value}

@@ -167,7 +167,7 @@ async fn watch(services: &Services) {
         let asked_ns = Handle::current().now_ns();
         services.state.change(|state| state.watch = Watch::LastCheck(asked_ns));
         let has_passed = |(node, host): (&NodeId, &HostState)| {
-            let is_between_jobs = host.is_periodic && !services.run.parameters().lasting.contains(node);
+            let is_between_jobs = host.is_periodic && !services.run.parameters().lasting.hosts.contains(node);
             !host.has_started || host.has_completed || is_between_jobs || host.checked_ns >= asked_ns
         };
         services.state.until(|state| state.hosts.iter().all(has_passed)).await;

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use sim_io::NodeId;
 use sim_io::simulation::Draws;
 
 use super::SimulationConfig;
 use super::cluster::Test;
 use super::faults::Fault;
+use super::parameters::Lasting;
 use super::template::have_only_singletons;
 
 /// Faults last for so many recovery times, with about as many outages.
@@ -34,8 +34,9 @@ pub(crate) struct Pace {
     pub(crate) affordable: Duration,
     /// No write was acknowledged after the kill of all hosts, so `recovery` is an estimate.
     pub(crate) has_stalled: bool,
-    /// See [`Parameters::lasting`](super::Parameters::lasting).
-    pub(crate) lasting: Vec<NodeId>,
+    /// The services were healthy again after that kill, and a workload was served.
+    pub(crate) has_recovered: bool,
+    pub(crate) lasting: Lasting,
 }
 
 /// How long faults go on for a workload.
@@ -92,7 +93,8 @@ impl Pace {
             duration: duration(test, SHORTEST_RECOVERY),
             affordable: Duration::ZERO,
             has_stalled: false,
-            lasting: Vec::new(),
+            has_recovered: false,
+            lasting: Lasting::default(),
         }
     }
 
@@ -158,6 +160,8 @@ impl Pace {
         };
         let recovery = if self.has_stalled {
             "no write is acknowledged after a kill of all hosts".to_owned()
+        } else if !self.has_recovered {
+            "no recovery from a kill was seen".to_owned()
         } else {
             format!("recovers within {recovery:.2} s")
         };

@@ -25,6 +25,15 @@ pub(crate) enum FreshStart {
     Interrupted { node: NodeId, at_us: u64, loses_power: bool },
 }
 
+/// The hosts whose programs have kept running in the pilot run. Others may be jobs, which end with status 0.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Lasting {
+    pub(crate) hosts: Vec<NodeId>,
+    /// How long it has watched them.
+    pub(crate) seconds: u64,
+}
+
 const RULES: &str = "rules";
 const LASTING: &str = "lasting";
 const EARLY_FAULTS: &str = "early_faults";
@@ -36,8 +45,7 @@ pub(crate) struct Parameters {
     pub(crate) rules: Rules,
     /// Faults can begin as soon as the cluster is ready, before the workload has stored anything.
     pub(crate) has_early_faults: bool,
-    /// The hosts whose programs have kept running in the pilot run. Others may be jobs, which end with status 0.
-    pub(crate) lasting: Vec<NodeId>,
+    pub(crate) lasting: Lasting,
 }
 
 impl From<Parameters> for Value {
@@ -49,7 +57,7 @@ impl From<Parameters> for Value {
         if parameters.has_early_faults {
             written[EARLY_FAULTS] = true.into();
         }
-        if !parameters.lasting.is_empty() {
+        if !parameters.lasting.hosts.is_empty() {
             written[LASTING] = serde_json::json!(parameters.lasting);
         }
         written
@@ -63,7 +71,7 @@ impl TryFrom<Option<Map<String, Value>>> for Parameters {
         let mut members = written.unwrap_or_default();
         let rules = members.remove(RULES).map(Rules::deserialize).transpose()?.unwrap_or_default();
         let has_early_faults = members.remove(EARLY_FAULTS).map(bool::deserialize).transpose()? == Some(true);
-        let lasting = members.remove(LASTING).map(Vec::deserialize).transpose()?.unwrap_or_default();
+        let lasting = members.remove(LASTING).map(Lasting::deserialize).transpose()?.unwrap_or_default();
         let fresh_start =
             (!members.is_empty()).then(|| FreshStart::deserialize(Value::Object(members))).transpose()?;
         Ok(Self { fresh_start, rules, has_early_faults, lasting })

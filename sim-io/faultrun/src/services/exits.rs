@@ -15,10 +15,10 @@ use super::peers::{self, Miss};
 use super::restarts::STABLE_AFTER;
 use super::sparing::how_to_spare;
 use super::state::{Services, Trouble};
-use super::{first_start, give_up};
+use super::{first_start, give_up, output};
 use crate::model::cluster::{Host, Restart, Service};
 
-/// The pilot run has seen each lasting program run for at least this time. Scripts wait up to a minute for other services.
+/// The pilot run, and a thorough seed, watch the services for at least this time. Scripts wait up to a minute for other services.
 pub(crate) const OBSERVED: Duration = Duration::from_secs(60);
 
 /// No policy covers these. SIGABRT is not among them, since programs abort on purpose.
@@ -68,10 +68,13 @@ impl<'a> Exit<'a> {
     ) -> Self {
         let (world, node, miss) = (Handle::current(), host.node, peers::miss(services, host.node));
         // A program that has outlived its observation may be a long job.
-        let is_premature = lifetime < OBSERVED || miss.is_some() || services.ready_ns().is_none();
+        let is_premature = lifetime.as_secs() < services.run.parameters().lasting.seconds
+            || miss.is_some()
+            || services.ready_ns().is_none();
         let is_end_of_job =
-            error.is_none() && !(is_premature && services.run.parameters().lasting.contains(&node));
-        let explanation = error.map_or_else(|| Explanation::of_success(&world.last_lines(node)), error_text);
+            error.is_none() && !(is_premature && services.run.parameters().lasting.hosts.contains(&node));
+        let explanation =
+            error.map_or_else(|| Explanation::of_success(&output::last_lines(services, node)), error_text);
         services.change_host(node, |state| {
             (state.running, state.healthy, state.trouble) =
                 (None, None, Some(Trouble::Exit(explanation.clone())));
@@ -121,7 +124,9 @@ impl<'a> Exit<'a> {
         }
         if !has_failed && !self.has_lost_process && self.may_end() {
             Consequence::Completion
-        } else if (has_failed || policy == Restart::Never) && self.was_restarted_early(restarts).await {
+        } else if (has_failed || policy == Restart::Never && self.is_unanswered())
+            && self.was_restarted_early(restarts).await
+        {
             Consequence::Restart(Reason::RestartedEarly)
         } else {
             Consequence::Failure { advice: self.advice() }
@@ -141,13 +146,17 @@ impl<'a> Exit<'a> {
         })
     }
 
+    fn is_unanswered(&self) -> bool {
+        self.miss.is_some_and(|miss| !miss.was_answered)
+    }
+
     async fn was_restarted_early(&self, restarts: u32) -> bool {
         let (services, node) = (self.services, self.host.node);
         let is_our_restart = Handle::current().incarnation(node) > 1
             || restarts > 0 && self.service().restart == Restart::Never;
         // Nothing else shows when a worker has started.
-        let is_connecting = self.miss == Some(Miss::NeverAnswered)
-            && services.read_host(node, |host| host.usual_ports.is_empty());
+        let is_connecting =
+            self.is_unanswered() && services.read_host(node, |host| host.usual_ports.is_empty());
         let is_starting = !self.has_come_up || self.lifetime < STABLE_AFTER || is_connecting;
         is_our_restart
             && is_starting
@@ -199,8 +208,12 @@ impl<'a> Exit<'a> {
         }
         let [shape, former] = [self.explanation.kind(), self.explanation.former_cause()]
             .map(|cause| format!("{}: {cause}", self.service().name));
+        let peer =
+            self.miss.map(|miss| format!("it was failing to reach {}", services.cluster.name_of(miss.peer)));
+        let sparing = how_to_spare(services, host).filter(|_| peer.is_none());
         let details = (self.explanation.to_details(format!("{} {verb}", host.name)).on(host.node))
-            .advice([advice, first_start::note(services), how_to_spare(services, host)].into_iter().flatten())
+            .notes(peer)
+            .advice([advice, first_start::note(services), sparing].into_iter().flatten())
             .formerly(Category::Crash, property, &former)
             // Health checks came at other times.
             .formerly(Category::Crash, if property == EXITED { RESTART } else { EXITED }, &former);
@@ -228,7 +241,7 @@ impl<'a> Exit<'a> {
             tracing::warn!(status, "exits by itself, and is restarted");
             self.note("exited by itself");
             count_restart(&self.host.name, self.status);
-            if reason != Reason::EndOfJob {
+            if reason != Reason::EndOfJob || self.services.has_served(self.host) {
                 self.note(&format!("was restarted after `{kind}`"));
             }
         }

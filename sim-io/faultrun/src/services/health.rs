@@ -60,7 +60,7 @@ pub(super) async fn monitor(services: &Services, host: &Host, began: Instant) ->
 /// Checks `host` once, in a task of its node.
 pub(super) async fn probe(services: &Services, host: &Host) -> Result<(), Trouble> {
     let Some(check) = &services.cluster.service_of(host).health else {
-        return ports::closed(services, host.node).map_or(Ok(()), |port| Err(Trouble::ClosedPort(port)));
+        return ports::closed(services, host).map_or(Ok(()), |port| Err(Trouble::ClosedPort(port)));
     };
     match timeout(check.timeout, health_check(&services.cluster, host, check)).await {
         Ok(ended) => ended.map_err(|error| Trouble::FailedCheck(error_text(&error))),
@@ -116,7 +116,7 @@ impl Monitor<'_> {
 
     /// While no check runs, its ports show when the start is over.
     async fn watch_ports(&self, check: &HealthCheck) -> Infallible {
-        while ports::closed(self.services, self.host.node).is_some() {
+        while ports::closed(self.services, self.host).is_some() {
             sleep(LONGEST_PAUSE).await;
         }
         sleep(STABLE_AFTER.max(check.start_period)).await;
@@ -154,6 +154,10 @@ impl Monitor<'_> {
         .on(host.node)
         .notes(services.last_lines(host.node))
         .notes(status::notes_on_start(services, Vec::new()))
+        .advice([format!(
+            "if it needs more than {} s to start, raise `start_period` or `retries`",
+            self.began.elapsed().as_secs()
+        )])
         .formerly(Category::Stuck, "start", SHAPE);
         let shape = format!("{SHAPE} {}: {}", services.cluster.service_of(host).name, trouble.kind());
         give_up(Category::Stuck, "start", &shape, details);

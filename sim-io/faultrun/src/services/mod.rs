@@ -9,7 +9,7 @@
 //! | `devices`, `first_start` | the links and disks that a run begins with |
 //! | `supervisor` | the life of a host: dependencies, start, exit, restart |
 //! | `health`, `ports` | whether a program is healthy |
-//! | `peers`, `exits` | whether it has reached the others, and what its exit means |
+//! | `peers`, `output`, `exits` | whether it has reached the others, what it has printed, and what its exit means |
 //! | `restarts` | when it starts again |
 //! | `sparing`, `dead_calls`, `status` | notes and advice for failures |
 
@@ -28,6 +28,7 @@ pub(crate) mod supervisor;
 mod health;
 pub(crate) mod ports;
 pub(crate) mod peers;
+pub(crate) mod output;
 pub(crate) mod exits;
 mod restarts;
 pub(crate) mod sparing;

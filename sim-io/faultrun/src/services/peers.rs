@@ -25,11 +25,12 @@ const SHORTEST_TIMEOUT: Duration = Duration::from_millis(50);
 /// The same for a connection without an open request, on which only a heartbeat can be missing.
 const SHORTEST_HEARTBEAT: Duration = Duration::from_secs(1);
 
-/// How a program has failed to reach a peer.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Miss {
-    NeverAnswered,
-    NoLongerAnswered,
+/// A peer that a program fails to reach.
+#[derive(Copy, Clone)]
+pub(super) struct Miss {
+    pub(super) peer: NodeId,
+    /// The program has had an answer from it before.
+    pub(super) was_answered: bool,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -203,11 +204,15 @@ pub(super) fn miss(services: &Services, node: NodeId) -> Option<Miss> {
     let calls = calls.borrow();
     let contacts = || calls.contacts.iter().filter(|(route, _)| route.caller == node);
     let failed = contacts().filter(|(route, contact)| calls.has_failed(services, **route, contact));
-    let how = |peer| match contacts().any(|(route, contact)| route.peer == peer && contact.was_answered) {
-        true => Miss::NoLongerAnswered,
-        false => Miss::NeverAnswered,
+    let how = |peer| Miss {
+        peer,
+        was_answered: contacts().any(|(route, contact)| route.peer == peer && contact.was_answered),
     };
-    failed.map(|(route, _)| route.peer).chain(resolver::missed_peers(node)).map(how).min()
+    failed
+        .map(|(route, _)| route.peer)
+        .chain(resolver::missed_peers(node))
+        .map(how)
+        .min_by_key(|miss| miss.was_answered)
 }
 
 /// Whether one of them fails its health check now. Such a server may accept connections, and answer each request with an error.

@@ -48,7 +48,8 @@ pub(crate) fn listed(ports: &[&RangeInclusive<u16>]) -> String {
 }
 
 /// A usual port on which it does not listen now.
-pub(super) fn closed(services: &Services, node: NodeId) -> Option<u16> {
+pub(super) fn closed(services: &Services, host: &Host) -> Option<u16> {
+    let (node, published) = (host.node, &services.cluster.service_of(host).published);
     services.state.read(|state| {
         let change = |node: NodeId| Change::new(&state.hosts[&node].usual_ports, &open(node));
         let others =
@@ -56,7 +57,13 @@ pub(super) fn closed(services: &Services, node: NodeId) -> Option<u16> {
         // A port that all replicas have cannot move, though a new one opens it too.
         let is_single =
             |port| state.hosts.values().filter(|host| host.usual_ports.contains(&port)).count() == 1;
-        change(node).lost(|port| is_single(port) && others().any(|opened| opened == port))
+        let has_moved = |port| is_single(port) && others().any(|opened| opened == port);
+        // No other port replaces one that is published.
+        let needed = change(node)
+            .closed
+            .into_iter()
+            .find(|port| published.contains(&(*port..=*port)) && !has_moved(*port));
+        needed.or_else(|| change(node).lost(has_moved))
     })
 }
 

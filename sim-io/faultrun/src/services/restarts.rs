@@ -86,7 +86,8 @@ impl Backoff {
         if services.read_host(host.node, |host| host.restarts.equal) == LOOP {
             let cause =
                 explanation.cause.as_ref().map(|cause| format!(": {}", cause.line)).unwrap_or_default();
-            let line = || format!("{} keeps exiting with {}{cause}", host.name, explanation.summary);
+            let when = if Handle::current().incarnation(host.node) > 1 { "after its restart, " } else { "" };
+            let line = || format!("{when}{} keeps exiting with {}{cause}", host.name, explanation.summary);
             Handle::current().announce(&format!("{} {}", host.service, explanation.kind()), &line);
         }
         until_due(services, host, self.delay).await;

@@ -85,7 +85,7 @@ pub(crate) fn how_to_spare(services: &Services, host: &Host) -> Option<String> {
         spared.map(|fault| format!("no_{}", fault.name())).collect::<Vec<_>>().join(", ")
     };
     Some(format!(
-        "if `{}` is not what you test, spare it with `x-faultrun: {{faults: [{list}]}}`; that can also hide a bug of your own",
+        "if `{}` is not what you test, give that service `x-faultrun: {{faults: [{list}]}}`; that can also hide a bug of your own",
         services.cluster.service_of(host).name
     ))
 }

@@ -98,6 +98,8 @@ pub(crate) struct HostState {
     pub(crate) usual_ports: Vec<u16>,
     /// It has completed, or has ended with 0 for no outside reason while the cluster was ready.
     pub(crate) is_job: bool,
+    /// Since the start of its current program.
+    pub(super) printed_lines: usize,
     /// When the last check that it has passed began.
     pub(crate) checked_ns: u64,
     /// How often its checks have made it unhealthy again since the faults.

@@ -64,7 +64,7 @@ async fn run_program<'a>(services: &'a Services, host: &'a Host) -> Exit<'a> {
     let (world, cluster, node) = (Handle::current(), &services.cluster, host.node);
     let is_upgraded = services.change_host(node, |state| {
         (state.has_started, state.has_come_up) = (true, false);
-        state.healthy = None;
+        (state.healthy, state.printed_lines) = (None, 0);
         state.running = Some((Owner { node, incarnation: world.incarnation(node) }, world.now_ns()));
         state.upgraded_from.is_some()
     });
@@ -75,6 +75,10 @@ async fn run_program<'a>(services: &'a Services, host: &'a Host) -> Exit<'a> {
         ended = launch::server(cluster, host, upgrade, first_start::saved_disks(services)) => ended.err(),
         never = accompany(services, host, began) => match never {},
     };
+    if error.is_none() {
+        // Its last lines are counted when this step ends.
+        sim_runtime::yield_now().await;
+    }
     Exit::record(services, host, error.as_ref(), began.elapsed())
 }
 

@@ -191,7 +191,10 @@ async fn measure_recovery(context: &Context, time_of_load: Option<Duration>, mea
     // A restart that succeeds takes about as long as the start. One that fails can end the pilot run.
     let estimate = if has_workload { ready.min(LONGEST_FAILOVER) } else { Duration::ZERO };
     report(SHORTEST_RECOVERY.max(estimate), has_workload);
-    let restart = time_to_serve(context, test.recovery_timeout, true).await;
+    // Each second of a workload costs ten writes.
+    let limit = if has_workload { test.recovery_timeout + ready } else { test.health_timeout };
+    let restart = time_to_serve(context, limit, true).await;
+    measured.change(test, |pace| pace.has_recovered = restart.is_some());
     let (mut recovery, has_stalled) =
         (SHORTEST_RECOVERY.max(restart.unwrap_or(estimate)), has_workload && restart.is_none());
     report(recovery, has_stalled);

@@ -16,7 +16,7 @@ use crate::model::parameters::{FreshStart, Rules};
 use crate::model::prepared::Prepared;
 use crate::model::{Parameters, Run, Simulation};
 use crate::services::engine::Engine;
-use crate::services::{antithesis, devices, peers, supervisor};
+use crate::services::{antithesis, devices, output, peers, supervisor};
 
 /// With faults and checks. `pace` is only called for a seed.
 pub(super) fn whole(
@@ -78,6 +78,7 @@ pub(crate) fn nodes(cluster: &Arc<Prepared>, mode: Mode) -> Simulation {
         .observe(move |run, world| {
             Engine::install(context(run).services, &world.handle());
             status::describe_nodes(context(run), &world.handle());
+            world.attach(output::LineCounter(context(run).services, Default::default()));
             world.attach(peers::CallObserver(context(run).services));
         })
         .network(if test.faults.is_empty() || mode == Mode::Pilot {

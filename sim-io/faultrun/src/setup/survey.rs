@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use sim_io::select;
 use sim_io::time::{Instant, sleep};
-use sim_io::{NodeId, select};
 
 use crate::judge::deadlines::end_as_stuck;
 use crate::judge::services::{WATCH_CALLS, overdue, wait_while_cheap};
 use crate::model::cluster::{Host, Load};
+use crate::model::parameters::Lasting;
 use crate::services::exits::OBSERVED;
 use crate::services::state::since;
 use crate::services::{Services, ports};
@@ -19,7 +20,7 @@ pub(super) const KEEPS_FAILING: &str = "a server keeps failing";
 
 /// Watches a cluster that is ready. `report` gets the time from which runs can begin, where zero means at once, and the lasting hosts.
 /// A crash ends the pilot run, so it reports all the time.
-pub(super) async fn run(services: &Services, report: impl Fn(Duration, Vec<NodeId>)) {
+pub(super) async fn run(services: &Services, report: impl Fn(Duration, Lasting)) {
     let settled = select! {
         settled = until_quiet(services, &report) => settled,
         obstacle = overdue(services, services.cluster.test.start_timeout) => {
@@ -30,15 +31,13 @@ pub(super) async fn run(services: &Services, report: impl Fn(Duration, Vec<NodeI
     };
     ports::remember(services);
     report(settled, lasting(services, |host| services.has_served(host)));
-    // Only time tells a worker from a long job.
-    if !lasting(services, |host| !services.has_served(host)).is_empty() {
-        wait_while_cheap(services, WATCH_CALLS).await;
-    }
+    // Only time tells a worker from a long job, or a server from one that ends at intervals on purpose.
+    wait_while_cheap(services, WATCH_CALLS).await;
     report(settled, lasting(services, |_| true));
 }
 
 /// Returns the time of the last change, when no port has opened or closed and no program has ended for a minute.
-async fn until_quiet(services: &Services, report: &impl Fn(Duration, Vec<NodeId>)) -> Duration {
+async fn until_quiet(services: &Services, report: &impl Fn(Duration, Lasting)) -> Duration {
     let of_host = |host: &Host| {
         (
             ports::open(host.node),
@@ -66,7 +65,11 @@ async fn until_quiet(services: &Services, report: &impl Fn(Duration, Vec<NodeId>
 }
 
 /// Those of the hosts that `fit` which run, and have never ended as a job does.
-fn lasting(services: &Services, fits: impl Fn(&Host) -> bool) -> Vec<NodeId> {
+fn lasting(services: &Services, fits: impl Fn(&Host) -> bool) -> Lasting {
     let hosts = services.running_hosts().filter(|host| fits(host)).map(|host| host.node);
-    hosts.filter(|node| !services.read_host(*node, |host| host.is_job)).collect()
+    let watched = services.state.read(|state| since(state.recovered_ns));
+    Lasting {
+        hosts: hosts.filter(|node| !services.read_host(*node, |host| host.is_job)).collect(),
+        seconds: (watched * 9 / 10).max(OBSERVED).as_secs(),
+    }
 }

@@ -113,6 +113,7 @@ fn never_starts() {
 
 #[test]
 fn never_opens_a_published_port() {
+    row("first || export PORT=81; tool serve", "ports: [80]").expect(1, &["it listened on port 80 before"]);
     row("tool serve", "ports: ['80:8080']")
         .expect(2, &["app-1 does not listen on its published port 8080", "it listens on port 80"]);
     row("tool serve", "ports: [70-90, 443, 53/udp]")
@@ -129,7 +130,7 @@ fn exits() {
 #[test]
 fn ends_with_0_and_stays_down() {
     Row { faults: "kill:db", ..row("sleep 1; tool hold db", "restart: on-failure") }
-        .expect(1, &["app-1 exits with exit status 0", "`restart: always`"]);
+        .expect(1, &["app-1 exits with exit status 0", "it was failing to reach db-1"]);
 }
 
 #[test]
@@ -287,6 +288,10 @@ fn exits_with_0_do_not_make_a_broken_service_a_job() {
     let campaign = |row: Row| row.project(LOADS[0]).run("campaign --jobs 1 --seeds 4 --fail-fast");
     campaign(row("echo detached", "restart: always, healthcheck: {test: 'false'}"))
         .expect(2, &["it exits with exit status 0"]);
+    let slow = row("first && tool serve; tool serve 70; echo 'fatal: corrupt index'", ALWAYS);
+    campaign(slow).expect(1, &["it exits with exit status 0", "corrupt index"]);
+    let silent = row("first && echo 'error: long ago' && sleep 1d; true", "");
+    campaign(silent).expect(1, &["no recovery from a kill was seen", "exit status 0\n      note: if this"]);
     let early = row("tool ask db || exit 0; first && sleep 1d; echo 'already running'", ALWAYS);
     campaign(Row { db: "sleep 1; tool serve", ..early }).expect(1, &["already running"]);
 }

@@ -1,4 +1,4 @@
-// serve [SECONDS]  greets callers on port 80, with `n` while the file `loading` exists. Ends with 0 after that time without one.
+// serve [SECONDS]  greets callers on $PORT or 80, with `n` while the file `loading` exists. Ends with 0 after that time without one.
 // ask HOST         fails unless HOST greets with `y` within a second.
 // hold HOST        the same, and then ends with 0 when the connection does.
 #include <netdb.h>
@@ -14,7 +14,7 @@ int main(int count, char **words) {
     struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE}, *at;
     struct pollfd input = {own, POLLIN};
     char greeting = 0;
-    if (getaddrinfo(serves ? NULL : words[2], "80", &hints, &at)) return fputs("unknown host\n", stderr), 1;
+    if (getaddrinfo(serves ? NULL : words[2], getenv("PORT") ?: "80", &hints, &at)) return fputs("unknown host\n", stderr), 1;
     if (serves) {
         setsockopt(own, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
         if (bind(own, at->ai_addr, at->ai_addrlen) || listen(own, 9)) return perror("listen"), 1;

@@ -25,18 +25,19 @@ impl Query {
     fn parse(packet: &[u8]) -> Option<Self> {
         let number = |digits: &str| u64::from_str_radix(digits, 16).ok();
         let thread = |id: &str| Tid::new(number(id.rsplit('.').next()?)? as usize);
-        Some(match str::from_utf8(packet).ok()?.split([':', ',']).collect::<Vec<_>>()[..] {
-            ["qSupported", ..] => Self::Features,
-            ["qGetTLSAddr", id, offset, link_map] => Self::ThreadLocal {
+        let text = str::from_utf8(packet).ok()?;
+        let (command, arguments) = text.rsplit_once(':').unwrap_or((text, ""));
+        Some(match (command, &arguments.split(',').collect::<Vec<_>>()[..]) {
+            ("qSupported", _) => Self::Features,
+            ("qGetTLSAddr", [id, offset, link_map]) => Self::ThreadLocal {
                 thread: thread(id)?,
                 offset: number(offset)?,
                 link_map: number(link_map)?,
             },
-            ["qXfer", "siginfo", "read", "", offset, len] => {
+            ("qXfer:siginfo:read:", [offset, len]) => {
                 Self::SignalInfo { offset: number(offset)? as usize, len: number(len)? as usize }
             }
-            [command] => Self::Select(thread(command.strip_prefix("Hg")?)),
-            _ => return None,
+            _ => Self::Select(thread(text.strip_prefix("Hg")?)),
         })
     }
 }

@@ -112,7 +112,6 @@ impl Kind {
 }
 
 /// Whether a command has written this regular file or folder, or may be about to: outputs are empty at first.
-#[expect(clippy::disallowed_methods, reason = "the file is a real one")]
 pub fn is_output(path: &Path) -> bool {
     match Kind::of_file(path) {
         Ok(kind) => kind.is_some(),

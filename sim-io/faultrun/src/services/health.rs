@@ -63,7 +63,8 @@ pub(super) async fn probe(services: &Services, host: &Host) -> Result<(), Troubl
         return ports::closed(services, host).map_or(Ok(()), |port| Err(Trouble::ClosedPort(port)));
     };
     match timeout(check.timeout, health_check(&services.cluster, host, check)).await {
-        Ok(ended) => ended.map_err(|error| Trouble::FailedCheck(error_text(&error))),
+        Ok(Ok(())) => Ok(()),
+        Ok(Err(error)) => Err(Trouble::FailedCheck(error_text(&error))),
         Err(_) => Err(Trouble::SlowCheck(check.timeout)),
     }
 }

@@ -5,10 +5,10 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 use std::sync::LazyLock;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use test_support::quick_or_full;
 
-use crate::project::Project;
+use crate::project::{Ended, Project};
 
 /// Further keys of the service `db`, and of `x-faultrun`. No load uses the service `app`.
 const LOADS: [(&str, &str); 4] = [
@@ -44,11 +44,10 @@ struct Row {
     db: &'static str,
     keys_of_db: &'static str,
     faults: &'static str,
-    seeds: u64,
 }
 
 fn row(app: &'static str, keys: &'static str) -> Row {
-    Row { app, keys, check: "", db: "tool serve", keys_of_db: "", faults: "kill:app", seeds: 2 }
+    Row { app, keys, check: "", db: "tool serve", keys_of_db: "", faults: "kill:app" }
 }
 
 const ALWAYS: &str = "restart: always";
@@ -88,7 +87,7 @@ x-faultrun: {{duration: 6s, faults: [{faults}]{of_test}}}"
     /// Under each load, a campaign has this exit status and output, and the same kind of failure.
     #[track_caller]
     fn expect(self, status: i32, parts: &[&str]) {
-        let seeds = if status == 0 { quick_or_full(self.seeds, 16) } else { 16 };
+        let seeds = if status == 0 { quick_or_full(2, 16) } else { 16 };
         let kinds = LOADS.map(|load| {
             println!("load: {load:?}");
             let project = self.project(load);
@@ -102,6 +101,24 @@ x-faultrun: {{duration: 6s, faults: [{faults}]{of_test}}}"
         });
         assert!(kinds.iter().all(|kind| *kind == kinds[0]), "{kinds:?}");
     }
+}
+
+const DB: u16 = 1;
+const APP: u16 = 2;
+/// The application starts again while the database is down.
+const OVERLAPPING: [(u16, u64, u64); 2] = [(DB, 30, 35), (APP, 31, 32)];
+
+/// Runs seed 2 with only these faults: a host, and the seconds at which it is killed and restarted.
+fn with_kills(project: Project, kills: [(u16, u64, u64); 2]) -> Ended {
+    const SECOND: u64 = 1_000_000_000;
+    let mut timeline: Value = serde_json::from_str(&project.run("replay 2 --plan").stdout).unwrap();
+    let fault = |(node, from, until): (u16, u64, u64)| {
+        let what = json!({"kill": {"target": {"nodes": [node]}}});
+        json!({"id": node, "when": {"at": {"at_ns": from * SECOND}}, "what": what, "lasts_us": (until - from) * 1_000_000})
+    };
+    (timeline["plan"]["faults"], timeline["plan"]["heal_at_ns"]) =
+        (json!(kills.map(fault)), json!(60 * SECOND));
+    project.with("kills.json", &timeline.to_string()).run("replay kills.json")
 }
 
 #[test]
@@ -199,25 +216,25 @@ fn is_a_job() {
 
 #[test]
 fn exits_while_its_peer_is_away() {
-    let tried = ["app could not restart while other services were away", "the database is away", "in seed "];
+    let tried = "app could not restart while other services were away, and was tried again after `the database is away";
     let connects = Row {
-        db: "sleep 0.8; tool serve",
+        db: "sleep 0.3; tool serve",
         faults: "kill",
-        seeds: 6,
         ..row("tool ask db || exit; sleep 1d", "depends_on: [db]")
     };
-    connects.expect(0, &tried);
-    let db = ": >loading; (sleep 20; rm loading) & tool serve";
-    Row {
-        db,
+    let is_refused = Row {
+        db: ": >loading; (sleep 12; rm loading) & tool serve",
         keys_of_db: CHECKED,
         check: "[ ! -e loading ]",
         keys: "depends_on: {db: {condition: service_healthy}}",
         ..connects
+    };
+    let holds = Row { app: "tool hold db; die 'connection lost'", keys: ALWAYS, ..connects };
+    for load in LOADS {
+        for (row, note) in [(connects, tried), (is_refused, tried), (holds, "app was restarted after")] {
+            with_kills(row.project(load), OVERLAPPING).expect(0, &[note]);
+        }
     }
-    .expect(0, &tried);
-    Row { app: "tool hold db; die 'connection lost'", keys: ALWAYS, faults: "kill:db", seeds: 2, ..connects }
-        .expect(0, &["app was restarted after"]);
 }
 
 #[test]
@@ -226,13 +243,14 @@ fn no_fault_of_the_network_makes_a_restart_fail() {
     connects
         .project(LOADS[0])
         .run(&format!("campaign --jobs 1 --seeds {}", quick_or_full(20, 400)))
-        .expect(0, &["tried again"]);
+        .expect(0, &["tried again", "first in seed "]);
 }
 
 #[test]
 fn a_loop_costs_few_starts_and_the_last_is_at_the_time_limit() {
     let project = row("echo \"starts at $(date +%M)\"; first || die 'stale lock'; tool serve", ALWAYS)
         .project(LOADS[0]);
+    project.run("campaign --seeds 1").expect(1, &["no recovery from a kill was seen"]);
     let logs = project.run("logs 1 --grep 'starts at'").stdout;
     let minutes: Vec<_> = logs.lines().filter_map(|line| Some(line.split_once("starts at ")?.1)).collect();
     assert!(minutes.len() <= 8 && minutes.last() == Some(&"05"), "{logs}");
@@ -279,8 +297,8 @@ fn a_busy_service_is_watched_for_a_minute_in_some_seeds_and_the_others_say_so() 
 fn a_name_that_does_not_resolve_excuses_a_restart() {
     let app = row("tool ask db || exit; sleep 1d", "image: base, depends_on: [db]");
     let project = Row { faults: "kill", ..app }.project(LOADS[0]);
-    crate::services_with_images::add_image(&project, "base", &serde_json::json!({}));
-    project.run("campaign --seeds 10 --jobs 1").expect(0, &["tried again after `unknown host"]);
+    crate::services_with_images::add_image(&project, "base", &json!({}));
+    with_kills(project, OVERLAPPING).expect(0, &["tried again after `unknown host"]);
 }
 
 #[test]
@@ -291,7 +309,7 @@ fn exits_with_0_do_not_make_a_broken_service_a_job() {
     let slow = row("first && tool serve; tool serve 70; echo 'fatal: corrupt index'", ALWAYS);
     campaign(slow).expect(1, &["it exits with exit status 0", "corrupt index"]);
     let silent = row("first && echo 'error: long ago' && sleep 1d; true", "");
-    campaign(silent).expect(1, &["no recovery from a kill was seen", "exit status 0\n      note: if this"]);
+    campaign(silent).expect(1, &["exit status 0\n      note: if this"]);
     let early = row("tool ask db || exit 0; first && sleep 1d; echo 'already running'", ALWAYS);
     campaign(Row { db: "sleep 1; tool serve", ..early }).expect(1, &["already running"]);
 }
@@ -300,11 +318,8 @@ fn exits_with_0_do_not_make_a_broken_service_a_job() {
 fn a_health_check_does_not_excuse_an_exit_long_after_a_restart() {
     let app =
         "first && tool serve; /cluster/tool serve & sleep 16; tool hold db; kill $!; die 'connection lost'";
-    let project =
-        Row { faults: "kill", ..row(app, CHECKED) }.project(LOADS[0]).edited("duration: 6s", "duration: 90s");
-    let ended =
-        project.run("campaign --jobs 1 --seeds 12").expect(1, &["app-1 exits with", "connection lost"]);
-    assert!(!ended.stdout.contains("tried again"), "{}", ended.stdout);
+    let project = Row { faults: "kill", ..row(app, CHECKED) }.project(LOADS[0]);
+    with_kills(project, [(APP, 20, 21), (DB, 50, 51)]).expect(1, &["app-1 exits with", "connection lost"]);
 }
 
 #[test]

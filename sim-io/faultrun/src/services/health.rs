@@ -60,7 +60,7 @@ pub(super) async fn monitor(services: &Services, host: &Host, began: Instant) ->
 /// Checks `host` once, in a task of its node.
 pub(super) async fn probe(services: &Services, host: &Host) -> Result<(), Trouble> {
     let Some(check) = &services.cluster.service_of(host).health else {
-        return ports::closed(services, host).map_or(Ok(()), |port| Err(Trouble::ClosedPort(port)));
+        return ports::closed(services, host).map(Trouble::ClosedPort).map_or(Ok(()), Err);
     };
     match timeout(check.timeout, health_check(&services.cluster, host, check)).await {
         Ok(Ok(())) => Ok(()),

@@ -38,9 +38,13 @@ pub(super) async fn run(services: &Services, report: impl Fn(Duration, Lasting))
 
 /// Returns the time of the last change, when no port has opened or closed and no program has ended for a minute.
 async fn until_quiet(services: &Services, report: &impl Fn(Duration, Lasting)) -> Duration {
+    // A health check says when clients may begin. Sweeps of a first start rely on one that passes early.
+    let is_declared = |host: &Host| {
+        services.cluster.test.load.has_client() && services.cluster.service_of(host).health.is_some()
+    };
     let of_host = |host: &Host| {
         (
-            ports::open(host.node),
+            (!is_declared(host)).then(|| ports::open(host.node)),
             services.read_host(host.node, |host| (host.has_completed, host.restarts.failures)),
         )
     };

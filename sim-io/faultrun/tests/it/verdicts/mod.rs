@@ -333,3 +333,10 @@ fn fewer_starts_change_no_verdict() {
     let project = row(expiring, ALWAYS).project(("", ", client: sh client.sh")).with("client.sh", client);
     project.run("campaign --jobs 1 --seeds 2").expect(0, &["app was restarted after `locked"]);
 }
+
+#[test]
+fn a_health_check_that_passes_early_lets_a_client_meet_the_first_start() {
+    let project = row("sleep 20; tool serve", CHECKED)
+        .project(("", ", client: sh -c './tool ask db && ! ./tool ask app'"));
+    project.run("replay 1 --faults none").expect(0, &[]);
+}

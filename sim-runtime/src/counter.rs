@@ -111,6 +111,8 @@ pub enum Counter<'a> {
     Probing(&'a str),
     /// An event that is no failure, and that a campaign reports.
     Note(&'a str),
+    /// Runs that checked this property, which the user has not named.
+    Checked(&'a str),
     /// Runs that did not check this property, although a reader of their result might expect that.
     NotChecked(&'a str),
     /// Crashes with this [stack](crate::stacks) that no failure shows.
@@ -127,6 +129,7 @@ const WINDOW_HIT: &str = "window hit: ";
 const CUSTOM_FAULT: &str = "custom fault: ";
 const CUSTOM_FAULT_SEEN: &str = "custom fault seen by the program: ";
 const PROBING: &str = "probing: ";
+const CHECKED: &str = "runs that checked: ";
 const NOT_CHECKED: &str = "not checked: ";
 const STACK: &str = "stack of ";
 /// Programs form the names of their notes with this prefix themselves.
@@ -151,6 +154,7 @@ impl<'a> Counter<'a> {
             Self::CustomFaultSeen(fault) => [CUSTOM_FAULT_SEEN, fault],
             Self::Probing(success) => [PROBING, success],
             Self::Note(event) => [NOTE, event],
+            Self::Checked(property) => [CHECKED, property],
             Self::NotChecked(property) => [NOT_CHECKED, property],
             Self::Stack(text) => [STACK, text],
             Self::Declared(declared) => ["", declared.name],
@@ -170,6 +174,7 @@ impl<'a> Counter<'a> {
             .or(after(CUSTOM_FAULT_SEEN).map(Self::CustomFaultSeen))
             .or(after(PROBING).map(Self::Probing))
             .or(after(NOTE).map(Self::Note))
+            .or(after(CHECKED).map(Self::Checked))
             .or(after(NOT_CHECKED).map(Self::NotChecked))
             .or(after(STACK).filter(|text| text.contains('\n')).map(Self::Stack))
             .or_else(|| declared.find(|declared| declared.name == name).map(Self::Declared))
@@ -189,7 +194,7 @@ impl<'a> Counter<'a> {
             Self::CustomFault(_) | Self::CustomFaultSeen(_) => Some(Section::Faults),
             Self::Probing(_) => Some(Section::FaultPlan),
             Self::Declared(declared) => Some(declared.section),
-            Self::Note(_) | Self::NotChecked(_) | Self::Stack(_) | Self::Other(_) => None,
+            Self::Note(_) | Self::Checked(_) | Self::NotChecked(_) | Self::Stack(_) | Self::Other(_) => None,
         }
     }
 

@@ -9,9 +9,10 @@
 //! | module | contents |
 //! |---|---|
 //! | `model` | a cluster, its load and its faults, as data |
+//! | `openapi` | turns the document of an API into requests |
 //! | `file` | reads a cluster file |
 //! | `services` | starts, checks and restarts the services of a run |
-//! | `load` | uses them: a workload, a program, or test templates |
+//! | `load` | uses them: HTTP requests, tests, a workload, a program, or test templates |
 //! | `faults` | the faults of faultrun's own, and what a seed contains |
 //! | `judge` | the course of a run, and its time limits |
 //! | `setup` | the runs that precede a campaign, and the cluster as a [`sim_io::Simulation`] |
@@ -19,6 +20,7 @@
 //! | `commands` | the command line |
 
 mod model;
+mod openapi;
 mod file;
 mod services;
 mod load;

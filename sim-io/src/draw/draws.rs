@@ -16,6 +16,12 @@ impl Draws {
         Self { seed, pursuit: None }
     }
 
+    /// For choices that seeds take in turn.
+    #[doc(hidden)]
+    pub fn seed(&self) -> u64 {
+        self.seed
+    }
+
     pub(super) fn set_pursuit(&mut self, name: &'static str) {
         self.pursuit = Some(name);
     }

@@ -27,7 +27,7 @@ use std::process::ExitCode;
 
 use clap::{Arg, ArgMatches};
 
-pub use crate::conventions::Conventions;
+pub use crate::conventions::{Conventions, FIRST_START};
 pub use own_command::OwnCommand;
 pub use subject::{Selector, Subject};
 

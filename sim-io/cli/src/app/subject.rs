@@ -187,7 +187,7 @@ impl Subject {
         if let Command::Campaign { options, .. } = &mut command {
             let has_seeds = matches.value_source("seeds") == Some(ValueSource::CommandLine);
             let has_end = has_seeds || options.time.is_some() || options.shard.is_some();
-            options.fail_fast |= self.stops_at_first_failure && !has_end;
+            options.stops_by_default = self.stops_at_first_failure && !has_end;
         }
         let prepare = |quiet| match &self.preparation {
             Some(prepare) => prepare(matches, &words, quiet),

@@ -28,6 +28,7 @@ use sim_runtime::verdict::{Category, Failure, Findings};
 use super::corpus::CorpusOutcome;
 use super::faults;
 use super::inputs::Inputs;
+use crate::conventions::FIRST_START;
 use crate::invocation::reproduce;
 use crate::numbers::{counted, grouped, per_second};
 use crate::seeds::Seeds;
@@ -87,6 +88,12 @@ pub struct Failed {
     /// What `--shrink` has made of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) shrunk: Option<ShrunkRun>,
+}
+
+impl Failed {
+    pub(crate) fn is_of_first_start(&self) -> bool {
+        self.evidence.contains(FIRST_START)
+    }
 }
 
 /// Orders runs by how easy they are to read.
@@ -421,8 +428,10 @@ impl Outcome {
             kinds.entry((failed.verdict, &failed.fingerprint, &failed.known)).or_default().push(failed);
         }
         let mut kinds: Vec<_> = kinds.into_values().collect();
+        kinds.iter_mut().for_each(|runs| runs.sort_by_key(|run| run.is_of_first_start()));
         kinds.sort_by_key(|runs| {
-            (runs[0].known.is_some(), runs[0].verdict.rank(), std::cmp::Reverse(runs.len()), runs[0].seed)
+            let group = (runs[0].known.is_some(), runs[0].is_of_first_start());
+            (group, runs[0].verdict.rank(), std::cmp::Reverse(runs.len()), runs[0].seed)
         });
         kinds
     }
@@ -499,13 +508,15 @@ impl Outcome {
     fn failure_counts(&self) -> Vec<String> {
         let mut counts = Vec::new();
         if self.failed() > 0 {
-            let kinds = self
-                .kinds()
-                .iter()
-                .filter(|runs| runs[0].verdict.is_failure() && runs[0].known.is_none())
-                .count();
+            let mut kinds = self.kinds();
+            kinds.retain(|runs| runs[0].verdict.is_failure() && runs[0].known.is_none());
+            let apart = match kinds.iter().filter(|runs| runs[0].is_of_first_start()).count() {
+                0 => String::new(),
+                count if count == kinds.len() => ", only in first starts".to_owned(),
+                count => format!(", {count} of them only in first starts"),
+            };
             let (failed, runs) = (grouped(self.failed()), counted(self.runs, "run"));
-            counts.push(format!("{failed} of {runs} failed: {}", counted(kinds as u64, "kind")));
+            counts.push(format!("{failed} of {runs} failed: {}{apart}", counted(kinds.len() as u64, "kind")));
         }
         if let Some(corpus) = self.corpus.as_ref().filter(|corpus| corpus.failed() > 0) {
             let timelines = counted(corpus.files, "corpus timeline");

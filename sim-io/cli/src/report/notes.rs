@@ -31,7 +31,11 @@ pub(crate) fn event_lines(coverage: &Coverage, first_seeds: &BTreeMap<String, u6
         let seed = first_seeds.get(note).map(|seed| format!(", first in seed {seed}")).unwrap_or_default();
         Some(format!("{} {}{seed}", escaped(&counter.shown()), counted(count, "time")))
     });
-    acknowledged(coverage).into_iter().chain(notes).chain(stacks(coverage)).collect()
+    let checked = coverage.counters().filter_map(|(counter, _)| match counter {
+        Counter::Checked(property) => Some(format!("checked: {}", escaped(property))),
+        _ => None,
+    });
+    acknowledged(coverage).into_iter().chain(notes).chain(stacks(coverage)).chain(checked).collect()
 }
 
 pub(super) fn not_checked_lines(coverage: &Coverage) -> Vec<String> {

@@ -33,7 +33,11 @@ pub(crate) fn print_failures(outcome: &Outcome, out: &mut Out) {
         super::run::print_reproduction(reproduce, out);
     }
     let kinds = outcome.kinds();
-    for runs in kinds.iter().take(KINDS) {
+    let apart = kinds.iter().position(|runs| runs[0].is_of_first_start() && runs[0].known.is_none());
+    for (index, runs) in kinds.iter().enumerate().take(KINDS) {
+        if Some(index) == apart {
+            say!(out, "{}only in seeds that make the first start:", if index > 0 { "\n" } else { "" });
+        }
         let Failed { seed, verdict, property, evidence, also, reproduce, known, to_mark_as_known, .. } =
             runs[0];
         let more = match runs.len() as u64 - 1 {

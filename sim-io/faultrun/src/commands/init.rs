@@ -1,4 +1,4 @@
-//! `init`: writes a client to fill in beside a Compose file, or else a working example.
+//! `init`: drafts HTTP requests or a client beside a Compose file, or else a working example.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -55,10 +55,10 @@ pub(crate) struct InitArgs {
     /// Write this example, also beside a Compose file. Its cluster file names the packages that it needs [default: store]
     #[arg(long, value_enum)]
     example: Option<Example>,
-    /// Beside a Compose file: the language of the client. By default it is that of the project's files, or else Python.
+    /// Beside a Compose file: write a client in this language. With only --workload, it is that of the project's files, or else Python.
     #[arg(long, value_enum, conflicts_with = "example")]
     language: Option<Language>,
-    /// Beside a Compose file: the workload of the client [default: set]
+    /// Beside a Compose file: write a client for this workload. With only --language, it is `set`.
     #[arg(long, value_parser = scaffold::workload_parser(), conflicts_with = "example")]
     workload: Option<String>,
 }
@@ -92,6 +92,19 @@ impl InitArgs {
             Scaffold::new(outline, self.language, self.workload.as_deref()).map_err(Error::Other)?;
         let (client, flag) = (scaffold.client_file(), self.file_flag());
         let help = "rename it, or write an example to a new folder: faultrun init example";
+        if self.language.is_none() && self.workload.is_none() {
+            self.write(&[(CLUSTER_FILE, &scaffold.http_section())], help, out)?;
+            say!(out, "next: faultrun pull{0} && faultrun campaign{0}", escaped(&flag));
+            say!(
+                out,
+                "then: for what it has not checked, complete the lines of {CLUSTER_FILE} that are comments"
+            );
+            say!(
+                out,
+                "for other protocols than HTTP, remove that file, and run: faultrun init --workload set"
+            );
+            return Ok(());
+        }
         self.write(&[(CLUSTER_FILE, &scaffold.section()), (client, &scaffold.client())], help, out)?;
         say!(
             out,

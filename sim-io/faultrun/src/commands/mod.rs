@@ -19,6 +19,7 @@ use sim_engines::EngineFlags;
 
 use crate::file::{self, ClusterFlags};
 use crate::images::{ListArgs, LoadArgs, PruneArgs, PullArgs};
+use crate::load::http;
 use crate::model::cluster::Cluster;
 use crate::model::{Parameters, Simulation};
 use crate::setup::Subject;
@@ -30,8 +31,8 @@ const ABOUT: &str = "Tests a cluster of real servers under simulated faults: fin
 
 const DETAILS: &str = "\
 A Compose file names the servers, as images or as programs of this machine. faultrun runs them, unmodified, on a simulated \
-network, disk and clock. It crashes servers, cuts links and turns the power off, and checks that they recover. With a client, it \
-also checks their answers. A run is determined by its seed, so every failure can be repeated.";
+network, disk and clock. It crashes servers, cuts links and turns the power off, and checks that they recover. It sends \
+requests to those that speak HTTP, or runs your client or tests, and checks the answers. A run is determined by its seed, so every failure can be repeated.";
 
 const ENGINE: &str = "Test a storage engine with power losses, up to the first failure, and explain that";
 
@@ -49,7 +50,9 @@ const EXAMPLES: Examples = &[
     ),
     (
         "init",
-        "# Beside a Compose file: write a section and a client to fill in\n\
+        "# Beside a Compose file: draft a login and HTTP requests\n\
+         faultrun init\n\
+         # Or write a client to fill in\n\
          faultrun init --language go --workload register\n\
          # Write a cluster of etcd servers to a new folder\n\
          faultrun init etcd-test --example etcd",
@@ -152,7 +155,7 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
 pub fn app() -> App {
     let root = Command::new("faultrun").version(env!("CARGO_PKG_VERSION"));
     let root = root.about(ABOUT).long_about(format!("{ABOUT}.\n\n{DETAILS}"));
-    let init = "Write a client to fill in for a Compose project, or else a working example";
+    let init = "Draft HTTP requests or a client for a Compose project, or else write a working example";
     let exec = "Run one program in a node, with its output and its exit status";
     let pull = "Get images from the local docker or podman command, or else from their registries";
     let load = "Put the images of archives into the cache";
@@ -203,7 +206,7 @@ fn with_defaults_for_servers(command: Command) -> Command {
         "seeds" if is_campaign => arg.default_value("200"),
         _ => arg,
     });
-    let stop = "Run many seeds, and report failures.\n\nWithout --seeds, --time and --shard, it stops at the first failure, or after 200 seeds.";
+    let stop = "Run many seeds, and report failures.\n\nWithout --seeds, --time and --shard, it stops at the first failure, or after 200 seeds. A failure of a first start does not stop it.";
     if is_campaign { command.long_about(stop) } else { command }
 }
 
@@ -232,7 +235,7 @@ struct Subjects(Arc<Mutex<BTreeMap<ClusterFlags, Result<Loaded, String>>>>);
 #[derive(Clone)]
 struct Loaded {
     subject: Arc<Subject>,
-    /// The real files that `prepare` and the saved first starts have opened.
+    /// The real files that `prepare` and the first start have opened.
     opened: Arc<BTreeSet<PathBuf>>,
 }
 
@@ -256,6 +259,10 @@ impl Subjects {
                     None => format!("`{}` gets the image", flags.pull_command()),
                 };
                 print_error(&escaped(&format!("warning: {warning}; {cure}")));
+            }
+            if let (Some(why), Some(_)) = (&subject.cluster.why_unsettled, subject.cluster.test.first_starts)
+            {
+                print_error(&escaped(&format!("warning: `first_start` has no effect: {why}")));
             }
             if !subject.cluster.images.is_empty() {
                 crate::images::warn_of_stale_images(flags);
@@ -324,12 +331,11 @@ impl Subjects {
                  help: for all logs: faultrun logs 1 {words}"
             )
         };
-        let describe = |subject: Arc<Subject>| {
-            Ok(subject.pace().map_err(does_not_serve)?.describe(&subject.cluster.test))
-        };
-        let pace = self.get(flags).and_then(describe)?;
+        let subject = self.get(flags)?;
+        let (pace, plan) = (subject.pace().map_err(does_not_serve)?, &subject.cluster.plan);
         if !quiet {
-            print_error(&pace);
+            print_error(&pace.describe(&subject.cluster.test));
+            http::scope::summary(plan).iter().for_each(|line| print_error(&escaped(line)));
         }
         Ok(())
     }

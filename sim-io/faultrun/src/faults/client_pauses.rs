@@ -9,7 +9,7 @@ use sim_io::nemesis::{PlannedCustomFault, Target, When};
 use sim_io::simulation::{Draws, IDLE, SimulationTimeline};
 use sim_runtime::Handle;
 
-use crate::load::workload::driver::CALLED;
+use crate::load::CALLED;
 use crate::model::{CustomFault, Parameters};
 
 const NAME: FaultName = FaultName::new("pause_client");

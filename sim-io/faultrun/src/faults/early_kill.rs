@@ -3,22 +3,20 @@
 //! The pilot kills all hosts as soon as they are ready, and gives no verdict. The faults of a seed begin later, when the workload
 //! has stored something. So a campaign could pass although its pilot has met a bug.
 
+use sim_io::FaultKind;
 use sim_io::nemesis::faults::Kill;
 use sim_io::nemesis::{PlannedFault, Target, When};
 use sim_io::simulation::SimulationTimeline;
-use sim_io::{FaultKind, NodeId};
 
 use crate::model::Parameters;
-use crate::model::cluster::{Cluster, Host};
-use crate::model::faults::Fault;
+use crate::model::cluster::Cluster;
 
 /// Seeds 1, 17, 33 and so on. They probably all fail alike, and the others must be left for other bugs.
 const SEEDS_PER_KILL: u64 = 16;
 
 /// Replaces the faults of such a seed: later ones could cure the cluster, or hide the cause.
 pub(crate) fn draw(cluster: &Cluster, timeline: &mut SimulationTimeline<Parameters>) {
-    let may_kill = |host: &&Host| cluster.test.faults.strikes(&Fault::Kind(FaultKind::Kill), host.service);
-    let hosts: Vec<NodeId> = cluster.hosts.iter().filter(may_kill).map(|host| host.node).collect();
+    let hosts = cluster.targets_of(FaultKind::Kill);
     if timeline.seed % SEEDS_PER_KILL != 1 || hosts.is_empty() {
         return;
     }

@@ -5,6 +5,8 @@ mod losses;
 mod client_pauses;
 mod early_answers;
 mod early_kill;
+mod requests;
+mod first_start;
 mod seed;
 #[cfg(test)]
 mod manual;
@@ -17,8 +19,8 @@ use sim_io::nemesis::Aim;
 use sim_io::{FaultKind, PlanConfig};
 use sim_process::METADATA_CHANGED;
 
-use crate::load::workload::{driver, probes};
-use crate::load::{Context, Mode};
+use crate::load::workload::probes;
+use crate::load::{ACKNOWLEDGED, Context, Mode};
 use crate::model::Simulation;
 use crate::model::cluster::{Cluster, Condition, ServiceId};
 use crate::model::faults::Fault;
@@ -77,8 +79,9 @@ fn aimed(cluster: &Cluster, mut simulation: Simulation) -> Simulation {
     simulation
 }
 
-fn plan(cluster: &Cluster) -> PlanConfig {
+fn plan(cluster: &Prepared) -> PlanConfig {
     let mut aims = vec![Aim::Window(FSYNC_IN_FLIGHT), Aim::Point(METADATA_CHANGED)];
-    aims.extend(cluster.test.load.workload().map(|_| Aim::Point(driver::ACKNOWLEDGED)));
+    let has_writes = cluster.test.load.workload().is_some() || cluster.plan.collections().next().is_some();
+    aims.extend(has_writes.then_some(Aim::Point(ACKNOWLEDGED)));
     PlanConfig { aims, take_turns: true, ..cluster.test.faults.plan() }
 }

@@ -11,8 +11,8 @@ use sim_runtime::task::task;
 use super::scope;
 use super::services::{overdue, unreachable};
 use crate::load::templates::testing_hosts;
-use crate::load::workload::{open_calls, tally};
-use crate::load::{self, Context, Stage};
+use crate::load::workload::open_calls;
+use crate::load::{self, Context, Stage, tally};
 use crate::model::pace;
 use crate::services::status::{self, Obstacle};
 use crate::services::{dead_calls, devices, first_start, give_up, ports};
@@ -37,8 +37,7 @@ pub(crate) async fn start(context: &Context) {
         obstacle = overdue_load(context, || from_ns, limit) => unreachable(services).or(Some(obstacle)),
     };
     if let Some(obstacle) = obstacle {
-        let mut notes = status::notes_on_start(services, load::status::starting_nodes(context));
-        notes.extend(first_start::note(services));
+        let notes = status::notes_on_start(services, load::status::starting_nodes(context));
         end_as_stuck("start", &format!("not ready within {limit:?} (`start_timeout`): "), obstacle, notes);
         return std::future::pending().await;
     }
@@ -100,7 +99,8 @@ async fn watch_recovery(context: Context) {
 
 /// Returns when the load has had `limit` since `from_ns`, with healthy services.
 async fn overdue_load(context: &Context, from_ns: impl Fn() -> u64, limit: Duration) -> Obstacle {
-    while let left = context.services.time_left(from_ns(), limit)
+    let is_unlimited = || context.state.read(|state| state.is_unlimited);
+    while let left = if is_unlimited() { limit } else { context.services.time_left(from_ns(), limit) }
         && !left.is_zero()
     {
         sleep(left).await;

@@ -13,26 +13,33 @@ mod scope;
 
 use std::time::Duration;
 
-use sim_io::time::{Instant, sleep};
+use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{Category, Phase};
 use sim_runtime::Handle;
 
 use crate::load::program::Program;
 use crate::load::templates::Composer;
-use crate::load::{Context, NoLoad, Stage, Steps, retry_pause};
+use crate::load::tests::Tests;
+use crate::load::{Context, Mode, NoLoad, Stage, Steps, http, retry_pause};
 use crate::model::Node;
 use crate::model::cluster::Load;
+use crate::services::first_start;
 use crate::services::launch::{error_text, on_client};
 
 const SETUP_RETRY: Duration = Duration::from_millis(500);
 
 /// The main task of a client node. Without a client, one such node leads through the run.
 pub(crate) async fn run(context: Context, me: Node) {
-    match context.cluster.test.load {
+    match &context.cluster.test.load {
         Load::None => follow(&context, &me, NoLoad).await,
+        Load::Http(http) => follow(&context, &me, http::Client::new(&context, http)).await,
+        Load::Tests(command) => {
+            follow(&context, &me, Tests { context: &context, node: me.id, command, were_interrupted: false })
+                .await
+        }
         Load::Templates(_) => follow(&context, &me, Composer::new(&context)).await,
         Load::Program(_) => follow(&context, &me, Program).await,
-        Load::Workload(_, workload) => follow(&context, &me, workload).await,
+        Load::Workload(_, workload) => follow(&context, &me, *workload).await,
     }
 }
 
@@ -46,7 +53,14 @@ async fn follow(context: &Context, me: &Node, mut load: impl Steps) {
         }
         context.state.until(|state| state.is_set_up).await;
     }
-    load.work(context, me).await;
+    if context.mode == Mode::Installation && !context.cluster.test.load.learns() {
+        NoLoad.work(context, me).await;
+    } else {
+        load.work(context, me).await;
+    }
+    if context.mode == Mode::Pilot && context.cluster.test.load.learns() {
+        try_check(context, me).await;
+    }
     context.advance(me.id, Stage::Finished);
     if is_first {
         me.until(Phase::Recovery).await;
@@ -55,6 +69,16 @@ async fn follow(context: &Context, me: &Node, mut load: impl Steps) {
         context.allow(Duration::ZERO);
         load.finish().await;
         final_check(context, me).await;
+    }
+}
+
+/// A check may look for something that the set-up has left only in memory.
+async fn try_check(context: &Context, me: &Node) {
+    let cluster = &context.cluster;
+    if let (Some(check), Some(_)) = (&cluster.test.check, &cluster.installation)
+        && !matches!(timeout(context.patience(), on_client(cluster, me.id, check)).await, Ok(Ok(())))
+    {
+        context.study().change(|lessons| lessons.doubt = Some("`check` fails".to_owned()));
     }
 }
 
@@ -73,8 +97,14 @@ async fn final_check(context: &Context, me: &Node) {
 }
 
 async fn set_up(context: &Context, me: &Node) {
-    let began = Instant::now();
-    while let Some(setup) = &context.cluster.test.setup
+    let (began, test) = (Instant::now(), &context.cluster.test);
+    let is_due = match context.mode {
+        Mode::Installation => test.saves_setup() || !context.cluster.wants_installation(),
+        Mode::Pilot | Mode::Test => {
+            !test.saves_setup() || first_start::saved_disks(&context.services).is_none()
+        }
+    };
+    while let Some(setup) = test.setup.as_ref().filter(|_| is_due)
         && let Err(error) = on_client(&context.cluster, me.id, setup).await
     {
         context.state.change(|state| state.setup_error = Some(error_text(&error)));

@@ -14,8 +14,12 @@ const ADD_A_WORKLOAD: &str = "To add a workload, set `client` and `workload` und
 pub(super) fn report(services: &Services, spared: &[NodeId]) {
     let (cluster, world) = (&services.cluster, Handle::current());
     let not_checked = |property: &str| world.count(Counter::NotChecked(property).interned(), 1);
-    let has_client = cluster.test.load.has_client();
-    if let Load::None = cluster.test.load {
+    let has_client = cluster.test.load.has_client() || matches!(cluster.test.load, Load::Tests(_));
+    let has_requests = services.run.parameters().requests.is_some() && cluster.plan.has_requests();
+    if let Some(why) = &cluster.why_unsettled {
+        not_checked(&format!("a settled installation, so each seed has made the first start: {why}"));
+    }
+    if matches!(cluster.test.load, Load::None | Load::Http(_)) && !has_requests {
         let what = if cluster.test.check.is_some() {
             "answers during the faults"
         } else {
@@ -48,12 +52,10 @@ pub(super) fn report(services: &Services, spared: &[NodeId]) {
         }
     };
     let lacks_check = |host: &Host, state: &HostState| {
-        state.has_started
-            && !state.has_completed
-            && cluster.service_of(host).health.is_none()
-            && !spared.contains(&host.node)
- // The answers to a client say more.
- && !has_client
+        // The answers to a client say more.
+        let is_used = has_client || has_requests && cluster.plan.reached().contains(&host.node);
+        let is_running = state.has_started && !state.has_completed && !spared.contains(&host.node);
+        is_running && !is_used && cluster.service_of(host).health.is_none()
     };
     of_services(
         "the health of {}: with no `healthcheck`, listening on the same ports again is enough",

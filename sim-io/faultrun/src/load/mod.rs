@@ -1,6 +1,11 @@
 //! What uses the services in a run, with one module for each [`Load`](crate::model::cluster::Load).
 
+pub(crate) mod study;
 mod state;
+mod timetable;
+pub(crate) mod tally;
+pub(crate) mod http;
+pub(crate) mod tests;
 pub(crate) mod templates;
 pub(crate) mod program;
 pub(crate) mod workload;
@@ -9,10 +14,18 @@ pub(crate) mod status;
 use std::time::Duration;
 
 use sim_io::nemesis::treat_as_client;
+use sim_io::probe::Moment;
 use sim_io::time::sleep;
+use sim_runtime::Handle;
+use sim_runtime::counter::Counter;
 
 use crate::model::Node;
 pub(crate) use state::{Context, Mode, Stage};
+
+/// A client has been given an operation.
+pub(crate) const CALLED: Moment = Moment::new("operation sent to a client");
+/// A host has just acknowledged a write, or has taken part in it.
+pub(crate) const ACKNOWLEDGED: Moment = Moment::new("write acknowledged");
 
 /// The part of one client node in a run. A fault can restart the node, so its progress is in the [`Context`].
 pub(crate) trait Steps {
@@ -42,4 +55,8 @@ impl Steps for NoLoad {
 /// The pause before another attempt at the start. A cluster that never answers would otherwise cost thousands.
 pub(crate) fn retry_pause(usual: Duration, waited: Duration) -> Duration {
     usual.max(waited.saturating_sub(Duration::from_secs(30)) / 16)
+}
+
+fn note(event: &str) {
+    Handle::current().count(Counter::Note(&sim_runtime::secrets::current().masked(event)).interned(), 1);
 }

@@ -1,11 +1,14 @@
 //! A client without a workload: any program, whose exit status decides.
+//!
+//! One exception: tests that a fault has only cut off from a service are treated as those of `tests`.
 
-use sim_io::Category;
+use sim_io::{Category, Phase};
 
-use super::{Context, Stage, Steps};
+use super::tests::Tests;
+use super::{Context, Stage, Steps, note};
 use crate::model::Node;
 use crate::services::launch::{error_text, on_client};
-use crate::services::{devices, give_up};
+use crate::services::{devices, give_up, peers};
 
 pub(crate) struct Program;
 
@@ -19,12 +22,27 @@ impl Steps for Program {
         context.services.state.change_quietly(|state| state.is_in_use = true);
         let cluster = &context.cluster;
         let command = &cluster.program_of(me.id).command;
-        if let (Err(error), true) = (on_client(cluster, me.id, command).await, context.is_judged) {
-            let (property, error) = ("the client's exit status", error_text(&error));
-            let details = (error.to_details(format!("{} ends with", cluster.client_title(me.id))).on(me.id))
-                .notes(devices::slow_settings(&context.services))
-                .formerly(Category::Invariant, property, &cluster.with_kind(&error.former_cause(), me.id));
-            give_up(Category::Invariant, property, &cluster.with_kind(&error.kind(), me.id), details);
+        let Err(error) = on_client(cluster, me.id, command).await else { return };
+        let (property, error) = ("the client's exit status", error_text(&error));
+        let details = error.to_details(format!("{} ends with", cluster.client_title(me.id))).on(me.id);
+        if !context.is_judged {
+            return context.study().change(|lessons| lessons.doubt = Some(details.headline()));
         }
+        let mut tests = Tests { context, node: me.id, command, were_interrupted: true };
+        let report = tests.report(Some(error.clone())).await;
+        if report.is_only_outage()
+            && context.clients().count() == 1
+            && peers::has_had_fault(&context.services)
+        {
+            note("tests in `client`, which belong under `tests`, ran again since a fault had cut them off");
+            me.until(Phase::Recovery).await;
+            context.services.all_hosts_healthy().await;
+            return tests.finish().await;
+        }
+        let advice = "if these tests do not retry, name their command in `tests` in place of `client`";
+        let details = (details.notes(devices::slow_settings(&context.services)))
+            .advice(report.failed_test().map(|_| advice.to_owned()))
+            .formerly(Category::Invariant, property, &cluster.with_kind(&error.former_cause(), me.id));
+        give_up(Category::Invariant, property, &cluster.with_kind(&error.kind(), me.id), details);
     }
 }

@@ -9,16 +9,20 @@ use sim_process::Explanation;
 use sim_runtime::Handle;
 use sim_runtime::details::Details;
 
+use super::study::Study;
+use super::tally::Tally;
 use super::workload::open_calls::OpenCall;
-use super::workload::tally::Tally;
 use crate::model::parameters::Rules;
 use crate::model::prepared::Prepared;
 use crate::model::workload::Ledger;
 use crate::model::{Run, pace};
+use crate::services::status::Obstacle;
 use crate::services::{Services, Shared};
 
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(crate) enum Mode {
+    /// Makes the first start and the set-up. No client runs.
+    Installation,
     /// Measures the pace: clients write without end, and nothing is judged.
     Pilot,
     Test,
@@ -30,7 +34,12 @@ pub(crate) struct State {
     pub(crate) is_set_up: bool,
     pub(crate) setup_error: Option<Explanation>,
     /// The evidence for a run that gets stuck in its current step; see [`Context::awaiting`].
-    pub(crate) awaited: Option<String>,
+    pub(crate) awaited: Option<Obstacle>,
+    /// The current step has time limits of its own.
+    pub(crate) is_unlimited: bool,
+    study: Study,
+    /// The items that the HTTP client has named.
+    pub(crate) markers: u64,
     pub(crate) ledger: Ledger,
     /// When the newest acknowledged write was invoked.
     pub(crate) last_write_ns: Option<u64>,
@@ -86,6 +95,7 @@ pub(crate) struct Context {
     pub(crate) run: Run,
     pub(crate) services: Services,
     pub(crate) state: Shared<State>,
+    pub(crate) mode: Mode,
     /// Whether a failure of the load counts.
     pub(crate) is_judged: bool,
     /// Whether calls can outlast `operation_timeout`, pauses and long outages; see [`Rules::Applications`].
@@ -99,6 +109,7 @@ impl Context {
             run: run.clone(),
             services: Services::new(cluster, run),
             state: Shared::of(run),
+            mode,
             is_judged: mode == Mode::Test,
             is_patient: run.parameters().rules == Rules::Applications,
         }
@@ -114,9 +125,45 @@ impl Context {
 
     /// Waits for `step`. If a deadline ends the run meanwhile, it gives `evidence` as the cause.
     pub(crate) async fn awaiting(&self, evidence: String, step: impl Future<Output = ()>) {
-        self.state.change_quietly(|state| state.awaited = Some(evidence));
+        let obstacle = Obstacle::new(&evidence, Details::new(evidence.clone()));
+        self.state.change_quietly(|state| state.awaited = Some(obstacle));
         step.await;
         self.state.change_quietly(|state| state.awaited = None);
+    }
+
+    /// Waits for a `step` to which `recovery_timeout` does not apply.
+    pub(crate) async fn without_limit<T>(&self, step: impl Future<Output = T>) -> T {
+        self.state.change_quietly(|state| state.is_unlimited = true);
+        let result = step.await;
+        self.state.change_quietly(|state| state.is_unlimited = false);
+        self.allow(Duration::ZERO);
+        result
+    }
+
+    /// The load of this run puts what it learns into `study`.
+    pub(crate) fn with_study(self, study: Study) -> Self {
+        self.state.change_quietly(|state| state.study = study);
+        self
+    }
+
+    pub(crate) fn study(&self) -> Study {
+        self.state.read(|state| state.study.clone())
+    }
+
+    /// Tells the load that the services have settled, and waits until it has learned.
+    pub(crate) async fn let_load_learn(&self) {
+        if self.cluster.test.load.learns() {
+            self.state.change(|state| state.study.change(|lessons| lessons.has_begun = true));
+            self.until_all_reach(Stage::Finished).await;
+        }
+    }
+
+    /// The other side of [`Context::let_load_learn`].
+    pub(super) async fn learn(&self, attempts: impl Future<Output = Result<(), Details>>) {
+        self.state.until(|state| state.study.change(|lessons| lessons.has_begun)).await;
+        let error =
+            attempts.await.err().map(|details| self.cluster.masked.masked(&details.to_string()).into_owned());
+        self.study().change(|lessons| (lessons.error, lessons.has_ended) = (error, true));
     }
 
     pub(crate) fn change_client<T>(&self, node: NodeId, change: impl FnOnce(&mut ClientState) -> T) -> T {

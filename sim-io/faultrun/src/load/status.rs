@@ -59,8 +59,8 @@ pub(crate) fn starting_nodes(context: &Context) -> Vec<NodeId> {
 pub(crate) fn obstacle(context: &Context, state: &State) -> Obstacle {
     let (cluster, plain) =
         (&context.cluster, |subject, text: &str| Obstacle::new(subject, Details::new(text.to_owned())));
-    if let Some(evidence) = &state.awaited {
-        return plain(evidence, evidence);
+    if let Some(obstacle) = &state.awaited {
+        return obstacle.clone();
     }
     if !state.is_set_up {
         let (cause, details) = match &state.setup_error {

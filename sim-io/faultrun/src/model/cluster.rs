@@ -9,11 +9,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sim_images::Image;
-use sim_io::NodeId;
 use sim_io::net::posix::Attachment;
+use sim_io::{FaultKind, NodeId};
 use sim_runtime::secrets::Secrets;
 
-use super::faults::Faults;
+use super::faults::{Fault, Faults};
+use super::http::Http;
 use super::network::Connections;
 use super::template::Template;
 use super::workload::Workload;
@@ -232,7 +233,7 @@ pub(crate) struct Test {
     pub(crate) faults: Faults,
     pub(crate) operator: Vec<OperatorCommand>,
     pub(crate) prepare: Vec<(ServiceId, Words)>,
-    /// `None`: as `Mixed`, for the expensive ones of hosts with an image.
+    /// `None`: see [`Cluster::wants_installation`].
     pub(crate) first_starts: Option<FirstStarts>,
     pub(crate) upgrades: Vec<(ServiceId, Words)>,
     pub(crate) is_journalled: bool,
@@ -257,6 +258,9 @@ pub(crate) struct Test {
 #[derive(Debug)]
 pub(crate) enum Load {
     None,
+    Http(Box<Http>),
+    /// A command that may fail during the faults, and must pass afterwards.
+    Tests(Words),
     Templates(Vec<Template>),
     /// The exit status of each client decides.
     Program(Vec<Client>),
@@ -270,6 +274,11 @@ impl Load {
 
     pub(crate) fn has_client(&self) -> bool {
         !self.programs().is_empty()
+    }
+
+    /// Whether the pilot run decides what it does.
+    pub(crate) fn learns(&self) -> bool {
+        matches!(self, Self::Http(_) | Self::Tests(_))
     }
 
     pub(crate) fn workload(&self) -> Option<Workload> {
@@ -289,7 +298,7 @@ pub(crate) struct Client {
     pub(crate) command: Words,
 }
 
-/// Which runs begin with saved first starts.
+/// Which runs begin with the saved installation.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum FirstStarts {
     /// Most.
@@ -330,6 +339,23 @@ impl Cluster {
     /// Whether any service waits for this `condition` of `service`.
     pub(crate) fn awaits(&self, service: ServiceId, condition: Condition) -> bool {
         self.services.iter().any(|other| other.depends_on.contains(&(service, condition)))
+    }
+
+    /// Those that it depends on, also through others.
+    pub(crate) fn dependencies_of(&self, service: ServiceId) -> BTreeSet<ServiceId> {
+        let (mut all, mut open) = (BTreeSet::new(), vec![service]);
+        while let Some(next) = open.pop() {
+            open.extend(
+                self.services[next].depends_on.iter().map(|(on, _)| *on).filter(|on| all.insert(*on)),
+            );
+        }
+        all
+    }
+
+    /// The hosts that a fault of this `kind` may strike.
+    pub(crate) fn targets_of(&self, kind: FaultKind) -> Vec<NodeId> {
+        let may_strike = |host: &&Host| self.test.faults.strikes(&Fault::Kind(kind), host.service);
+        self.hosts.iter().filter(may_strike).map(|host| host.node).collect()
     }
 
     /// The number of a client, from 1.

@@ -116,6 +116,11 @@ impl Faults {
         self.services[service].spared.contains(&Fault::Kind(kind))
     }
 
+    /// False for a mock, which need not survive a restart.
+    pub(crate) fn may_restart(&self, service: ServiceId) -> bool {
+        !(self.spares(Kill, service) && self.spares(PowerOff, service))
+    }
+
     fn kinds(&self) -> impl Iterator<Item = FaultKind> {
         FaultKind::ALL.into_iter().filter(|kind| self.has(&Fault::Kind(*kind)))
     }

@@ -6,6 +6,7 @@ pub(crate) mod names;
 pub(crate) mod faults;
 pub(crate) mod workload;
 pub(crate) mod template;
+pub(crate) mod http;
 pub(crate) mod parameters;
 pub(crate) mod pace;
 pub(crate) mod prepared;

@@ -17,12 +17,18 @@ pub(crate) enum Rules {
     Applications,
 }
 
-/// The parameters of a timeline that does not use saved first starts.
+/// How a run begins, if the cluster has a saved installation.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(tag = "first_start", rename_all = "snake_case", deny_unknown_fields)]
-pub(crate) enum FreshStart {
+pub(crate) enum Start {
+    Saved,
     Fresh,
-    Interrupted { node: NodeId, at_us: u64, loses_power: bool },
+    /// `at_us` counts from the start of its program.
+    Interrupted {
+        node: NodeId,
+        at_us: u64,
+        loses_power: bool,
+    },
 }
 
 /// The hosts whose programs have kept running in the pilot run. Others may be jobs, which end with status 0.
@@ -34,6 +40,15 @@ pub(crate) struct Lasting {
     pub(crate) seconds: u64,
 }
 
+/// When the operations of the HTTP client, or the runs of the tests, are due.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Requests {
+    pub(crate) from_ms: u64,
+    pub(crate) gap_us: u64,
+}
+
+const REQUESTS: &str = "requests";
 const RULES: &str = "rules";
 const LASTING: &str = "lasting";
 const EARLY_FAULTS: &str = "early_faults";
@@ -41,16 +56,17 @@ const EARLY_FAULTS: &str = "early_faults";
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(try_from = "Option<Map<String, Value>>", into = "Value")]
 pub(crate) struct Parameters {
-    pub(crate) fresh_start: Option<FreshStart>,
+    pub(crate) start: Option<Start>,
     pub(crate) rules: Rules,
     /// Faults can begin as soon as the cluster is ready, before the workload has stored anything.
     pub(crate) has_early_faults: bool,
     pub(crate) lasting: Lasting,
+    pub(crate) requests: Option<Requests>,
 }
 
 impl From<Parameters> for Value {
     fn from(parameters: Parameters) -> Self {
-        let mut written = serde_json::json!(parameters.fresh_start);
+        let mut written = serde_json::json!(parameters.start);
         if parameters.rules != Rules::default() {
             written[RULES] = serde_json::json!(parameters.rules);
         }
@@ -59,6 +75,9 @@ impl From<Parameters> for Value {
         }
         if !parameters.lasting.hosts.is_empty() {
             written[LASTING] = serde_json::json!(parameters.lasting);
+        }
+        if let Some(requests) = parameters.requests {
+            written[REQUESTS] = serde_json::json!(requests);
         }
         written
     }
@@ -72,8 +91,8 @@ impl TryFrom<Option<Map<String, Value>>> for Parameters {
         let rules = members.remove(RULES).map(Rules::deserialize).transpose()?.unwrap_or_default();
         let has_early_faults = members.remove(EARLY_FAULTS).map(bool::deserialize).transpose()? == Some(true);
         let lasting = members.remove(LASTING).map(Lasting::deserialize).transpose()?.unwrap_or_default();
-        let fresh_start =
-            (!members.is_empty()).then(|| FreshStart::deserialize(Value::Object(members))).transpose()?;
-        Ok(Self { fresh_start, rules, has_early_faults, lasting })
+        let requests = members.remove(REQUESTS).map(Requests::deserialize).transpose()?;
+        let start = (!members.is_empty()).then(|| Start::deserialize(Value::Object(members))).transpose()?;
+        Ok(Self { start, rules, has_early_faults, lasting, requests })
     }
 }

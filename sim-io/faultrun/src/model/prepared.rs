@@ -1,21 +1,36 @@
-//! A cluster with the disks that its runs begin with.
+//! A cluster with the disks that its runs begin with, and with what its load has learned.
 
 use std::collections::BTreeMap;
-use std::ops::Deref;
+use std::ops::{Deref, Range};
 use std::sync::Arc;
 use std::time::Duration;
 
-use sim_io::NodeId;
+use serde::{Deserialize, Serialize};
 use sim_io::fs::{DiskSnapshot, InitialDisk};
+use sim_io::{FaultKind, NodeId};
 use sim_process::Process;
 
-use super::cluster::Cluster;
+use super::cluster::{Cluster, FirstStarts, Load, Test};
+use super::faults::Fault;
+use super::http::plan::Plan;
 
+#[derive(Clone)]
 pub(crate) struct Prepared {
     pub(crate) cluster: Arc<Cluster>,
     /// Those that `prepare` has left.
     pub(crate) disks: Disks,
-    pub(crate) saved_starts: SavedStarts,
+    pub(crate) installation: Option<Installation>,
+    /// Why there is none, if one was wanted.
+    pub(crate) why_unsettled: Option<String>,
+    pub(crate) plan: Plan,
+    pub(crate) suite: Option<Suite>,
+}
+
+impl Prepared {
+    pub(crate) fn new(cluster: Cluster) -> Self {
+        let (disks, plan) = Default::default();
+        Self { cluster: cluster.into(), disks, installation: None, why_unsettled: None, plan, suite: None }
+    }
 }
 
 impl Deref for Prepared {
@@ -26,11 +41,58 @@ impl Deref for Prepared {
     }
 }
 
-#[derive(Default, Debug)]
-pub(crate) struct SavedStarts {
+impl Cluster {
+    /// Whether the first start is to be saved. By default it is not for a client of programs of this machine, which usually tests a
+    /// server under development, and not where a lost disk must come back empty.
+    pub(crate) fn wants_installation(&self) -> bool {
+        let test = &self.test;
+        let is_application = self.had_saved_starts() || test.load.learns() || matches!(test.load, Load::None);
+        let is_usual = is_application && !test.faults.has(&Fault::LostDisk);
+        // The HTTP client explores in that run, and needs the set-up for it.
+        let is_possible = test.saves_setup() || !matches!(test.load, Load::Http(_));
+        is_possible && test.first_starts.map_or(is_usual, |choice| choice != FirstStarts::Fresh)
+    }
+
+    /// Whether the release bafe595 has saved first starts for such a cluster.
+    pub(crate) fn had_saved_starts(&self) -> bool {
+        self.test.first_starts.is_some() || self.services.iter().any(|service| service.image.is_some())
+    }
+}
+
+impl Test {
+    /// Whether the installation includes the command `setup`. That may leave state in the memory of a service which is never restarted.
+    pub(crate) fn saves_setup(&self) -> bool {
+        let has_restarts =
+            [FaultKind::Kill, FaultKind::PowerOff].iter().any(|it| self.faults.has(&Fault::Kind(*it)));
+        self.setup.is_none()
+            || has_restarts && (0..self.faults.services.len()).all(|it| self.faults.may_restart(it))
+    }
+}
+
+/// What the first start of the cluster and its set-up have left.
+#[derive(Clone)]
+pub(crate) struct Installation {
     pub(crate) disks: Disks,
-    /// The virtual time that the first start of each saved host takes.
-    pub(crate) times: BTreeMap<NodeId, Duration>,
+    pub(crate) times: FirstStartTimes,
+}
+
+/// For the seeds that make that start again.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct FirstStartTimes {
+    /// These two are as in the [`Pace`](super::pace::Pace).
+    pub(crate) settled: Duration,
+    pub(crate) ready: Duration,
+    /// By host: from the start of its program until it serves or has completed.
+    pub(crate) starts: BTreeMap<NodeId, Range<Duration>>,
+}
+
+/// The command `tests` without faults.
+#[derive(Copy, Clone, Serialize, Deserialize)]
+pub(crate) struct Suite {
+    pub(crate) time: Duration,
+    /// How often a seed can afford it.
+    pub(crate) rounds: u64,
+    pub(crate) is_repeatable: bool,
 }
 
 #[derive(Clone, Default, Debug)]
@@ -46,10 +108,6 @@ impl Disks {
         let (own, volumes) = snapshot.into_initial();
         self.hosts.insert(host, own);
         self.volumes.extend(volumes);
-    }
-
-    pub(crate) fn has(&self, host: NodeId) -> bool {
-        self.hosts.contains_key(&host)
     }
 
     /// Lets a program of `host` start with them, in place of the disks that it was given before.

@@ -12,7 +12,7 @@ use sim_runtime::rng::Stream;
 use super::state::Services;
 
 pub(crate) struct Engine {
-    /// `None` while one host runs alone, for `prepare` or its first start.
+    /// `None` while one host runs alone, for `prepare`.
     services: RefCell<Option<Services>>,
     pub(super) order_of_addresses: RefCell<Stream>,
     /// A node, and a stopped peer that its last lookup did not find.

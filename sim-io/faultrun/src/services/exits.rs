@@ -15,7 +15,7 @@ use super::peers::{self, Miss};
 use super::restarts::STABLE_AFTER;
 use super::sparing::how_to_spare;
 use super::state::{Services, Trouble};
-use super::{first_start, give_up, output};
+use super::{give_up, output};
 use crate::model::cluster::{Host, Restart, Service};
 
 /// The pilot run, and a thorough seed, watch the services for at least this time. Scripts wait up to a minute for other services.
@@ -213,7 +213,7 @@ impl<'a> Exit<'a> {
         let sparing = how_to_spare(services, host).filter(|_| peer.is_none());
         let details = (self.explanation.to_details(format!("{} {verb}", host.name)).on(host.node))
             .notes(peer)
-            .advice([advice, first_start::note(services), sparing].into_iter().flatten())
+            .advice([advice, sparing].into_iter().flatten())
             .formerly(Category::Crash, property, &former)
             // Health checks came at other times.
             .formerly(Category::Crash, if property == EXITED { RESTART } else { EXITED }, &former);

@@ -1,31 +1,43 @@
-//! Whether a run begins with the saved first starts or makes them itself, and the outage that may interrupt one.
+//! Whether a run begins with the saved installation or makes the first start itself, and the outage that may interrupt that.
 //!
-//! Other faults wait until the cluster is ready. This outage comes before, and the other hosts wait for it, so that none fails
-//! because of it.
+//! Other faults wait until the cluster is ready. This outage comes before. The hosts that its target does not depend on wait for it,
+//! so that none fails because of it.
 //!
-//! Not here: saving first starts (`crate::setup::first_start`).
+//! Not here: saving the installation (`crate::setup::installation`).
 
 use std::time::Duration;
 
-use sim_io::time::sleep;
+use sim_cli::app::FIRST_START;
+use sim_io::time::{sleep, timeout};
+use sim_io::{Findings, Invariant, View};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
+use sim_runtime::trace::Kind;
 
 use super::Services;
 use super::launch::server;
 use crate::model::cluster::Host;
-use crate::model::parameters::FreshStart;
+use crate::model::parameters::Start;
 use crate::model::prepared::Disks;
 
 /// The saved disks, if this run begins with them.
 pub(crate) fn saved_disks(services: &Services) -> Option<&Disks> {
-    services.run.parameters().fresh_start.is_none().then_some(&services.cluster.saved_starts.disks)
+    let cluster = &services.cluster;
+    // A timeline of the release bafe595 does not say so.
+    let is_saved =
+        services.run.parameters().start.map_or(cluster.had_saved_starts(), |start| start == Start::Saved);
+    cluster.installation.as_ref().filter(|_| is_saved).map(|installation| &installation.disks)
 }
 
-/// The beginning of a host's task. It returns when the outage is over, if the run has one.
+/// Follows the wait for the dependencies of `host`. It returns when the outage is over, if the run has one.
 pub(crate) async fn until_interrupted(services: &Services, host: &Host) {
-    let Some(FreshStart::Interrupted { node, .. }) = services.run.parameters().fresh_start else { return };
+    let Some(Start::Interrupted { node, .. }) = services.run.parameters().start else { return };
+    let target = services.cluster.host(node).expect("the timeline was checked");
+    if services.cluster.dependencies_of(target.service).contains(&host.service) {
+        return;
+    }
     if node == host.node && Handle::current().incarnation(node) == 1 {
+        services.state.change(|state| state.awaits_interruption = true);
         // The next start shows why it has ended, if it has.
         _ = server(&services.cluster, host, None, None).await;
     }
@@ -34,11 +46,12 @@ pub(crate) async fn until_interrupted(services: &Services, host: &Host) {
 
 /// Makes the outage, if the run has one.
 pub(crate) async fn interrupt(services: &Services) {
-    let Some(FreshStart::Interrupted { node, at_us, loses_power }) = services.run.parameters().fresh_start
-    else {
+    let Some(Start::Interrupted { node, at_us, loses_power }) = services.run.parameters().start else {
         return;
     };
     let (world, name) = (Handle::current(), services.cluster.name_of(node));
+    _ = timeout(services.cluster.test.start_timeout, services.state.until(|state| state.awaits_interruption))
+        .await;
     sleep(Duration::from_micros(at_us)).await;
     tracing::info!(host = name.as_str(), "the first start is interrupted");
     world.count(Counter::Note(&format!("the first start of {name} was interrupted")).interned(), 1);
@@ -51,15 +64,33 @@ pub(crate) async fn interrupt(services: &Services) {
     services.state.change(|_| ());
 }
 
-/// A note for the evidence of a server that fails or does not become ready.
-pub(crate) fn note(services: &Services) -> Option<String> {
-    let Some(FreshStart::Interrupted { node, loses_power, .. }) = services.run.parameters().fresh_start
-    else {
-        return None;
-    };
-    let (name, outage) =
-        (services.cluster.name_of(node), if loses_power { "lost its power" } else { "was killed" });
-    Some(format!(
-        "{name} {outage} during its first start; to leave that out, set `first_start: saved` in `x-faultrun`"
-    ))
+/// Marks the failures of a run that makes the first start, where other runs do not. It must be the last check.
+pub(crate) struct Marker(pub(crate) Services);
+
+impl Invariant for Marker {
+    fn name(&self) -> &'static str {
+        "first start"
+    }
+
+    fn concerns(&self, _kind: Kind) -> bool {
+        false
+    }
+
+    fn observe(&mut self, _view: &View<'_>, _found: &mut Findings) {}
+
+    fn finish(&mut self, _view: &View<'_>, found: &mut Findings) {
+        let event = match self.0.run.parameters().start {
+            None | Some(Start::Saved) => return,
+            Some(Start::Fresh) => "the faults began soon after the first start".to_owned(),
+            Some(Start::Interrupted { node, loses_power, .. }) => {
+                let outage = if loses_power { "lost its power" } else { "was killed" };
+                format!("{} {outage} during its first start", self.0.cluster.name_of(node))
+            }
+        };
+        for index in 0..found.failures.len() {
+            if found.failures[index].category.is_failure() {
+                found.amend(index, |details| details.notes([format!("{event}{FIRST_START}")]));
+            }
+        }
+    }
 }

@@ -13,7 +13,8 @@ use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 use sim_runtime::rng::Stream;
 
-use super::{antithesis, child_crashes, resolver, stop_faults};
+use super::engine::Engine;
+use super::{antithesis, child_crashes, first_start, resolver, stop_faults};
 use crate::model::cluster::{
     CLUSTER_FOLDER, Cluster, Contents, Environment, HealthCheck, Hook, Host, Restart, SERVER, Service,
     Storage, Volume, Words, replace_placeholders,
@@ -241,7 +242,15 @@ pub(crate) fn hook(cluster: &Prepared, host: &Host, hook: &Hook) -> Process {
 
 /// In the folder of the cluster file, with the environment and the image of `x-faultrun`.
 pub(crate) fn on_client(cluster: &Cluster, client: NodeId, words: &[String]) -> Process {
-    Launch::on_client(cluster, client, words).process(cluster)
+    with_files_of_setup(client, Launch::on_client(cluster, client, words).process(cluster))
+}
+
+/// Those that it has left on its node in the saved installation.
+fn with_files_of_setup(client: NodeId, process: Process) -> Process {
+    let services = Engine::current().services();
+    let disk =
+        services.as_ref().and_then(first_start::saved_disks).and_then(|disks| disks.hosts.get(&client));
+    disk.cloned().into_iter().fold(process, Process::initial_disk)
 }
 
 /// The program `client`, with `server` in place of `{server}`.
@@ -250,7 +259,7 @@ pub(crate) fn client_of(cluster: &Cluster, client: NodeId, server: NodeId) -> Pr
     let words: Vec<_> = cluster.program_of(client).command.iter().map(given).collect();
     let mut launch = Launch::on_client(cluster, client, &words);
     launch.environment.values_mut().for_each(|value| *value = given(value));
-    launch.process(cluster)
+    with_files_of_setup(client, launch.process(cluster))
 }
 
 /// An error, with its advice on Rust's builder replaced by `advice`, in which `PATH` stands for the file.

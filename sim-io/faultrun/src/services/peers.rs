@@ -55,6 +55,8 @@ struct Contact {
     is_pending: bool,
     /// Since then, the program has sent bytes.
     has_asked: bool,
+    /// When it last did.
+    asked_ns: Option<u64>,
     /// When the peer has closed the newest connection, if it did so first.
     closed_by_peer_ns: Option<u64>,
 }
@@ -107,7 +109,9 @@ impl Calls {
             // The handshake has the place 0, and no bytes either.
             let (is_own, is_end) = (self.connections.get(&connection)?.peer == to, len == 0 && begin > 0);
             let contact = self.contact(connection)?;
-            contact.has_asked |= is_own && len > 0;
+            if is_own && len > 0 {
+                (contact.has_asked, contact.asked_ns) = (true, Some(now_ns));
+            }
             if is_end && !is_own {
                 contact.closed_by_peer_ns = Some(now_ns);
             }
@@ -180,6 +184,10 @@ fn calls(services: &Services) -> Rc<RefCell<Calls>> {
     services.run.shared()
 }
 
+pub(crate) fn has_had_fault(services: &Services) -> bool {
+    !calls(services).borrow().strikes.is_empty()
+}
+
 /// A new program starts on `node`.
 pub(super) fn forget(services: &Services, node: NodeId) {
     let calls = calls(services);
@@ -196,6 +204,20 @@ pub(crate) fn called(services: &Services, node: NodeId) -> BTreeSet<NodeId> {
         .filter(|route| route.caller == node)
         .map(|route| route.peer)
         .collect()
+}
+
+/// Those to which it has sent bytes since `from_ns`, those to which they have, and so on.
+pub(crate) fn asked_since(services: &Services, node: NodeId, from_ns: u64) -> BTreeSet<NodeId> {
+    let (calls, mut all, mut open) = (calls(services), BTreeSet::new(), vec![node]);
+    while let Some(caller) = open.pop() {
+        let calls = calls.borrow();
+        let asked = calls
+            .contacts
+            .iter()
+            .filter(|(it, contact)| it.caller == caller && contact.asked_ns >= Some(from_ns));
+        open.extend(asked.map(|(route, _)| route.peer).filter(|peer| *peer != node && all.insert(*peer)));
+    }
+    all
 }
 
 /// Whether it is failing to reach one of them, or to resolve the name of a stopped host.

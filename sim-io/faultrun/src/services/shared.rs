@@ -39,6 +39,10 @@ impl<S: Default + 'static> Shared<S> {
         change(&mut self.state.borrow_mut());
     }
 
+    pub(crate) async fn changed(&self) {
+        self.changed.notified().await;
+    }
+
     pub(crate) async fn until(&self, holds: impl Fn(&S) -> bool) {
         while !self.read(&holds) {
             self.changed.notified().await;

@@ -36,6 +36,10 @@ pub(crate) struct State {
     /// If a host has failed again after the faults: the longest time for which one had been healthy before.
     pub(crate) relapse: Option<Duration>,
     pub(crate) watch: Watch,
+    /// The first start that this run interrupts has begun.
+    pub(crate) awaits_interruption: bool,
+    /// The services are stopped for good, so no exit counts.
+    pub(crate) is_stopping: bool,
 }
 
 /// How far the services have been watched since the load has ended.

@@ -13,6 +13,7 @@ use super::state::{Services, State, Trouble};
 use crate::model::cluster::{Condition, Host};
 
 /// What a run waits for when its time is up.
+#[derive(Clone)]
 pub(crate) struct Obstacle {
     /// The shape of the failure is `subject: cause`. Up to the release bafe595, it was the subject.
     pub(crate) subject: String,

@@ -33,16 +33,19 @@ const HOOK_DELAY: Duration = Duration::from_millis(10);
 pub(crate) async fn run(services: Services, node: NodeId) {
     let host = services.cluster.host(node).expect("a process is a host");
     let (world, _end) = (Handle::current(), NoteOfEnd::of(&services, node));
-    first_start::until_interrupted(&services, host).await;
     services.state.until(|state| may_start(&services, host, state)).await;
     let dependencies = &services.cluster.service_of(host).depends_on;
     if world.incarnation(node) == 1 && dependencies.iter().any(|(_, on)| *on == Condition::Started) {
         sleep(HEAD_START).await;
     }
+    first_start::until_interrupted(&services, host).await;
     restarts::after_boot(&services, host).await;
     let mut backoff = Backoff::default();
     loop {
         let exit = run_program(&services, host).await;
+        if services.state.read(|state| state.is_stopping) {
+            return;
+        }
         match exit.consequence(backoff.restarts).await {
             Consequence::Failure { advice } => return exit.fail(advice),
             Consequence::Completion => return exit.complete(),

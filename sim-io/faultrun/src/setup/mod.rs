@@ -1,18 +1,20 @@
-//! The runs that precede a campaign: `prepare`, expensive first starts, and the pilot. Their results are kept in the cache.
+//! The runs that precede a campaign: `prepare`, the first start, and the pilot. Their results are kept in the cache.
 
 pub(crate) mod saved;
 mod simulation;
 mod prepare;
-mod first_start;
 mod survey;
+mod installation;
 mod pilot;
+mod settling;
 
 use std::sync::{Arc, OnceLock};
 
 use crate::model::Simulation;
 use crate::model::cluster::Cluster;
 use crate::model::pace::Pace;
-use crate::model::prepared::{Disks, Prepared, SavedStarts};
+use crate::model::prepared::Prepared;
+use pilot::Pilot;
 use saved::Steps;
 
 /// A cluster with its pace, which is measured when a seed first needs it. A timeline file does not.
@@ -23,18 +25,18 @@ pub(crate) struct Subject {
 }
 
 impl Subject {
-    /// Runs the `prepare` commands, and saves first starts.
+    /// Makes the runs that timelines depend on.
     pub(crate) fn new(cluster: Cluster) -> Result<Arc<Self>, String> {
-        let (steps, cluster) = (Steps::new(&cluster), Arc::new(cluster));
-        let with = |disks, saved_starts| Arc::new(Prepared { cluster: cluster.clone(), disks, saved_starts });
-        let disks = prepare::all(&with(Disks::default(), SavedStarts::default()), &steps)?;
-        let saved_starts = first_start::save(&with(disks.clone(), SavedStarts::default()), &steps)?;
-        Ok(Arc::new(Self { cluster: with(disks, saved_starts), steps, pace: OnceLock::new() }))
+        let (steps, mut cluster) = (Steps::new(&cluster), Prepared::new(cluster));
+        cluster.disks = prepare::all(&Arc::new(cluster.clone()), &steps)?;
+        let pace = settling::run(&mut cluster, &steps)?.map(OnceLock::from).unwrap_or_default();
+        Ok(Arc::new(Self { cluster: cluster.into(), steps, pace }))
     }
 
     pub(crate) fn pace(&self) -> Result<Pace, String> {
-        let measure =
-            || self.steps.result(&self.cluster, "pilot run", |runs| Pace::measure(&self.cluster, runs));
+        let measure = || {
+            self.steps.result(&self.cluster, "pilot run", |runs| Ok(Pilot::run(&self.cluster, runs)?.pace))
+        };
         self.pace.get_or_init(measure).clone()
     }
 

@@ -8,7 +8,7 @@
 //!
 //! Invariant: the pace is a function of the file and the programs, and a timeline holds all that follows from it.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use serde::Deserialize;
@@ -16,15 +16,17 @@ use serde_json::Value;
 use sim_cli::out::print_error;
 use sim_images::{Cache, Tree};
 use sim_io::time::{Instant, sleep, timeout};
-use sim_io::{FaultKind, NodeId, Scenario};
+use sim_io::{NodeId, Scenario};
 use sim_runtime::Handle;
 use sim_runtime::task::task;
 
 use super::saved::{Outcome, Runs};
+use super::survey::Outline;
 use super::{simulation, survey};
 use crate::judge::deadlines;
+use crate::load::study::{Lessons, Study};
 use crate::load::{Context, Mode, Stage};
-use crate::model::cluster::{Cluster, Host, Load, Test};
+use crate::model::cluster::{Cluster, Load, Test};
 use crate::model::faults::Fault;
 use crate::model::pace::{LONGEST_CLIENT, Pace, SHORTEST_RECOVERY, duration};
 use crate::model::prepared::Prepared;
@@ -45,35 +47,59 @@ const IDLE_TIME: Duration = Duration::from_secs(5);
 /// lasts half as long on average.
 const OUTAGE_BUDGET: (u64, u64) = (1, 15_000);
 
-impl Pace {
-    /// Runs the pilot. The error says why the cluster does not start.
-    pub(crate) fn measure(cluster: &Arc<Prepared>, runs: &mut Runs) -> Result<Self, String> {
-        let mut pace = Self::of_seed(cluster, 1, None, runs)?;
-        if starts_again(&cluster.test, &pace) {
-            // If a crash has ended the survey, it can end this run too, and the seeds report it.
-            pace = Self::of_seed(cluster, 1, Some(pace.clone()), runs).unwrap_or(pace);
+pub(super) struct Pilot {
+    pub(super) pace: Pace,
+    /// The error is a failure before any fault.
+    pub(super) outline: Result<Outline, String>,
+    pub(super) lessons: Lessons,
+}
+
+impl Pilot {
+    /// The error says why the cluster does not start.
+    pub(super) fn run(cluster: &Arc<Prepared>, runs: &mut Runs) -> Result<Self, String> {
+        let mut first = Self::of_seed(cluster, 1, None, runs)?;
+        // If a crash has ended the survey, it can end this run too, and the seeds report it.
+        if starts_again(&cluster.test, &first.pace)
+            && let Ok(second) = Self::of_seed(cluster, 1, Some(first.pace.clone()), runs)
+        {
+            first = Self { outline: first.outline, ..second };
         }
+        let pace = &mut first.pace;
         for seed in pilot_seeds(cluster.test.load.templates()).into_iter().skip(1) {
-            let other = Self::of_seed(cluster, seed, Some(pace.clone()), runs)?;
+            let other = Self::of_seed(cluster, seed, Some(pace.clone()), runs)?.pace;
             pace.ready = pace.ready.max(other.ready);
             pace.recovery = pace.recovery.max(other.recovery);
             pace.duration = pace.duration.max(other.duration);
             pace.affordable = pace.affordable.max(other.affordable);
         }
-        Ok(pace)
+        pace.ready += first.lessons.suite.map_or(first.lessons.plan.warm_up, |suite| suite.time);
+        Ok(first)
     }
 
     fn of_seed(
         cluster: &Arc<Prepared>,
         seed: u64,
-        surveyed: Option<Self>,
+        surveyed: Option<Pace>,
+        runs: &mut Runs,
+    ) -> Result<Self, String> {
+        let once = |study: &Study| Self::once(cluster, seed, surveyed.clone(), study.clone(), runs);
+        let (pilot, lessons) = Study::until_harmless(&cluster.plan, once);
+        Ok(Self { lessons, ..pilot? })
+    }
+
+    fn once(
+        cluster: &Arc<Prepared>,
+        seed: u64,
+        surveyed: Option<Pace>,
+        study: Study,
         runs: &mut Runs,
     ) -> Result<Self, String> {
         let work_from_ms = surveyed.as_ref().map_or(0, |pace| pace.settled.as_millis() as u64);
         let measured = Measured::default();
         let (pilot_cluster, result) = (cluster.clone(), measured.clone());
         let pilot = simulation::nodes(cluster, Mode::Pilot).faults_after(move |run| {
-            pilot(Context::new(&pilot_cluster, Mode::Pilot, &run), surveyed.clone(), result.clone())
+            let context = Context::new(&pilot_cluster, Mode::Pilot, &run).with_study(study.clone());
+            pilot(context, surveyed.clone(), result.clone())
         });
         let mut timeline = pilot.timeline(seed);
         timeline.config.work_from_ms = work_from_ms;
@@ -87,10 +113,17 @@ impl Pace {
         }
         let keeps_failing =
             report.findings.failures.iter().any(|failure| failure.property == survey::KEEPS_FAILING);
-        let pace = measured.get().filter(|_| !keeps_failing);
-        pace.ok_or_else(|| {
-            report.findings.first().map(|failure| failure.evidence.clone()).unwrap_or_default()
-        })
+        let pace = measured.get().filter(|_| !keeps_failing).ok_or_else(|| survey::evidence(&report))?;
+        let is_clean = |outline: &&Outline| {
+            report
+                .findings
+                .failures
+                .iter()
+                .all(|it| !it.category.is_failure() || it.time_ns >= outline.time_ns)
+        };
+        let outline =
+            measured.outline.get().filter(is_clean).cloned().ok_or_else(|| survey::evidence(&report));
+        Ok(Self { pace, outline, lessons: Lessons::default() })
     }
 }
 
@@ -104,17 +137,21 @@ impl Outcome for Pace {
     }
 }
 
-/// The pace so far; `None` until the cluster is ready. A bug can end the pilot run at any step.
+/// The results so far. A bug can end the pilot run at any step.
 #[derive(Clone, Default)]
-struct Measured(Arc<Mutex<Option<Pace>>>);
+struct Measured {
+    /// `None` until the cluster is ready.
+    pace: Arc<Mutex<Option<Pace>>>,
+    outline: Arc<OnceLock<Outline>>,
+}
 
 impl Measured {
     fn get(&self) -> Option<Pace> {
-        self.0.lock().expect("no holder panics").clone()
+        self.pace.lock().expect("no holder panics").clone()
     }
 
     fn change(&self, test: &Test, change: impl FnOnce(&mut Pace)) {
-        change(self.0.lock().expect("no holder panics").get_or_insert_with(|| Pace::unmeasured(test)));
+        change(self.pace.lock().expect("no holder panics").get_or_insert_with(|| Pace::unmeasured(test)));
     }
 }
 
@@ -122,7 +159,7 @@ impl Measured {
 /// ready, when programs are most fragile.
 fn starts_again(test: &Test, surveyed: &Pace) -> bool {
     match test.load {
-        Load::None => false,
+        Load::None | Load::Http(_) | Load::Tests(_) => false,
         Load::Templates(_) | Load::Program(_) => !surveyed.settled.is_zero(),
         Load::Workload(..) => true,
     }
@@ -146,7 +183,11 @@ async fn pilot(context: Context, surveyed: Option<Pace>, measured: Measured) {
             })
         };
         survey::run(&context.services, report).await;
-        if measured.get().is_some_and(|pace| starts_again(test, &pace)) {
+        let outline = Outline::of(&context.services);
+        context.let_load_learn().await;
+        _ = measured.outline.set(outline);
+        let has_failed = context.study().change(|lessons| lessons.error.is_some());
+        if has_failed || measured.get().is_some_and(|pace| starts_again(test, &pace)) {
             return world.end_run();
         }
     }
@@ -179,11 +220,7 @@ async fn measure_recovery(context: &Context, time_of_load: Option<Duration>, mea
             (pace.duration, pace.has_stalled) = (duration.max(Duration::from_millis(10)), has_stalled);
         });
     };
-    // A mock need not survive a restart.
-    let may_stop = |host: &&Host| {
-        [FaultKind::Kill, FaultKind::PowerOff].iter().any(|kind| !test.faults.spares(*kind, host.service))
-    };
-    let hosts = context.cluster.hosts.iter().filter(may_stop);
+    let hosts = context.cluster.hosts.iter().filter(|host| test.faults.may_restart(host.service));
     let running: Vec<NodeId> = hosts.map(|host| host.node).filter(|node| world.is_up(*node)).collect();
     let before_kill = work(running.iter().copied());
     running.iter().for_each(|node| world.kill(*node, 0));

@@ -8,15 +8,16 @@ use sim_io::simulation::SimulationTimeline;
 
 use crate::faults;
 use crate::judge::{self, deadlines};
+use crate::load::tests::report::OutputKeeper;
 use crate::load::workload::history;
-use crate::load::{Context, Mode, status};
-use crate::model::cluster::Cluster;
+use crate::load::{Context, Mode, http, status};
+use crate::model::cluster::{Cluster, Load};
 use crate::model::pace::Pace;
-use crate::model::parameters::{FreshStart, Rules};
+use crate::model::parameters::{Rules, Start};
 use crate::model::prepared::Prepared;
 use crate::model::{Parameters, Run, Simulation};
 use crate::services::engine::Engine;
-use crate::services::{antithesis, devices, output, peers, supervisor};
+use crate::services::{antithesis, devices, first_start, output, peers, supervisor};
 
 /// With faults and checks. `pace` is only called for a seed.
 pub(super) fn whole(
@@ -24,7 +25,7 @@ pub(super) fn whole(
     pace: impl Fn() -> Pace + Clone + Send + Sync + 'static,
 ) -> Simulation {
     let (test, context) = (&cluster.test, contexts(cluster, Mode::Test));
-    let (at_start, at_phase) = (context.clone(), context.clone());
+    let [at_start, at_phase, at_end] = [(); 3].map(|()| context.clone());
     let mut simulation = faults::add(cluster, nodes(cluster, Mode::Test), pace)
         .faults_after(move |run| deadlines::before_faults(at_start(&run)))
         .at_phase(move |run, phase| deadlines::at_phase(at_phase(run), phase))
@@ -35,13 +36,25 @@ pub(super) fn whole(
         simulation = simulation
             .operations(test.operations.into())
             .observe(move |run, world| history::watch(context(run), workload, world));
+    } else if let Load::Http(_) = test.load {
+        simulation = simulation.observe(move |run, world| http::history::watch(context(run), world));
     }
+    simulation =
+        simulation.observe(move |run, world| world.attach(first_start::Marker(at_end(run).services)));
     let (hosts, clients) = (cluster.hosts.len() as u16, test.clients);
     simulation.also_checking(move |timeline: &SimulationTimeline<Parameters>| {
-        if let Some(FreshStart::Interrupted { node, .. }) = timeline.config.parameters.fresh_start
+        if let Some(Start::Interrupted { node, .. }) = timeline.config.parameters.start
             && !(1..=hosts).contains(&node.0)
         {
             return Err(format!("it interrupts the first start of {node}, which is no host"));
+        }
+        if timeline
+            .config
+            .parameters
+            .requests
+            .is_some_and(|it| it.gap_us == 0 || it.gap_us.max(it.from_ms) > u32::MAX.into())
+        {
+            return Err("the times of its requests are out of range".to_owned());
         }
         match (timeline.config.processes, timeline.config.workloads) {
             (had, _) if had != hosts => {
@@ -71,21 +84,26 @@ pub(crate) fn nodes(cluster: &Arc<Prepared>, mode: Mode) -> Simulation {
     } else {
         Rules::Databases
     };
-    let simulation = Simulation::with_parameters("cluster", Parameters { rules, ..Parameters::default() })
-        .processes(cluster.hosts.len() as u16, move |me| supervisor::run(of_host(&me).services, me.id))
-        .workloads(test.clients, move |me| judge::run(of_client(&me), me))
-        .node_names(move |_, node| named.name_of(node))
-        .observe(move |run, world| {
-            Engine::install(context(run).services, &world.handle());
-            status::describe_nodes(context(run), &world.handle());
-            world.attach(output::LineCounter(context(run).services, Default::default()));
-            world.attach(peers::CallObserver(context(run).services));
-        })
-        .network(if test.faults.is_empty() || mode == Mode::Pilot {
-            network.without_faults()
-        } else {
-            network
-        });
+    let start = cluster.installation.as_ref().map(|_| Start::Saved);
+    let simulation =
+        Simulation::with_parameters("cluster", Parameters { start, rules, ..Parameters::default() })
+            .processes(cluster.hosts.len() as u16, move |me| supervisor::run(of_host(&me).services, me.id))
+            .workloads(test.clients, move |me| judge::run(of_client(&me), me))
+            .node_names(move |_, node| named.name_of(node))
+            .observe(move |run, world| {
+                Engine::install(context(run).services, &world.handle());
+                status::describe_nodes(context(run), &world.handle());
+                world.attach(output::LineCounter(context(run).services, Default::default()));
+                world.attach(peers::CallObserver(context(run).services));
+                if let Load::Tests(_) | Load::Program(_) = context(run).cluster.test.load {
+                    world.attach(OutputKeeper(context(run), Default::default()));
+                }
+            })
+            .network(if test.faults.is_empty() || mode != Mode::Test {
+                network.without_faults()
+            } else {
+                network
+            });
     surroundings(cluster, simulation)
 }
 

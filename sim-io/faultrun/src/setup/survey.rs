@@ -1,13 +1,14 @@
-//! The first part of the pilot run. It learns, without any fault, when the services have settled, and which of them keep running.
+//! The first part of the first start and of the pilot run. It learns, without any fault, when the services have settled, and which of them keep running.
 
 use std::time::Duration;
 
 use sim_io::select;
 use sim_io::time::{Instant, sleep};
+use sim_runtime::verdict::RunReport;
 
 use crate::judge::deadlines::end_as_stuck;
 use crate::judge::services::{WATCH_CALLS, overdue, wait_while_cheap};
-use crate::model::cluster::{Host, Load};
+use crate::model::cluster::{Cluster, Host, Load};
 use crate::model::parameters::Lasting;
 use crate::services::exits::OBSERVED;
 use crate::services::state::since;
@@ -56,7 +57,7 @@ async fn until_quiet(services: &Services, report: &impl Fn(Duration, Lasting)) -
         // Other seeds take somewhat longer.
         let next = (since(0) + POLL) * 11 / 10;
         // Seeds meet a crash of this run before their faults. A load may be its cause, and must then begin.
-        let is_unused = matches!(services.cluster.test.load, Load::None);
+        let is_unused = matches!(services.cluster.test.load, Load::None | Load::Http(_) | Load::Tests(_));
         report(if is_unused { next } else { settled }, lasting(services, |host| services.has_served(host)));
         sleep(POLL).await;
         if let now = look()
@@ -75,5 +76,55 @@ fn lasting(services: &Services, fits: impl Fn(&Host) -> bool) -> Lasting {
     Lasting {
         hosts: hosts.filter(|node| !services.read_host(*node, |host| host.is_job)).collect(),
         seconds: (watched * 9 / 10).max(OBSERVED).as_secs(),
+    }
+}
+
+/// Why a run has ended early.
+pub(super) fn evidence(report: &RunReport) -> String {
+    report.findings.first().map(|failure| failure.evidence.clone()).unwrap_or_default()
+}
+
+/// What a survey has seen of each host, to compare a second start with the first.
+#[derive(Clone)]
+pub(super) struct Outline {
+    pub(super) time_ns: u64,
+    hosts: Vec<HostOutline>,
+}
+
+#[derive(Clone, Default)]
+struct HostOutline {
+    ports: Vec<u16>,
+    is_job: bool,
+    /// It has been restarted since the cluster was ready.
+    has_exited: bool,
+}
+
+impl Outline {
+    pub(super) fn of(services: &Services) -> Self {
+        let of_host = |host: &Host| {
+            let since_ns = services.state.read(|state| state.running_since(host.node));
+            let has_exited = since_ns.is_none() || since_ns > services.ready_ns();
+            let is_job = services.read_host(host.node, |state| state.is_job);
+            HostOutline { ports: ports::open(host.node), is_job, has_exited }
+        };
+        Self {
+            time_ns: since(0).as_nanos() as u64,
+            hosts: services.cluster.hosts.iter().map(of_host).collect(),
+        }
+    }
+
+    /// How `second` is worse. A port may move to another host, or be replaced.
+    pub(super) fn difference(&self, second: &Self, cluster: &Cluster) -> Option<String> {
+        let count = |outline: &Self| outline.hosts.iter().map(|host| host.ports.len()).sum::<usize>();
+        cluster.hosts.iter().zip(self.hosts.iter().zip(&second.hosts)).find_map(|(host, (first, later))| {
+            let is_needed = |port: &&u16| {
+                count(second) < count(self) || cluster.service_of(host).published.contains(&(**port..=**port))
+            };
+            if later.is_job && !first.is_job || later.has_exited && !first.has_exited {
+                return Some(format!("{} exits", host.name));
+            }
+            let closed = first.ports.iter().filter(is_needed).find(|port| !later.ports.contains(port))?;
+            Some(format!("{} does not listen on port {closed}", host.name))
+        })
     }
 }

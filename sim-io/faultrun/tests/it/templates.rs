@@ -136,7 +136,7 @@ fn a_command_runs_in_its_own_service_and_a_killed_one_rules_out_finally() {
         .expect(1, &["main/finally_fail on tests-1 ends with exit status 1"]);
     edited(project, "duration: 2s", "client: 'true'")
         .run("replay 1")
-        .expect(0, &["`main` is not run, since there is a `client`"]);
+        .expect(0, &["`main` is not run, since there is a key `client`"]);
 }
 
 #[needs(socat)]

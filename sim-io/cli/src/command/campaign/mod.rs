@@ -20,6 +20,7 @@ use sim_io::simulation::Core;
 use sim_runner::campaign::{self, Event, FailedRun, Observed, Settings, Summary, by_seed};
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::Category;
+use sim_runtime::waiting_loops;
 
 pub(crate) use options::{CampaignOptions, ShrinkTime};
 
@@ -220,10 +221,13 @@ impl<'a> Campaign<'a> {
         let later = options.seeds.of_shard(self.shard(), options.reverse, done + left.len() as u64);
         let seeds = condition.limit(Vec::from(left).into_iter().chain(later));
         let mut observe = |event: Event<'_>| match event {
-            Event::Found(seed, found) => match &mut finds {
-                Some(finds) => finds.add(&format!("seed {seed}"), &self.simulation.timeline(seed), found),
-                None => finds::announce(&format!("seed {seed}"), found.failure, None),
-            },
+            Event::Found(seed, found) => {
+                condition.note(found.failure);
+                match &mut finds {
+                    Some(finds) => finds.add(&format!("seed {seed}"), &self.simulation.timeline(seed), found),
+                    None => finds::announce(&format!("seed {seed}"), found.failure, None),
+                }
+            }
             Event::Ended(report, summary) => {
                 if let Some(report) = report {
                     per_seed.add(report);
@@ -240,8 +244,16 @@ impl<'a> Campaign<'a> {
             }
             Event::Waiting(_) => {}
         };
-        let Observed { summary, mut abandoned } =
-            campaign::run_observed(by_seed(self.simulation.clone()), seeds, settings, &mut observe);
+        let (run, of_worker) = (by_seed(self.simulation.clone()), condition.clone());
+        // The worker must know before it takes another seed.
+        let run = move |seed, context: &_| {
+            let report = run(seed, context);
+            if report.findings.has_new_failure() && !waiting_loops::has_found(&report) {
+                report.findings.first().inspect(|failure| of_worker.note(failure));
+            }
+            report
+        };
+        let Observed { summary, mut abandoned } = campaign::run_observed(run, seeds, settings, &mut observe);
         let elapsed = started.elapsed();
         progress.finish();
         let begun = summary.runs as usize + abandoned.len();

@@ -26,6 +26,9 @@ pub(crate) struct CampaignOptions {
     /// Start no new seed after the first failure; with several threads, the first failure may vary.
     #[arg(long, help_heading = heading::SEARCH)]
     pub(crate) fail_fast: bool,
+    /// The same, but not after the failure of a first start.
+    #[arg(skip)]
+    pub(crate) stops_by_default: bool,
     /// Run the seeds in descending order; the result is the same.
     #[arg(long, help_heading = heading::SEARCH)]
     pub(crate) reverse: bool,

@@ -5,8 +5,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use sim_runner::campaign::Settings;
+use sim_runtime::verdict::Failure;
 
 use super::options::CampaignOptions;
+use crate::conventions::FIRST_START;
 use crate::files::outcome::Stopped;
 
 /// Ends the supply of seeds at the time limit or, with `--fail-fast`, at the first failure. Runs in progress are
@@ -22,8 +24,14 @@ pub(super) struct StopCondition {
 
 impl StopCondition {
     pub(super) fn new(options: &CampaignOptions, started: Instant, settings: &Settings) -> Self {
-        let failed = settings.failed.clone();
-        Self { started, time: options.time, fail_fast: options.fail_fast, failed, reason: Arc::default() }
+        let failed = if options.fail_fast { settings.failed.clone() } else { Arc::default() };
+        let fail_fast = options.fail_fast || options.stops_by_default;
+        Self { started, time: options.time, fail_fast, failed, reason: Arc::default() }
+    }
+
+    /// A run has a failure that is not known.
+    pub(super) fn note(&self, failure: &Failure) {
+        self.failed.fetch_or(!failure.evidence.contains(FIRST_START), Ordering::Relaxed);
     }
 
     /// `seeds`, until a limit is reached.

@@ -1,13 +1,15 @@
-//! The section `x-faultrun` and a client to fill in, for a Compose project.
+//! The section `x-faultrun` for a Compose project, with HTTP requests or a client to fill in.
 //!
 //! | module | contents |
 //! |---|---|
+//! | `http` | the settings of the HTTP client |
 //! | `operations` | what the client of each workload has to do |
 //! | `language` | the languages, and the text of a client in each |
 //!
 //! Invariants: names from the Compose file are written only as quoted text; an operation that is not filled in gives an invalid
 //! answer, which fails the run and is quoted in its report.
 
+mod http;
 mod operations;
 mod language;
 
@@ -17,6 +19,10 @@ pub(crate) use language::Language;
 pub(crate) use operations::workload_parser;
 
 use crate::file::{Outline, ServiceOutline, yaml_text};
+
+const OPENING: &str =
+    "# faultrun reads this section together with the Compose file in this folder.\nx-faultrun:\n";
+const NO_PLACEHOLDERS: &str = "  placeholders: false # braces in the Compose file stay as they are\n";
 
 pub(crate) struct Scaffold<'a> {
     outline: &'a Outline,
@@ -47,7 +53,14 @@ impl<'a> Scaffold<'a> {
         Ok(Self { outline, server, language, workload: workload.unwrap_or("set") })
     }
 
-    /// The text of the cluster file.
+    /// The text of the cluster file for the HTTP client.
+    pub(crate) fn http_section(&self) -> String {
+        let folder =
+            self.outline.file.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        format!("{OPENING}{NO_PLACEHOLDERS}{}", http::draft(folder, self.server))
+    }
+
+    /// The same for a client of the user.
     pub(crate) fn section(&self) -> String {
         let Self { language, workload, .. } = self;
         let build = self
@@ -57,12 +70,9 @@ impl<'a> Scaffold<'a> {
             format!("  # image: {image} # for the client; without it, the client runs with the programs of this machine\n")
         });
         format!(
-            "# faultrun reads this section together with the Compose file in this folder.\n\
-             x-faultrun:\n\
-             {}  client: {} {{server}}\n\
+            "{OPENING}{}  client: {} {{server}}\n\
              {}  workload: {workload}\n  \
-             servers: [{}] # the services that the client talks to\n  \
-             placeholders: false # braces in the Compose file stay as they are\n",
+             servers: [{}] # the services that the client talks to\n{NO_PLACEHOLDERS}",
             build.unwrap_or_default(),
             language.command(),
             image.unwrap_or_default(),

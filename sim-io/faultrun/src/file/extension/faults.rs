@@ -255,7 +255,7 @@ fn add_list_of_file(
 /// A client without a workload and the commands of a test template have their own limits, and do not pause for an outage.
 fn usual(test: &Test, has_longest_outage: bool) -> FaultSet {
     let has_workload = test.load.workload().is_some();
-    let waits = matches!(test.load, Load::None | Load::Workload(..));
+    let waits = matches!(test.load, Load::None | Load::Http(_) | Load::Tests(_) | Load::Workload(..));
     let upgrade = (!test.upgrades.is_empty()).then_some(UPGRADE);
     let own = test.operator.iter().map(|command| command.name.as_str()).chain(upgrade);
     let further = [

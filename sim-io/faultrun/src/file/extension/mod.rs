@@ -1,6 +1,7 @@
 //! Reads `x-faultrun`: clients, faults and limits.
 
 mod clients;
+mod http;
 mod templates;
 mod faults;
 pub(super) mod known;
@@ -21,10 +22,11 @@ use crate::model::cluster::{
     CLUSTER_FOLDER, FirstStarts, Host, Load, OperatorCommand, Service, ServiceId, Test, Words,
 };
 use crate::model::faults::{Faults, UPGRADE};
+use crate::model::http::Http;
 use crate::model::workload::{Kind, Workload};
 use clients::{Clients, MAX_CLIENTS};
 
-pub(super) const KEYS: [&str; 31] = [
+pub(super) const KEYS: [&str; 33] = [
     "check",
     "client",
     "clients",
@@ -37,6 +39,7 @@ pub(super) const KEYS: [&str; 31] = [
     "faults",
     "first_start",
     "hanging_calls",
+    "http",
     "image",
     "known",
     "longest_hold",
@@ -54,6 +57,7 @@ pub(super) const KEYS: [&str; 31] = [
     "setup",
     "shared_volumes",
     "start_timeout",
+    "tests",
     "upgrade",
     "workload",
 ];
@@ -66,8 +70,9 @@ const FIRST_STARTS: [(&str, FirstStarts); 3] =
     [("mixed", FirstStarts::Mixed), ("saved", FirstStarts::Saved), ("fresh", FirstStarts::Fresh)];
 
 /// Keys that mean nothing without a workload.
-const OF_WORKLOADS: [&str; 6] =
-    ["consistency", "hanging_calls", "longest_hold", "max_latency", "operations", "operation_timeout"];
+const OF_WORKLOADS: [&str; 4] = ["consistency", "hanging_calls", "longest_hold", "max_latency"];
+/// These also apply to the HTTP client.
+const OF_OPERATIONS: [&str; 2] = ["operations", "operation_timeout"];
 
 impl Reader<'_> {
     pub(super) fn test(
@@ -96,6 +101,7 @@ impl Reader<'_> {
         };
         let client = fields.read("client", |client| Clients::read(client, &mut command))?;
         let (setup, check) = (fields.read("setup", &mut command)?, fields.read("check", &mut command)?);
+        let tests = fields.read("tests", &mut command)?;
         if let (None, Some(key)) = (&client, fields.get("workload").or(fields.get("clients"))) {
             let help = "add the command of a client; `faultrun init` writes an example";
             return Err(Problem::new(
@@ -135,16 +141,16 @@ impl Reader<'_> {
             _ => Err(bound
                 .invalid(format!("lower it, or raise `operation_timeout`, which is {operation_timeout:?}"))),
         })?;
-        let templates = self.templates(services, client.is_some());
+        let operations = fields.read("operations", |count| count.number(1..=10_000))?;
+        let chosen = match (client, workload) {
+            (Some(client), Some(workload)) => Some(Load::Workload(client.programs, workload)),
+            (Some(client), None) => Some(Load::Program(client.programs)),
+            (None, _) => tests.map(Load::Tests),
+        };
         Ok(Test {
-            load: match (client, workload) {
-                (Some(client), Some(workload)) => Load::Workload(client.programs, workload),
-                (Some(client), None) => Load::Program(client.programs),
-                (None, _) if templates.is_empty() => Load::None,
-                (None, _) => Load::Templates(templates),
-            },
+            load: self.load(&fields, chosen, operations, services, hosts)?,
             clients,
-            operations: fields.read("operations", |count| count.number(1..=10_000))?.unwrap_or(60),
+            operations: operations.unwrap_or(60),
             servers,
             image,
             reads,
@@ -174,6 +180,39 @@ impl Reader<'_> {
             recovery_timeout: limit("recovery_timeout", patience)?,
             environment,
         })
+    }
+
+    /// The one that `client` or `tests` has `chosen`, or else `http`, test templates, or the HTTP client with no settings.
+    fn load(
+        &self,
+        fields: &Fields<'_>,
+        chosen: Option<Load>,
+        operations: Option<u16>,
+        services: &[Service],
+        hosts: &[Host],
+    ) -> Result<Load> {
+        let http = fields.read("http", |value| self.http(value, hosts))?.unwrap_or(Some(Http::default()));
+        let keys = [fields.get("client"), fields.get("tests"), fields.get("http").filter(|_| http.is_some())];
+        let keys = Vec::from_iter(keys.into_iter().flatten());
+        if let [first, second, ..] = keys[..] {
+            let cause = format!("`{}` cannot be combined with `{}`", second.key, first.key);
+            return Err(Problem::new(
+                second.line,
+                cause,
+                "put each into a file of its own, and run two campaigns",
+            ));
+        }
+        let templates = self.templates(services, keys.first().map(|key| key.key));
+        let load = match (chosen, http) {
+            (Some(load), _) => load,
+            _ if !templates.is_empty() => Load::Templates(templates),
+            (None, Some(http)) => Load::Http(Http { operations, ..http }.into()),
+            (None, None) => Load::None,
+        };
+        match OF_OPERATIONS.into_iter().find_map(|key| fields.get(key)) {
+            Some(key) if !matches!(load, Load::Http(_) | Load::Workload(..)) => Err(needs_workload(key)),
+            _ => Ok(load),
+        }
     }
 
     /// Without one, clients get the `PATH` of this machine.
@@ -276,16 +315,17 @@ impl Reader<'_> {
     }
 }
 
+fn needs_workload(key: Value<'_>) -> Problem {
+    Problem::new(key.line, format!("`{}` needs a workload", key.key), "add `workload`, or remove it")
+}
+
 fn workload(fields: &Fields<'_>) -> Result<Option<Workload>> {
     let Some(kind) = fields.read("workload", |name| name.choice(&Kind::NAMES))? else {
-        return match OF_WORKLOADS.into_iter().find_map(|key| fields.get(key)) {
-            Some(key) => Err(Problem::new(
-                key.line,
-                format!("`{}` needs a workload", key.key),
-                "add `workload`, or remove it",
-            )),
-            None => Ok(None),
-        };
+        return OF_WORKLOADS
+            .into_iter()
+            .find_map(|key| fields.get(key))
+            .map(needs_workload)
+            .map_or(Ok(None), Err);
     };
     let mut workload = match fields.get("consistency") {
         Some(level) => {

@@ -18,15 +18,15 @@ const HELPER: &str = "helper_";
 const MAX_LINKS: u32 = 40;
 
 impl Reader<'_> {
-    /// A client takes the place of all templates.
-    pub(crate) fn templates(&self, services: &[Service], has_client: bool) -> Vec<Template> {
+    /// The load that a key has `chosen` takes the place of all templates.
+    pub(crate) fn templates(&self, services: &[Service], chosen: Option<&str>) -> Vec<Template> {
         let mut notes = Vec::new();
         let mut templates = find(services, &mut notes);
-        if has_client {
+        if let Some(key) = chosen {
             let replaced = templates.drain(..);
             notes = replaced
                 .map(|template| {
-                    format!("the test template `{}` is not run, since there is a `client`", template.name)
+                    format!("the test template `{}` is not run, since there is a key `{key}`", template.name)
                 })
                 .collect();
         }

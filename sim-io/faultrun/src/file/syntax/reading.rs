@@ -83,16 +83,26 @@ impl Reading {
     /// The contents of `file` without a byte order mark, in UTF-8 if they were in UTF-16. `named_at` is `None` for a file of the
     /// command line, or one that is read by default.
     pub(crate) fn open(&self, file: &Path, named_at: Option<&dyn Display>) -> Result<Vec<u8>> {
+        let bytes = self.read(file, named_at, MAX_FILE_BYTES)?;
+        self.spend(OPEN_BYTES + bytes.len(), named_at.unwrap_or(&shown(file).display()))?;
+        Ok(bytes)
+    }
+
+    /// For a file whose reader has limits of its own.
+    pub(crate) fn large_text(&self, file: &Path, named_at: &dyn Display, max_bytes: usize) -> Result<String> {
+        Ok(String::from_utf8_lossy(&self.read(file, Some(named_at), max_bytes)?).into_owned())
+    }
+
+    fn read(&self, file: &Path, named_at: Option<&dyn Display>, max_bytes: usize) -> Result<Vec<u8>> {
         let error = |why: &dyn Display| unreadable(file, why, named_at);
         let mut bytes = Vec::new();
         std::fs::File::open(file)
-            .and_then(|file| file.take(MAX_FILE_BYTES as u64 + 1).read_to_end(&mut bytes))
+            .and_then(|file| file.take(max_bytes as u64 + 1).read_to_end(&mut bytes))
             .map_err(|why| error(&why))?;
-        if bytes.len() > MAX_FILE_BYTES {
-            return Err(error(&format_args!("it is larger than {} KiB", MAX_FILE_BYTES >> 10)));
+        if bytes.len() > max_bytes {
+            return Err(error(&format_args!("it is larger than {} KiB", max_bytes >> 10)));
         }
         self.inputs.borrow_mut().insert(file.to_owned());
-        self.spend(OPEN_BYTES + bytes.len(), named_at.unwrap_or(&shown(file).display()))?;
         let utf_16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
             let text = char::decode_utf16(bytes.as_chunks().0.iter().copied().map(unit));
             text.collect::<std::result::Result<_, _>>().ok().map(String::into_bytes)

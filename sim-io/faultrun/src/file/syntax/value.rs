@@ -5,6 +5,8 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use serde_json::Value as Json;
+
 use super::problem::{Problem, Result, suggestion};
 use super::tree::{Content, Entry, Line, Node, Source};
 use super::variables::Variables;
@@ -113,6 +115,21 @@ impl<'a> Value<'a> {
             return Ok(read);
         }
         self.text()
+    }
+
+    /// As JSON. `see` gets each scalar with its key.
+    pub(crate) fn json(self, see: &mut dyn FnMut(&str, &Json)) -> Result<Json> {
+        let scalar = match &*self.node.content {
+            Content::Null => Json::Null,
+            Content::Plain(text) => serde_json::from_str(text).or_else(|_| self.text().map(Json::from))?,
+            Content::Text(_) => self.text()?.into(),
+            Content::List(_) => return self.items().into_iter().map(|item| item.json(see)).collect(),
+            Content::Map(_) | Content::Pair(_) => {
+                return self.entries()?.into_iter().map(|entry| Ok((entry.key, entry.json(see)?))).collect();
+            }
+        };
+        see(self.key, &scalar);
+        Ok(scalar)
     }
 
     /// The items of a list, or else the value itself.

@@ -10,7 +10,7 @@ use serde_json::Value;
 use sim_io::checks::Invocation;
 use sim_io::checks::histories::Kind;
 use sim_io::fs::{Disks, FSYNC_IN_FLIGHT};
-use sim_io::probe::{ACKNOWLEDGED_DURING_SYNC, Moment, point};
+use sim_io::probe::{ACKNOWLEDGED_DURING_SYNC, point};
 use sim_io::time::{Instant, sleep};
 use sim_io::{NodeId, Phase, select};
 use sim_runtime::counter::Counter;
@@ -22,15 +22,10 @@ use sim_runtime::{Handle, Owner};
 use super::open_calls;
 use super::probes::{Access, Request, Requests};
 use super::session::{Outcome, Session, Silence};
-use crate::load::{Context, retry_pause};
+use crate::load::{ACKNOWLEDGED, CALLED, Context, retry_pause};
 use crate::model::Node;
 use crate::model::cluster::Cluster;
 use crate::model::workload::{Operation, Slot, Workload};
-
-/// A client has been given an operation.
-pub(crate) const CALLED: Moment = Moment::new("operation sent to a client");
-/// A host has just acknowledged a write to a client that was given that host.
-pub(crate) const ACKNOWLEDGED: Moment = Moment::new("write acknowledged");
 
 /// Between attempts that have to succeed.
 pub(super) const RETRY: Duration = Duration::from_millis(100);

@@ -8,8 +8,8 @@ use sim_io::checks::histories::export::Promise;
 use sim_io::{Findings, Invariant, NodeId, View, checks};
 use sim_runtime::World;
 
-use super::{latency, tally};
-use crate::load::Context;
+use super::latency;
+use crate::load::{Context, tally};
 use crate::model::workload::Workload;
 use crate::services::dead_calls;
 

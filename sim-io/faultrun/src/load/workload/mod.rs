@@ -2,12 +2,11 @@
 
 mod session;
 pub(crate) mod open_calls;
-pub(crate) mod driver;
+mod driver;
 mod schedule;
 pub(crate) mod probes;
 mod latency;
 mod final_reads;
-pub(crate) mod tally;
 pub(crate) mod history;
 
 use std::future::pending;

@@ -1,4 +1,4 @@
-//! Keeps the results of the runs that precede a campaign in the cache: `prepare`, first starts and the pilot.
+//! Keeps the results of the runs that precede a campaign in the cache: `prepare`, the first start and the pilot.
 //!
 //! ```text
 //!   faultrun, the machine, the cluster, the step ──key──► { result, the real files that this and the earlier steps consulted }

@@ -9,7 +9,7 @@ use sim_runtime::counter::Counter;
 use sim_runtime::details::Details;
 
 use crate::load::Context;
-use crate::model::workload::{Operation, Workload};
+use crate::model::workload::Workload;
 use crate::services::devices;
 
 /// A run is idle if fewer than one in so many writes were acknowledged.
@@ -37,13 +37,13 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
-    /// `operation` was sent in `phase`.
-    pub(super) fn add(&mut self, operation: &Operation, phase: Phase, is_ok: bool) {
-        *self.acknowledged.entry(operation.name()).or_default() += u64::from(is_ok);
+    /// An operation was sent in `phase`.
+    pub(super) fn add(&mut self, name: &'static str, is_write: bool, phase: Phase, is_ok: bool) {
+        *self.acknowledged.entry(name).or_default() += u64::from(is_ok);
         if phase == Phase::Faults {
             self.acknowledged_before_healing += u64::from(is_ok);
-            self.writes += u64::from(operation.is_write());
-            self.acknowledged_writes += u64::from(operation.is_write() && is_ok);
+            self.writes += u64::from(is_write);
+            self.acknowledged_writes += u64::from(is_write && is_ok);
         }
     }
 }

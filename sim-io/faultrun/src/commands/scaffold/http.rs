@@ -1,0 +1,125 @@
+//! A draft of `http` in `x-faultrun`. It works as it is written; what needs the user is in comments.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+use sim_cli::out::escaped;
+
+use crate::file::{ServiceOutline, yaml_text};
+use crate::model::http::request::{Body, Method, Request};
+use crate::model::http::{Api, Candidate, has_word};
+use crate::openapi;
+
+/// A document is looked for in so many levels of folders.
+const LEVELS: usize = 4;
+const FOREIGN_FOLDERS: [&str; 5] = ["node_modules", "vendor", "target", "venv", "site-packages"];
+const MOST_PAIRS: usize = 3;
+
+const LOGINS: &str = r#"login: {basic: "USER:PASSWORD"}
+login: {headers: {X-Api-Key: "${API_KEY}"}}
+login: {post: /login, json: {user: USER, password: PASSWORD}, token: $.access_token}
+login: {page: /login, form: {user: USER, password: PASSWORD}}"#;
+const SETUP: &str = "setup:\n  - {post: /signup, json: {user: USER, password: PASSWORD}}";
+const PAIR: &str = r#"
+  - create: {post: /notes, json: {title: "{marker}", text: "{value}"}}
+    read: /notes/{id}
+    list: /notes
+    update: {patch: "/notes/{id}", json: {text: "{value}"}}
+    delete: /notes/{id}"#;
+
+/// The lines below `x-faultrun`, for the project in `folder`.
+pub(super) fn draft(folder: &Path, server: &ServiceOutline) -> String {
+    let comment =
+        |text: &str| String::from_iter(text.lines().map(|line| format!("    # {}\n", escaped(line))));
+    let offer = |title: &str, keys: &str| format!("\n{}{}", comment(title), comment(keys));
+    let url = yaml_text(&format!("http://{}:{}", server.name, server.ports.first().unwrap_or(&80)));
+    let mut text = format!("  http:{}", offer("The server, if several speak HTTP:", &format!("url: {url}")));
+    let (mut logins, mut pairs) = (LOGINS.to_owned(), PAIR.to_owned());
+    match document(folder) {
+        Some((file, contents, api)) => {
+            text += &format!("    openapi: {}\n", yaml_text(&format!("./{}", file.display())));
+            logins = openapi::login(&contents).map_or(logins, |login| format!("login: {}", flow(&login)));
+            let own = api.candidates.iter().filter_map(|it| pair(it, &api.base)).take(MOST_PAIRS);
+            pairs = Some(String::from_iter(own)).filter(|own| !own.is_empty()).unwrap_or(pairs);
+        }
+        None => {
+            text += &offer("Its OpenAPI document, if a campaign does not find it:", "openapi: /openapi.json")
+        }
+    }
+    text += &offer("One way to log in:", &logins);
+    text += &offer("Requests that are made once, in the first start:", SETUP);
+    text + &offer("Items to create and read back. Each gets a unique {marker}:", &format!("data:{pairs}"))
+}
+
+/// The outermost one, with its path from `folder` and its text.
+fn document(folder: &Path) -> Option<(PathBuf, String, Api)> {
+    let mut level = vec![folder.to_owned()];
+    for _ in 0..LEVELS {
+        let mut entries = Vec::from_iter(level.drain(..).flat_map(std::fs::read_dir).flatten().flatten());
+        entries.sort_by_key(|entry| entry.path());
+        for entry in entries {
+            let (name, Ok(kind)) = (entry.file_name().to_string_lossy().into_owned(), entry.metadata())
+            else {
+                continue;
+            };
+            let may_be_document = has_word(&name, "openapi swagger api") && has_word(&name, "json yaml yml");
+            if kind.is_dir() && !name.starts_with('.') && !FOREIGN_FOLDERS.contains(&name.as_str()) {
+                level.push(entry.path());
+            } else if may_be_document
+                && kind.is_file()
+                && kind.len() <= openapi::MAX_BYTES as u64
+                && let Ok(text) = std::fs::read_to_string(entry.path())
+                && let Ok(api) = openapi::read(&text)
+            {
+                return Some((entry.path().strip_prefix(folder).ok()?.to_owned(), text, api));
+            }
+        }
+    }
+    None
+}
+
+/// An item of `data`, unless it needs another item first.
+fn pair(candidate: &Candidate, base: &str) -> Option<String> {
+    let create =
+        candidate.creates.first().filter(|it| candidate.parents.is_empty() && !it.path.contains('{'))?;
+    let others = [
+        ("read", candidate.read.as_ref()),
+        ("list", candidate.list.as_ref()),
+        ("update", candidate.updates.first()),
+        ("delete", candidate.delete.as_ref()),
+    ];
+    let others =
+        others.into_iter().filter_map(|(key, it)| Some(format!("\n    {key}: {}", request(it?, base))));
+    Some(format!("\n  - create: {}{}", request(create, base), String::from_iter(others)))
+}
+
+fn request(Request { method, path, headers, body, .. }: &Request, base: &str) -> String {
+    let (path, mut rest) = (yaml_text(&format!("{base}{path}")), json!({}));
+    headers.iter().for_each(|(name, value)| rest["headers"][name] = value.as_str().into());
+    match body {
+        Body::None if headers.is_empty() && matches!(method, Method::Get | Method::Delete) => return path,
+        Body::None => {}
+        Body::Text(text) => rest["body"] = text.as_str().into(),
+        Body::Json(json) => rest["json"] = json.clone(),
+        Body::Form { fields, .. } => fields.iter().for_each(|field| match &field.file_name {
+            Some(name) => rest["files"][&field.name] = json!({ "name": name, "content": field.value }),
+            None => rest["form"][&field.name] = field.value.as_str().into(),
+        }),
+    }
+    format!("{{{}: {path}, {}", method.name().to_lowercase(), &flow(&rest)[1..])
+}
+
+/// As YAML on one line.
+fn flow(value: &Value) -> String {
+    let member = |(name, value): (&String, &Value)| {
+        let is_plain =
+            !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+        format!("{}: {}", if is_plain { name.clone() } else { json!(name).to_string() }, flow(value))
+    };
+    match value {
+        Value::Object(members) => format!("{{{}}}", Vec::from_iter(members.iter().map(member)).join(", ")),
+        Value::Array(items) => format!("[{}]", Vec::from_iter(items.iter().map(flow)).join(", ")),
+        Value::String(text) => yaml_text(text).replace("$$.", "$."),
+        other => other.to_string(),
+    }
+}

@@ -1,0 +1,67 @@
+//! The seeds that make the first start themselves, where the others begin with the saved installation.
+
+use std::time::Duration;
+
+use sim_io::nemesis::faults::PowerOff;
+use sim_io::nemesis::{PlannedFault, Target, When};
+use sim_io::simulation::{Draws, SimulationTimeline};
+use sim_io::{FaultKind, NodeId};
+
+use crate::model::cluster::{Cluster, FirstStarts};
+use crate::model::parameters::Start;
+use crate::model::prepared::Prepared;
+use crate::model::{Parameters, SimulationConfig};
+
+/// Seeds 4, 12, 20 and so on, so a campaign begins with the settled installation. With `initdb` and migrations, each costs several
+/// times as much as another seed.
+const FIRST_SEED: u64 = 4;
+const SEEDS_PER_START: u64 = 8;
+/// Of those, the first and every third is not interrupted.
+const STARTS_PER_WHOLE_ONE: u64 = 3;
+
+/// The other faults of such a seed move behind its start.
+pub(super) fn draw_config(cluster: &Prepared, draws: &Draws, config: &mut SimulationConfig) {
+    let is_mixed = cluster.test.first_starts != Some(FirstStarts::Saved);
+    let is_due = is_mixed && draws.seed() % SEEDS_PER_START == FIRST_SEED;
+    let Some(times) = cluster.installation.as_ref().filter(|_| is_due).map(|it| &it.times) else { return };
+    let outages = [FaultKind::Kill, FaultKind::PowerOff].into_iter().flat_map(|kind| {
+        let targets =
+            cluster.targets_of(kind).into_iter().filter(|node| can_start_without_others(cluster, *node));
+        targets.filter_map(move |node| Some((kind, node, times.starts.get(&node)?)))
+    });
+    let (outages, mut stream, mut delay) =
+        (Vec::from_iter(outages), draws.stream("first start"), Duration::ZERO);
+    config.parameters.start = Some(Start::Fresh);
+    if !outages.is_empty() && !(draws.seed() / SEEDS_PER_START).is_multiple_of(STARTS_PER_WHOLE_ONE) {
+        let (kind, node, start) = *stream.pick(&outages);
+        let at_us = 1 + stream.below((start.end - start.start).as_micros() as u64 + 1);
+        config.parameters.start =
+            Some(Start::Interrupted { node, at_us, loses_power: kind == FaultKind::PowerOff });
+        delay = start.start + Duration::from_micros(at_us);
+    }
+    let millis = |time: Duration| (time + delay).as_millis() as u64;
+    config.work_from_ms = if times.settled.is_zero() { 0 } else { millis(times.settled) };
+    config.faults.first_ms += millis(times.ready);
+    config.faults.heal_at_ms += millis(times.ready);
+    config.parameters.requests.iter_mut().for_each(|requests| requests.from_ms += millis(times.ready));
+}
+
+/// Only its dependencies run before its outage. They may need a host that they do not name, unless all others come after it.
+fn can_start_without_others(cluster: &Cluster, node: NodeId) -> bool {
+    let own = cluster.host(node).expect("it is a host").service;
+    let needed = cluster.dependencies_of(own);
+    let is_later =
+        |other: usize| cluster.services[other].is_spare || !cluster.dependencies_of(other).is_empty();
+    needed.is_empty() || (0..cluster.services.len()).all(|other| needed.contains(&other) || is_later(other))
+}
+
+/// A first start that is not interrupted is followed by a power loss, which takes the files that it has not synced.
+pub(super) fn draw_power_loss(cluster: &Cluster, timeline: &mut SimulationTimeline<Parameters>) {
+    let hosts = cluster.targets_of(FaultKind::PowerOff);
+    if timeline.config.parameters.start == Some(Start::Fresh) && !hosts.is_empty() {
+        let (what, lasts_us) =
+            (PowerOff { target: Target::Nodes(hosts) }.into(), timeline.config.faults.lasts_min_us);
+        // It waits until the cluster is ready.
+        PlannedFault { id: 0, when: When::At { at_ns: 0 }, what, lasts_us }.add_to(timeline);
+    }
+}

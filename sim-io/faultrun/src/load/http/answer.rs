@@ -1,0 +1,156 @@
+//! The answer to a request, and what can be told from it alone.
+
+use std::cell::OnceCell;
+use std::fmt;
+use std::time::Duration;
+
+use serde_json::Value;
+use sim_runtime::secrets;
+use sim_runtime::words::without_numbers;
+use ureq_proto::http::{HeaderMap, response};
+
+use super::html::{Html, without_query};
+use crate::model::http::has_word;
+use crate::model::http::plan::Appearance;
+use crate::openapi::MAX_BYTES;
+
+const EXCERPT_CHARS: usize = 200;
+/// A page that is only an error message says so within so many characters of its title or text.
+const OPENING_CHARS: usize = 48;
+const ERROR_WORDS: &str = "error exception traceback fatal unavailable";
+
+pub(super) struct Answer {
+    /// Of the request.
+    pub(super) path: String,
+    pub(super) status: u16,
+    headers: HeaderMap,
+    pub(super) text: String,
+    json: OnceCell<Value>,
+    html: OnceCell<Html>,
+}
+
+/// Why a request has no answer.
+#[derive(Clone, PartialEq, Eq)]
+pub(super) enum Silence {
+    Refused,
+    Closed,
+    TimedOut(Duration),
+    NotHttp,
+    TooLarge,
+    /// It was not sent, for this reason.
+    Invalid(String),
+}
+
+/// It continues "the request gets".
+impl fmt::Display for Silence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Refused => write!(f, "no connection"),
+            Self::Closed => write!(f, "no answer before the connection ends"),
+            Self::TimedOut(limit) => write!(f, "no answer within {limit:?}"),
+            Self::NotHttp => write!(f, "an answer that is not HTTP"),
+            Self::TooLarge => write!(f, "an answer of more than {} MiB", MAX_BYTES >> 20),
+            Self::Invalid(why) => write!(f, "no answer, since it is not sent: {why}"),
+        }
+    }
+}
+
+impl Answer {
+    pub(super) fn new(path: &str, head: response::Parts, text: String) -> Self {
+        let (status, headers) = (head.status.as_u16(), head.headers);
+        Self { path: path.to_owned(), status, headers, text, json: OnceCell::new(), html: OnceCell::new() }
+    }
+
+    pub(super) fn is_success(&self) -> bool {
+        (200..300).contains(&self.status)
+    }
+
+    pub(super) fn headers(&self, name: &str) -> impl Iterator<Item = &str> + use<'_> {
+        self.headers.get_all(name).into_iter().filter_map(|value| str::from_utf8(value.as_bytes()).ok())
+    }
+
+    pub(super) fn header(&self, name: &str) -> Option<&str> {
+        self.headers(name).next()
+    }
+
+    pub(super) fn is_markup(&self) -> bool {
+        self.text.trim_start_matches('\u{feff}').trim_start().starts_with('<')
+    }
+
+    /// A body that is not JSON is one string.
+    pub(super) fn json(&self) -> &Value {
+        self.json.get_or_init(|| serde_json::from_str(&self.text).unwrap_or_else(|_| self.text.trim().into()))
+    }
+
+    pub(super) fn html(&self) -> &Html {
+        self.html
+            .get_or_init(|| if self.json().is_string() { Html::parse(&self.text) } else { Html::default() })
+    }
+
+    /// The beginning of its text on one line, without secrets.
+    pub(super) fn excerpt(&self) -> String {
+        let text = if self.is_markup() { &self.html().text } else { &self.text };
+        let masked = secrets::current().masked(text);
+        masked
+            .split_whitespace()
+            .flat_map(|word| [" ", word])
+            .skip(1)
+            .flat_map(str::chars)
+            .take(EXCERPT_CHARS)
+            .collect()
+    }
+
+    pub(super) fn appearance(&self) -> Appearance {
+        let media_type = self.header("content-type").and_then(|it| it.split(';').next());
+        Appearance {
+            status: self.status,
+            landing: without_query(&self.path).to_owned(),
+            media_type: media_type.unwrap_or("no media type").to_lowercase(),
+            reports_error: (!self.text.trim().is_empty()).then(|| self.reports_error()),
+        }
+    }
+
+    pub(super) fn title(&self) -> Option<&str> {
+        Some(self.text.split_once("<title>")?.1.split_once('<')?.0)
+    }
+
+    fn reports_error(&self) -> bool {
+        let Some(text) = self.json().as_str() else { return is_set(&self.json()["error"]) };
+        has_word(&String::from_iter(self.title().unwrap_or(text).chars().take(OPENING_CHARS)), ERROR_WORDS)
+    }
+
+    /// What the answers to all successful writes of one kind have in common, since many servers report an error with status 200.
+    /// `None` if it does not show success: status 202 promises nothing, and a redirect or a page also follows a form that has failed.
+    pub(super) fn receipt(&self, marker: &str) -> Option<String> {
+        let outline = match (self.status, self.json()) {
+            (201 | 204, _) => return Some(self.status.to_string()),
+            (200, Value::String(text)) if !self.is_markup() => without_numbers(&text.replace(marker, "")),
+            (200, json) if !json.is_string() => outline("", json, 0),
+            _ => return None,
+        };
+        Some(format!("{} {outline}", self.text.contains(marker)))
+    }
+}
+
+fn is_set(value: &Value) -> bool {
+    !["null", "false", "0", "\"\"", "[]", "{}"].contains(&value.to_string().as_str())
+}
+
+/// The outer members, with the values of those that can report a failure.
+fn outline(name: &str, value: &Value, level: usize) -> String {
+    match value {
+        Value::Object(members) if level < 3 => members
+            .iter()
+            .map(|(name, member)| format!("{name}({})", outline(name, member, level + 1)))
+            .collect(),
+        Value::Array(items) if level < 3 => {
+            items.iter().take(1).map(|item| outline(name, item, level + 1)).collect()
+        }
+        Value::String(_) | Value::Number(_) if ["status", "result", "code", "message"].contains(&name) => {
+            value.as_str().map_or_else(|| value.to_string(), without_numbers)
+        }
+        // A duration is 0 by chance.
+        Value::Number(_) if has_word(name, "time qtime took ms duration elapsed") => String::new(),
+        _ => is_set(value).to_string(),
+    }
+}

@@ -1,0 +1,156 @@
+//! A request that was sent, with its outcome, and how reports show it.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde_json::Value;
+use sim_io::NodeId;
+use sim_runtime::secrets;
+
+use super::answer::{Answer, Silence};
+use super::wire;
+use crate::model::http::is_secret;
+use crate::model::http::request::{Body, Field, Method, Request};
+
+pub(super) const MASK: &str = "***";
+pub(super) const TOO_MANY_REQUESTS: u16 = 429;
+
+pub(super) struct Call {
+    /// As it was sent, but without the values of the login.
+    pub(super) shown: Request,
+    /// After redirects.
+    pub(super) outcome: Result<Answer, Silence>,
+    /// What is wrong with an answer whose status is fine, as in "a page without such a form".
+    pub(super) flaw: Option<String>,
+    /// Whether it has failed before the request that was meant: a login, or the page of a form.
+    pub(super) is_preliminary: bool,
+    pub(super) sent_ns: u64,
+    pub(super) latency: Duration,
+    /// The hosts that other hosts have asked meanwhile.
+    pub(super) reached: BTreeSet<NodeId>,
+}
+
+impl Call {
+    /// The answer to the request that was meant.
+    pub(super) fn answer(&self) -> Option<&Answer> {
+        self.outcome.as_ref().ok().filter(|_| !self.is_preliminary && self.flaw.is_none())
+    }
+
+    pub(super) fn success(&self) -> Option<&Answer> {
+        self.answer().filter(|answer| answer.is_success())
+    }
+
+    /// A success or a redirect.
+    pub(super) fn is_accepted(&self) -> bool {
+        self.answer().is_some_and(|answer| answer.status < 400)
+    }
+
+    pub(super) fn status(&self) -> Option<u16> {
+        self.outcome.as_ref().ok().map(|answer| answer.status)
+    }
+
+    /// Whether the server is away, or has failed.
+    pub(super) fn is_outage(&self) -> bool {
+        self.status().is_none_or(|status| status >= 500)
+    }
+
+    pub(super) fn is_throttled(&self) -> bool {
+        self.status() == Some(TOO_MANY_REQUESTS)
+    }
+
+    pub(super) fn has_no_effect(&self) -> bool {
+        self.is_preliminary || matches!(self.outcome, Err(Silence::Refused | Silence::Invalid(_)))
+    }
+
+    /// As in `status 500`.
+    pub(super) fn result(&self) -> String {
+        match (&self.outcome, &self.flaw) {
+            (_, Some(flaw)) => flaw.clone(),
+            (Ok(answer), None) => format!("status {}", answer.status),
+            (Err(silence), None) => silence.to_string(),
+        }
+    }
+
+    /// As in `GET / gets status 500`.
+    pub(super) fn sentence(&self) -> String {
+        format!("{} gets {}", self.request(), self.result())
+    }
+
+    /// As in `GET /`.
+    pub(super) fn request(&self) -> String {
+        without_secrets(&self.shown).to_string()
+    }
+
+    /// Its time, its command and its answer, for the evidence of a failure.
+    pub(super) fn note(&self) -> String {
+        let excerpt = self.outcome.as_ref().map_or(String::new(), |answer| match answer.json() {
+            json @ Value::Object(_) => masked_json("", json).to_string().chars().take(200).collect(),
+            _ => answer.excerpt(),
+        });
+        let (seconds, colon) = (self.sent_ns as f64 / 1e9, if excerpt.is_empty() { "" } else { ": " });
+        format!("at {seconds:.3} s: {}\n    {}{colon}{excerpt}", curl(&self.shown), self.result())
+    }
+}
+
+fn masked(name: &str, text: &str) -> String {
+    // The fields of our own items can have any name.
+    let is_hidden = is_secret(name) && !super::item::is_marker(text);
+    if is_hidden { MASK.to_owned() } else { secrets::current().masked(text).into_owned() }
+}
+
+fn masked_json(name: &str, json: &Value) -> Value {
+    match json {
+        Value::String(text) => masked(name, text).into(),
+        Value::Number(_) if is_secret(name) => MASK.into(),
+        Value::Array(items) => items.iter().map(|item| masked_json(name, item)).collect(),
+        Value::Object(members) => {
+            members.iter().map(|(name, member)| (name, masked_json(name, member))).collect()
+        }
+        other => other.clone(),
+    }
+}
+
+fn without_secrets(request: &Request) -> Request {
+    let pair = |text: &str| match text.split_once('=') {
+        Some((name, value)) => format!("{name}={}", masked(name.rsplit('?').next().unwrap_or(name), value)),
+        None => text.to_owned(),
+    };
+    let pairs = |text: &str| Vec::from_iter(masked("", text).split('&').map(pair)).join("&");
+    let mut request = Request { path: pairs(&request.path), ..request.clone() };
+    request.headers.iter_mut().for_each(|(name, value)| *value = masked(name, value));
+    match &mut request.body {
+        Body::None => {}
+        Body::Text(text) => *text = pairs(text),
+        Body::Json(json) => *json = masked_json("", json),
+        Body::Form { fields, .. } => fields.iter_mut().for_each(|it| it.value = masked(&it.name, &it.value)),
+    }
+    request
+}
+
+/// A command for a shell.
+fn curl(request: &Request) -> String {
+    let Request { method, path, mut headers, body, .. } = without_secrets(request);
+    let is = |header: &(String, String), name| header.0.eq_ignore_ascii_case(name);
+    let authority = headers.extract_if(.., |header| is(header, "host")).last().unwrap_or_default().1;
+    let mut command = "curl".to_owned();
+    if method != Method::Get || body != Body::None {
+        command += &format!(" -X {}", method.name());
+    }
+    let url = format!("http://{authority}{}", wire::escaped(&path).replace('[', "%5B").replace(']', "%5D"));
+    let mut options = vec![("", url)];
+    options.extend(headers.iter().map(|(name, value)| (" -H", format!("{name}: {value}"))));
+    if let Body::Form { fields, is_multipart: true } = &body {
+        options.extend(fields.iter().map(|Field { name, value, file_name }| match file_name {
+            Some(file) => (" -F", format!("{name}={value:?};filename={file:?}")),
+            None => (" --form-string", format!("{name}={value}")),
+        }));
+    } else if let Some((media_type, text)) = wire::encode(&body) {
+        if !matches!(body, Body::Form { .. }) && !headers.iter().any(|header| is(header, "content-type")) {
+            options.push((" -H", format!("Content-Type: {media_type}")));
+        }
+        options.push((" --data-raw", text));
+    }
+    options
+        .iter()
+        .fold(command, |command, (flag, text)| format!("{command}{flag} '{}'", text.replace('\'', r"'\''")))
+}

@@ -1,0 +1,232 @@
+//! The part of the client in the first start: it finds the servers, sets the application up, and collects pages and candidates.
+//!
+//! Invariant: apart from the requests of the file, it only reads, since the disks of this run are saved.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use sim_io::time::Instant;
+use sim_runtime::details::Details;
+
+use super::call::Call;
+use super::scope::APPLICATION;
+use super::session::Session;
+use super::waiting::Waiting;
+use super::{NEEDS_LOGIN, document, ports, refusal, setup};
+use crate::load::Context;
+use crate::model::cluster::Cluster;
+use crate::model::http::plan::{Page, Plan, Site};
+use crate::model::http::{Http, has_word, may_harm};
+
+/// Of one server: so many links and so many operations are tried, and so many pages are kept.
+const MOST_TRIED: usize = 24;
+const MOST_PAGES: usize = 24;
+const MAX_PAGE_BYTES: usize = 1 << 20;
+/// A server can answer 5xx while it starts. It has this time, and `start_timeout` while waiting is cheap.
+const WARM_UP: Duration = Duration::from_secs(30);
+
+/// The error says which request of the file does not work.
+pub(super) async fn run(context: &Context, http: &Http, plan: &mut Plan) -> Result<(), Details> {
+    let (cluster, servers) = (&context.cluster, ports::servers(context, http, plan).await);
+    if servers.is_empty() && http.is_declared {
+        let advice = "name it with `url`. It must listen on 0.0.0.0, without TLS".to_owned();
+        return Err(
+            Details::new("`http` needs a server, and no port speaks HTTP".to_owned()).advice([advice])
+        );
+    }
+    let mut failing = Vec::new();
+    for server in &servers {
+        let is_main = server.is_replica_of(&servers[0], cluster);
+        let mut site = Site {
+            server: server.clone(),
+            is_main,
+            pages: Vec::new(),
+            candidates: Vec::new(),
+            collections: Vec::new(),
+        };
+        let session = Session::new(context, http, &site, &plan.saved);
+        let further = (servers.len() > 1 && http.server.is_none())
+            .then(|| format!("several ports speak HTTP; if {} is the wrong one, set `url`", session.name()));
+        let error = explore(&session, http, &mut site, plan).await.map_err(|it| it.advice(further))?;
+        failing.extend(error.map(|call| (server, call)));
+        plan.sites.push(site);
+    }
+    // A standby answers 503 where its primary serves.
+    failing.retain(|(server, _)| {
+        plan.sites.iter().all(|site| !site.server.may_replace(server, cluster) || site.pages.is_empty())
+    });
+    plan.failing = failing.first().map(|(server, call)| {
+        let sentence =
+            format!("{} answers only with errors (5xx), even without faults", server.name(cluster));
+        let advice =
+            "it may lack its tables or its set-up. If it has other pages, name one in `pages` under `http`";
+        let details =
+            Details::new(sentence).notes([call.note()]).notes(context.services.last_lines(server.node));
+        details.advice([advice.to_owned()]).to_string()
+    });
+    keep_pages_of_all_replicas(cluster, plan);
+    Ok(())
+}
+
+/// Returns an error of the server, if it has no other answers.
+async fn explore(
+    session: &Session<'_>,
+    http: &Http,
+    site: &mut Site,
+    plan: &mut Plan,
+) -> Result<Option<Call>, Details> {
+    if plan.sites.is_empty() {
+        let began = Instant::now();
+        setup::run(session, http).await?;
+        session.context.study().change(|lessons| lessons.setup_time = began.elapsed());
+        plan.saved = session.values.borrow().clone();
+        site.candidates.clone_from(&http.data);
+    }
+    if site.is_main {
+        site.pages = declared_pages(session, http).await?;
+    }
+    let root = if session.skips("/") { None } else { Some(when_started(session, "/").await) };
+    if let Some(call) =
+        root.as_ref().filter(|it| it.status().is_none() && site.pages.is_empty() && http.data.is_empty())
+        && http.server.as_ref() == Some(&site.server)
+    {
+        return Err(refusal("`url`", call));
+    }
+    let api = document::find(session, http.document.as_ref().filter(|_| site.is_main), plan).await?;
+    // A proxy, its backend and their replicas have one document.
+    let is_new =
+        |name: &String| plan.sites.iter().flat_map(|it| &it.candidates).all(|other| other.name != *name);
+    if http.data.is_empty() || http.document.is_some() {
+        let is_wanted = |name: &String| !session.skips(name.split_once(' ').unwrap_or_default().1);
+        site.candidates
+            .extend(api.candidates.into_iter().filter(|it| is_new(&it.name) && is_wanted(&it.name)));
+        api.unused
+            .into_iter()
+            .filter(|(name, _)| is_wanted(name))
+            .for_each(|(name, why)| plan.leave_out(name, why));
+    }
+    let links = root.as_ref().map(|root| links_of(session, root)).unwrap_or_default();
+    let mut calls = Vec::from_iter(root.map(|call| ("/".to_owned(), call)));
+    for path in links.into_iter().take(MOST_TRIED).chain(api.pages.into_iter().take(MOST_TRIED)) {
+        if !may_harm(&path) && !session.skips(&path) && calls.iter().all(|(other, _)| *other != path) {
+            let call = session.get(&path).await;
+            calls.push((path, call));
+        }
+    }
+    calls.retain(|(path, _)| !session.declares(path));
+    choose_pages(session, &calls, site, plan);
+    // Status 501 means that the server has no `GET`.
+    let error =
+        calls.into_iter().map(|(_, call)| call).find(|call| matches!(call.status(), Some(500 | 502..)));
+    let serves =
+        site.pages.iter().any(|page| page.usual.is_success()) || site.is_main && !http.data.is_empty();
+    Ok(error.filter(|_| !serves))
+}
+
+async fn when_started(session: &Session<'_>, path: &str) -> Call {
+    let waiting = Waiting::new(session.context, WARM_UP, session.context.cluster.test.start_timeout);
+    loop {
+        let call = session.get(path).await;
+        if !call.is_outage() || call.status() == Some(501) || !waiting.pause().await {
+            return call;
+        }
+    }
+}
+
+async fn declared_pages(session: &Session<'_>, http: &Http) -> Result<Vec<Page>, Details> {
+    let waiting = Waiting::new(session.context, WARM_UP, WARM_UP);
+    while let Err(call) = session.log_in().await {
+        if !call.is_outage() || !waiting.pause().await {
+            return Err(refusal("the login", &call));
+        }
+    }
+    let mut pages = Vec::new();
+    for path in &http.pages {
+        let call = when_started(session, path).await;
+        let page = page_of(path, &call).filter(|page| page.usual.is_success());
+        pages.push(page.ok_or_else(|| refusal("an item of `pages`", &call))?);
+    }
+    Ok(pages)
+}
+
+fn page_of(path: &str, call: &Call) -> Option<Page> {
+    Some(Page { path: path.to_owned(), usual: call.answer()?.appearance(), reached: call.reached.clone() })
+}
+
+/// Of those that differ only in numbers, the first.
+fn links_of(session: &Session<'_>, root: &Call) -> Vec<String> {
+    let (Some(page), mut forms) = (root.success(), BTreeSet::new()) else { return Vec::new() };
+    let is_link =
+        |text: &&str| page.json().is_object() && (text.starts_with('/') || text.starts_with("http://"));
+    let links = page.html().links.iter().map(String::as_str).chain(page.text.split('"').filter(is_link));
+    let paths = links.filter_map(|link| session.local(page, link)).filter(|path| !path.contains('{'));
+    paths.filter(|path| forms.insert(path.replace(|letter: char| letter.is_ascii_digit(), ""))).collect()
+}
+
+fn choose_pages(session: &Session<'_>, calls: &[(String, Call)], site: &mut Site, plan: &mut Plan) {
+    let (name, mut found) = (session.name(), Vec::<Page>::new());
+    for (path, call) in calls {
+        let lacks_login = session.lacks_login(call);
+        match page_of(path, call).filter(|_| call.success().is_some_and(|it| it.text.len() <= MAX_PAGE_BYTES))
+        {
+            // Many links lead to the login, or to the installer.
+            Some(page)
+                if !path.starts_with(&page.usual.landing)
+                    && found.iter().any(|it| it.usual == page.usual) => {}
+            Some(page) => found.push(page),
+            None if lacks_login => plan.leave_out(format!("GET {path}"), NEEDS_LOGIN),
+            None if call.success().is_some() => {
+                plan.leave_out(format!("GET {path}"), "they are larger than 1 MiB")
+            }
+            None if path == "/" && !call.is_outage() => {}
+            None => plan.leave_out(
+                format!("GET {path}"),
+                format!("at {name}, they get {} without faults", call.result()),
+            ),
+        }
+    }
+    found.sort_by_key(|page| (page.path != "/", page.reached.is_empty()));
+    site.pages.extend(found.into_iter().take(MOST_PAGES));
+    let Some((_, root)) = calls.first().filter(|(path, _)| path == "/") else { return };
+    let (application, has_data) = (format!("{APPLICATION}{name}"), !site.candidates.is_empty());
+    if is_installer(root) {
+        plan.leave_out(application, "it shows only its installer; add `setup` under `http`");
+    } else if session.lacks_login(root) {
+        plan.leave_out(application, "it shows only its login; add `login` under `http`");
+    } else if site.pages.is_empty() && !has_data && root.status().is_some_and(|it| it < 500 || it == 501) {
+        plan.leave_out(application, format!("`/` gets {}; name other `pages` under `http`", root.result()));
+    }
+    // It must at least answer again.
+    site.pages.extend(page_of("/", root).filter(|_| site.pages.is_empty() && !root.is_outage()));
+}
+
+fn is_installer(root: &Call) -> bool {
+    const WORDS: &str = "install installer installation setup wizard onboarding";
+    root.success().is_some_and(|page| {
+        let forms = &page.html().forms;
+        let posts = || forms.iter().filter(|form| form.is_post);
+        has_word(&page.path, WORDS)
+            || posts().any(|form| has_word(&form.action, WORDS))
+            || !forms.is_empty() && has_word(page.title().unwrap_or_default(), WORDS)
+    })
+}
+
+/// What only some replicas answer depends on their roles, which faults change.
+fn keep_pages_of_all_replicas(cluster: &Cluster, plan: &mut Plan) {
+    let (all, mut dropped) = (plan.sites.clone(), Vec::new());
+    for Site { server, pages, .. } in &mut plan.sites {
+        let is_rival = |other: &&Site| {
+            let is_standby = !other.pages.iter().any(|page| page.usual.is_success());
+            other.server.is_replica_of(server, cluster)
+                || is_standby && other.server.may_replace(server, cluster)
+        };
+        let has = |other: &Site, page: &Page| {
+            other.pages.iter().any(|it| it.path == page.path && it.usual == page.usual)
+        };
+        dropped
+            .extend(pages.extract_if(.., |page| !all.iter().filter(is_rival).all(|other| has(other, page))));
+    }
+    dropped
+        .iter()
+        .for_each(|page| plan.leave_out(format!("GET {}", page.path), "replicas answer them differently"));
+}

@@ -1,0 +1,134 @@
+//! The writes of a run as the history of a set, and the failures of its check in the words of HTTP.
+//!
+//! Each write adds an element. The final read has those that no answer contradicts, and a duplicated one twice. So the checker, the
+//! explanations and the export of the workload `set` apply.
+
+use std::cell::{OnceCell, RefCell};
+use std::collections::BTreeMap;
+
+use sim_io::checks::histories::export::Promise;
+use sim_io::checks::histories::{Model, Options};
+use sim_io::checks::{self, Invocation};
+use sim_io::{Category, Findings, Invariant, View};
+use sim_runtime::details::Details;
+use sim_runtime::{Handle, World};
+
+use super::item::{Anomaly, State};
+use super::store::{Acknowledged, Store, Suspect};
+use crate::load::{Context, tally};
+
+const PROPERTY: &str = "stored data";
+const MOST_MARKERS: usize = 5;
+
+/// From the final read on. The first is the one that the checker reports.
+type Failures = RefCell<Option<Vec<Failure>>>;
+
+struct Failure {
+    shape: String,
+    details: Details,
+    items: usize,
+}
+
+/// The write that `suspect` contradicts.
+fn effect_of(suspect: &Suspect) -> State {
+    match suspect.anomaly {
+        Anomaly::Undone => State::Updated,
+        Anomaly::Returned => State::Absent,
+        Anomaly::Duplicated | Anomaly::Lost | Anomaly::Unreadable => State::Created,
+    }
+}
+
+/// Makes the final read.
+pub(super) fn conclude(context: &Context, mut suspects: Vec<(&Store<'_>, Suspect)>) {
+    let mut elements = context.run.shared::<Acknowledged>().0.take();
+    suspects.sort_by_key(|(_, it)| {
+        (it.anomaly != Anomaly::Duplicated, it.item.write(effect_of(it)).map(|write| write.call.sent_ns))
+    });
+    let mut failures = Vec::new();
+    while let Some((store, first)) = suspects.first().cloned() {
+        let is_alike = |(other, it): &mut (&Store<'_>, Suspect)| {
+            std::ptr::eq(*other, store) && it.anomaly == first.anomaly
+        };
+        let alike = Vec::from_iter(suspects.extract_if(.., is_alike).map(|(_, suspect)| suspect));
+        let failure = describe(store, &alike);
+        if first.anomaly == Anomaly::Unreadable && !first.item.is_acknowledged(State::Created) {
+            // A set has no element that is half there.
+            Handle::current().fail_with(Category::Invariant, PROPERTY, &failure.shape, failure.details);
+            continue;
+        }
+        for element in alike.iter().map(|suspect| suspect.item.element(effect_of(suspect))) {
+            elements.retain(|other| *other != element);
+            elements.extend(std::iter::repeat_n(
+                element,
+                if first.anomaly == Anomaly::Duplicated { 2 } else { 0 },
+            ));
+        }
+        failures.push(failure);
+    }
+    Invocation::begin(0, "read", ()).ok(elements);
+    context.run.shared::<Failures>().replace(Some(failures));
+}
+
+/// `suspects` break the same rule.
+fn describe(store: &Store<'_>, suspects: &[Suspect]) -> Failure {
+    let (Suspect { item, anomaly, shown_by }, node) = (&suspects[0], store.session.server.node);
+    let shape = format!("{}: {}", store.collection.name, anomaly.words());
+    let markers =
+        Vec::from_iter(suspects.iter().take(MOST_MARKERS).map(|it| it.item.marker.as_str())).join(", ");
+    let (items, all) = (suspects.len(), store.items.borrow().len());
+    let calls = item.writes.iter().map(|write| &write.call).chain([shown_by]);
+    let details = Details::new(format!("{shape}; this concerns {items} of {all} items: {markers}"))
+        .notes(calls.map(|call| call.note()))
+        .notes(store.session.context.services.last_lines(node).filter(|_| shown_by.is_outage()));
+    Failure { shape, details: details.on(node), items }
+}
+
+pub(crate) fn watch(context: Context, world: &mut World) {
+    if context.run.parameters().requests.is_none() {
+        return;
+    }
+    let history = context.cluster.plan.collections().next().map(|_| {
+        let promise = || Promise { model: Model::Set, options: Options::default() };
+        context.run.shared::<OnceCell<Promise>>().get_or_init(promise);
+        checks::history_of_clients(Model::Set, Options::default(), BTreeMap::new(), Vec::new())
+    });
+    world.watch(Check { context, history });
+}
+
+struct Check<I> {
+    context: Context,
+    history: Option<I>,
+}
+
+impl<I: Invariant> Invariant for Check<I> {
+    fn name(&self) -> &'static str {
+        PROPERTY
+    }
+
+    fn observe(&mut self, view: &View<'_>, found: &mut Findings) {
+        self.history.iter_mut().for_each(|history| history.observe(view, found));
+    }
+
+    fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
+        tally::counters(&self.context).into_iter().for_each(|(name, count)| view.count(name, count));
+        let failures = self.context.run.shared::<Failures>().take();
+        let (Some(history), Some(failures), known) = (&mut self.history, failures, found.failures.len())
+        else {
+            return;
+        };
+        history.finish(view, found);
+        if found.failures.len() == known || failures.is_empty() {
+            return;
+        }
+        let of_set = found.failures.split_off(known);
+        let mut records = found.compared(&of_set[0]).map(|it| it.records.clone());
+        for Failure { shape, details, items } in failures {
+            let found = found.because(records.take().unwrap_or_default()).with_harm(items as u64);
+            let index = found.failures.len();
+            found.violation(PROPERTY, &shape, String::new());
+            if index < found.failures.len() {
+                found.amend(index, |_| details);
+            }
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! Finds the id of an item in the answer to its create, or in its element of a list.
+
+use percent_encoding::percent_decode_str;
+use serde_json::Value;
+
+use super::html::without_query;
+use crate::model::http::plan::IdSource;
+use crate::model::http::request::text_of;
+use crate::model::http::{IdHint, words_of};
+
+/// Last words of the members that may be an id, the most likely first.
+const NAMES: [&str; 14] = [
+    "id", "uid", "uuid", "guid", "pk", "iid", "number", "index", "slug", "key", "code", "login", "username",
+    "name",
+];
+/// Each guess costs a request.
+const MOST_MEMBERS: usize = 8;
+const MAX_ID_BYTES: usize = 200;
+
+/// Where an id can come from.
+#[derive(Copy, Clone)]
+pub(super) struct Origin<'a> {
+    pub(super) json: &'a Value,
+    pub(super) location: Option<&'a str>,
+    pub(super) marker: &'a str,
+}
+
+impl Origin<'_> {
+    /// The distinct ids that `sources` give.
+    pub(super) fn ids(self, sources: &[IdSource]) -> Vec<Value> {
+        let mut ids = Vec::new();
+        for id in sources.iter().filter_map(|source| self.id(source)) {
+            if ids.iter().all(|other| text_of(other) != text_of(&id)) {
+                ids.push(id);
+            }
+        }
+        ids
+    }
+
+    pub(super) fn id(self, source: &IdSource) -> Option<Value> {
+        let id = match source {
+            IdSource::Path(path) => path.find(self.json)?,
+            IdSource::Members(pointers) if pointers.len() == 1 => self.json.pointer(&pointers[0])?.clone(),
+            IdSource::Members(pointers) => {
+                let segments = pointers.iter().map(|pointer| self.json.pointer(pointer).map(text_of));
+                segments.collect::<Option<Vec<_>>>()?.join("/").into()
+            }
+            IdSource::Location => {
+                let last = without_query(self.location?).trim_end_matches('/').rsplit('/').next()?;
+                percent_decode_str(last).decode_utf8_lossy().into()
+            }
+            IdSource::Marker => self.marker.into(),
+        };
+        Some(id).filter(may_be_id)
+    }
+
+    /// The sources that give it any id, the most likely first.
+    pub(super) fn guesses(self, hint: &IdHint) -> Vec<IdSource> {
+        let names = match hint {
+            IdHint::At(path) => return vec![IdSource::Path(path.clone())],
+            IdHint::Named(names) => &names[..],
+            IdHint::Anywhere => &[],
+        };
+        let last = members(self.json, names.last().map_or("", String::as_str));
+        if let [owner, _] = names {
+            let is_of_owner = |pointer: &String| pointer.starts_with(&format!("/{owner}"));
+            let owners = members(self.json, owner).into_iter().filter(is_of_owner).take(MOST_MEMBERS / 2);
+            let own = || last.iter().filter(|it| !is_of_owner(it)).take(MOST_MEMBERS / 2);
+            let pairs =
+                |owner: String| own().map(move |own| IdSource::Members(vec![owner.clone(), own.clone()]));
+            return owners.flat_map(pairs).collect();
+        }
+        let members = last.into_iter().take(MOST_MEMBERS).map(|pointer| IdSource::Members(vec![pointer]));
+        let others = [IdSource::Location, IdSource::Members(vec![String::new()]), IdSource::Marker];
+        members.chain(others).filter(|source| self.id(source).is_some()).collect()
+    }
+}
+
+fn may_be_id(value: &Value) -> bool {
+    value.is_number() || value.as_str().is_some_and(|text| (1..=MAX_ID_BYTES).contains(&text.len()))
+}
+
+/// Pointers to the members of the outer three levels that may be the id with this `name`.
+fn members(json: &Value, name: &str) -> Vec<String> {
+    let (mut level, mut found) = (vec![(String::new(), json)], Vec::new());
+    for depth in 0..3 {
+        for (pointer, value) in std::mem::take(&mut level) {
+            level.extend(value.get(0).map(|first| (format!("{pointer}/0"), first)));
+            for (key, member) in value.as_object().into_iter().flatten() {
+                let (words, pointer) = (words_of(key), format!("{pointer}/{key}"));
+                let is_named = words == words_of(name);
+                let rank = NAMES.iter().position(|known| words.last().is_some_and(|last| last == known));
+                if may_be_id(member) && (is_named || rank.is_some()) {
+                    found.push((depth, !is_named, words.len(), rank, pointer));
+                } else {
+                    level.push((pointer, member));
+                }
+            }
+        }
+    }
+    found.sort();
+    found.into_iter().map(|(.., pointer)| pointer).collect()
+}

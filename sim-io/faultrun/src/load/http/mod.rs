@@ -1,0 +1,219 @@
+//! The HTTP client of faultrun. It runs as tasks of the client node.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `wire`, `html`, `answer`, `call` | one request and its answer |
+//! | `session`, `setup`, `waiting` | the requests to one server, with its login |
+//! | `item`, `ids`, `listing`, `store` | the items of a collection, and their rules |
+//! | `ports`, `document`, `exploration` | the first start finds what could be requested |
+//! | `trial`, `rehearsal` | the pilot run keeps what works without faults |
+//! | `pages`, `operations`, `final_reads`, `history` | a seed |
+//! | `scope` | what the result says was checked |
+//!
+//! Invariant: no answer during the faults is a failure. It can only acknowledge a write.
+
+mod wire;
+mod html;
+mod answer;
+mod call;
+mod session;
+mod waiting;
+mod setup;
+mod item;
+mod ids;
+mod listing;
+mod store;
+mod ports;
+mod document;
+mod exploration;
+mod trial;
+mod rehearsal;
+mod pages;
+mod operations;
+mod final_reads;
+pub(crate) mod history;
+pub(crate) mod scope;
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use futures::future::join_all;
+use sim_io::time::{Instant, sleep};
+use sim_io::{Category, Phase};
+use sim_runtime::Handle;
+use sim_runtime::counter::Counter;
+use sim_runtime::details::Details;
+use sim_runtime::rng::Stream;
+
+use super::{Context, Mode, NoLoad, Steps, note};
+use crate::model::Node;
+use crate::model::http::Http;
+use crate::model::http::plan::COLLECTIONS_PER_RUN;
+use crate::services::state::since;
+use crate::services::status::Obstacle;
+use crate::services::{first_start, give_up};
+use call::Call;
+use pages::Pages;
+use session::Session;
+use store::Store;
+
+const NEEDS_LOGIN: &str = "they need a login; add `login` under `http`";
+
+pub(crate) struct Client<'a> {
+    context: &'a Context,
+    http: &'a Http,
+    /// One for each site of the plan. The same goes for `pages`.
+    sessions: Vec<Rc<Session<'a>>>,
+    pages: Vec<Pages<'a>>,
+    stores: Vec<Store<'a>>,
+}
+
+impl Steps for Client<'_> {
+    async fn work(&mut self, context: &Context, me: &Node) {
+        let requests = context.run.parameters().requests;
+        if requests.is_some() || context.mode == Mode::Pilot {
+            context.awaiting(NO_ANSWER.to_owned(), self.begin()).await;
+        }
+        NoLoad.work(context, me).await;
+        if !context.is_judged {
+            return context.learn(self.learn()).await;
+        }
+        self.report_scope();
+        let is_empty = self.stores.is_empty() && self.pages.iter().all(|pages| pages.chosen.is_empty());
+        let Some(requests) = requests.filter(|_| !is_empty) else { return };
+        let workers =
+            join_all((0..operations::WORKERS).map(|worker| operations::work(self, me, requests, worker)));
+        context.without_limit(workers).await;
+        me.until(Phase::Recovery).await;
+        context.services.all_hosts_healthy().await;
+        context.awaiting(NO_ANSWER.to_owned(), self.recover()).await;
+    }
+
+    async fn finish(&mut self) {
+        for pages in &self.pages {
+            self.context.awaiting(NO_ANSWER.to_owned(), pages.until_recovered(0)).await;
+        }
+        if !self.stores.is_empty() {
+            final_reads::judge(self.context, &self.stores).await;
+        }
+    }
+}
+
+const NO_ANSWER: &str = "a request of the HTTP client gets no answer";
+
+impl<'a> Client<'a> {
+    pub(crate) fn new(context: &'a Context, http: &'a Http) -> Self {
+        let plan = &context.cluster.plan;
+        let sessions = plan.sites.iter().map(|site| Session::new(context, http, site, &plan.saved).into());
+        Self { context, http, sessions: sessions.collect(), pages: Vec::new(), stores: Vec::new() }
+    }
+
+    async fn learn(&self) -> Result<(), Details> {
+        let mut plan = self.context.cluster.plan.clone();
+        match self.context.mode {
+            Mode::Installation => exploration::run(self.context, self.http, &mut plan).await?,
+            Mode::Pilot | Mode::Test => rehearsal::run(self, &mut plan).await?,
+        }
+        self.context.study().change(|lessons| lessons.plan = plan);
+        Ok(())
+    }
+
+    /// Chooses the pages and collections of this run, and uses each before the faults.
+    async fn begin(&mut self) {
+        let (plan, seed) = (&self.context.cluster.plan, Handle::current().seed());
+        self.set_up().await;
+        let mut stream = Stream::derive(seed, "pages");
+        for (site, session) in plan.sites.iter().zip(&self.sessions) {
+            let mut pages = Pages::draw(session, site, &mut stream);
+            pages.until_served().await;
+            self.pages.push(pages);
+        }
+        // Seeds take the collections in turn.
+        let skipped =
+            (seed.wrapping_sub(1) % plan.collections().count().max(1) as u64) as usize * COLLECTIONS_PER_RUN;
+        let chosen = Vec::from_iter(
+            Vec::from_iter(plan.collections()).into_iter().cycle().skip(skipped).take(COLLECTIONS_PER_RUN),
+        );
+        for (site, session) in plan.sites.iter().zip(&self.sessions) {
+            for collection in &site.collections {
+                let is_used = chosen
+                    .iter()
+                    .any(|it| it.name == collection.name || it.parents.contains(&collection.key));
+                let has_parents =
+                    collection.parents.iter().all(|key| session.values.borrow().contains_key(key));
+                let mut store = Store::new(session, collection.clone());
+                if is_used
+                    && has_parents
+                    && let Some(item) = final_reads::until_accepted(&store).await
+                {
+                    store.set_witness(item);
+                    self.stores.push(store);
+                }
+            }
+        }
+    }
+
+    /// Unless the disks of this run have the set-up.
+    async fn set_up(&self) {
+        let is_needed =
+            !self.http.setup.is_empty() && first_start::saved_disks(&self.context.services).is_none();
+        let Some((main, others)) = self.sessions.split_first().filter(|_| is_needed) else { return };
+        sleep(self.context.cluster.plan.setup_from.saturating_sub(since(0))).await;
+        if let Err(details) = setup::run(main, self.http).await {
+            give_up(Category::Stuck, "start", "a request of `setup` fails", details);
+            std::future::pending().await
+        }
+        others.iter().for_each(|session| session.values.borrow_mut().clone_from(&main.values.borrow()));
+    }
+
+    async fn recover(&self) {
+        for pages in &self.pages {
+            pages.until_recovered(pages::STREAK).await;
+        }
+        for store in &self.stores {
+            self.context.allow(store.collection.lag * 2);
+            final_reads::until_accepted(store).await;
+        }
+    }
+
+    fn report_scope(&self) {
+        let (cluster, plan) = (&self.context.cluster, &self.context.cluster.plan);
+        let sites = plan.sites.iter().zip(&self.pages).filter(|(_, pages)| !pages.chosen.is_empty());
+        let of_pages = sites.map(|(site, _)| scope::of_pages(cluster, site));
+        let of_data = self.stores.iter().map(|store| scope::of_collection(cluster, &store.collection));
+        of_pages.chain(of_data).for_each(|line| scope::count(cluster, |it| Counter::Checked(it), &line));
+        scope::gaps(cluster, plan)
+            .iter()
+            .for_each(|line| scope::count(cluster, |it| Counter::NotChecked(it), line));
+        if let Some(evidence) = &plan.failing {
+            Handle::current().fail(Category::Idle, "requests", "only errors", evidence.clone());
+        }
+    }
+}
+
+/// The error for a part of the file that does not work.
+fn refusal(part: &str, call: &Call) -> Details {
+    Details::new(format!("{part} fails: {}", call.sentence())).notes([call.note()])
+}
+
+/// Keeps the evidence for a run whose time ends before this server answers as it should.
+fn await_as(session: &Session<'_>, cause: String, details: Details) {
+    let (context, node) = (session.context, session.server.node);
+    let service = context.cluster.host(node).map(|host| context.cluster.service_of(host).name.as_str());
+    let obstacle = Obstacle {
+        subject: format!("{} does not answer as before", service.unwrap_or_default()),
+        cause: Some(cause),
+        details: details.on(node).notes(context.services.last_lines(node)),
+    };
+    context.state.change_quietly(|state| state.awaited = Some(obstacle));
+}
+
+/// Five minutes have about 70 attempts. Each dead connection of a pool can fail one.
+fn pause_after(began: Instant) -> Duration {
+    Duration::from_millis(500).max(began.elapsed() / 16)
+}
+
+fn note_rate_limit() {
+    let text = "answers and stored data in some runs, since a rate limit lasted for minutes";
+    Handle::current().count(Counter::NotChecked(text).interned(), 1);
+}

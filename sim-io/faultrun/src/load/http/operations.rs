@@ -1,0 +1,128 @@
+//! The requests of a run during its faults.
+
+use sim_io::Phase;
+use sim_io::time::sleep;
+use sim_runtime::rng::{Stream, mix};
+use sim_runtime::{Handle, Owner, select};
+
+use super::item::{Item, State};
+use super::rehearsal::FURTHER_ITEMS;
+use super::store::Store;
+use super::{Client, pages};
+use crate::load::timetable::Timetable;
+use crate::load::{ACKNOWLEDGED, CALLED};
+use crate::model::Node;
+use crate::model::parameters::Requests;
+
+/// The tasks that make requests at the same time.
+pub(super) const WORKERS: u64 = 2;
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Operation {
+    Page,
+    Read,
+    Write(State),
+}
+
+const MIX: [(Operation, usize); 5] = [
+    (Operation::Write(State::Created), 9),
+    (Operation::Write(State::Updated), 3),
+    (Operation::Write(State::Absent), 2),
+    (Operation::Read, 2),
+    (Operation::Page, 4),
+];
+
+/// Carries out the operations of one worker, until the faults end.
+pub(super) async fn work(client: &Client<'_>, me: &Node, requests: Requests, worker: u64) {
+    let mut timetable = Timetable::new(requests.from_ms * 1_000_000, requests.gap_us * 1_000 * WORKERS);
+    let mix_of_operations = MIX.map(|(operation, share)| vec![operation; share]).concat();
+    let mut failures = 0;
+    for number in me.operations().filter(|number| number % WORKERS == worker) {
+        let mut stream = Stream::derive(mix(Handle::current().seed(), number), "request");
+        let due_ns = timetable.due_ns(number.div_ceil(WORKERS), &mut stream);
+        let wait = async {
+            sleep(timetable.time_until(due_ns)).await;
+            while let Some(pause) = timetable.idle_pause() {
+                sleep(pause).await;
+            }
+        };
+        select! {
+            () = wait => {},
+            () = me.until(Phase::Recovery) => {},
+        }
+        if me.phase() != Phase::Faults {
+            return;
+        }
+        // Each write with an unknown outcome takes the place of an item.
+        let operation = if failures % 4 > 1 { Operation::Read } else { *stream.pick(&mix_of_operations) };
+        timetable.note_sent();
+        let (is_write, is_ok) = perform(client, worker, operation, &mut stream).await;
+        client.context.state.change(|state| state.tally.add("request", is_write, Phase::Faults, is_ok));
+        timetable.note_outcome(is_ok);
+        failures = if is_ok { 0 } else { failures + 1 };
+    }
+}
+
+/// Does `operation`, or else the most similar one that is possible. Returns whether that was a write, and whether it succeeded.
+async fn perform(
+    client: &Client<'_>,
+    worker: u64,
+    operation: Operation,
+    stream: &mut Stream,
+) -> (bool, bool) {
+    let pages =
+        Vec::from_iter(client.pages.iter().flat_map(|it| it.chosen.iter().map(|page| (&it.session, page))));
+    if !pages.is_empty() && (operation == Operation::Page || client.stores.is_empty()) {
+        let (session, page) = stream.pick(&pages);
+        sim_io::probe::point(CALLED);
+        return (false, pages::difference(page, &session.get(&page.path).await).is_none());
+    }
+    let store = stream.pick(&client.stores);
+    if let Operation::Write(effect) = operation
+        && let Some(item) = write(store, worker, effect, stream).await
+    {
+        let is_ok = item.writes.last().is_some_and(|write| write.is_acknowledged);
+        if is_ok {
+            announce_write(store, stream);
+        } else if item.writes.last().is_some_and(|write| write.call.is_accepted()) {
+            store.session.log_out();
+        }
+        return (true, is_ok);
+    }
+    let item = stream.pick(&store.items.borrow()).clone();
+    (false, store.look_at(&item).await.is_ok_and(|sighting| sighting.is_some_and(|it| it.state.is_some())))
+}
+
+/// Creates an item if none can be changed. `None` if the collection is full, too.
+async fn write(store: &Store<'_>, worker: u64, effect: State, stream: &mut Stream) -> Option<Item> {
+    let (collection, mut items) = (&store.collection, store.items.borrow().clone());
+    let has_room = items.len() + FURTHER_ITEMS <= collection.capacity;
+    let change = match effect {
+        State::Created => None,
+        State::Updated => collection.update.as_ref(),
+        State::Absent => collection.delete.as_ref(),
+    };
+    // If an item is lost, another one can get its id, and must not be changed in its place.
+    let all_ids = Vec::from_iter(items.iter().flat_map(|item| item.ids.clone()));
+    let has_own_id = |item: &Item| all_ids.iter().filter(|id| item.ids.contains(id)).count() <= 1;
+    items.retain(|item| item.is_acknowledged(State::Created) && !item.is_reserved && has_own_id(item));
+    match change.filter(|_| !items.is_empty()) {
+        Some(change) => {
+            let item = stream.pick(&items).clone();
+            store.reserve(&item);
+            Some(store.write(worker, item, change, effect).await)
+        }
+        None if has_room => Some(store.create(worker).await),
+        None => None,
+    }
+}
+
+/// Lets faults aim at one of the hosts that the write has passed.
+fn announce_write(store: &Store<'_>, stream: &mut Stream) {
+    let hosts = Vec::from_iter(store.collection.reached.iter().chain([&store.session.server.node]));
+    let (world, node) = (Handle::current(), **stream.pick(&hosts));
+    if world.is_up(node) && !world.is_paused(node) {
+        let owner = Owner { node, incarnation: world.incarnation(node) };
+        drop(world.spawn_on(owner, "acknowledged", 0, async { sim_io::probe::point(ACKNOWLEDGED) }));
+    }
+}

@@ -1,0 +1,359 @@
+//! Requests to one server, as a browser or an API client makes them: with cookies, redirects, forms and a login.
+//!
+//! Invariants: a request goes only to this server, wherever a link points; one that writes is repeated only after a refusal.
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use cookie::Cookie;
+use futures::lock::Mutex;
+use percent_encoding::percent_decode_str;
+use sim_io::time::{Instant, sleep, timeout};
+use sim_runtime::Handle;
+
+use super::answer::{Answer, Silence};
+use super::call::{Call, MASK, TOO_MANY_REQUESTS};
+use super::html::{resolve, without_query};
+use super::wire;
+use crate::load::Context;
+use crate::model::http::plan::Site;
+use crate::model::http::request::{Body, Headers, Method, Request, Values};
+use crate::model::http::{Http, Server, has_word};
+use crate::services::state::{since, work};
+use crate::services::{peers, ports};
+
+/// Of a request while no faults occur. The first one can make an application load or connect.
+const CALM_TIMEOUT: Duration = Duration::from_secs(30);
+/// Rate limits are awaited for this long. Most count per minute.
+const LONGEST_THROTTLE: Duration = Duration::from_secs(130);
+/// nginx has status 503 for its rate limit.
+const UNAVAILABLE: (u16, Duration) = (503, Duration::from_secs(2));
+const MOST_REDIRECTS: usize = 6;
+/// The last two are Laravel's and Microsoft's.
+const NOT_LOGGED_IN: [u16; 4] = [401, 403, 419, 440];
+/// Cookies whose values frameworks expect in a header of each write.
+const CSRF_COOKIES: [(&str, &str); 2] = [("csrftoken", "X-CSRFToken"), ("XSRF-TOKEN", "X-XSRF-TOKEN")];
+
+pub(super) struct Session<'a> {
+    pub(super) context: &'a Context,
+    pub(super) server: Server,
+    skipped: &'a [String],
+    /// If its headers and its login apply to this server.
+    declared: Option<&'a Http>,
+    /// Those that requests have saved, and the ids of parents.
+    pub(super) values: RefCell<Values>,
+    /// By path and name. The server decides when one has expired.
+    cookies: RefCell<BTreeMap<(String, String), String>>,
+    logged_in: Cell<Option<Instant>>,
+    /// A rate limit has outlasted our wait.
+    is_exhausted: Cell<bool>,
+    /// Held for a login, and in a pilot run for each request.
+    turn: Mutex<()>,
+}
+
+impl<'a> Session<'a> {
+    pub(super) fn new(context: &'a Context, http: &'a Http, site: &Site, values: &Values) -> Self {
+        Self {
+            context,
+            server: site.server.clone(),
+            skipped: &http.skipped,
+            declared: site.is_main.then_some(http),
+            values: values.clone().into(),
+            cookies: RefCell::default(),
+            logged_in: Cell::new(None),
+            is_exhausted: Cell::new(false),
+            turn: Mutex::new(()),
+        }
+    }
+
+    /// As in `web-1:8000`.
+    pub(super) fn name(&self) -> String {
+        self.server.name(&self.context.cluster)
+    }
+
+    pub(super) fn skips(&self, path: &str) -> bool {
+        self.skipped.iter().any(|beginning| path.starts_with(beginning))
+    }
+
+    pub(super) fn declares(&self, page: &str) -> bool {
+        self.declared.is_some_and(|http| http.pages.iter().any(|other| other == page))
+    }
+
+    /// Whether `call` was refused or led to a password, and the file has no login.
+    pub(super) fn lacks_login(&self, call: &Call) -> bool {
+        let is_login = |page: &Answer| {
+            let is_named = has_word(&page.path, "login signin sign") && page.path != call.shown.path;
+            page.status == 401 || page.status == 403 || is_named || page.html().asks_for_password()
+        };
+        self.declared.is_none_or(|http| http.login.is_empty()) && call.answer().is_some_and(is_login)
+    }
+
+    /// Whether its host has left for good, or its port has moved to another host, as that of a leader does.
+    pub(super) fn is_gone(&self) -> bool {
+        let (cluster, Server { node, port, .. }) = (&self.context.cluster, self.server.clone());
+        let has_taken_over = |node| {
+            let other = Server { node, ..self.server.clone() };
+            let is_known =
+                cluster.plan.sites.iter().any(|site| (site.server.node, site.server.port) == (node, port));
+            !is_known && other.may_replace(&self.server, cluster) && ports::open(node).contains(&port)
+        };
+        self.context.services.read_host(node, |host| host.is_lost || host.has_completed)
+            || !ports::open(node).contains(&port)
+                && self.context.run.processes().into_iter().any(has_taken_over)
+    }
+
+    pub(super) async fn get(&self, path: &str) -> Call {
+        self.send(&Request::get(path), &Values::new()).await
+    }
+
+    /// Logs in if that is needed, and again if the server asks for it.
+    pub(super) async fn send(&self, request: &Request, values: &Values) -> Call {
+        let mut is_repeated = false;
+        loop {
+            let turn = self.turn.lock().await;
+            if let Err(call) = self.log_in().await {
+                return *call;
+            }
+            let (_turn, login) = ((!self.context.is_judged).then_some(turn), self.logged_in.get());
+            let headers = self.declared.map(|http| http.login.headers.clone()).unwrap_or_default();
+            let call = self.perform(request, values, &headers).await;
+            if is_repeated || !self.has_expired(&call) {
+                return call;
+            }
+            if login == self.logged_in.get() {
+                self.log_out();
+            }
+            is_repeated = true;
+        }
+    }
+
+    /// For the requests that precede the first user.
+    pub(super) async fn send_without_login(&self, request: &Request) -> Call {
+        self.perform(request, &Values::new(), &Headers::new()).await
+    }
+
+    /// The next request logs in again. Some servers treat an expired session as a visitor's, and say nothing.
+    pub(super) fn log_out(&self) {
+        self.logged_in.set(None);
+    }
+
+    fn login_steps(&self) -> &'a [Request] {
+        self.declared.map_or(&[], |http| &http.login.steps)
+    }
+
+    fn has_expired(&self, call: &Call) -> bool {
+        let Some(answer) = call.outcome.as_ref().ok().filter(|_| !self.login_steps().is_empty()) else {
+            return false;
+        };
+        // Status 403 also means that this user may never do it, and logins are slow and limited.
+        let is_recent = self.logged_in.get().is_some_and(|time| time.elapsed() < Duration::from_secs(1));
+        let is_elsewhere =
+            call.shown.method == Method::Get && (call.is_preliminary || answer.path != call.shown.path);
+        NOT_LOGGED_IN.contains(&answer.status) && !(answer.status == 403 && is_recent)
+            || is_elsewhere && answer.html().asks_for_password()
+    }
+
+    /// The error is the step that has failed.
+    pub(super) async fn log_in(&self) -> Result<(), Box<Call>> {
+        if self.logged_in.get().is_some() || self.login_steps().is_empty() {
+            return Ok(());
+        }
+        // A page of a login has no form for a user whose session is still valid.
+        let earlier = self.cookies.take();
+        for step in self.login_steps() {
+            let mut call = self.send_without_login(step).await;
+            if step.method != Method::Get && !call.is_preliminary {
+                call = self.follow(call, Request::default(), &Headers::new()).await;
+            }
+            note_rejected_form(step, &mut call);
+            if !call.is_accepted() {
+                self.cookies.replace(earlier);
+                return Err(Call { is_preliminary: true, ..call }.into());
+            }
+        }
+        self.logged_in.set(Some(Instant::now()));
+        Ok(())
+    }
+
+    async fn perform(&self, template: &Request, values: &Values, login: &Headers) -> Call {
+        let mut request = template.filled(values).filled(&self.values.borrow());
+        if !self.context.study().begin(format!("{template} at {}", self.name())) {
+            return self.call(request, Err(Silence::Invalid("a service has failed after it".to_owned())), 0);
+        }
+        if request.method == Method::Submit {
+            let page = self.fetch(Request::get(&request.path), login).await;
+            match page.success().map(|answer| self.submission(answer, &request)) {
+                Some(Some(submission)) => request = submission,
+                Some(None) => {
+                    let flaw = Some("a page without a form for these fields".to_owned());
+                    return Call { flaw, is_preliminary: true, ..page };
+                }
+                None => return Call { is_preliminary: true, ..page },
+            }
+        }
+        let mut call = self.fetch(request, login).await;
+        for (name, path) in &template.saves {
+            match call.answer().filter(|_| call.is_accepted()).map(|answer| path.find(answer.json())) {
+                Some(Some(value)) => _ = self.values.borrow_mut().insert(name.clone(), value),
+                Some(None) => call.flaw = Some(format!("an answer without `{path}`")),
+                None => {}
+            }
+        }
+        call
+    }
+
+    /// The form of `page`, with the fields of `request` in place of its own.
+    fn submission(&self, page: &Answer, request: &Request) -> Option<Request> {
+        let Body::Form { fields: given, is_multipart } = &request.body else { return None };
+        let form = page.html().form_with(given)?;
+        let kept = form.fields.iter().filter(|field| given.iter().all(|other| other.name != field.name));
+        let fields = kept.chain(given).cloned().collect();
+        let referer =
+            ("Referer".to_owned(), format!("http://{}{}", self.authority(), wire::escaped(&page.path)));
+        Some(Request {
+            headers: [referer].into_iter().chain(request.headers.clone()).collect(),
+            ..Request::new(
+                Method::Post,
+                &resolve(&page.path, &form.action)?.1,
+                Body::Form { fields, is_multipart: *is_multipart || form.is_multipart },
+            )
+        })
+    }
+
+    fn authority(&self) -> &str {
+        let mut headers = self.declared.into_iter().flat_map(|http| &http.headers);
+        headers.find(|(name, _)| name.eq_ignore_ascii_case("host")).map_or(&self.server.authority, |it| &it.1)
+    }
+
+    /// The path of a link on `page`, if it leads to this server. Applications often take themselves for `localhost`.
+    pub(super) fn local(&self, page: &Answer, link: &str) -> Option<String> {
+        let (authority, path) = resolve(&page.path, link)?;
+        let host = |authority: &str| authority.split(':').next().unwrap_or_default().to_lowercase();
+        let is_own =
+            |other| [&*host(self.authority()), "localhost", "127.0.0.1", "0.0.0.0"].contains(&&*host(other));
+        authority.is_none_or(is_own).then_some(path)
+    }
+
+    async fn fetch(&self, request: Request, login: &Headers) -> Call {
+        self.follow(self.within_limits(&request, login).await, request, login).await
+    }
+
+    /// Sends `request` to the targets of redirects. A write follows only those that ask for it again.
+    async fn follow(&self, mut call: Call, mut request: Request, login: &Headers) -> Call {
+        let statuses = if request.method == Method::Get { 301..=308 } else { 307..=308 };
+        for _ in 0..MOST_REDIRECTS {
+            let redirect = call.answer().filter(|answer| statuses.contains(&answer.status));
+            let Some(path) = redirect.and_then(|it| self.local(it, it.header("location")?)) else { break };
+            request.path = path;
+            let next = self.within_limits(&request, login).await;
+            call.reached.extend(next.reached);
+            call.outcome = next.outcome;
+        }
+        call
+    }
+
+    fn is_calm(&self) -> bool {
+        !self.context.services.state.read(|state| state.has_faults)
+    }
+
+    /// Waits for rate limits, unless faults occur.
+    async fn within_limits(&self, request: &Request, login: &Headers) -> Call {
+        let began = Instant::now();
+        loop {
+            let call = self.exchange(request, login).await;
+            let limit = match call.status() {
+                _ if !self.is_calm() => return call,
+                Some(TOO_MANY_REQUESTS) if !self.is_exhausted.get() => LONGEST_THROTTLE,
+                Some(status)
+                    if status == UNAVAILABLE.0
+                        && (request.method == Method::Get || !self.context.is_judged) =>
+                {
+                    UNAVAILABLE.1
+                }
+                _ => Duration::ZERO,
+            };
+            let asked = call.answer().and_then(|answer| answer.header("retry-after")?.parse::<u32>().ok());
+            let pause = Duration::from_secs(asked.unwrap_or(0).max(1).into()).max(began.elapsed() / 2);
+            if began.elapsed() + pause > limit {
+                self.is_exhausted.set(call.is_throttled());
+                self.context.study().change(|lessons| lessons.request_time += began.elapsed());
+                return call;
+            }
+            if call.is_throttled() {
+                self.context.allow(pause);
+            }
+            sleep(pause).await;
+        }
+    }
+
+    async fn exchange(&self, request: &Request, login: &Headers) -> Call {
+        let (cluster, sent_ns) = (&self.context.cluster, Handle::current().now_ns());
+        let mut shown =
+            Request { headers: vec![("Host".to_owned(), self.server.authority.clone())], ..request.clone() };
+        shown.headers.extend(
+            self.declared.into_iter().flat_map(|http| &http.headers).chain(&request.headers).cloned(),
+        );
+        let (mut sent, secret) = (shown.clone(), [login.clone(), self.cookie_headers(request)].concat());
+        shown.headers.extend(secret.iter().map(|(name, _)| (name.clone(), MASK.to_owned())));
+        sent.headers.extend(secret);
+        let sent = sent.filled(&self.values.borrow());
+        let limit =
+            cluster.test.operation_timeout.max(if self.is_calm() { CALM_TIMEOUT } else { Duration::ZERO });
+        let address = (cluster.address_of(self.server.node), self.server.port).into();
+        let before = work(self.context.run.processes());
+        let outcome =
+            timeout(limit, wire::exchange(address, &sent)).await.unwrap_or(Err(Silence::TimedOut(limit)));
+        if let Ok(answer) = &outcome {
+            self.keep_cookies(answer);
+            self.context.study().count_request(work(self.context.run.processes()).saturating_sub(before));
+        }
+        let call = self.call(shown, outcome, sent_ns);
+        tracing::info!(server = self.name(), request = call.sentence(), "http");
+        call
+    }
+
+    fn call(&self, shown: Request, outcome: Result<Answer, Silence>, sent_ns: u64) -> Call {
+        let reached = peers::asked_since(&self.context.services, self.server.node, sent_ns);
+        Call { shown, outcome, flaw: None, is_preliminary: false, sent_ns, latency: since(sent_ns), reached }
+    }
+
+    fn cookie_headers(&self, request: &Request) -> Headers {
+        let (cookies, mut headers, mut pairs) = (self.cookies.borrow(), Headers::new(), Vec::new());
+        for ((_, name), value) in cookies.iter().rev().filter(|((path, _), _)| request.path.starts_with(path))
+        {
+            pairs.push(format!("{name}={value}"));
+            let csrf =
+                CSRF_COOKIES.iter().find(|(cookie, _)| cookie == name && request.method != Method::Get);
+            let decoded = percent_decode_str(value).decode_utf8_lossy();
+            headers.extend(csrf.map(|(_, header)| ((*header).to_owned(), decoded.into_owned())));
+        }
+        headers.extend((!pairs.is_empty()).then(|| ("Cookie".to_owned(), pairs.join("; "))));
+        headers
+    }
+
+    fn keep_cookies(&self, answer: &Answer) {
+        for cookie in answer.headers("set-cookie").filter_map(|text| Cookie::parse(text).ok()) {
+            let folder = without_query(&answer.path).rsplit_once('/').unwrap_or_default().0;
+            let key =
+                (cookie.path().unwrap_or(folder).trim_end_matches('/').to_owned(), cookie.name().to_owned());
+            let is_past = cookie.expires_datetime().is_some_and(|time| time.year() <= 2000);
+            if cookie.value().is_empty() || cookie.max_age().map_or(is_past, |age| !age.is_positive()) {
+                self.cookies.borrow_mut().remove(&key);
+            } else {
+                self.cookies.borrow_mut().insert(key, cookie.value().to_owned());
+            }
+        }
+    }
+}
+
+/// A form with a password that comes back has been rejected.
+pub(super) fn note_rejected_form(request: &Request, call: &mut Call) {
+    if let (Body::Form { fields, .. }, Some(answer)) = (&request.body, call.success())
+        && let Some(form) = answer.html().form_with(fields)
+        && form.has_password
+        && fields.iter().all(|field| form.names.contains(&field.name))
+    {
+        call.flaw = Some("the same form again".to_owned());
+    }
+}

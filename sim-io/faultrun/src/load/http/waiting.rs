@@ -1,0 +1,40 @@
+//! Growing pauses between attempts.
+
+use std::time::Duration;
+
+use sim_io::time::{Instant, sleep};
+
+use crate::load::Context;
+use crate::services::state::work;
+
+const FIRST_PAUSE: Duration = Duration::from_millis(250);
+/// Beyond its least time, a wait may cost so many system calls, which take about 0.3 s.
+const AFFORDABLE_CALLS: u64 = 10_000;
+
+pub(super) struct Waiting<'a> {
+    context: &'a Context,
+    began: Instant,
+    least: Duration,
+    most: Duration,
+    calls_before: u64,
+}
+
+impl<'a> Waiting<'a> {
+    /// It lasts for `least`, and up to `most` while that is cheap.
+    pub(super) fn new(context: &'a Context, least: Duration, most: Duration) -> Self {
+        Self { context, began: Instant::now(), least, most, calls_before: work(context.run.processes()) }
+    }
+
+    pub(super) fn elapsed(&self) -> Duration {
+        self.began.elapsed()
+    }
+
+    /// Returns false if the time is over.
+    pub(super) async fn pause(&self) -> bool {
+        let is_cheap = work(self.context.run.processes()) < self.calls_before + AFFORDABLE_CALLS;
+        let left =
+            self.least.max(if is_cheap { self.most } else { Duration::ZERO }).saturating_sub(self.elapsed());
+        sleep(self.elapsed().max(FIRST_PAUSE).min(left)).await;
+        !left.is_zero()
+    }
+}

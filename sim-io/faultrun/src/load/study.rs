@@ -1,0 +1,84 @@
+//! What the load learns in the runs that precede a campaign.
+//!
+//! Trying a port or a request can harm a service. Such a run is discarded, and is repeated without that attempt.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use crate::model::http::plan::Plan;
+use crate::model::prepared::Suite;
+
+/// A service that fails in so many runs does so for reasons of its own.
+const MOST_RUNS: usize = 6;
+
+#[derive(Clone, Default)]
+pub(crate) struct Study(Arc<Mutex<Lessons>>);
+
+#[derive(Clone, Default)]
+pub(crate) struct Lessons {
+    pub(crate) plan: Plan,
+    pub(crate) suite: Option<Suite>,
+    /// Something that the file asks for does not work.
+    pub(crate) error: Option<String>,
+    /// Something does not work, which may be due to the saved installation.
+    pub(crate) doubt: Option<String>,
+    /// The services have settled, so attempts can begin.
+    pub(crate) has_begun: bool,
+    pub(crate) has_ended: bool,
+    /// Of the requests of `setup`.
+    pub(crate) setup_time: Duration,
+    avoided: BTreeSet<String>,
+    last_attempt: Option<String>,
+    pub(super) requests: u32,
+    /// Of those requests: their system calls in all hosts, and their time with that of rate limits.
+    pub(super) request_calls: u64,
+    pub(super) request_time: Duration,
+}
+
+impl Study {
+    /// Calls `run`, each time with `plan`, until its attempts have done no harm.
+    pub(crate) fn until_harmless<T>(plan: &Plan, mut run: impl FnMut(&Self) -> T) -> (T, Lessons) {
+        let (mut avoided, mut runs) = (BTreeSet::new(), 1);
+        loop {
+            let study = Self::default();
+            study.change(|lessons| (lessons.plan, lessons.avoided) = (plan.clone(), avoided.clone()));
+            let (result, mut lessons) = (run(&study), study.change(std::mem::take));
+            lessons.avoided.extend(lessons.last_attempt.take().filter(|_| !lessons.has_ended));
+            if lessons.avoided == avoided || runs == MOST_RUNS {
+                return (result, lessons);
+            }
+            (avoided, runs) = (lessons.avoided, runs + 1);
+        }
+    }
+
+    pub(crate) fn change<T>(&self, change: impl FnOnce(&mut Lessons) -> T) -> T {
+        change(&mut self.0.lock().expect("no holder panics"))
+    }
+
+    /// Returns whether `attempt` may be made. It gets the blame if the run ends before the next one.
+    pub(super) fn begin(&self, attempt: String) -> bool {
+        self.change(|lessons| {
+            let is_allowed = !lessons.avoided.contains(&attempt);
+            if is_allowed && lessons.has_begun {
+                lessons.last_attempt = Some(attempt);
+            }
+            is_allowed
+        })
+    }
+
+    pub(super) fn avoid_last_attempt(&self) {
+        self.change(|lessons| lessons.avoided.extend(lessons.last_attempt.take()));
+    }
+
+    /// Ends the run, so that it is repeated.
+    pub(super) async fn discard_run(&self) {
+        self.change(|lessons| lessons.last_attempt = None);
+        sim_runtime::Handle::current().end_run();
+        std::future::pending().await
+    }
+
+    pub(super) fn count_request(&self, calls: u64) {
+        self.change(|it| (it.requests, it.request_calls) = (it.requests + 1, it.request_calls + calls));
+    }
+}

@@ -1,0 +1,168 @@
+//! A team's own integration tests. They repeat during the faults, where they may fail, and must pass afterwards.
+//!
+//! A test that is interrupted can leave data behind, on which later ones fail for ever. So a failure after the faults counts only if
+//! - it is like the first failure of its run, and that came after the faults too. Every third seed runs no tests during the faults,
+//!   so that this can happen; or
+//! - it points to a service that is away or answers 5xx, and a restart of all services cures it. A restart removes no stored data.
+
+pub(crate) mod report;
+
+use std::time::Duration;
+
+use sim_io::probe::point;
+use sim_io::time::{Instant, sleep, timeout};
+use sim_io::{Category, NodeId, Phase};
+use sim_runtime::Handle;
+use sim_runtime::counter::Counter;
+use sim_runtime::details::Details;
+
+use super::{CALLED, Context, Mode, NoLoad, Steps, note};
+use crate::model::Node;
+use crate::model::cluster::Words;
+use crate::model::prepared::Suite;
+use crate::services::give_up;
+use crate::services::launch::{error_text, on_client};
+use crate::services::state::{since, work};
+use report::Report;
+
+/// Tests often have no timeouts. A run of them is stopped after three times its usual time, and this.
+const GRACE: Duration = Duration::from_secs(30);
+/// Between two tries after the faults.
+const SHORTEST_PAUSE: Duration = Duration::from_secs(1);
+/// A failure that may come from leftovers, and does not point to an outage, is tried so many times.
+const TRIES_WITH_LEFTOVERS: usize = 4;
+/// A cheap suite runs up to 12 times during the faults, for about so many system calls.
+const CALLS_OF_ROUNDS: u64 = 60_000;
+const ROUNDS: (u64, u64) = (2, 12);
+
+pub(crate) struct Tests<'a> {
+    pub(crate) context: &'a Context,
+    pub(crate) node: NodeId,
+    pub(crate) command: &'a Words,
+    /// Whether a run of them has failed during the faults.
+    pub(crate) were_interrupted: bool,
+}
+
+impl Steps for Tests<'_> {
+    async fn work(&mut self, context: &Context, me: &Node) {
+        let (suite, requests) = (context.cluster.suite, context.run.parameters().requests);
+        let is_repeatable = context.is_judged && suite.is_some_and(|suite| suite.is_repeatable);
+        if is_repeatable && requests.is_none() {
+            // It opens the connections and writes the data that the faults then strike.
+            self.were_interrupted = self.run_once(self.limit()).await.is_err();
+        }
+        NoLoad.work(context, me).await;
+        match context.mode {
+            Mode::Installation => return,
+            Mode::Pilot => return context.learn(self.learn()).await,
+            Mode::Test => {}
+        }
+        if !is_repeatable {
+            let text = "tests during the faults, since they do not pass twice in a row without faults";
+            Handle::current().count(Counter::NotChecked(text).interned(), 1);
+        }
+        let rounds = async {
+            for (number, requests) in me.operations().filter_map(|number| Some((number, requests?))) {
+                let due = Duration::from_micros(requests.from_ms * 1_000 + (number - 1) * requests.gap_us);
+                if me.phase() != Phase::Faults
+                    || timeout(due.saturating_sub(since(0)), me.until(Phase::Recovery)).await.is_ok()
+                {
+                    return;
+                }
+                point(CALLED);
+                self.were_interrupted |=
+                    self.run_once(self.limit()).await.inspect_err(|_| note(INTERRUPTED)).is_err();
+            }
+        };
+        context.without_limit(rounds).await;
+    }
+
+    async fn finish(&mut self) {
+        self.context.without_limit(self.judge()).await;
+    }
+}
+
+const INTERRUPTED: &str = "the tests failed during the faults";
+
+impl Tests<'_> {
+    fn limit(&self) -> Duration {
+        let cluster = &self.context.cluster;
+        cluster.suite.map_or(cluster.test.start_timeout, |suite| suite.time * 3 + GRACE)
+    }
+
+    async fn run_once(&self, limit: Duration) -> Result<(), Box<Report>> {
+        let ended = timeout(limit, on_client(&self.context.cluster, self.node, self.command)).await;
+        let has_passed = matches!(ended, Ok(Ok(())));
+        let report = self.report(ended.ok().and_then(Result::err).map(|error| error_text(&error))).await;
+        if has_passed { Ok(()) } else { Err(report.into()) }
+    }
+
+    pub(crate) async fn report(&self, exit: Option<sim_process::Explanation>) -> Report {
+        Report { exit, lines: report::take_lines(self.context, self.node).await }
+    }
+
+    async fn learn(&self) -> Result<(), Details> {
+        let cost = || work(self.context.run.processes().into_iter().chain([self.node]));
+        let (began, before) = (Instant::now(), cost());
+        self.run_once(self.limit()).await.map_err(|report| report.details("in the pilot run"))?;
+        let rounds = (CALLS_OF_ROUNDS / cost().saturating_sub(before).max(1)).clamp(ROUNDS.0, ROUNDS.1);
+        let (time, is_repeatable) = (began.elapsed(), self.run_once(self.limit()).await.is_ok());
+        self.context.study().change(|lessons| lessons.suite = Some(Suite { time, rounds, is_repeatable }));
+        Ok(())
+    }
+
+    /// Runs the tests until they pass, or `recovery_timeout` is over.
+    async fn judge(&self) {
+        let (began, mut failures) = (Instant::now(), Vec::<Box<Report>>::new());
+        while let Err(last) = self.run_once(self.limit()).await {
+            let is_certain =
+                !self.were_interrupted && failures.first().is_none_or(|first| first.is_like(&last));
+            let is_hopeless =
+                !is_certain && !last.mentions_outage() && failures.len() + 1 >= TRIES_WITH_LEFTOVERS;
+            if is_hopeless || began.elapsed() >= self.context.patience() {
+                return self.conclude(&last, is_certain).await;
+            }
+            failures.push(last);
+            // Five minutes have about 20 tries. Each dead connection of a pool can fail one.
+            let left = self.context.patience().saturating_sub(began.elapsed());
+            sleep(SHORTEST_PAUSE.max(began.elapsed() / 3).min(left)).await;
+        }
+        Handle::current().count(Counter::Checked("the tests pass after the faults").interned(), 1);
+    }
+
+    async fn conclude(&self, last: &Report, is_certain: bool) {
+        let context = self.context;
+        let moment = format!("{:?} after the faults ({})", context.patience(), context.source_of_patience());
+        let reason = if is_certain {
+            "no test was interrupted by a fault"
+        } else if last.mentions_outage() && self.pass_after_restart().await {
+            "the tests pass after a restart of all services"
+        } else {
+            let text = "the tests in some runs, where an interrupted test may have left data behind";
+            Handle::current().count(Counter::NotChecked(text).interned(), 1);
+            return note(&format!("after an interrupted test, `{}` kept failing", last.kind()));
+        };
+        let details = last.details(&moment).on(self.node).notes([reason.to_owned()]);
+        give_up(Category::Stuck, "tests", &last.kind(), details);
+    }
+
+    async fn pass_after_restart(&self) -> bool {
+        let (services, world) = (&self.context.services, Handle::current());
+        tracing::info!("all services are restarted, to see whether the tests fail because of stored data");
+        let mut hosts = Vec::from_iter(services.running_hosts());
+        hosts.retain(|host| services.cluster.test.faults.may_restart(host.service));
+        hosts.sort_by_key(|host| services.cluster.dependencies_of(host.service).len());
+        hosts.iter().for_each(|host| world.kill(host.node, 0));
+        let restart = async {
+            for host in hosts {
+                world.boot(host.node);
+                let is_healthy =
+                    |state: &_| services.unhealthy_hosts(state).all(|other| other.node != host.node);
+                _ = timeout(GRACE, services.state.until(is_healthy)).await;
+            }
+            services.all_hosts_healthy().await;
+        };
+        _ = timeout(services.cluster.test.health_timeout, restart).await;
+        self.run_once(self.limit()).await.is_ok()
+    }
+}

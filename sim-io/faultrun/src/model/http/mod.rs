@@ -1,0 +1,179 @@
+//! The HTTP client as data: what the file declares (here), what runs without faults have confirmed (`plan`), and the templates of
+//! both (`request`).
+
+pub(crate) mod request;
+pub(crate) mod plan;
+
+use serde::{Deserialize, Serialize};
+use sim_io::NodeId;
+
+use super::cluster::Cluster;
+use request::{Headers, JsonPath, Request};
+
+/// The contents of `http` in `x-faultrun`.
+#[derive(Default, Debug)]
+pub(crate) struct Http {
+    /// The server that the other members refer to. `None`: the outermost one.
+    pub(crate) server: Option<Server>,
+    pub(crate) document: Option<Document>,
+    pub(crate) pages: Vec<String>,
+    /// Beginnings of the paths that are not explored.
+    pub(crate) skipped: Vec<String>,
+    /// Of every request.
+    pub(crate) headers: Headers,
+    pub(crate) login: Login,
+    pub(crate) setup: Vec<Request>,
+    pub(crate) data: Vec<Candidate>,
+    /// In each run. `None`: as many as are affordable.
+    pub(crate) operations: Option<u16>,
+    /// Whether the file has asked for the client, which must then find a server.
+    pub(crate) is_declared: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Server {
+    pub(crate) node: NodeId,
+    pub(crate) port: u16,
+    /// The value of the header `Host`.
+    pub(crate) authority: String,
+}
+
+impl Server {
+    /// As in `web-1:8000`.
+    pub(crate) fn name(&self, cluster: &Cluster) -> String {
+        format!("{}:{}", cluster.name_of(self.node), self.port)
+    }
+
+    pub(crate) fn is_replica_of(&self, other: &Self, cluster: &Cluster) -> bool {
+        let family = |server: &Self| cluster.host(server.node).map(|host| cluster.service_of(host).family());
+        self.port == other.port && family(self) == family(other)
+    }
+
+    /// Whether it is another host with the same port and program, as a standby is.
+    pub(crate) fn may_replace(&self, other: &Self, cluster: &Cluster) -> bool {
+        let program = |server: &Self| {
+            let service = cluster.service_of(cluster.host(server.node)?);
+            let words = service.command.iter().take(2).take_while(|word| !word.starts_with('-'));
+            Some((service.image.as_ref().map(|image| image.digest()), Vec::from_iter(words)))
+        };
+        self.node != other.node && self.port == other.port && program(self) == program(other)
+    }
+}
+
+#[derive(Debug)]
+pub(crate) enum Document {
+    /// At this path of the server.
+    Served(String),
+    OfFile(Api),
+}
+
+#[derive(Default, Debug)]
+pub(crate) struct Login {
+    pub(crate) steps: Vec<Request>,
+    /// Of the requests that follow them.
+    pub(crate) headers: Headers,
+}
+
+impl Login {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.steps.is_empty() && self.headers.is_empty()
+    }
+}
+
+/// The requests that an OpenAPI document suggests.
+#[derive(Clone, Default, Debug)]
+pub(crate) struct Api {
+    /// What precedes each path, according to the document.
+    pub(crate) base: String,
+    pub(crate) pages: Vec<String>,
+    /// The most promising come first, each after its parents.
+    pub(crate) candidates: Vec<Candidate>,
+    /// Operations that are left out, each with the reason.
+    pub(crate) unused: Vec<(String, &'static str)>,
+}
+
+impl Api {
+    pub(crate) const TOO_MANY: &str =
+        "only some collections of a document are tried; name others under `data`";
+}
+
+/// Requests that may create and show the items of one collection. The pilot run finds out whether they do.
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
+pub(crate) struct Candidate {
+    /// As in `POST /notes`.
+    pub(crate) name: String,
+    /// The placeholder that stands for one of its items in the requests of other collections.
+    pub(crate) key: String,
+    /// The keys in its requests, and in theirs.
+    pub(crate) parents: Vec<String>,
+    /// Alternatives, the best first. The same goes for `updates`.
+    pub(crate) creates: Vec<Request>,
+    pub(crate) id: IdHint,
+    pub(crate) read: Option<Request>,
+    pub(crate) list: Option<Request>,
+    pub(crate) paging: Paging,
+    pub(crate) updates: Vec<Request>,
+    pub(crate) delete: Option<Request>,
+    pub(crate) is_declared: bool,
+}
+
+/// Where to look for the id in the answer to a create.
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
+pub(crate) enum IdHint {
+    #[default]
+    Anywhere,
+    At(JsonPath),
+    /// The parameters of an item's path, such as `owner` and `repo`.
+    Named(Vec<String>),
+}
+
+/// The query parameter for further pages of a list that does not link to them.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub(crate) enum Paging {
+    #[default]
+    None,
+    Number(String),
+    Offset(String),
+    Cursor(String),
+}
+
+impl Candidate {
+    pub(crate) fn requests_mut(&mut self) -> impl Iterator<Item = &mut Request> {
+        let writes = self.creates.iter_mut().chain(&mut self.updates).chain(&mut self.delete);
+        writes.chain(&mut self.read).chain(&mut self.list)
+    }
+}
+
+/// The words of a path or a name, in lower case: `userLogout` and `user-logout` have two.
+pub(crate) fn words_of(text: &str) -> Vec<String> {
+    let (mut spaced, mut follows_lower) = (String::new(), false);
+    for letter in text.chars() {
+        spaced.extend((follows_lower && letter.is_uppercase()).then_some(' '));
+        spaced.push(if letter.is_alphanumeric() { letter.to_ascii_lowercase() } else { ' ' });
+        follows_lower = letter.is_lowercase();
+    }
+    spaced.split_whitespace().map(str::to_owned).collect()
+}
+
+/// Whether `text` has one of the words in `list`, or its plural.
+pub(crate) fn has_word(text: &str, list: &str) -> bool {
+    let is_listed =
+        |word: &String| list.split(' ').any(|known| word == known || word.strip_suffix('s') == Some(known));
+    words_of(text).iter().any(is_listed)
+}
+
+/// Whether a request for `path` may stop the server, remove data or end the session, whatever its method.
+pub(crate) fn may_harm(path: &str) -> bool {
+    const WORDS: &str = "logout logoff signout out delete remove destroy drop purge flush clear reset wipe truncate \
+        shutdown quit quitquitquit exit stop kill crash abort panic restart reload drain disable pprof heapdump";
+    has_word(path, WORDS)
+}
+
+/// Whether a field or a header with this name holds a secret.
+pub(crate) fn is_secret(name: &str) -> bool {
+    let is_key = has_word(name, "key") && !has_word(name, "idempotency") && name != "key";
+    let parts = ["passw", "passphrase", "secret", "token", "apikey", "credential"];
+    is_key
+        || has_word(name, "pass pwd pin jwt auth authorization cookie")
+        || parts.iter().any(|it| name.to_lowercase().contains(it))
+}

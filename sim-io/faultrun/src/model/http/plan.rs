@@ -1,0 +1,164 @@
+//! The requests that seeds make, and what each may expect. All of it has held without faults.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use sim_io::NodeId;
+
+use super::request::{JsonPath, Request, Values};
+use super::{Candidate, Paging, Server};
+
+/// A seed uses at most so many collections, besides their parents.
+pub(crate) const COLLECTIONS_PER_RUN: usize = 3;
+
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
+pub(crate) struct Plan {
+    /// The requests of the file go to the first.
+    pub(crate) sites: Vec<Site>,
+    /// What the set-up has saved, for the runs that begin after it.
+    pub(crate) saved: Values,
+    /// In a first start, the set-up begins at this time.
+    pub(crate) setup_from: Duration,
+    /// Of each run.
+    pub(crate) operations: u64,
+    /// About how long the requests before the faults take.
+    pub(crate) warm_up: Duration,
+    /// By reason: what is not checked.
+    pub(crate) gaps: BTreeMap<String, BTreeSet<String>>,
+    /// Says which application answers only with errors. No run of it is a pass.
+    pub(crate) failing: Option<String>,
+}
+
+impl Plan {
+    pub(crate) fn leave_out(&mut self, what: impl ToString, why: impl ToString) {
+        self.gaps.entry(why.to_string()).or_default().insert(what.to_string());
+    }
+
+    pub(crate) fn collections(&self) -> impl Iterator<Item = &Collection> {
+        self.sites.iter().flat_map(|site| &site.collections)
+    }
+
+    /// The hosts that take part in successful requests.
+    pub(crate) fn reached(&self) -> BTreeSet<NodeId> {
+        let of_site = |site: &Site| {
+            let of_pages = site.pages.iter().filter(|page| page.usual.is_success()).map(|page| &page.reached);
+            let all = of_pages.chain(site.collections.iter().map(|collection| &collection.reached));
+            Vec::from_iter(all.flat_map(|others| others.iter().copied().chain([site.server.node])))
+        };
+        self.sites.iter().flat_map(of_site).collect()
+    }
+
+    pub(crate) fn has_requests(&self) -> bool {
+        self.sites.iter().any(|site| !site.pages.is_empty() || !site.collections.is_empty())
+    }
+}
+
+/// A port that speaks HTTP.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Site {
+    pub(crate) server: Server,
+    /// Whether the headers and the login of the file apply.
+    pub(crate) is_main: bool,
+    pub(crate) pages: Vec<Page>,
+    /// The pilot run turns them into `collections`.
+    pub(crate) candidates: Vec<Candidate>,
+    /// Each after its parents.
+    pub(crate) collections: Vec<Collection>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Page {
+    pub(crate) path: String,
+    pub(crate) usual: Appearance,
+    /// The other hosts that are asked while it is served.
+    pub(crate) reached: BTreeSet<NodeId>,
+}
+
+/// What stays the same in the answers of a page.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Appearance {
+    pub(crate) status: u16,
+    /// The path after all redirects, without its query.
+    pub(crate) landing: String,
+    pub(crate) media_type: String,
+    /// Whether its title or its first words report an error. `None` if it is empty.
+    pub(crate) reports_error: Option<bool>,
+}
+
+impl Appearance {
+    pub(crate) fn is_success(&self) -> bool {
+        (200..300).contains(&self.status)
+    }
+
+    /// How `now` is worse, as in `status 500`.
+    pub(crate) fn difference(&self, now: &Self) -> Option<String> {
+        let have_contents = self.reports_error.is_some() && now.reports_error.is_some();
+        if now.status >= 500 || self.is_success() && !now.is_success() {
+            Some(format!("status {}", now.status))
+        } else if !self.is_success() {
+            None
+        } else if now.landing != self.landing {
+            Some(format!("a redirect to {}", now.landing))
+        } else if have_contents && now.media_type != self.media_type {
+            Some(format!("{} in place of {}", now.media_type, self.media_type))
+        } else {
+            (have_contents && now.reports_error > self.reports_error).then(|| "an error message".to_owned())
+        }
+    }
+}
+
+/// A [`Candidate`] that works.
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
+pub(crate) struct Collection {
+    pub(crate) name: String,
+    pub(crate) key: String,
+    pub(crate) parents: Vec<String>,
+    pub(crate) create: Change,
+    /// All that have given the right id. Two numbers of an item can be equal by chance, and differ after a crash.
+    pub(crate) ids: Vec<IdSource>,
+    /// The same for an element of the list.
+    pub(crate) listed_ids: Vec<IdSource>,
+    pub(crate) read: Option<View>,
+    pub(crate) list: Option<View>,
+    pub(crate) paging: Paging,
+    /// How often the list has the marker of one item, if that is constant.
+    pub(crate) mentions: Option<usize>,
+    pub(crate) update: Option<Change>,
+    pub(crate) delete: Option<Change>,
+    /// The longest time after which a write has become visible.
+    pub(crate) lag: Duration,
+    /// The time of a create.
+    pub(crate) latency: Duration,
+    /// It has held so many items. A run creates no more, since stores and lists have limits.
+    pub(crate) capacity: usize,
+    pub(crate) reached: BTreeSet<NodeId>,
+}
+
+/// A request that writes.
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
+pub(crate) struct Change {
+    pub(crate) request: Request,
+    /// The outline of an answer that acknowledges it. `None`: only a read shows whether it has succeeded.
+    pub(crate) receipt: Option<String>,
+}
+
+/// A request that reads.
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
+pub(crate) struct View {
+    pub(crate) request: Request,
+    /// Whether it has the value of an item, and not only the marker.
+    pub(crate) shows_value: bool,
+    pub(crate) shows_update: bool,
+    pub(crate) shows_delete: bool,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum IdSource {
+    Path(JsonPath),
+    /// JSON pointers, one for each segment of the id.
+    Members(Vec<String>),
+    /// The last segment of the header `Location`.
+    Location,
+    Marker,
+}

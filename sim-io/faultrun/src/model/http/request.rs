@@ -1,0 +1,207 @@
+//! A request with placeholders, such as `{marker}`, and their values.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::model::cluster::braced_words;
+
+/// A word that only one item has.
+pub(crate) const MARKER: &str = "{marker}";
+/// A longer word that begins with the marker. An update has another than the create.
+pub(crate) const VALUE: &str = "{value}";
+/// These two are unique as well, for fields that take no word.
+pub(crate) const NUMBER: &str = "{number}";
+pub(crate) const UUID: &str = "{uuid}";
+pub(crate) const ID: &str = "{id}";
+
+/// Both are multiples of four, so the words are also valid Base64.
+pub(crate) const MARKER_BYTES: u64 = 8;
+pub(crate) const VALUE_BYTES: u64 = 12;
+
+/// An id can span several segments of a path.
+const ESCAPED_IN_PATHS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'/');
+
+/// By placeholder, with its braces.
+pub(crate) type Values = BTreeMap<String, Value>;
+pub(crate) type Headers = Vec<(String, String)>;
+
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub(crate) enum Method {
+    #[default]
+    Get,
+    Post,
+    Put,
+    Patch,
+    Delete,
+    /// Loads a page, and submits the form on it that has the fields of the body.
+    Submit,
+}
+
+impl Method {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::Get => "GET",
+            Self::Post => "POST",
+            Self::Put => "PUT",
+            Self::Patch => "PATCH",
+            Self::Delete => "DELETE",
+            Self::Submit => "the form of",
+        }
+    }
+}
+
+#[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
+pub(crate) struct Request {
+    pub(crate) method: Method,
+    /// With its query.
+    pub(crate) path: String,
+    pub(crate) headers: Headers,
+    pub(crate) body: Body,
+    /// Placeholders for later requests, with the places of their values in the answer.
+    pub(crate) saves: Vec<(String, JsonPath)>,
+}
+
+#[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
+pub(crate) enum Body {
+    #[default]
+    None,
+    Text(String),
+    Json(Value),
+    Form {
+        fields: Vec<Field>,
+        is_multipart: bool,
+    },
+}
+
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub(crate) struct Field {
+    pub(crate) name: String,
+    pub(crate) value: String,
+    /// If it is an upload.
+    pub(crate) file_name: Option<String>,
+}
+
+impl Request {
+    pub(crate) fn new(method: Method, path: &str, body: Body) -> Self {
+        Self { method, path: path.to_owned(), body, ..Self::default() }
+    }
+
+    pub(crate) fn get(path: &str) -> Self {
+        Self::new(Method::Get, path, Body::None)
+    }
+
+    /// Placeholders in `value` remain.
+    pub(crate) fn add_to_query(&mut self, name: &str, value: &str) {
+        const ESCAPED: &AsciiSet = &ESCAPED_IN_PATHS.remove(b'{').remove(b'#').remove(b'}');
+        let separator = if self.path.contains('?') { '&' } else { '?' };
+        let [name, value] = [name, value].map(|text| utf8_percent_encode(text, ESCAPED));
+        self.path += &format!("{separator}{name}={value}");
+    }
+
+    /// With the `values` in place of their placeholders. A JSON string that is one placeholder takes the type of its value.
+    pub(crate) fn filled(&self, values: &Values) -> Self {
+        self.replaced(&mut |name| values.get(name).cloned())
+    }
+
+    /// All its words in braces.
+    pub(crate) fn placeholders(&self) -> BTreeSet<String> {
+        let mut found = BTreeSet::new();
+        self.replaced(&mut |name| {
+            found.insert(name.to_owned());
+            None
+        });
+        found
+    }
+
+    pub(crate) fn has(&self, placeholder: &str) -> bool {
+        self.placeholders().contains(placeholder)
+    }
+
+    fn replaced(&self, value_of: &mut ValueOf<'_>) -> Self {
+        let mut request = self.clone();
+        let escaped = |value: Value| utf8_percent_encode(&text_of(&value), ESCAPED_IN_PATHS).to_string();
+        replace(&mut request.path, &mut |name| Some(escaped(value_of(name)?).into()));
+        request.headers.iter_mut().for_each(|(_, text)| replace(text, value_of));
+        match &mut request.body {
+            Body::None => {}
+            Body::Text(text) => replace(text, value_of),
+            Body::Json(json) => replace_in_json(json, value_of),
+            Body::Form { fields, .. } => {
+                for Field { value, file_name, .. } in fields {
+                    file_name.iter_mut().chain([value]).for_each(|text| replace(text, value_of));
+                }
+            }
+        }
+        request
+    }
+}
+
+impl fmt::Display for Request {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.method.name(), self.path)
+    }
+}
+
+type ValueOf<'a> = dyn FnMut(&str) -> Option<Value> + 'a;
+
+fn replace(text: &mut String, value_of: &mut ValueOf<'_>) {
+    let original = text.clone();
+    for (start, name) in Vec::from_iter(braced_words(&original)).into_iter().rev() {
+        if let Some(value) = value_of(name) {
+            text.replace_range(start..start + name.len(), &text_of(&value));
+        }
+    }
+}
+
+fn replace_in_json(json: &mut Value, value_of: &mut ValueOf<'_>) {
+    match json {
+        Value::String(text) if braced_words(text).any(|(_, name)| name == text) => {
+            if let Some(value) = value_of(text) {
+                *json = value;
+            }
+        }
+        Value::String(text) => replace(text, value_of),
+        Value::Array(items) => items.iter_mut().for_each(|item| replace_in_json(item, value_of)),
+        Value::Object(members) => members.values_mut().for_each(|member| replace_in_json(member, value_of)),
+        _ => {}
+    }
+}
+
+/// A string without its quotes, and anything else as JSON.
+pub(crate) fn text_of(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// A valid query of RFC 9535, such as `$.data.id`.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct JsonPath(String);
+
+impl JsonPath {
+    /// The parser is recursive, and takes exponential time for nested filters.
+    const MOST_BRACKETS: usize = 8;
+
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let is_small = text.matches(['(', '[']).count() <= Self::MOST_BRACKETS;
+        (is_small && serde_json_path::JsonPath::parse(text).is_ok()).then(|| Self(text.to_owned()))
+    }
+
+    /// Its first match, unless that is `null`.
+    pub(crate) fn find(&self, json: &Value) -> Option<Value> {
+        serde_json_path::JsonPath::parse(&self.0)
+            .ok()?
+            .query(json)
+            .first()
+            .filter(|it| !it.is_null())
+            .cloned()
+    }
+}
+
+impl fmt::Display for JsonPath {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}

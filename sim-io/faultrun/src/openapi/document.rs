@@ -1,0 +1,180 @@
+//! The operations and schemas of a document, with references resolved. A reference that leads nowhere is an empty schema.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use percent_encoding::percent_decode_str;
+use serde_json::Value;
+
+use crate::model::cluster::braced_words;
+use crate::model::http::request::{Method, text_of};
+
+/// Of a chain of references, and of the parts of one schema. More are a cycle, or of no use.
+const MOST_LINKS: usize = 16;
+/// Of the properties of one part, and of the parameters of one operation.
+const MOST_MEMBERS: usize = 200;
+const MAX_PATH_BYTES: usize = 512;
+
+const METHODS: [(&str, Method); 5] = [
+    ("get", Method::Get),
+    ("post", Method::Post),
+    ("put", Method::Put),
+    ("patch", Method::Patch),
+    ("delete", Method::Delete),
+];
+
+pub(super) struct Document<'a> {
+    pub(super) root: &'a Value,
+    /// By [`shape_of`] their path.
+    pub(super) operations: BTreeMap<String, Vec<Operation<'a>>>,
+}
+
+#[derive(Copy, Clone)]
+pub(super) struct Operation<'a> {
+    pub(super) method: Method,
+    pub(super) path: &'a str,
+    pub(super) own: &'a Value,
+    /// What all operations of the path share.
+    shared: &'a Value,
+}
+
+/// A schema with those that it includes. Of alternatives, it has the first.
+pub(super) struct Schema<'a>(Vec<&'a Value>);
+
+impl<'a> Document<'a> {
+    pub(super) fn new(root: &'a Value) -> Result<Self, String> {
+        if root["openapi"].is_null() && root["swagger"].is_null() {
+            return Err("it has neither the key `openapi` nor `swagger`".to_owned());
+        }
+        let paths = root["paths"].as_object().ok_or("it has no `paths`")?;
+        let mut document = Self { root, operations: BTreeMap::new() };
+        for (path, shared) in
+            paths.iter().filter(|(path, _)| path.starts_with('/') && path.len() <= MAX_PATH_BYTES)
+        {
+            let shared = document.resolved(shared);
+            for (key, method) in METHODS {
+                if let own @ Value::Object(_) = document.resolved(&shared[key]) {
+                    document.operations.entry(shape_of(path)).or_default().push(Operation {
+                        method,
+                        path,
+                        own,
+                        shared,
+                    });
+                }
+            }
+        }
+        if document.operations.is_empty() {
+            return Err("it has no operations; if they are in other files, bundle them into one".to_owned());
+        }
+        Ok(document)
+    }
+
+    pub(super) fn all(&self) -> impl Iterator<Item = Operation<'a>> {
+        self.operations.values().flatten().copied()
+    }
+
+    pub(super) fn operation(&self, method: Method, shape: &str) -> Option<Operation<'a>> {
+        self.operations.get(shape)?.iter().copied().find(|operation| operation.method == method)
+    }
+
+    /// The path that precedes those of the operations. The host is ignored.
+    pub(super) fn base(&self) -> String {
+        let server = &self.root["servers"][0];
+        let given = server["url"].as_str().or(self.root["basePath"].as_str());
+        let given = given.filter(|url| url.len() <= MAX_PATH_BYTES).unwrap_or_default();
+        let mut url = given.to_owned();
+        for (_, braced) in braced_words(given) {
+            let default = server["variables"][braced.trim_matches(['{', '}'])].get("default");
+            url = url.replacen(braced, &default.map(text_of).unwrap_or_default(), 1);
+        }
+        let path =
+            url.split_once("//").map_or(url.as_str(), |(_, rest)| rest.split_once('/').unwrap_or_default().1);
+        path.split('/')
+            .filter(|segment| !["", "."].contains(segment))
+            .flat_map(|segment| ["/", segment])
+            .collect()
+    }
+
+    pub(super) fn resolved(&self, mut value: &'a Value) -> &'a Value {
+        for _ in 0..MOST_LINKS {
+            let Some(reference) = value["$ref"].as_str() else { return value };
+            let pointer = reference.strip_prefix('#').map(|it| percent_decode_str(it).decode_utf8_lossy());
+            value = pointer.and_then(|pointer| self.root.pointer(&pointer)).unwrap_or(&Value::Null);
+        }
+        &Value::Null
+    }
+
+    pub(super) fn schema(&self, value: &'a Value) -> Schema<'a> {
+        let (mut parts, mut next) = (vec![value], 0);
+        while let Some(&part) = parts.get(next) {
+            let alternatives = items(&part["oneOf"]).chain(items(&part["anyOf"]));
+            parts.extend(part.get("$ref").map(|_| self.resolved(part)));
+            parts.extend(items(&part["allOf"]).chain(alternatives.filter(|it| it["type"] != "null").take(1)));
+            // A parameter of version 3.
+            parts.extend(part.get("schema"));
+            parts.truncate(MOST_LINKS);
+            next += 1;
+        }
+        Schema(parts)
+    }
+
+    /// The parameters of `operation` in `place`, by name.
+    pub(super) fn parameters(&self, operation: Operation<'a>, place: &str) -> BTreeMap<&'a str, &'a Value> {
+        let all = items(&operation.shared["parameters"]).chain(items(&operation.own["parameters"]));
+        let placed = all.map(|it| self.resolved(it)).filter(|parameter| parameter["in"] == place);
+        placed.filter_map(|parameter| Some((parameter["name"].as_str()?, parameter))).collect()
+    }
+
+    /// The schema of its successful answer, as it is written.
+    pub(super) fn answer(&self, operation: Operation<'a>) -> &'a Value {
+        let answer = ["200", "201"].into_iter().find_map(|status| operation.own["responses"].get(status));
+        let answer = self.resolved(answer.unwrap_or(&Value::Null));
+        &members(&answer["content"]).next().map_or(answer, |(_, media)| media)["schema"]
+    }
+}
+
+impl<'a> Schema<'a> {
+    pub(super) fn get(&self, key: &str) -> &'a Value {
+        self.0.iter().find_map(|part| part.get(key)).unwrap_or(&Value::Null)
+    }
+
+    pub(super) fn properties(&self) -> BTreeMap<&'a str, &'a Value> {
+        self.0.iter().rev().flat_map(|part| members(&part["properties"])).take(MOST_MEMBERS).collect()
+    }
+
+    pub(super) fn required(&self) -> BTreeSet<&'a str> {
+        self.0.iter().flat_map(|part| items(&part["required"])).filter_map(Value::as_str).collect()
+    }
+
+    /// Its `type`, or a guess.
+    pub(super) fn type_name(&self) -> &'a str {
+        let of_list = || items(self.get("type")).filter_map(Value::as_str).find(|name| *name != "null");
+        let guess = if self.get("properties").is_object() { "object" } else { "string" };
+        self.get("type").as_str().or_else(of_list).unwrap_or(guess)
+    }
+
+    /// A value that the document gives for it.
+    pub(super) fn given(&self) -> Option<&'a Value> {
+        let all = [
+            self.get("const"),
+            self.get("default"),
+            &self.get("enum")[0],
+            self.get("example"),
+            &self.get("examples")[0],
+        ];
+        all.into_iter().find(|value| !value.is_null())
+    }
+}
+
+pub(super) fn items(value: &Value) -> impl Iterator<Item = &Value> {
+    value.as_array().into_iter().flatten().take(MOST_MEMBERS)
+}
+
+pub(super) fn members(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
+    value.as_object().into_iter().flatten().take(MOST_MEMBERS).map(|(name, member)| (name.as_str(), member))
+}
+
+/// A path without the names of its parameters, a final slash and `.json`: `/notes/{}`.
+pub(super) fn shape_of(path: &str) -> String {
+    let path = path.trim_end_matches('/').trim_end_matches(".json");
+    braced_words(path).fold(path.to_owned(), |shape, (_, name)| shape.replace(name, "{}"))
+}

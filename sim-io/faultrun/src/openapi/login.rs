@@ -1,0 +1,53 @@
+//! A draft of `login` for `faultrun init`, from the security schemes of a document.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use super::bodies::{Extent, Filler};
+use super::document::{Document, members};
+use crate::model::http::has_word;
+use crate::model::http::request::{Body, Method};
+
+pub(super) fn draft(document: &Document<'_>) -> Option<Value> {
+    let root = document.root;
+    let schemes =
+        members(&root["components"]["securitySchemes"]).chain(members(&root["securityDefinitions"]));
+    let is = |value: &Value, name| value.as_str().is_some_and(|text| text.eq_ignore_ascii_case(name));
+    let mut of_schemes = schemes.map(|(_, scheme)| document.resolved(scheme)).filter_map(|scheme| {
+        if is(&scheme["type"], "basic") || is(&scheme["scheme"], "basic") {
+            Some(json!({ "basic": "USER:PASSWORD" }))
+        } else if is(&scheme["in"], "header") {
+            Some(json!({ "headers": { scheme["name"].as_str()?: "KEY" } }))
+        } else {
+            scheme["in"].is_null().then(|| json!({ "headers": { "Authorization": "Bearer TOKEN" } }))
+        }
+    });
+    token_request(document).or_else(|| of_schemes.next())
+}
+
+/// An operation that takes a password.
+fn token_request(document: &Document<'_>) -> Option<Value> {
+    let is_login = |path| has_word(path, "login signin token session authenticate");
+    document.all().filter(|it| it.method == Method::Post && is_login(it.path)).take(20).find_map(
+        |operation| {
+            let names = |extent| match Filler::new(document, &BTreeMap::new(), extent).body(operation).0 {
+                Body::Json(json) => ("json", members(&json).map(|(name, _)| name.to_owned()).collect()),
+                Body::Form { fields, .. } => ("form", fields.into_iter().map(|field| field.name).collect()),
+                Body::None | Body::Text(_) => ("", Vec::new()),
+            };
+            let has_password =
+                |(_, names): &(_, Vec<String>)| names.iter().any(|name| has_word(name, "password"));
+            let (kind, names) = [Extent::None, Extent::All].map(names).into_iter().find(has_password)?;
+            let fields: Value = names.iter().map(|name| (name, name.to_uppercase())).collect();
+            let mut login = json!({ "post": document.base() + operation.path, kind: fields });
+            let answer = document.schema(document.answer(operation)).properties();
+            if let Some(name) =
+                answer.keys().find(|name| has_word(name, "token jwt access") && !has_word(name, "refresh"))
+            {
+                login["token"] = format!("$.{name}").into();
+            }
+            Some(login)
+        },
+    )
+}

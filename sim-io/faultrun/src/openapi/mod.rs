@@ -1,0 +1,48 @@
+//! Turns an OpenAPI or Swagger document into requests.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `text` | JSON or YAML as a value |
+//! | `document` | its operations and schemas, alike for versions 2 and 3 |
+//! | `bodies` | bodies from schemas and examples |
+//! | `pairing` | which operations belong to one collection |
+//! | `login` | a draft of the login |
+//!
+//! Documents are often invalid or untrue, so they are read leniently, and the result is only a guess that the pilot run tests.
+//! Invariant: cycles and aliases cost a bounded time.
+
+mod text;
+mod document;
+mod bodies;
+mod pairing;
+mod login;
+#[cfg(test)]
+mod tests;
+
+use serde_json::Value;
+
+use crate::model::http::Api;
+use document::Document;
+
+/// The largest public documents have about 12 MiB.
+pub(crate) const MAX_BYTES: usize = 16 << 20;
+
+/// The error says what is wrong, as in "it has no `paths`".
+pub(crate) fn read(text: &str) -> Result<Api, String> {
+    Ok(pairing::api(&Document::new(&text::parse(text)?)?))
+}
+
+/// The value of `login` that the document suggests.
+pub(crate) fn login(text: &str) -> Option<Value> {
+    login::draft(&Document::new(&text::parse(text).ok()?).ok()?)
+}
+
+/// Whether `text` is meant to be a document, though it may be broken.
+pub(crate) fn resembles_document(text: &str) -> bool {
+    let has_version = |key: &str| {
+        let is_version = |rest: &str| rest.trim_start_matches([' ', ':', '"', '\'']).starts_with(['2', '3']);
+        text.match_indices(key).any(|(at, _)| is_version(&text[at + key.len()..]))
+    };
+    !text.trim_start().starts_with('<')
+        && ["openapi\"", "swagger\"", "openapi:", "swagger:"].into_iter().any(has_version)
+}

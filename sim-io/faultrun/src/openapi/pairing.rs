@@ -1,0 +1,277 @@
+//! Finds the collections of a document by the shapes of its paths.
+//!
+//! | create | item | list |
+//! |---|---|---|
+//! | `POST /notes` | `/notes/{id}`, or another path that returns the same schema | `GET /notes`, or `POST /notes/search` |
+//! | `PUT /notes/{name}` | that path | the same |
+//!
+//! A path below that of an item, and a property such as `note_id`, make that item a parent.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::bodies::{Extent, Filler, noun};
+use super::document::{Document, Operation, shape_of};
+use crate::model::cluster::braced_words;
+use crate::model::http::request::{Body, ID, MARKER, Method, Request, VALUE, text_of};
+use crate::model::http::{Api, Candidate, IdHint, Paging, has_word, may_harm, words_of};
+
+/// The pilot run tries fewer.
+const MOST_COLLECTIONS: usize = 100;
+const MOST_PAGES: usize = 100;
+const MOST_PARENTS: usize = 4;
+
+const SEARCHES: [&str; 4] = ["filter", "search", "list", "query"];
+/// Such items need not outlast a restart, or they change how the application treats us.
+const VOLATILE: &str = "session token login auth oauth oauth2 password totp mfa lock lease cache hook webhook \
+    mirror migrate import restore";
+
+/// The operations of one collection.
+struct Group<'a> {
+    create: Operation<'a>,
+    /// The shape of the path of an item.
+    item: Option<String>,
+    list: Option<Operation<'a>>,
+}
+
+struct Pairing<'a, 'b> {
+    document: &'b Document<'a>,
+    /// The keys of the collections that can be parents: by the shape of an item's path, and by noun.
+    by_shape: BTreeMap<String, String>,
+    by_noun: BTreeMap<String, String>,
+}
+
+pub(super) fn api(document: &Document<'_>) -> Api {
+    let mut api = Api { base: document.base(), ..Api::default() };
+    let groups = groups(document, &mut api.unused);
+    let mut pairing = Pairing { document, by_shape: BTreeMap::new(), by_noun: BTreeMap::new() };
+    let mut reads: Vec<_> =
+        document.all().filter(|it| it.method == Method::Get && !it.path.contains('{')).collect();
+    reads.sort_by_key(|read| read.path.matches('/').count());
+    let pages = reads.into_iter().take(MOST_PAGES).map(|read| pairing.request(read, None, Extent::None));
+    let fixed = |page: Request| {
+        braced_words(&page.path).fold(page.path.clone(), |path, (_, it)| path.replace(it, "1"))
+    };
+    api.pages = pages.map(fixed).collect();
+    for (number, group) in groups.iter().enumerate().rev() {
+        if let Some(item) = &group.item {
+            pairing.by_shape.insert(item.clone(), key(number));
+            pairing.by_noun.insert(noun(last_name(item)), key(number));
+        }
+    }
+    let all: BTreeMap<_, _> =
+        (0..).zip(&groups).map(|(at, it)| (key(at), pairing.candidate(key(at), it))).collect();
+    for key in (0..groups.len()).map(key) {
+        if add_after_parents(&key, &all, &mut Vec::new(), &mut api.candidates).is_none() {
+            api.unused.push((all[&key].name.clone(), "their parents cannot be created first"));
+        }
+    }
+    api
+}
+
+fn key(number: usize) -> String {
+    format!("{{#{number}}}")
+}
+
+/// The last segment that is no parameter.
+fn last_name(shape: &str) -> &str {
+    shape.rsplit('/').find(|segment| *segment != "{}").unwrap_or_default()
+}
+
+fn name_of(operation: Operation<'_>) -> String {
+    format!("{} {}", operation.method.name(), operation.path)
+}
+
+/// The most complete come first.
+fn groups<'a>(document: &Document<'a>, unused: &mut Vec<(String, &'static str)>) -> Vec<Group<'a>> {
+    let answer = |operation| document.answer(operation)["$ref"].as_str();
+    let is_outer_item = |shape: &str| shape.ends_with("{}") && !shape.trim_end_matches("/{}").contains('{');
+    let items_by_answer: BTreeMap<_, _> = (document.operations.keys().filter(|shape| is_outer_item(shape)))
+        .filter_map(|it| Some(((answer(document.operation(Method::Get, it)?)?, noun(last_name(it))), it)))
+        .collect();
+    let mut groups = Vec::new();
+    for create in document.all() {
+        let shape = shape_of(create.path);
+        let (collection, item) = match (create.method, shape.strip_suffix("/{}")) {
+            (Method::Post, None) if SEARCHES.contains(&last_name(&shape)) => continue,
+            (Method::Post, None) => {
+                let below = Some(format!("{shape}/{{}}")).filter(|item| {
+                    let next = document.operations.range(item.clone()..).next();
+                    next.is_some_and(|(other, _)| other.starts_with(item))
+                });
+                let alike =
+                    || items_by_answer.get(&(answer(create)?, noun(last_name(&shape)))).copied().cloned();
+                (shape.as_str(), below.or_else(alike))
+            }
+            (Method::Post | Method::Put, Some(above))
+                if document.operation(Method::Post, above).is_none() =>
+            {
+                (above, Some(shape.clone()))
+            }
+            _ => continue,
+        };
+        let searches =
+            SEARCHES.iter().filter_map(|it| document.operation(Method::Post, &format!("{collection}/{it}")));
+        let list = document.operation(Method::Get, collection).into_iter().chain(searches).next();
+        if list.is_none() && item.as_ref().is_none_or(|item| document.operation(Method::Get, item).is_none())
+        {
+            unused.push((name_of(create), "the document has no read or list for them"));
+        } else if has_word(&shape, VOLATILE) || may_harm(&shape) {
+            unused.push((name_of(create), "by their names, they concern logins, locks or other systems"));
+        } else {
+            groups.push(Group { create, item, list });
+        }
+    }
+    groups.sort_by_cached_key(|Group { create, item, list }| {
+        let of_item = item.as_ref().and_then(|item| document.operations.get(item)).map_or(0, Vec::len);
+        let is_marginal = has_word(create.path, "admin") || create.own["deprecated"] == true;
+        (
+            is_marginal,
+            Reverse(of_item.min(3) + usize::from(list.is_some())),
+            shape_of(create.path).matches('/').count(),
+        )
+    });
+    let further = groups.split_off(groups.len().min(MOST_COLLECTIONS));
+    unused.extend(further.iter().map(|group| (name_of(group.create), Api::TOO_MANY)));
+    groups
+}
+
+/// Returns the keys of the candidate and of all its parents. `None` if they form a cycle.
+fn add_after_parents(
+    key: &str,
+    all: &BTreeMap<String, Candidate>,
+    children: &mut Vec<String>,
+    ordered: &mut Vec<Candidate>,
+) -> Option<Vec<String>> {
+    if !ordered.iter().any(|other| other.key == key) {
+        if children.len() > MOST_PARENTS || children.iter().any(|child| child == key) {
+            return None;
+        }
+        let (mut candidate, mut parents) = (all.get(key)?.clone(), BTreeSet::new());
+        children.push(key.to_owned());
+        for parent in &candidate.parents {
+            parents.extend(add_after_parents(parent, all, children, ordered)?);
+        }
+        children.pop();
+        candidate.parents = parents.into_iter().collect();
+        ordered.push(candidate);
+    }
+    let added = ordered.iter().find(|other| other.key == key)?;
+    Some(added.parents.iter().chain([&added.key]).cloned().collect())
+}
+
+impl<'a> Pairing<'a, '_> {
+    fn candidate(&self, key: String, Group { create, item, list }: &Group<'a>) -> Candidate {
+        let item = item.as_deref();
+        let of_item = |method| self.document.operation(method, item?);
+        let plain = |operation| self.request(operation, item, Extent::None);
+        let named_by_us = |request: Request| Request { path: request.path.replace(ID, MARKER), ..request };
+        let mut creates = Vec::from_iter(self.writes(*create, item).into_iter().map(named_by_us));
+        creates.retain(|create| create.has(MARKER) || create.has(VALUE));
+        let updates = [Method::Patch, Method::Put].into_iter().filter_map(of_item);
+        let mut updates =
+            Vec::from_iter(updates.flat_map(|it| self.writes(it, item)).filter_map(changing_something));
+        let keys_in =
+            |request: &Request| request.placeholders().into_iter().filter(|name| name.starts_with("{#"));
+        let parents: Vec<_> = creates.first().into_iter().flat_map(keys_in).collect();
+        for alternatives in [&mut creates, &mut updates] {
+            alternatives.retain(|request| keys_in(request).all(|key| parents.contains(&key)));
+        }
+        let any_of_item = item.and_then(|item| self.document.operations.get(item)?.first());
+        Candidate {
+            name: name_of(*create),
+            key,
+            parents,
+            creates,
+            id: any_of_item.map_or(IdHint::Anywhere, |it| IdHint::Named(last_parameters(it.path))),
+            read: of_item(Method::Get).map(plain),
+            list: list.map(plain),
+            paging: list.map(|list| self.paging(list)).unwrap_or_default(),
+            updates,
+            delete: of_item(Method::Delete).map(plain),
+            is_declared: false,
+        }
+    }
+
+    fn writes(&self, operation: Operation<'a>, item: Option<&str>) -> Vec<Request> {
+        let mut all = Vec::new();
+        for extent in [Extent::Texts, Extent::Example, Extent::None, Extent::All] {
+            let request = self.request(operation, item, extent);
+            all.extend(Some(request).filter(|request| !all.contains(request)));
+        }
+        all
+    }
+
+    fn request(&self, operation: Operation<'a>, item: Option<&str>, extent: Extent) -> Request {
+        // In the body of a note, `note_id` is no parent.
+        let mut keys = self.by_noun.clone();
+        keys.remove(&noun(last_name(item.unwrap_or_default())));
+        let mut filler = Filler::new(self.document, &keys, extent);
+        let mut request = Request::new(operation.method, &self.path(operation, item), Body::None);
+        for (name, value) in filler.parameters(operation, "query") {
+            request.add_to_query(&name, &value);
+        }
+        request.headers = filler.parameters(operation, "header");
+        request.headers.retain(|(name, _)| has_word(name, "idempotency version request"));
+        if !matches!(operation.method, Method::Get | Method::Delete) {
+            let (body, media_type) = filler.body(operation);
+            request.body = body;
+            request.headers.extend(media_type.map(|name| ("Content-Type".to_owned(), name.to_owned())));
+        }
+        request
+    }
+
+    /// Its path with [`ID`] and the keys of parents, each in place of a run of parameters. Others get their examples, or stay.
+    fn path(&self, operation: Operation<'a>, item: Option<&str>) -> String {
+        let (path, parameters) = (operation.path, self.document.parameters(operation, "path"));
+        let (mut filled, mut copied, mut run_start) = (String::new(), 0, None);
+        for (start, name) in braced_words(path) {
+            let (between, end) = (&path[copied..start], start + name.len());
+            filled += between;
+            let from = run_start.filter(|_| between == "/").unwrap_or(filled.len());
+            let shape = shape_of(&path[..end]);
+            let own = (Some(shape.as_str()) == item).then_some(ID);
+            if let Some(key) = own.or(self.by_shape.get(&shape).map(String::as_str)) {
+                filled.replace_range(from.., key);
+                run_start = None;
+            } else {
+                let parameter = parameters.get(name.trim_matches(['{', '}']));
+                let given = parameter.and_then(|it| self.document.schema(it).given()).map(text_of);
+                filled += &given.unwrap_or_else(|| name.replace(ID, "{parent_id}"));
+                run_start = Some(from);
+            }
+            copied = end;
+        }
+        filled + &path[copied..]
+    }
+
+    fn paging(&self, list: Operation<'a>) -> Paging {
+        let of_name = |name: &str| match words_of(name).concat().as_str() {
+            "page" | "pagenumber" | "pageno" | "pageindex" => Some(Paging::Number(name.to_owned())),
+            "offset" | "skip" | "start" | "startat" | "startindex" => Some(Paging::Offset(name.to_owned())),
+            "cursor" | "after" | "pagetoken" | "nexttoken" | "startingafter" => {
+                Some(Paging::Cursor(name.to_owned()))
+            }
+            _ => None,
+        };
+        self.document
+            .parameters(list, "query")
+            .into_keys()
+            .filter_map(of_name)
+            .next_back()
+            .unwrap_or_default()
+    }
+}
+
+/// The names of the parameters with which `path` ends.
+fn last_parameters(path: &str) -> Vec<String> {
+    let segments = path.trim_end_matches('/').rsplit('/').map_while(|segment| braced_words(segment).next());
+    Vec::from_iter(segments).iter().rev().map(|(_, name)| name.trim_matches(['{', '}']).to_owned()).collect()
+}
+
+/// An update that has no other text changes the name.
+fn changing_something(update: Request) -> Option<Request> {
+    let renaming =
+        Request { body: update.filled(&[(MARKER.to_owned(), VALUE.into())].into()).body, ..update.clone() };
+    [update, renaming].into_iter().find(|update| update.has(VALUE))
+}

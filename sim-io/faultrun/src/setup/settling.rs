@@ -1,0 +1,128 @@
+//! Decides what seeds begin with, and what their load does.
+//!
+//! ```text
+//!   first start ──► pilot run from its disks ──┬─► it works as the first start did: seeds begin with those disks
+//!                                              └─► otherwise: a pilot run from empty disks, and so do all seeds
+//! ```
+//!
+//! Invariant: what a restart breaks never becomes the state that seeds are compared with.
+
+use std::sync::Arc;
+
+use serde::Deserialize;
+use serde_json::{Value, json};
+use sim_cli::watch;
+use sim_images::{Cache, Tree};
+
+use super::installation::{self, FirstStart};
+use super::pilot::Pilot;
+use super::saved::{Outcome, Runs, Steps};
+use crate::model::cluster::{Cluster, Load};
+use crate::model::http::plan::Plan;
+use crate::model::pace::Pace;
+use crate::model::prepared::{Disks, FirstStartTimes, Installation, Prepared, Suite};
+
+struct Settled {
+    installation: Option<Installation>,
+    why_unsettled: Option<String>,
+    plan: Plan,
+    suite: Option<Suite>,
+    /// The error says why the cluster does not serve.
+    pace: Result<Pace, String>,
+}
+
+impl Outcome for Settled {
+    fn save(&self, cache: &Cache, trees: &mut Vec<Tree>) -> Option<Value> {
+        let (times, pace) = (self.installation.as_ref().map(|it| &it.times), self.pace.as_ref().ok()?);
+        let disks =
+            self.installation.as_ref().map_or(&Disks::default(), |it| &it.disks).save(cache, trees)?;
+        Some(json!([disks, (times, &self.why_unsettled, &self.plan, self.suite, pace)]))
+    }
+
+    fn load(data: &Value, trees: &[Tree], cluster: &Cluster) -> Option<Self> {
+        let (times, why_unsettled, plan, suite, pace) =
+            <(Option<FirstStartTimes>, _, _, _, _)>::deserialize(&data[1]).ok()?;
+        let disks = Disks::load(&data[0], trees, cluster)?;
+        let installation = times.map(|times| Installation { disks, times });
+        Some(Self { installation, why_unsettled, plan, suite, pace: Ok(pace) })
+    }
+}
+
+/// Completes `cluster`. Returns the pace, unless no pilot run was needed for that.
+pub(super) fn run(cluster: &mut Prepared, steps: &Steps) -> Result<Option<Result<Pace, String>>, String> {
+    if !cluster.wants_installation() && !cluster.test.load.learns() {
+        return Ok(None);
+    }
+    let fresh = Arc::new(cluster.clone());
+    let Settled { installation, why_unsettled, plan, suite, pace } =
+        steps.result(&fresh, "first start", |runs| Ok(settle(&fresh, runs)))?;
+    *cluster = Prepared { installation, why_unsettled, plan, suite, ..cluster.clone() };
+    Ok(Some(pace))
+}
+
+fn settle(fresh: &Arc<Prepared>, runs: &mut Runs) -> Settled {
+    let (is_wanted, explores) = (fresh.wants_installation(), matches!(fresh.test.load, Load::Http(_)));
+    let first = (is_wanted || explores).then(|| installation::run(fresh, is_wanted, runs));
+    let reason = |evidence: &str| {
+        evidence.lines().next().unwrap_or_default().trim_end_matches("; it printed:").to_owned()
+    };
+    match first {
+        None => from_empty_disks(fresh, Plan::default(), runs),
+        Some(Ok(first)) if !is_wanted || first.lessons.error.is_some() => after_exploring(fresh, first, runs),
+        Some(Ok(first)) => from_saved_disks(fresh, &first, runs).unwrap_or_else(|why| Settled {
+            why_unsettled: Some(format!("after a stop and a start, {}", reason(&why))),
+            ..after_exploring(fresh, first, runs)
+        }),
+        Some(Err(why)) => {
+            let why = format!("the first start has failed: {}", reason(&why));
+            let mut settled = from_empty_disks(fresh, Plan::default(), runs);
+            // Its date or its seed may be the cause.
+            let is_worth_trying =
+                explores && is_wanted && settled.pace.as_ref().is_ok_and(|pace| pace.has_recovered);
+            match is_worth_trying.then(|| installation::run(fresh, false, runs)) {
+                Some(Ok(first)) => settled = after_exploring(fresh, first, runs),
+                _ => settled.plan.leave_out("HTTP requests", &why),
+            }
+            Settled { why_unsettled: is_wanted.then_some(why), ..settled }
+        }
+    }
+}
+
+fn pilot(cluster: Prepared, runs: &mut Runs) -> Result<Pilot, String> {
+    let mut pilot = watch::during("pilot run", || Pilot::run(&cluster.into(), runs))?;
+    pilot.lessons.error.take().map_or(Ok(pilot), Err)
+}
+
+/// The error says how the second start differs from the first.
+fn from_saved_disks(fresh: &Prepared, first: &FirstStart, runs: &mut Runs) -> Result<Settled, String> {
+    let installation = Some(first.installation.clone());
+    let cluster =
+        Prepared { installation: installation.clone(), plan: first.lessons.plan.clone(), ..fresh.clone() };
+    let mut pilot = pilot(cluster, runs)?;
+    match first.outline.difference(pilot.outline.as_ref()?, fresh).or(pilot.lessons.doubt.take()) {
+        Some(why) => Err(why),
+        None => Ok(Settled { installation, ..Settled::of(Ok(pilot)) }),
+    }
+}
+
+fn after_exploring(fresh: &Prepared, first: FirstStart, runs: &mut Runs) -> Settled {
+    match first.lessons.error {
+        Some(error) => Settled::of(Err(error)),
+        None => from_empty_disks(fresh, first.lessons.plan, runs),
+    }
+}
+
+fn from_empty_disks(fresh: &Prepared, plan: Plan, runs: &mut Runs) -> Settled {
+    Settled::of(pilot(Prepared { plan, ..fresh.clone() }, runs))
+}
+
+impl Settled {
+    fn of(pilot: Result<Pilot, String>) -> Self {
+        let mut lessons = pilot.as_ref().map(|pilot| pilot.lessons.clone()).unwrap_or_default();
+        if !lessons.has_ended && !std::mem::take(&mut lessons.plan.sites).is_empty() {
+            lessons.plan.leave_out("HTTP requests", "a service has failed in the pilot run");
+        }
+        let pace = pilot.map(|pilot| pilot.pace);
+        Self { installation: None, why_unsettled: None, plan: lessons.plan, suite: lessons.suite, pace }
+    }
+}

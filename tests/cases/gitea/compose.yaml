@@ -1,0 +1,13 @@
+services:
+  gitea:
+    # Gitea adds generated secrets to its configuration, so that is in the volume, as in the image.
+    command: sh -ec '[ -f /data/app.ini ] || { cp /etc/gitea.ini /data/app.ini; sync; }; exec gitea web -w /data -c /data/app.ini'
+    restart: always
+    environment: {USER: user}
+    ports: ["3000:3000"]
+    volumes: ["repositories:/data", "./app.ini:/etc/gitea.ini:ro"]
+  db:
+    extends: {file: ../stacks/services.yaml, service: postgres}
+    restart: always
+    volumes: ["tables:/data"]
+volumes: {repositories: {}, tables: {}}

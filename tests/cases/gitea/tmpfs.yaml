@@ -1,0 +1,4 @@
+# Broken on purpose: the repositories are in a tmpfs.
+services:
+  gitea:
+    tmpfs: [/data/repositories]

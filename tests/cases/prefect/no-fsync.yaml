@@ -1,0 +1,4 @@
+# Broken on purpose: PostgreSQL never syncs.
+services:
+  postgres:
+    command: -c fsync=off

@@ -1,0 +1,4 @@
+# Broken on purpose: MariaDB writes its log only once a second.
+services:
+  db:
+    command: --innodb-flush-log-at-trx-commit=0

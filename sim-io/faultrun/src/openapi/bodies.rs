@@ -4,23 +4,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 
-use super::document::{Document, Operation, Schema, items, members};
+use super::document::{Document, Operation, STEP, Schema, items, members};
 use crate::model::http::request::{
-    Body, Field, MARKER, MARKER_BYTES, NUMBER, UUID, VALUE, VALUE_BYTES, text_of,
+    Body, Field, ID, MARKER, MARKER_BYTES, NUMBER, UUID, VALUE, VALUE_BYTES, text_of,
 };
 use crate::model::http::{has_word, words_of};
 
 /// Last words of the properties that may identify an item. An update keeps them, if it has another to change.
-const NAMES: &str = "name title slug key username login id code label path sku";
+const NAMES: &str = "name title slug key username login id uid code label path sku";
 /// Optional properties that are worth a marker.
-const TEXTS: &str = "name title label description text body content message comment note value summary";
+const TEXTS: &str = "name title label description text body content message comment note notes value summary \
+    subject username email";
 /// Optional properties that hold the real ones.
-const WRAPPERS: &str = "data attributes fields";
+const WRAPPERS: &str = "data attributes fields metadata";
 
 /// Values in one body. A recursive schema ends at these limits.
 const MOST_VALUES: usize = 200;
 const MOST_LEVELS: usize = 6;
-const MAX_EXAMPLE_BYTES: usize = 4_096;
 
 /// Which optional properties a body has.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -30,11 +30,13 @@ pub(super) enum Extent {
     Example,
     None,
     All,
+    /// As few as possible, and no `id`. Markers also replace examples.
+    Markers,
 }
 
 pub(super) struct Filler<'a, 'b> {
     document: &'b Document<'a>,
-    /// The keys of other collections, by the [`noun`] of their items.
+    /// The keys of other collections, by the [`noun`] of their items. In an update, the empty noun has [`ID`].
     keys: &'b BTreeMap<String, String>,
     extent: Extent,
     left: usize,
@@ -53,7 +55,7 @@ impl<'a, 'b> Filler<'a, 'b> {
     pub(super) fn body(&mut self, operation: Operation<'a>) -> (Body, Option<&'a str>) {
         let document = self.document;
         if let Some(parameter) = document.parameters(operation, "body").into_values().next() {
-            return (Body::Json(self.whole(parameter)), None);
+            return (Body::Json(self.whole(operation, parameter)), None);
         }
         let fields = document.parameters(operation, "formData");
         if !fields.is_empty() {
@@ -62,11 +64,14 @@ impl<'a, 'b> Filler<'a, 'b> {
         let content = &document.resolved(&operation.own["requestBody"])["content"];
         let preferred = ["application/json", "json", "*/*", "form", ""]
             .into_iter()
-            .find_map(|part| members(content).find(|(name, _)| name.contains(part)));
+            .find_map(|part| members(content).take(16).find(|(name, _)| name.contains(part)));
         match preferred {
-            None => (Body::None, None),
-            Some(("application/json" | "*/*", media)) => (Body::Json(self.whole(media)), None),
-            Some((name, media)) if name.contains("json") => (Body::Json(self.whole(media)), Some(name)),
+            None if self.extent == Extent::None => (Body::None, None),
+            None => (Body::Json(self.whole(operation, &Value::Null)), None),
+            Some(("application/json" | "*/*", media)) => (Body::Json(self.whole(operation, media)), None),
+            Some((name, media)) if name.contains("json") => {
+                (Body::Json(self.whole(operation, media)), Some(name))
+            }
             Some((name, media)) if name.contains("form") => {
                 let schema = document.schema(media);
                 (self.form(&schema.properties(), &schema.required(), name.starts_with("multipart")), None)
@@ -78,31 +83,50 @@ impl<'a, 'b> Filler<'a, 'b> {
     /// The required parameters in `place`, with values.
     pub(super) fn parameters(&mut self, operation: Operation<'a>, place: &str) -> Vec<(String, String)> {
         let all = self.document.parameters(operation, place);
-        let pair = |name: &str| (name.to_owned(), text_of(&self.value(name, all[name], 1)));
-        required_of(&all).into_iter().map(pair).collect()
+        let pair = |name: &str| match self.value(name, all[name], 0) {
+            // Its properties are the parameters, as with `pageable` of Spring.
+            Value::Object(_) => None,
+            value => Some((name.to_owned(), text_of(value.get(0).unwrap_or(&value)))),
+        };
+        required_of(&all).into_iter().filter_map(pair).collect()
     }
 
-    fn whole(&mut self, media: &'a Value) -> Value {
-        let schema = self.document.schema(media);
+    fn whole(&mut self, operation: Operation<'a>, media: &'a Value) -> Value {
+        let (schema, answer) = (self.document.schema(media), self.document.answer(operation));
         let named = members(&media["examples"]).next().map(|(_, it)| &self.document.resolved(it)["value"]);
-        match named.or(schema.given()).filter(|it| it.is_object() && self.extent == Extent::Example) {
-            Some(example) => self.copy("", example, true),
-            None if schema.get("type").is_null() && schema.properties().is_empty() => free_object(),
-            None => self.value("", media, 0),
+        let is_described =
+            !schema.properties().is_empty() || schema.get("type").as_str().is_some_and(|it| it != "object");
+        match (named.or(schema.given()).filter(|it| it.is_object()), self.extent) {
+            (Some(example), extent) if extent == Extent::Example || !is_described => {
+                self.copy("", example, 0)
+            }
+            _ if is_described => self.value("", media, 0),
+            // A server without schemas usually ignores the properties that it does not know.
+            (_, Extent::Texts) => TEXTS.split(' ').map(|name| (name, self.text(name, &schema))).collect(),
+            (_, Extent::All) if self.document.schema(answer).type_name() == "object" => {
+                self.value("", answer, 0)
+            }
+            _ => free_object(),
         }
     }
 
-    fn copy(&mut self, name: &str, example: &Value, has_markers: bool) -> Value {
+    /// Counts one value against the limits.
+    fn may_add(&mut self, name: &str, level: usize) -> bool {
         self.left = self.left.saturating_sub(1);
+        self.document.spend(STEP * (name.len() + 1)) && self.left > 0 && level <= MOST_LEVELS
+    }
+
+    fn copy(&mut self, name: &str, example: &Value, level: usize) -> Value {
         match example {
-            _ if self.left == 0 => Value::Null,
+            _ if !self.may_add(name, level) => Value::Null,
             Value::Object(_) => {
-                members(example).map(|(name, it)| (name, self.copy(name, it, has_markers))).collect()
+                members(example).map(|(name, it)| (name, self.copy(name, it, level + 1))).collect()
             }
-            Value::Array(_) => items(example).map(|item| self.copy("", item, has_markers)).collect(),
-            Value::String(text) if has_markers && is_in(TEXTS, name) || text.len() > MAX_EXAMPLE_BYTES => {
-                word_for(name).into()
+            Value::Array(_) => items(example).map(|item| self.copy("", item, level + 1)).collect(),
+            Value::String(_) if is_in(TEXTS, name) || self.extent == Extent::Markers && !name.is_empty() => {
+                self.text(name, &self.document.schema(&Value::Null)).into()
             }
+            Value::String(text) if !self.document.spend(text.len()) => Value::Null,
             other => other.clone(),
         }
     }
@@ -113,11 +137,14 @@ impl<'a, 'b> Filler<'a, 'b> {
         required: &BTreeSet<&str>,
         is_multipart: bool,
     ) -> Body {
+        let files = all.keys().copied().filter(|name| is_file(&self.document.schema(all[name])));
+        let files = BTreeSet::from_iter(files);
+        let required = if self.extent == Extent::None { required } else { &(required | &files) };
         let field = |(name, value): (String, Value)| {
-            let is_file = all.get(&*name).is_some_and(|it| is_file(&self.document.schema(it)));
+            let is_file = files.contains(&*name);
             Field { name, value: text_of(&value), file_name: is_file.then(|| format!("{MARKER}.txt")) }
         };
-        let fields: Vec<_> = Self { ..*self }.object(all, required, 0).into_iter().map(field).collect();
+        let fields: Vec<_> = self.object(all, required, 0).into_iter().map(field).collect();
         Body::Form { is_multipart: is_multipart || fields.iter().any(|it| it.file_name.is_some()), fields }
     }
 
@@ -127,19 +154,22 @@ impl<'a, 'b> Filler<'a, 'b> {
         required: &BTreeSet<&str>,
         level: usize,
     ) -> Map<String, Value> {
-        let mut object = Map::new();
+        let (mut object, has_text) = (Map::new(), TEXTS.split(' ').any(|name| all.contains_key(name)));
         for (&name, &property) in all {
-            if self.left == 0 || level > MOST_LEVELS {
+            if self.left == 0 || level >= MOST_LEVELS || !self.document.spend(STEP * name.len()) {
                 break;
             }
             let schema = self.document.schema(property);
             let is_wanted = match (self.extent, schema.type_name()) {
-                _ if required.contains(name) || is_file(&schema) => true,
-                (Extent::None, _) | (_, "array") => false,
-                (_, "object") => level < 2 && (all.len() == 1 || is_in(WRAPPERS, name)),
-                (Extent::All, _) => {
-                    !has_word(name, "id ttl expire expiry expiration") || self.key_for(name).is_some()
-                }
+                (Extent::Markers, _) if name == "id" && level == 0 => false,
+                _ if required.contains(name) => true,
+                (Extent::Markers, "string") => required.is_empty() && schema.given().is_some(),
+                (Extent::None | Extent::Markers, _) | (_, "array") => false,
+                (_, "object") => level < 2 && (all.len() == 1 || !has_text && is_in(WRAPPERS, name)),
+                (Extent::All, _) => match self.key_for(name, &schema) {
+                    Some(key) => key == ID,
+                    None => !has_word(name, "id ttl expire expiry expiration") && !is_file(&schema),
+                },
                 (_, kind) => kind == "string" && is_in(TEXTS, name),
             };
             if is_wanted && schema.get("readOnly") != true {
@@ -150,69 +180,86 @@ impl<'a, 'b> Filler<'a, 'b> {
     }
 
     /// For a property such as `project_id`.
-    fn key_for(&self, name: &str) -> Option<&'b String> {
+    fn key_for(&self, name: &str, schema: &Schema<'_>) -> Option<&'b String> {
         let mut words = words_of(name);
-        words.pop_if(|last| is_in("id uuid uid", last));
-        self.keys.get(&noun(&words.concat()))
+        let is_id = words.pop_if(|last| is_in("id uuid uid", last)).is_some();
+        let may_refer = is_id || schema.type_name() == "integer" || schema.get("format") == "uuid";
+        self.keys.get(&noun(&words.concat())).filter(|key| is_id || may_refer && *key != ID)
     }
 
     fn value(&mut self, name: &str, property: &'a Value, level: usize) -> Value {
-        self.left = self.left.saturating_sub(1);
+        if !self.may_add(name, level) {
+            return Value::Null;
+        }
         let schema = self.document.schema(property);
-        let (kind, is_fixed) =
-            (schema.type_name(), schema.get("enum").is_array() || !schema.get("const").is_null());
-        let may_refer =
-            kind == "integer" || schema.get("format") == "uuid" || kind == "string" && has_word(name, "id");
-        match (kind, schema.given(), self.key_for(name)) {
-            (_, Some(given), _) if is_fixed => self.copy(name, given, false),
-            (.., Some(key)) if may_refer => key.as_str().into(),
-            ("object", ..) if schema.properties().is_empty() && (level == 0 || is_in(WRAPPERS, name)) => {
-                free_object()
+        let is_fixed = schema.get("enum").is_array() || !schema.get("const").is_null();
+        match (schema.type_name(), schema.given(), self.key_for(name, &schema)) {
+            (_, Some(given), _) if is_fixed => self.copy("", given, level),
+            (.., Some(key)) if key != ID || level == 1 => key.as_str().into(),
+            ("object", ..) => {
+                let (all, further) = (schema.properties(), schema.get("additionalProperties"));
+                let object = self.object(&all, &schema.required(), level);
+                let is_open = all.is_empty() || further.is_object() || further == true;
+                let holds_item = level == 0 || is_in(WRAPPERS, name);
+                if object.is_empty() && is_open && holds_item { free_object() } else { object.into() }
             }
-            ("object", ..) => self.object(&schema.properties(), &schema.required(), level).into(),
             ("array", ..) => {
                 let is_needed =
                     level == 0 || schema.get("minItems").as_u64() > Some(0) || self.extent == Extent::All;
                 let has_item = is_needed && level < MOST_LEVELS;
                 has_item.then(|| self.value(name, schema.get("items"), level + 1)).into_iter().collect()
             }
-            ("string" | "file", ..) => text(name, &schema).into(),
-            ("integer", ..) if is_in("id number", name) => NUMBER.into(),
-            (_, Some(given), _) => self.copy(name, given, false),
+            ("string" | "file", ..) => self.text(name, &schema).into(),
+            ("integer", ..) if is_in("id number", name) && level == 1 => NUMBER.into(),
+            (_, Some(given), _) => self.copy("", given, level),
+            ("integer", ..) if is_in("offset skip", name) => 0.into(),
             ("boolean", ..) => false.into(),
             _ => {
                 let bound = |key| schema.get(key).as_f64();
                 let least = bound("minimum").or(bound("exclusiveMinimum").map(|it| it + 1.0)).unwrap_or(1.0);
-                (least.max(1.0).ceil().min(bound("maximum").unwrap_or(f64::MAX)) as i64).into()
+                let usual = if is_in("limit per_page page_size pagesize", name) { 100.0 } else { 1.0 };
+                (least.max(usual).ceil().min(bound("maximum").unwrap_or(f64::MAX)) as i64).into()
             }
         }
     }
-}
 
-fn text(name: &str, schema: &Schema<'_>) -> String {
-    let (format, length) =
-        (schema.get("format").as_str().unwrap_or_default(), |key| schema.get(key).as_u64());
-    let given =
-        schema.given().and_then(Value::as_str).filter(|given| (1..MAX_EXAMPLE_BYTES).contains(&given.len()));
-    let (least, most) =
-        (length("minLength").unwrap_or(0).min(1_000), length("maxLength").unwrap_or(u64::MAX));
-    let is_free = is_in(TEXTS, name) || has_word(name, NAMES) && schema.get("pattern").is_null();
-    match (format, given) {
-        _ if is_file(schema) => VALUE.to_owned(),
-        ("uuid" | "uuid4", _) => UUID.to_owned(),
+    fn text(&self, name: &str, schema: &Schema<'_>) -> String {
+        let (format, length) =
+            (schema.get("format").as_str().unwrap_or_default(), |key| schema.get(key).as_u64());
+        let given = schema.given().and_then(Value::as_str).filter(|given| !given.is_empty());
+        let (least, most) =
+            (length("minLength").unwrap_or(0).min(1_000), length("maxLength").unwrap_or(u64::MAX));
+        self.document.spend(least as usize + given.map_or(0, str::len));
+        let allows_marker = |it: &str| it.contains("\\w") || it.contains("a-z") && it.contains("0-9");
+        let is_free = is_in(TEXTS, name)
+            || (has_word(name, NAMES) || self.extent == Extent::Markers)
+                && schema.get("pattern").as_str().is_none_or(allows_marker);
         // An item must not expire in a run.
-        ("date", _) => "2036-01-01".to_owned(),
-        ("date-time", _) => "2036-01-01T00:00:00Z".to_owned(),
-        _ if format == "email" || has_word(name, "email mail") => format!("{MARKER}@example.com"),
-        _ if is_in("uri url", format) || has_word(name, "uri url") => format!("http://example.com/{MARKER}"),
-        _ if has_word(name, "password") => "Only-for-7-tests".to_owned(),
-        (_, Some(given)) if !is_free || most < MARKER_BYTES => given.to_owned(),
-        _ if has_word(name, "color colour") => "#336699".to_owned(),
-        _ if most < MARKER_BYTES => "x".repeat(most as usize),
-        _ => {
-            let word = if most < VALUE_BYTES { MARKER } else { word_for(name) };
-            let bytes = if word == MARKER { MARKER_BYTES } else { VALUE_BYTES };
-            word.to_owned() + &"x".repeat(least.saturating_sub(bytes) as usize)
+        let year = || {
+            if has_word(name, "birth birthday dob") { 1990 } else { 2036 + u32::from(has_word(name, "end")) }
+        };
+        match (format, given) {
+            _ if is_file(schema) => VALUE.to_owned(),
+            ("uuid" | "uuid4", _) => UUID.to_owned(),
+            ("date", _) => format!("{}-01-01", year()),
+            _ if format == "date-time" || format.starts_with("timestamp") => {
+                format!("{}-01-01T00:00:00Z", year())
+            }
+            ("time", None) => "12:00:00".to_owned(),
+            ("decimal" | "int64", _) => given.unwrap_or("1").to_owned(),
+            _ if format == "email" || has_word(name, "email mail") => format!("{MARKER}@example.com"),
+            _ if is_in("uri url", format) || has_word(name, "uri url") => {
+                format!("http://example.com/{MARKER}")
+            }
+            _ if has_word(name, "password") => "Only-for-7-tests".to_owned(),
+            (_, Some(given)) if !is_free || most < MARKER_BYTES => given.to_owned(),
+            _ if has_word(name, "color colour") => "#336699".to_owned(),
+            _ if most < MARKER_BYTES => "x".repeat(most as usize),
+            _ => {
+                let word = if most < VALUE_BYTES { MARKER } else { word_for(name) };
+                let bytes = if word == MARKER { MARKER_BYTES } else { VALUE_BYTES };
+                word.to_owned() + &"x".repeat(least.saturating_sub(bytes) as usize)
+            }
         }
     }
 }
@@ -221,7 +268,7 @@ fn word_for(name: &str) -> &'static str {
     if words_of(name).last().is_some_and(|last| is_in(NAMES, last)) { MARKER } else { VALUE }
 }
 
-fn free_object() -> Value {
+pub(super) fn free_object() -> Value {
     json!({ "name": MARKER, "text": VALUE })
 }
 
@@ -241,5 +288,6 @@ fn is_in(list: &str, name: &str) -> bool {
 
 /// What `work_pools` and `workPool`, or `categories` and `category`, have in common.
 pub(super) fn noun(name: &str) -> String {
-    words_of(name).concat().trim_end_matches(['s', 'e', 'i', 'y']).to_owned()
+    let regular = words_of(name).concat().replace("children", "child").replace("people", "person");
+    regular.trim_end_matches(['s', 'e', 'i', 'y']).to_owned()
 }

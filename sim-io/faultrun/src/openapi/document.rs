@@ -1,9 +1,10 @@
 //! The operations and schemas of a document, with references resolved. A reference that leads nowhere is an empty schema.
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use percent_encoding::percent_decode_str;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use crate::model::cluster::braced_words;
 use crate::model::http::request::{Method, text_of};
@@ -12,7 +13,11 @@ use crate::model::http::request::{Method, text_of};
 const MOST_LINKS: usize = 16;
 /// Of the properties of one part, and of the parameters of one operation.
 const MOST_MEMBERS: usize = 200;
-const MAX_PATH_BYTES: usize = 512;
+const MOST_PATHS: usize = 10_000;
+/// References multiply the work that a small document causes. A unit takes up to a microsecond.
+const MAX_WORK: usize = 3_000_000;
+/// Of a look at one value, and at one byte of a name that is compared with lists of words.
+pub(super) const STEP: usize = 8;
 
 const METHODS: [(&str, Method); 5] = [
     ("get", Method::Get),
@@ -26,6 +31,7 @@ pub(super) struct Document<'a> {
     pub(super) root: &'a Value,
     /// By [`shape_of`] their path.
     pub(super) operations: BTreeMap<String, Vec<Operation<'a>>>,
+    work: Cell<usize>,
 }
 
 #[derive(Copy, Clone)]
@@ -46,13 +52,17 @@ impl<'a> Document<'a> {
             return Err("it has neither the key `openapi` nor `swagger`".to_owned());
         }
         let paths = root["paths"].as_object().ok_or("it has no `paths`")?;
-        let mut document = Self { root, operations: BTreeMap::new() };
-        for (path, shared) in
-            paths.iter().filter(|(path, _)| path.starts_with('/') && path.len() <= MAX_PATH_BYTES)
-        {
+        if paths.len() > MOST_PATHS {
+            return Err(format!("it has more than {MOST_PATHS} paths"));
+        }
+        let mut document = Self { root, operations: BTreeMap::new(), work: Cell::new(0) };
+        for (path, shared) in paths.iter().filter(|(path, _)| path.starts_with('/') && fits_url(path)) {
+            document.check_work()?;
             let shared = document.resolved(shared);
             for (key, method) in METHODS {
-                if let own @ Value::Object(_) = document.resolved(&shared[key]) {
+                if let own @ Value::Object(_) = document.resolved(&shared[key])
+                    && document.spend(path.len())
+                {
                     document.operations.entry(shape_of(path)).or_default().push(Operation {
                         method,
                         path,
@@ -68,6 +78,16 @@ impl<'a> Document<'a> {
         Ok(document)
     }
 
+    /// Whether `work` is within the limit. Beyond it, all schemas are empty.
+    pub(super) fn spend(&self, work: usize) -> bool {
+        self.work.set(self.work.get() + work);
+        self.work.get() <= MAX_WORK
+    }
+
+    pub(super) fn check_work(&self) -> Result<(), String> {
+        if self.spend(0) { Ok(()) } else { Err("its operations and schemas are too large".to_owned()) }
+    }
+
     pub(super) fn all(&self) -> impl Iterator<Item = Operation<'a>> {
         self.operations.values().flatten().copied()
     }
@@ -80,11 +100,11 @@ impl<'a> Document<'a> {
     pub(super) fn base(&self) -> String {
         let server = &self.root["servers"][0];
         let given = server["url"].as_str().or(self.root["basePath"].as_str());
-        let given = given.filter(|url| url.len() <= MAX_PATH_BYTES).unwrap_or_default();
+        let given = given.filter(|url| fits_url(url)).unwrap_or_default();
         let mut url = given.to_owned();
         for (_, braced) in braced_words(given) {
             let default = server["variables"][braced.trim_matches(['{', '}'])].get("default");
-            url = url.replacen(braced, &default.map(text_of).unwrap_or_default(), 1);
+            url = url.replacen(braced, &default.and_then(url_part).unwrap_or_default(), 1);
         }
         let path =
             url.split_once("//").map_or(url.as_str(), |(_, rest)| rest.split_once('/').unwrap_or_default().1);
@@ -97,6 +117,9 @@ impl<'a> Document<'a> {
     pub(super) fn resolved(&self, mut value: &'a Value) -> &'a Value {
         for _ in 0..MOST_LINKS {
             let Some(reference) = value["$ref"].as_str() else { return value };
+            if !self.spend(reference.len()) {
+                break;
+            }
             let pointer = reference.strip_prefix('#').map(|it| percent_decode_str(it).decode_utf8_lossy());
             value = pointer.and_then(|pointer| self.root.pointer(&pointer)).unwrap_or(&Value::Null);
         }
@@ -106,9 +129,17 @@ impl<'a> Document<'a> {
     pub(super) fn schema(&self, value: &'a Value) -> Schema<'a> {
         let (mut parts, mut next) = (vec![value], 0);
         while let Some(&part) = parts.get(next) {
-            let alternatives = items(&part["oneOf"]).chain(items(&part["anyOf"]));
+            let size = part["properties"].as_object().map_or(0, Map::len) + items(&part["required"]).count();
+            if !self.spend(2 * STEP + size) {
+                return Schema(Vec::new());
+            }
+            let alternatives = items(&part["oneOf"]).chain(items(&part["anyOf"])).take(2);
             parts.extend(part.get("$ref").map(|_| self.resolved(part)));
-            parts.extend(items(&part["allOf"]).chain(alternatives.filter(|it| it["type"] != "null").take(1)));
+            parts.extend(
+                items(&part["allOf"])
+                    .take(MOST_LINKS)
+                    .chain(alternatives.filter(|it| it["type"] != "null").take(1)),
+            );
             // A parameter of version 3.
             parts.extend(part.get("schema"));
             parts.truncate(MOST_LINKS);
@@ -120,7 +151,10 @@ impl<'a> Document<'a> {
     /// The parameters of `operation` in `place`, by name.
     pub(super) fn parameters(&self, operation: Operation<'a>, place: &str) -> BTreeMap<&'a str, &'a Value> {
         let all = items(&operation.shared["parameters"]).chain(items(&operation.own["parameters"]));
-        let placed = all.map(|it| self.resolved(it)).filter(|parameter| parameter["in"] == place);
+        let placed = all
+            .take_while(|_| self.spend(STEP))
+            .map(|it| self.resolved(it))
+            .filter(|parameter| parameter["in"] == place);
         placed.filter_map(|parameter| Some((parameter["name"].as_str()?, parameter))).collect()
     }
 
@@ -147,7 +181,8 @@ impl<'a> Schema<'a> {
 
     /// Its `type`, or a guess.
     pub(super) fn type_name(&self) -> &'a str {
-        let of_list = || items(self.get("type")).filter_map(Value::as_str).find(|name| *name != "null");
+        let of_list =
+            || items(self.get("type")).take(2).filter_map(Value::as_str).find(|name| *name != "null");
         let guess = if self.get("properties").is_object() { "object" } else { "string" };
         self.get("type").as_str().or_else(of_list).unwrap_or(guess)
     }
@@ -173,8 +208,18 @@ pub(super) fn members(value: &Value) -> impl Iterator<Item = (&str, &Value)> {
     value.as_object().into_iter().flatten().take(MOST_MEMBERS).map(|(name, member)| (name.as_str(), member))
 }
 
+fn fits_url(text: &str) -> bool {
+    !text.contains(|letter: char| letter <= ' ' || letter == '#')
+}
+
+/// A given value as a part of a URL.
+pub(super) fn url_part(value: &Value) -> Option<String> {
+    (value.is_string() || value.is_number()).then(|| text_of(value)).filter(|text| fits_url(text))
+}
+
 /// A path without the names of its parameters, a final slash and `.json`: `/notes/{}`.
 pub(super) fn shape_of(path: &str) -> String {
     let path = path.trim_end_matches('/').trim_end_matches(".json");
-    braced_words(path).fold(path.to_owned(), |shape, (_, name)| shape.replace(name, "{}"))
+    let literals = path.split('{').map(|part| part.split_once('}').map_or(part, |(_, rest)| rest));
+    Vec::from_iter(literals).join("{}")
 }

@@ -9,7 +9,7 @@
 //! | `login` | a draft of the login |
 //!
 //! Documents are often invalid or untrue, so they are read leniently, and the result is only a guess that the pilot run tests.
-//! Invariant: cycles and aliases cost a bounded time.
+//! Invariant: any text takes at most a few seconds. `text` limits its size, and `Document::spend` the work on it.
 
 mod text;
 mod document;
@@ -29,7 +29,7 @@ pub(crate) const MAX_BYTES: usize = 16 << 20;
 
 /// The error says what is wrong, as in "it has no `paths`".
 pub(crate) fn read(text: &str) -> Result<Api, String> {
-    Ok(pairing::api(&Document::new(&text::parse(text)?)?))
+    pairing::api(&Document::new(&text::parse(text)?)?)
 }
 
 /// The value of `login` that the document suggests.

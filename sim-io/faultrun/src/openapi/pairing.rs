@@ -2,7 +2,7 @@
 //!
 //! | create | item | list |
 //! |---|---|---|
-//! | `POST /notes` | `/notes/{id}`, or another path that returns the same schema | `GET /notes`, or `POST /notes/search` |
+//! | `POST /notes`, or `/notes/create` | `/notes/{id}`, or another path that returns the same schema | `GET /notes`, or `POST /notes/search` |
 //! | `PUT /notes/{name}` | that path | the same |
 //!
 //! A path below that of an item, and a property such as `note_id`, make that item a parent.
@@ -10,10 +10,12 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::bodies::{Extent, Filler, noun};
-use super::document::{Document, Operation, shape_of};
+use serde_json::json;
+
+use super::bodies::{Extent, Filler, free_object, noun};
+use super::document::{Document, Operation, STEP, shape_of, url_part};
 use crate::model::cluster::braced_words;
-use crate::model::http::request::{Body, ID, MARKER, Method, Request, VALUE, text_of};
+use crate::model::http::request::{Body, ID, MARKER, Method, Request, VALUE};
 use crate::model::http::{Api, Candidate, IdHint, Paging, has_word, may_harm, words_of};
 
 /// The pilot run tries fewer.
@@ -21,10 +23,13 @@ const MOST_COLLECTIONS: usize = 100;
 const MOST_PAGES: usize = 100;
 const MOST_PARENTS: usize = 4;
 
-const SEARCHES: [&str; 4] = ["filter", "search", "list", "query"];
+const SEARCHES: [&str; 5] = ["list", "all", "filter", "search", "query"];
+const CREATES: [&str; 3] = ["/create", "/add", "/new"];
 /// Such items need not outlast a restart, or they change how the application treats us.
 const VOLATILE: &str = "session token login auth oauth oauth2 password totp mfa lock lease cache hook webhook \
     mirror migrate import restore";
+/// A write to these replaces the settings of the application, unless they have items that can be deleted.
+const SETTINGS: &str = "config configuration setting preference";
 
 /// The operations of one collection.
 struct Group<'a> {
@@ -41,7 +46,7 @@ struct Pairing<'a, 'b> {
     by_noun: BTreeMap<String, String>,
 }
 
-pub(super) fn api(document: &Document<'_>) -> Api {
+pub(super) fn api(document: &Document<'_>) -> Result<Api, String> {
     let mut api = Api { base: document.base(), ..Api::default() };
     let groups = groups(document, &mut api.unused);
     let mut pairing = Pairing { document, by_shape: BTreeMap::new(), by_noun: BTreeMap::new() };
@@ -53,20 +58,33 @@ pub(super) fn api(document: &Document<'_>) -> Api {
         braced_words(&page.path).fold(page.path.clone(), |path, (_, it)| path.replace(it, "1"))
     };
     api.pages = pages.map(fixed).collect();
+    document.check_work()?;
     for (number, group) in groups.iter().enumerate().rev() {
         if let Some(item) = &group.item {
             pairing.by_shape.insert(item.clone(), key(number));
             pairing.by_noun.insert(noun(last_name(item)), key(number));
         }
     }
-    let all: BTreeMap<_, _> =
-        (0..).zip(&groups).map(|(at, it)| (key(at), pairing.candidate(key(at), it))).collect();
-    for key in (0..groups.len()).map(key) {
+    let all = (0..).zip(&groups).map(|(at, it)| (key(at), pairing.candidate(key(at), it)));
+    let all = BTreeMap::from_iter(all.take_while(|_| document.check_work().is_ok()));
+    api.unused.extend(groups[all.len()..].iter().map(|group| (name_of(group.create), Api::TOO_MANY)));
+    let mut keys = Vec::from_iter((0..all.len()).map(key));
+    keys.sort_by_cached_key(|key| {
+        !is_complete(&all[key])
+            || all[key].parents.iter().filter_map(|it| all.get(it)).any(|it| !is_complete(it))
+    });
+    for key in keys {
         if add_after_parents(&key, &all, &mut Vec::new(), &mut api.candidates).is_none() {
             api.unused.push((all[&key].name.clone(), "their parents cannot be created first"));
         }
     }
-    api
+    Ok(api)
+}
+
+/// Whether it has a create whose path needs no value from the user.
+fn is_complete(candidate: &Candidate) -> bool {
+    let is_known = |(_, name): (_, &str)| name.starts_with("{#") || [MARKER, VALUE].contains(&name);
+    candidate.creates.first().is_some_and(|create| braced_words(&create.path).all(is_known))
 }
 
 fn key(number: usize) -> String {
@@ -82,7 +100,7 @@ fn name_of(operation: Operation<'_>) -> String {
     format!("{} {}", operation.method.name(), operation.path)
 }
 
-/// The most complete come first.
+/// The most promising come first.
 fn groups<'a>(document: &Document<'a>, unused: &mut Vec<(String, &'static str)>) -> Vec<Group<'a>> {
     let answer = |operation| document.answer(operation)["$ref"].as_str();
     let is_outer_item = |shape: &str| shape.ends_with("{}") && !shape.trim_end_matches("/{}").contains('{');
@@ -90,50 +108,76 @@ fn groups<'a>(document: &Document<'a>, unused: &mut Vec<(String, &'static str)>)
         .filter_map(|it| Some(((answer(document.operation(Method::Get, it)?)?, noun(last_name(it))), it)))
         .collect();
     let mut groups = Vec::new();
-    for create in document.all() {
+    for create in document.all().filter(|it| matches!(it.method, Method::Post | Method::Put)) {
+        if !document.spend(STEP * create.path.len()) {
+            break;
+        }
         let shape = shape_of(create.path);
         let (collection, item) = match (create.method, shape.strip_suffix("/{}")) {
             (Method::Post, None) if SEARCHES.contains(&last_name(&shape)) => continue,
             (Method::Post, None) => {
+                let shape = CREATES.iter().find_map(|verb| shape.strip_suffix(verb)).unwrap_or(&shape);
                 let below = Some(format!("{shape}/{{}}")).filter(|item| {
                     let next = document.operations.range(item.clone()..).next();
                     next.is_some_and(|(other, _)| other.starts_with(item))
                 });
                 let alike =
-                    || items_by_answer.get(&(answer(create)?, noun(last_name(&shape)))).copied().cloned();
-                (shape.as_str(), below.or_else(alike))
+                    || items_by_answer.get(&(answer(create)?, noun(last_name(shape)))).copied().cloned();
+                (shape, below.or_else(alike))
             }
             (Method::Post | Method::Put, Some(above))
-                if document.operation(Method::Post, above).is_none() =>
+                if CREATES
+                    .iter()
+                    .chain(&[""])
+                    .all(|verb| document.operation(Method::Post, &format!("{above}{verb}")).is_none()) =>
             {
                 (above, Some(shape.clone()))
             }
             _ => continue,
         };
-        let searches =
-            SEARCHES.iter().filter_map(|it| document.operation(Method::Post, &format!("{collection}/{it}")));
-        let list = document.operation(Method::Get, collection).into_iter().chain(searches).next();
-        if list.is_none() && item.as_ref().is_none_or(|item| document.operation(Method::Get, item).is_none())
-        {
+        let search =
+            |method| SEARCHES.iter().find_map(|it| document.operation(method, &format!("{collection}/{it}")));
+        let list =
+            ["", "s"].iter().find_map(|end| document.operation(Method::Get, &format!("{collection}{end}")));
+        let list = list.or_else(|| search(Method::Get)).or_else(|| search(Method::Post));
+        let of_item = |method| document.operation(method, item.as_ref()?);
+        if list.is_none() && of_item(Method::Get).is_none() {
             unused.push((name_of(create), "the document has no read or list for them"));
-        } else if has_word(&shape, VOLATILE) || may_harm(&shape) {
-            unused.push((name_of(create), "by their names, they concern logins, locks or other systems"));
+        } else if has_word(&shape, VOLATILE)
+            || may_harm(&shape)
+            || of_item(Method::Delete).is_none() && has_word(&shape, SETTINGS)
+        {
+            unused.push((
+                name_of(create),
+                "by their names, they concern logins, locks, settings or other systems",
+            ));
         } else {
             groups.push(Group { create, item, list });
         }
     }
-    groups.sort_by_cached_key(|Group { create, item, list }| {
-        let of_item = item.as_ref().and_then(|item| document.operations.get(item)).map_or(0, Vec::len);
-        let is_marginal = has_word(create.path, "admin") || create.own["deprecated"] == true;
-        (
-            is_marginal,
-            Reverse(of_item.min(3) + usize::from(list.is_some())),
-            shape_of(create.path).matches('/').count(),
-        )
-    });
+    groups.sort_by_cached_key(|group| rank(document, group));
     let further = groups.split_off(groups.len().min(MOST_COLLECTIONS));
     unused.extend(further.iter().map(|group| (name_of(group.create), Api::TOO_MANY)));
     groups
+}
+
+/// Lower is better. An item with many paths below it is central to the application.
+fn rank(document: &Document<'_>, Group { create, item, list }: &Group<'_>) -> impl Ord + use<> {
+    let of_item = item.as_ref().and_then(|item| document.operations.get(item)).map_or(0, Vec::len);
+    let below =
+        item.iter().flat_map(|item| document.operations.range(format!("{item}/")..format!("{item}0")));
+    let shape = shape_of(create.path);
+    let is_marginal = has_word(&shape, "admin key") || create.own["deprecated"] == true;
+    // A write to the path of an item is often only an update, or a link to an item that exists.
+    let is_doubtful = shape.ends_with("{}") || item.is_none();
+    (
+        is_doubtful,
+        is_marginal,
+        Reverse(
+            of_item.min(3) + usize::from(list.is_some()) + (below.take(100).count() + 1).ilog2() as usize,
+        ),
+        shape.matches('/').count(),
+    )
 }
 
 /// Returns the keys of the candidate and of all its parents. `None` if they form a cycle.
@@ -165,10 +209,14 @@ impl<'a> Pairing<'a, '_> {
         let item = item.as_deref();
         let of_item = |method| self.document.operation(method, item?);
         let plain = |operation| self.request(operation, item, Extent::None);
-        let named_by_us = |request: Request| Request { path: request.path.replace(ID, MARKER), ..request };
+        let named_by_us = |request: Request| {
+            Request { path: request.path.replace(ID, MARKER), ..request }
+                .filled(&[(ID.to_owned(), MARKER.into())].into())
+        };
         let mut creates = Vec::from_iter(self.writes(*create, item).into_iter().map(named_by_us));
         creates.retain(|create| create.has(MARKER) || create.has(VALUE));
-        let updates = [Method::Patch, Method::Put].into_iter().filter_map(of_item);
+        let updates =
+            [of_item(Method::Patch), of_item(Method::Put).or(of_item(Method::Post))].into_iter().flatten();
         let mut updates =
             Vec::from_iter(updates.flat_map(|it| self.writes(it, item)).filter_map(changing_something));
         let keys_in =
@@ -185,7 +233,7 @@ impl<'a> Pairing<'a, '_> {
             creates,
             id: any_of_item.map_or(IdHint::Anywhere, |it| IdHint::Named(last_parameters(it.path))),
             read: of_item(Method::Get).map(plain),
-            list: list.map(plain),
+            list: list.map(plain).map(unfiltered),
             paging: list.map(|list| self.paging(list)).unwrap_or_default(),
             updates,
             delete: of_item(Method::Delete).map(plain),
@@ -195,7 +243,7 @@ impl<'a> Pairing<'a, '_> {
 
     fn writes(&self, operation: Operation<'a>, item: Option<&str>) -> Vec<Request> {
         let mut all = Vec::new();
-        for extent in [Extent::Texts, Extent::Example, Extent::None, Extent::All] {
+        for extent in [Extent::Texts, Extent::Example, Extent::None, Extent::All, Extent::Markers] {
             let request = self.request(operation, item, extent);
             all.extend(Some(request).filter(|request| !all.contains(request)));
         }
@@ -206,6 +254,9 @@ impl<'a> Pairing<'a, '_> {
         // In the body of a note, `note_id` is no parent.
         let mut keys = self.by_noun.clone();
         keys.remove(&noun(last_name(item.unwrap_or_default())));
+        if item == Some(&shape_of(operation.path)) {
+            keys.insert(String::new(), ID.to_owned());
+        }
         let mut filler = Filler::new(self.document, &keys, extent);
         let mut request = Request::new(operation.method, &self.path(operation, item), Body::None);
         for (name, value) in filler.parameters(operation, "query") {
@@ -229,6 +280,9 @@ impl<'a> Pairing<'a, '_> {
             let (between, end) = (&path[copied..start], start + name.len());
             filled += between;
             let from = run_start.filter(|_| between == "/").unwrap_or(filled.len());
+            if !self.document.spend(end) {
+                break;
+            }
             let shape = shape_of(&path[..end]);
             let own = (Some(shape.as_str()) == item).then_some(ID);
             if let Some(key) = own.or(self.by_shape.get(&shape).map(String::as_str)) {
@@ -236,7 +290,7 @@ impl<'a> Pairing<'a, '_> {
                 run_start = None;
             } else {
                 let parameter = parameters.get(name.trim_matches(['{', '}']));
-                let given = parameter.and_then(|it| self.document.schema(it).given()).map(text_of);
+                let given = parameter.and_then(|it| self.document.schema(it).given()).and_then(url_part);
                 filled += &given.unwrap_or_else(|| name.replace(ID, "{parent_id}"));
                 run_start = Some(from);
             }
@@ -248,18 +302,19 @@ impl<'a> Pairing<'a, '_> {
     fn paging(&self, list: Operation<'a>) -> Paging {
         let of_name = |name: &str| match words_of(name).concat().as_str() {
             "page" | "pagenumber" | "pageno" | "pageindex" => Some(Paging::Number(name.to_owned())),
-            "offset" | "skip" | "start" | "startat" | "startindex" => Some(Paging::Offset(name.to_owned())),
+            "pageable" => Some(Paging::Number("page".to_owned())),
+            "offset" | "first" | "skip" | "start" | "startat" | "startindex" => {
+                Some(Paging::Offset(name.to_owned()))
+            }
             "cursor" | "after" | "pagetoken" | "nexttoken" | "startingafter" => {
                 Some(Paging::Cursor(name.to_owned()))
             }
             _ => None,
         };
-        self.document
-            .parameters(list, "query")
-            .into_keys()
-            .filter_map(of_name)
-            .next_back()
-            .unwrap_or_default()
+        let mut names = Vec::from_iter(self.document.parameters(list, "query").into_keys());
+        // These may also be filters by time.
+        names.sort_by_key(|name| ["start", "after"].contains(name));
+        names.into_iter().filter(|name| self.document.spend(name.len())).find_map(of_name).unwrap_or_default()
     }
 }
 
@@ -267,6 +322,15 @@ impl<'a> Pairing<'a, '_> {
 fn last_parameters(path: &str) -> Vec<String> {
     let segments = path.trim_end_matches('/').rsplit('/').map_while(|segment| braced_words(segment).next());
     Vec::from_iter(segments).iter().rev().map(|(_, name)| name.trim_matches(['{', '}']).to_owned()).collect()
+}
+
+/// A search whose body has no schema must not look for a marker.
+fn unfiltered(list: Request) -> Request {
+    if list.body == Body::Json(free_object()) {
+        Request { body: Body::Json(json!({})), ..list }
+    } else {
+        list
+    }
 }
 
 /// An update that has no other text changes the name.

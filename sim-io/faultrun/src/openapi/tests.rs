@@ -1,1 +1,260 @@
-//! Tests.
+//! Small documents in the styles of common frameworks, and broken ones.
+
+use serde_json::{Value, json};
+use sim_runtime::rng::Stream;
+
+use super::{MAX_BYTES, login, read, resembles_document, text};
+use crate::model::http::request::{Body, Request};
+use crate::model::http::{Api, Paging};
+
+const LIBRARY: &str = "
+openapi: 3.1.0
+servers: [{url: 'https://example.com/{version}/', variables: {version: {default: v1}}}]
+paths:
+  /authors/: {post: {}, get: {parameters: [{in: query, name: start}, {in: query, name: page}]}}
+  /authors/{id}/: {get: {}}
+  /books:
+    get: {parameters: [{in: query, name: pageable, required: true, schema: {type: object}}]}
+    post: &write {requestBody: {content: {application/json: {schema: {$ref: '#/Book'}}}}}
+  /books/{book}: {get: {}, put: {<<: *write}, delete: {}}
+  /books/{id}/notes: {post: {}, get: {}}
+Book:
+  allOf: [{required: [id, author_id]}]
+  properties:
+    id: {type: integer}
+    author_id: {type: integer}
+    title: {type: string}
+    text: {anyOf: [{type: 'null'}, {type: string}]}
+";
+
+/// Of operations without schemas, as in `post /notes, get /notes`.
+fn api_of(operations: &str) -> Api {
+    let mut document = json!({ "openapi": "3.0.0" });
+    for (method, path) in operations.split(", ").filter_map(|it| it.split_once(' ')) {
+        document["paths"][path][method] = json!({});
+    }
+    read(&document.to_string()).unwrap()
+}
+
+/// The requests of each candidate.
+fn outline(api: &Api) -> Vec<String> {
+    let requests = api.candidates.iter().map(|it| {
+        [it.creates.first(), it.read.as_ref(), it.list.as_ref(), it.updates.first(), it.delete.as_ref()]
+    });
+    requests.map(|all| Vec::from_iter(all.into_iter().flatten().map(Request::to_string)).join(", ")).collect()
+}
+
+/// A document with one collection, whose schema is at `#/Item`.
+fn with_schema(path: &str, media_type: &str, schema: &str) -> String {
+    let post = json!({ "requestBody": { "content": { media_type: { "schema": { "$ref": "#/Item" } } } } });
+    format!("openapi: 3.0.0\npaths:\n  {path}: {{get: {{}}, post: {post}}}\nItem: {schema}")
+}
+
+fn creates(schema: &str) -> Vec<Request> {
+    read(&with_schema("/items", "application/json", schema)).unwrap().candidates.remove(0).creates
+}
+
+fn yaml(value: &str) -> Value {
+    text::parse(&format!("--- {value}")).unwrap()
+}
+
+#[test]
+fn parents_come_first_and_fill_paths_and_bodies() {
+    let api = read(LIBRARY).unwrap();
+    assert_eq!(api.base, "/v1");
+    assert_eq!(api.pages, ["/books", "/authors/"]);
+    let [authors, books, notes] = &api.candidates[..] else { panic!("{api:?}") };
+    assert_eq!(outline(&api)[2], "POST /books/{#0}/notes, GET /books/{#0}/notes");
+    assert_eq!(notes.parents, [&*books.key, &*authors.key]);
+    let book =
+        |id| Body::Json(json!({ "id": id, "author_id": "{#1}", "title": "{marker}", "text": "{value}" }));
+    assert_eq!(books.creates[0].body, book("{number}"));
+    assert_eq!(books.updates[0].body, book("{id}"));
+    assert_eq!([&authors.paging, &books.paging], [&Paging::Number("page".to_owned()); 2]);
+}
+
+#[test]
+fn operations_are_paired_by_their_paths() {
+    for (operations, expected) in [
+        (
+            "post /a, get /a/{x}, patch /a/{y}/, delete /a/{z}",
+            "POST /a, GET /a/{id}, PATCH /a/{id}/, DELETE /a/{id}",
+        ),
+        ("post /a.json, get /a/{x}.json", "POST /a.json, GET /a/{id}.json"),
+        ("put /a/{x}, get /a/{x}", "PUT /a/{marker}, GET /a/{id}, PUT /a/{id}"),
+        ("post /a, post /a/search, post /a/{x}", "POST /a, POST /a/search, POST /a/{id}"),
+        ("post /a/add, get /a/all, put /a/{x}", "POST /a/add, GET /a/all, PUT /a/{id}"),
+        ("post /note, get /notes", "POST /note, GET /notes"),
+        // In PostgREST, the last two change the whole table.
+        ("post /a, get /a, patch /a, delete /a", "POST /a, GET /a"),
+    ] {
+        assert_eq!(outline(&api_of(operations)), [expected]);
+    }
+    let api = api_of("post /mail, post /tokens, get /tokens, post /settings, get /settings");
+    assert_eq!((api.candidates.len(), api.unused.len()), (0, 3));
+}
+
+#[test]
+fn central_items_precede_links_and_paths_without_values() {
+    let api = api_of(
+        "post /a/{x}/e, get /a/{x}/e/{y}, put /b/{x}, get /b/{x}, post /c, get /c/{x}, post /d, get /d/{x}, get /d/{x}/log",
+    );
+    let names = Vec::from_iter(api.candidates.iter().map(|it| &it.name));
+    assert_eq!(names, ["POST /d", "POST /c", "PUT /b/{x}", "POST /a/{x}/e"]);
+}
+
+#[test]
+fn parents_in_a_cycle_are_left_out() {
+    let post = "{parameters: [{in: query, name: book_id, required: true}]}";
+    let api = read(&LIBRARY.replacen("post: {}", &format!("post: {post}"), 1)).unwrap();
+    assert_eq!((api.candidates.len(), api.unused.len()), (0, 3));
+}
+
+#[test]
+fn bodies_follow_their_schemas() {
+    for (name, schema, expected) in [
+        ("name", "{enum: [a, b]}", "a"),
+        ("count", "{type: [integer, 'null'], exclusiveMinimum: 4}", "5"),
+        ("price", "{type: string, format: decimal}", "'1'"),
+        ("due", "{format: timestamp with time zone, default: now()}", "2036-01-01T00:00:00Z"),
+        ("birthDate", "{format: date}", "1990-01-01"),
+        ("slug", "{pattern: '^[a-z0-9]+$', example: a}", "'{marker}'"),
+        ("code", "{pattern: '^[A-Z]+$', example: A}", "A"),
+        ("body", "{minLength: 14}", "'{value}xx'"),
+        ("tags", "{type: array, minItems: 1, items: {maxLength: 2}}", "[xx]"),
+        ("state", &format!("{{default: {}}}", "x".repeat(600)), "'{value}'"),
+    ] {
+        let all = creates(&format!("{{required: [{name}], properties: {{title: {{}}, {name}: {schema}}}}}"));
+        assert_eq!(all[0].body, Body::Json(json!({ "title": "{marker}", name: yaml(expected) })));
+    }
+}
+
+#[test]
+fn markers_find_a_place() {
+    for (schema, expected) in [
+        ("{properties: {city: {example: Rome}}}", "{city: '{value}'}"),
+        ("{example: {title: a, size: 2}}", "{title: '{marker}', size: 2}"),
+        ("{properties: {name: {readOnly: true}, photo: {format: binary}, task: {}}}", "{task: '{value}'}"),
+        ("{properties: {kind: {}, metadata: {properties: {name: {}}}}}", "{metadata: {name: '{marker}'}}"),
+        (
+            "{properties: {size: {type: integer}}, additionalProperties: {}}",
+            "{name: '{marker}', text: '{value}'}",
+        ),
+    ] {
+        assert_eq!(creates(schema)[0].body, Body::Json(yaml(expected)));
+    }
+    let upload = with_schema("/files", "multipart/form-data", "{properties: {file: {format: binary}}}");
+    let body = &read(&upload).unwrap().candidates[0].creates[0].body;
+    assert!(matches!(body, Body::Form { fields, is_multipart: true } if fields[0].file_name.is_some()));
+}
+
+#[test]
+fn a_body_without_a_usable_schema_has_the_usual_properties() {
+    let guess = api_of("post /items, get /items").candidates.remove(0).creates.remove(0);
+    assert!(
+        matches!(&guess.body, Body::Json(json) if json["title"] == "{marker}" && json["text"] == "{value}")
+    );
+    for schema in [
+        "{type: object, properties: {}}",
+        "{$ref: '#/Item'}",
+        "{$ref: 'other.yaml#/Item'}",
+        "{allOf: [$ref: '#/Item', $ref: '#/Item']}",
+        "7",
+    ] {
+        assert_eq!(creates(schema)[0], guess, "{schema}");
+    }
+}
+
+#[test]
+fn a_recursive_schema_gives_a_small_body() {
+    let all = creates("{required: [x, y], properties: {name: {}, x: &item {$ref: '#/Item'}, y: *item}}");
+    assert!(matches!(&all[0].body, Body::Json(json) if json.to_string().len() < 4_000));
+}
+
+#[test]
+fn logins_are_drafted() {
+    for (schemes, expected) in [
+        ("{a: {in: header, name: X-Key}}", "{headers: {X-Key: KEY}}"),
+        ("{a: {scheme: bearer}}", "{headers: {Authorization: Bearer TOKEN}}"),
+        ("{a: {scheme: bearer}, b: {scheme: Basic}}", "{basic: 'USER:PASSWORD'}"),
+    ] {
+        assert_eq!(
+            login(&format!("{LIBRARY}components: {{securitySchemes: {schemes}}}")),
+            Some(yaml(expected))
+        );
+    }
+    let swagger = "
+swagger: '2.0'
+basePath: /api
+paths:
+  /token:
+    post:
+      parameters: [{in: formData, name: user}, {in: formData, name: password, required: true}]
+      responses: {200: {schema: {properties: {refresh_token: {}, token: {}}}}}";
+    let expected = "{post: /api/token, form: {user: USER, password: PASSWORD}, token: $.token}";
+    assert_eq!(login(swagger), Some(yaml(expected)));
+    assert_eq!(login(LIBRARY), None);
+}
+
+#[test]
+fn unusable_documents_get_a_reason() {
+    let with_paths = |count, name: &str| {
+        let paths = Value::from_iter((0..count).map(|at| (format!("/{name}{at}"), json!({ "get": {} }))));
+        json!({ "openapi": "3.0.0", "paths": paths }).to_string()
+    };
+    let aliases = format!("a: &a {}\n{}", "x".repeat(10_000), "b: *a\n".repeat(1_000));
+    for (text, reason) in [
+        (" \n", "is empty"),
+        ("<html>", "is HTML"),
+        ("{\"openapi\": \"3", "invalid JSON"),
+        ("openapi: [3", "invalid YAML"),
+        ("Not found", "neither the key"),
+        ("openapi: 3.0.0\npaths: []", "no `paths`"),
+        ("openapi: 3.0.0\npaths: {/a: {$ref: a.yaml}}", "bundle them"),
+        ("a: &a [*a]", "contains it"),
+        (&aliases, "aliases expand"),
+        (&"[".repeat(1_000), "recursion limit"),
+        (&"- ".repeat(1_000), "nested too deeply"),
+        (&",".repeat(300_000), "too many values"),
+        (&"a".repeat(5 << 20), "convert it to JSON"),
+        (&"a".repeat(MAX_BYTES + 1), "larger than 16 MiB"),
+        (&with_paths(10_001, ""), "more than 10000 paths"),
+        (&with_paths(6_500, &"a".repeat(500)), "are too large"),
+    ] {
+        let error = read(text).unwrap_err();
+        assert!(error.contains(reason), "{error} lacks {reason}");
+    }
+    assert!(resembles_document("{\"openapi\": \"3") && !resembles_document("{\"openapi\": \"/doc\"}"));
+}
+
+fn damage(value: &mut Value, others: &[Value], random: &mut Stream) {
+    match value {
+        _ if random.below(25) == 0 => *value = random.pick(others).clone(),
+        Value::Array(items) => items.iter_mut().for_each(|item| damage(item, others, random)),
+        Value::Object(members) => members.values_mut().for_each(|member| damage(member, others, random)),
+        _ => {}
+    }
+}
+
+#[test]
+fn damaged_documents_cause_no_panic_and_keep_parents_first() {
+    let mut random = Stream::derive(1, "documents");
+    let others = yaml("[null, -1e300, é, '{', [], {}, array, $ref: '#', $ref: '#/Book', const: '{#9}']");
+    let pieces = ["{", "}", "{x}", "/", "é", "$", "#", "*write", "\n", ": ", "'"];
+    for _ in 0..60 {
+        let (mut text, mut json) = (LIBRARY.to_owned(), yaml(LIBRARY));
+        let piece = *random.pick(&pieces);
+        text.insert_str(random.below(text.len() as u64) as usize, piece);
+        damage(&mut json, others.as_array().unwrap(), &mut random);
+        for text in [text, json.to_string()] {
+            login(&text);
+            let all = read(&text).unwrap_or_default().candidates;
+            for (at, candidate) in all.iter().enumerate() {
+                assert!(
+                    candidate.parents.iter().all(|key| all[..at].iter().any(|it| it.key == *key)),
+                    "{text}"
+                );
+            }
+        }
+    }
+}

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use sim_cli::out::escaped;
 
 use crate::file::{ServiceOutline, yaml_text};
-use crate::model::http::request::{Body, Method, Request};
+use crate::model::http::request::{Body, ID, MARKER, Method, NUMBER, Request, UUID, VALUE};
 use crate::model::http::{Api, Candidate, has_word};
 use crate::openapi;
 
@@ -78,19 +78,27 @@ fn document(folder: &Path) -> Option<(PathBuf, String, Api)> {
     None
 }
 
-/// An item of `data`, unless it needs another item first.
+/// An item of `data`, unless it needs another item or value first.
 fn pair(candidate: &Candidate, base: &str) -> Option<String> {
-    let create =
-        candidate.creates.first().filter(|it| candidate.parents.is_empty() && !it.path.contains('{'))?;
+    let known = [ID, MARKER, VALUE, NUMBER, UUID];
+    let create = candidate.creates.first().filter(|it| can_be_declared(it, &known[1..]))?;
+    let read = candidate.read.as_ref().filter(|it| can_be_declared(it, &known));
+    let list = candidate.list.as_ref().filter(|it| can_be_declared(it, &[]));
+    read.or(list)?;
     let others = [
-        ("read", candidate.read.as_ref()),
-        ("list", candidate.list.as_ref()),
-        ("update", candidate.updates.first()),
-        ("delete", candidate.delete.as_ref()),
+        ("read", read),
+        ("list", list),
+        ("update", candidate.updates.iter().find(|it| can_be_declared(it, &known))),
+        ("delete", candidate.delete.as_ref().filter(|it| can_be_declared(it, &known))),
     ];
     let others =
         others.into_iter().filter_map(|(key, it)| Some(format!("\n    {key}: {}", request(it?, base))));
     Some(format!("\n  - create: {}{}", request(create, base), String::from_iter(others)))
+}
+
+fn can_be_declared(request: &Request, known: &[&str]) -> bool {
+    let is_scalar = matches!(&request.body, Body::Json(json) if !json.is_object() && !json.is_array());
+    !is_scalar && request.placeholders().iter().all(|name| known.contains(&name.as_str()))
 }
 
 fn request(Request { method, path, headers, body, .. }: &Request, base: &str) -> String {
@@ -121,5 +129,29 @@ fn flow(value: &Value) -> String {
         Value::Array(items) => format!("[{}]", Vec::from_iter(items.iter().map(flow)).join(", ")),
         Value::String(text) => yaml_text(text).replace("$$.", "$."),
         other => other.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_draft_has_no_placeholder_without_a_value() {
+        let document = "
+swagger: '2.0'
+paths:
+  /notes:
+    post: {parameters: [{in: formData, name: title}]}
+    get: {parameters: [{in: query, name: filter, required: true}]}
+  /notes/{note}: {get: {}}
+  /notes/{note}/tags: {post: {}, get: {}}";
+        let pairs = String::from_iter(
+            openapi::read(document).unwrap().candidates.iter().filter_map(|it| pair(it, "/v1")),
+        );
+        let expected = r#"
+  - create: {post: "/v1/notes", form: {title: "{marker}"}}
+    read: "/v1/notes/{id}""#;
+        assert_eq!(pairs, expected);
     }
 }

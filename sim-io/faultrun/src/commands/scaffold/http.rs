@@ -36,12 +36,13 @@ pub(super) fn draft(folder: &Path, server: &ServiceOutline) -> String {
     let mut text = format!("  http:{}", offer("The server, if several speak HTTP:", &format!("url: {url}")));
     let (mut logins, mut pairs) = (LOGINS.to_owned(), PAIR.to_owned());
     match document(folder) {
-        Some((file, contents, api)) => {
+        Some((file, contents, Ok(api))) => {
             text += &format!("    openapi: {}\n", yaml_text(&format!("./{}", file.display())));
             logins = openapi::login(&contents).map_or(logins, |login| format!("login: {}", flow(&login)));
             let own = api.candidates.iter().filter_map(|it| pair(it, &api.base)).take(MOST_PAIRS);
             pairs = Some(String::from_iter(own)).filter(|own| !own.is_empty()).unwrap_or(pairs);
         }
+        Some((file, _, Err(why))) => text += &comment(&format!("Cannot use {}: {why}", file.display())),
         None => {
             text += &offer("Its OpenAPI document, if a campaign does not find it:", "openapi: /openapi.json")
         }
@@ -51,9 +52,9 @@ pub(super) fn draft(folder: &Path, server: &ServiceOutline) -> String {
     text + &offer("Items to create and read back. Each gets a unique {marker}:", &format!("data:{pairs}"))
 }
 
-/// The outermost one, with its path from `folder` and its text.
-fn document(folder: &Path) -> Option<(PathBuf, String, Api)> {
-    let mut level = vec![folder.to_owned()];
+/// The outermost usable one, or else a broken one, with its path from `folder` and its text.
+fn document(folder: &Path) -> Option<(PathBuf, String, Result<Api, String>)> {
+    let (mut level, mut broken) = (vec![folder.to_owned()], None);
     for _ in 0..LEVELS {
         let mut entries = Vec::from_iter(level.drain(..).flat_map(std::fs::read_dir).flatten().flatten());
         entries.sort_by_key(|entry| entry.path());
@@ -69,13 +70,17 @@ fn document(folder: &Path) -> Option<(PathBuf, String, Api)> {
                 && kind.is_file()
                 && kind.len() <= openapi::MAX_BYTES as u64
                 && let Ok(text) = std::fs::read_to_string(entry.path())
-                && let Ok(api) = openapi::read(&text)
+                && openapi::resembles_document(&text)
             {
-                return Some((entry.path().strip_prefix(folder).ok()?.to_owned(), text, api));
+                let file = entry.path().strip_prefix(folder).ok()?.to_owned();
+                match openapi::read(&text) {
+                    api @ Ok(_) => return Some((file, text, api)),
+                    error => broken = broken.or(Some((file, text, error))),
+                }
             }
         }
     }
-    None
+    broken
 }
 
 /// An item of `data`, unless it needs another item or value first.
@@ -135,6 +140,13 @@ fn flow(value: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_broken_document_is_found_with_its_error() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::write(folder.path().join("openapi.yaml"), "openapi: 3.0.0").unwrap();
+        assert_eq!(document(folder.path()).unwrap().2.unwrap_err(), "it has no `paths`");
+    }
 
     #[test]
     fn a_draft_has_no_placeholder_without_a_value() {

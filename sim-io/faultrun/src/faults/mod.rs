@@ -5,7 +5,7 @@ mod losses;
 mod client_pauses;
 mod early_answers;
 mod early_kill;
-mod requests;
+mod rounds;
 mod first_start;
 mod seed;
 #[cfg(test)]

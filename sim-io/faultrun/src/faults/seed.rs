@@ -5,7 +5,7 @@ use std::sync::Arc;
 use sim_io::simulation::Draws;
 use sim_io::{FaultKind, PlanConfig};
 
-use super::{client_pauses, early_answers, early_kill, first_start, losses, requests};
+use super::{client_pauses, early_answers, early_kill, first_start, losses, rounds};
 use crate::model::Simulation;
 use crate::model::cluster::Test;
 use crate::model::faults::Fault;
@@ -27,10 +27,11 @@ pub(super) fn draw(
             // Calls that change files take a microsecond each.
             config.faults.behind_point_us = draws.pick("calls behind a point", &[10, 100, 1_000]);
             pace().apply(&cluster.test, draws, config);
-            if !cluster.test.load.has_client() {
+            if pace().has_requests {
+                rounds::draw_config(cluster, draws, config);
+            } else if !cluster.test.load.has_client() {
                 favour_restarts(&cluster.test, draws, &mut config.faults);
             }
-            requests::draw_config(cluster, draws, config);
             first_start::draw_config(cluster, draws, config);
         })
         .long_outages_of(Arc::new(move || of_outages.1().longest_outage(&of_outages.0.test)))
@@ -42,7 +43,9 @@ pub(super) fn draw(
             }
             losses::draw_absent_peers(cluster, draws, timeline);
             early_answers::draw(cluster, draws, timeline);
-            requests::draw_faults(cluster, draws, timeline);
+            if pace().has_requests {
+                rounds::draw_faults(cluster, draws, timeline);
+            }
             first_start::draw_power_loss(cluster, timeline);
             if pace().has_stalled {
                 early_kill::draw(cluster, timeline);

@@ -37,6 +37,8 @@ pub(crate) struct Pace {
     /// The services were healthy again after that kill, and a workload was served.
     pub(crate) has_recovered: bool,
     pub(crate) lasting: Lasting,
+    /// The HTTP client or tests use the services. Runs then have their faults in twice the time, to leave room for requests.
+    pub(crate) has_requests: bool,
 }
 
 /// How long faults go on for a workload.
@@ -95,6 +97,7 @@ impl Pace {
             has_stalled: false,
             has_recovered: false,
             lasting: Lasting::default(),
+            has_requests: false,
         }
     }
 
@@ -117,6 +120,9 @@ impl Pace {
         (faults.every_min_ms, faults.every_max_ms) = (gap_ms / 4, gap_ms * 7 / 4);
         faults.lasts_min_us = config.timeout_ms * 1_000 / 200;
         faults.lasts_max_us = config.timeout_ms * 1_000 * draws.pick("longest fault", &[1, 2, 4]);
+        if self.has_requests {
+            faults.lasts_max_us /= 2;
+        }
     }
 
     /// No write shows how long a failover takes, so seeds try several scales. Time in which services only wait is cheap.
@@ -134,6 +140,9 @@ impl Pace {
     fn scaled(mut self, test: &Test, seconds: u64) -> Self {
         self.recovery =
             self.recovery.max(Duration::from_secs(seconds)).max(self.duration / RECOVERIES_PER_RUN);
+        if self.has_requests {
+            self.recovery *= 2;
+        }
         self.duration = duration(test, self.recovery);
         self
     }

@@ -122,7 +122,8 @@ impl Settled {
         if !lessons.has_ended && !std::mem::take(&mut lessons.plan.sites).is_empty() {
             lessons.plan.leave_out("HTTP requests", "a service has failed in the pilot run");
         }
-        let pace = pilot.map(|pilot| pilot.pace);
+        let has_requests = lessons.suite.is_some() || lessons.plan.has_requests();
+        let pace = pilot.map(|pilot| Pace { has_requests, ..pilot.pace });
         Self { installation: None, why_unsettled: None, plan: lessons.plan, suite: lessons.suite, pace }
     }
 }

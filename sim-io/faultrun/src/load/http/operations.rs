@@ -1,6 +1,7 @@
 //! The requests of a run during its faults.
 
 use sim_io::Phase;
+use sim_io::probe::point;
 use sim_io::time::sleep;
 use sim_runtime::rng::{Stream, mix};
 use sim_runtime::{Handle, Owner, select};
@@ -74,7 +75,10 @@ async fn perform(
         Vec::from_iter(client.pages.iter().flat_map(|it| it.chosen.iter().map(|page| (&it.session, page))));
     if !pages.is_empty() && (operation == Operation::Page || client.stores.is_empty()) {
         let (session, page) = stream.pick(&pages);
-        sim_io::probe::point(CALLED);
+        // Otherwise faults aim at writes.
+        if client.stores.is_empty() {
+            point(CALLED);
+        }
         return (false, pages::difference(page, &session.get(&page.path).await).is_none());
     }
     let store = stream.pick(&client.stores);
@@ -123,6 +127,6 @@ fn announce_write(store: &Store<'_>, stream: &mut Stream) {
     let (world, node) = (Handle::current(), **stream.pick(&hosts));
     if world.is_up(node) && !world.is_paused(node) {
         let owner = Owner { node, incarnation: world.incarnation(node) };
-        drop(world.spawn_on(owner, "acknowledged", 0, async { sim_io::probe::point(ACKNOWLEDGED) }));
+        drop(world.spawn_on(owner, "acknowledged", 0, async { point(ACKNOWLEDGED) }));
     }
 }

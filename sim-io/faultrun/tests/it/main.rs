@@ -24,6 +24,7 @@ mod logs;
 mod scaffold;
 mod manual;
 mod help;
+mod http;
 mod matrix;
 mod networks;
 mod own_settings;

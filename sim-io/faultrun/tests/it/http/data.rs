@@ -1,0 +1,98 @@
+//! Correct collections pass with their rules checked, and broken ones fail by the right rule.
+
+use test_needs::needs;
+
+use super::{WEB, assert_lacks, checked, declared, document, outage, replay, web, with_kill, with_late_kill};
+use crate::project::Project;
+
+/// No configuration: the server has a document.
+fn documented(options: &str, names: &[&str]) -> Project {
+    web(&format!("document {options}"), "").with("openapi.json", &document(names))
+}
+
+#[needs(python3)]
+#[test]
+fn lists_are_read_to_their_last_page() {
+    let names = ["link", "next", "offset", "page", "cursor", "capped"].map(|word| format!("listed-{word}"));
+    let project = documented("chunked", &names.each_ref().map(String::as_str));
+    // Each seed uses three collections. A page is too short for a collection to be kept.
+    let runs = [1, 2].map(|seed| replay(&project, &outage(&project, seed, WEB, 3..4)).expect(0, &[]).stdout);
+    for name in names {
+        let line = format!("checked: POST /api/{name}: created items stay, once\n");
+        assert_eq!(runs.concat().matches(&line).count(), 1, "{name}: {}", runs.concat());
+    }
+}
+
+#[needs(python3)]
+#[test]
+fn soft_deletes_caches_and_reused_ids_pass() {
+    with_kill(&documented("", &["soft", "cached", "reused"]), WEB)
+        .expect(0, &[&checked("soft"), &checked("cached"), &checked("reused")]);
+}
+
+#[needs(python3)]
+#[test]
+fn status_202_and_an_error_with_status_200_acknowledge_nothing() {
+    let project = documented("", &["queued", "busy"]);
+    replay(&project, &outage(&project, 1, WEB, 0..1)).expect(0, &[&checked("queued"), &checked("busy")]);
+}
+
+#[needs(python3)]
+#[test]
+fn parents_are_created_first_and_sessions_are_left_out() {
+    let ended = with_kill(&documented("", &["books/{book}/notes", "books", "sessions"]), WEB)
+        .expect(0, &[&checked("books"), &checked("books/{book}/notes"), "not checked: POST /api/sessions"]);
+    assert_lacks(&ended, &["/api/sessions: created"]);
+}
+
+#[needs(python3)]
+#[test]
+fn rate_limits_are_awaited() {
+    for options in ["limit", "limit retry-after"] {
+        let ended = with_kill(&documented(options, &["notes"]), WEB).expect(0, &[&checked("notes")]);
+        assert_lacks(&ended, &["not checked: GET", "rate limit", "refused"]);
+    }
+}
+
+#[needs(python3)]
+#[test]
+fn a_rate_limit_hides_no_loss() {
+    with_late_kill(&documented("limit", &["lost"])).expect(1, &["POST /api/lost: a created item is lost"]);
+}
+
+#[needs(python3)]
+#[test]
+fn items_that_expire_are_a_note() {
+    let project = web("", &format!("operations: 10, settle: 1s, http: {{data: [{}]}}", declared("expiring")));
+    replay(&project, &outage(&project, 1, WEB, 3..30)).expect(
+        0,
+        &["items of POST /api/expiring were missing, but a new one expired as soon", "not checked: "],
+    );
+}
+
+#[needs(python3)]
+#[test]
+fn each_broken_rule_is_named_with_its_requests() {
+    let failures = [
+        ("lost-reused", "a created item is lost", "curl 'http://web:8000/api/lost-reused/"),
+        ("duplicated-page", "a created item is duplicated", "curl 'http://web:8000/api/duplicated-page'"),
+        ("unreadable", "a created or listed item cannot be read", "its file is missing"),
+        ("undone-cached", "an update is undone", "curl -X PATCH"),
+        ("back", "a deleted item is back", "curl -X DELETE"),
+    ];
+    for failures in failures.chunks(3) {
+        let data = Vec::from_iter(failures.iter().map(|it| declared(it.0))).join(", ");
+        let mut ended = with_late_kill(&web("", &format!("settle: 1s, http: {{data: [{data}]}}")));
+        for (name, failure, evidence) in failures {
+            ended = ended.expect(1, &[&format!("POST /api/{name}: {failure}"), evidence, r#""title":"frq1"#]);
+        }
+        assert_eq!(ended.stdout.matches("; this concerns").count(), failures.len(), "{}", ended.stdout);
+    }
+}
+
+#[needs(python3)]
+#[test]
+fn a_server_that_drops_all_writes_is_stuck() {
+    with_late_kill(&web("", &format!("operations: 10, http: {{data: [{}]}}", declared("dropped"))))
+        .expect(1, &["stuck", "POST /api/dropped at web-1:8000 is accepted, but the item does not appear"]);
+}

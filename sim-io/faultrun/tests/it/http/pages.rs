@@ -1,0 +1,81 @@
+//! The ports and pages that are found with no configuration.
+
+use test_needs::needs;
+
+use super::{DB, WEB, assert_lacks, stack, web, web_with_database, with_kill};
+
+#[needs(python3)]
+#[test]
+fn links_are_checked_and_other_protocols_come_to_no_harm() {
+    let services = "
+  web: {command: SERVER}
+  stores: {command: DATABASE 7000 stores, ports: [7000]}
+  exits: {command: DATABASE 7001}";
+    let ended = with_kill(&stack(services, ""), DB).expect(
+        0,
+        &[
+            "checked: 3 pages of web-1:8000 must answer as before: /, /about, /admin\n",
+            "not checked: stores-1:7000: a request for `/` gets no answer in HTTP",
+            "not checked: stored data, since no request writes any",
+        ],
+    );
+    assert_lacks(&ended, &["invalid", "first start"]);
+}
+
+#[needs(python3)]
+#[test]
+fn a_server_or_one_of_its_workers_that_never_reconnects_is_stuck() {
+    for options in ["", "workers"] {
+        with_kill(&web_with_database(options, ""), DB).expect(
+            1,
+            &[
+                "stuck",
+                "at web-1:8000 gets status 500; it had status 200 before",
+                "curl 'http://web:8000/",
+                "no database",
+            ],
+        );
+    }
+}
+
+#[needs(python3)]
+#[test]
+fn a_page_that_fails_with_status_200_is_stuck() {
+    for (option, difference) in
+        [("error-page", "Database error"), ("redirect", "/new"), ("media-type", "application/json")]
+    {
+        with_kill(&web(option, "operations: 4"), WEB)
+            .expect(1, &["stuck", "GET /about at web-1:8000 gets", difference]);
+    }
+}
+
+#[needs(python3)]
+#[test]
+fn a_server_with_only_errors_is_no_pass_unless_requests_are_off() {
+    let warning = "web-1:8000 answers only with errors (5xx), even without faults";
+    web("failing", "").run("campaign --seeds 1 --faults none").expect(3, &[warning, "no database"]);
+    let ended = web("failing", "http: false")
+        .run("campaign --seeds 1 --faults none")
+        .expect(0, &["not checked: answers"]);
+    assert_lacks(&ended, &["web-1:8000"]);
+}
+
+#[needs(python3)]
+#[test]
+fn an_installer_and_a_login_are_named() {
+    let services = "
+  new: {command: SERVER installer}
+  site: {command: SERVER form}
+  api: {command: SERVER token}";
+    stack(services, "operations: 6").run("campaign --seeds 1 --faults none").expect(
+        0,
+        &[
+            "warning: the application at new-1:8000: it shows only its installer",
+            "warning: the application at site-1:8000: it shows only its login",
+            "warning: the application at api-1:8000: it shows only its login",
+            "checked: 1 page of new-1:8000",
+            "checked: 1 page of site-1:8000",
+            "checked: 1 page of api-1:8000",
+        ],
+    );
+}

@@ -1,0 +1,122 @@
+//! The keys of `http`, their errors, and the draft of `faultrun init`.
+
+use test_needs::needs;
+
+use super::{PASSWORD, SERVER, assert_lacks, checked, declared, document, stack, web};
+use crate::project::Project;
+
+const CALM_RUN: &str = "campaign --seeds 1 --faults none";
+
+#[needs(python3)]
+#[test]
+fn the_keys_refer_to_the_server_of_url() {
+    let services = "
+  other: {command: SERVER, ports: [8000]}
+  web: {command: SERVER host}";
+    let keys = "operations: 10, http: {url: 'http://web:8000', headers: {Host: shop.test}, openapi: spec.json, \
+        pages: [/unlinked], skip: [/adm, /api/drafts]}";
+    let project = stack(services, keys).with("spec.json", &document(&["notes", "drafts"]));
+    let ended = project.run(CALM_RUN).expect(
+        0,
+        &[
+            "4 pages of web-1:8000 must answer as before: /unlinked, /, /about, /api/notes\n",
+            "2 pages of other-1:8000 must answer as before: /, /about\n",
+            "each run plans 10 requests",
+            &checked("notes"),
+        ],
+    );
+    assert_lacks(&ended, &["/api/drafts"]);
+}
+
+#[needs(python3)]
+#[test]
+fn data_replaces_a_document_unless_that_is_named() {
+    for (key, count) in [("", "1 collection "), ("openapi: /openapi.json", "2 collections")] {
+        web("document", &format!("operations: 4, http: {{data: [{}], {key}}}", declared("own")))
+            .with("openapi.json", &document(&["notes"]))
+            .run(CALM_RUN)
+            .expect(0, &[count, &checked("own")]);
+    }
+}
+
+#[needs(python3)]
+#[test]
+fn invalid_sections_are_refused() {
+    for (section, error) in [
+        ("maybe", "expected `false`, or keys such as `url`"),
+        ("{logn: /login}", "`login`"),
+        ("{url: 'https://web'}", "without TLS or a path"),
+        ("{url: 'http://wep:8000'}", "`web`"),
+        ("{openapi: missing.json}", "missing.json"),
+        ("{openapi: server.py}", "expected OpenAPI 3 or Swagger 2"),
+        ("{pages: [about]}", "expected a path such as /notes"),
+        ("{headers: {'A B': c}}", "invalid header `A B`"),
+        ("{login: {basic: ann}}", "`basic` has no colon"),
+        ("{login: {page: /login}}", "`page` needs `form`"),
+        ("{login: {post: /login, token: '$['}}", "expected a JSON path"),
+        ("{setup: [{get: /a, post: /a}]}", "a request has one of the keys"),
+        ("{setup: [{post: /a, json: {}, body: b}]}", "only one of `json`, `body` and `form`"),
+        ("{setup: ['/books/{book}']}", "`{book}` has no value"),
+        ("{setup: [{post: /a, save: {id: $.id}}]}", "`{id}` is a placeholder of `data`"),
+        ("{data: [{create: /a, list: /a}]}", "no `create` with `{marker}`"),
+        ("{data: [{create: '/a/{marker}'}]}", "no `read` or `list`"),
+        ("{data: [{create: '/a/{marker}', list: /a, update: /a}]}", "no `{value}` in its `update`"),
+        ("{pages: [/]}, tests: 'true'", "`tests`"),
+    ] {
+        web("", &format!("http: {section}")).run(CALM_RUN).expect(2, &["cluster.yaml:3", error]);
+    }
+}
+
+#[needs(python3)]
+#[test]
+fn a_declared_request_that_does_not_work_is_an_error() {
+    let data = |old: &str, new: &str| format!("data: [{}]", declared("notes").replace(old, new));
+    for (keys, error) in [
+        ("url: 'http://web:8001'", "`url` fails"),
+        ("pages: [/typo]", "an item of `pages` fails"),
+        ("openapi: /typo", "`openapi` fails"),
+        ("setup: [/typo]", "a request of `setup` fails"),
+        ("setup: [{post: /signup, save: {user: $.id}}]", "an answer without `$.id`"),
+        (&data("post: '/api", "post: '/typo"), "a create gets status 404"),
+        (&data("read: '/api", "read: '/typo"), "/typo/notes/"),
+        (&data("patch: '/api", "patch: '/typo"), "/typo/notes/"),
+    ] {
+        web("", &format!("http: {{{keys}}}")).run(CALM_RUN).expect(2, &[error, "curl"]);
+    }
+}
+
+fn compose(options: &str) -> Project {
+    Project::empty()
+        .with(
+            "compose.yaml",
+            &format!("services:\n  web: {{command: {SERVER} {options}, ports: ['80:8000']}}"),
+        )
+        .with("server.py", include_str!("server.py"))
+}
+
+/// Removes the comment signs from the lines of the draft that begin with one of the `keys`, and from all nested lines.
+fn uncommented(project: Project, keys: &[&str]) -> Project {
+    keys.iter().chain(&["  "]).fold(project, |project, key| project.edited(&format!("# {key}"), key))
+}
+
+#[needs(python3)]
+#[test]
+fn the_draft_runs_as_it_is_and_uncommented() {
+    let project = compose("token signup");
+    project.run("init").expect(0, &["wrote cluster.yaml"]);
+    project.run(CALM_RUN).expect(0, &["it shows only its login"]);
+    uncommented(project, &["url:", "login: {post", "setup:", "data:"])
+        .edited("PASSWORD", PASSWORD)
+        .edited("/notes", "/api/notes")
+        .run(CALM_RUN)
+        .expect(0, &[&checked("notes")]);
+}
+
+#[needs(python3)]
+#[test]
+fn the_draft_has_the_requests_of_a_document_in_the_project() {
+    let project = compose("").with("openapi.json", &document(&["books"]));
+    project.run("init").expect(0, &[]);
+    project.run(CALM_RUN).expect(0, &[&checked("books")]);
+    uncommented(project, &["setup:", "data:"]).run(CALM_RUN).expect(0, &["1 collection ", &checked("books")]);
+}

@@ -1,0 +1,70 @@
+//! A team's own tests, which never retry, in `tests` and in `client`.
+
+use test_needs::needs;
+
+use super::{DB, WEB, assert_lacks, outage, replay, web, web_with_database, with_kill};
+
+const PASSED: &str = "checked: the tests pass after the faults";
+const FAILED: &str = "the test `suite.py::test_notes` fails";
+
+fn suite(key: &str, arguments: &str) -> String {
+    format!("{key}: python3 -IS /cluster/suite.py {arguments}")
+}
+
+#[needs(python3)]
+#[test]
+fn tests_may_fail_during_the_faults() {
+    let ended = with_kill(&web("", &suite("tests", "notes 0.5")), WEB)
+        .expect(0, &["the tests failed during the faults", PASSED]);
+    assert_lacks(&ended, &["must answer as before"]);
+}
+
+#[needs(python3)]
+#[test]
+fn the_leftovers_of_an_interrupted_test_are_a_note() {
+    let project = web("", &suite("tests", "unique 4"));
+    let ended = replay(&project, &outage(&project, 1, WEB, 2..6))
+        .expect(0, &["after an interrupted test, `suite.py::test_notes` kept failing"]);
+    assert_lacks(&ended, &[PASSED]);
+}
+
+#[needs(python3)]
+#[test]
+fn tests_that_pass_only_once_run_after_the_faults() {
+    with_kill(&web("", &suite("tests", "unique 0 untidy")), WEB)
+        .expect(0, &["they do not pass twice in a row", PASSED]);
+}
+
+#[needs(python3)]
+#[test]
+fn tests_must_pass_without_faults() {
+    web("failing", &suite("tests", "notes 0"))
+        .run("campaign --seeds 1")
+        .expect(2, &[FAILED, "assert 500 == 201"]);
+}
+
+#[needs(python3)]
+#[test]
+fn an_outage_that_a_restart_cures_is_a_failure() {
+    with_kill(&web_with_database("", &suite("tests", "notes 0.5")), DB)
+        .expect(1, &[FAILED, "assert 500 == 201", "the tests pass after a restart of all services"]);
+}
+
+#[needs(python3)]
+#[test]
+fn any_failure_counts_in_a_seed_without_tests_during_its_faults() {
+    let project = web("", &suite("tests", "dropped 0"));
+    let mut timelines = (1..=3).map(|seed| outage(&project, seed, WEB, 3..4));
+    let timeline = timelines.find(|it| it["config"]["parameters"]["requests"].is_null()).unwrap();
+    replay(&project, &timeline)
+        .expect(1, &[FAILED, "assert 404 == 200", "no test was interrupted by a fault"]);
+}
+
+#[needs(python3)]
+#[test]
+fn tests_in_client_may_lose_their_connection_but_not_fail_an_assertion() {
+    let project = web("", &format!("clients: 1, {}", suite("client", "lost 10")));
+    replay(&project, &outage(&project, 1, WEB, 3..15))
+        .expect(0, &["ran again since a fault had cut them off"]);
+    with_kill(&project, WEB).expect(1, &["the client's exit status", "assert 404 == 200"]);
+}

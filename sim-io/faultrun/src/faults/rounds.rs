@@ -14,6 +14,7 @@ use sim_io::FaultKind::{self, *};
 use sim_io::NodeId;
 use sim_io::fs::FSYNC_IN_FLIGHT;
 use sim_io::nemesis::{Links, PlannedFault, Target, When, faults};
+use sim_io::net::TcpConfig;
 use sim_io::simulation::{Draws, SimulationTimeline};
 use sim_runtime::rng::Stream;
 
@@ -21,6 +22,7 @@ use crate::load::{ACKNOWLEDGED, CALLED};
 use crate::model::parameters::Requests;
 use crate::model::prepared::Prepared;
 use crate::model::{Parameters, SimulationConfig, pace};
+use crate::services::devices::usual_network;
 
 /// Seeds 2, 5, 8 and so on run no tests during their faults; see `load::tests`.
 const SEEDS_PER_UNDISTURBED_TESTS: u64 = 3;
@@ -36,6 +38,9 @@ fn turn_of(seed: u64) -> Option<u64> {
 pub(super) fn draw_config(cluster: &Prepared, draws: &Draws, config: &mut SimulationConfig) {
     let duration = pace::duration(&cluster.test, Duration::from_millis(config.timeout_ms));
     let from_ms = config.faults.heal_at_ms.saturating_sub(duration.as_millis() as u64);
+    // With shorter waits, TCP gives up in a partition of seconds, and leaves a connection half open that Linux would close.
+    let TcpConfig { rto_min_ms, rto_max_ms, syn_retry_ms, .. } = usual_network().tcp;
+    config.network.tcp = TcpConfig { rto_min_ms, rto_max_ms, syn_retry_ms, ..config.network.tcp };
     config.operations = match cluster.suite {
         Some(suite) if suite.is_repeatable && draws.seed() % SEEDS_PER_UNDISTURBED_TESTS != 2 => suite.rounds,
         Some(_) => return,
@@ -90,7 +95,12 @@ fn victims(cluster: &Prepared, config: &SimulationConfig, stream: &mut Stream) -
     stream.shuffle(&mut hosts);
     hosts.sort_by_key(|host| {
         let is_reached = cluster.hosts_of(host.service).any(|other| reached.contains(&other.node));
-        (!is_reached, cluster.dependencies_of(host.service).len(), host.service)
+        let is_server = cluster
+            .plan
+            .sites
+            .iter()
+            .any(|site| cluster.hosts_of(host.service).any(|it| it.node == site.server.node));
+        (!is_reached, cluster.dependencies_of(host.service).len(), is_server, host.service)
     });
     hosts.dedup_by_key(|host| host.service);
     hosts.iter().map(|host| vec![host.node]).chain((lasting.len() > 1).then(|| lasting.clone())).collect()

@@ -89,7 +89,7 @@ async fn watch_recovery(context: Context) {
                 0 => context.source_of_patience().to_owned(),
                 seconds => format!("{}, and {seconds} s for the client", context.source_of_patience()),
             };
-            (obstacle, of_load, source, devices::slow_settings(services))
+            (obstacle, of_load, source, devices::slow_settings(services).filter(|_| !test.load.learns()))
         },
     };
     let mut notes = status::absent(services);

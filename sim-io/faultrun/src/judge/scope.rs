@@ -19,7 +19,10 @@ pub(super) fn report(services: &Services, spared: &[NodeId]) {
     if let Some(why) = &cluster.why_unsettled {
         not_checked(&format!("a settled installation, so each seed has made the first start: {why}"));
     }
-    if matches!(cluster.test.load, Load::None | Load::Http(_)) && !has_requests {
+    if matches!(cluster.test.load, Load::None | Load::Http(_))
+        && !has_requests
+        && cluster.plan.failing.is_none()
+    {
         let what = if cluster.test.check.is_some() {
             "answers during the faults"
         } else {

@@ -34,7 +34,7 @@ impl Steps for Program {
             && context.clients().count() == 1
             && peers::has_had_fault(&context.services)
         {
-            note("tests in `client`, which belong under `tests`, ran again since a fault had cut them off");
+            note("the tests in `client` belong under `tests`: a fault cut them off, so they ran again");
             me.until(Phase::Recovery).await;
             context.services.all_hosts_healthy().await;
             return tests.finish().await;

@@ -137,7 +137,10 @@ impl Pace {
         self
     }
 
-    fn scaled(mut self, test: &Test, seconds: u64) -> Self {
+    fn scaled(mut self, test: &Test, mut seconds: u64) -> Self {
+        if self.has_requests {
+            seconds = seconds.min(self.affordable.as_secs() / u64::from(2 * RECOVERIES_PER_RUN)).max(1);
+        }
         self.recovery =
             self.recovery.max(Duration::from_secs(seconds)).max(self.duration / RECOVERIES_PER_RUN);
         if self.has_requests {

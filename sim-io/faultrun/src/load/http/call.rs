@@ -87,8 +87,12 @@ impl Call {
             json @ Value::Object(_) => masked_json("", json).to_string().chars().take(200).collect(),
             _ => answer.excerpt(),
         });
+        let is_empty = self.status() == Some(200) && self.outcome.as_ref().is_ok_and(|it| it.text.is_empty());
+        let excerpt = if is_empty { "(empty)".to_owned() } else { excerpt };
         let (seconds, colon) = (self.sent_ns as f64 / 1e9, if excerpt.is_empty() { "" } else { ": " });
-        format!("at {seconds:.3} s: {}\n    {}{colon}{excerpt}", curl(&self.shown), self.result())
+        let is_redirected = self.outcome.as_ref().is_ok_and(|answer| answer.path != self.shown.path);
+        let follow = if is_redirected { " -L" } else { "" };
+        format!("at {seconds:.3} s: {}{follow}\n    {}{colon}{excerpt}", curl(&self.shown), self.result())
     }
 }
 

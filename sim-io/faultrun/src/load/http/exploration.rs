@@ -16,10 +16,11 @@ use super::{NEEDS_LOGIN, document, ports, refusal, setup};
 use crate::load::Context;
 use crate::model::cluster::Cluster;
 use crate::model::http::plan::{Page, Plan, Site};
-use crate::model::http::{Http, has_word, may_harm};
+use crate::model::http::request::Request;
+use crate::model::http::{Http, Server, has_word, may_harm};
 
-/// Of one server: so many links and so many operations are tried, and so many pages are kept.
-const MOST_TRIED: usize = 24;
+/// Of one server: so many links and so many operations are tried, depending on their cost, and so many pages are kept.
+const MOST_TRIED: (usize, usize) = (10, 40);
 const MOST_PAGES: usize = 24;
 const MAX_PAGE_BYTES: usize = 1 << 20;
 /// A server can answer 5xx while it starts. It has this time, and `start_timeout` while waiting is cheap.
@@ -52,8 +53,12 @@ pub(super) async fn run(context: &Context, http: &Http, plan: &mut Plan) -> Resu
         plan.sites.push(site);
     }
     // A standby answers 503 where its primary serves.
-    failing.retain(|(server, _)| {
-        plan.sites.iter().all(|site| !site.server.may_replace(server, cluster) || site.pages.is_empty())
+    failing.retain(|(server, call)| {
+        call.status() != Some(503)
+            || plan
+                .sites
+                .iter()
+                .all(|site| !site.server.may_replace(server, cluster) || site.pages.is_empty())
     });
     plan.failing = failing.first().map(|(server, call)| {
         let sentence =
@@ -64,7 +69,8 @@ pub(super) async fn run(context: &Context, http: &Http, plan: &mut Plan) -> Resu
             Details::new(sentence).notes([call.note()]).notes(context.services.last_lines(server.node));
         details.advice([advice.to_owned()]).to_string()
     });
-    keep_pages_of_all_replicas(cluster, plan);
+    let broken = Vec::from_iter(failing.iter().map(|(server, _)| (*server).clone()));
+    keep_pages_of_all_replicas(cluster, &broken, plan);
     Ok(())
 }
 
@@ -94,8 +100,9 @@ async fn explore(
     }
     let api = document::find(session, http.document.as_ref().filter(|_| site.is_main), plan).await?;
     // A proxy, its backend and their replicas have one document.
-    let is_new =
-        |name: &String| plan.sites.iter().flat_map(|it| &it.candidates).all(|other| other.name != *name);
+    let is_new = |name: &String| {
+        plan.sites.iter().flat_map(|it| &it.candidates).chain(&http.data).all(|other| other.name != *name)
+    };
     if http.data.is_empty() || http.document.is_some() {
         let is_wanted = |name: &String| !session.skips(name.split_once(' ').unwrap_or_default().1);
         site.candidates
@@ -107,11 +114,18 @@ async fn explore(
     }
     let links = root.as_ref().map(|root| links_of(session, root)).unwrap_or_default();
     let mut calls = Vec::from_iter(root.map(|call| ("/".to_owned(), call)));
-    for path in links.into_iter().take(MOST_TRIED).chain(api.pages.into_iter().take(MOST_TRIED)) {
-        if !may_harm(&path) && !session.skips(&path) && calls.iter().all(|(other, _)| *other != path) {
-            let call = session.get(&path).await;
-            calls.push((path, call));
+    for paths in [links, api.pages] {
+        let (budget, known) = (Waiting::endless(session.context), calls.len());
+        for path in paths.into_iter().filter(|path| !may_harm(path) && !session.skips(path)) {
+            let most = if budget.is_cheap() { MOST_TRIED.1 } else { MOST_TRIED.0 };
+            if calls.len() < known + most && calls.iter().all(|(other, _)| *other != path) {
+                let call = session.get(&path).await;
+                calls.push((path, call));
+            }
         }
+    }
+    if site.is_main && http.login.steps.is_empty() && !http.login.is_empty() && http.data.is_empty() {
+        check_credentials(session, &calls, &site.pages).await?;
     }
     calls.retain(|(path, _)| !session.declares(path));
     choose_pages(session, &calls, site, plan);
@@ -121,6 +135,23 @@ async fn explore(
     let serves =
         site.pages.iter().any(|page| page.usual.is_success()) || site.is_main && !http.data.is_empty();
     Ok(error.filter(|_| !serves))
+}
+
+/// Fixed credentials are wrong if a page refuses them, and none needs them.
+async fn check_credentials(
+    session: &Session<'_>,
+    calls: &[(String, Call)],
+    declared: &[Page],
+) -> Result<(), Details> {
+    let Some((_, refused)) = calls.iter().find(|(_, call)| call.status() == Some(401)) else { return Ok(()) };
+    let open = calls.iter().filter(|(_, call)| call.success().is_some()).map(|(path, _)| path);
+    for path in declared.iter().map(|page| &page.path).chain(open) {
+        if session.send_without_login(&Request::get(path)).await.success().is_none() {
+            return Ok(());
+        }
+    }
+    Err(refusal("the login", refused)
+        .advice(["if it is not meant for this path, add that to `skip`".to_owned()]))
 }
 
 async fn when_started(session: &Session<'_>, path: &str) -> Call {
@@ -212,11 +243,13 @@ fn is_installer(root: &Call) -> bool {
 }
 
 /// What only some replicas answer depends on their roles, which faults change.
-fn keep_pages_of_all_replicas(cluster: &Cluster, plan: &mut Plan) {
+fn keep_pages_of_all_replicas(cluster: &Cluster, broken: &[Server], plan: &mut Plan) {
     let (all, mut dropped) = (plan.sites.clone(), Vec::new());
     for Site { server, pages, .. } in &mut plan.sites {
         let is_rival = |other: &&Site| {
-            let is_standby = !other.pages.iter().any(|page| page.usual.is_success());
+            let is_standby =
+                other.pages.iter().all(|page| page.usual.status / 100 == 3 || page.usual.status == 429)
+                    && !broken.contains(&other.server);
             other.server.is_replica_of(server, cluster)
                 || is_standby && other.server.may_replace(server, cluster)
         };

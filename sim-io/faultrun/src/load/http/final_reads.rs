@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use sim_io::Category;
-use sim_io::time::{Instant, sleep};
+use sim_io::time::sleep;
 use sim_runtime::details::Details;
 
 use super::item::{Anomaly, Item, State};
 use super::store::{Reading, Store, Suspect};
 use super::waiting::Waiting;
-use super::{await_as, history, note, pause_after};
+use super::{await_as, history, note};
 use crate::load::Context;
 use crate::services::give_up;
 use crate::services::state::since;
@@ -24,14 +24,15 @@ const LOOKS: usize = 8;
 
 /// Returns when a new item is visible; until then, the time limits of the run apply. `None` if the server refuses it.
 pub(super) async fn until_accepted(store: &Store<'_>) -> Option<Item> {
-    let (began, session, name) = (Instant::now(), &store.session, &store.collection.name);
+    let (waiting, session, name) =
+        (Waiting::endless(store.session.context), &store.session, &store.collection.name);
     let mut accepted = Vec::new();
     while !session.is_gone() {
         let item = store.create(0).await;
         let call = item.writes[0].call.clone();
         let request = if call.is_preliminary { format!("a request before {name}") } else { name.clone() };
         if call.is_throttled()
-            || !call.is_accepted() && !call.is_outage() && !call.is_preliminary && began.elapsed() > REFUSAL
+            || !call.is_accepted() && !call.is_outage() && !call.is_preliminary && waiting.elapsed() > REFUSAL
         {
             note(&format!("{name} was refused with {} while no fault occurred", call.result()));
             return None;
@@ -60,7 +61,7 @@ pub(super) async fn until_accepted(store: &Store<'_>) -> Option<Item> {
                     details.clone().notes(read.map(|it| it.note())),
                 );
             }
-            sleep(pause_after(began).max(store.collection.lag / 4)).await;
+            sleep(waiting.short_pause().max(store.collection.lag / 4)).await;
         }
         if !call.is_outage() {
             session.log_out();

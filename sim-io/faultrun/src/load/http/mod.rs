@@ -35,10 +35,9 @@ pub(crate) mod history;
 pub(crate) mod scope;
 
 use std::rc::Rc;
-use std::time::Duration;
 
 use futures::future::join_all;
-use sim_io::time::{Instant, sleep};
+use sim_io::time::sleep;
 use sim_io::{Category, Phase};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
@@ -206,11 +205,6 @@ fn await_as(session: &Session<'_>, cause: String, details: Details) {
         details: details.on(node).notes(context.services.last_lines(node)),
     };
     context.state.change_quietly(|state| state.awaited = Some(obstacle));
-}
-
-/// Five minutes have about 70 attempts. Each dead connection of a pool can fail one.
-fn pause_after(began: Instant) -> Duration {
-    Duration::from_millis(500).max(began.elapsed() / 16)
 }
 
 fn note_rate_limit() {

@@ -9,7 +9,9 @@ use sim_runtime::rng::Stream;
 
 use super::call::Call;
 use super::session::Session;
-use super::{await_as, note, pause_after};
+use super::waiting::Waiting;
+use super::{await_as, note};
+use crate::load::retry_pause;
 use crate::model::http::plan::{Page, Site};
 
 /// Of each server, besides those of the file.
@@ -18,6 +20,7 @@ const PAGES_PER_RUN: usize = 6;
 pub(super) const STREAK: usize = 8;
 /// A server that starts can give any answer for this long.
 const START: Duration = Duration::from_secs(60);
+const START_POLL: Duration = Duration::from_millis(500);
 
 pub(super) struct Pages<'a> {
     pub(super) session: Rc<Session<'a>>,
@@ -64,14 +67,15 @@ impl<'a> Pages<'a> {
                     );
                     break;
                 }
-                sleep(pause_after(began)).await;
+                sleep(retry_pause(START_POLL, began.elapsed())).await;
             }
         }
     }
 
     /// Returns when all pages, and at least `streak` requests in a row, have answered as before.
     pub(super) async fn until_recovered(&self, streak: usize) {
-        let (began, mut pages) = (Instant::now(), self.chosen.iter().cycle().peekable());
+        let (waiting, mut pages) =
+            (Waiting::endless(self.session.context), self.chosen.iter().cycle().peekable());
         let mut right = 0;
         while let Some(page) = pages.peek()
             && right < streak.max(self.chosen.len())
@@ -81,7 +85,7 @@ impl<'a> Pages<'a> {
                 Some(call) if call.is_throttled() => return super::note_rate_limit(),
                 Some(_) => {
                     right = 0;
-                    sleep(pause_after(began)).await;
+                    sleep(waiting.short_pause()).await;
                 }
                 None => {
                     right += 1;

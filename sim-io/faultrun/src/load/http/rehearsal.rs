@@ -26,8 +26,8 @@ const MOST_TRIALS: usize = 32;
 /// So many trials share their waits.
 const TRIALS_AT_ONCE: usize = 4;
 
-/// A run has as many operations as cost so many system calls, which take 2 to 5 s, within these bounds.
-const CALLS_OF_OPERATIONS: u64 = 50_000;
+/// A run has as many operations as cost so many system calls, which take 2 to 10 s, within these bounds.
+const CALLS_OF_OPERATIONS: u64 = 30_000;
 const OPERATIONS: (u64, u64) = (20, 60);
 /// The items that a run creates before and after the faults.
 pub(super) const FURTHER_ITEMS: usize = 4;
@@ -120,7 +120,9 @@ async fn trials<'a>(
                     stores.push(store);
                 }
                 Err(Rejection { reason, calls }) if is_declared => {
-                    let details = Details::new(format!("{name} in `data` does not work: {reason}"));
+                    let details = Details::new(
+                        format!("{name} in `data` does not work: {reason}").replace(" without faults", ""),
+                    );
                     return Err(details.notes(calls.iter().map(|call| call.note())));
                 }
                 Err(Rejection { reason, calls }) => {

@@ -138,6 +138,12 @@ impl<'a> Session<'a> {
         self.logged_in.set(None);
     }
 
+    /// The runs that follow the set-up do not have its cookies.
+    pub(super) fn forget_cookies(&self) {
+        self.cookies.take();
+        self.log_out();
+    }
+
     fn login_steps(&self) -> &'a [Request] {
         self.declared.map_or(&[], |http| &http.login.steps)
     }

@@ -29,6 +29,7 @@ pub(super) async fn run(session: &Session<'_>, http: &Http) -> Result<(), Detail
             first.get_or_insert(call);
         }
     }
+    session.forget_cookies();
     Ok(())
 }
 

@@ -37,6 +37,8 @@ pub(super) struct Trial<'a> {
     candidate: Candidate,
     /// The rules that are left out, each with the reason.
     pub(super) gaps: Vec<(&'static str, String)>,
+    /// The first read, list, update or delete that the server has refused.
+    refused: Option<Rc<Call>>,
 }
 
 fn rejection(reason: impl ToString, calls: impl IntoIterator<Item = Rc<Call>>) -> Rejection {
@@ -56,7 +58,8 @@ impl<'a> Trial<'a> {
             paging: candidate.paging.clone(),
             ..Collection::default()
         };
-        let mut trial = Self { store: Store::new(session, collection), candidate, gaps: Vec::new() };
+        let mut trial =
+            Self { store: Store::new(session, collection), candidate, gaps: Vec::new(), refused: None };
         trial.check_placeholders()?;
         _ = trial.store.listing(&[]).await;
         trial.try_creates().await?;
@@ -68,7 +71,10 @@ impl<'a> Trial<'a> {
         trial.store.collection.update = trial.try_change(&items[1], &updates, State::Updated).await;
         trial.store.collection.delete = trial.try_change(&items[2], &deletes, State::Absent).await;
         trial.store.items.borrow_mut().truncate(1);
-        Ok(trial)
+        match trial.refused.take().filter(|_| trial.candidate.is_declared) {
+            Some(call) => Err(rejection(call.sentence(), [items[0].writes[0].call.clone(), call])),
+            None => Ok(trial),
+        }
     }
 
     fn items(&self) -> Vec<Item> {
@@ -146,6 +152,8 @@ impl<'a> Trial<'a> {
             }
             lag = waiting.elapsed();
         }
+        self.refused =
+            [&read, &list].into_iter().flatten().flatten().find(|call| !call.is_accepted()).cloned();
         let collection = &mut self.store.collection;
         for (view, failed, rule) in
             [(&mut collection.read, &read, "the read"), (&mut collection.list, &list, "the list")]
@@ -276,9 +284,11 @@ impl<'a> Trial<'a> {
         if item.ids.is_empty() && request.has(ID) {
             return Err("the answer to a create has no id".to_owned());
         }
-        let call = self.store.session.send(request, &item.values(effect)).await;
-        let answer = call.answer().filter(|_| call.is_accepted());
-        let answer = answer.ok_or_else(|| format!("it gets {} without faults", call.result()))?;
+        let call = Rc::new(self.store.session.send(request, &item.values(effect)).await);
+        let Some(answer) = call.answer().filter(|_| call.is_accepted()) else {
+            self.refused.get_or_insert(call.clone());
+            return Err(format!("it gets {} without faults", call.result()));
+        };
         let states = self.states_after(item, &call, effect).await;
         let (collection, receipt) = (&mut self.store.collection, answer.receipt(&item.marker));
         if !states.contains(&Some(Some(effect))) {

@@ -29,11 +29,27 @@ impl<'a> Waiting<'a> {
         self.began.elapsed()
     }
 
+    /// For a wait that the time limits of the run end.
+    pub(super) fn endless(context: &'a Context) -> Self {
+        Self::new(context, Duration::MAX, Duration::MAX)
+    }
+
+    pub(super) fn is_cheap(&self) -> bool {
+        work(self.context.run.processes()) < self.calls_before + AFFORDABLE_CALLS
+    }
+
+    /// Five minutes have 20 to 70 of these. Each dead connection of a pool can fail one attempt.
+    pub(super) fn short_pause(&self) -> Duration {
+        let pause = self.elapsed() / if self.is_cheap() { 16 } else { 3 };
+        pause.min(self.context.patience() / 10).max(FIRST_PAUSE * 2)
+    }
+
     /// Returns false if the time is over.
     pub(super) async fn pause(&self) -> bool {
-        let is_cheap = work(self.context.run.processes()) < self.calls_before + AFFORDABLE_CALLS;
-        let left =
-            self.least.max(if is_cheap { self.most } else { Duration::ZERO }).saturating_sub(self.elapsed());
+        let left = self
+            .least
+            .max(if self.is_cheap() { self.most } else { Duration::ZERO })
+            .saturating_sub(self.elapsed());
         sleep(self.elapsed().max(FIRST_PAUSE).min(left)).await;
         !left.is_zero()
     }

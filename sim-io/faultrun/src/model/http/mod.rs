@@ -53,8 +53,8 @@ impl Server {
     pub(crate) fn may_replace(&self, other: &Self, cluster: &Cluster) -> bool {
         let program = |server: &Self| {
             let service = cluster.service_of(cluster.host(server.node)?);
-            let words = service.command.iter().take(2).take_while(|word| !word.starts_with('-'));
-            Some((service.image.as_ref().map(|image| image.digest()), Vec::from_iter(words)))
+            let word = service.command.first();
+            Some((service.image.as_ref().map(|image| image.digest()), word))
         };
         self.node != other.node && self.port == other.port && program(self) == program(other)
     }

@@ -65,6 +65,6 @@ fn any_failure_counts_in_a_seed_without_tests_during_its_faults() {
 fn tests_in_client_may_lose_their_connection_but_not_fail_an_assertion() {
     let project = web("", &format!("clients: 1, {}", suite("client", "lost 10")));
     replay(&project, &outage(&project, 1, WEB, 3..15))
-        .expect(0, &["ran again since a fault had cut them off"]);
+        .expect(0, &["a fault cut them off, so they ran again"]);
     with_kill(&project, WEB).expect(1, &["the client's exit status", "assert 404 == 200"]);
 }

@@ -20,6 +20,7 @@ TABLES = {
     "servers": ("search", FOUND),
     "applications": ("search", FOUND),
     "unread-causes": ("search", FOUND),
+    "stacks": ("search", {"software": "{software}", "what was broken": "{summary}", "found in seed": "{runs}", "CPU s": "{cpu_s}"}),
     "missed": ("search", BUG | {"runs": "{runs}", "likely reason": "{remark}"}),
     "findings": ("", {"symptom and cause": "{summary}", "promise": "{promise}", "known?": "{source}", "shown by": "{native}"}),
     "shrink": ("shrink", SHRUNK),

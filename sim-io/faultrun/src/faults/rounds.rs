@@ -24,7 +24,7 @@ use crate::model::prepared::Prepared;
 use crate::model::{Parameters, SimulationConfig, pace};
 use crate::services::devices::usual_network;
 
-/// Seeds 2, 5, 8 and so on run no tests during their faults; see `load::tests`.
+/// Seeds 1, 4, 7 and so on run no tests during their faults; see `load::tests`.
 const SEEDS_PER_UNDISTURBED_TESTS: u64 = 3;
 /// About the time of a request for a page.
 const PAGE_TIME: Duration = Duration::from_millis(5);
@@ -42,7 +42,7 @@ pub(super) fn draw_config(cluster: &Prepared, draws: &Draws, config: &mut Simula
     let TcpConfig { rto_min_ms, rto_max_ms, syn_retry_ms, .. } = usual_network().tcp;
     config.network.tcp = TcpConfig { rto_min_ms, rto_max_ms, syn_retry_ms, ..config.network.tcp };
     config.operations = match cluster.suite {
-        Some(suite) if suite.is_repeatable && draws.seed() % SEEDS_PER_UNDISTURBED_TESTS != 2 => suite.rounds,
+        Some(suite) if suite.is_repeatable && draws.seed() % SEEDS_PER_UNDISTURBED_TESTS != 1 => suite.rounds,
         Some(_) => return,
         None => cluster.plan.operations,
     };
@@ -57,7 +57,11 @@ pub(super) fn draw_faults(cluster: &Prepared, draws: &Draws, timeline: &mut Simu
         .into_iter()
         .map(|hosts| rounds_of(cluster, &hosts, &mut stream));
     let mut all = Vec::from_iter(all.filter(|rounds| !rounds.is_empty()));
-    let Some(turn) = turn_of(timeline.seed).and_then(|turn| turn.checked_rem(all.len() as u64)) else {
+    // Each lap begins with another service, so that none is tied to the other choices that go by the number of a seed.
+    let count = all.len() as u64;
+    let Some(turn) =
+        turn_of(timeline.seed).and_then(|turn| Some((turn.checked_div(count)? + turn % count) % count))
+    else {
         return;
     };
     let (mut rounds, requests) = (all.swap_remove(turn as usize), config.parameters.requests);
@@ -122,7 +126,9 @@ fn aim(cluster: &Prepared, kind: FaultKind, after_ns: u64, stream: &mut Stream) 
     let of_writes = cluster.plan.collections().map(|collection| collection.latency).max();
     let time = of_writes.or(cluster.suite.map(|suite| suite.time)).unwrap_or(PAGE_TIME);
     match (kind, of_writes.map(|_| stream.below(4))) {
-        (PowerOff, Some(_)) | (Kill, Some(0)) => When::Point { name: ACKNOWLEDGED, after_ns, delay_us: 0 },
+        (PowerOff, Some(1..)) | (Kill, Some(0 | 1)) => {
+            When::Point { name: ACKNOWLEDGED, after_ns, delay_us: 0 }
+        }
         // While a write is synced, it has taken effect, and has not been answered.
         (ResetConnections, Some(0 | 1)) => {
             When::Window { name: FSYNC_IN_FLIGHT, node: None, after_ns, fraction_per_mille: 500 }

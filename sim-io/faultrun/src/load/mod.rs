@@ -16,8 +16,9 @@ use std::time::Duration;
 use sim_io::nemesis::treat_as_client;
 use sim_io::probe::Moment;
 use sim_io::time::sleep;
-use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
+use sim_runtime::export::interned;
+use sim_runtime::{Handle, secrets};
 
 use crate::model::Node;
 pub(crate) use state::{Context, Mode, Stage};
@@ -57,6 +58,18 @@ pub(crate) fn retry_pause(usual: Duration, waited: Duration) -> Duration {
     usual.max(waited.saturating_sub(Duration::from_secs(30)) / 16)
 }
 
+fn count(counter: Counter<'_>) {
+    Handle::current().count(interned(&secrets::current().masked(&counter.stored_name())), 1);
+}
+
 fn note(event: &str) {
-    Handle::current().count(Counter::Note(&sim_runtime::secrets::current().masked(event)).interned(), 1);
+    count(Counter::Note(event));
+}
+
+fn checked(property: &str) {
+    count(Counter::Checked(property));
+}
+
+fn not_checked(property: &str) {
+    count(Counter::NotChecked(property));
 }

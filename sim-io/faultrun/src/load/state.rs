@@ -124,11 +124,12 @@ impl Context {
     }
 
     /// Waits for `step`. If a deadline ends the run meanwhile, it gives `evidence` as the cause.
-    pub(crate) async fn awaiting(&self, evidence: String, step: impl Future<Output = ()>) {
+    pub(crate) async fn awaiting<T>(&self, evidence: String, step: impl Future<Output = T>) -> T {
         let obstacle = Obstacle::new(&evidence, Details::new(evidence.clone()));
         self.state.change_quietly(|state| state.awaited = Some(obstacle));
-        step.await;
+        let result = step.await;
         self.state.change_quietly(|state| state.awaited = None);
+        result
     }
 
     /// Waits for a `step` to which `recovery_timeout` does not apply.

@@ -23,6 +23,8 @@ pub(crate) struct Lessons {
     pub(crate) error: Option<String>,
     /// Something does not work, which may be due to the saved installation.
     pub(crate) doubt: Option<String>,
+    /// A create has had no answer, or 5xx. The installation or our guess of its body may be the cause.
+    pub(crate) has_failed_creates: bool,
     /// The services have settled, so attempts can begin.
     pub(crate) has_begun: bool,
     pub(crate) has_ended: bool,

@@ -46,16 +46,12 @@ impl Cluster {
     /// server under development, and not where a lost disk must come back empty.
     pub(crate) fn wants_installation(&self) -> bool {
         let test = &self.test;
-        let is_application = self.had_saved_starts() || test.load.learns() || matches!(test.load, Load::None);
+        let has_image = self.services.iter().any(|service| service.image.is_some());
+        let is_application = has_image || test.load.learns() || matches!(test.load, Load::None);
         let is_usual = is_application && !test.faults.has(&Fault::LostDisk);
         // The HTTP client explores in that run, and needs the set-up for it.
         let is_possible = test.saves_setup() || !matches!(test.load, Load::Http(_));
         is_possible && test.first_starts.map_or(is_usual, |choice| choice != FirstStarts::Fresh)
-    }
-
-    /// Whether the release bafe595 has saved first starts for such a cluster.
-    pub(crate) fn had_saved_starts(&self) -> bool {
-        self.test.first_starts.is_some() || self.services.iter().any(|service| service.image.is_some())
     }
 }
 

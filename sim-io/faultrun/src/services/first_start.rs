@@ -23,9 +23,12 @@ use crate::model::prepared::Disks;
 /// The saved disks, if this run begins with them.
 pub(crate) fn saved_disks(services: &Services) -> Option<&Disks> {
     let cluster = &services.cluster;
-    // A timeline of the release bafe595 does not say so.
-    let is_saved =
-        services.run.parameters().start.map_or(cluster.had_saved_starts(), |start| start == Start::Saved);
+    // A timeline of the release bafe595 does not say so. By default, it had only some hosts saved, and no set-up.
+    let is_saved = services
+        .run
+        .parameters()
+        .start
+        .map_or(cluster.test.first_starts.is_some(), |start| start == Start::Saved);
     cluster.installation.as_ref().filter(|_| is_saved).map(|installation| &installation.disks)
 }
 

@@ -186,7 +186,8 @@ async fn pilot(context: Context, surveyed: Option<Pace>, measured: Measured) {
         let outline = Outline::of(&context.services);
         context.let_load_learn().await;
         _ = measured.outline.set(outline);
-        let has_failed = context.study().change(|lessons| lessons.error.is_some());
+        let is_saved = context.cluster.installation.is_some() && test.load.learns();
+        let has_failed = context.study().change(|it| it.error.is_some() || it.doubt.is_some() && is_saved);
         if has_failed || measured.get().is_some_and(|pace| starts_again(test, &pace)) {
             return world.end_run();
         }

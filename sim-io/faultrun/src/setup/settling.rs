@@ -22,6 +22,8 @@ use crate::model::http::plan::Plan;
 use crate::model::pace::Pace;
 use crate::model::prepared::{Disks, FirstStartTimes, Installation, Prepared, Suite};
 
+const AFTER_RESTART: &str = "after a stop and a start";
+
 struct Settled {
     installation: Option<Installation>,
     why_unsettled: Option<String>,
@@ -70,7 +72,7 @@ fn settle(fresh: &Arc<Prepared>, runs: &mut Runs) -> Settled {
         None => from_empty_disks(fresh, Plan::default(), runs),
         Some(Ok(first)) if !is_wanted || first.lessons.error.is_some() => after_exploring(fresh, first, runs),
         Some(Ok(first)) => from_saved_disks(fresh, &first, runs).unwrap_or_else(|why| Settled {
-            why_unsettled: Some(format!("after a stop and a start, {}", reason(&why))),
+            why_unsettled: Some(format!("{AFTER_RESTART}, {}", reason(&why))),
             ..after_exploring(fresh, first, runs)
         }),
         Some(Err(why)) => {
@@ -99,10 +101,17 @@ fn from_saved_disks(fresh: &Prepared, first: &FirstStart, runs: &mut Runs) -> Re
     let cluster =
         Prepared { installation: installation.clone(), plan: first.lessons.plan.clone(), ..fresh.clone() };
     let mut pilot = pilot(cluster, runs)?;
-    match first.outline.difference(pilot.outline.as_ref()?, fresh).or(pilot.lessons.doubt.take()) {
-        Some(why) => Err(why),
-        None => Ok(Settled { installation, ..Settled::of(Ok(pilot)) }),
+    if let Some(why) = first.outline.difference(pilot.outline.as_ref()?, fresh).or(pilot.lessons.doubt.take())
+    {
+        return Err(why);
     }
+    if pilot.lessons.has_failed_creates && pilot.lessons.plan.collections().next().is_none() {
+        let other = from_empty_disks(fresh, first.lessons.plan.clone(), runs);
+        if other.plan.collections().next().is_some() {
+            return Ok(Settled { why_unsettled: Some(format!("{AFTER_RESTART}, creates fail")), ..other });
+        }
+    }
+    Ok(Settled { installation, ..Settled::of(Ok(pilot)) })
 }
 
 fn after_exploring(fresh: &Prepared, first: FirstStart, runs: &mut Runs) -> Settled {

@@ -157,7 +157,7 @@ impl Reader<'_> {
             id: fields.read("id", json_path)?.map_or(IdHint::Anywhere, IdHint::At),
             read,
             list,
-            paging: Paging::Number("page".to_owned()),
+            paging: Paging::Guess,
             updates: Vec::from_iter(update),
             delete: request("delete", Method::Delete, &of_item)?,
             is_declared: true,

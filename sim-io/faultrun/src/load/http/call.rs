@@ -84,7 +84,9 @@ impl Call {
     /// Its time, its command and its answer, for the evidence of a failure.
     pub(super) fn note(&self) -> String {
         let excerpt = self.outcome.as_ref().map_or(String::new(), |answer| match answer.json() {
-            json @ Value::Object(_) => masked_json("", json).to_string().chars().take(200).collect(),
+            json @ (Value::Object(_) | Value::Array(_)) => {
+                masked_json("", json).to_string().chars().take(200).collect()
+            }
             _ => answer.excerpt(),
         });
         let is_empty = self.status() == Some(200) && self.outcome.as_ref().is_ok_and(|it| it.text.is_empty());
@@ -124,7 +126,10 @@ fn without_secrets(request: &Request) -> Request {
     request.headers.iter_mut().for_each(|(name, value)| *value = masked(name, value));
     match &mut request.body {
         Body::None => {}
-        Body::Text(text) => *text = pairs(text),
+        Body::Text(text) => {
+            *text = serde_json::from_str(text)
+                .map_or_else(|_| pairs(text), |json| masked_json("", &json).to_string())
+        }
         Body::Json(json) => *json = masked_json("", json),
         Body::Form { fields, .. } => fields.iter_mut().for_each(|it| it.value = masked(&it.name, &it.value)),
     }

@@ -71,12 +71,13 @@ fn named_in(session: &Session<'_>, page: &Answer) -> impl Iterator<Item = String
     page.text.split(['"', '\'']).filter(may_be_path).filter_map(|link| session.local(page, link)).take(3)
 }
 
-/// Documents often name the server of another installation, or none. So the folder of the document, at `place`, is tried too.
+/// Documents often name the server of another installation, or none. So the folder of the document, at `place`, and the usual
+/// bases are tried too.
 async fn with_base(session: &Session<'_>, mut api: Api, place: &str) -> Api {
     let (folder, declared) = (without_query(place).rsplit_once('/').unwrap_or_default().0, api.base.clone());
-    let mut bases = vec![declared.as_str(), folder, ""];
+    let mut bases = vec![declared.as_str(), folder, "", "/api"];
     bases.dedup();
-    'bases: for base in bases.iter().filter(|_| bases.len() > 1) {
+    'bases: for base in &bases {
         let samples = api.pages.iter().filter(|page| *page != "/").map(|page| format!("{base}{page}"));
         for path in samples.filter(|path| !may_harm(path) && !session.skips(path)).take(3) {
             if session.get(&path).await.answer().is_some_and(|it| it.status != 404 && !it.is_markup()) {

@@ -17,7 +17,8 @@ use crate::load::Context;
 use crate::model::cluster::Cluster;
 use crate::model::http::plan::{Page, Plan, Site};
 use crate::model::http::request::Request;
-use crate::model::http::{Http, Server, has_word, may_harm};
+use crate::model::http::{Api, Http, Server, has_word, may_harm};
+use crate::services::peers;
 
 /// Of one server: so many links and so many operations are tried, depending on their cost, and so many pages are kept.
 const MOST_TRIED: (usize, usize) = (10, 40);
@@ -60,11 +61,19 @@ pub(super) async fn run(context: &Context, http: &Http, plan: &mut Plan) -> Resu
                 .iter()
                 .all(|site| !site.server.may_replace(server, cluster) || site.pages.is_empty())
     });
-    plan.failing = failing.first().map(|(server, call)| {
+    let serves = |site: &Site| site.pages.iter().any(|page| page.usual.is_success());
+    // A port for management may answer any unknown path with an error.
+    let (minor, grave): (Vec<_>, Vec<_>) = failing
+        .iter()
+        .partition(|(server, _)| plan.sites.iter().any(|it| it.server.node == server.node && serves(it)));
+    for (server, _) in minor {
+        plan.leave_out(format!("{APPLICATION}{}", server.name(cluster)), "it answers only with errors (5xx)");
+    }
+    plan.failing = grave.first().map(|(server, call)| {
         let sentence =
             format!("{} answers only with errors (5xx), even without faults", server.name(cluster));
         let advice =
-            "it may lack its tables or its set-up. If it has other pages, name one in `pages` under `http`";
+            "it may lack its tables or its set-up. Otherwise name a page that works in `pages` under `http`, or `skip` this one";
         let details =
             Details::new(sentence).notes([call.note()]).notes(context.services.last_lines(server.node));
         details.advice([advice.to_owned()]).to_string()
@@ -99,19 +108,7 @@ async fn explore(
         return Err(refusal("`url`", call));
     }
     let api = document::find(session, http.document.as_ref().filter(|_| site.is_main), plan).await?;
-    // A proxy, its backend and their replicas have one document.
-    let is_new = |name: &String| {
-        plan.sites.iter().flat_map(|it| &it.candidates).chain(&http.data).all(|other| other.name != *name)
-    };
-    if http.data.is_empty() || http.document.is_some() {
-        let is_wanted = |name: &String| !session.skips(name.split_once(' ').unwrap_or_default().1);
-        site.candidates
-            .extend(api.candidates.into_iter().filter(|it| is_new(&it.name) && is_wanted(&it.name)));
-        api.unused
-            .into_iter()
-            .filter(|(name, _)| is_wanted(name))
-            .for_each(|(name, why)| plan.leave_out(name, why));
-    }
+    add_candidates(session, http, &api, site, plan);
     let links = root.as_ref().map(|root| links_of(session, root)).unwrap_or_default();
     let mut calls = Vec::from_iter(root.map(|call| ("/".to_owned(), call)));
     for paths in [links, api.pages] {
@@ -135,6 +132,33 @@ async fn explore(
     let serves =
         site.pages.iter().any(|page| page.usual.is_success()) || site.is_main && !http.data.is_empty();
     Ok(error.filter(|_| !serves))
+}
+
+fn add_candidates(session: &Session<'_>, http: &Http, api: &Api, site: &mut Site, plan: &mut Plan) {
+    let Context { cluster, services, .. } = session.context;
+    // A proxy, its backend and their replicas have the same data.
+    let shares_data = |other: &&Site| {
+        let (other, own) = (&other.server, &session.server);
+        other.node == own.node
+            || other.is_replica_of(own, cluster)
+            || peers::called(services, other.node).contains(&own.node)
+    };
+    let earlier = Vec::from_iter(plan.sites.iter().filter(shares_data).chain([&*site]));
+    let is_replaced = !http.data.is_empty()
+        && earlier.iter().any(|it| it.is_main)
+        && !(site.is_main && http.document.is_some());
+    let known = BTreeSet::from_iter(earlier.iter().flat_map(|it| &it.candidates).map(|it| it.name.clone()));
+    let is_wanted = |name: &String| {
+        !is_replaced && !known.contains(name) && !session.skips(name.split_once(' ').unwrap_or_default().1)
+    };
+    api.unused.iter().filter(|(name, _)| is_wanted(name)).for_each(|(name, why)| plan.leave_out(name, why));
+    for candidate in api.candidates.iter().filter(|it| is_wanted(&it.name)) {
+        if cluster.test.check.is_some() && !http.is_declared {
+            plan.leave_out(&candidate.name, "further items could fail `check`; `http: true` allows them");
+        } else {
+            site.candidates.push(candidate.clone());
+        }
+    }
 }
 
 /// Fixed credentials are wrong if a page refuses them, and none needs them.
@@ -224,7 +248,11 @@ fn choose_pages(session: &Session<'_>, calls: &[(String, Call)], site: &mut Site
         plan.leave_out(application, "it shows only its installer; add `setup` under `http`");
     } else if session.lacks_login(root) {
         plan.leave_out(application, "it shows only its login; add `login` under `http`");
-    } else if site.pages.is_empty() && !has_data && root.status().is_some_and(|it| it < 500 || it == 501) {
+    } else if site.is_main
+        && site.pages.is_empty()
+        && !has_data
+        && root.status().is_some_and(|it| it < 500 || it == 501)
+    {
         plan.leave_out(application, format!("`/` gets {}; name other `pages` under `http`", root.result()));
     }
     // It must at least answer again.

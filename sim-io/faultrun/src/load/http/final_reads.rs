@@ -10,7 +10,7 @@ use sim_runtime::details::Details;
 use super::item::{Anomaly, Item, State};
 use super::store::{Reading, Store, Suspect};
 use super::waiting::Waiting;
-use super::{await_as, history, note};
+use super::{RATE_LIMIT, await_as, checked, history, not_checked, note, scope};
 use crate::load::Context;
 use crate::services::give_up;
 use crate::services::state::since;
@@ -31,9 +31,8 @@ pub(super) async fn until_accepted(store: &Store<'_>) -> Option<Item> {
         let item = store.create(0).await;
         let call = item.writes[0].call.clone();
         let request = if call.is_preliminary { format!("a request before {name}") } else { name.clone() };
-        if call.is_throttled()
-            || !call.is_accepted() && !call.is_outage() && !call.is_preliminary && waiting.elapsed() > REFUSAL
-        {
+        let is_refused = !call.is_accepted() && !call.is_outage() && !call.is_preliminary;
+        if call.is_throttled() || is_refused && waiting.elapsed() > REFUSAL && may_refuse(store).await {
             note(&format!("{name} was refused with {} while no fault occurred", call.result()));
             return None;
         }
@@ -70,6 +69,14 @@ pub(super) async fn until_accepted(store: &Store<'_>) -> Option<Item> {
     None
 }
 
+/// Whether it has accepted no item in this run, may be full, or has lost its items, which the final reads explain better.
+async fn may_refuse(store: &Store<'_>) -> bool {
+    match &store.witness {
+        Some(witness) if !store.collection.has_quota => store.shows(witness, State::Absent).await,
+        _ => true,
+    }
+}
+
 /// Reads all items, and gives the result to the history.
 pub(super) async fn judge(context: &Context, stores: &[Store<'_>]) {
     let stores = Vec::from_iter(stores.iter().filter(|store| !store.session.is_gone()));
@@ -80,12 +87,16 @@ pub(super) async fn judge(context: &Context, stores: &[Store<'_>]) {
         let collection = &store.collection;
         match result {
             _ if collection.parents.iter().any(|key| expired.contains(&key)) => {}
-            Ok(Some(found)) => suspects.extend(found.into_iter().map(|suspect| (store, suspect))),
+            Ok(Some(found)) => {
+                checked(&scope::of_collection(&context.cluster, collection));
+                suspects.extend(found.into_iter().map(|suspect| (store, suspect)));
+            }
             Ok(None) => {
                 note(&format!("items of {} were missing, but a new one expired as soon", collection.name));
+                not_checked(&format!("{} in the runs in which its items expired", collection.name));
                 expired.push(&collection.key);
             }
-            Err(call) if call.is_throttled() => super::note_rate_limit(),
+            Err(call) if call.is_throttled() => not_checked(RATE_LIMIT),
             // The loss of a parent says more.
             Err(_)
                 if suspects.iter().any(|(other, _)| collection.parents.contains(&other.collection.key)) => {}

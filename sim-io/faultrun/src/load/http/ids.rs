@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::html::without_query;
 use crate::model::http::plan::IdSource;
 use crate::model::http::request::text_of;
-use crate::model::http::{IdHint, words_of};
+use crate::model::http::{IdHint, has_word, words_of};
 
 /// Last words of the members that may be an id, the most likely first.
 const NAMES: [&str; 14] = [
@@ -90,7 +90,9 @@ fn members(json: &Value, name: &str) -> Vec<String> {
                 let (words, pointer) = (words_of(key), format!("{pointer}/{key}"));
                 let is_named = words == words_of(name);
                 let rank = NAMES.iter().position(|known| words.last().is_some_and(|last| last == known));
-                if may_be_id(member) && (is_named || rank.is_some()) {
+                // The number of the job behind a status 202 equals the id only until a crash.
+                let is_of_job = has_word(key, "job request operation") && words.len() > 1;
+                if may_be_id(member) && (is_named || rank.is_some() && !is_of_job) {
                     found.push((depth, !is_named, words.len(), rank, pointer));
                 } else {
                     level.push((pointer, member));

@@ -12,7 +12,7 @@ use sim_runtime::rng::mix;
 use super::call::Call;
 use crate::load::Context;
 use crate::model::http::plan::{Collection, View};
-use crate::model::http::request::{ID, MARKER, MARKER_BYTES, NUMBER, UUID, VALUE, Values};
+use crate::model::http::request::{ID, MARKER, MARKER_BYTES, NUMBER, UUID, VALUE, Values, text_of};
 
 /// A marker has this prefix and five digits.
 pub(super) const PREFIX: &str = "frq";
@@ -139,6 +139,11 @@ impl Item {
         }
     }
 
+    /// A header has as text what JSON has as a number.
+    pub(super) fn has_id(&self, id: &Value) -> bool {
+        self.ids.iter().any(|own| text_of(own) == text_of(id))
+    }
+
     pub(super) fn write(&self, effect: State) -> Option<&Write> {
         self.writes.iter().find(|write| write.effect == effect)
     }
@@ -163,7 +168,7 @@ impl Item {
         let must_exist = self.is_acknowledged(State::Created) && !may_be_deleted;
         let is_listed = listed.filter(is_present).is_some();
         let is_copy = |listed: &&Sighting| {
-            let has_other_id = !listed.ids.is_empty() && listed.ids.iter().all(|id| !self.ids.contains(id));
+            let has_other_id = !listed.ids.is_empty() && listed.ids.iter().all(|id| !self.has_id(id));
             collection.mentions.is_some_and(|usual| listed.mentions >= 2 * usual)
                 || self.is_acknowledged(State::Absent) && has_other_id
         };

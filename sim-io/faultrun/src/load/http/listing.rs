@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::answer::Answer;
 use super::call::Call;
@@ -24,12 +24,12 @@ pub(super) struct Listing {
 }
 
 impl Listing {
-    /// Reads pages until all `wanted` items are seen, or the list ends. The error is a request that has failed.
+    /// Reads pages until the list ends, or the `wanted` items are seen. The error is a request that has failed.
     pub(super) async fn read(
         session: &Session<'_>,
         first: &Request,
         paging: &Paging,
-        wanted: &[Item],
+        wanted: Option<&[Item]>,
     ) -> Result<Self, Rc<Call>> {
         let (mut listing, mut markers) = (Self { pages: Vec::new(), elements: Vec::new() }, BTreeSet::new());
         let mut next = Some(first.clone());
@@ -45,9 +45,10 @@ impl Listing {
             markers.extend(markers_in(&answer.text).map(str::to_owned));
             listing.pages.push(call.clone());
             // Numbers of pages begin at 0 or at 1.
-            let may_repeat = matches!(paging, Paging::Number(_)) && listing.pages.len() == 2;
+            let may_repeat = matches!(paging, Paging::Number(_) | Paging::Guess) && listing.pages.len() == 2;
             let has_news = listing.elements.len() + markers.len() > known || may_repeat;
-            if has_news && !wanted.iter().all(|item| markers.contains(&item.marker)) {
+            if has_news && wanted.is_none_or(|items| items.iter().any(|item| !markers.contains(&item.marker)))
+            {
                 next = listing.next_page(session, first, paging, answer);
             }
         }
@@ -72,14 +73,19 @@ impl Listing {
             return Some(Request { path, ..first.clone() });
         }
         let last_id = || Some(text_of(serde_json::from_str::<Value>(self.elements.last()?).ok()?.get("id")?));
-        let (name, value) = match paging {
+        let (number, offset) = (self.pages.len().to_string(), self.elements.len().to_string());
+        let parameters = match paging {
             Paging::None => return None,
-            Paging::Number(name) => (name, self.pages.len().to_string()),
-            Paging::Offset(name) => (name, self.elements.len().to_string()),
-            Paging::Cursor(name) => (name, in_body.or_else(last_id)?),
+            Paging::Number(name) => vec![(name.as_str(), number)],
+            Paging::Offset(name) => vec![(name.as_str(), offset)],
+            Paging::Cursor(name) => vec![(name.as_str(), in_body.or_else(last_id)?)],
+            Paging::Guess => [("page", number), ("offset", offset)]
+                .into_iter()
+                .chain(Some("cursor").zip(in_body))
+                .collect(),
         };
         let mut request = first.clone();
-        request.add_to_query(name, &value);
+        parameters.iter().for_each(|(name, value)| request.add_to_query(name, value));
         Some(request)
     }
 
@@ -110,7 +116,10 @@ fn markers_in(text: &str) -> impl Iterator<Item = &str> {
 
 /// Of two pages. An element can change between them, as its age does, so only another id makes it another one.
 fn is_same(one: &str, other: &str) -> bool {
-    let id = |text: &str| serde_json::from_str::<Value>(text).ok()?.get("id").cloned();
+    let id = |text: &str| {
+        let members = serde_json::from_str::<Map<String, Value>>(text).unwrap_or_default();
+        Vec::from_iter(members.into_iter().filter(|(name, _)| has_word(name, "id uuid pk")))
+    };
     one == other
         || markers_in(one).next().is_some() && markers_in(one).eq(markers_in(other)) && id(one) == id(other)
 }

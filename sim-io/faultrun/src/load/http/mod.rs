@@ -40,11 +40,10 @@ use futures::future::join_all;
 use sim_io::time::sleep;
 use sim_io::{Category, Phase};
 use sim_runtime::Handle;
-use sim_runtime::counter::Counter;
 use sim_runtime::details::Details;
 use sim_runtime::rng::Stream;
 
-use super::{Context, Mode, NoLoad, Steps, note};
+use super::{Context, Mode, NoLoad, Steps, checked, not_checked, note};
 use crate::model::Node;
 use crate::model::http::Http;
 use crate::model::http::plan::COLLECTIONS_PER_RUN;
@@ -56,6 +55,8 @@ use pages::Pages;
 use session::Session;
 use store::Store;
 
+const NO_ANSWER: &str = "a request of the HTTP client gets no answer";
+const RATE_LIMIT: &str = "answers and stored data in some runs, since a rate limit lasted for minutes";
 const NEEDS_LOGIN: &str = "they need a login; add `login` under `http`";
 
 pub(crate) struct Client<'a> {
@@ -77,7 +78,7 @@ impl Steps for Client<'_> {
         if !context.is_judged {
             return context.learn(self.learn()).await;
         }
-        self.report_scope();
+        self.report_gaps();
         let is_empty = self.stores.is_empty() && self.pages.iter().all(|pages| pages.chosen.is_empty());
         let Some(requests) = requests.filter(|_| !is_empty) else { return };
         let workers =
@@ -89,16 +90,22 @@ impl Steps for Client<'_> {
     }
 
     async fn finish(&mut self) {
-        for pages in &self.pages {
-            self.context.awaiting(NO_ANSWER.to_owned(), pages.until_recovered(0)).await;
+        let cluster = &self.context.cluster;
+        for (site, pages) in cluster.plan.sites.iter().zip(&self.pages) {
+            if pages.session.is_gone() {
+                not_checked(&format!(
+                    "the answers of {} in the runs in which it had left",
+                    pages.session.name()
+                ));
+            } else if self.context.awaiting(NO_ANSWER.to_owned(), pages.until_recovered(0)).await {
+                checked(&scope::of_pages(cluster, site));
+            }
         }
         if !self.stores.is_empty() {
             final_reads::judge(self.context, &self.stores).await;
         }
     }
 }
-
-const NO_ANSWER: &str = "a request of the HTTP client gets no answer";
 
 impl<'a> Client<'a> {
     pub(crate) fn new(context: &'a Context, http: &'a Http) -> Self {
@@ -127,12 +134,9 @@ impl<'a> Client<'a> {
             pages.until_served().await;
             self.pages.push(pages);
         }
-        // Seeds take the collections in turn.
-        let skipped =
-            (seed.wrapping_sub(1) % plan.collections().count().max(1) as u64) as usize * COLLECTIONS_PER_RUN;
-        let chosen = Vec::from_iter(
-            Vec::from_iter(plan.collections()).into_iter().cycle().skip(skipped).take(COLLECTIONS_PER_RUN),
-        );
+        let mut chosen = Vec::from_iter(plan.collections());
+        stream.shuffle(&mut chosen);
+        chosen.truncate(COLLECTIONS_PER_RUN);
         for (site, session) in plan.sites.iter().zip(&self.sessions) {
             for collection in &site.collections {
                 let is_used = chosen
@@ -175,15 +179,9 @@ impl<'a> Client<'a> {
         }
     }
 
-    fn report_scope(&self) {
+    fn report_gaps(&self) {
         let (cluster, plan) = (&self.context.cluster, &self.context.cluster.plan);
-        let sites = plan.sites.iter().zip(&self.pages).filter(|(_, pages)| !pages.chosen.is_empty());
-        let of_pages = sites.map(|(site, _)| scope::of_pages(cluster, site));
-        let of_data = self.stores.iter().map(|store| scope::of_collection(cluster, &store.collection));
-        of_pages.chain(of_data).for_each(|line| scope::count(cluster, |it| Counter::Checked(it), &line));
-        scope::gaps(cluster, plan)
-            .iter()
-            .for_each(|line| scope::count(cluster, |it| Counter::NotChecked(it), line));
+        scope::gaps(cluster, plan).iter().for_each(|line| not_checked(line));
         if let Some(evidence) = &plan.failing {
             Handle::current().fail(Category::Idle, "requests", "only errors", evidence.clone());
         }
@@ -205,9 +203,4 @@ fn await_as(session: &Session<'_>, cause: String, details: Details) {
         details: details.on(node).notes(context.services.last_lines(node)),
     };
     context.state.change_quietly(|state| state.awaited = Some(obstacle));
-}
-
-fn note_rate_limit() {
-    let text = "answers and stored data in some runs, since a rate limit lasted for minutes";
-    Handle::current().count(Counter::NotChecked(text).interned(), 1);
 }

@@ -10,8 +10,7 @@ use sim_runtime::rng::Stream;
 use super::call::Call;
 use super::session::Session;
 use super::waiting::Waiting;
-use super::{await_as, note};
-use crate::load::retry_pause;
+use super::{RATE_LIMIT, await_as, not_checked, note};
 use crate::model::http::plan::{Page, Site};
 
 /// Of each server, besides those of the file.
@@ -20,6 +19,7 @@ const PAGES_PER_RUN: usize = 6;
 pub(super) const STREAK: usize = 8;
 /// A server that starts can give any answer for this long.
 const START: Duration = Duration::from_secs(60);
+const LONGEST_RATE_LIMIT: Duration = Duration::from_secs(3_600);
 const START_POLL: Duration = Duration::from_millis(500);
 
 pub(super) struct Pages<'a> {
@@ -48,7 +48,7 @@ impl<'a> Pages<'a> {
     /// Waits for the first answers. Pages that this run does not have are left out: their paths may hold ids of another first start.
     pub(super) async fn until_served(&mut self) {
         let (context, mut answers_since) = (self.session.context, None);
-        let began = Instant::now();
+        let waiting = Waiting::endless(context);
         for page in std::mem::take(&mut self.chosen) {
             while !self.session.is_gone() {
                 let Some(call) = self.failure_of(page).await else {
@@ -59,40 +59,48 @@ impl<'a> Pages<'a> {
                     && (answers_since.get_or_insert_with(Instant::now).elapsed() > START
                         || !self.chosen.is_empty());
                 // In a seed, `start_timeout` decides.
-                let gives_up =
-                    !context.is_judged && began.elapsed() > context.cluster.test.start_timeout * 9 / 10;
+                let limit = context.cluster.test.start_timeout * 9 / 10;
+                let gives_up = !context.is_judged && waiting.elapsed() > limit;
                 if has_started && !call.is_outage() && !call.is_preliminary || gives_up {
                     note(
                         "a page was left out, since it answered otherwise than in the pilot run before any fault",
                     );
                     break;
                 }
-                sleep(retry_pause(START_POLL, began.elapsed())).await;
+                sleep(START_POLL.max(answers_since.map_or(Duration::ZERO, |time| time.elapsed() / 4))).await;
             }
         }
     }
 
-    /// Returns when all pages, and at least `streak` requests in a row, have answered as before.
-    pub(super) async fn until_recovered(&self, streak: usize) {
+    /// Returns when all pages, and at least `streak` requests in a row, have answered as before. False if that cannot be told.
+    pub(super) async fn until_recovered(&self, streak: usize) -> bool {
         let (waiting, mut pages) =
             (Waiting::endless(self.session.context), self.chosen.iter().cycle().peekable());
-        let mut right = 0;
+        let (mut right, mut wrong, mut has_rested) = (0, 0, false);
         while let Some(page) = pages.peek()
             && right < streak.max(self.chosen.len())
             && !self.session.is_gone()
         {
             match self.failure_of(page).await {
-                Some(call) if call.is_throttled() => return super::note_rate_limit(),
+                Some(call) if call.is_throttled() && wrong < STREAK => {
+                    not_checked(RATE_LIMIT);
+                    return false;
+                }
+                // Our own retries have used up the limit.
+                Some(call) if call.is_throttled() && !std::mem::replace(&mut has_rested, true) => {
+                    self.session.context.without_limit(sleep(LONGEST_RATE_LIMIT)).await;
+                }
                 Some(_) => {
-                    right = 0;
+                    (right, wrong) = (0, wrong + 1);
                     sleep(waiting.short_pause()).await;
                 }
                 None => {
-                    right += 1;
+                    (right, wrong) = (right + 1, 0);
                     pages.next();
                 }
             }
         }
+        right > 0
     }
 
     /// Requests `page`. A wrong answer becomes the evidence of the run, should its time end.
@@ -102,6 +110,9 @@ impl<'a> Pages<'a> {
         let is_upgraded =
             session.context.services.state.read(|it| it.hosts.values().any(|it| it.upgraded_from.is_some()));
         let difference = difference(page, &call).filter(|_| !is_upgraded || call.is_outage())?;
+        if call.is_throttled() {
+            return Some(call);
+        }
         let (name, usual) = (session.name(), page.usual.status);
         let (what, sentence) = match call.is_preliminary {
             true => ("the login", format!("the login at {name} fails: {}", call.sentence())),

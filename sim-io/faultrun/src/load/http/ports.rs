@@ -13,7 +13,7 @@ use crate::model::cluster::{Cluster, Host, ServiceId};
 use crate::model::http::plan::Plan;
 use crate::model::http::request::Request;
 use crate::model::http::{Http, Server};
-use crate::services::ports;
+use crate::services::{peers, ports};
 
 /// Of SSH, mail, DNS, LDAP, TLS, and common databases and brokers. Leaving them out saves a run.
 const OF_OTHER_PROTOCOLS: [u16; 27] = [
@@ -36,7 +36,10 @@ pub(super) async fn servers(context: &Context, http: &Http, plan: &mut Plan) -> 
             continue;
         }
         if !study.begin(format!("port {port} of {}", service.family())) {
-            if is_published(cluster, host, port) {
+            // A port that other services use is most likely that of their database.
+            let is_called =
+                cluster.hosts.iter().any(|it| peers::called(&context.services, it.node).contains(&host.node));
+            if is_published(cluster, host, port) || !is_called {
                 plan.leave_out(server.name(cluster), "a request for `/` gets no answer in HTTP");
             }
         } else if let Some(authority) = authority_of(cluster, &server).await {

@@ -42,6 +42,10 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
     for (site, session) in sites.iter_mut().zip(&client.sessions) {
         if let Some(doubt) = confirm_pages(session, site, plan).await {
             client.context.study().change(|lessons| lessons.doubt = Some(doubt));
+            if client.context.cluster.installation.is_some() {
+                // It will not be used.
+                return Ok(());
+            }
         }
         session.log_in().await.map_err(|call| super::refusal("the login", &call))?;
         stores.push(trials(session, std::mem::take(&mut site.candidates), plan).await?);
@@ -78,12 +82,16 @@ async fn confirm_pages(session: &Session<'_>, site: &mut Site, plan: &mut Plan) 
     let mut doubt = None;
     for mut page in std::mem::take(&mut site.pages) {
         let call = session.get(&page.path).await;
-        let Some(difference) = pages::difference(&page, &call) else {
-            page.reached.retain(|node| call.reached.contains(node));
+        let Some(difference) = pages::difference(&page, &call).filter(|_| !call.is_throttled()) else {
+            page.reached.retain(|node| call.reached.contains(node) || call.is_throttled());
             site.pages.push(page);
             continue;
         };
-        if call.is_outage() || page.path == "/" && !call.is_throttled() || session.declares(&page.path) {
+        // A query can hold a token, and a redirect can be random.
+        let is_redirected = call.success().is_some_and(|it| it.appearance().landing != page.usual.landing);
+        let may_vary =
+            page.path != "/" && !session.declares(&page.path) && (page.path.contains('?') || is_redirected);
+        if call.is_outage() || !may_vary {
             doubt = Some(format!("GET {} at {} gets {difference}", page.path, session.name()));
         }
         plan.leave_out(
@@ -126,6 +134,10 @@ async fn trials<'a>(
                     return Err(details.notes(calls.iter().map(|call| call.note())));
                 }
                 Err(Rejection { reason, calls }) => {
+                    session
+                        .context
+                        .study()
+                        .change(|it| it.has_failed_creates |= calls.iter().any(|call| call.is_outage()));
                     let needs_login = calls.iter().any(|call| session.lacks_login(call));
                     plan.leave_out(name, if needs_login { super::NEEDS_LOGIN } else { &reason });
                 }
@@ -140,7 +152,7 @@ async fn fill(store: &mut Store<'_>, count: usize) {
     let items = store.items.get_mut();
     items.retain(|item| item.writes[0].call.is_accepted());
     items.iter_mut().for_each(|item| item.writes[0].is_acknowledged = true);
-    store.collection.capacity = items.len();
+    (store.collection.capacity, store.collection.has_quota) = (items.len(), items.len() < count);
 }
 
 /// The error says why the collection is of no use.

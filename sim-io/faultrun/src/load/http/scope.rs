@@ -3,20 +3,15 @@
 use std::collections::BTreeSet;
 
 use sim_io::NodeId;
-use sim_runtime::Handle;
-use sim_runtime::counter::Counter;
 use sim_runtime::words::counted;
 
 use crate::model::cluster::{Cluster, Condition};
-use crate::model::http::plan::{Collection, Plan, Site};
+use crate::model::http::plan::{Collection, Plan, Site, View};
+use crate::model::http::request::ID;
 
 /// Begins the name of a gap that concerns a whole server.
 pub(super) const APPLICATION: &str = "the application at ";
 const MOST_NAMES: usize = 5;
-
-pub(super) fn count(cluster: &Cluster, counter: fn(&str) -> Counter<'_>, text: &str) {
-    Handle::current().count(counter(&cluster.masked.masked(text)).interned(), 1);
-}
 
 fn some<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> String {
     let more = names.len().checked_sub(MOST_NAMES + 1).map(|more| format!(" and {} more", more + 1));
@@ -29,6 +24,9 @@ fn reach(cluster: &Cluster, nodes: impl IntoIterator<Item = NodeId>) -> String {
 }
 
 pub(super) fn of_pages(cluster: &Cluster, Site { server, pages, .. }: &Site) -> String {
+    if !pages.iter().any(|page| page.usual.is_success()) {
+        return format!("{} answers `/` without 5xx", server.name(cluster));
+    }
     format!(
         "{} of {} must answer as before: {}{}",
         counted(pages.len() as u64, "page"),
@@ -39,11 +37,15 @@ pub(super) fn of_pages(cluster: &Cluster, Site { server, pages, .. }: &Site) -> 
 }
 
 pub(super) fn of_collection(cluster: &Cluster, collection: &Collection) -> String {
+    let can_read = |read: &View| !read.request.has(ID) || !collection.listed_ids.is_empty();
     let rules = [
         (true, if collection.mentions.is_some() { "created items stay, once" } else { "created items stay" }),
         (collection.update.is_some(), "updates are not undone"),
         (collection.delete.is_some(), "deleted items stay deleted"),
-        (collection.read.is_some() && collection.list.is_some(), "listed items can be read"),
+        (
+            collection.read.as_ref().is_some_and(can_read) && collection.list.is_some(),
+            "listed items can be read",
+        ),
     ];
     let rules = Vec::from_iter(rules.into_iter().filter_map(|(holds, rule)| holds.then_some(rule)));
     format!("{}: {}{}", collection.name, rules.join("; "), reach(cluster, collection.reached.clone()))

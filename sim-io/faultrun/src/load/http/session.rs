@@ -11,6 +11,7 @@ use futures::lock::Mutex;
 use percent_encoding::percent_decode_str;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_runtime::Handle;
+use sim_runtime::secrets::Secrets;
 
 use super::answer::{Answer, Silence};
 use super::call::{Call, MASK, TOO_MANY_REQUESTS};
@@ -19,7 +20,7 @@ use super::wire;
 use crate::load::Context;
 use crate::model::http::plan::Site;
 use crate::model::http::request::{Body, Headers, Method, Request, Values};
-use crate::model::http::{Http, Server, has_word};
+use crate::model::http::{Http, Server, has_word, is_secret};
 use crate::services::state::{since, work};
 use crate::services::{peers, ports};
 
@@ -38,7 +39,7 @@ const CSRF_COOKIES: [(&str, &str); 2] = [("csrftoken", "X-CSRFToken"), ("XSRF-TO
 pub(super) struct Session<'a> {
     pub(super) context: &'a Context,
     pub(super) server: Server,
-    skipped: &'a [String],
+    http: &'a Http,
     /// If its headers and its login apply to this server.
     declared: Option<&'a Http>,
     /// Those that requests have saved, and the ids of parents.
@@ -57,7 +58,7 @@ impl<'a> Session<'a> {
         Self {
             context,
             server: site.server.clone(),
-            skipped: &http.skipped,
+            http,
             declared: site.is_main.then_some(http),
             values: values.clone().into(),
             cookies: RefCell::default(),
@@ -73,7 +74,7 @@ impl<'a> Session<'a> {
     }
 
     pub(super) fn skips(&self, path: &str) -> bool {
-        self.skipped.iter().any(|beginning| path.starts_with(beginning))
+        self.http.skipped.iter().any(|beginning| path.starts_with(beginning))
     }
 
     pub(super) fn declares(&self, page: &str) -> bool {
@@ -86,7 +87,7 @@ impl<'a> Session<'a> {
             let is_named = has_word(&page.path, "login signin sign") && page.path != call.shown.path;
             page.status == 401 || page.status == 403 || is_named || page.html().asks_for_password()
         };
-        self.declared.is_none_or(|http| http.login.is_empty()) && call.answer().is_some_and(is_login)
+        self.http.login.is_empty() && call.answer().is_some_and(is_login)
     }
 
     /// Whether its host has left for good, or its port has moved to another host, as that of a leader does.
@@ -117,8 +118,12 @@ impl<'a> Session<'a> {
             }
             let (_turn, login) = ((!self.context.is_judged).then_some(turn), self.logged_in.get());
             let headers = self.declared.map(|http| http.login.headers.clone()).unwrap_or_default();
-            let call = self.perform(request, values, &headers).await;
-            if is_repeated || !self.has_expired(&call) {
+            let mut call = self.perform(request, values, &headers).await;
+            let is_sent_to_login = self.is_sent_to_login(&call);
+            if is_sent_to_login {
+                call.flaw = Some("a redirect to the login".to_owned());
+            }
+            if is_repeated || !is_sent_to_login && !self.has_expired(&call) {
                 return call;
             }
             if login == self.logged_in.get() {
@@ -148,6 +153,17 @@ impl<'a> Session<'a> {
         self.declared.map_or(&[], |http| &http.login.steps)
     }
 
+    fn is_sent_to_login(&self, call: &Call) -> bool {
+        let target = call
+            .answer()
+            .filter(|it| it.status / 100 == 3)
+            .and_then(|it| self.local(it, it.header("location")?));
+        let is_login = |path: &str, step: &Request| {
+            step.path != "/" && path == step.path || has_word(path, "login signin")
+        };
+        target.is_some_and(|path| self.login_steps().iter().any(|step| is_login(without_query(&path), step)))
+    }
+
     fn has_expired(&self, call: &Call) -> bool {
         let Some(answer) = call.outcome.as_ref().ok().filter(|_| !self.login_steps().is_empty()) else {
             return false;
@@ -169,11 +185,14 @@ impl<'a> Session<'a> {
         let earlier = self.cookies.take();
         for step in self.login_steps() {
             let mut call = self.send_without_login(step).await;
+            let is_accepted = call.is_accepted();
             if step.method != Method::Get && !call.is_preliminary {
                 call = self.follow(call, Request::default(), &Headers::new()).await;
             }
             note_rejected_form(step, &mut call);
-            if !call.is_accepted() {
+            // The page that follows a login often does not exist.
+            let has_landed = is_accepted && call.answer().is_some_and(|it| it.status == 404);
+            if !call.is_accepted() && !has_landed {
                 self.cookies.replace(earlier);
                 return Err(Call { is_preliminary: true, ..call }.into());
             }
@@ -303,6 +322,7 @@ impl<'a> Session<'a> {
         let (mut sent, secret) = (shown.clone(), [login.clone(), self.cookie_headers(request)].concat());
         shown.headers.extend(secret.iter().map(|(name, _)| (name.clone(), MASK.to_owned())));
         sent.headers.extend(secret);
+        self.mask_tokens(&mut shown);
         let sent = sent.filled(&self.values.borrow());
         let limit =
             cluster.test.operation_timeout.max(if self.is_calm() { CALM_TIMEOUT } else { Duration::ZERO });
@@ -317,6 +337,17 @@ impl<'a> Session<'a> {
         let call = self.call(shown, outcome, sent_ns);
         tracing::info!(server = self.name(), request = call.sentence(), "http");
         call
+    }
+
+    /// Those that the login has saved, and a request has as placeholders.
+    fn mask_tokens(&self, request: &mut Request) {
+        let (values, saves) = (self.values.borrow(), self.login_steps().iter().flat_map(|step| &step.saves));
+        let tokens =
+            saves.filter(|(name, _)| is_secret(name)).filter_map(|(name, _)| values.get(name)?.as_str());
+        let tokens = Secrets::new(tokens.map(str::to_owned).collect());
+        for text in request.headers.iter_mut().map(|(_, value)| value).chain([&mut request.path]) {
+            *text = tokens.masked(text).into_owned();
+        }
     }
 
     fn call(&self, shown: Request, outcome: Result<Answer, Silence>, sent_ns: u64) -> Call {

@@ -157,23 +157,27 @@ impl<'a> Store<'a> {
         Ok(best)
     }
 
-    pub(super) async fn listing(&self, wanted: &[Item]) -> Reading<Option<Listing>> {
+    pub(super) async fn listing(&self, wanted: Option<&[Item]>) -> Reading<Option<Listing>> {
         let Some(view) = &self.collection.list else { return Ok(None) };
         Listing::read(&self.session, &view.request, &self.collection.paging, wanted).await.map(Some)
     }
 
     /// For each item; `None` without a list.
     pub(super) async fn listed(&self, items: &[Item]) -> Reading<Vec<Option<Sighting>>> {
-        let listing = self.listing(items).await?;
+        Ok(self.sightings(self.listing(Some(items)).await?, items))
+    }
+
+    fn sightings(&self, listing: Option<Listing>, items: &[Item]) -> Vec<Option<Sighting>> {
         let of =
             |item| Some(listing.as_ref()?.sighting(item, &self.collection, self.collection.list.as_ref()?));
-        Ok(items.iter().map(of).collect())
+        items.iter().map(of).collect()
     }
 
     /// Those of the `items` that break a rule now.
     pub(super) async fn review(&self, items: &[Item]) -> Reading<Vec<Suspect>> {
         let mut suspects = Vec::new();
-        for (item, listed) in items.iter().zip(self.listed(items).await?) {
+        // A copy can be on any page.
+        for (item, listed) in items.iter().zip(self.sightings(self.listing(None).await?, items)) {
             let mut item = item.clone();
             if !item.is_acknowledged(State::Created) {
                 item.ids = listed.as_ref().map(|listed| listed.ids.clone()).unwrap_or_default();

@@ -61,7 +61,7 @@ impl<'a> Trial<'a> {
         let mut trial =
             Self { store: Store::new(session, collection), candidate, gaps: Vec::new(), refused: None };
         trial.check_placeholders()?;
-        _ = trial.store.listing(&[]).await;
+        _ = trial.store.listing(Some(&[])).await;
         trial.try_creates().await?;
         trial.try_views().await?;
         let items = trial.items();
@@ -240,8 +240,8 @@ impl<'a> Trial<'a> {
     }
 
     async fn try_list(&mut self) -> Result<(), Option<Rc<Call>>> {
-        let (items, absent) = (self.items(), Item::new(self.store.session.context));
-        let to_the_end = self.store.listing(slice::from_ref(&absent)).await;
+        let items = self.items();
+        let to_the_end = self.store.listing(None).await;
         if to_the_end.is_err() {
             self.store.collection.paging = Paging::None;
         }
@@ -260,7 +260,7 @@ impl<'a> Trial<'a> {
 
     async fn learn_listed_ids(&mut self) {
         let items = self.items();
-        let Ok(Some(listing)) = self.store.listing(&items).await else { return };
+        let Ok(Some(listing)) = self.store.listing(Some(&items)).await else { return };
         let hint = if let IdHint::At(_) = self.candidate.id { &IdHint::Anywhere } else { &self.candidate.id };
         let element = listing.element_of(&items[0]).unwrap_or_default();
         let mut sources = Origin { json: &element, location: None, marker: &items[0].marker }.guesses(hint);
@@ -338,5 +338,5 @@ fn gives_id(source: &IdSource, listing: &Listing, item: &Item) -> bool {
     let element = listing.element_of(item).unwrap_or_default();
     Origin { json: &element, location: None, marker: &item.marker }
         .id(source)
-        .is_some_and(|id| item.ids.contains(&id))
+        .is_some_and(|id| item.has_id(&id))
 }

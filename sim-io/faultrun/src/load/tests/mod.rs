@@ -3,7 +3,8 @@
 //! A test that is interrupted can leave data behind, on which later ones fail for ever. So a failure after the faults counts only if
 //! - it is like the first failure of its run, and that came after the faults too. Every third seed runs no tests during the faults,
 //!   so that this can happen; or
-//! - it points to a service that is away or answers 5xx, and a restart of all services cures it. A restart removes no stored data.
+//! - it points to a service that is away or answers 5xx, and a restart of the services that call others cures it. That leaves
+//!   the data in their stores alone.
 
 pub(crate) mod report;
 
@@ -13,16 +14,15 @@ use sim_io::probe::point;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{Category, NodeId, Phase};
 use sim_runtime::Handle;
-use sim_runtime::counter::Counter;
 use sim_runtime::details::Details;
 
-use super::{CALLED, Context, Mode, NoLoad, Steps, note};
+use super::{CALLED, Context, Mode, NoLoad, Steps, checked, not_checked, note};
 use crate::model::Node;
-use crate::model::cluster::Words;
+use crate::model::cluster::{Host, Words};
 use crate::model::prepared::Suite;
-use crate::services::give_up;
 use crate::services::launch::{error_text, on_client};
 use crate::services::state::{since, work};
+use crate::services::{give_up, peers};
 use report::Report;
 
 /// Tests often have no timeouts. A run of them is stopped after three times its usual time, and this.
@@ -59,7 +59,7 @@ impl Steps for Tests<'_> {
         }
         if !is_repeatable {
             let text = "tests during the faults, since they do not pass twice in a row without faults";
-            Handle::current().count(Counter::NotChecked(text).interned(), 1);
+            not_checked(text);
         }
         let rounds = async {
             for (number, requests) in me.operations().filter_map(|number| Some((number, requests?))) {
@@ -115,10 +115,15 @@ impl Tests<'_> {
     async fn judge(&self) {
         let (began, mut failures) = (Instant::now(), Vec::<Box<Report>>::new());
         while let Err(last) = self.run_once(self.limit()).await {
-            let is_certain =
-                !self.were_interrupted && failures.first().is_none_or(|first| first.is_like(&last));
-            let is_hopeless =
-                !is_certain && !last.mentions_outage() && failures.len() + 1 >= TRIES_WITH_LEFTOVERS;
+            // A dead connection of a pool can interrupt a test, too. Without output, all failures look alike.
+            let can_compare = !last.lines.is_empty() || self.callers().is_empty();
+            let is_certain = !self.were_interrupted
+                && can_compare
+                && failures.first().is_none_or(|first| first.is_like(&last));
+            let is_hopeless = !is_certain
+                && !self.may_be_outage(&last)
+                && !last.mentions_outage()
+                && failures.len() + 1 >= TRIES_WITH_LEFTOVERS;
             if is_hopeless || began.elapsed() >= self.context.patience() {
                 return self.conclude(&last, is_certain).await;
             }
@@ -127,7 +132,7 @@ impl Tests<'_> {
             let left = self.context.patience().saturating_sub(began.elapsed());
             sleep(SHORTEST_PAUSE.max(began.elapsed() / 3).min(left)).await;
         }
-        Handle::current().count(Counter::Checked("the tests pass after the faults").interned(), 1);
+        checked("the tests pass after the faults");
     }
 
     async fn conclude(&self, last: &Report, is_certain: bool) {
@@ -135,22 +140,32 @@ impl Tests<'_> {
         let moment = format!("{:?} after the faults ({})", context.patience(), context.source_of_patience());
         let reason = if is_certain {
             "no test was interrupted by a fault"
-        } else if last.mentions_outage() && self.pass_after_restart().await {
-            "the tests pass after a restart of all services"
+        } else if self.may_be_outage(last) && self.pass_after_restart().await {
+            "the tests pass after a restart of the services that call others"
         } else {
             let text = "the tests in some runs, where an interrupted test may have left data behind";
-            Handle::current().count(Counter::NotChecked(text).interned(), 1);
+            not_checked(text);
             return note(&format!("after an interrupted test, `{}` kept failing", last.kind()));
         };
         let details = last.details(&moment).on(self.node).notes([reason.to_owned()]);
         give_up(Category::Stuck, "tests", &last.kind(), details);
     }
 
+    fn may_be_outage(&self, report: &Report) -> bool {
+        !self.callers().is_empty() && (!self.were_interrupted || report.mentions_outage())
+    }
+
+    /// The hosts that call others, and may be restarted.
+    fn callers(&self) -> Vec<&Host> {
+        let Context { services, cluster, .. } = self.context;
+        let hosts = services.running_hosts().filter(|host| cluster.test.faults.may_restart(host.service));
+        hosts.filter(|host| !peers::called(services, host.node).is_empty()).collect()
+    }
+
     async fn pass_after_restart(&self) -> bool {
         let (services, world) = (&self.context.services, Handle::current());
-        tracing::info!("all services are restarted, to see whether the tests fail because of stored data");
-        let mut hosts = Vec::from_iter(services.running_hosts());
-        hosts.retain(|host| services.cluster.test.faults.may_restart(host.service));
+        tracing::info!("services are restarted, to see whether the tests fail because of stored data");
+        let mut hosts = self.callers();
         hosts.sort_by_key(|host| services.cluster.dependencies_of(host.service).len());
         hosts.iter().for_each(|host| world.kill(host.node, 0));
         let restart = async {

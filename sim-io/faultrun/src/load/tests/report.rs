@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 use sim_io::{Cursor, Findings, Invariant, NodeId, View};
 use sim_process::Explanation;
 use sim_runtime::details::Details;
+use sim_runtime::words::without_numbers;
 
 use crate::load::Context;
 
@@ -108,8 +109,9 @@ impl Report {
 
     /// Whether anything points to a service that is away or answers 5xx.
     pub(super) fn mentions_outage(&self) -> bool {
+        let others = self.lines.iter().filter(|_| self.reasons().next().is_none());
         self.exit.is_none()
-            || self.lines.iter().any(|line| is_outage(line) || has_number(line, &SERVER_ERRORS))
+            || self.reasons().chain(others).any(|line| is_outage(line) || has_number(line, &SERVER_ERRORS))
     }
 
     /// Whether a test has failed for that reason, and none for a wrong result.
@@ -131,7 +133,7 @@ impl Report {
     /// Whether both have the same test and the same message.
     pub(super) fn is_like(&self, other: &Self) -> bool {
         let words = |report: &Self| {
-            report.reasons().next_back().map(|line| sim_runtime::words::without_numbers(line))
+            report.reasons().next_back().or(report.lines.last()).map(|line| without_numbers(line))
         };
         (self.kind(), self.mentions_outage(), words(self))
             == (other.kind(), other.mentions_outage(), words(other))

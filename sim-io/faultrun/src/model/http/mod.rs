@@ -135,6 +135,8 @@ pub(crate) enum Paging {
     Number(String),
     Offset(String),
     Cursor(String),
+    /// The usual names of all three.
+    Guess,
 }
 
 impl Candidate {

@@ -100,6 +100,8 @@ impl Appearance {
             None
         } else if now.landing != self.landing {
             Some(format!("a redirect to {}", now.landing))
+        } else if now.status == 200 && self.reports_error.is_some() && !have_contents {
+            Some("an empty page".to_owned())
         } else if have_contents && now.media_type != self.media_type {
             Some(format!("{} in place of {}", now.media_type, self.media_type))
         } else {
@@ -132,6 +134,8 @@ pub(crate) struct Collection {
     pub(crate) latency: Duration,
     /// It has held so many items. A run creates no more, since stores and lists have limits.
     pub(crate) capacity: usize,
+    /// It has refused a further item.
+    pub(crate) has_quota: bool,
     pub(crate) reached: BTreeSet<NodeId>,
 }
 

@@ -46,8 +46,10 @@ fn tests_must_pass_without_faults() {
 #[needs(python3)]
 #[test]
 fn an_outage_that_a_restart_cures_is_a_failure() {
-    with_kill(&web_with_database("", &suite("tests", "notes 0.5")), DB)
-        .expect(1, &[FAILED, "assert 500 == 201", "the tests pass after a restart of all services"]);
+    with_kill(&web_with_database("", &suite("tests", "notes 0.5")), DB).expect(
+        1,
+        &[FAILED, "assert 500 == 201", "the tests pass after a restart of the services that call others"],
+    );
 }
 
 #[needs(python3)]

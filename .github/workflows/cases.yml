@@ -5,7 +5,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [cases, consensus, raft_kv]
+        suite: [cases, consensus, features, raft_kv]
     runs-on: ubuntu-latest
     container:
       # The cases use the servers and the Python of Debian 12.

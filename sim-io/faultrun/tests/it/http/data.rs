@@ -13,13 +13,12 @@ fn documented(options: &str, names: &[&str]) -> Project {
 #[needs(python3)]
 #[test]
 fn lists_are_read_to_their_last_page() {
-    let names = ["link", "next", "offset", "page", "cursor", "capped"].map(|word| format!("listed-{word}"));
-    let project = documented("chunked", &names.each_ref().map(String::as_str));
-    // Each seed uses three collections. A page is too short for a collection to be kept.
-    let runs = [1, 2].map(|seed| replay(&project, &outage(&project, seed, WEB, 3..4)).expect(0, &[]).stdout);
-    for name in names {
-        let line = format!("checked: POST /api/{name}: created items stay, once\n");
-        assert_eq!(runs.concat().matches(&line).count(), 1, "{name}: {}", runs.concat());
+    // A seed uses three collections. One page is too short for a collection to be kept.
+    for names in
+        [["listed-link", "listed-next", "listed-offset"], ["listed-page", "listed-cursor", "listed-capped"]]
+    {
+        let lines = names.map(|name| format!("checked: POST /api/{name}: created items stay, once\n"));
+        with_kill(&documented("chunked", &names), WEB).expect(0, &lines.each_ref().map(String::as_str));
     }
 }
 

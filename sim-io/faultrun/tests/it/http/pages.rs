@@ -15,7 +15,7 @@ fn links_are_checked_and_other_protocols_come_to_no_harm() {
         0,
         &[
             "checked: 3 pages of web-1:8000 must answer as before: /, /about, /admin\n",
-            "not checked: stores-1:7000: a request for `/` gets no answer in HTTP",
+            "not checked: exits-1:7001, stores-1:7000: a request for `/` gets no answer in HTTP",
             "not checked: stored data, since no request writes any",
         ],
     );
@@ -75,7 +75,7 @@ fn an_installer_and_a_login_are_named() {
             "warning: the application at api-1:8000: it shows only its login",
             "checked: 1 page of new-1:8000",
             "checked: 1 page of site-1:8000",
-            "checked: 1 page of api-1:8000",
+            "checked: api-1:8000 answers `/` without 5xx",
         ],
     );
 }

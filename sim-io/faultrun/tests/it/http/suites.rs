@@ -1,8 +1,11 @@
 //! A team's own tests, which never retry, in `tests` and in `client`.
 
+use std::ops::Range;
+
 use test_needs::needs;
 
 use super::{DB, WEB, assert_lacks, outage, replay, web, web_with_database, with_kill};
+use crate::project::{Ended, Project};
 
 const PASSED: &str = "checked: the tests pass after the faults";
 const FAILED: &str = "the test `suite.py::test_notes` fails";
@@ -11,10 +14,16 @@ fn suite(key: &str, arguments: &str) -> String {
     format!("{key}: python3 -IS /cluster/suite.py {arguments}")
 }
 
+/// A run of a seed whose tests repeat during the outage.
+fn interrupted(project: &Project, node: u16, seconds: Range<u64>) -> Ended {
+    let mut timelines = (1..=3).map(|seed| outage(project, seed, node, seconds.clone()));
+    replay(project, &timelines.find(|it| it["config"]["parameters"]["requests"].is_object()).unwrap())
+}
+
 #[needs(python3)]
 #[test]
 fn tests_may_fail_during_the_faults() {
-    let ended = with_kill(&web("", &suite("tests", "notes 0.5")), WEB)
+    let ended = interrupted(&web("", &suite("tests", "notes 0.5")), WEB, 3..4)
         .expect(0, &["the tests failed during the faults", PASSED]);
     assert_lacks(&ended, &["must answer as before"]);
 }
@@ -23,7 +32,7 @@ fn tests_may_fail_during_the_faults() {
 #[test]
 fn the_leftovers_of_an_interrupted_test_are_a_note() {
     let project = web("", &suite("tests", "unique 4"));
-    let ended = replay(&project, &outage(&project, 1, WEB, 2..6))
+    let ended = interrupted(&project, WEB, 2..6)
         .expect(0, &["after an interrupted test, `suite.py::test_notes` kept failing"]);
     assert_lacks(&ended, &[PASSED]);
 }
@@ -46,7 +55,7 @@ fn tests_must_pass_without_faults() {
 #[needs(python3)]
 #[test]
 fn an_outage_that_a_restart_cures_is_a_failure() {
-    with_kill(&web_with_database("", &suite("tests", "notes 0.5")), DB).expect(
+    interrupted(&web_with_database("", &suite("tests", "notes 0.5")), DB, 3..4).expect(
         1,
         &[FAILED, "assert 500 == 201", "the tests pass after a restart of the services that call others"],
     );

@@ -325,14 +325,9 @@ impl Subjects {
     /// Runs the cluster without faults. A campaign ends if it does not serve then.
     fn measure_pace(&self, flags: &ClusterFlags, words: &[String], quiet: bool) -> Result<(), String> {
         let words = shlex::try_join(words.iter().map(String::as_str)).unwrap_or_default();
-        let does_not_serve = |evidence| {
-            format!(
-                "the cluster does not serve, even without faults: {evidence}\n\
-                 help: for all logs: faultrun logs 1 {words}"
-            )
-        };
+        let with_help = |error| format!("{error}\nhelp: for all logs: faultrun logs 1 {words}");
         let subject = self.get(flags)?;
-        let (pace, plan) = (subject.pace().map_err(does_not_serve)?, &subject.cluster.plan);
+        let (pace, plan) = (subject.pace().map_err(with_help)?, &subject.cluster.plan);
         if !quiet {
             print_error(&pace.describe(&subject.cluster.test));
             http::scope::summary(plan).iter().for_each(|line| print_error(&escaped(line)));

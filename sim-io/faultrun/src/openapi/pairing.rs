@@ -26,7 +26,7 @@ const MOST_PARENTS: usize = 4;
 const SEARCHES: [&str; 5] = ["list", "all", "filter", "search", "query"];
 const CREATES: [&str; 3] = ["/create", "/add", "/new"];
 /// Such items need not outlast a restart, or they change how the application treats us.
-const VOLATILE: &str = "session token login auth oauth oauth2 password totp mfa lock lease cache hook webhook \
+const VOLATILE: &str = "session token login auth oauth oauth2 password totp mfa lock lease cache hook webhook automation trigger cron \
     mirror migrate import restore";
 /// A write to these replaces the settings of the application, unless they have items that can be deleted.
 const SETTINGS: &str = "config configuration setting preference";
@@ -149,7 +149,7 @@ fn groups<'a>(document: &Document<'a>, unused: &mut Vec<(String, &'static str)>)
         {
             unused.push((
                 name_of(create),
-                "by their names, they concern logins, locks, settings or other systems",
+                "by their names, they concern logins, locks, settings, triggers or other systems",
             ));
         } else {
             groups.push(Group { create, item, list });

@@ -37,7 +37,7 @@ impl Subject {
         let measure = || {
             self.steps.result(&self.cluster, "pilot run", |runs| Ok(Pilot::run(&self.cluster, runs)?.pace))
         };
-        self.pace.get_or_init(measure).clone()
+        self.pace.get_or_init(|| measure().map_err(settling::does_not_serve)).clone()
     }
 
     pub(crate) fn simulation(self: &Arc<Self>) -> Simulation {

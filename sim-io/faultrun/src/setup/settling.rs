@@ -17,6 +17,7 @@ use sim_images::{Cache, Tree};
 use super::installation::{self, FirstStart};
 use super::pilot::Pilot;
 use super::saved::{Outcome, Runs, Steps};
+use crate::load::study::Lessons;
 use crate::model::cluster::{Cluster, Load};
 use crate::model::http::plan::Plan;
 use crate::model::pace::Pace;
@@ -29,7 +30,7 @@ struct Settled {
     why_unsettled: Option<String>,
     plan: Plan,
     suite: Option<Suite>,
-    /// The error says why the cluster does not serve.
+    /// The error says why no campaign can begin.
     pace: Result<Pace, String>,
 }
 
@@ -91,8 +92,7 @@ fn settle(fresh: &Arc<Prepared>, runs: &mut Runs) -> Settled {
 }
 
 fn pilot(cluster: Prepared, runs: &mut Runs) -> Result<Pilot, String> {
-    let mut pilot = watch::during("pilot run", || Pilot::run(&cluster.into(), runs))?;
-    pilot.lessons.error.take().map_or(Ok(pilot), Err)
+    watch::during("pilot run", || Pilot::run(&cluster.into(), runs))
 }
 
 /// The error says how the second start differs from the first.
@@ -100,9 +100,9 @@ fn from_saved_disks(fresh: &Prepared, first: &FirstStart, runs: &mut Runs) -> Re
     let installation = Some(first.installation.clone());
     let cluster =
         Prepared { installation: installation.clone(), plan: first.lessons.plan.clone(), ..fresh.clone() };
-    let mut pilot = pilot(cluster, runs)?;
-    if let Some(why) = first.outline.difference(pilot.outline.as_ref()?, fresh).or(pilot.lessons.doubt.take())
-    {
+    let pilot = pilot(cluster, runs)?;
+    let doubt = pilot.lessons.error.clone().or(pilot.lessons.doubt.clone());
+    if let Some(why) = first.outline.difference(pilot.outline.as_ref()?, fresh).or(doubt) {
         return Err(why);
     }
     if pilot.lessons.has_failed_creates && pilot.lessons.plan.collections().next().is_none() {
@@ -116,13 +116,24 @@ fn from_saved_disks(fresh: &Prepared, first: &FirstStart, runs: &mut Runs) -> Re
 
 fn after_exploring(fresh: &Prepared, first: FirstStart, runs: &mut Runs) -> Settled {
     match first.lessons.error {
-        Some(error) => Settled::of(Err(error)),
+        Some(error) => Settled::of(Err(does_not_work(&error))),
         None => from_empty_disks(fresh, first.lessons.plan, runs),
     }
 }
 
 fn from_empty_disks(fresh: &Prepared, plan: Plan, runs: &mut Runs) -> Settled {
-    Settled::of(pilot(Prepared { plan, ..fresh.clone() }, runs))
+    Settled::of(match pilot(Prepared { plan, ..fresh.clone() }, runs) {
+        Ok(Pilot { lessons: Lessons { error: Some(error), .. }, .. }) => Err(does_not_work(&error)),
+        other => other.map_err(does_not_serve),
+    })
+}
+
+fn does_not_work(error: &str) -> String {
+    format!("even without faults, {error}")
+}
+
+pub(super) fn does_not_serve(evidence: String) -> String {
+    format!("the cluster does not serve, even without faults: {evidence}")
 }
 
 impl Settled {

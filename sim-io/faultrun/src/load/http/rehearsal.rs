@@ -17,8 +17,10 @@ use super::store::Store;
 use super::trial::{Rejection, Trial};
 use super::waiting::Waiting;
 use super::{Client, pages};
+use crate::load::Context;
 use crate::model::http::plan::{COLLECTIONS_PER_RUN, Plan, Site};
 use crate::model::http::{Api, Candidate};
+use crate::services::state::work;
 
 /// Of one document.
 const MOST_COLLECTIONS: usize = 8;
@@ -33,6 +35,8 @@ const OPERATIONS: (u64, u64) = (20, 60);
 pub(super) const FURTHER_ITEMS: usize = 4;
 /// A list or a store must hold at least so many.
 const LEAST_CAPACITY: usize = FURTHER_ITEMS + 1;
+/// So many further system calls in each idle second would cost a seed half a CPU minute.
+const BUSY_CALLS: u64 = 5_000;
 /// About so many requests precede the faults.
 const EARLY_REQUESTS: u32 = 16;
 
@@ -54,9 +58,18 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
     let affordable = (CALLS_OF_OPERATIONS / calls.max(1)).clamp(OPERATIONS.0, OPERATIONS.1);
     plan.operations = client.http.operations.map_or(affordable, u64::from);
     let sharing = stores.iter().flatten().count().clamp(1, COLLECTIONS_PER_RUN);
-    for ((site, session), mut stores) in sites.iter_mut().zip(&client.sessions).zip(stores) {
-        for store in &mut stores {
-            fill(store, (plan.operations as usize / 2).div_ceil(sharing) + FURTHER_ITEMS).await;
+    for ((site, session), tried) in sites.iter_mut().zip(&client.sessions).zip(stores) {
+        let mut stores = Vec::new();
+        for mut store in tried {
+            let before = idle_calls(client.context).await;
+            fill(&mut store, (plan.operations as usize / 2).div_ceil(sharing) + FURTHER_ITEMS).await;
+            // Rules and monitors are items, too.
+            let is_busy = async || idle_calls(client.context).await > BUSY_CALLS + 2 * before;
+            if client.http.data.is_empty() && is_busy().await && is_busy().await {
+                plan.leave_out(store.collection.name, "their items keep the application busy");
+            } else {
+                stores.push(store);
+            }
         }
         confirm_pages(session, site, plan).await;
         for mut store in stores {
@@ -144,6 +157,12 @@ async fn trials<'a>(
             }
         }
     }
+}
+
+async fn idle_calls(context: &Context) -> u64 {
+    let before = work(context.run.processes());
+    sleep(Duration::from_secs(1)).await;
+    work(context.run.processes()).saturating_sub(before)
 }
 
 /// Creates items until it has `count`, or one is refused. Without faults, each that is accepted must appear.

@@ -20,7 +20,7 @@ use sim_engines::EngineFlags;
 use crate::file::{self, ClusterFlags};
 use crate::images::{ListArgs, LoadArgs, PruneArgs, PullArgs};
 use crate::load::http;
-use crate::model::cluster::Cluster;
+use crate::model::cluster::{Cluster, Load};
 use crate::model::{Parameters, Simulation};
 use crate::setup::Subject;
 use crate::setup::saved::opened_by;
@@ -330,6 +330,11 @@ impl Subjects {
         let (pace, plan) = (subject.pace().map_err(with_help)?, &subject.cluster.plan);
         if !quiet {
             print_error(&pace.describe(&subject.cluster.test));
+            if matches!(subject.cluster.test.load, Load::Program(_)) && pace.duration.as_secs() == 0 {
+                print_error(
+                    "help: few faults can meet so quick a `client`; under `tests`, its command is repeated",
+                );
+            }
             http::scope::summary(plan).iter().for_each(|line| print_error(&escaped(line)));
         }
         Ok(())

@@ -19,6 +19,7 @@ pub(crate) use language::Language;
 pub(crate) use operations::workload_parser;
 
 use crate::file::{Outline, ServiceOutline, yaml_text};
+use crate::model::http::has_word;
 
 const OPENING: &str =
     "# faultrun reads this section together with the Compose file in this folder.\nx-faultrun:\n";
@@ -98,8 +99,9 @@ impl<'a> Scaffold<'a> {
 
 /// The application is most likely a service with a port that the project builds, and on which no other depends.
 fn server(services: &[ServiceOutline]) -> Option<&ServiceOutline> {
+    let is_test = |name| has_word(name, "test e2e playwright cypress mock");
     let is_needed = |name: &String| services.iter().any(|other| other.depends_on.contains(name));
-    services
-        .iter()
-        .min_by_key(|service| (service.ports.is_empty(), service.source.is_none(), is_needed(&service.name)))
+    services.iter().min_by_key(|service| {
+        (is_test(&service.name), service.ports.is_empty(), service.source.is_none(), is_needed(&service.name))
+    })
 }

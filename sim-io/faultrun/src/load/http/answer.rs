@@ -14,7 +14,6 @@ use crate::model::http::has_word;
 use crate::model::http::plan::Appearance;
 use crate::openapi::MAX_BYTES;
 
-const EXCERPT_CHARS: usize = 200;
 /// A page that is only an error message says so within so many characters of its title or text.
 const OPENING_CHARS: usize = 48;
 const ERROR_WORDS: &str = "error exception traceback fatal unavailable";
@@ -87,17 +86,10 @@ impl Answer {
             .get_or_init(|| if self.json().is_string() { Html::parse(&self.text) } else { Html::default() })
     }
 
-    /// The beginning of its text on one line, without secrets.
-    pub(super) fn excerpt(&self) -> String {
+    /// Its text on one line, without secrets.
+    pub(super) fn plain_text(&self) -> String {
         let text = if self.is_markup() { &self.html().text } else { &self.text };
-        let masked = secrets::current().masked(text);
-        masked
-            .split_whitespace()
-            .flat_map(|word| [" ", word])
-            .skip(1)
-            .flat_map(str::chars)
-            .take(EXCERPT_CHARS)
-            .collect()
+        Vec::from_iter(secrets::current().masked(text).split_whitespace()).join(" ")
     }
 
     pub(super) fn appearance(&self) -> Appearance {

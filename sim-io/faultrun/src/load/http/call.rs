@@ -12,6 +12,7 @@ use super::wire;
 use crate::model::http::is_secret;
 use crate::model::http::request::{Body, Field, Method, Request};
 
+const EXCERPT_CHARS: usize = 200;
 pub(super) const MASK: &str = "***";
 pub(super) const TOO_MANY_REQUESTS: u16 = 429;
 
@@ -84,13 +85,15 @@ impl Call {
     /// Its time, its command and its answer, for the evidence of a failure.
     pub(super) fn note(&self) -> String {
         let excerpt = self.outcome.as_ref().map_or(String::new(), |answer| match answer.json() {
-            json @ (Value::Object(_) | Value::Array(_)) => {
-                masked_json("", json).to_string().chars().take(200).collect()
-            }
-            _ => answer.excerpt(),
+            json @ (Value::Object(_) | Value::Array(_)) => masked_json("", json).to_string(),
+            _ => answer.plain_text(),
         });
         let is_empty = self.status() == Some(200) && self.outcome.as_ref().is_ok_and(|it| it.text.is_empty());
-        let excerpt = if is_empty { "(empty)".to_owned() } else { excerpt };
+        let excerpt = match excerpt.char_indices().nth(EXCERPT_CHARS) {
+            Some((end, _)) => format!("{}…", &excerpt[..end]),
+            None if is_empty => "(empty)".to_owned(),
+            None => excerpt,
+        };
         let (seconds, colon) = (self.sent_ns as f64 / 1e9, if excerpt.is_empty() { "" } else { ": " });
         let is_redirected = self.outcome.as_ref().is_ok_and(|answer| answer.path != self.shown.path);
         let follow = if is_redirected { " -L" } else { "" };

@@ -77,7 +77,8 @@ impl Origin<'_> {
 }
 
 fn may_be_id(value: &Value) -> bool {
-    value.is_number() || value.as_str().is_some_and(|text| (1..=MAX_ID_BYTES).contains(&text.len()))
+    value.is_number()
+        || value.as_str().is_some_and(|text| (1..=MAX_ID_BYTES).contains(&text.len()) && !text.contains('\n'))
 }
 
 /// Pointers to the members of the outer three levels that may be the id with this `name`.

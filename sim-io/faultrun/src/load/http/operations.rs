@@ -13,6 +13,7 @@ use super::{Client, pages};
 use crate::load::timetable::Timetable;
 use crate::load::{ACKNOWLEDGED, CALLED};
 use crate::model::Node;
+use crate::model::http::request::ID;
 use crate::model::parameters::Requests;
 
 /// The tasks that make requests at the same time.
@@ -110,6 +111,7 @@ async fn write(store: &Store<'_>, worker: u64, effect: State, stream: &mut Strea
     let all_ids = Vec::from_iter(items.iter().flat_map(|item| item.ids.clone()));
     let has_own_id = |item: &Item| all_ids.iter().filter(|id| item.ids.contains(id)).count() <= 1;
     items.retain(|item| item.is_acknowledged(State::Created) && !item.is_reserved && has_own_id(item));
+    items.retain(|item| !item.ids.is_empty() || change.is_some_and(|change| !change.request.has(ID)));
     match change.filter(|_| !items.is_empty()) {
         Some(change) => {
             let item = stream.pick(&items).clone();

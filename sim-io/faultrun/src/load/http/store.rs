@@ -82,7 +82,8 @@ impl<'a> Store<'a> {
         }
         let receipt = call.answer().and_then(|answer| answer.receipt(&item.marker));
         let is_acknowledged = call.is_accepted()
-            && (!item.ids.is_empty() || self.collection.ids.is_empty())
+            && (!item.ids.is_empty()
+                || self.collection.read.as_ref().is_none_or(|read| !read.request.has(ID)))
             && (receipt.is_some() && receipt == change.receipt
                 || context.is_judged && self.confirms(&item, effect).await);
         item.writes.push(Write { effect, is_acknowledged, call: call.clone() });

@@ -58,7 +58,7 @@ pub(crate) struct InitArgs {
     /// Beside a Compose file: write a client in this language. With only --workload, it is that of the project's files, or else Python.
     #[arg(long, value_enum, conflicts_with = "example")]
     language: Option<Language>,
-    /// Beside a Compose file: write a client for this workload. With only --language, it is `set`.
+    /// Beside a Compose file: write a client, as --language does, for this workload [default: set]
     #[arg(long, value_parser = scaffold::workload_parser(), conflicts_with = "example")]
     workload: Option<String>,
 }

@@ -257,7 +257,7 @@ fn application_entry(fault: &Fault) -> Option<String> {
             "`.long_outages(Duration::from_secs(600))`",
         ),
         Fault::LostDisk => (
-            "A host loses power, and returns with the disk of its first start. A run has at most one lost disk or host. \
+            "A host loses power, and returns with the disk that it had at the beginning of the run. A run has at most one lost disk or host. \
              Most losses end a kill or an isolation of another replica, which is then behind. \
              Without the name of a service, it strikes only services with several hosts.",
             "a primary returns empty, and its replicas copy that state.",

@@ -8,7 +8,7 @@ use crate::model::cluster::{Host, Load};
 use crate::services::ports;
 use crate::services::state::{HostState, Services};
 
-const ADD_A_WORKLOAD: &str = "To add a workload, set `client` and `workload` under `x-faultrun`; `faultrun init FOLDER` writes an example";
+const ADD_A_WORKLOAD: &str = "To add a workload, set `client` and `workload` under `x-faultrun`; `faultrun init --workload set` drafts both";
 
 /// For a cluster that is ready. Faults do not stop the hosts in `spared`.
 pub(super) fn report(services: &Services, spared: &[NodeId]) {

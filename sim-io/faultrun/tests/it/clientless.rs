@@ -39,11 +39,12 @@ fn a_pass_says_what_it_has_not_checked() {
     let gaps = [
         "`migrate` under faults: a service that exits with status 0 before them counts as a finished job",
         "answers and stored data, because no client uses the services. To add a workload, set `client` and `workload` under \
-         `x-faultrun`; `faultrun init FOLDER` writes an example",
+         `x-faultrun`; `faultrun init --workload set` drafts both",
         "the health of `web`: with no `healthcheck`, listening on the same ports again is enough",
         "the health of `worker`: with no `healthcheck` and no TCP port, not failing is enough",
+        "web-1:80, web-2:80: a request for `/` gets no answer in HTTP",
     ];
-    let ended = project.run(&campaign("--json all.json")).expect(0, &["faults: ", "; 4 items not checked"]);
+    let ended = project.run(&campaign("--json all.json")).expect(0, &["faults: ", "; 5 items not checked"]);
     assert!(gaps.iter().all(|gap| ended.stdout.contains(&format!("\nnot checked: {gap}\n"))), "{ended:?}");
     let result: Value = serde_json::from_str(&project.read("all.json")).unwrap();
     assert_eq!(result["not_checked"], serde_json::json!(gaps));

@@ -101,7 +101,7 @@ fn a_sweep_strikes_between_two_calls_of_a_server() {
         .with("s.sh", script);
     project
         .run("sweep 1 --faults kill --no-planned-faults --strike-from 2s")
-        .expect(1, &["cannot restart", "create /home/user/state"]);
+        .expect(1, &["cannot restart", "truncate /home/user/state"]);
 }
 
 #[test]
@@ -111,7 +111,7 @@ fn a_sweep_needs_no_client_and_no_planned_fault() {
     Project::new("services:\n  s: {command: sh /cluster/s.sh, healthcheck: {test: [CMD, 'true']}}")
         .with("s.sh", script)
         .run("sweep 1 --faults kill --no-planned-faults")
-        .expect(1, &["\n    empty\n", "create /home/user/state", "2/2  process: create /home/user/tmp.# "]);
+        .expect(1, &["\n    empty\n", "truncate /home/user/state", "2/2  process: create /home/user/tmp.# "]);
 }
 
 #[test]

@@ -95,7 +95,7 @@ x-faultrun: {faults: [kill], duration: 10s}
 
 #[test]
 fn saved_runs_have_random_bytes_of_their_own() {
-    for setting in ["first_start: saved", "prepare: {db: /cluster/app draw}"] {
+    for setting in ["first_start: saved", "first_start: fresh, prepare: {db: /cluster/app draw}"] {
         let services = "services: {db: {image: base, command: /cluster/app draw echo, scale: 2}}";
         let project = project(&["cc"], &format!("{services}\nx-faultrun: {{faults: none, {setting}}}"));
         let logs = project.run("logs 1").expect(0, &[]).stdout;

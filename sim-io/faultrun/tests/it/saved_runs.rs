@@ -42,7 +42,8 @@ fn saved(project: &Project) -> Vec<u64> {
 #[test]
 fn most_seeds_use_a_saved_first_start_and_some_interrupt_it() {
     let project = with_listener(Project::new(FIRST_START));
-    let ended = project.run("campaign --jobs 1").expect(1, &["db-1 was killed during its first start"]);
+    let ended =
+        project.run("campaign --jobs 1 --fail-fast").expect(1, &["db-1 was killed during its first start"]);
     let plan =
         project.run(&format!("{} --plan", ended.reproduction().replace("--trace", ""))).expect(0, &[]).stdout;
     let timeline: Value = serde_json::from_str(&plan).unwrap();
@@ -61,10 +62,10 @@ fn most_seeds_use_a_saved_first_start_and_some_interrupt_it() {
 }
 
 #[test]
-fn only_an_expensive_first_start_of_an_image_is_saved_by_default() {
+fn the_first_start_of_images_is_saved_by_default() {
     const CLUSTER: &str = r#"
 services:
-  db: {image: base, command: [sh, /cluster/start, "1000"], volumes: ["data:/data"]}
+  db: {image: base, command: [sh, /cluster/start], volumes: ["data:/data"]}
   reader:
     image: base
     user: db
@@ -76,7 +77,6 @@ x-faultrun: {client: "true", clients: 1, faults: none}
     const START: &str = r#"
 if read -r line < /conf/own; then echo "found $line"; exec /cluster/listen; fi
 echo made | { read -r line; echo $line > /data/made; echo $line >> /conf/own; }
-n=0; while [ $n -lt $1 ]; do : > /dev/null; n=$((n + 1)); done
 exec /cluster/listen"#;
     let project = with_listener(Project::new(CLUSTER).with("start", START));
     add_image(&project, "base", &json!({}));
@@ -84,8 +84,6 @@ exec /cluster/listen"#;
     let results = saved(&project);
     project.run("replay 1 --trace --all").expect(0, &["found made", &cold]);
     assert_eq!(saved(&project), results);
-    let cheap = project.edited(r#""1000""#, r#""10""#).edited("test -f", "sleep 1; test -f");
-    assert!(!cheap.run("replay 1 --trace --all").expect(0, &[]).stdout.contains("found made"));
 }
 
 #[test]

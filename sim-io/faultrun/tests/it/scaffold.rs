@@ -101,7 +101,7 @@ fn names_ports_and_the_language_come_from_the_project() {
     fs::create_dir_all(project.path("shop/api")).unwrap();
     let project = project.with("shop/docker-compose.yml", "services: {'1.10': {build: api}}");
     let project = project.with("shop/package.json", "{}").with("shop/api/go.mod", "");
-    project.run("init shop").expect(0, &["faultrun campaign -f shop/cluster.yaml"]);
+    project.run("init shop --workload set").expect(0, &["faultrun campaign -f shop/cluster.yaml"]);
     assert!(project.read("shop/cluster.yaml").contains(r#"servers: ["1.10"]"#));
     let project = project.with("shop/docker-compose.yml", "services: {'1.10': {command: sleep 1}}");
     project.run("campaign -f shop/cluster.yaml").expect(2, &["help: build it"]);
@@ -114,7 +114,7 @@ fn no_file_is_replaced_and_examples_stay() {
     let beside = || Project::empty().with("compose.yaml", COMPOSE);
     for name in ["cluster.yaml", "faultrun_client.py"] {
         let project = beside().with(name, "mine");
-        project.run("init").expect(2, &[&format!("{name} exists already\nhelp: ")]);
+        project.run("init --workload set").expect(2, &[&format!("{name} exists already\nhelp: ")]);
         assert_eq!((project.read(name).as_str(), project.path("").read_dir().unwrap().count()), ("mine", 2));
     }
     beside().run("init --example store").expect(0, &["wrote server.py"]);

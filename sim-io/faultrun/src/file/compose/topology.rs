@@ -108,7 +108,8 @@ impl Reader<'_> {
             Some(others) if others.is_map() => {
                 for entry in others.entries()? {
                     let fields = entry.fields(&["condition", "restart", "required"])?;
-                    fields.get("restart").into_iter().for_each(|key| self.note_no_effect(key));
+                    self.without_effect
+                        .extend(fields.get("restart").map(|_| "depends_on.restart".to_owned()));
                     let condition = fields.read("condition", |condition| condition.choice(&CONDITIONS))?;
                     dependencies.push(Dependency {
                         condition: condition.unwrap_or(Condition::Started),

@@ -95,3 +95,19 @@ fn a_server_that_drops_all_writes_is_stuck() {
     with_late_kill(&web("", &format!("operations: 10, http: {{data: [{}]}}", declared("dropped"))))
         .expect(1, &["stuck", "POST /api/dropped at web-1:8000 is accepted, but the item does not appear"]);
 }
+
+#[needs(python3)]
+#[test]
+fn items_that_keep_the_server_busy_are_left_out() {
+    with_kill(&documented("", &["notes", "polling"]), WEB).expect(
+        0,
+        &[&checked("notes"), "not checked: POST /api/polling: their items keep the application busy"],
+    );
+}
+
+#[needs(python3)]
+#[test]
+fn a_create_needs_no_id_where_only_a_list_is_read() {
+    with_late_kill(&documented("", &["listed-growing"]))
+        .expect(0, &["60 of 60 planned operations acknowledged"]);
+}

@@ -79,3 +79,19 @@ fn an_installer_and_a_login_are_named() {
         ],
     );
 }
+
+#[needs(python3)]
+#[test]
+fn focused_seeds_strike_the_database_then_the_server_and_then_both() {
+    let project = web_with_database("", "");
+    for (seed, nodes) in [(1, &[DB][..]), (2, &[WEB]), (5, &[WEB, DB])] {
+        let plan = project.run(&format!("replay {seed} --plan --faults default")).expect(0, &[]).stdout;
+        let timeline: serde_json::Value = serde_json::from_str(&plan).unwrap();
+        let faults = Vec::from_iter(
+            timeline["plan"]["faults"].as_array().unwrap().iter().map(|it| it["what"].to_string()),
+        );
+        let target = serde_json::json!({ "nodes": nodes }).to_string();
+        assert!(faults.len() == 6 && faults.iter().all(|fault| fault.contains(&target)), "{faults:?}");
+        assert!(["kill", "power_off"].iter().all(|kind| faults[..2].concat().contains(kind)), "{faults:?}");
+    }
+}

@@ -142,6 +142,12 @@ def create(request, name):
     # After a crash, the queue forgets some items, as status 202 allows.
     if not (has_crashed and ("dropped" in words or "queued" in words and count % 3 == 0)):
         store(name, key, item)
+    if "polling" in words and len(items) == 6 and os.fork() == 0:
+        for _ in range(30_000):
+            time.sleep(0.0001)
+        os._exit(0)
+    if "growing" in words:
+        return 200, "-".join(it["title"] for it in collections[name].values())
     if request.is_form:
         return 303, "", f"Location: {name}/{key}"
     return 202 if "queued" in words else 200 if "busy" in words else 201, item

@@ -205,6 +205,9 @@ pub struct Outcome {
     /// System calls that failed because they are not simulated: how often, by name.
     #[serde(default)]
     pub refused_calls: BTreeMap<String, u64>,
+    /// What the runs checked without being told to, in words.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) checked: Vec<String>,
     /// What the runs did not check, in words.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) not_checked: Vec<String>,
@@ -295,6 +298,7 @@ impl Outcome {
             verdicts: Category::ALL.iter().map(|c| (*c, summary.count(*c))).collect(),
             coverage: summary.coverage.clone(),
             refused_calls: refused_calls(&summary.coverage),
+            checked: checked(&summary.coverage),
             not_checked: not_checked(&summary.coverage),
             first_seed_by_note: BTreeMap::new(),
             not_a_pass: Vec::new(),
@@ -344,6 +348,7 @@ impl Outcome {
         add(&mut self.verdicts, other.verdicts);
         self.coverage.merge(&other.coverage);
         self.refused_calls = refused_calls(&self.coverage);
+        self.checked = checked(&self.coverage);
         self.not_checked = not_checked(&self.coverage);
         for (name, theirs) in other.distributions {
             let ours = self.distributions.entry(name).or_default();
@@ -580,6 +585,11 @@ pub(crate) fn further_failures(findings: &Findings) -> Vec<String> {
 
 pub(crate) fn refused_calls(coverage: &Coverage) -> BTreeMap<String, u64> {
     coverage.refused_calls().map(|(name, count)| (name.to_owned(), count)).collect()
+}
+
+pub(crate) fn checked(coverage: &Coverage) -> Vec<String> {
+    let text = |(counter, _)| if let Counter::Checked(text) = counter { Some(text.to_owned()) } else { None };
+    coverage.counters().filter_map(text).collect()
 }
 
 pub(crate) fn not_checked(coverage: &Coverage) -> Vec<String> {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
 
-use crate::files::outcome::not_checked;
+use crate::files::outcome::{checked, not_checked};
 use crate::numbers::{counted, grouped};
 use crate::out::escaped;
 
@@ -31,10 +31,7 @@ pub(crate) fn event_lines(coverage: &Coverage, first_seeds: &BTreeMap<String, u6
         let seed = first_seeds.get(note).map(|seed| format!(", first in seed {seed}")).unwrap_or_default();
         Some(format!("{} {}{seed}", escaped(&counter.shown()), counted(count, "time")))
     });
-    let checked = coverage.counters().filter_map(|(counter, _)| match counter {
-        Counter::Checked(property) => Some(format!("checked: {}", escaped(property))),
-        _ => None,
-    });
+    let checked = checked(coverage).into_iter().map(|property| format!("checked: {}", escaped(&property)));
     acknowledged(coverage).into_iter().chain(notes).chain(stacks(coverage)).chain(checked).collect()
 }
 

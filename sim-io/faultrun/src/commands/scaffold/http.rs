@@ -142,6 +142,7 @@ mod tests {
     use super::*;
 
     #[test]
+    #[expect(clippy::disallowed_methods, reason = "the project is a real folder")]
     fn a_broken_document_is_found_with_its_error() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("openapi.yaml"), "openapi: 3.0.0").unwrap();

@@ -6,7 +6,7 @@ use sim_io::time::sleep;
 use sim_runtime::rng::{Stream, mix};
 use sim_runtime::{Handle, Owner, select};
 
-use super::item::{Item, State};
+use super::item::{Item, State, Write};
 use super::rehearsal::FURTHER_ITEMS;
 use super::store::Store;
 use super::{Client, pages};
@@ -86,13 +86,14 @@ async fn perform(
     if let Operation::Write(effect) = operation
         && let Some(item) = write(store, worker, effect, stream).await
     {
-        let is_ok = item.writes.last().is_some_and(|write| write.is_acknowledged);
-        if is_ok {
+        let Write { is_acknowledged, call, .. } = item.writes.last().expect("it was written");
+        if *is_acknowledged {
             announce_write(store, stream);
-        } else if item.writes.last().is_some_and(|write| write.call.is_accepted()) {
+        } else if call.is_accepted() {
             store.session.log_out();
         }
-        return (true, is_ok);
+        // A server that keeps its rate limit does not make a run idle.
+        return (!call.is_throttled(), *is_acknowledged);
     }
     let item = stream.pick(&store.items.borrow()).clone();
     (false, store.look_at(&item).await.is_ok_and(|sighting| sighting.is_some_and(|it| it.state.is_some())))

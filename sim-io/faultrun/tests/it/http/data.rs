@@ -111,3 +111,14 @@ fn a_create_needs_no_id_where_only_a_list_is_read() {
     with_late_kill(&documented("", &["listed-growing"]))
         .expect(0, &["60 of 60 planned operations acknowledged"]);
 }
+
+#[needs(python3)]
+#[test]
+fn a_strict_rate_limit_makes_no_run_idle() {
+    let ended = documented("strict", &["notes"])
+        .run("campaign --seeds 3 --jobs 1 --faults pause --json -")
+        .expect(0, &[]);
+    let result: serde_json::Value = serde_json::from_str(&ended.stdout).unwrap();
+    assert_eq!(result["verdicts"]["pass"], 3, "{result}");
+    assert_eq!(format!("checked: {}\n", result["checked"][1].as_str().unwrap()), checked("notes"));
+}

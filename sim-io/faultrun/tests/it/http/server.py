@@ -245,6 +245,10 @@ def answer(request):
         return 500, "no database"
     if "fragile" in OPTIONS and has_run:
         return 500, "the table exists already"
+    if "strict" in OPTIONS and request.method != "GET":
+        if recent and time.time() - recent[-1] < 100:
+            return 429, ""
+        recent.append(time.time())
     if "limit" in OPTIONS and is_throttled():
         return (429, "", "Retry-After: 3") if "retry-after" in OPTIONS else (429, "")
     if request.is_form and request.fields.pop("csrf", "") != request.cookies.get("csrf"):

@@ -3,10 +3,6 @@
 use sim_runner::known;
 use sim_runtime::verdict::Failure;
 
-/// Ends the note of a failure in a run that makes the first start of a cluster, which most runs have behind them. Such failures are
-/// listed apart. Results of all releases have it in their evidence.
-pub const FIRST_START: &str = "; to leave that out, set `first_start: saved` in `x-faultrun`";
-
 /// Takes the flags in a timeline file and those of the command line, and returns the flags of the run.
 type CombineFlags = fn(&[String], &[String]) -> Result<Vec<String>, String>;
 

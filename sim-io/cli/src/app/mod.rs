@@ -27,7 +27,8 @@ use std::process::ExitCode;
 
 use clap::{Arg, ArgMatches};
 
-pub use crate::conventions::{Conventions, FIRST_START};
+pub use crate::conventions::Conventions;
+pub use crate::files::outcome::FIRST_START;
 pub use own_command::OwnCommand;
 pub use subject::{Selector, Subject};
 

@@ -28,7 +28,6 @@ use sim_runtime::verdict::{Category, Failure, Findings};
 use super::corpus::CorpusOutcome;
 use super::faults;
 use super::inputs::Inputs;
-use crate::conventions::FIRST_START;
 use crate::invocation::reproduce;
 use crate::numbers::{counted, grouped, per_second};
 use crate::seeds::Seeds;
@@ -89,6 +88,11 @@ pub struct Failed {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) shrunk: Option<ShrunkRun>,
 }
+
+/// Ends the note of a failure in a run that makes the first start of a cluster, which most runs have behind them. Such failures are
+/// listed apart. Stored results have it in their evidence.
+#[doc(hidden)]
+pub const FIRST_START: &str = "; to leave that out, set `first_start: saved` in `x-faultrun`";
 
 impl Failed {
     pub(crate) fn is_of_first_start(&self) -> bool {

@@ -8,8 +8,7 @@ use sim_runner::campaign::Settings;
 use sim_runtime::verdict::Failure;
 
 use super::options::CampaignOptions;
-use crate::conventions::FIRST_START;
-use crate::files::outcome::Stopped;
+use crate::files::outcome::{FIRST_START, Stopped};
 
 /// Ends the supply of seeds at the time limit or, with `--fail-fast`, at the first failure. Runs in progress are
 /// finished, so the set of failures may differ between campaigns.

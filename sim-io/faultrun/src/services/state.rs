@@ -157,7 +157,8 @@ impl Services {
 
     /// The time that a long outage adds to the limits after the faults.
     pub(crate) fn outage_allowance(&self) -> Duration {
-        let lasted_ns = self.state.read(|state| state.healed_ns?.checked_sub(state.ready_ns?));
+        let from_ns = self.run.parameters().requests.map_or(0, |requests| requests.from_ms * 1_000_000);
+        let lasted_ns = self.state.read(|state| state.healed_ns?.checked_sub(state.ready_ns?.max(from_ns)));
         pace::outage_allowance(
             &self.cluster.test,
             self.recovery(),

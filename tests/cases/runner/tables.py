@@ -25,6 +25,7 @@ TABLES = {
     "findings": ("", {"symptom and cause": "{summary}", "promise": "{promise}", "known?": "{source}", "shown by": "{native}"}),
     "shrink": ("shrink", SHRUNK),
     "survey": ("survey", SEEDS | {"CPU s": "{cpu_s}"} | SWEEP),
+    "web": ("survey", SEEDS | {"CPU s": "{cpu_s}", "database; our lines": "{remark}"}),
     "twice": ("twice", SEEDS | {"CPU s a seed": "{seed_cpu_s}"}),
 }
 
@@ -43,7 +44,7 @@ def control_in_words(case: Case) -> str:
 
 def table(name: str, cases: list[Case]) -> str:
     job, columns = TABLES[name]
-    cases = [case for case in cases if case.table == name or measured.of(case, name)]
+    cases = [case for case in cases if case.table == name or (measured.of(case, name) and case.table != "web")]
     builds = {f"{figures['commit']}, {figures['processor']}" for case in cases if (figures := measured.of(case, job))}
     if len(builds) > 1:
         columns = columns | {"commit": "{commit}, {processor}"}

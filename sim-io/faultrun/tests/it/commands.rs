@@ -101,7 +101,7 @@ fn a_sweep_strikes_between_two_calls_of_a_server() {
         .with("s.sh", script);
     project
         .run("sweep 1 --faults kill --no-planned-faults --strike-from 2s")
-        .expect(1, &["cannot restart", "truncate /home/user/state"]);
+        .expect(1, &["cannot restart", "create /home/user/state"]);
 }
 
 #[test]

@@ -143,8 +143,10 @@ def create(request, name):
     if not (has_crashed and ("dropped" in words or "queued" in words and count % 3 == 0)):
         store(name, key, item)
     if "polling" in words and len(items) == 6 and os.fork() == 0:
-        for _ in range(30_000):
-            time.sleep(0.0001)
+        for _ in range(30):
+            time.sleep(0.1)
+            for _ in range(700):
+                os.stat("log")
         os._exit(0)
     if "growing" in words:
         return 200, "-".join(it["title"] for it in collections[name].values())

@@ -18,11 +18,12 @@ use super::installation::{self, FirstStart};
 use super::pilot::Pilot;
 use super::saved::{Outcome, Runs, Steps};
 use crate::load::study::Lessons;
-use crate::model::cluster::{Cluster, Load};
+use crate::model::cluster::{Cluster, FirstStarts, Load};
 use crate::model::http::plan::Plan;
 use crate::model::pace::Pace;
 use crate::model::prepared::{Disks, FirstStartTimes, Installation, Prepared, Suite};
 
+const UNSAVED_SETUP: &str = "`setup` may leave its state in the memory of a service that no fault restarts";
 const AFTER_RESTART: &str = "after a stop and a start";
 
 struct Settled {
@@ -59,6 +60,9 @@ pub(super) fn run(cluster: &mut Prepared, steps: &Steps) -> Result<Option<Result
     let fresh = Arc::new(cluster.clone());
     let Settled { installation, why_unsettled, plan, suite, pace } =
         steps.result(&fresh, "first start", |runs| Ok(settle(&fresh, runs)))?;
+    let is_refused =
+        cluster.test.first_starts.is_some_and(|it| it != FirstStarts::Fresh) && !cluster.wants_installation();
+    let why_unsettled = why_unsettled.or(is_refused.then(|| UNSAVED_SETUP.to_owned()));
     *cluster = Prepared { installation, why_unsettled, plan, suite, ..cluster.clone() };
     Ok(Some(pace))
 }

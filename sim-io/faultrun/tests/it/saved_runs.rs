@@ -108,3 +108,12 @@ x-faultrun:
     project.run("replay 1 --trace --all").expect(0, &["later"]);
     project.with("absent", "present\n").run("replay 1 --trace --all").expect(0, &["present"]);
 }
+
+#[test]
+fn an_installation_that_is_asked_for_and_cannot_be_saved_gives_a_warning() {
+    Project::new(
+        "services: {a: {command: sleep 1d}}\nx-faultrun: {faults: none, setup: 'true', first_start: saved}",
+    )
+    .run("replay 1")
+    .expect(0, &["warning: `first_start` has no effect: `setup` may leave"]);
+}

@@ -7,6 +7,7 @@ from argparse import Namespace
 from . import measured, software, timelines
 from .faultrun import NOT_A_PASS, Faultrun, Outcome, matches
 from .manifest import CASES, Case, CaseError
+from .speed import speed
 
 USUAL_SEEDS = 30
 
@@ -108,6 +109,7 @@ JOBS = [
     (install, lambda _: True, []),
     (replay, lambda case: case.is_found, ["--faultrun", "--seconds", "--store"]),
     (search, lambda case: case.has_symptom, ["--faultrun", "--seconds", "--store", "--record"]),
+    (speed, lambda case: case.has_symptom, ["--faultrun", "--baseline", "--seconds", "--record"]),
     (control, lambda case: case.control, ["--faultrun", "--seeds", "--record"]),
     (shrink, lambda case: case.is_found, ["--faultrun", "--seconds", "--store", "--record"]),
     (native, lambda case: case.native, ["--faultrun", "--seconds"]),

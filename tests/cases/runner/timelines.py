@@ -29,7 +29,7 @@ def of_seed(faultrun: Faultrun, seed: int) -> dict:
     return read(faultrun.run("replay", seed, "--plan").folder / "result.json")
 
 
-def search(faultrun: Faultrun, limit_cpu_s: int) -> tuple[dict | None, int, float]:
+def search(faultrun: Faultrun, limit_cpu_s: int, first_seed: int = 1) -> tuple[dict | None, int, float]:
     """Returns the first timeline with the symptom, the number of runs, and their CPU seconds."""
     case = faultrun.case
     if case.sweep:
@@ -39,14 +39,14 @@ def search(faultrun: Faultrun, limit_cpu_s: int) -> tuple[dict | None, int, floa
     runs, cpu_s = 0, 0.0
     # A campaign also ends at a failure with another symptom, and early on a busy machine, since `--time` is real time.
     while (left_s := int(limit_cpu_s - cpu_s)) > 0:
-        ended = faultrun.campaign(f"{runs + 1}..{runs + 100_000}", "--fail-fast", "--time", f"{left_s}s")
+        ended = faultrun.campaign(f"{first_seed + runs}..{first_seed + runs + 100_000}", "--fail-fast", "--time", f"{left_s}s")
         runs += ended.data["runs"]
         cpu_s += ended.cpu_s
         for seed, text in ended.failures():
             if matches(case.symptom, text):
                 timeline = of_seed(faultrun, seed)
                 if matches(case.prints, text) or faultrun.shows(timeline):
-                    return timeline, seed, cpu_s
+                    return timeline, seed - first_seed + 1, cpu_s
     return None, runs, cpu_s
 
 

@@ -1,0 +1,32 @@
+"""The benchmark of the search: CPU seconds to the first find, with the pilot run."""
+
+import os
+from argparse import Namespace
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from . import measured, timelines
+from .faultrun import Faultrun
+
+# The kind of a seed follows from its number, so these have different remainders.
+FIRST_SEEDS = (1, 1002, 2003)
+
+
+def from_empty_cache(faultrun: Faultrun, first_seed: int, limit_cpu_s: int) -> dict:
+    with TemporaryDirectory() as cache:
+        os.environ["XDG_CACHE_HOME"] = cache
+        timeline, runs, cpu_s = timelines.search(faultrun, limit_cpu_s, first_seed)
+    return {"found": bool(timeline), "runs": runs, "cpu_s": round(cpu_s, 1)}
+
+
+def speed(faultrun: Faultrun, options: Namespace) -> dict:
+    """The two executables take turns. Without a baseline, its recorded figures stay."""
+    executables = {"searches": faultrun.executable}
+    if options.baseline:
+        executables["baseline"] = Path(options.baseline).absolute()
+    figures: dict[str, list] = {side: [] for side in executables}
+    for first_seed in FIRST_SEEDS:
+        for side, executable in executables.items():
+            faultrun.executable = executable
+            figures[side].append(from_empty_cache(faultrun, first_seed, options.seconds))
+    return {"baseline": measured.of(faultrun.case, "speed").get("baseline", [])} | figures

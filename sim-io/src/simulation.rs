@@ -63,6 +63,8 @@ mod prober;
 mod twin;
 mod start_date;
 mod play;
+#[doc(hidden)]
+pub mod branching;
 mod operator;
 mod workload_watch;
 mod progress;
@@ -410,6 +412,17 @@ impl<P: Parameters> Simulation<P> {
         F: Future<Output = ()> + 'static,
     {
         self.core.readiness = Some(Arc::new(move |run| ready(run.typed()).boxed_local()));
+        self
+    }
+
+    /// Asks `pacing` how the faults of a run are begun, when they are no longer held back.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn paced(
+        mut self,
+        pacing: impl Fn(&Run<P>) -> crate::nemesis::Pacing + Send + Sync + 'static,
+    ) -> Self {
+        self.core.pacing = Some(Arc::new(move |run| pacing(&run.typed())));
         self
     }
 

@@ -115,6 +115,8 @@ pub enum Counter<'a> {
     Checked(&'a str),
     /// Runs that did not check this property, although a reader of their result might expect that.
     NotChecked(&'a str),
+    /// Faults of a family that began on a service: `Struck("db", "kills")`.
+    Struck(&'a str, &'a str),
     /// Crashes with this [stack](crate::stacks) that no failure shows.
     Stack(&'a str),
     /// What the simulator has declared.
@@ -131,6 +133,7 @@ const CUSTOM_FAULT_SEEN: &str = "custom fault seen by the program: ";
 const PROBING: &str = "probing: ";
 const CHECKED: &str = "runs that checked: ";
 const NOT_CHECKED: &str = "not checked: ";
+const STRUCK: &str = "faults of service ";
 const STACK: &str = "stack of ";
 /// Programs form the names of their notes with this prefix themselves.
 pub const NOTE: &str = "note: ";
@@ -156,6 +159,7 @@ impl<'a> Counter<'a> {
             Self::Note(event) => [NOTE, event],
             Self::Checked(property) => [CHECKED, property],
             Self::NotChecked(property) => [NOT_CHECKED, property],
+            Self::Struck(service, family) => return format!("{STRUCK}{service}: {family}"),
             Self::Stack(text) => [STACK, text],
             Self::Declared(declared) => ["", declared.name],
             Self::Other(name) => ["", name],
@@ -176,6 +180,7 @@ impl<'a> Counter<'a> {
             .or(after(NOTE).map(Self::Note))
             .or(after(CHECKED).map(Self::Checked))
             .or(after(NOT_CHECKED).map(Self::NotChecked))
+            .or(after(STRUCK).and_then(|rest| rest.rsplit_once(": ")).map(|(of, by)| Self::Struck(of, by)))
             .or(after(STACK).filter(|text| text.contains('\n')).map(Self::Stack))
             .or_else(|| declared.find(|declared| declared.name == name).map(Self::Declared))
             .unwrap_or(Self::Other(name))
@@ -192,7 +197,7 @@ impl<'a> Counter<'a> {
             Self::RefusedCall(_) => Some(Section::SystemCalls),
             Self::WindowOpened(_) | Self::WindowHit(_) => Some(Section::Moments),
             Self::CustomFault(_) | Self::CustomFaultSeen(_) => Some(Section::Faults),
-            Self::Probing(_) => Some(Section::FaultPlan),
+            Self::Probing(_) | Self::Struck(..) => Some(Section::FaultPlan),
             Self::Declared(declared) => Some(declared.section),
             Self::Note(_) | Self::Checked(_) | Self::NotChecked(_) | Self::Stack(_) | Self::Other(_) => None,
         }

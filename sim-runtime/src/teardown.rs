@@ -174,7 +174,10 @@ impl Drop for World {
         if let Some(Failure { property, evidence, .. }) = late
             && !std::thread::panicking()
         {
-            panic!("seed {}: {property}: {evidence} (World::finish reports this)", self.handle.core.seed);
+            panic!(
+                "seed {}: {property}: {evidence} (World::finish reports this)",
+                self.handle.core.seed.get()
+            );
         }
     }
 }

@@ -64,7 +64,16 @@ pub trait Recipe {
     fn recall_images(&mut self, images: Digests);
 }
 
-type Prepare<'a> = dyn Fn(bool) -> Result<(), String> + 'a;
+/// What a program knows of the costs of its campaign.
+#[derive(Default)]
+pub struct Forecast {
+    /// Roughly, on this machine.
+    pub time_of_seed: Option<std::time::Duration>,
+    /// Says afterwards where the time has gone.
+    pub account: Option<Box<dyn FnOnce() -> Vec<String>>>,
+}
+
+type Prepare<'a> = dyn Fn(bool) -> Result<Forecast, String> + 'a;
 
 /// A program with the flags of the command line.
 pub(crate) struct Configured<'a> {

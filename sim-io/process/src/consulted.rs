@@ -17,6 +17,8 @@ pub enum Aspect {
     Names,
     /// The bytes of a file that a program opens or executes. Its `Entry` was reported before.
     Contents,
+    /// The names in a folder that is copied to a simulated disk, where no later search for a name is reported.
+    CopiedNames,
 }
 
 /// Hears of a path, perhaps many times.

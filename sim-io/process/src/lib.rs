@@ -55,6 +55,11 @@ mod run;
 #[doc(hidden)]
 pub mod inspect;
 #[cfg(supported)]
+#[doc(hidden)]
+pub mod snapshots;
+#[doc(hidden)]
+pub mod time_shares;
+#[cfg(supported)]
 mod syscalls;
 #[cfg(supported)]
 mod vfs;

@@ -274,6 +274,8 @@ pub struct Activity {
     pub calls: u64,
     /// Executed programs.
     pub programs: u64,
+    /// From files.
+    pub read_bytes: u64,
 }
 
 impl Activity {
@@ -285,6 +287,25 @@ impl Activity {
     /// Here it is none.
     pub fn of(_node: sim_io::NodeId) -> Self {
         Self::default()
+    }
+
+    /// Here it is none.
+    pub fn of_run() -> Self {
+        Self::default()
+    }
+}
+
+/// Here there are none.
+#[doc(hidden)]
+pub mod snapshots {
+    /// The run begins at zero.
+    pub fn run(_branch: &sim_io::simulation::branching::Branch<'_>) -> Option<String> {
+        None
+    }
+
+    /// No run has begun at one.
+    pub fn release() -> u64 {
+        0
     }
 }
 

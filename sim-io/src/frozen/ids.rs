@@ -3,6 +3,7 @@
 //! | from | source |
 //! |---|---|
 //! | 1 | the sequence that outages share; 0 stands for "no fault" in records |
+//! | 500,001 | the rounds of `faultrun`, in place of that sequence |
 //! | 1,000,000 × n + 1 | the built-in kind with the number n, if it has a sequence of its own |
 //! | 1,000,000 × (100 + n) + 1 | the nth custom kind of a simulation, from 0 |
 //! | 1,000,000 × (1,000 + n) | the nth [`Incident`]; the first is the rolling deploy |

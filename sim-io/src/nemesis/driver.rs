@@ -11,7 +11,8 @@
 //! targets. Its effects are counted by the devices.
 //! Not here: which faults (`crate::draw`), what each does (`built_in.rs`, `custom.rs`, `moment_faults.rs`).
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -20,12 +21,13 @@ use sim_runtime::counter::Counter;
 use sim_runtime::device::DeviceApi;
 use sim_runtime::probe::{Moment, Opened};
 use sim_runtime::rng::hash_name;
-use sim_runtime::time::sleep;
+use sim_runtime::time::{sleep, timeout};
 use sim_runtime::{Handle, JoinHandle, NodeId, Owner, probe, task};
 
 use super::active_custom::quiet;
 use super::cluster::{Cluster, Effect, End, is_spared};
 use super::deploy::Deploy;
+use super::pacing::{Conductor, Pacing, Round};
 use super::quiet::{EndsFaults, Quiet};
 use super::{built_in, custom};
 use crate::frozen::Plan;
@@ -42,8 +44,9 @@ const ROLE_POLL: Duration = Duration::from_millis(5);
 
 const FIRED: &str = "aimed faults fired";
 const NEVER_FIRED: &str = "aimed faults never fired";
+const OVERDUE: &str = "aimed faults begun at their deadline";
 const IDLE: &str = "faults that found nothing to do";
-sim_runtime::declare_counters!(FaultPlan: FIRED, NEVER_FIRED, IDLE);
+sim_runtime::declare_counters!(FaultPlan: FIRED, NEVER_FIRED, OVERDUE, IDLE);
 const LEFT_OUT: Counter<'_> = Counter::Note("a fault was left out (a program had asked for a quiet period)");
 const CLIENTS: &str = "clients killed or paused";
 
@@ -62,20 +65,21 @@ const MARKED_EVERYWHERE: [Moment; 2] = [FSYNC_IN_FLIGHT, METADATA_CHANGED];
 /// Outside a run, or if the plan names nodes that do not exist, or two of its faults have the same id.
 pub async fn run(plan: Plan) -> Plan {
     let (plan, begun) = (FullPlan::from(plan), Begun::default());
-    run_full(plan.clone(), Table::default(), Rc::default(), begun.clone(), None, true).await;
+    run_full(plan.clone(), Table::default(), Rc::default(), begun.clone(), None, true, Pacing::default())
+        .await;
     begun.in_place_of(plan).built_in()
 }
 
-/// Faults as they began. It can be read after a run that ended before its faults did.
+/// Faults as they began, and the end of their rounds. It can be read after a run that ended before its faults did.
 #[derive(Clone, Default)]
-pub(crate) struct Begun(Rc<RefCell<Vec<Entry>>>);
+pub(crate) struct Begun(Rc<RefCell<Vec<Entry>>>, Rc<Cell<Option<u64>>>);
 
 impl Begun {
     /// `plan` with these faults.
     pub fn in_place_of(&self, plan: FullPlan) -> FullPlan {
         let mut faults = self.0.take();
         faults.compact_sort_by_key(|fault| (fault.from_ns, fault.id));
-        FullPlan { faults, take_turns: false, ..plan }
+        FullPlan { faults, take_turns: false, heal_at_ns: self.1.get().unwrap_or(plan.heal_at_ns), ..plan }
     }
 }
 
@@ -94,6 +98,7 @@ pub(crate) async fn run_full(
     begun: Begun,
     outages: Option<Rc<dyn OutageWatch>>,
     strikes_clients: bool,
+    Pacing { aims_within, rounds, ids_of_rounds }: Pacing,
 ) {
     let ids: OrderedSet<u32> = plan.faults.iter().map(|fault| fault.id).collect();
     assert_eq!(ids.len(), plan.faults.len(), "each fault of a plan has an id of its own");
@@ -115,6 +120,7 @@ pub(crate) async fn run_full(
         begun,
         outages,
         strikes_clients,
+        aims_within,
         ending: RefCell::default(),
         quiet: quiet(),
     });
@@ -127,10 +133,14 @@ pub(crate) async fn run_full(
             .key(u64::from(fault.id))
             .spawn(async move { nemesis.drive(&nemesis.plan.faults[at]).await })
     };
-    let with_task =
-        nemesis.plan.faults.iter().enumerate().filter(|(_, fault)| fault.trigger.automatic().is_none());
+    let has_task = |fault: &Entry| fault.trigger.automatic().is_none() && !is_round(fault, &ids_of_rounds);
+    let with_task = nemesis.plan.faults.iter().enumerate().filter(|(_, fault)| has_task(fault));
     let driven: Vec<_> = with_task.map(drive).collect();
-    sleep(Duration::from_nanos(heal_at_ns.saturating_sub(world.now_ns()))).await;
+    let left = Duration::from_nanos(heal_at_ns.saturating_sub(world.now_ns()));
+    match rounds {
+        Some(conductor) => _ = timeout(left, nemesis.conduct(conductor, &ids_of_rounds)).await,
+        None => sleep(left).await,
+    }
     driven.iter().chain(&nemesis.ending.take()).for_each(JoinHandle::abort);
     nemesis.net.watch(None);
     nemesis.disks.watch(false);
@@ -178,6 +188,7 @@ struct Nemesis {
     begun: Begun,
     outages: Option<Rc<dyn OutageWatch>>,
     strikes_clients: bool,
+    aims_within: Option<Duration>,
     /// The tasks that end the faults of automatic moments.
     ending: RefCell<Vec<JoinHandle<()>>>,
     quiet: Rc<Quiet>,
@@ -194,6 +205,10 @@ impl EndsFaults for Nemesis {
             }));
         }
     }
+}
+
+fn is_round(fault: &Entry, ids: &Range<u32>) -> bool {
+    ids.contains(&fault.id) && fault.trigger.automatic().is_none()
 }
 
 /// Probes are entries of the plan, too.
@@ -332,11 +347,66 @@ impl Nemesis {
         action.is(FaultKind::stops_nodes) && action.nodes().into_iter().any(|node| self.is_client(node))
     }
 
-    async fn drive(&self, fault: &Entry) {
-        let hit = self.moment(fault).await.map(|hit| self.target_for(fault, hit));
-        if fault.trigger.is_aimed() {
-            self.note_fired(fault.id);
+    async fn conduct(self: &Rc<Self>, conductor: Conductor, ids: &Range<u32>) {
+        let round = |&Entry { id, from_ns, lasts_us, .. }: &Entry| {
+            let (at_begin, at_end) = (self.clone(), self.clone());
+            // One that is not reached has not missed its moment.
+            self.unfired.borrow_mut().remove(&id);
+            let begin = async move {
+                let fault = at_begin.fault(id);
+                at_begin.begin(fault, at_begin.aim(fault, true).await)
+            };
+            let end = move || {
+                at_end.end(id);
+                for begun in at_end.begun.0.borrow_mut().iter_mut().filter(|begun| begun.id == id) {
+                    begun.lasts_us = lasts_us.min((at_end.world.now_ns() - begun.from_ns) / 1_000);
+                }
+            };
+            Round {
+                from_ns,
+                lasts: Duration::from_micros(lasts_us),
+                begin: Box::pin(begin),
+                end: Box::new(end),
+            }
+        };
+        let mut rounds =
+            Vec::from_iter(self.plan.faults.iter().filter(|fault| is_round(fault, ids)).map(round));
+        rounds.compact_sort_by_key(|round| round.from_ns);
+        conductor(rounds).await;
+        let others = self.plan.faults.iter().filter(|fault| disturbs(fault) && !is_round(fault, ids));
+        let end_ns = others.map(Entry::earliest_end_ns).max();
+        sleep(Duration::from_nanos(end_ns.unwrap_or(0).saturating_sub(self.world.now_ns()))).await;
+        self.begun.1.set(Some(self.world.now_ns()));
+    }
+
+    /// Waits for the moment of a fault that is due, or for its deadline. Returns the node that it has hit.
+    async fn aim(&self, fault: &Entry, has_deadline: bool) -> Option<NodeId> {
+        if !fault.trigger.is_aimed() {
+            return None;
         }
+        let found = match self.aims_within.filter(|_| has_deadline) {
+            Some(within) => timeout(within, self.moment(fault)).await.ok(),
+            None => Some(self.moment(fault).await),
+        };
+        let Some((hit, delay)) = found else {
+            self.unfired.borrow_mut().remove(&fault.id);
+            self.world.count(OVERDUE, 1);
+            let any = NodeId(1 + (fault.id % u32::from(self.plan.servers.max(1))) as u16);
+            let named = if let Trigger::Window { node, .. } = fault.trigger { node } else { None };
+            return Some(self.target_for(fault, named.unwrap_or(any)));
+        };
+        if let Some(delay) = delay {
+            sleep(delay).await;
+        }
+        self.note_fired(fault.id);
+        Some(self.target_for(fault, hit))
+    }
+
+    async fn drive(&self, fault: &Entry) {
+        sleep(Duration::from_nanos(fault.from_ns.saturating_sub(self.world.now_ns()))).await;
+        // A fault of the program may make sense only at its moment.
+        let has_deadline = matches!(fault.action, Action::BuiltIn(_)) && !fault.trigger.is_unexpected();
+        let hit = self.aim(fault, has_deadline).await;
         if let Action::GracefulStop(_) = fault.action {
             self.deploy.await_turn().await;
         }
@@ -356,11 +426,9 @@ impl Nemesis {
         others.get(fault.id as usize % others.len().max(1)).copied().unwrap_or(hit)
     }
 
-    /// Waits until the fault is due; returns the node that was aimed at.
-    async fn moment(&self, fault: &Entry) -> Option<NodeId> {
-        sleep(Duration::from_nanos(fault.from_ns.saturating_sub(self.world.now_ns()))).await;
+    /// Waits for the moment of an aimed fault. Returns its node, and the delay after it.
+    async fn moment(&self, fault: &Entry) -> (NodeId, Option<Duration>) {
         let (opened, delay) = match fault.trigger {
-            Trigger::Time => return None,
             Trigger::Window { name, node, fraction_per_mille } => {
                 let window = self.next(name, node).await;
                 let into_ns = window.expected_ns.unwrap_or(0) / 1_000 * u64::from(fraction_per_mille);
@@ -374,16 +442,15 @@ impl Nemesis {
             }
             Trigger::Role(role) => loop {
                 match self.world.latest_with_role(role) {
-                    Some(player) => return Some(player),
+                    Some(player) => return (player, None),
                     None => sleep(ROLE_POLL).await,
                 }
             },
-            Trigger::Call { .. } | Trigger::Class { .. } => {
-                unreachable!("a fault at an automatic moment has no task")
+            Trigger::Time | Trigger::Call { .. } | Trigger::Class { .. } => {
+                unreachable!("no task waits for the moment of such a fault")
             }
         };
-        sleep(delay).await;
-        Some(opened.node)
+        (opened.node, Some(delay))
     }
 
     /// The next such moment, and where faults take turns, the next that no other fault has begun at.

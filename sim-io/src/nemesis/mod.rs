@@ -16,6 +16,7 @@
 //! | `cluster` | nodes, links and disks as a fault finds them, and effects that several faults share |
 //! | `built_in`, `custom`, `moment_faults` | the effects of built-in faults, of custom ones, and of those that strike one call or caller |
 //! | `deploy` | graceful stops in a rolling deploy |
+//! | `pacing` | deadlines and rounds, which a program can ask for |
 //! | `driver` | [`run`]: begins and ends faults |
 //!
 //! Invariants: whatever the nemesis did is undone when [`run`] returns; a plan decides nothing while it runs
@@ -28,6 +29,7 @@ mod built_in;
 mod custom;
 mod moment_faults;
 mod deploy;
+mod pacing;
 mod driver;
 
 pub use active_custom::ActiveFault;
@@ -41,7 +43,10 @@ pub use deploy::ASKED as DEPLOY_STOPS;
 pub use driver::METADATA_CHANGED;
 pub use driver::run;
 #[doc(hidden)]
-pub use quiet::Quiet;
+pub use {
+    pacing::{Pacing, Round},
+    quiet::Quiet,
+};
 
 pub(crate) use active_custom::{Actions, CustomFaults};
 pub(crate) use deploy::Deploy;

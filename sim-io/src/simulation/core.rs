@@ -21,12 +21,14 @@ use sim_runner::explore::{General, Signature};
 use sim_runner::known::KnownFailures;
 use sim_runtime::{NodeId, World};
 
+use super::branching::Branching;
 use super::custom_fault::Definitions;
 use super::{
     AnyParameters, CoreConfig, CoreTimeline, Node, Phase, Probes, Recorded, Run, SimulationConfig, check,
     deprecated, lasting,
 };
 use crate::draw::Choices;
+use crate::nemesis::Pacing;
 use crate::story::{Framing, Reads, Story};
 
 /// A finished run of a [`Core`].
@@ -39,6 +41,7 @@ pub(super) type Program = Arc<dyn Fn(CoreNode) -> LocalBoxFuture<'static, Option
 pub(super) type PhaseHook = Arc<dyn Fn(&CoreRun, Phase) + Send + Sync>;
 pub(super) type Distance = Arc<dyn Fn(&CoreRun) -> u64 + Send + Sync>;
 pub(super) type Readiness = Arc<dyn Fn(CoreRun) -> LocalBoxFuture<'static, ()> + Send + Sync>;
+pub(super) type Pacer = Arc<dyn Fn(&CoreRun) -> Pacing + Send + Sync>;
 pub(super) type Quorum = Arc<dyn Fn(&CoreRun, &[NodeId]) -> bool + Send + Sync>;
 type Observer = Arc<dyn Fn(&CoreRun, &mut World) + Send + Sync>;
 type Check = Arc<dyn Fn(&CoreTimeline) -> Result<(), String> + Send + Sync>;
@@ -57,6 +60,8 @@ pub struct Core {
     pub(super) phase_hook: Option<PhaseHook>,
     pub(super) distance: Option<Distance>,
     pub(super) readiness: Option<Readiness>,
+    pub(super) pacing: Option<Pacer>,
+    pub(super) branching: Option<Arc<Branching>>,
     pub(super) quorum: Quorum,
     /// Crates whose assertions are the program's.
     pub(super) asserting: OrderedSet<&'static str>,
@@ -103,6 +108,8 @@ impl Core {
             phase_hook: None,
             distance: None,
             readiness: None,
+            pacing: None,
+            branching: None,
             quorum: Arc::new(lasting::majority),
             asserting: OrderedSet::new(),
             config: SimulationConfig::new(parameters),

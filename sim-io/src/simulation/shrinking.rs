@@ -8,20 +8,17 @@
 //! Invariant: the program says whether its runs are costly, so the result does not depend on real time.
 //! Not here: the reductions (`reduce.rs`).
 
-use std::cell::RefCell;
-use std::rc::Rc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use sim_runner::scenario::Scenario;
 use sim_runner::shrink::{self, LargeReduction, Settings, Shrunk, Watch};
-use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::observer::RunContext;
-use sim_runtime::trace::Kind;
-use sim_runtime::verdict::{Failure, Findings, RunReport};
+use sim_runtime::verdict::{Failure, RunReport};
 
+use super::branching::Course;
 use super::reduce::Clues;
-use super::{Core, CoreConfig, CoreRecorded, CoreTimeline, MS, Parameters, Simulation};
+use super::{Core, CoreConfig, CoreTimeline, Parameters, Simulation};
 use crate::frozen::Plan;
 use crate::plan::FullPlan;
 
@@ -44,7 +41,12 @@ impl Core {
         watch: &Watch<CoreConfig, Plan>,
     ) -> Option<Shrunk<CoreConfig, Plan>> {
         if self.is_costly {
-            let costly = Costly { core: self, seeds: settings.seeds, failed: Mutex::default() };
+            let costly = Costly {
+                core: self,
+                seeds: settings.seeds,
+                has_rounds: false.into(),
+                failed: Mutex::default(),
+            };
             shrink::shrink_costly(&costly, start, settings, watch)
         } else {
             shrink::shrink_large_first(self, start, settings, watch)
@@ -64,6 +66,8 @@ impl Core {
 struct Costly<'a> {
     core: &'a Core,
     seeds: u32,
+    /// The times of their plan are not those of the run.
+    has_rounds: AtomicBool,
     failed: Mutex<Vec<(CoreTimeline, Clues)>>,
 }
 
@@ -88,15 +92,9 @@ impl Scenario for Costly<'_> {
     }
 
     fn run(&self, timeline: &CoreTimeline, context: &RunContext) -> RunReport {
-        let times = RecordTimes::default();
-        let CoreRecorded { report, struck, .. } =
-            self.core.play(timeline, context, false, Box::new(|world| world.attach(times.clone())));
-        if let Some(failure) = report.findings.first() {
-            let named = report.findings.compared(failure).into_iter().flat_map(|compared| &compared.records);
-            let mut evidence_ns: Vec<u64> = named.filter_map(|record| times.of(*record)).collect();
-            if evidence_ns.is_empty() {
-                evidence_ns.push(failure.time_ns);
-            }
+        let (report, Course { struck, evidence_ns, has_rounds, .. }) = self.core.course(timeline, context);
+        if report.findings.first().is_some() {
+            self.has_rounds.store(has_rounds, Ordering::Relaxed);
             let mut failed = self.failed.lock().unwrap_or_else(PoisonError::into_inner);
             failed.push((timeline.clone(), Clues { struck, evidence_ns }));
         }
@@ -117,42 +115,15 @@ impl Scenario for Costly<'_> {
 
     /// All faults at once, if any waits for a moment.
     fn concrete(&self, timeline: &CoreTimeline) -> Vec<CoreTimeline> {
+        if self.has_rounds.load(Ordering::Relaxed) {
+            // Their end in the plan is only an upper bound.
+            let mut ended = timeline.clone();
+            ended.plan.heal_at_ns = timeline.plan.heal_at_ns.min(self.clues(timeline).struck.heal_at_ns + 1);
+            return Vec::from_iter((ended != *timeline).then_some(ended));
+        }
         let is_aimed = FullPlan::of(timeline).faults.iter().any(|fault| fault.trigger.is_aimed());
         let mut all = self.core.as_struck(timeline, self.clues(timeline).struck);
         all.truncate(is_aimed.into());
         all
-    }
-}
-
-/// The first record of each millisecond that has any, with the end of that millisecond. It looks when other invariants do, and so
-/// changes nothing in a run.
-#[derive(Clone, Default)]
-struct RecordTimes(Rc<RefCell<Vec<(u64, u64)>>>);
-
-impl RecordTimes {
-    fn of(&self, record: u64) -> Option<u64> {
-        let firsts = self.0.borrow();
-        let after = firsts.partition_point(|(first, _)| *first <= record);
-        Some(firsts[after.checked_sub(1)?].1)
-    }
-}
-
-impl Invariant for RecordTimes {
-    fn name(&self) -> &'static str {
-        "times of records"
-    }
-
-    fn concerns(&self, _: Kind) -> bool {
-        false
-    }
-
-    fn observe(&mut self, view: &View<'_>, _: &mut Findings) {
-        let mut firsts = self.0.borrow_mut();
-        for (ordinal, record) in (view.first_fresh()..).zip(view.fresh()) {
-            let end_ns = (record.time_ns / MS + 1) * MS;
-            if firsts.last().is_none_or(|(_, last_ns)| *last_ns < end_ns) {
-                firsts.push((ordinal, end_ns));
-            }
-        }
     }
 }

@@ -232,7 +232,7 @@ fn at_ends(mut on_run: impl FnMut(Option<&RunReport>, &Summary)) -> impl FnMut(E
     }
 }
 
-/// [`run_confirmed`] for a command, which reports events when they occur.
+/// [`run_confirmed`] for a command, which reports events when they occur. It confirms only the first failure of each kind.
 #[doc(hidden)]
 pub fn run_observed(
     run_one: impl Fn(u64, &RunContext) -> RunReport + Send + Sync + 'static,
@@ -240,7 +240,7 @@ pub fn run_observed(
     settings: &Settings,
     observe: &mut dyn FnMut(Event<'_>),
 ) -> Observed {
-    run_all(Box::new(run_one), Failures::Confirmed, Box::new(seeds.into_iter()), settings, observe)
+    run_all(Box::new(run_one), Failures::FirstConfirmed, Box::new(seeds.into_iter()), settings, observe)
 }
 
 /// An event of a campaign. The order of events depends on the workers.
@@ -281,10 +281,30 @@ where
     move |seed, context| run_in(&*scenario, &scenario.timeline(seed), context)
 }
 
-#[derive(Copy, Clone)]
+#[derive(Copy, Clone, PartialEq, Eq)]
 enum Failures {
     Trusted,
     Confirmed,
+    FirstConfirmed,
+}
+
+/// The kinds of failure that a second run has confirmed, with their seeds.
+#[derive(Default)]
+struct Confirmations(Mutex<Vec<(u64, u64)>>);
+
+impl Confirmations {
+    /// Reports show the lowest seed of a kind, so that one is confirmed whichever run ends first.
+    fn cover(&self, seed: u64, report: &RunReport) -> bool {
+        let Some(kind) = report.findings.first().map(Failure::fingerprint) else { return false };
+        let confirmed = self.0.lock().expect("no holder panics");
+        place_of_outside_kill(report).is_none() && confirmed.iter().any(|it| it.0 == kind && it.1 < seed)
+    }
+
+    fn add(&self, seed: u64, report: &RunReport) {
+        if let Some(failure) = report.findings.first().filter(|_| place_of_outside_kill(report).is_none()) {
+            self.0.lock().expect("no holder panics").push((failure.fingerprint(), seed));
+        }
+    }
 }
 
 fn run_all(
@@ -297,7 +317,7 @@ fn run_all(
     // The receivers are gone when runs have been abandoned.
     let ((tell_begun, begun), (tell_failed, unconfirmed)) = (channel(), channel());
     let seeds = Box::new(seeds.inspect(move |seed| _ = tell_begun.send(*seed)));
-    let failed = settings.failed.clone();
+    let (failed, confirmations) = (settings.failed.clone(), Confirmations::default());
     let run = move |seed, progress: &Arc<RunMonitor>| {
         let run = |context: &RunContext| run_one(seed, context);
         let mut report = isolated_with(progress, |context| run(&context));
@@ -307,16 +327,21 @@ fn run_all(
         if report.findings.has_new_failure() {
             failed.store(true, Ordering::Relaxed);
         }
-        match failures {
-            // Known failures can be frequent, and nobody has to act on them.
-            Failures::Confirmed if !report.findings.are_all_known() => {
-                if report.findings.has_new_failure() && place_of_outside_kill(&report).is_none() {
-                    _ = tell_failed.send((seed, report.clone()));
-                }
-                Repeater { run: &run, monitor: Some(progress) }.confirm(report)
-            }
-            Failures::Confirmed | Failures::Trusted => report,
+        // Known failures can be frequent, and nobody has to act on them.
+        if failures == Failures::Trusted
+            || report.findings.are_all_known()
+            || confirmations.cover(seed, &report)
+        {
+            return report;
         }
+        if report.findings.has_new_failure() && place_of_outside_kill(&report).is_none() {
+            _ = tell_failed.send((seed, report.clone()));
+        }
+        let report = Repeater { run: &run, monitor: Some(progress) }.confirm(report);
+        if failures == Failures::FirstConfirmed {
+            confirmations.add(seed, &report);
+        }
+        report
     };
     let work = Work {
         numbers: Mutex::new(seeds),

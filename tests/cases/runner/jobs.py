@@ -3,11 +3,12 @@
 import os
 import subprocess
 from argparse import Namespace
+from unittest.mock import patch
 
 from . import measured, software, timelines
 from .faultrun import NOT_A_PASS, Faultrun, Outcome, matches
 from .manifest import CASES, Case, CaseError
-from .speed import speed
+from .speed import lap, speed
 
 USUAL_SEEDS = 30
 
@@ -96,12 +97,14 @@ def survey(faultrun: Faultrun, options: Namespace) -> dict:
 
 def twice(faultrun: Faultrun, options: Namespace) -> dict:
     seeds = options.seeds or USUAL_SEEDS
-    first, second = (faultrun.campaign(seeds, jobs=jobs) for jobs in (1, 2))
+    first = faultrun.campaign(seeds)
+    with patch.dict(os.environ, SIM_SNAPSHOTS="0"):
+        second = faultrun.campaign(seeds, jobs=2)
     if first.data["digest"] != second.data["digest"]:
         raise CaseError(f"the digests differ; see {faultrun.folder}")
     if any(outcome.data["verdicts"].get("hung") for outcome in (first, second)):
         raise CaseError(f"a run is hung; see {faultrun.folder}")
-    return {"runs": seeds, "seed_cpu_s": round(first.cpu_s / seeds, 1), "failed": len(first.failures())}
+    return {"runs": seeds, "seed_cpu_s": round(first.cpu_s / seeds, 1), "failed": len(first.failures()), "branches": first.branches()}
 
 
 # Each job, the cases that it applies to, and its options.
@@ -110,6 +113,7 @@ JOBS = [
     (replay, lambda case: case.is_found, ["--faultrun", "--seconds", "--store"]),
     (search, lambda case: case.has_symptom, ["--faultrun", "--seconds", "--store", "--record"]),
     (speed, lambda case: case.has_symptom, ["--faultrun", "--baseline", "--seconds", "--record"]),
+    (lap, lambda case: case.table == "web", ["--faultrun", "--record"]),
     (control, lambda case: case.control, ["--faultrun", "--seeds", "--record"]),
     (shrink, lambda case: case.is_found, ["--faultrun", "--seconds", "--store", "--record"]),
     (native, lambda case: case.native, ["--faultrun", "--seconds"]),

@@ -1,4 +1,4 @@
-"""The benchmark of the search: CPU seconds to the first find, with the pilot run."""
+"""Benchmarks of the search, from an empty cache: the time to the first find, and to a fault of each family on each service."""
 
 import os
 from argparse import Namespace
@@ -30,3 +30,21 @@ def speed(faultrun: Faultrun, options: Namespace) -> dict:
             faultrun.executable = executable
             figures[side].append(from_empty_cache(faultrun, first_seed, options.seconds))
     return {"baseline": measured.of(faultrun.case, "speed").get("baseline", [])} | figures
+
+
+def lap(faultrun: Faultrun, _options: Namespace) -> dict:
+    """One worker runs the seeds that give each service its turn, and then the rest of the first eight, which have every kind of seed."""
+    with TemporaryDirectory() as cache:
+        os.environ["XDG_CACHE_HOME"] = cache
+        pilot = faultrun.run("replay", 1, "--plan")
+        turn = len(pilot.data["config"]["parameters"]["lasting"]["hosts"]) - 1
+        seeds = turn // 2 * 4 + turn % 2 + 1
+        first, rest = (faultrun.campaign(part, "--hung-after-s", 120) for part in (seeds, f"{seeds + 1}..9"))
+    cells = [count for name, count in first.data["coverage"].items() if name.startswith("faults of service ")]
+    return {
+        "runs": seeds,
+        "cells": f"{sum(map(bool, cells))} of {len(cells)}",
+        "cpu_s": round(pilot.cpu_s + first.cpu_s),
+        "failed": len(first.failures() + rest.failures()),
+        "branches": first.branches() + rest.branches(),
+    }

@@ -12,14 +12,14 @@ use crate::command::Command;
 use crate::command::campaign::{CampaignOptions, ShrinkTime};
 use crate::command::debug::{self, DebugOptions};
 use crate::command::report_files::ReportFiles;
-use crate::configured::{AnyProgram, Configured, given};
+use crate::configured::{AnyProgram, Configured, Forecast, given};
 use crate::conventions::Conventions;
 
 /// The command that only an executable with a debugger has.
 const DEBUG: &str = "debug";
 
 /// Its arguments: those of the command, the program's flags as words, and `--quiet`.
-type Preparation = Box<dyn Fn(&ArgMatches, &[String], bool) -> Result<(), String>>;
+type Preparation = Box<dyn Fn(&ArgMatches, &[String], bool) -> Result<Forecast, String>>;
 
 /// How a command line chooses a subject.
 pub enum Selector {
@@ -97,7 +97,7 @@ impl Subject {
     #[must_use]
     pub fn before_campaign<F: FromArgMatches>(
         self,
-        prepare: impl Fn(&F, &[String], bool) -> Result<(), String> + 'static,
+        prepare: impl Fn(&F, &[String], bool) -> Result<Forecast, String> + 'static,
     ) -> Self {
         let preparation: Preparation = Box::new(move |matches, words, quiet| {
             prepare(&F::from_arg_matches(matches).expect("the program has parsed its flags"), words, quiet)
@@ -191,7 +191,7 @@ impl Subject {
         }
         let prepare = |quiet| match &self.preparation {
             Some(prepare) => prepare(matches, &words, quiet),
-            None => Ok(()),
+            None => Ok(Forecast::default()),
         };
         let program =
             Configured { preparation: Some(&prepare), ..self.configured(choice, words.clone(), matches)? };

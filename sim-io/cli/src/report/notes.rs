@@ -39,6 +39,19 @@ pub(super) fn not_checked_lines(coverage: &Coverage) -> Vec<String> {
     not_checked(coverage).into_iter().map(|property| format!("not checked: {}", escaped(&property))).collect()
 }
 
+/// A table whose rows can also be read alone: `db: kills 4    outages 1`. A service lacks the faults that it is spared.
+pub(crate) fn faults_by_service(coverage: &Coverage) -> Vec<String> {
+    let mut rows = BTreeMap::<_, Vec<_>>::new();
+    for (counter, count) in coverage.counters() {
+        if let Counter::Struck(service, family) = counter {
+            let cell = format!("{} {:<4}", escaped(family), grouped(count));
+            rows.entry(format!("{}:", escaped(service))).or_default().push(cell);
+        }
+    }
+    let width = rows.keys().map(|name| name.chars().count()).max().unwrap_or(0);
+    rows.iter().map(|(name, cells)| format!("  {name:<width$} {}", cells.join(" ").trim_end())).collect()
+}
+
 /// The most frequent stacks of crashes that no failure shows.
 fn stacks(coverage: &Coverage) -> Vec<String> {
     const SHOWN: usize = 3;

@@ -117,6 +117,7 @@ pub(crate) fn print(outcome: &Outcome, elapsed: Duration, jobs: usize, has_table
 /// What the runs did, a line each.
 pub(super) fn totals(outcome: &Outcome) -> Vec<String> {
     let mut lines: Vec<String> = faults_line(outcome).into_iter().collect();
+    lines.extend(notes::faults_by_service(&outcome.coverage));
     let operations = outcome.coverage.get(OPERATIONS_OK);
     if let Some(completed) = outcome.distributions.get(OPERATIONS_OK)
         && operations > 0

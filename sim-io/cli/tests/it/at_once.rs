@@ -210,3 +210,12 @@ fn a_helper_program_does_not_outlive_its_caller() {
     let caller = thread::spawn(|| sim_cli::signals::child("sleep").arg("30").spawn());
     assert_eq!(caller.join().unwrap().unwrap().wait().unwrap().code(), None);
 }
+
+#[test]
+fn only_the_first_failure_of_a_kind_runs_twice() {
+    let folder = tempdir().unwrap();
+    let mut command = start("at_once", folder.path(), "campaign --seeds 6 --jobs 1");
+    let output = command.env("ENDLESS", "6/2").output().unwrap();
+    assert!(String::from_utf8(output.stdout).unwrap().contains("2 of 6 runs failed: 1 kind"));
+    assert!(!String::from_utf8(output.stderr).unwrap().contains("the endless run begins"));
+}

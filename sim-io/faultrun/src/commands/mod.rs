@@ -3,6 +3,7 @@
 mod scaffold;
 mod init;
 mod exec;
+mod account;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -12,7 +13,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use clap::Command;
 use sim_cli::Program;
-use sim_cli::app::{self, App, Conventions, Examples, OwnCommand, Selector};
+use sim_cli::app::{self, App, Conventions, Examples, Forecast, OwnCommand, Selector};
 use sim_cli::files::{Digests, Tracer};
 use sim_cli::out::{escaped, print_error};
 use sim_engines::EngineFlags;
@@ -147,7 +148,9 @@ const EXAMPLES: Examples = &[
 
 /// Runs the command line and returns the exit status.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    app().run(&args.into_iter().collect::<Vec<_>>())
+    let status = app().run(&args.into_iter().collect::<Vec<_>>());
+    sim_process::snapshots::release();
+    status
 }
 
 /// The command line, for the programs that write its manual pages and completions.
@@ -323,7 +326,7 @@ impl Subjects {
     }
 
     /// Runs the cluster without faults. A campaign ends if it does not serve then.
-    fn measure_pace(&self, flags: &ClusterFlags, words: &[String], quiet: bool) -> Result<(), String> {
+    fn measure_pace(&self, flags: &ClusterFlags, words: &[String], quiet: bool) -> Result<Forecast, String> {
         let words = shlex::try_join(words.iter().map(String::as_str)).unwrap_or_default();
         let with_help = |error| format!("{error}\nhelp: for all logs: faultrun logs 1 {words}");
         let subject = self.get(flags)?;
@@ -337,6 +340,6 @@ impl Subjects {
             }
             http::scope::summary(plan).iter().for_each(|line| print_error(&escaped(line)));
         }
-        Ok(())
+        Ok(account::forecast(&subject.cluster, &pace))
     }
 }

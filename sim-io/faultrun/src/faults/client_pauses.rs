@@ -23,6 +23,8 @@ const DELAYS_US: (u64, u64) = (250, 32_000);
 pub(crate) fn definition() -> CustomFault {
     CustomFault::new(NAME)
         .weight(0)
+        // A round that misses its moment has no client to pause.
+        .only_on(|run, node| node.0 > run.config().processes)
         .only_on(|_, node| Handle::current().is_up(node) && !Handle::current().is_paused(node))
         .describe(|_| "is paused".to_owned())
         .on_begin(|_, fault| Handle::current().pause(fault.node))

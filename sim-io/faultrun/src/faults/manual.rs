@@ -250,7 +250,7 @@ fn application_entry(fault: &Fault) -> Option<String> {
             "`.faults(PlanConfig::all().strike_clients())`",
         ),
         Fault::LongOutage => (
-            "Every fourth seed ends its faults with one [long outage](#long-outages), or with a long time in which nothing \
+            "Many seeds end their faults with one [long outage](#long-outages), or with a long time in which nothing \
              happens.",
             "a worker stops reconnecting after 20 attempts, and stays alive without ever taking a job again.",
             "in `default`, except for test templates and for a client without a workload",

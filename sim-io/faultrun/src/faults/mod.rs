@@ -4,9 +4,12 @@ mod operator;
 mod losses;
 mod client_pauses;
 mod early_answers;
-mod early_kill;
+mod conductor;
+mod focus;
 mod rounds;
+mod table;
 mod first_start;
+mod shared_boot;
 mod seed;
 #[cfg(test)]
 mod manual;
@@ -26,13 +29,20 @@ use crate::model::cluster::{Cluster, Condition, ServiceId};
 use crate::model::faults::Fault;
 use crate::model::pace::Pace;
 use crate::model::prepared::Prepared;
+use crate::services::Services;
 
 pub(crate) fn add(
     cluster: &Arc<Prepared>,
     simulation: Simulation,
     pace: impl Fn() -> Pace + Clone + Send + Sync + 'static,
 ) -> Simulation {
-    let simulation = simulation.faults(plan(cluster)).enabled_faults(possible_faults(cluster));
+    let (of_pacing, of_table) = (cluster.clone(), cluster.clone());
+    let simulation = simulation
+        .faults(plan(cluster))
+        .enabled_faults(possible_faults(cluster))
+        .paced(move |run| conductor::pacing(Context::new(&of_pacing, Mode::Test, run)))
+        .branching(shared_boot::boot_of, sim_process::snapshots::run)
+        .observe(move |run, world| world.attach(table::Table(Services::new(&of_table, run), Vec::new())));
     // The order of the definitions gives the faults of a seed their ids.
     let mut simulation = operator::faults(cluster).into_iter().fold(simulation, Simulation::custom_fault);
     if cluster.test.load.workload().is_some() {

@@ -1,16 +1,25 @@
 //! Every edit that faultrun makes to the seed of a simulation, in their order.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use sim_io::simulation::Draws;
-use sim_io::{FaultKind, PlanConfig};
+use sim_io::nemesis::faults::{Kill, PowerOff};
+use sim_io::nemesis::{self, Target};
+use sim_io::simulation::{Draws, SimulationTimeline};
 
-use super::{client_pauses, early_answers, early_kill, first_start, losses, rounds};
-use crate::model::Simulation;
-use crate::model::cluster::Test;
+use super::{client_pauses, early_answers, first_start, losses, rounds, shared_boot};
 use crate::model::faults::Fault;
-use crate::model::pace::Pace;
+use crate::model::pace::{self, Pace};
+use crate::model::parameters::Requests;
 use crate::model::prepared::Prepared;
+use crate::model::{Parameters, Simulation, SimulationConfig};
+use crate::services::devices::use_usual_timers;
+
+/// Seeds 1, 4, 7 and so on run no tests during their faults; see `load::tests`.
+const SEEDS_PER_UNDISTURBED_TESTS: u64 = 3;
+
+/// The steps of a deploy and the faults at rare moments have ids from here on.
+const FIRST_OF_INCIDENTS: u32 = 1_000_000_000;
 
 pub(super) fn draw(
     cluster: &Arc<Prepared>,
@@ -28,42 +37,57 @@ pub(super) fn draw(
             config.faults.behind_point_us = draws.pick("calls behind a point", &[10, 100, 1_000]);
             pace().apply(&cluster.test, draws, config);
             if pace().has_requests {
-                rounds::draw_config(cluster, draws, config);
-            } else if !cluster.test.load.has_client() {
-                favour_restarts(&cluster.test, draws, &mut config.faults);
+                draw_requests(cluster, draws, config);
             }
             first_start::draw_config(cluster, draws, config);
+            shared_boot::draw(cluster, &pace(), draws, config);
         })
-        .long_outages_of(Arc::new(move || of_outages.1().longest_outage(&of_outages.0.test)))
+        .long_outages_of(Arc::new(move || of_outages.1().longest_mixed_outage(&of_outages.0.test)))
         // After the plan has been fitted to the hosts that may be struck, so each of these checks its own targets.
         .draw_any_faults(move |draws, timeline| {
             let (cluster, pace) = &of_plan;
+            limit_restarts(&pace(), timeline);
             if cluster.test.faults.has(&Fault::PauseClient) {
                 client_pauses::draw(draws, timeline);
             }
             losses::draw_absent_peers(cluster, draws, timeline);
             early_answers::draw(cluster, draws, timeline);
-            if pace().has_requests {
-                rounds::draw_faults(cluster, draws, timeline);
-            }
+            rounds::draw(cluster, &pace(), draws, timeline);
             first_start::draw_power_loss(cluster, timeline);
-            if pace().has_stalled {
-                early_kill::draw(cluster, timeline);
-            }
         })
 }
 
-/// Services that nobody uses show most in their restarts, and only then reach the moments at which faults are aimed.
-fn favour_restarts(test: &Test, draws: &Draws, faults: &mut PlanConfig) {
-    faults.aimed_per_million = faults.aimed_per_million.min(400_000);
-    if draws.chance("restarts", 750_000) {
-        let outages = faults.kinds.iter().filter(|(kind, _)| !kind.has_own_sequence());
-        let (weight, enabled) =
-            (outages.map(|(_, weight)| weight).sum::<u32>().div_ceil(2).max(1), test.faults.plan().kinds);
-        for kind in
-            [FaultKind::Kill, FaultKind::PowerOff].into_iter().filter(|kind| enabled.contains_key(kind))
+/// When the operations of the HTTP client, or the runs of the tests, are due.
+fn draw_requests(cluster: &Prepared, draws: &Draws, config: &mut SimulationConfig) {
+    let duration = pace::duration(&cluster.test, Duration::from_millis(config.timeout_ms));
+    let from_ms = config.faults.heal_at_ms.saturating_sub(duration.as_millis() as u64);
+    use_usual_timers(&mut config.network);
+    config.operations = match cluster.suite {
+        Some(suite) if suite.is_repeatable && draws.seed() % SEEDS_PER_UNDISTURBED_TESTS != 1 => suite.rounds,
+        Some(_) => return,
+        None => cluster.plan.operations,
+    };
+    let gap_us = (duration.as_micros() as u64 / config.operations).max(1);
+    config.parameters.requests = Some(Requests { from_ms, gap_us });
+}
+
+/// Leaves out the restarts of a mixed seed that exceed twice the budget of rounds. The last ones stay.
+fn limit_restarts(Pace { costs, .. }: &Pace, timeline: &mut SimulationTimeline<Parameters>) {
+    let (all, hosts): (u64, _) = (costs.restarts.values().sum(), u64::from(timeline.config.processes));
+    let cost = |target: &Target| match target {
+        Target::Nodes(nodes) => nodes.iter().filter_map(|node| costs.restarts.get(node)).sum(),
+        Target::AllServers => all,
+        Target::Hit | Target::Role(_) => all / hosts.max(1),
+    };
+    let mut left = 2 * costs.budget_of_rounds();
+    timeline.plan.faults.reverse();
+    timeline.plan.faults.retain(|fault| match &fault.what {
+        nemesis::Fault::Kill(Kill { target }) | nemesis::Fault::PowerOff(PowerOff { target })
+            if fault.id < FIRST_OF_INCIDENTS =>
         {
-            *faults.kinds.entry(kind).or_default() += weight;
+            left.checked_sub(cost(target)).map(|rest| left = rest).is_some()
         }
-    }
+        _ => true,
+    });
+    timeline.plan.faults.reverse();
 }

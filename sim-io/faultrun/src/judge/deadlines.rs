@@ -5,6 +5,7 @@ use std::time::Duration;
 use sim_io::nemesis::treat_as_client;
 use sim_io::time::sleep;
 use sim_io::{Category, Phase, select};
+use sim_process::time_shares;
 use sim_runtime::Handle;
 use sim_runtime::task::task;
 
@@ -41,6 +42,7 @@ pub(crate) async fn start(context: &Context) {
         end_as_stuck("start", &format!("not ready within {limit:?} (`start_timeout`): "), obstacle, notes);
         return std::future::pending().await;
     }
+    context.end_boot();
     ports::remember(services);
     let spared = testing_hosts(services);
     spared.iter().copied().for_each(treat_as_client);
@@ -54,9 +56,11 @@ pub(crate) async fn start(context: &Context) {
 
 /// Holds the faults back until the cluster is ready.
 pub(crate) async fn before_faults(context: Context) {
+    time_shares::begin_part(Some(if context.run.is_booting() { "shared boots" } else { "own boots" }));
     devices::ease(&context.services);
     first_start::interrupt(&context.services).await;
     start(&context).await;
+    time_shares::begin_part(Some("faults"));
     devices::use_drawn(&context.services);
     sleep(context.calm()).await;
     context.services.state.change(|state| state.has_faults = true);
@@ -64,9 +68,11 @@ pub(crate) async fn before_faults(context: Context) {
 
 pub(crate) fn at_phase(context: Context, phase: Phase) {
     if phase == Phase::Recovery {
+        time_shares::begin_part(Some("recovery"));
         devices::ease(&context.services);
         let now_ns = Handle::current().now_ns();
         context.services.state.change(|state| {
+            state.end_outage();
             (state.has_faults, state.healed_ns, state.recovered_ns) = (false, Some(now_ns), now_ns)
         });
         drop(task("recovery deadline").spawn(watch_recovery(context)));

@@ -19,7 +19,7 @@ use crate::services::{Services, peers, ports};
 const NOTICE: Duration = Duration::from_secs(5);
 
 /// Every run watches this long, since a program can listen first, and then fail to read its files.
-const SHORTEST_WATCH: Duration = Duration::from_secs(10);
+pub(crate) const SHORTEST_WATCH: Duration = Duration::from_secs(10);
 const LONGEST_WATCH: Duration = Duration::from_secs(300);
 /// A watch goes on until the hosts have made so many system calls, which take about 0.1 s. A minute of an idle cluster of etcd costs
 /// several times as much as the rest of its run.

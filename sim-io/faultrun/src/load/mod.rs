@@ -3,6 +3,7 @@
 pub(crate) mod study;
 mod state;
 mod timetable;
+pub(crate) mod round;
 pub(crate) mod tally;
 pub(crate) mod http;
 pub(crate) mod tests;

@@ -38,6 +38,8 @@ pub(crate) struct State {
     /// The current step has time limits of its own.
     pub(crate) is_unlimited: bool,
     study: Study,
+    /// The pilot run needs writes now.
+    pub(crate) is_measuring: bool,
     /// The items that the HTTP client has named.
     pub(crate) markers: u64,
     pub(crate) ledger: Ledger,
@@ -48,6 +50,7 @@ pub(crate) struct State {
     /// Whether `max_latency` applies from now on.
     pub(crate) is_latency_bounded: bool,
     pub(crate) tally: Tally,
+    pub(crate) round: super::round::Progress,
     /// `recovery_timeout` counts from this time, if that is after the faults; see [`Context::allow`].
     pub(crate) waits_from_ns: u64,
     /// The first server that lacked acknowledged writes when its time was up, as notes for the evidence.
@@ -112,6 +115,14 @@ impl Context {
             mode,
             is_judged: mode == Mode::Test,
             is_patient: run.parameters().rules == Rules::Applications,
+        }
+    }
+
+    /// What follows belongs to this seed alone.
+    pub(crate) fn end_boot(&self) {
+        if self.run.is_booting() {
+            self.run.end_boot();
+            sim_process::time_shares::begin_part(Some("faults"));
         }
     }
 

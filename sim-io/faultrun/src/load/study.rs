@@ -32,9 +32,9 @@ pub(crate) struct Lessons {
     pub(crate) setup_time: Duration,
     avoided: BTreeSet<String>,
     last_attempt: Option<String>,
-    pub(super) requests: u32,
+    pub(crate) requests: u32,
     /// Of those requests: their system calls in all hosts, and their time with that of rate limits.
-    pub(super) request_calls: u64,
+    pub(crate) request_calls: u64,
     pub(super) request_time: Duration,
 }
 

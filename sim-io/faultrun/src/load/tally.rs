@@ -61,7 +61,9 @@ pub(crate) fn judge(context: &Context) {
     let (sent, acknowledged) =
         context.state.read(|state| (state.tally.writes, state.tally.acknowledged_writes));
     if acknowledged * IDLE_BELOW_ONE_IN.max(2 * rivals(context)) < sent
-        || sent == 0 && context.cluster.test.load.workload().is_some()
+        || sent == 0
+            && context.cluster.test.load.workload().is_some()
+            && !context.run.parameters().has_early_faults
     {
         let evidence =
             format!("only {acknowledged} of {sent} writes were acknowledged before the faults ended");

@@ -219,6 +219,8 @@ pub(crate) struct Test {
     pub(crate) clients: u16,
     /// Of each client in a run.
     pub(crate) operations: u16,
+    /// The file sets that number, so no seed has fewer.
+    pub(crate) has_fixed_operations: bool,
     /// The hosts that clients are given.
     pub(crate) servers: Vec<NodeId>,
     /// Of client, set-up and check.

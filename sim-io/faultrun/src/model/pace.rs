@@ -7,12 +7,15 @@ use sim_io::simulation::Draws;
 
 use super::SimulationConfig;
 use super::cluster::Test;
+use super::costs::Costs;
 use super::faults::Fault;
 use super::parameters::Lasting;
 use super::template::have_only_singletons;
 
 /// Faults last for so many recovery times, with about as many outages.
 const RECOVERIES_PER_RUN: u32 = 6;
+/// Only a long outage lasts for more recovery times.
+pub(crate) const USUAL_FAULT: u32 = 4;
 /// Quicker systems still have timeouts of this order.
 pub(crate) const SHORTEST_RECOVERY: Duration = Duration::from_millis(400);
 /// Without a client, a seed takes the recovery time to be at least one of these, in seconds.
@@ -22,6 +25,9 @@ pub(crate) const LONGEST_CLIENT: Duration = Duration::from_secs(60);
 /// After the faults, a client that is known to take longer than that has this time.
 const OUTLASTING_CLIENT: Duration = Duration::from_secs(600);
 
+/// Libraries give up after seconds or minutes, some of them twice in a row.
+const LONGEST_OUTAGE: Duration = Duration::from_secs(3_600);
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Pace {
     /// When the last service opened a port or exited, if that was after all were healthy.
@@ -30,8 +36,7 @@ pub(crate) struct Pace {
     pub(crate) recovery: Duration,
     /// How long faults go on.
     pub(crate) duration: Duration,
-    /// How long the cluster can be idle at an acceptable cost.
-    pub(crate) affordable: Duration,
+    pub(crate) costs: Costs,
     /// No write was acknowledged after the kill of all hosts, so `recovery` is an estimate.
     pub(crate) has_stalled: bool,
     /// The services were healthy again after that kill, and a workload was served.
@@ -93,7 +98,7 @@ impl Pace {
             ready: Duration::ZERO,
             recovery: SHORTEST_RECOVERY,
             duration: duration(test, SHORTEST_RECOVERY),
-            affordable: Duration::ZERO,
+            costs: Costs::default(),
             has_stalled: false,
             has_recovered: false,
             lasting: Lasting::default(),
@@ -107,7 +112,7 @@ impl Pace {
             self = self.without_client(test, draws);
         }
         config.work_from_ms = self.settled.as_millis() as u64;
-        config.parameters.lasting = self.lasting;
+        (config.parameters.lasting, config.parameters.has_deadlines) = (self.lasting, true);
         let millis = |time: Duration| (time.as_millis() as u64).max(1);
         config.timeout_ms = millis(self.recovery);
         // A short run still has several faults.
@@ -119,7 +124,8 @@ impl Pace {
         faults.heal_at_ms = millis(self.ready + self.duration);
         (faults.every_min_ms, faults.every_max_ms) = (gap_ms / 4, gap_ms * 7 / 4);
         faults.lasts_min_us = config.timeout_ms * 1_000 / 200;
-        faults.lasts_max_us = config.timeout_ms * 1_000 * draws.pick("longest fault", &[1, 2, 4]);
+        faults.lasts_max_us =
+            config.timeout_ms * 1_000 * draws.pick("longest fault", &[1, 2, USUAL_FAULT.into()]);
         if self.has_requests {
             faults.lasts_max_us /= 2;
         }
@@ -139,7 +145,8 @@ impl Pace {
 
     fn scaled(mut self, test: &Test, mut seconds: u64) -> Self {
         if self.has_requests {
-            seconds = seconds.min(self.affordable.as_secs() / u64::from(2 * RECOVERIES_PER_RUN)).max(1);
+            // Focused seeds have the longer outages.
+            seconds = 1;
         }
         self.recovery =
             self.recovery.max(Duration::from_secs(seconds)).max(self.duration / RECOVERIES_PER_RUN);
@@ -152,8 +159,15 @@ impl Pace {
 
     /// Zero if seeds have no long outages.
     pub(crate) fn longest_outage(&self, test: &Test) -> Duration {
-        let longest = test.faults.longest_outage.unwrap_or(self.affordable);
+        let longest = test.faults.longest_outage.unwrap_or(self.costs.affordable().min(LONGEST_OUTAGE));
         if test.faults.has(&Fault::LongOutage) { longest } else { Duration::ZERO }
+    }
+
+    /// The same for a mixed seed, which cannot end it early. A service may crash and restart once a minute.
+    pub(crate) fn longest_mixed_outage(&self, test: &Test) -> Duration {
+        let dearest = self.costs.restarts.values().copied().max().unwrap_or(0).max(1);
+        let affordable = Duration::from_secs(60 * self.costs.budget_of_rounds() / dearest);
+        self.longest_outage(test).min(test.faults.longest_outage.unwrap_or(affordable))
     }
 
     /// One line for the user.
@@ -166,7 +180,7 @@ impl Pace {
         let duration = if shortest == longest { longest } else { format!("{shortest} to {longest}") };
         let outage = match self.longest_outage(test) {
             longest if longest > self.recovery => {
-                format!(", every fourth up to {:.0} s more", longest.as_secs_f64())
+                format!(", and outages of up to {:.0} s", longest.as_secs_f64())
             }
             _ => String::new(),
         };

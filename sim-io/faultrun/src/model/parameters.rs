@@ -48,6 +48,22 @@ pub(crate) struct Requests {
     pub(crate) gap_us: u64,
 }
 
+/// The plan of a focused seed, whose clock stands still during each round.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Rounds {
+    /// The time of the plan at which the cluster is ready.
+    pub(crate) from_ms: u32,
+    pub(crate) lasts_ms: u32,
+    /// The ids of the first and the last round. Any other fault has the time of the run.
+    pub(crate) ids: [u32; 2],
+    /// A long wait is given up when it has cost so many system calls.
+    pub(crate) calls: Option<u32>,
+}
+
+const ROUNDS: &str = "rounds";
+const DEADLINES: &str = "deadlines";
+const SHARED_BOOT: &str = "shared_boot";
 const REQUESTS: &str = "requests";
 const RULES: &str = "rules";
 const LASTING: &str = "lasting";
@@ -62,6 +78,11 @@ pub(crate) struct Parameters {
     pub(crate) has_early_faults: bool,
     pub(crate) lasting: Lasting,
     pub(crate) requests: Option<Requests>,
+    pub(crate) rounds: Option<Rounds>,
+    /// An aimed fault begins even if its moment does not come.
+    pub(crate) has_deadlines: bool,
+    /// Until the cluster is ready, the run is that of its neighbouring seeds.
+    pub(crate) shares_boot: bool,
 }
 
 impl From<Parameters> for Value {
@@ -70,8 +91,16 @@ impl From<Parameters> for Value {
         if parameters.rules != Rules::default() {
             written[RULES] = serde_json::json!(parameters.rules);
         }
-        if parameters.has_early_faults {
-            written[EARLY_FAULTS] = true.into();
+        let flags = [
+            (EARLY_FAULTS, parameters.has_early_faults),
+            (DEADLINES, parameters.has_deadlines),
+            (SHARED_BOOT, parameters.shares_boot),
+        ];
+        for (flag, _) in flags.into_iter().filter(|(_, is_set)| *is_set) {
+            written[flag] = true.into();
+        }
+        if let Some(rounds) = parameters.rounds {
+            written[ROUNDS] = serde_json::json!(rounds);
         }
         if !parameters.lasting.hosts.is_empty() {
             written[LASTING] = serde_json::json!(parameters.lasting);
@@ -89,10 +118,13 @@ impl TryFrom<Option<Map<String, Value>>> for Parameters {
     fn try_from(written: Option<Map<String, Value>>) -> Result<Self, Self::Error> {
         let mut members = written.unwrap_or_default();
         let rules = members.remove(RULES).map(Rules::deserialize).transpose()?.unwrap_or_default();
-        let has_early_faults = members.remove(EARLY_FAULTS).map(bool::deserialize).transpose()? == Some(true);
+        let mut flag = |name| members.remove(name).map_or(Ok(false), bool::deserialize);
+        let (has_early_faults, has_deadlines, shares_boot) =
+            (flag(EARLY_FAULTS)?, flag(DEADLINES)?, flag(SHARED_BOOT)?);
+        let rounds = members.remove(ROUNDS).map(Rounds::deserialize).transpose()?;
         let lasting = members.remove(LASTING).map(Lasting::deserialize).transpose()?.unwrap_or_default();
         let requests = members.remove(REQUESTS).map(Requests::deserialize).transpose()?;
         let start = (!members.is_empty()).then(|| Start::deserialize(Value::Object(members))).transpose()?;
-        Ok(Self { start, rules, has_early_faults, lasting, requests })
+        Ok(Self { start, rules, has_early_faults, lasting, requests, rounds, has_deadlines, shares_boot })
     }
 }

@@ -27,6 +27,12 @@ pub(crate) fn usual_disk() -> DiskConfig {
     DiskConfig { fsync_min_us: 400, fsync_max_us: 1_200, ..DiskConfig::default() }
 }
 
+/// With shorter waits, TCP gives up in a partition of seconds, and leaves a connection half open that Linux would close.
+pub(crate) fn use_usual_timers(network: &mut NetConfig) {
+    let TcpConfig { rto_min_ms, rto_max_ms, syn_retry_ms, .. } = usual_network().tcp;
+    network.tcp = TcpConfig { rto_min_ms, rto_max_ms, syn_retry_ms, ..network.tcp };
+}
+
 /// Replaces each setting that is slower than usual by the usual one.
 pub(crate) fn ease(services: &Services) {
     let config = services.run.config();

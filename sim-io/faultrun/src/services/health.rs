@@ -11,18 +11,21 @@
 //! Invariant: checks can be more frequent than in Docker, but failures count only as often as Docker would check.
 
 use std::convert::Infallible;
+use std::future::poll_fn;
+use std::pin::pin;
 use std::time::Duration;
 
 use sim_io::net::Tcp;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{Category, select};
+use sim_process::time_shares;
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 
 use super::exits::OBSERVED;
 use super::launch::{error_text, health_check};
 use super::restarts::STABLE_AFTER;
-use super::state::{Services, State, Trouble, Watch};
+use super::state::{Services, State, Trouble, Watch, effort};
 use super::{give_up, ports, status};
 use crate::model::cluster::{Condition, HealthCheck, Host};
 
@@ -34,6 +37,11 @@ const SHORTEST_PAUSE: Duration = Duration::from_millis(250);
 const LONGEST_PAUSE: Duration = Duration::from_secs(5);
 /// The `interval` and `retries` of ports.
 const PORT_CHECKS: (Duration, u32) = (Duration::from_secs(5), 3);
+
+/// Checks of a healthy host cost at most about so many system calls a second.
+const CALLS_PER_SECOND: u64 = 250;
+/// A check that costs more loads a framework, and takes a good part of a seed.
+const DEAR_CHECK: u64 = 10_000;
 
 /// Accompanies a program that was started at `began`.
 pub(super) async fn monitor(services: &Services, host: &Host, began: Instant) -> Infallible {
@@ -48,8 +56,10 @@ pub(super) async fn monitor(services: &Services, host: &Host, began: Instant) ->
     monitor.until_healthy().await;
     if services.healed_ns().is_none() {
         services.state.until(|state| state.healed_ns.is_some()).await;
-        services.change_host(host.node, |host| host.healthy = None);
-        monitor.until_healthy().await;
+        if !monitor.passes_dear_check().await {
+            services.change_host(host.node, |host| host.healthy = None);
+            monitor.until_healthy().await;
+        }
     }
     loop {
         monitor.until_unhealthy().await;
@@ -62,8 +72,26 @@ pub(super) async fn probe(services: &Services, host: &Host) -> Result<(), Troubl
     let Some(check) = &services.cluster.service_of(host).health else {
         return ports::closed(services, host).map(Trouble::ClosedPort).map_or(Ok(()), Err);
     };
-    match timeout(check.timeout, health_check(&services.cluster, host, check)).await {
-        Ok(Ok(())) => Ok(()),
+    let (before, mut process) = (effort(host.node), pin!(health_check(&services.cluster, host, check)));
+    let counted = poll_fn(|cx| {
+        if services.ready_ns().is_none() {
+            return process.as_mut().poll(cx);
+        }
+        let part = time_shares::begin_part(Some("health checks"));
+        let result = process.as_mut().poll(cx);
+        time_shares::begin_part(part);
+        result
+    });
+    let result = timeout(check.timeout, counted).await;
+    match result {
+        Ok(Ok(())) => {
+            let cost = services
+                .read_host(host.node, |it| it.cost_of_check)
+                .unwrap_or(u64::MAX)
+                .min(effort(host.node) - before);
+            services.state.change_quietly(|state| state.host(host.node).cost_of_check = Some(cost));
+            Ok(())
+        }
         Ok(Err(error)) => Err(Trouble::FailedCheck(error_text(&error))),
         Err(_) => Err(Trouble::SlowCheck(check.timeout)),
     }
@@ -115,6 +143,27 @@ impl Monitor<'_> {
         });
     }
 
+    /// Of one check. Timelines of earlier releases keep their checks, whatever those cost.
+    fn cost(&self) -> u64 {
+        let cost = self.services.read_host(self.host.node, |host| host.cost_of_check);
+        cost.filter(|_| self.services.run.parameters().has_deadlines).unwrap_or(0)
+    }
+
+    /// For a program that has run through the faults: its first check waits to be the last one, too, but not until the load gives up.
+    async fn passes_dear_check(&self) -> bool {
+        let (services, node) = (self.services, self.host.node);
+        if self.cost() < DEAR_CHECK || services.cluster.test.max_latency.is_some() {
+            return false;
+        }
+        let is_asked = |state: &State| matches!(state.watch, Watch::LastCheck(_));
+        _ = timeout(services.cluster.test.recovery_timeout / 2, services.state.until(is_asked)).await;
+        let (checked_ns, has_passed) = (Handle::current().now_ns(), probe(services, self.host).await.is_ok());
+        if has_passed {
+            services.change_host(node, |host| host.checked_ns = checked_ns);
+        }
+        has_passed
+    }
+
     /// While no check runs, its ports show when the start is over.
     async fn watch_ports(&self, check: &HealthCheck) -> Infallible {
         while ports::closed(self.services, self.host).is_some() {
@@ -142,7 +191,12 @@ impl Monitor<'_> {
             Some(check) if self.services.ready_ns().is_none() && waited < OBSERVED => {
                 check.poll.min(LONGEST_PAUSE)
             }
-            Some(check) => (waited / 4).clamp(check.poll.min(SHORTEST_PAUSE), LONGEST_PAUSE),
+            Some(check) => {
+                // A long outage extends the time limit by as much.
+                let longest =
+                    LONGEST_PAUSE.max(self.services.state.read(|it| it.longest_round).min(waited) / 16);
+                (waited / 4).clamp(check.poll.min(SHORTEST_PAUSE), longest)
+            }
         }
     }
 
@@ -175,7 +229,8 @@ impl Monitor<'_> {
                 true => interval.clamp(Duration::from_secs(1), LONGEST_PAUSE),
                 false => (began.elapsed() / 3).max(LONGEST_PAUSE),
             };
-            _ = timeout(pause, services.state.until(is_asked)).await;
+            let affordable = self.cost() / CALLS_PER_SECOND;
+            _ = timeout(pause.max(Duration::from_secs(affordable)), services.state.until(is_asked)).await;
             services.state.until(|state| state.watch != Watch::Passed).await;
             if let Err(trouble) = self.pass_within(retries, interval, began.elapsed()).await {
                 break trouble;

@@ -48,7 +48,7 @@ pub(crate) fn listed(ports: &[&RangeInclusive<u16>]) -> String {
 }
 
 /// A usual port on which it does not listen now.
-pub(super) fn closed(services: &Services, host: &Host) -> Option<u16> {
+pub(crate) fn closed(services: &Services, host: &Host) -> Option<u16> {
     let (node, published) = (host.node, &services.cluster.service_of(host).published);
     services.state.read(|state| {
         let change = |node: NodeId| Change::new(&state.hosts[&node].usual_ports, &open(node));

@@ -17,6 +17,8 @@ use crate::model::{Run, pace};
 
 /// The start of a program costs about as much as so many system calls.
 const CALLS_PER_PROGRAM: u64 = 200;
+/// Loading so much code takes about as long as a system call.
+const BYTES_PER_CALL: u64 = 512;
 
 #[derive(Default)]
 pub(crate) struct State {
@@ -27,6 +29,9 @@ pub(crate) struct State {
     pub(crate) ready_ns: Option<u64>,
     pub(crate) has_faults: bool,
     pub(crate) healed_ns: Option<u64>,
+    /// In a focused seed: when the current fault began, and the longest so far.
+    pub(crate) outage_from_ns: Option<u64>,
+    pub(crate) longest_round: Duration,
     /// Whether an operator command has begun. It may have removed a server from its cluster.
     pub(crate) has_had_command: bool,
     /// Whether programs with time limits of their own use the services.
@@ -65,6 +70,11 @@ pub(crate) enum Trouble {
 impl State {
     pub(crate) fn host(&mut self, node: NodeId) -> &mut HostState {
         self.hosts.entry(node).or_default()
+    }
+
+    pub(crate) fn end_outage(&mut self) {
+        self.longest_round =
+            self.longest_round.max(self.outage_from_ns.take().map(since).unwrap_or_default());
     }
 
     /// Notes that a host has failed after it was healthy for `time`.
@@ -106,6 +116,8 @@ pub(crate) struct HostState {
     pub(super) printed_lines: usize,
     /// When the last check that it has passed began.
     pub(crate) checked_ns: u64,
+    /// The least effort of the host during a check that it has passed.
+    pub(super) cost_of_check: Option<u64>,
     /// How often its checks have made it unhealthy again since the faults.
     pub(crate) flaps: u32,
     pub(crate) restarts: Restarts,
@@ -157,6 +169,14 @@ impl Services {
 
     /// The time that a long outage adds to the limits after the faults.
     pub(crate) fn outage_allowance(&self) -> Duration {
+        if self.run.parameters().rounds.is_some() {
+            let longest = self.state.read(|state| state.longest_round);
+            return Duration::from_secs(if longest > self.recovery() * pace::USUAL_FAULT {
+                longest.as_secs()
+            } else {
+                0
+            });
+        }
         let from_ns = self.run.parameters().requests.map_or(0, |requests| requests.from_ms * 1_000_000);
         let lasted_ns = self.state.read(|state| state.healed_ns?.checked_sub(state.ready_ns?.max(from_ns)));
         pace::outage_allowance(
@@ -232,9 +252,23 @@ pub(crate) fn since(time_ns: u64) -> Duration {
 
 /// The cost of what these nodes have done since their boots, in system calls.
 pub(crate) fn work(nodes: impl IntoIterator<Item = NodeId>) -> u64 {
-    nodes
-        .into_iter()
-        .map(Activity::of)
-        .map(|activity| activity.calls + activity.programs * CALLS_PER_PROGRAM)
-        .sum()
+    nodes.into_iter().map(Activity::of).map(cost).sum()
+}
+
+/// The same for one node, with the files that it has read. Interpreters spend their start on those.
+pub(crate) fn effort(node: NodeId) -> u64 {
+    with_files(Activity::of(node))
+}
+
+/// The effort of all nodes since the run began.
+pub(crate) fn effort_of_run() -> u64 {
+    with_files(Activity::of_run())
+}
+
+fn with_files(activity: Activity) -> u64 {
+    cost(activity) + activity.read_bytes / BYTES_PER_CALL
+}
+
+fn cost(activity: Activity) -> u64 {
+    activity.calls + activity.programs * CALLS_PER_PROGRAM
 }

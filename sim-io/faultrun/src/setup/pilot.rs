@@ -17,6 +17,7 @@ use sim_cli::out::print_error;
 use sim_images::{Cache, Tree};
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{NodeId, Scenario};
+use sim_process::time_shares::cpu_seconds;
 use sim_runtime::Handle;
 use sim_runtime::task::task;
 
@@ -27,25 +28,18 @@ use crate::judge::deadlines;
 use crate::load::study::{Lessons, Study};
 use crate::load::{Context, Mode, Stage};
 use crate::model::cluster::{Cluster, Load, Test};
-use crate::model::faults::Fault;
 use crate::model::pace::{LONGEST_CLIENT, Pace, SHORTEST_RECOVERY, duration};
 use crate::model::prepared::Prepared;
 use crate::model::template::pilot_seeds;
-use crate::services::state::{since, work};
+use crate::services::state::{effort, effort_of_run, since};
 
 /// The pilot waits this long for a failover, which the system may not have.
 const LONGEST_FAILOVER: Duration = Duration::from_secs(10);
 /// The pilot freezes the first hosts only.
 const FROZEN_HOSTS: usize = 3;
-/// Libraries give up after 6 to 300 s.
-const LONGEST_OUTAGE: Duration = Duration::from_secs(600);
-/// The limit of a cluster whose pilot has ended early.
-const UNMEASURED_OUTAGE: Duration = Duration::from_secs(30);
-/// The pilot counts the calls of the idle cluster for this time.
+/// The pilot counts the calls of the busy and of the idle cluster for these times.
+const BUSY_TIME: Duration = Duration::from_millis(300);
 const IDLE_TIME: Duration = Duration::from_secs(5);
-/// The longest outage may cost the calls of so many pilot runs, or this number if that is more. One seed in four has an outage, which
-/// lasts half as long on average.
-const OUTAGE_BUDGET: (u64, u64) = (1, 15_000);
 
 pub(super) struct Pilot {
     pub(super) pace: Pace,
@@ -70,9 +64,11 @@ impl Pilot {
             pace.ready = pace.ready.max(other.ready);
             pace.recovery = pace.recovery.max(other.recovery);
             pace.duration = pace.duration.max(other.duration);
-            pace.affordable = pace.affordable.max(other.affordable);
         }
         pace.ready += first.lessons.suite.map_or(first.lessons.plan.warm_up, |suite| suite.time);
+        if let Some(calls) = first.lessons.request_calls.checked_div(first.lessons.requests.into()) {
+            pace.costs.operation = calls;
+        }
         Ok(first)
     }
 
@@ -103,7 +99,7 @@ impl Pilot {
         });
         let mut timeline = pilot.timeline(seed);
         timeline.config.work_from_ms = work_from_ms;
-        let report = pilot.replay(&timeline);
+        let (before_s, report) = (cpu_seconds(), pilot.replay(&timeline));
         runs.note(&report);
         if let Some(failure) = report.findings.failures.iter().find(|failure| failure.is_from_machine()) {
             print_error(&format!(
@@ -113,7 +109,8 @@ impl Pilot {
         }
         let keeps_failing =
             report.findings.failures.iter().any(|failure| failure.property == survey::KEEPS_FAILING);
-        let pace = measured.get().filter(|_| !keeps_failing).ok_or_else(|| survey::evidence(&report))?;
+        let mut pace = measured.get().filter(|_| !keeps_failing).ok_or_else(|| survey::evidence(&report))?;
+        pace.costs.cpu_s = cpu_seconds() - before_s;
         let is_clean = |outline: &&Outline| {
             report
                 .findings
@@ -155,28 +152,20 @@ impl Measured {
     }
 }
 
-/// A load that has begun before the services had settled has not taken its usual time. And a workload is killed as soon as it is
-/// ready, when programs are most fragile.
+/// A load that has begun before the services had settled has not taken its usual time.
 fn starts_again(test: &Test, surveyed: &Pace) -> bool {
-    match test.load {
-        Load::None | Load::Http(_) | Load::Tests(_) => false,
-        Load::Templates(_) | Load::Program(_) => !surveyed.settled.is_zero(),
-        Load::Workload(..) => true,
-    }
+    matches!(test.load, Load::Templates(_) | Load::Program(_)) && !surveyed.settled.is_zero()
 }
 
 async fn pilot(context: Context, surveyed: Option<Pace>, measured: Measured) {
     let (world, test) = (Handle::current(), &context.cluster.test);
     deadlines::start(&context).await;
     let ready = since(0);
-    measured.change(test, |pace| (pace.ready, pace.affordable) = (ready, UNMEASURED_OUTAGE));
+    measured.change(test, |pace| (pace.ready, pace.costs.boot) = (ready, effort_of_run()));
     let load = task("time of the load").spawn(time_of_load(context.clone()));
     if let Some(Pace { settled, lasting, .. }) = surveyed {
         measured.change(test, |pace| (pace.settled, pace.lasting) = (settled, lasting));
     } else {
-        if test.load.workload().is_some() {
-            drop(task("end of the writes").spawn(pause_after_write(context.clone())));
-        }
         let report = |settled, lasting| {
             measured.change(test, |pace| {
                 (pace.ready, pace.settled, pace.lasting) = (ready + settled, settled, lasting)
@@ -193,6 +182,7 @@ async fn pilot(context: Context, surveyed: Option<Pace>, measured: Measured) {
         }
     }
     measure_recovery(&context, load.await.ok().flatten(), &measured).await;
+    measure_costs(&context, &measured).await;
     world.end_run();
 }
 
@@ -205,15 +195,11 @@ async fn time_of_load(context: Context) -> Option<Duration> {
     Some(began.elapsed())
 }
 
-/// A minute of writes would cost as much as many seeds.
-async fn pause_after_write(context: Context) {
-    time_to_serve(&context, LONGEST_FAILOVER, false).await;
-    context.clients().for_each(|client| Handle::current().pause(client));
-}
-
 async fn measure_recovery(context: &Context, time_of_load: Option<Duration>, measured: &Measured) {
     let (world, test) = (Handle::current(), &context.cluster.test);
-    let (has_workload, ready) = (test.load.workload().is_some(), since(0));
+    let has_workload = test.load.workload().is_some();
+    let ready = measured.get().map_or(Duration::ZERO, |pace| pace.ready);
+    context.state.change(|state| state.is_measuring = true);
     let report = |recovery: Duration, has_stalled| {
         measured.change(test, |pace| {
             pace.recovery = Duration::from_millis(recovery.as_millis().next_multiple_of(100) as u64);
@@ -223,41 +209,55 @@ async fn measure_recovery(context: &Context, time_of_load: Option<Duration>, mea
     };
     let hosts = context.cluster.hosts.iter().filter(|host| test.faults.may_restart(host.service));
     let running: Vec<NodeId> = hosts.map(|host| host.node).filter(|node| world.is_up(*node)).collect();
-    let before_kill = work(running.iter().copied());
     running.iter().for_each(|node| world.kill(*node, 0));
     running.iter().for_each(|node| world.boot(*node));
     // A restart that succeeds takes about as long as the start. One that fails can end the pilot run.
     let estimate = if has_workload { ready.min(LONGEST_FAILOVER) } else { Duration::ZERO };
     report(SHORTEST_RECOVERY.max(estimate), has_workload);
-    // Each second of a workload costs ten writes.
     let limit = if has_workload { test.recovery_timeout + ready } else { test.health_timeout };
     let restart = time_to_serve(context, limit, true).await;
-    measured.change(test, |pace| pace.has_recovered = restart.is_some());
+    let restarts = running.iter().map(|node| (*node, effort(*node))).collect();
+    measured.change(test, |pace| (pace.has_recovered, pace.costs.restarts) = (restart.is_some(), restarts));
     let (mut recovery, has_stalled) =
         (SHORTEST_RECOVERY.max(restart.unwrap_or(estimate)), has_workload && restart.is_none());
     report(recovery, has_stalled);
-    for node in running.iter().take(FROZEN_HOSTS).filter(|_| running.len() > 1 && has_workload) {
+    for node in replaceable(&context.cluster, running).iter().take(FROZEN_HOSTS).filter(|_| has_workload) {
         world.freeze(*node);
         recovery = recovery.max(time_to_serve(context, LONGEST_FAILOVER, false).await.unwrap_or_default());
         report(recovery, has_stalled);
         world.resume(*node);
         sleep(recovery / 2).await;
     }
-    if test.faults.has(&Fault::LongOutage) && test.faults.longest_outage.is_none() {
-        let affordable = affordable_idle_time(context, before_kill).await;
-        measured.change(test, |pace| pace.affordable = affordable);
-    }
 }
 
-/// Stops the clients, and measures the hosts. `earlier` is the work of the pilot run before their last boot.
-async fn affordable_idle_time(context: &Context, earlier: u64) -> Duration {
-    let (world, of_hosts) = (Handle::current(), || work(context.run.processes()));
-    context.clients().for_each(|client| world.pause(client));
-    let before = of_hosts();
-    let budget = ((earlier + before + work(context.clients())) * OUTAGE_BUDGET.0).max(OUTAGE_BUDGET.1);
+/// The hosts for which another may take over: replicas, or else any, if there can be a third one to decide that.
+fn replaceable(cluster: &Cluster, mut hosts: Vec<NodeId>) -> Vec<NodeId> {
+    let family = |node: &NodeId| cluster.host(*node).map(|host| cluster.service_of(host).family());
+    let has_peer =
+        |node: &NodeId| cluster.hosts.iter().any(|it| it.node != *node && family(&it.node) == family(node));
+    if hosts.iter().any(has_peer) || hosts.len() < 3 && cluster.test.servers.len() < 2 {
+        hosts.retain(has_peer);
+    }
+    hosts
+}
+
+/// Counts the calls of the cluster with its workload, and then without.
+async fn measure_costs(context: &Context, measured: &Measured) {
+    let sent = || context.state.read(|state| state.clients.values().map(|it| it.further_writes).sum::<u64>());
+    let (before, sent_before) = (effort_of_run(), sent());
+    sleep(BUSY_TIME).await;
+    let (busy, operations) = (effort_of_run() - before, sent() - sent_before);
+    context.state.change(|state| state.is_measuring = false);
+    // The last operations are still under way.
+    sleep(BUSY_TIME).await;
+    let before = effort_of_run();
     sleep(IDLE_TIME).await;
-    let seconds = IDLE_TIME.as_secs() * budget / of_hosts().saturating_sub(before).max(1);
-    Duration::from_secs(seconds).min(LONGEST_OUTAGE)
+    measured.change(&context.cluster.test, |Pace { costs, .. }| {
+        costs.total = effort_of_run();
+        costs.idle_minute = Some((costs.total - before) * 60 / IDLE_TIME.as_secs());
+        costs.operation =
+            busy.saturating_sub(costs.of_waiting(BUSY_TIME)).checked_div(operations).unwrap_or(0);
+    });
 }
 
 /// The time until a new write is acknowledged. `None` after `limit`.

@@ -7,11 +7,11 @@ use sim_io::time::{Instant, sleep};
 use sim_runtime::verdict::RunReport;
 
 use crate::judge::deadlines::end_as_stuck;
-use crate::judge::services::{WATCH_CALLS, overdue, wait_while_cheap};
+use crate::judge::services::{SHORTEST_WATCH, WATCH_CALLS, overdue, wait_while_cheap};
 use crate::model::cluster::{Cluster, Host, Load};
 use crate::model::parameters::Lasting;
 use crate::services::exits::OBSERVED;
-use crate::services::state::since;
+use crate::services::state::{effort_of_run, since};
 use crate::services::{Services, ports};
 
 const POLL: Duration = Duration::from_millis(250);
@@ -53,7 +53,12 @@ async fn until_quiet(services: &Services, report: &impl Fn(Duration, Lasting)) -
         || (services.unhealthy_nodes(), services.cluster.hosts.iter().map(of_host).collect::<Vec<_>>());
     let (began, limit) = (Instant::now(), OBSERVED + services.cluster.test.start_timeout);
     let (mut seen, mut settled, mut changed) = (look(), Duration::ZERO, began);
-    while changed.elapsed() < OBSERVED && began.elapsed() < limit || !services.unhealthy_nodes().is_empty() {
+    // The answers to a workload have shown that the services work, so busy servers are watched only briefly.
+    let most_work =
+        services.cluster.test.load.workload().map_or(u64::MAX, |_| effort_of_run() + 2 * WATCH_CALLS);
+    let may_have_job = services.running_hosts().any(|host| !services.has_served(host));
+    let needed = || if effort_of_run() < most_work || may_have_job { OBSERVED } else { SHORTEST_WATCH };
+    while changed.elapsed() < needed() && began.elapsed() < limit || !services.unhealthy_nodes().is_empty() {
         // Other seeds take somewhat longer.
         let next = (since(0) + POLL) * 11 / 10;
         // Seeds meet a crash of this run before their faults. A load may be its cause, and must then begin.

@@ -37,6 +37,8 @@ fn all_flags_are_accepted_with_their_defaults() {
 #[test]
 fn all_json_keys_exist_with_their_types() {
     let project = Project::new(&stored("cluster.yaml"))
+        // An observation needs a write before the first kill.
+        .edited("sleep 2.5", "sleep 2.1995")
         .with("history.edn", &stored("history.edn"))
         .with("services.yaml", &stored("services.yaml"));
     FAULTRUN.assert_keys(&project.path("."));

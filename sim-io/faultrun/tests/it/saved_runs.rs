@@ -117,3 +117,24 @@ fn an_installation_that_is_asked_for_and_cannot_be_saved_gives_a_warning() {
     .run("replay 1")
     .expect(0, &["warning: `first_start` has no effect: `setup` may leave"]);
 }
+
+#[test]
+fn the_pilot_run_survives_unrelated_files_and_other_faults() {
+    let project = Project::new(
+        FIRST_START.replace("mixed", "fresh").replace("\"true\"", "python3 -S client.py").as_str(),
+    );
+    let mut project = with_listener(project)
+        .with("client.py", "import json; open('a.csv')")
+        .with("a.csv", "")
+        .with("out.log", "");
+    project.run("replay 1 --plan").expect(0, &[]);
+    fs::create_dir(project.path("shrunk")).unwrap();
+    for (file, is_kept) in
+        [("out.log", true), ("notes.md", true), ("shrunk/1.json", true), ("b.csv", false), ("1.sql", false)]
+    {
+        let before = saved(&project);
+        project = project.with(file, "new");
+        project.run("replay 1 --plan --faults network,long_outage,power_off:db").expect(0, &[]);
+        assert_eq!(saved(&project) == before, is_kept, "{file}");
+    }
+}

@@ -57,14 +57,14 @@ fn the_power_fails_between_an_answer_and_the_end_of_its_sync() {
     const MOMENT: &str = "write acknowledged during a sync";
     let (project, flags) = (store(), "--faults power_off --set WORKLOAD=set");
     // Other power losses can lose a write too, so the timeline keeps only those that wait for this moment.
-    let plan = project.run(&format!("replay 9 --plan {flags}")).stdout;
+    let plan = project.run(&format!("replay 11 --plan {flags}")).stdout;
     let mut timeline: serde_json::Value = serde_json::from_str(&plan).unwrap();
     let faults = timeline["plan"]["faults"].as_array_mut().unwrap();
     faults.retain(|fault| fault["when"]["point"]["name"] == MOMENT);
     let project = project.with("early.json", &timeline.to_string());
     project.run(&format!("replay early.json {flags} --set MODE=early")).expect(1, &["set: lost"]);
 
-    let correct = project.run(&format!("campaign --seeds 9..10 {flags} --json -")).expect(0, &[]);
+    let correct = project.run(&format!("campaign --seeds 11..12 {flags} --json -")).expect(0, &[]);
     assert!(!format!("{}{}", correct.stdout, correct.stderr).contains(MOMENT), "{correct:?}");
 }
 
@@ -85,7 +85,7 @@ x-faultrun: {client: sh client.sh, clients: 1, workload: set, recovery_timeout: 
 }
 
 #[test]
-fn a_seed_repeats_the_kill_from_which_the_pilot_run_did_not_recover() {
+fn a_seed_kills_all_hosts_as_soon_as_they_are_ready() {
     // The server is healthy at 3 s, and completes its files 0.2 s later. Other faults begin after that.
     let cluster = "
 services:
@@ -94,12 +94,11 @@ services:
     healthcheck: {test: test -e /tmp/is-up, interval: 1s}
 x-faultrun: {client: sh client.sh, clients: 1, workload: unique-ids, recovery_timeout: 9s, duration: 4s, faults: kill}";
     let project = Project::scripted("", "ok $((n += 1))").with("cluster.yaml", cluster);
-    project.run("campaign --seeds 2..4").expect(0, &["no write is acknowledged after a kill of all hosts"]);
-    project.run("campaign --seeds 1").expect(1, &["File exists"]);
-    let timeline = project.run("replay 1 --plan").stdout;
+    project.run("campaign --seeds 3").expect(1, &["seed 2: crash", "File exists", "1 of 3 runs failed"]);
+    let timeline = project.run("replay 2 --plan").stdout;
     let project = project.with("early.json", &timeline);
     project.run("replay early.json").expect(1, &["File exists"]);
-    project.run("replay 1 --faults pause").expect(0, &[]);
+    project.run("replay 2 --faults pause").expect(0, &[]);
     project.edited("mkdir", "mkdir -p").run("replay early.json").expect(0, &[]);
 }
 

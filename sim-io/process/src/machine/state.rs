@@ -60,6 +60,8 @@ pub(crate) struct SharedState {
     pub(crate) socket_names: Rc<SocketNames>,
     /// Those in shared memory. Their keys differ between machines, unless the memory is that of a file in a volume.
     pub(crate) futexes: Futexes,
+    /// The [`Machine::activity`] of the machines that have gone down.
+    past_activity: Cell<[u64; 3]>,
     pub(super) waiting_loops: OnceCell<Vec<WaitingLoop>>,
     /// By the node and the number of its power losses. They outlast a machine whose node is killed.
     pub(super) semaphores: RefCell<OrderedMap<(NodeId, u32), Rc<Semaphores>>>,
@@ -81,6 +83,17 @@ impl Machine {
     /// `None` if no program has run on `node` since its boot.
     pub(crate) fn of(node: NodeId) -> Option<Rc<Self>> {
         Handle::current().device::<Machines>().0.borrow().get(&node).cloned()
+    }
+
+    /// The activity of all machines that the run has had.
+    pub(crate) fn activity_of_run() -> [u64; 3] {
+        let Machines(machines, shared) = &*Handle::current().device::<Machines>();
+        machines.borrow().values().fold(shared.past_activity.get(), |sum, machine| machine.activity(sum))
+    }
+
+    /// Its calls, executions and bytes read from files, added to `sum`.
+    pub(crate) fn activity(&self, sum: [u64; 3]) -> [u64; 3] {
+        [sum[0] + self.calls.get(), sum[1] + self.executions.get(), sum[2] + self.files.read_bytes.get()]
     }
 
     /// Gives the node a new address if it has restarted, and no process has run since.
@@ -194,6 +207,9 @@ impl Device for Machines {
 
     fn node_down(&self, _world: &Handle, node: NodeId, _how: Down, _fault: u64) {
         let machine = self.0.borrow_mut().remove(&node);
+        if let Some(machine) = &machine {
+            self.1.past_activity.update(|past| machine.activity(past));
+        }
         drop(machine);
     }
 

@@ -37,7 +37,7 @@ impl Memory {
 
     /// The same with shared pages divided among their processes. It is slow, since Linux visits each page.
     pub(crate) fn proportional_bytes(self) -> u64 {
-        let pages = sum_bytes(&format!("{}/smaps_rollup", self.0), &["Pss_Anon", "Pss_Shmem", "SwapPss"]);
+        let pages = sum_bytes(&format!("{}/smaps_rollup", self.id()), &["Pss_Anon", "Pss_Shmem", "SwapPss"]);
         pages.map_or_else(|| self.occupied_bytes(), |pages| pages + self.status_bytes(&["VmPTE"]))
     }
 
@@ -47,7 +47,7 @@ impl Memory {
     }
 
     fn status_bytes(self, names: &[&str]) -> u64 {
-        sum_bytes(&format!("{}/status", self.0), names).unwrap_or(0)
+        sum_bytes(&format!("{}/status", self.id()), names).unwrap_or(0)
     }
 }
 

@@ -11,6 +11,8 @@ pub struct Activity {
     pub calls: u64,
     /// The calls among them that execute a program.
     pub programs: u64,
+    /// From files.
+    pub read_bytes: u64,
 }
 
 impl Activity {
@@ -19,9 +21,15 @@ impl Activity {
         Self::of(Handle::current().owner().node)
     }
 
+    /// Of all nodes, since the run began.
+    pub fn of_run() -> Self {
+        let [calls, programs, read_bytes] = Machine::activity_of_run();
+        Self { calls, programs, read_bytes }
+    }
+
     /// Of any node.
     pub fn of(node: NodeId) -> Self {
-        let machine = Machine::of(node).unwrap_or_default();
-        Self { calls: machine.calls.get(), programs: machine.executions.get() }
+        let [calls, programs, read_bytes] = Machine::of(node).unwrap_or_default().activity([0; 3]);
+        Self { calls, programs, read_bytes }
     }
 }

@@ -25,6 +25,7 @@ use crate::objects::OpenFile;
 use crate::objects::pipe::PipeEnd;
 use crate::objects::stdio::StandardStream;
 use crate::syscalls::table;
+use crate::time_shares;
 
 /// A program and its descendants. Dropping it kills them.
 pub(crate) struct Running {
@@ -39,7 +40,7 @@ pub(crate) struct Running {
 
 impl Running {
     pub(crate) fn start(main: Main, launch: Launch, input: Input, pipe: Option<PipeEnd>) -> io::Result<Self> {
-        let tree = sim_guard::unwatched(|| start(main, table::unsupervised()))?;
+        let tree = time_shares::measure(|| sim_guard::unwatched(|| start(main, table::unsupervised())))?;
         let real = Tracee::first(tree).map_err(|errno| {
             io::Error::other(format!("cannot trace it with ptrace: {}", io::Error::from(errno)))
         })?;
@@ -65,6 +66,10 @@ impl Running {
 
     /// Runs threads until all of them wait, or the program has ended.
     pub(crate) fn poll(&mut self, cx: &Context<'_>) -> Poll<Ended> {
+        time_shares::measure(|| self.run_threads(cx))
+    }
+
+    fn run_threads(&mut self, cx: &Context<'_>) -> Poll<Ended> {
         self.launch.timers.expire();
         let mut trapping = None;
         while let Some(work) = self.launch.queue.next(cx.waker()) {
@@ -112,7 +117,7 @@ impl Running {
                     note_thread(None);
                     // Nothing may access their memory any more, since Linux can reuse their real ids.
                     for (memory, signal) in thread.real.take_lost_processes() {
-                        let lost = self.processes().find(|process| process.memory.0 == memory.0);
+                        let lost = self.processes().find(|process| process.memory.id() == memory.id());
                         lost.into_iter().for_each(|process| process.note_death(signal));
                     }
                 }

@@ -211,7 +211,7 @@ impl Vfs<'_> {
         let mode = found.mode() & (libc::S_IFMT | 0o100) | 0o600;
         if found.is_dir() {
             self.install(path, mode, &[])?;
-            consulted::note(real, Aspect::Names);
+            consulted::note(real, Aspect::CopiedNames);
             let names = unwatched(|| fs::read_dir(real)?.map(|entry| Ok(entry?.file_name())).collect());
             let mut names: Vec<_> = io::Result::map_err(names, named)?;
             names.compact_sort();

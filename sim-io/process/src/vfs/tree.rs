@@ -105,9 +105,11 @@ impl Vfs<'_> {
                 entries.push(entry(name, &Location { node: Node::Stored(child), path: Default::default() }));
             }
         }
+        self.machine.files.real.is_listing.set(true);
         entries.extend(
             others.into_iter().filter_map(|name| self.child(&folder, &name).map(|found| entry(name, &found))),
         );
+        self.machine.files.real.is_listing.set(false);
         Ok(entries)
     }
 

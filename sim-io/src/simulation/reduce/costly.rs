@@ -156,9 +156,14 @@ impl Case<'_> {
         Some(self.reduction(plan.put_in(self.timeline), removed, from_ns, seeds))
     }
 
+    /// Rounds can end before the time of the plan.
+    fn heal_ns(&self) -> u64 {
+        self.clues.struck.heal_at_ns.min(self.timeline.plan.heal_at_ns)
+    }
+
     /// Earlier ends of the faults.
     fn ends_ms(&self) -> OrderedSet<u64> {
-        let (faults, heal_ns) = (&self.clues.struck.faults, self.timeline.plan.heal_at_ns);
+        let (faults, heal_ns) = (&self.clues.struck.faults, self.heal_ns());
         let before = faults
             .iter()
             .skip(1)
@@ -181,7 +186,7 @@ impl Case<'_> {
 
     /// The faults end at `end_ms`. `None` if that removes no fault, and little time.
     fn cut(&self, end_ms: u64) -> Option<Reduction> {
-        let (end_ns, heal_ns) = (end_ms * MS, self.timeline.plan.heal_at_ns);
+        let (end_ns, heal_ns) = (end_ms * MS, self.heal_ns());
         let mut removed = self.removed(&|fault| fault.from_ns >= end_ns);
         let (has_fault, share) = (removed.gain >= 1.0, 1.0 - end_ns as f64 / heal_ns as f64);
         if !has_fault && share < 0.25 {
@@ -198,7 +203,15 @@ impl Case<'_> {
         removed.time("end", end_ms..needed_ns.min(heal_ns).min(self.clues.offence_ns()) / MS, 0.0);
         removed.gain += GAIN_OF_ALL_TIME * share;
         let seeds = if has_fault { 2 } else { 1 };
-        Some(self.reduction(ends_at(self.timeline, end_ms), removed, end_ns, seeds).keeping_the_beginning())
+        // A round can begin long after its time in the plan.
+        let mut plan = FullPlan::of(self.timeline);
+        plan.faults.retain(|it| {
+            !self.suspects.iter().any(|one| one.fault.id == it.id && one.fault.from_ns >= end_ns)
+        });
+        Some(
+            self.reduction(ends_at(&plan.put_in(self.timeline), end_ms), removed, end_ns, seeds)
+                .keeping_the_beginning(),
+        )
     }
 
     /// Changes of the whole run. The explanation would otherwise spend a run on each condition of the links.

@@ -35,7 +35,6 @@ use sim_ordered::OrderedSet;
 use sim_runner::campaign::{self, Event, Found, MOST_JOBS, Observed, Settings};
 use sim_runner::known;
 use sim_runner::scenario::Scenario;
-use sim_runtime::World;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
@@ -47,7 +46,6 @@ pub use report::{ClassRow, StrikeCounts, SweepFinding, SweepReport};
 use super::{
     AnyParameters, Core, CoreTimeline, LONGEST, Parameters, Simulation, SimulationTimeline, erase_timeline,
 };
-use crate::moments::Moments;
 use crate::plan::{FullPlan, PlanConfig};
 use pilot::Pilot;
 use strikes::Strikes;
@@ -313,10 +311,8 @@ fn runner(
     move |index, context| {
         let strike = strikes.order[index as usize];
         let (timeline, id) = strikes.timeline(strike);
-        let mut moments = None;
-        let watch = |world: &mut World| moments = Some(world.handle().device::<Moments>());
-        let mut report = simulation.play(&timeline, context, false, Box::new(watch)).report;
-        if moments.and_then(|moments| moments.struck_at(id)) != Some(strikes.moment(strike).ordinal) {
+        let (mut report, course) = simulation.course(&timeline, context);
+        if !course.moments.contains(&(id, strikes.moment(strike).ordinal)) {
             missed.lock().unwrap_or_else(PoisonError::into_inner).insert(index);
         }
         // The summary names runs by this.

@@ -8,6 +8,7 @@ mod options;
 mod corpus;
 mod stop;
 mod per_seed;
+mod estimate;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -17,7 +18,7 @@ use std::time::{Duration, Instant};
 
 use sim_io::checks::OPERATIONS_OK;
 use sim_io::simulation::Core;
-use sim_runner::campaign::{self, Event, FailedRun, Observed, Settings, Summary, by_seed};
+use sim_runner::campaign::{self, Event, FailedRun, Observed, Settings, Summary};
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::Category;
 use sim_runtime::waiting_loops;
@@ -76,12 +77,13 @@ pub(crate) fn run(
         program.spare_inputs(&mut outputs)?;
         Ok::<_, Error>(program.preparation.map(|prepare| prepare(options.quiet)))
     })?;
-    if let Some(Err(error)) = prepared {
+    if let Some(Err(error)) = &prepared {
         // It can quote lines of a program's output.
         format!("error: {error}").lines().for_each(|line| print_error(line.trim_end()));
         let why = format!("the campaign could not start: {error}");
         return reports.write_without_result(&why).map(|()| Status::Unusable);
     }
+    let forecast = prepared.and_then(Result::ok).filter(|_| !options.quiet).unwrap_or_default();
     let campaign = Campaign::new(options, program.build(&mut outputs)?, program);
     let earlier = campaign.earlier()?;
     let done = earlier.as_ref().map_or(0, |earlier| earlier.runs);
@@ -91,6 +93,10 @@ pub(crate) fn run(
         check_folder(&failure_folder(options))?;
     }
     signals::install(&campaign.settings.stop)?;
+    if let Some(each) = forecast.time_of_seed {
+        let seeds = campaign.shard().share(options.seeds.count()) - done;
+        print_error(&estimate::line(each, seeds, options.time, campaign.settings.jobs));
+    }
 
     let corpus = corpus
         .map(|corpus| corpus.run(&campaign.settings, campaign.simulation.enabled_faults()))
@@ -113,6 +119,7 @@ pub(crate) fn run(
     if options.shrink {
         campaign.shrink_failures(&summary, &mut outcome, shrink_time, out)?;
     }
+    forecast.account.into_iter().flat_map(|account| account()).for_each(|line| print_error(&escaped(&line)));
     campaign.print_totals(&outcome, elapsed, out);
     let ending = outcome.conclude(options.idle_allowed);
     // Before the summary, which repeats runs.
@@ -244,10 +251,10 @@ impl<'a> Campaign<'a> {
             }
             Event::Waiting(_) => {}
         };
-        let (run, of_worker) = (by_seed(self.simulation.clone()), condition.clone());
+        let (simulation, of_worker) = (self.simulation.clone(), condition.clone());
         // The worker must know before it takes another seed.
         let run = move |seed, context: &_| {
-            let report = run(seed, context);
+            let report = simulation.run_among_others(&simulation.timeline(seed), context);
             if report.findings.has_new_failure() && !waiting_loops::has_found(&report) {
                 report.findings.first().inspect(|failure| of_worker.note(failure));
             }

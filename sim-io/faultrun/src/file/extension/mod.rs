@@ -151,6 +151,7 @@ impl Reader<'_> {
             load: self.load(&fields, chosen, operations, services, hosts)?,
             clients,
             operations: operations.unwrap_or(60),
+            has_fixed_operations: operations.is_some(),
             servers,
             image,
             reads,

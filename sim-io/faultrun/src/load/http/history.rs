@@ -84,7 +84,10 @@ fn describe(store: &Store<'_>, suspects: &[Suspect]) -> Failure {
 }
 
 pub(crate) fn watch(context: Context, world: &mut World) {
-    if context.run.parameters().requests.is_none() {
+    // A shared boot does not know the requests of its runs.
+    if context.run.parameters().requests.is_none()
+        && !(context.run.is_booting() && context.cluster.plan.has_requests())
+    {
         return;
     }
     let history = context.cluster.plan.collections().next().map(|_| {

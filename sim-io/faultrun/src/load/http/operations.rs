@@ -1,5 +1,7 @@
 //! The requests of a run during its faults.
 
+use std::time::Duration;
+
 use sim_io::Phase;
 use sim_io::probe::point;
 use sim_io::time::sleep;
@@ -36,20 +38,23 @@ const MIX: [(Operation, usize); 5] = [
 
 /// Carries out the operations of one worker, until the faults end.
 pub(super) async fn work(client: &Client<'_>, me: &Node, requests: Requests, worker: u64) {
-    let mut timetable = Timetable::new(requests.from_ms * 1_000_000, requests.gap_us * 1_000 * WORKERS);
+    let times = (requests.from_ms * 1_000_000, requests.gap_us * 1_000);
+    let (from_ns, gap_ns) = client.context.times_of_rounds().unwrap_or(times);
+    let mut timetable = Timetable::new(from_ns, gap_ns * WORKERS);
+    client.context.state.change_quietly(|state| state.round.is_checked = true);
     let mix_of_operations = MIX.map(|(operation, share)| vec![operation; share]).concat();
     let mut failures = 0;
     for number in me.operations().filter(|number| number % WORKERS == worker) {
         let mut stream = Stream::derive(mix(Handle::current().seed(), number), "request");
         let due_ns = timetable.due_ns(number.div_ceil(WORKERS), &mut stream);
-        let wait = async {
-            sleep(timetable.time_until(due_ns)).await;
+        wait(client, worker, |delay_ns| Some(timetable.time_until(due_ns + delay_ns))).await;
+        let idle = async {
             while let Some(pause) = timetable.idle_pause() {
                 sleep(pause).await;
             }
         };
         select! {
-            () = wait => {},
+            () = idle => {},
             () = me.until(Phase::Recovery) => {},
         }
         if me.phase() != Phase::Faults {
@@ -62,6 +67,23 @@ pub(super) async fn work(client: &Client<'_>, me: &Node, requests: Requests, wor
         client.context.state.change(|state| state.tally.add("request", is_write, Phase::Faults, is_ok));
         timetable.note_outcome(is_ok);
         failures = if is_ok { 0 } else { failures + 1 };
+    }
+    wait(client, worker, |_| None).await;
+}
+
+/// Makes the attempts of rounds meanwhile. They are reads, since a collection has room for few items.
+async fn wait(client: &Client<'_>, worker: u64, time_left: impl Fn(u64) -> Option<Duration>) {
+    let (context, world) = (client.context, Handle::current());
+    loop {
+        let due = select! {
+            due = context.next_attempt(WORKERS, worker, &time_left) => due,
+            () = context.run.until(Phase::Recovery) => None,
+        };
+        let Some(step) = due else { return };
+        let mut stream = Stream::derive(mix(world.seed(), world.now_ns()), "attempted request");
+        if perform(client, worker, Operation::Read, &mut stream).await.1 {
+            context.note_served(step);
+        }
     }
 }
 

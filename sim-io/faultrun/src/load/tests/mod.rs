@@ -45,6 +45,7 @@ pub(crate) struct Tests<'a> {
 
 impl Steps for Tests<'_> {
     async fn work(&mut self, context: &Context, me: &Node) {
+        context.end_boot();
         let (suite, requests) = (context.cluster.suite, context.run.parameters().requests);
         let is_repeatable = context.is_judged && suite.is_some_and(|suite| suite.is_repeatable);
         if is_repeatable && requests.is_none() {
@@ -63,10 +64,17 @@ impl Steps for Tests<'_> {
         }
         let rounds = async {
             for (number, requests) in me.operations().filter_map(|number| Some((number, requests?))) {
-                let due = Duration::from_micros(requests.from_ms * 1_000 + (number - 1) * requests.gap_us);
-                if me.phase() != Phase::Faults
-                    || timeout(due.saturating_sub(since(0)), me.until(Phase::Recovery)).await.is_ok()
-                {
+                let times = (requests.from_ms * 1_000_000, requests.gap_us * 1_000);
+                let (from_ns, gap_ns) = context.times_of_rounds().unwrap_or(times);
+                let due_ns = from_ns + (number - 1) * gap_ns;
+                let left = |delay_ns| Some(Duration::from_nanos(due_ns + delay_ns).saturating_sub(since(0)));
+                // They cost too much for attempts.
+                let due = async { while context.next_attempt(1, 0, left).await.is_some() {} };
+                sim_io::select! {
+                    () = me.until(Phase::Recovery) => {},
+                    () = due => {},
+                }
+                if me.phase() != Phase::Faults {
                     return;
                 }
                 point(CALLED);

@@ -78,7 +78,7 @@ impl<'a> Driver<'a> {
 
     /// Repeats the first requests until they show that the server is set up. They are not in the history.
     pub(super) async fn until_served(&mut self) {
-        let requests = self.workload.first_requests(Handle::current().seed());
+        let requests = self.workload.first_requests(Handle::current().seed_of_draws());
         let began = Instant::now();
         loop {
             let mut is_served = true;
@@ -154,12 +154,28 @@ impl<'a> Driver<'a> {
 
     /// One write outside the plan. Returns whether it was acknowledged.
     pub(super) async fn write(&mut self) -> bool {
+        self.perform(&self.further_write()).await.is_some()
+    }
+
+    pub(super) fn further_write(&self) -> Operation {
         let count = self.context.change_client(self.me.id, |client| {
             client.further_writes += 1;
             client.further_writes
         });
         let (slot, mut stream) = self.slot(self.me.config().operations + count);
-        self.perform(&self.workload.write(slot, &mut stream)).await.is_some()
+        self.workload.write(slot, &mut stream)
+    }
+
+    /// A read that is not in the history.
+    pub(super) async fn peek(&mut self) -> Option<Value> {
+        if let Outcome::Ok(result) = self.call(&Operation::Read).await { Some(result) } else { None }
+    }
+
+    async fn call(&mut self, operation: &Operation) -> Outcome {
+        let (context, client, server, sent_ns) =
+            (self.context, self.me.id, self.server(), Handle::current().now_ns());
+        let set_aside = |program| open_calls::keep(context, client, server, operation, sent_ns, program);
+        self.session.call(operation, &set_aside).await
     }
 
     /// An operation of the history. Returns its result if it is `ok`.
@@ -248,9 +264,7 @@ impl<'a> Driver<'a> {
             Invocation::begin_at(process, operation.name(), operation.in_history(), &server, is_final);
         let entry = context.state.change(|state| state.ledger.begin(operation));
         point(CALLED);
-        let (client, server, sent_ns) = (self.me.id, self.server(), Handle::current().now_ns());
-        let set_aside = |program| open_calls::keep(context, client, server, operation, sent_ns, program);
-        let outcome = self.session.call(operation, &set_aside).await;
+        let outcome = self.call(operation).await;
         self.keep_trouble(operation, &outcome);
         let first_line = |reason: &str| reason.lines().next().unwrap_or_default().to_owned();
         match outcome {

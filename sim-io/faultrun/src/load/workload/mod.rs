@@ -9,7 +9,6 @@ mod latency;
 mod final_reads;
 pub(crate) mod history;
 
-use std::future::pending;
 use std::time::Duration;
 
 use sim_io::NodeId;
@@ -18,6 +17,7 @@ use sim_runtime::Handle;
 use super::{Context, Stage, Steps};
 use crate::model::Node;
 use crate::model::workload::Workload;
+use crate::services::state::since;
 use driver::{Driver, RETRY};
 use schedule::Schedule;
 
@@ -30,14 +30,10 @@ impl Steps for Workload {
             driver.idle(context.services.until_ready()).await;
         }
         if !context.is_judged {
-            loop {
-                driver.write().await;
-                driver.pause(RETRY).await;
-            }
+            return write_for_pilot(&mut driver).await;
         }
         let mut schedule = Schedule::new(context, me);
         schedule.follow(&mut driver).await;
-        driver.probe_until(pending()).await;
         context.advance(me.id, Stage::Writing);
         let healed_ns = Handle::current().now_ns();
         let server = in_place_of(context, driver.server());
@@ -53,6 +49,22 @@ impl Steps for Workload {
         driver.idle(context.until_all_reach(Stage::Reading)).await;
         final_reads::at_each_server(driver).await;
         open_calls::judge(context, me.id).await;
+    }
+}
+
+/// One write, and more while the pilot run measures. Never returns.
+async fn write_for_pilot(driver: &mut Driver<'_>) {
+    let state = &driver.context.state;
+    driver.write().await;
+    loop {
+        driver.idle(state.until(|state| state.is_measuring)).await;
+        let from_ns = Handle::current().now_ns();
+        while state.read(|state| state.is_measuring) {
+            driver.write().await;
+            // A cluster that does not recover would otherwise cost thousands of attempts.
+            let last_ns = state.read(|state| state.last_write_ns).unwrap_or(0).max(from_ns);
+            driver.pause(RETRY.max(since(last_ns) / 8)).await;
+        }
     }
 }
 

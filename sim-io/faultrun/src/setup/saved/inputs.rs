@@ -8,6 +8,7 @@
 #![expect(clippy::disallowed_methods, reason = "these files and their times are real")]
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsStr;
 use std::fs::{self, Metadata};
 use std::io;
 use std::os::unix::fs::MetadataExt;
@@ -16,7 +17,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use serde_json::{Value, json};
-use sim_images::Digest;
 use sim_process::consulted::{self, Aspect};
 
 /// Twice the longest tick of the clock that Linux stamps files with.
@@ -24,8 +24,12 @@ const TICK: Duration = Duration::from_millis(20);
 /// The tick of a file system that stores whole seconds, or pairs of them.
 const COARSE_TICK: Duration = Duration::from_secs(2);
 
+/// The types of logs, results and notes. Of another type, even the first file may be run or loaded.
+const TYPES_OF_OUTPUT: [&str; 14] =
+    ["", "log", "out", "err", "txt", "md", "json", "html", "xml", "csv", "edn", "bak", "swp", "tmp"];
+
 /// In the cache, an aspect is its index here.
-const ASPECTS: [Aspect; 3] = [Aspect::Entry, Aspect::Names, Aspect::Contents];
+const ASPECTS: [Aspect; 4] = [Aspect::Entry, Aspect::Names, Aspect::Contents, Aspect::CopiedNames];
 
 /// A state is `None` if it cannot show every change.
 #[derive(Default)]
@@ -58,15 +62,36 @@ impl Inputs {
         self.0.iter().map(item).collect()
     }
 
-    /// The inputs of [`Inputs::to_json`], unless one has changed.
-    pub(super) fn unchanged(json: &Value) -> Option<Self> {
+    /// The inputs of [`Inputs::to_json`], unless one has changed. Unrelated files in the folder of the `project` are no change.
+    pub(super) fn unchanged(json: &Value, project: &Path) -> Option<Self> {
         let item = |item: &Value| {
             let aspect = *ASPECTS.get(usize::try_from(item[1].as_u64()?).ok()?)?;
-            let path = PathBuf::from(item[0].as_str()?);
-            let state = state(&path, aspect).filter(|state| item[2] == state.as_str())?;
-            Some(((path, aspect), Some(state)))
+            Some(((PathBuf::from(item[0].as_str()?), aspect), Some(item[2].as_str()?.to_owned())))
         };
-        json.as_array()?.iter().map(item).collect::<Option<_>>().map(Self)
+        let inputs = Self(json.as_array()?.iter().map(item).collect::<Option<_>>()?);
+        let is_same = |((path, aspect), was): (&(PathBuf, Aspect), &Option<String>)| {
+            let (Some(was), Some(is)) = (was, state(path, *aspect)) else { return false };
+            *was == is
+                || (&**path, *aspect) == (project, Aspect::Names) && inputs.are_unrelated(project, [was, &is])
+        };
+        inputs.0.iter().all(is_same).then_some(inputs)
+    }
+
+    /// Whether two listings of `folder` differ only in files that no run would use. Python lists the folder of its script, and users
+    /// write their logs and results there. A program that takes files from a listing chooses them by their type.
+    fn are_unrelated(&self, folder: &Path, listings: [&str; 2]) -> bool {
+        let [was, is] = listings.map(|listing| BTreeSet::from_iter(listing.split('\0')));
+        let opened =
+            self.0.keys().filter(|(path, aspect)| *aspect == Aspect::Contents && path.starts_with(folder));
+        let types = BTreeSet::from_iter(opened.map(|(path, _)| path.extension()));
+        let is_unused = |end: Option<&OsStr>| {
+            !types.contains(&end) && TYPES_OF_OUTPUT.iter().any(|it| end.unwrap_or_default() == *it)
+        };
+        was.symmetric_difference(&is).all(|name| {
+            let files =
+                if name.ends_with('/') { names_in(&folder.join(name)) } else { vec![(*name).to_owned()] };
+            files.iter().all(|file| file.ends_with('/') || is_unused(Path::new(file).extension()))
+        })
     }
 }
 
@@ -90,13 +115,19 @@ fn state(path: &Path, aspect: Aspect) -> Option<String> {
         Aspect::Entry | Aspect::Contents => {
             Some(format!("{:?} {}", fs::read_link(path).ok(), state_of_file(path)?))
         }
-        Aspect::Names => {
-            let mut names: Vec<_> =
-                fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.file_name()).collect();
-            names.sort();
-            Some(Digest::of(format!("{names:?}").as_bytes()).hex())
-        }
+        Aspect::Names | Aspect::CopiedNames => Some(names_in(path).join("\0")),
     }
+}
+
+/// That of a folder ends with a slash.
+fn names_in(folder: &Path) -> Vec<String> {
+    let name = |entry: fs::DirEntry| {
+        let end = if entry.file_type().is_ok_and(|it| it.is_dir()) { "/" } else { "" };
+        format!("{}{end}", entry.file_name().as_encoded_bytes().escape_ascii())
+    };
+    let mut names = Vec::from_iter(fs::read_dir(folder).into_iter().flatten().flatten().map(name));
+    names.sort();
+    names
 }
 
 /// Follows links. `None` for a file that keeps changing.
@@ -155,9 +186,9 @@ mod tests {
         ];
         for (name, aspect, change) in changes {
             let json = Inputs([((at(name), aspect), state(&at(name), aspect))].into()).to_json().unwrap();
-            assert!(Inputs::unchanged(&json).is_some(), "{name}");
+            assert!(Inputs::unchanged(&json, &at("project")).is_some(), "{name}");
             change().unwrap();
-            assert!(Inputs::unchanged(&json).is_none(), "{name}");
+            assert!(Inputs::unchanged(&json, &at("project")).is_none(), "{name}");
         }
     }
 }

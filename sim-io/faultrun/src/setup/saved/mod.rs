@@ -9,7 +9,8 @@
 //! | `inputs` | the state of real files |
 //! | `disks` | the disks that a step leaves |
 //!
-//! Invariants: a result from the cache equals the one that its runs would give; a cache that cannot be read or written only costs
+//! Invariants: a result from the cache equals the one that its runs would give, unless an unrelated file matters (`inputs`);
+//! a cache that cannot be read or written only costs
 //! time; a failure is never kept.
 
 mod inputs;
@@ -65,6 +66,8 @@ impl Steps {
         let cache = program.as_ref().and_then(|_| Cache::of_user().ok());
         // `Debug` covers every field, also one that is added later. It shows an image as its digest.
         let description = format!("{program:?} {} {cluster:?}", machine());
+        let description =
+            description.replace(&format!("{:?}", cluster.test.faults), &effect_of_faults(cluster));
         Self { description, cache: Mutex::new(cache.map(|cache| (cache, Inputs::default()))) }
     }
 
@@ -81,7 +84,7 @@ impl Steps {
         let Some((cache, earlier)) = state.take() else { return run(&mut runs) };
         let key = Digest::of(format!("{step} {}", self.description).as_bytes());
         if let Ok(Some(Saved { data, trees, .. })) = cache.saved(key)
-            && let Some(inputs) = Inputs::unchanged(&data["inputs"])
+            && let Some(inputs) = Inputs::unchanged(&data["inputs"], &cluster.folder)
             && let Some(result) = T::load(&data["result"], &trees, cluster)
         {
             inputs.report();
@@ -99,6 +102,15 @@ impl Steps {
         }
         result
     }
+}
+
+/// No fault strikes in these runs, so this is all that they learn of those that are enabled.
+fn effect_of_faults(cluster: &Cluster) -> String {
+    let faults = &cluster.test.faults;
+    let of_services =
+        (0..cluster.services.len()).map(|it| (faults.may_restart(it), faults.fail_disks_of(it)));
+    let is_installed = cluster.wants_installation();
+    format!("{:?} {:?}", is_installed.then(|| cluster.test.saves_setup()), Vec::from_iter(of_services))
 }
 
 /// The seed of the run in which `host` makes a step. Its random bytes stay on the disk, so no other run may draw them again.

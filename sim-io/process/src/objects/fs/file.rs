@@ -167,6 +167,9 @@ impl File {
         }
         if transfer.done() > 0 {
             self.accessed(transfer.flags);
+            if matches!(self.location.node, Node::Stored(_) | Node::Real(_)) {
+                self.files.read_bytes.update(|bytes| bytes + transfer.done().min(PART_BYTES) as u64);
+            }
         }
         Ok(())
     }

@@ -61,6 +61,8 @@ pub(crate) struct Files {
     pub(crate) watches: inotify::Watches,
     /// See [`crate::Process::on_file_write`].
     pub(crate) sinks: RefCell<Vec<(PathBuf, Sink)>>,
+    /// See [`crate::Activity`].
+    pub(crate) read_bytes: Cell<u64>,
     /// See [`crate::Process::built_in`].
     pub(crate) built_in: Cell<Option<(&'static str, BuiltIn)>>,
 }
@@ -81,6 +83,7 @@ impl Default for Files {
             locks: locks::Locks::default(),
             watches: inotify::Watches::default(),
             sinks: RefCell::default(),
+            read_bytes: Cell::default(),
             built_in: Cell::default(),
         }
     }

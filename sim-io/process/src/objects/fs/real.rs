@@ -35,6 +35,7 @@ pub(crate) struct RealFile {
     pub(super) mode: u32,
     pub(super) size: u64,
     pub(super) modified: Option<Duration>,
+    was_consulted: Cell<bool>,
     was_opened: Cell<bool>,
 }
 
@@ -54,6 +55,8 @@ pub(crate) struct RealFiles {
     found: RefCell<OrderedMap<OsString, Rc<RealFile>>>,
     /// The last path that [`RealFiles::find`] has not found. Runtimes search many folders for each module.
     last_absent: RefCell<PathBuf>,
+    /// Files are found only for their names and types, which are part of [`Aspect::Names`].
+    pub(crate) is_listing: Cell<bool>,
     numbers: RefCell<OrderedSet<u64>>,
     /// The targets of links, by inode number.
     targets: RefCell<OrderedMap<u64, PathBuf>>,
@@ -67,6 +70,7 @@ impl RealFiles {
             grants: RefCell::new(unwatched(Grants::system)),
             found: RefCell::default(),
             last_absent: RefCell::default(),
+            is_listing: Cell::default(),
             numbers: RefCell::default(),
             targets: RefCell::default(),
             open: RefCell::default(),
@@ -76,16 +80,21 @@ impl RealFiles {
 
     /// The file at the real `path`, which the caller has found granted.
     pub(crate) fn find(&self, path: PathBuf) -> Option<Rc<RealFile>> {
-        if let Some(file) = self.found.borrow().get(path.as_os_str()) {
-            return Some(file.clone());
+        let (known, is_consulted) =
+            (self.found.borrow().get(path.as_os_str()).cloned(), !self.is_listing.get());
+        if is_consulted && !known.as_ref().is_some_and(|file| file.was_consulted.replace(true)) {
+            consulted::note(&path, Aspect::Entry);
         }
-        consulted::note(&path, Aspect::Entry);
+        if known.is_some() {
+            return known;
+        }
         let Ok(mut file) =
             unwatched(|| fs::symlink_metadata(&path).map(|real| describe(path.clone(), &real)))
         else {
             self.last_absent.replace(path);
             return None;
         };
+        file.was_consulted.set(is_consulted);
         while !self.numbers.borrow_mut().insert(file.number) {
             file.number += 1;
         }
@@ -184,6 +193,7 @@ fn describe(path: PathBuf, real: &Metadata) -> RealFile {
         mode: real.mode() & libc::S_IFMT | permissions,
         size,
         modified: cached_time(&path, real),
+        was_consulted: Cell::new(false),
         was_opened: Cell::new(false),
         path,
     }

@@ -1,0 +1,116 @@
+//! The *focused* seeds, and the service that each strikes again and again.
+//!
+//! ```text
+//!   seed    1     2      5     6      9     10     13 ..
+//!   focus   db    cache  web   all    db    cache  cache ..     after the first lap, every other one is a cheap dependency
+//! ```
+//!
+//! Under mixed faults, few requests succeed, hardly any is in flight at a fault, and most of the time goes into restarts of the dearest
+//! service. Those also cure what an outage of its database has caused.
+
+use sim_io::FaultKind::*;
+use sim_io::NodeId;
+
+use crate::model::cluster::{Cluster, Host, Load};
+use crate::model::faults::Fault::{self, Kind};
+use crate::model::pace::Pace;
+use crate::model::prepared::Prepared;
+
+/// Faults that look alike to the callers of a service.
+pub(super) type Family = &'static [Fault];
+pub(super) const KILLS: Family = &[Kind(Kill)];
+pub(super) const POWER_LOSSES: Family = &[Kind(PowerOff)];
+pub(super) const RESTARTS: Family = &[Kind(Kill), Kind(PowerOff)];
+pub(super) const OUTAGES: Family = &[Kind(Isolate), Kind(Freeze), Kind(Pause), Kind(Partition)];
+pub(super) const RESETS: Family = &[Kind(ResetConnections)];
+pub(super) const PROCESS_KILLS: Family = &[Fault::KillProcess];
+pub(super) const CLIENT_PAUSES: Family = &[Fault::PauseClient];
+
+/// It has no factor in common with the other periods of seeds.
+const TURNS_PER_WHOLE: u64 = 9;
+/// A service is cheap if the budget of a seed has room for so many of its restarts.
+const RESTARTS_OF_CHEAP: u64 = 2;
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Turn {
+    /// Each service has one, and then all at once.
+    FirstLap,
+    /// Of a cheap dependency.
+    Cheap,
+    Any,
+}
+
+#[derive(Clone)]
+pub(super) struct Focus {
+    pub(super) hosts: Vec<NodeId>,
+    /// Otherwise most rounds strike one of them.
+    pub(super) is_together: bool,
+    pub(super) is_cheap: bool,
+}
+
+impl Focus {
+    /// Seeds 1, 2, 5, 6 and so on have one.
+    pub(super) fn of_seed(cluster: &Prepared, pace: &Pace, seed: u64) -> Option<(Self, Turn)> {
+        // Such programs do not wait for a round, and may end during the first.
+        let can_wait = !matches!(cluster.test.load, Load::Program(_) | Load::Templates(_));
+        let turn = (can_wait && matches!(seed % 4, 1 | 2)).then(|| seed / 4 * 2 + seed % 4 - 1)?;
+        let services = Some(services(cluster, pace)).filter(|services| !services.is_empty())?;
+        let whole = Self { hosts: pace.lasting.hosts.clone(), is_together: true, is_cheap: false };
+        let whole = Some(&whole).filter(|whole| !whole.faults(cluster, RESTARTS).is_empty());
+        let mut lap = Vec::from_iter(services.iter().chain(whole));
+        // The pilot run may have met a bug with its own kill of all hosts.
+        lap.rotate_right((pace.has_stalled && whole.is_some()).into());
+        if let Some(focus) = lap.get(turn as usize) {
+            return Some(((*focus).clone(), Turn::FirstLap));
+        }
+        let has_cheap_turn = (turn + turn / 4).is_multiple_of(2) && services.iter().any(|it| it.is_cheap);
+        let choices = Vec::from_iter(services.iter().filter(|focus| focus.is_cheap || !has_cheap_turn));
+        // Each lap begins with another one, so that none is tied to the other choices that go by the number of a seed.
+        let (place, count) = (turn / 2, choices.len() as u64);
+        let next = choices[((place / count + place % count) % count) as usize];
+        let focus = whole.filter(|_| turn.is_multiple_of(TURNS_PER_WHOLE)).unwrap_or(next);
+        Some((focus.clone(), if has_cheap_turn { Turn::Cheap } else { Turn::Any }))
+    }
+
+    /// Its hosts that `fault` may strike.
+    pub(super) fn targets(&self, cluster: &Cluster, fault: &Fault) -> Vec<NodeId> {
+        let hosts = self.hosts.iter().filter_map(|node| cluster.host(*node));
+        hosts.filter(|host| cluster.test.faults.strikes(fault, host.service)).map(|host| host.node).collect()
+    }
+
+    /// Those of a family that it can have.
+    pub(super) fn faults(&self, cluster: &Cluster, family: Family) -> Vec<&'static Fault> {
+        let test = &cluster.test;
+        let fits = |fault: &&Fault| match fault {
+            _ if self.is_together && !RESTARTS.contains(fault) => false,
+            // Another client has to go on meanwhile.
+            Fault::PauseClient => {
+                test.faults.has(fault) && test.load.workload().is_some() && test.clients > 1
+            }
+            _ => !self.targets(cluster, fault).is_empty(),
+        };
+        family.iter().filter(fits).collect()
+    }
+}
+
+/// First come those that requests pass, and among them those that others depend on.
+fn services(cluster: &Prepared, Pace { costs, lasting, .. }: &Pace) -> Vec<Focus> {
+    let hosts = || cluster.hosts.iter().filter(|host| lasting.hosts.contains(&host.node));
+    let (mut firsts, reached) = (Vec::from_iter(hosts()), cluster.plan.reached());
+    firsts.dedup_by_key(|host| host.service);
+    firsts.sort_by_key(|first| {
+        let has = |node: &NodeId| cluster.hosts_of(first.service).any(|host| host.node == *node);
+        let is_server = cluster.plan.sites.iter().any(|site| has(&site.server.node));
+        let dependencies = cluster.dependencies_of(first.service).len();
+        (!reached.iter().any(has), dependencies, is_server, costs.of_restart(first.node))
+    });
+    let of_service = |first: &Host| Focus {
+        hosts: hosts().filter(|host| host.service == first.service).map(|host| host.node).collect(),
+        is_together: false,
+        is_cheap: costs.of_restart(first.node) * RESTARTS_OF_CHEAP <= costs.budget_of_rounds()
+            && cluster.dependencies_of(first.service).is_empty(),
+    };
+    let is_struck =
+        |focus: &Focus| [RESTARTS, OUTAGES, RESETS].iter().any(|it| !focus.faults(cluster, it).is_empty());
+    firsts.into_iter().map(of_service).filter(is_struck).collect()
+}

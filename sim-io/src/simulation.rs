@@ -63,8 +63,6 @@ mod prober;
 mod twin;
 mod start_date;
 mod play;
-#[doc(hidden)]
-pub mod branching;
 mod operator;
 mod workload_watch;
 mod progress;

@@ -230,15 +230,14 @@ impl Core {
         // Between runs that are compared the bytes may differ, and only what the program makes of them counts.
         let draws = || if self.ambient.is_compared { Draws::default() } else { self.draws.clone() };
         if host_call == HostCall::HashKeys {
-            let seed =
-                mix(mix(self.seed_of_draws.get(), hash_name("ambient hash keys")), variation.hash_keys);
+            let seed = mix(mix(self.seed, hash_name("ambient hash keys")), variation.hash_keys);
             Stream::new(seed, draws()).fill_bytes(buffer);
             return;
         }
         let owner = self.current.get().owner;
         let fresh = || {
             let key = mix(u64::from(owner.node.0) << 32 | u64::from(owner.incarnation), 0);
-            Stream::new(mix(mix(self.seed_of_draws.get(), hash_name("ambient entropy")), key), draws())
+            Stream::new(mix(mix(self.seed, hash_name("ambient entropy")), key), draws())
         };
         match self.ambient.streams.try_borrow_mut() {
             Ok(mut streams) => streams.entry(owner).or_insert_with(fresh).fill_bytes(buffer),

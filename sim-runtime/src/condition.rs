@@ -11,8 +11,6 @@
 //! Invariants: no float reaches a decision; every read enters the digest of draws.
 //! Not here: which conditions exist (each device declares its own); random streams (`rng.rs`).
 
-use std::cell::{Cell, RefCell};
-
 use serde::{Deserialize, Serialize};
 
 use crate::observer::ConditionRead;
@@ -158,9 +156,9 @@ pub enum Set {
 #[derive(Debug)]
 pub(crate) struct Conditions {
     seed: u64,
-    overrides: RefCell<Vec<Override>>,
+    overrides: Vec<Override>,
     /// Neither overrides nor an observer: one branch for the usual case.
-    plain: Cell<bool>,
+    plain: bool,
     draws: Draws,
 }
 
@@ -168,12 +166,7 @@ impl Conditions {
     pub(crate) fn new(seed: u64, overrides: Vec<Override>, draws: Draws) -> Self {
         let plain = overrides.is_empty() && !draws.is_observed();
         let seed = mix(seed, hash_name("fields"));
-        Self { seed, overrides: overrides.into(), plain: plain.into(), draws }
-    }
-
-    pub(crate) fn replace_overrides(&self, overrides: Vec<Override>) {
-        self.overrides.replace(overrides);
-        self.plain.set(false);
+        Self { seed, overrides, plain, draws }
     }
 
     /// Reads `condition` at `key` in the bucket of `at_ns`.
@@ -201,7 +194,7 @@ impl Conditions {
     /// Reads a condition in the bucket number `bucket`, which contains `at_ns`.
     #[inline]
     pub(crate) fn read_key(&self, at: ConditionKey, bucket: u64, at_ns: u64) -> Sample {
-        if self.plain.get() {
+        if self.plain {
             let bits = mix(at.base, bucket);
             self.draws.note(bits);
             return Sample { bits, is_disabled: false };
@@ -222,12 +215,12 @@ impl Conditions {
     /// The number with which streams of programs are reseeded at this time, if they are.
     #[inline]
     pub(crate) fn reseeded_streams(&self, now_ns: u64) -> Option<u64> {
-        if self.plain.get() { None } else { self.reseeded_by(now_ns) }
+        if self.plain { None } else { self.reseeded_by(now_ns) }
     }
 
     #[cold]
     fn reseeded_by(&self, now_ns: u64) -> Option<u64> {
-        self.overrides.borrow().iter().rev().find_map(|o| match o.set {
+        self.overrides.iter().rev().find_map(|o| match o.set {
             Set::Reseed(by) if o.condition == ALL_CONDITIONS && (o.from_ns..o.to_ns).contains(&now_ns) => {
                 Some(by)
             }
@@ -243,7 +236,7 @@ impl Conditions {
                 && o.key.is_none_or(|k| k == key)
                 && (o.from_ns..o.to_ns).contains(&at_ns)
         };
-        match self.overrides.borrow().iter().rev().find(holds).map(|o| o.set) {
+        match self.overrides.iter().rev().find(holds).map(|o| o.set) {
             None => sample,
             Some(Set::Disabled) => Sample { is_disabled: true, ..sample },
             Some(Set::Bits(bits)) => Sample { bits, is_disabled: false },

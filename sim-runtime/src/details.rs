@@ -4,8 +4,6 @@
 
 use std::fmt;
 
-use serde::{Deserialize, Serialize};
-
 use crate::stacks::as_note;
 use crate::verdict::{Category, NOTE};
 use crate::words::without_numbers;
@@ -15,7 +13,7 @@ use crate::{Handle, NodeId};
 pub const UNKNOWN_CAUSE: &str = "cause unknown";
 
 /// Why a program has ended, in its own words.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Cause {
     /// For people.
     pub line: String,
@@ -24,7 +22,7 @@ pub struct Cause {
 }
 
 /// The parts of a failure; see [`Handle::fail_with`](crate::Handle::fail_with). It is displayed as its evidence.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Details {
     /// What happened. `exit` continues it.

@@ -19,7 +19,7 @@ pub struct Handle {
 
 impl std::fmt::Debug for Handle {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Handle").field("seed", &self.core.seed.get()).field("now_ns", &self.now_ns()).finish()
+        f.debug_struct("Handle").field("seed", &self.core.seed).field("now_ns", &self.now_ns()).finish()
     }
 }
 
@@ -50,7 +50,7 @@ impl Handle {
 
     /// The seed of the run.
     pub fn seed(&self) -> u64 {
-        self.core.seed.get()
+        self.core.seed
     }
 
     /// How many timers are pending.

@@ -119,8 +119,6 @@ pub mod stacks;
 pub mod waiting_loops;
 mod refused;
 mod report;
-#[doc(hidden)]
-pub mod branch;
 mod panics;
 mod wait_reasons;
 pub mod monitor;

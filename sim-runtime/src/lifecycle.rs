@@ -39,7 +39,7 @@ impl Handle {
             node.role = "";
             let owner = Owner { node: id, incarnation: node.incarnation };
             let key = mix(u64::from(id.0), u64::from(node.incarnation));
-            let seed = mix(mix(self.core.seed_of_draws.get(), hash_name("program")), key);
+            let seed = mix(mix(self.core.seed, hash_name("program")), key);
             node.stream = Stream::new(seed, self.core.draws.clone());
             let name = format_args!("the program's on {id}, incarnation {}", node.incarnation);
             self.core.observed(|observer| observer.on_stream(seed, name));

@@ -56,13 +56,11 @@ impl RunMonitor {
         Self { hung_after: Some(hung_after), ..Self::default() }
     }
 
-    #[doc(hidden)]
-    pub fn hung_after(&self) -> Option<Duration> {
+    pub(crate) fn hung_after(&self) -> Option<Duration> {
         self.hung_after
     }
 
-    #[doc(hidden)]
-    pub fn note_progress(&self) {
+    pub(crate) fn note_progress(&self) {
         self.mark.store(self.mark.load(Ordering::Relaxed).wrapping_add(1 << 32), Ordering::Relaxed);
     }
 
@@ -113,7 +111,7 @@ impl Core {
     /// Notes that the run begins, or goes on, after `steps`.
     pub(crate) fn under_way(&self, steps: u64) -> Option<UnderWay> {
         let progress = self.progress.clone()?;
-        progress.seed.store(self.seed.get(), Ordering::Relaxed);
+        progress.seed.store(self.seed, Ordering::Relaxed);
         progress.set_steps(steps);
         Some(UnderWay { _registration: progress.thread.register(), progress })
     }

@@ -228,7 +228,7 @@ pub struct RunContext {
     pub(crate) observer: Option<Rc<dyn RunObserver>>,
     pub(crate) host: Option<HostVariation>,
     pub(crate) progress: Option<Arc<RunMonitor>>,
-    pub(crate) has_world: Cell<bool>,
+    has_world: Cell<bool>,
 }
 
 impl RunContext {
@@ -248,12 +248,6 @@ impl RunContext {
     #[must_use]
     pub fn with_host(self, host: HostVariation) -> Self {
         Self { host: Some(host), ..self }
-    }
-
-    /// The monitor of a run that nothing else looks at, so that another process can make it.
-    #[doc(hidden)]
-    pub fn only_monitor(&self) -> Option<&Arc<RunMonitor>> {
-        self.progress.as_ref().filter(|_| self.observer.is_none() && self.host.is_none())
     }
 
     /// A world in which nothing has happened. Everything in it follows from `seed` and `options`.

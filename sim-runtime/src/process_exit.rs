@@ -40,7 +40,7 @@ pub(crate) fn explain(core: &Core, why: fmt::Arguments<'_>, details: &str) {
     if IS_EXPLAINED.swap(true, Ordering::Relaxed) {
         return;
     }
-    let seed = core.seed.get();
+    let seed = core.seed;
     let started_by = core.progress.as_ref().and_then(|progress| progress.started_by()).unwrap_or("unnamed");
     // There is nobody left to hear of an error.
     let _ = write!(

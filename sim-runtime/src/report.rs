@@ -39,7 +39,7 @@ impl World {
         core.windows.borrow().coverage(&mut coverage);
         let trace = core.trace.borrow();
         let mut report = RunReport {
-            seed: core.seed.get(),
+            seed: core.seed,
             behaviour: trace.digest(),
             library_events: trace.digest_of_library_events(),
             draws: core.draws.digest(),

@@ -188,7 +188,7 @@ impl TryRng for Stream {
 impl Handle {
     /// A stream of its own for (`name`, `key`), from its beginning.
     pub fn stream(&self, name: &str, key: u64) -> Stream {
-        let seed = mix(mix(self.core.seed_of_draws.get(), hash_name(name)), key);
+        let seed = mix(mix(self.core.seed, hash_name(name)), key);
         let seed = self.core.conditions.reseeded_streams(self.now_ns()).map_or(seed, |by| mix(seed, by));
         self.core.observed(|observer| observer.on_stream(seed, format_args!("{name:?} at {key}")));
         Stream::new(seed, self.core.draws.clone())

@@ -32,7 +32,6 @@ pub type Viewer = fn(&Handle, &dyn Fn() -> String);
 pub type Announcer = fn(u64, &str, &dyn Fn() -> String);
 
 static ANNOUNCER: OnceLock<Announcer> = OnceLock::new();
-static ANNOUNCER_OF_FORK: OnceLock<Announcer> = OnceLock::new();
 static VIEWER: OnceLock<Viewer> = OnceLock::new();
 static IS_VIEWED: AtomicBool = AtomicBool::new(false);
 static IS_INTERRUPTED: AtomicBool = AtomicBool::new(false);
@@ -53,24 +52,6 @@ pub fn end_viewing() {
 /// Passes the announcements of all runs of this process to `announcer`. The first announcer counts.
 pub fn announce_with(announcer: Announcer) {
     ANNOUNCER.get_or_init(|| announcer);
-}
-
-/// In a fork that makes runs for its parent: `announcer` replaces the command's, and no run is viewed.
-pub fn announce_to_parent(announcer: Announcer) {
-    ANNOUNCER_OF_FORK.get_or_init(|| announcer);
-    end_viewing();
-}
-
-/// Notes that such a fork runs node processes.
-pub fn note_programs_of_fork() {
-    HAS_RUN_PROGRAMS.store(true, Relaxed);
-}
-
-/// See [`Handle::announce`].
-pub fn announce(seed: u64, key: &str, line: &dyn Fn() -> String) {
-    if let Some(announcer) = ANNOUNCER_OF_FORK.get().or(ANNOUNCER.get()) {
-        unwatched(|| announcer(seed, key, line));
-    }
 }
 
 /// Notes that the user no longer waits for the runs under way. It is async-signal-safe.
@@ -155,7 +136,9 @@ impl Handle {
     /// Has the command print a line at once, unless a run has used `key` before. `line` must only read.
     #[doc(hidden)]
     pub fn announce(&self, key: &str, line: &dyn Fn() -> String) {
-        announce(self.seed(), key, line);
+        if let Some(announcer) = ANNOUNCER.get() {
+            unwatched(|| announcer(self.seed(), key, line));
+        }
     }
 
     /// Has `describe` complete the summary of each node. It must only read.

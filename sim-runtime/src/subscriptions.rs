@@ -73,9 +73,9 @@ impl Subscriptions {
 /// Which events occurred in one run or many, and what invariants looked for.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct EventCoverage {
-    pub(crate) counts: BTreeMap<String, u64>,
+    counts: BTreeMap<String, u64>,
     /// By invariant and subject: in how many runs it occurred.
-    pub(crate) subscriptions: OrderedMap<(&'static str, Subject), u64>,
+    subscriptions: OrderedMap<(&'static str, Subject), u64>,
 }
 
 impl EventCoverage {

@@ -174,10 +174,7 @@ impl Drop for World {
         if let Some(Failure { property, evidence, .. }) = late
             && !std::thread::panicking()
         {
-            panic!(
-                "seed {}: {property}: {evidence} (World::finish reports this)",
-                self.handle.core.seed.get()
-            );
+            panic!("seed {}: {property}: {evidence} (World::finish reports this)", self.handle.core.seed);
         }
     }
 }

@@ -186,15 +186,15 @@ pub struct Findings {
     /// The virtual time and the record at which each broken premise was first noticed.
     premise_noticed: BTreeMap<&'static str, (u64, u64)>,
     /// By fingerprint of the failure.
-    pub(crate) compared: OrderedMap<u64, Compared>,
+    compared: OrderedMap<u64, Compared>,
     /// Records that the next violation is about.
     named: Vec<u64>,
     /// By fingerprint of the failure, where its check has measured it.
-    pub(crate) harms: OrderedMap<u64, u64>,
+    harms: OrderedMap<u64, u64>,
     /// Of the failures that were reported in parts.
-    pub(crate) details: Vec<(Failure, Details)>,
+    details: Vec<(Failure, Details)>,
     /// Fingerprints of the failures that the program has marked as known.
-    pub(crate) known: Vec<u64>,
+    known: Vec<u64>,
     /// Until the report is made.
     pub(crate) stacks: Vec<crate::stacks::NotedStack>,
     /// The error and the kind of the last exit of a node process.

@@ -67,10 +67,7 @@ impl Current {
 
 /// Everything that changes in a run.
 pub(crate) struct Core {
-    /// It names the run.
-    pub(crate) seed: Cell<u64>,
-    /// The same, except during a [shared boot](crate::branch).
-    pub(crate) seed_of_draws: Cell<u64>,
+    pub(crate) seed: u64,
     pub(crate) options: Options,
     pub(crate) now_ns: Cell<u64>,
     /// When the run ends, or is extended.
@@ -172,8 +169,7 @@ impl World {
             host
         };
         let core = Core {
-            seed: Cell::new(seed),
-            seed_of_draws: Cell::new(seed),
+            seed,
             now_ns: Cell::new(0),
             limit_ns: Cell::new(options.limit_ns),
             executor: RefCell::new(ExecutorState::new(Ranking::new(options.schedule, seed), host)),

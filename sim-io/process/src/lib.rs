@@ -54,9 +54,6 @@ mod program;
 mod run;
 #[doc(hidden)]
 pub mod inspect;
-#[cfg(supported)]
-#[doc(hidden)]
-pub mod snapshots;
 #[doc(hidden)]
 pub mod time_shares;
 #[cfg(supported)]

@@ -295,20 +295,6 @@ impl Activity {
     }
 }
 
-/// Here there are none.
-#[doc(hidden)]
-pub mod snapshots {
-    /// The run begins at zero.
-    pub fn run(_branch: &sim_io::simulation::branching::Branch<'_>) -> Option<String> {
-        None
-    }
-
-    /// No run has begun at one.
-    pub fn release() -> u64 {
-        0
-    }
-}
-
 /// On Linux with glibc: an image, with the settings that override its own.
 #[derive(Clone, Debug)]
 pub struct Container(());

@@ -7,16 +7,14 @@ use std::cell::Cell;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
 use sim_runtime::NodeId;
 
 /// The time of the programs of a node, with that of the simulator for their calls.
-#[derive(Serialize, Deserialize)]
 pub struct Share {
     /// The node.
     pub node: NodeId,
     /// The last argument of [`begin_part`].
-    pub part: String,
+    pub part: &'static str,
     /// In all runs.
     pub time: Duration,
 }
@@ -40,13 +38,11 @@ pub fn take() -> Vec<Share> {
     std::mem::take(&mut all())
 }
 
-pub(crate) fn add(shares: impl IntoIterator<Item = Share>) {
+fn add(node: NodeId, part: &'static str, time: Duration) {
     let mut all = all();
-    for share in shares {
-        match all.iter_mut().find(|known| (known.node, &known.part) == (share.node, &share.part)) {
-            Some(known) => known.time += share.time,
-            None => all.push(share),
-        }
+    match all.iter_mut().find(|known| (known.node, known.part) == (node, part)) {
+        Some(known) => known.time += time,
+        None => all.push(Share { node, part, time }),
     }
 }
 
@@ -58,7 +54,7 @@ pub(crate) fn measure<T>(work: impl FnOnce() -> T) -> T {
     let (began, result) = (coarse_time(), work());
     let time = coarse_time() - began;
     if !time.is_zero() {
-        add([Share { node: sim_runtime::Handle::current().owner().node, part: part.to_owned(), time }]);
+        add(sim_runtime::Handle::current().owner().node, part, time);
     }
     result
 }
@@ -66,7 +62,7 @@ pub(crate) fn measure<T>(work: impl FnOnce() -> T) -> T {
 /// The CPU seconds of this process, and of its descendants that have ended.
 pub fn cpu_seconds() -> f64 {
     #[cfg(supported)]
-    return crate::native::own_fork::cpu_seconds();
+    return crate::native::footprint::cpu_seconds();
     #[cfg(not(supported))]
     0.0
 }

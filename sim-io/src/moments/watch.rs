@@ -124,9 +124,9 @@ impl Moments {
         is_needed
     }
 
-    /// The faults that struck before their node changed anything else, with the ordinals of their moments.
-    pub fn struck(&self) -> Vec<(u32, u64)> {
-        self.struck.borrow().iter().map(|(fault, ordinal)| (*fault, *ordinal)).collect()
+    /// The ordinal of the moment at which `fault` struck, if it did so before the node changed anything else.
+    pub fn struck_at(&self, fault: u32) -> Option<u64> {
+        self.struck.borrow().get(&fault).copied()
     }
 
     /// A program makes a call.

@@ -21,7 +21,6 @@ use sim_runner::explore::{General, Signature};
 use sim_runner::known::KnownFailures;
 use sim_runtime::{NodeId, World};
 
-use super::branching::Branching;
 use super::custom_fault::Definitions;
 use super::{
     AnyParameters, CoreConfig, CoreTimeline, Node, Phase, Probes, Recorded, Run, SimulationConfig, check,
@@ -61,7 +60,6 @@ pub struct Core {
     pub(super) distance: Option<Distance>,
     pub(super) readiness: Option<Readiness>,
     pub(super) pacing: Option<Pacer>,
-    pub(super) branching: Option<Arc<Branching>>,
     pub(super) quorum: Quorum,
     /// Crates whose assertions are the program's.
     pub(super) asserting: OrderedSet<&'static str>,
@@ -109,7 +107,6 @@ impl Core {
             distance: None,
             readiness: None,
             pacing: None,
-            branching: None,
             quorum: Arc::new(lasting::majority),
             asserting: OrderedSet::new(),
             config: SimulationConfig::new(parameters),

@@ -17,7 +17,6 @@ use sim_runtime::time::{Instant, sleep};
 use sim_runtime::verdict::{Category, RunReport};
 use sim_runtime::{Handle, NodeId, Options, World, waiting_loops};
 
-use super::branching::{Script, Successor};
 use super::core::Pacer;
 use super::operator::Operator;
 use super::prober::Prober;
@@ -119,24 +118,10 @@ impl Core {
         is_recorded: bool,
         observe: Box<dyn FnOnce(&mut World) + '_>,
     ) -> CoreRecorded {
-        self.play_with(timeline, context, is_recorded, observe, None)
-    }
-
-    /// The same, where `successor` can replace the timeline by another with the same boot.
-    pub(super) fn play_with(
-        &self,
-        timeline: &CoreTimeline,
-        context: &RunContext,
-        is_recorded: bool,
-        observe: Box<dyn FnOnce(&mut World) + '_>,
-        successor: Option<Successor>,
-    ) -> CoreRecorded {
         let table = self.custom_faults.table.clone();
         if let Err(why) = check::custom_faults(timeline, &table) {
             panic!("invalid timeline: {why}");
         }
-        let boot = self.branching.as_ref().and_then(|branching| (branching.boot_of)(timeline));
-        let (whole, timeline) = (timeline, boot.as_ref().unwrap_or(timeline));
         let config = &timeline.config;
         let run = CoreRun::new(
             config.clone(),
@@ -156,12 +141,6 @@ impl Core {
             ..Options::default()
         };
         let mut world = context.world(timeline.seed, options);
-        let script = run.shared::<Script>();
-        if boot.is_some() {
-            world.handle().boot_for(whole.seed);
-            let whole = whole.clone();
-            script.successor.replace(Some((run.clone(), successor.unwrap_or(Box::new(|| whole)))));
-        }
         if let Some(time) = self.start_time {
             world.handle().set_start_time(time);
         }
@@ -179,7 +158,7 @@ impl Core {
 
         let operator = Rc::new(Operator::new(run.clone()));
         let plan = FullPlan::of(timeline);
-        let probes = self.probes.clone().filter(|_| plan.is_probed() || boot.is_some());
+        let probes = self.probes.clone().filter(|_| plan.is_probed());
         let prober = probes.map(|probes| Prober::new(probes, run.clone()));
         let unfinished = self.add_nodes(&world.handle(), &run, &operator, prober.is_some());
         configure_devices(&world.handle(), &run);
@@ -197,20 +176,18 @@ impl Core {
             pacing: self.pacing.clone(),
             quorum: self.quorum.clone(),
         };
-        script.plan.replace(plan);
-        world.run(async move { director.lead(table, deploy).await });
-        // It holds the run, if the boot has failed.
-        script.successor.take();
+        let planned = plan.clone();
+        world.run(async move { director.lead(plan, table, deploy).await });
         let mut report = world.finish();
         if self.premises_fail {
             report.findings.fail_for_premises();
         }
         idle::judge(&mut report, config.processes.saturating_add(config.workloads));
         self.known.mark(&mut report, run.phase() == Phase::End);
-        let struck = begun.in_place_of(script.plan.take());
+        let struck = begun.in_place_of(planned);
         let faults = || struck.clone().built_in().faults;
         let tape = recording.map(|recording| recording.into_tape(faults())).unwrap_or_default();
-        Recorded { timeline: whole.clone(), report, tape, run, struck }
+        Recorded { timeline: timeline.clone(), report, tape, run, struck }
     }
 
     fn add_nodes(
@@ -341,24 +318,19 @@ struct Director {
 }
 
 impl Director {
-    async fn lead(self, table: Table, deploy: Rc<Deploy>) {
+    async fn lead(self, mut plan: FullPlan, table: Table, deploy: Rc<Deploy>) {
         let world = Handle::current();
         (1..world.node_count()).for_each(|id| world.boot(NodeId(id)));
         if let Some(ready) = &self.readiness {
             ready(self.run.clone()).await;
+            if world.now_ns() >= plan.heal_at_ns {
+                plan.faults.clear();
+            }
         }
-        self.run.end_boot();
-        let script = self.run.shared::<Script>();
-        let mut plan = script.plan.borrow().clone();
-        let prober = self.prober.clone().filter(|_| plan.is_probed());
-        if self.readiness.is_some() && world.now_ns() >= plan.heal_at_ns {
-            plan.faults.clear();
-        }
-        prober.iter().for_each(Prober::start);
-        let outages = prober.map(|prober| prober as Rc<dyn OutageWatch>);
-        let pacing = self.pacing.as_ref().map(|pacing| pacing(&self.run)).unwrap_or_default();
-        script.has_rounds.set(pacing.rounds.is_some());
+        self.prober.iter().for_each(Prober::start);
+        let outages = self.prober.clone().map(|prober| prober as Rc<dyn OutageWatch>);
         let strikes_clients = self.run.config().faults.clients_struck_per_million > 0;
+        let pacing = self.pacing.as_ref().map(|pacing| pacing(&self.run)).unwrap_or_default();
         nemesis::run_full(plan, table, deploy, self.begun.clone(), outages, strikes_clients, pacing).await;
         if !self.run.config().recovers {
             return;

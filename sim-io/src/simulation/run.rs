@@ -5,7 +5,7 @@
 //!                                      └──one for each boot──► Node { id, incarnation }
 //! ```
 //!
-//! Invariant: the configuration changes only at the end of a shared boot (`branching`).
+//! Invariant: the configuration does not change during a run.
 
 use std::any::Any;
 use std::cell::{OnceCell, RefCell};
@@ -25,28 +25,13 @@ use crate::net::addr_of;
 
 /// A run, as its invariants and checks see it. Clones are handles to the same run.
 pub struct Run<P = ()> {
-    config: Rc<Configs<P>>,
+    config: Rc<SimulationConfig<P>>,
     state: Rc<State>,
-}
-
-struct Configs<P> {
-    first: SimulationConfig<P>,
-    after_boot: OnceCell<SimulationConfig<P>>,
-}
-
-trait TypedConfigs: Any {
-    fn end_boot(&self, config: &CoreConfig);
-}
-
-impl<P: Parameters> TypedConfigs for Configs<P> {
-    fn end_boot(&self, config: &CoreConfig) {
-        self.after_boot.get_or_init(|| config.typed());
-    }
 }
 
 struct State {
     /// The configuration with the program's type of parameters, made at first use.
-    typed_config: OnceCell<Rc<dyn TypedConfigs>>,
+    typed_config: OnceCell<Rc<dyn Any>>,
     /// Empty where the program does not name its nodes.
     names: BTreeMap<NodeId, String>,
     phase: watch::Sender<Phase>,
@@ -69,21 +54,12 @@ impl CoreRun {
     pub(super) fn new(config: CoreConfig, names: BTreeMap<NodeId, String>) -> Self {
         let (phase, _) = watch::channel(Phase::Faults);
         let state = State { typed_config: OnceCell::new(), names, phase, values: RefCell::default() };
-        Self {
-            config: Rc::new(Configs { first: config, after_boot: OnceCell::new() }),
-            state: Rc::new(state),
-        }
-    }
-
-    pub(super) fn configure_branch(&self, config: &CoreConfig) {
-        self.config.after_boot.get_or_init(|| config.clone());
-        self.state.typed_config.get().inspect(|typed| typed.end_boot(config));
+        Self { config: Rc::new(config), state: Rc::new(state) }
     }
 
     /// The same run, as the program sees it.
     pub(super) fn typed<P: Parameters>(&self) -> Run<P> {
-        let typed = || Configs { first: self.config().typed::<P>(), after_boot: OnceCell::new() };
-        let config: Rc<dyn Any> = self.state.typed_config.get_or_init(|| Rc::new(typed())).clone();
+        let config = self.state.typed_config.get_or_init(|| Rc::new(self.config.typed::<P>())).clone();
         Run {
             config: config.downcast().expect("a run has one type of parameters"),
             state: self.state.clone(),
@@ -94,12 +70,12 @@ impl CoreRun {
 impl<P> Run<P> {
     /// The configuration.
     pub fn config(&self) -> &SimulationConfig<P> {
-        self.config.after_boot.get().unwrap_or(&self.config.first)
+        &self.config
     }
 
     /// The program's parameters.
     pub fn parameters(&self) -> &P {
-        &self.config().parameters
+        &self.config.parameters
     }
 
     /// All processes.

@@ -8,17 +8,20 @@
 //! Invariant: the program says whether its runs are costly, so the result does not depend on real time.
 //! Not here: the reductions (`reduce.rs`).
 
+use std::cell::RefCell;
+use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use sim_runner::scenario::Scenario;
 use sim_runner::shrink::{self, LargeReduction, Settings, Shrunk, Watch};
+use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::observer::RunContext;
-use sim_runtime::verdict::{Failure, RunReport};
+use sim_runtime::trace::Kind;
+use sim_runtime::verdict::{Failure, Findings, RunReport};
 
-use super::branching::Course;
 use super::reduce::Clues;
-use super::{Core, CoreConfig, CoreTimeline, Parameters, Simulation};
+use super::{Core, CoreConfig, CoreRecorded, CoreTimeline, MS, Parameters, Simulation};
 use crate::frozen::Plan;
 use crate::plan::FullPlan;
 
@@ -92,9 +95,17 @@ impl Scenario for Costly<'_> {
     }
 
     fn run(&self, timeline: &CoreTimeline, context: &RunContext) -> RunReport {
-        let (report, Course { struck, evidence_ns, has_rounds, .. }) = self.core.course(timeline, context);
-        if report.findings.first().is_some() {
-            self.has_rounds.store(has_rounds, Ordering::Relaxed);
+        let times = RecordTimes::default();
+        let CoreRecorded { report, struck, run, .. } =
+            self.core.play(timeline, context, false, Box::new(|world| world.attach(times.clone())));
+        let has_rounds = self.core.pacing.as_ref().is_some_and(|pacing| pacing(&run).rounds.is_some());
+        self.has_rounds.store(has_rounds, Ordering::Relaxed);
+        if let Some(failure) = report.findings.first() {
+            let named = report.findings.compared(failure).into_iter().flat_map(|compared| &compared.records);
+            let mut evidence_ns: Vec<u64> = named.filter_map(|record| times.of(*record)).collect();
+            if evidence_ns.is_empty() {
+                evidence_ns.push(failure.time_ns);
+            }
             let mut failed = self.failed.lock().unwrap_or_else(PoisonError::into_inner);
             failed.push((timeline.clone(), Clues { struck, evidence_ns }));
         }
@@ -119,11 +130,44 @@ impl Scenario for Costly<'_> {
             // Their end in the plan is only an upper bound.
             let mut ended = timeline.clone();
             ended.plan.heal_at_ns = timeline.plan.heal_at_ns.min(self.clues(timeline).struck.heal_at_ns + 1);
-            return Vec::from_iter((ended != *timeline).then_some(ended));
+            return vec![ended];
         }
         let is_aimed = FullPlan::of(timeline).faults.iter().any(|fault| fault.trigger.is_aimed());
         let mut all = self.core.as_struck(timeline, self.clues(timeline).struck);
         all.truncate(is_aimed.into());
         all
+    }
+}
+
+/// The first record of each millisecond that has any, with the end of that millisecond. It looks when other invariants do, and so
+/// changes nothing in a run.
+#[derive(Clone, Default)]
+struct RecordTimes(Rc<RefCell<Vec<(u64, u64)>>>);
+
+impl RecordTimes {
+    fn of(&self, record: u64) -> Option<u64> {
+        let firsts = self.0.borrow();
+        let after = firsts.partition_point(|(first, _)| *first <= record);
+        Some(firsts[after.checked_sub(1)?].1)
+    }
+}
+
+impl Invariant for RecordTimes {
+    fn name(&self) -> &'static str {
+        "times of records"
+    }
+
+    fn concerns(&self, _: Kind) -> bool {
+        false
+    }
+
+    fn observe(&mut self, view: &View<'_>, _: &mut Findings) {
+        let mut firsts = self.0.borrow_mut();
+        for (ordinal, record) in (view.first_fresh()..).zip(view.fresh()) {
+            let end_ns = (record.time_ns / MS + 1) * MS;
+            if firsts.last().is_none_or(|(_, last_ns)| *last_ns < end_ns) {
+                firsts.push((ordinal, end_ns));
+            }
+        }
     }
 }

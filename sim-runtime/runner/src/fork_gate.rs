@@ -101,7 +101,8 @@ pub fn outside<R>(wait: impl FnOnce() -> R) -> R {
     result
 }
 
-/// Calls `fork` while no other simulation runs in this process, so that no lock is held that the new process may need.
+/// Calls `fork` while no other simulation runs in this process, so that no lock is held that the new process may need. In the new
+/// process `fork` must not return.
 pub fn exclusively<R>(fork: impl FnOnce() -> R) -> R {
     let run =
         CURRENT.with_borrow(|running| running.as_ref().map(|running| running.0.clone())).unwrap_or_default();
@@ -112,11 +113,6 @@ pub fn exclusively<R>(fork: impl FnOnce() -> R) -> R {
         gate.waiting_forks -= 1;
         // The others go on when the mutex is free.
         CHANGED.notify_all();
-        let (process, result) = (std::process::id(), fork());
-        if std::process::id() != process {
-            // The other threads do not exist here.
-            (gate.waiting, gate.waiting_forks) = (Vec::new(), 0);
-        }
-        result
+        fork()
     })
 }

@@ -21,7 +21,7 @@ pub enum Traced {
 /// # Errors
 /// The message for an invalid one.
 pub fn check_for_runs() -> Result<(), String> {
-    hung_after().and(progress_after()).and(traced()).and(memory_limit_bytes()).and(uses_snapshots()).map(drop)
+    hung_after().and(progress_after()).and(traced()).and(memory_limit_bytes()).map(drop)
 }
 
 /// The same with those that only tests read.
@@ -82,16 +82,6 @@ pub fn memory_limit_bytes() -> Result<Option<u64>, String> {
         number.parse::<u64>().ok()?.checked_mul(unit_bytes).filter(|bytes| *bytes > 0)
     };
     read("SIM_MEMORY_LIMIT", "a size above zero, such as `512m` or `8g`", parse)
-}
-
-/// Reads `SIM_SNAPSHOTS`.
-///
-/// # Errors
-/// The message for an invalid value.
-#[doc(hidden)]
-pub fn uses_snapshots() -> Result<bool, String> {
-    let is_on = read("SIM_SNAPSHOTS", "0 or 1", |text| ["0", "1"].contains(&text).then(|| text == "1"))?;
-    Ok(is_on.unwrap_or(true))
 }
 
 /// The part of the log that a test prints.

@@ -62,7 +62,7 @@ pub struct Hits {
     /// How often a value was new and there were [`MOST_VALUES`] already.
     pub beyond_limit: u64,
     /// The value that was new last, as a hash.
-    pub(crate) latest: u64,
+    latest: u64,
 }
 
 impl Hits {
@@ -126,7 +126,7 @@ impl Hits {
 
 /// What happened at all sites that were reached.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct Assertions(pub(crate) OrderedMap<&'static Site, Hits>);
+pub struct Assertions(OrderedMap<&'static Site, Hits>);
 
 impl Assertions {
     /// The sites that were reached.

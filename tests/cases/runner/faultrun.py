@@ -35,10 +35,6 @@ class Outcome:
         failed = (failure for failure in self.data["failures"] if failure["verdict"] not in ("idle", "undecided"))
         return [(failure.get("seed"), "{verdict}: {property}: {evidence}".format(**failure)) for failure in failed]
 
-    def branches(self) -> int:
-        """The runs of a campaign that began at a snapshot."""
-        return int(re.findall(r"(\d+) runs? began at a snapshot", (self.folder / "output.txt").read_text())[0])
-
     def shows(self, case: Case) -> bool:
         """Whether a replay has failed with the symptom."""
         texts = [text for _, text in self.failures()]

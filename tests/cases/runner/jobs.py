@@ -3,7 +3,6 @@
 import os
 import subprocess
 from argparse import Namespace
-from unittest.mock import patch
 
 from . import measured, software, timelines
 from .faultrun import NOT_A_PASS, Faultrun, Outcome, matches
@@ -97,14 +96,12 @@ def survey(faultrun: Faultrun, options: Namespace) -> dict:
 
 def twice(faultrun: Faultrun, options: Namespace) -> dict:
     seeds = options.seeds or USUAL_SEEDS
-    first = faultrun.campaign(seeds)
-    with patch.dict(os.environ, SIM_SNAPSHOTS="0"):
-        second = faultrun.campaign(seeds, jobs=2)
+    first, second = (faultrun.campaign(seeds, jobs=jobs) for jobs in (1, 2))
     if first.data["digest"] != second.data["digest"]:
         raise CaseError(f"the digests differ; see {faultrun.folder}")
     if any(outcome.data["verdicts"].get("hung") for outcome in (first, second)):
         raise CaseError(f"a run is hung; see {faultrun.folder}")
-    return {"runs": seeds, "seed_cpu_s": round(first.cpu_s / seeds, 1), "failed": len(first.failures()), "branches": first.branches()}
+    return {"runs": seeds, "seed_cpu_s": round(first.cpu_s / seeds, 1), "failed": len(first.failures())}
 
 
 # Each job, the cases that it applies to, and its options.

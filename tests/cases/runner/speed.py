@@ -33,18 +33,13 @@ def speed(faultrun: Faultrun, options: Namespace) -> dict:
 
 
 def lap(faultrun: Faultrun, _options: Namespace) -> dict:
-    """One worker runs the seeds that give each service its turn, and then the rest of the first eight, which have every kind of seed."""
+    """One worker runs the seeds that give each service its turn."""
     with TemporaryDirectory() as cache:
         os.environ["XDG_CACHE_HOME"] = cache
         pilot = faultrun.run("replay", 1, "--plan")
         turn = len(pilot.data["config"]["parameters"]["lasting"]["hosts"]) - 1
         seeds = turn // 2 * 4 + turn % 2 + 1
-        first, rest = (faultrun.campaign(part, "--hung-after-s", 120) for part in (seeds, f"{seeds + 1}..9"))
+        first = faultrun.campaign(seeds, "--hung-after-s", 120)
     cells = [count for name, count in first.data["coverage"].items() if name.startswith("faults of service ")]
-    return {
-        "runs": seeds,
-        "cells": f"{sum(map(bool, cells))} of {len(cells)}",
-        "cpu_s": round(pilot.cpu_s + first.cpu_s),
-        "failed": len(first.failures() + rest.failures()),
-        "branches": first.branches() + rest.branches(),
-    }
+    times = {"pilot_cpu_s": round(pilot.cpu_s), "cpu_s": round(first.cpu_s)}
+    return {"runs": seeds, "cells": f"{sum(map(bool, cells))} of {len(cells)}", **times}

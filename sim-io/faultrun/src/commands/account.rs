@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use sim_cli::app::Forecast;
 use sim_process::time_shares::{self, Share, cpu_seconds};
-use sim_runtime::words::counted;
 
 use crate::model::pace::Pace;
 use crate::model::prepared::Prepared;
@@ -17,15 +16,14 @@ pub(super) fn forecast(cluster: &Prepared, pace: &Pace) -> Forecast {
     let (cluster, before_s) = (cluster.cluster.clone(), cpu_seconds());
     time_shares::take();
     let account = move || {
-        let (branches, shares) = (sim_process::snapshots::release(), time_shares::take());
+        let shares = time_shares::take();
         let service = |share: &Share| {
             cluster.host(share.node).map_or("clients", |host| &cluster.service_of(host).name).to_owned()
         };
-        let (after_s, branches) = (cpu_seconds() - before_s, counted(branches, "run"));
-        let total = format!(
-            "CPU time: {before_s:.1} s before the seeds and {after_s:.1} s in them; {branches} began at a snapshot"
-        );
-        let parts = [line("phase", &shares, &|share| share.part.clone()), line("service", &shares, &service)];
+        let after_s = cpu_seconds() - before_s;
+        let total = format!("CPU time: {before_s:.1} s before the seeds and {after_s:.1} s in them");
+        let parts =
+            [line("phase", &shares, &|share| share.part.to_owned()), line("service", &shares, &service)];
         [total].into_iter().chain(parts.into_iter().flatten()).collect()
     };
     Forecast {
@@ -43,6 +41,6 @@ fn line(title: &str, shares: &[Share], name_of: &dyn Fn(&Share) -> String) -> Op
     let parts = sums
         .iter()
         .take(SHOWN)
-        .map(|(name, time)| format!("{name} {:.1} %", 100.0 * time.div_duration_f64(total)));
+        .map(|(name, time)| format!("{name} {:.0} %", 100.0 * time.div_duration_f64(total)));
     (!total.is_zero()).then(|| format!("  by {title}: {}", Vec::from_iter(parts).join(", ")))
 }

@@ -148,9 +148,7 @@ const EXAMPLES: Examples = &[
 
 /// Runs the command line and returns the exit status.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> ExitCode {
-    let status = app().run(&args.into_iter().collect::<Vec<_>>());
-    sim_process::snapshots::release();
-    status
+    app().run(&args.into_iter().collect::<Vec<_>>())
 }
 
 /// The command line, for the programs that write its manual pages and completions.

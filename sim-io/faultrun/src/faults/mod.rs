@@ -9,7 +9,6 @@ mod focus;
 mod rounds;
 mod table;
 mod first_start;
-mod shared_boot;
 mod seed;
 #[cfg(test)]
 mod manual;
@@ -41,7 +40,6 @@ pub(crate) fn add(
         .faults(plan(cluster))
         .enabled_faults(possible_faults(cluster))
         .paced(move |run| conductor::pacing(Context::new(&of_pacing, Mode::Test, run)))
-        .branching(shared_boot::boot_of, sim_process::snapshots::run)
         .observe(move |run, world| world.attach(table::Table(Services::new(&of_table, run), Vec::new())));
     // The order of the definitions gives the faults of a seed their ids.
     let mut simulation = operator::faults(cluster).into_iter().fold(simulation, Simulation::custom_fault);

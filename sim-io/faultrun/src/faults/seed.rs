@@ -7,7 +7,7 @@ use sim_io::nemesis::faults::{Kill, PowerOff};
 use sim_io::nemesis::{self, Target};
 use sim_io::simulation::{Draws, SimulationTimeline};
 
-use super::{client_pauses, early_answers, first_start, losses, rounds, shared_boot};
+use super::{client_pauses, early_answers, first_start, losses, rounds};
 use crate::model::faults::Fault;
 use crate::model::pace::{self, Pace};
 use crate::model::parameters::Requests;
@@ -40,7 +40,6 @@ pub(super) fn draw(
                 draw_requests(cluster, draws, config);
             }
             first_start::draw_config(cluster, draws, config);
-            shared_boot::draw(cluster, &pace(), draws, config);
         })
         .long_outages_of(Arc::new(move || of_outages.1().longest_mixed_outage(&of_outages.0.test)))
         // After the plan has been fitted to the hosts that may be struck, so each of these checks its own targets.

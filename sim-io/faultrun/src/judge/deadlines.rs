@@ -42,7 +42,6 @@ pub(crate) async fn start(context: &Context) {
         end_as_stuck("start", &format!("not ready within {limit:?} (`start_timeout`): "), obstacle, notes);
         return std::future::pending().await;
     }
-    context.end_boot();
     ports::remember(services);
     let spared = testing_hosts(services);
     spared.iter().copied().for_each(treat_as_client);
@@ -56,7 +55,7 @@ pub(crate) async fn start(context: &Context) {
 
 /// Holds the faults back until the cluster is ready.
 pub(crate) async fn before_faults(context: Context) {
-    time_shares::begin_part(Some(if context.run.is_booting() { "shared boots" } else { "own boots" }));
+    time_shares::begin_part(Some("boots"));
     devices::ease(&context.services);
     first_start::interrupt(&context.services).await;
     start(&context).await;

@@ -118,14 +118,6 @@ impl Context {
         }
     }
 
-    /// What follows belongs to this seed alone.
-    pub(crate) fn end_boot(&self) {
-        if self.run.is_booting() {
-            self.run.end_boot();
-            sim_process::time_shares::begin_part(Some("faults"));
-        }
-    }
-
     pub(crate) fn advance(&self, client: NodeId, stage: Stage) {
         self.change_client(client, |client| client.stage = client.stage.max(stage));
     }

@@ -51,8 +51,11 @@ impl Costs {
 
     /// The real time of an average seed with so many operations, and faults that go on for `duration`.
     pub(crate) fn time_of_seed(&self, operations: u64, duration: Duration) -> Option<Duration> {
-        let calls =
-            self.budget_of_rounds() + self.budget() + self.of_waiting(duration) + operations * self.operation;
+        let calls = self.boot
+            + self.budget_of_rounds()
+            + self.budget()
+            + self.of_waiting(duration)
+            + operations * self.operation;
         Duration::try_from_secs_f64(self.cpu_s * calls as f64 / self.total as f64).ok()
     }
 }

@@ -63,7 +63,6 @@ pub(crate) struct Rounds {
 
 const ROUNDS: &str = "rounds";
 const DEADLINES: &str = "deadlines";
-const SHARED_BOOT: &str = "shared_boot";
 const REQUESTS: &str = "requests";
 const RULES: &str = "rules";
 const LASTING: &str = "lasting";
@@ -81,8 +80,6 @@ pub(crate) struct Parameters {
     pub(crate) rounds: Option<Rounds>,
     /// An aimed fault begins even if its moment does not come.
     pub(crate) has_deadlines: bool,
-    /// Until the cluster is ready, the run is that of its neighbouring seeds.
-    pub(crate) shares_boot: bool,
 }
 
 impl From<Parameters> for Value {
@@ -91,11 +88,7 @@ impl From<Parameters> for Value {
         if parameters.rules != Rules::default() {
             written[RULES] = serde_json::json!(parameters.rules);
         }
-        let flags = [
-            (EARLY_FAULTS, parameters.has_early_faults),
-            (DEADLINES, parameters.has_deadlines),
-            (SHARED_BOOT, parameters.shares_boot),
-        ];
+        let flags = [(EARLY_FAULTS, parameters.has_early_faults), (DEADLINES, parameters.has_deadlines)];
         for (flag, _) in flags.into_iter().filter(|(_, is_set)| *is_set) {
             written[flag] = true.into();
         }
@@ -119,12 +112,11 @@ impl TryFrom<Option<Map<String, Value>>> for Parameters {
         let mut members = written.unwrap_or_default();
         let rules = members.remove(RULES).map(Rules::deserialize).transpose()?.unwrap_or_default();
         let mut flag = |name| members.remove(name).map_or(Ok(false), bool::deserialize);
-        let (has_early_faults, has_deadlines, shares_boot) =
-            (flag(EARLY_FAULTS)?, flag(DEADLINES)?, flag(SHARED_BOOT)?);
+        let (has_early_faults, has_deadlines) = (flag(EARLY_FAULTS)?, flag(DEADLINES)?);
         let rounds = members.remove(ROUNDS).map(Rounds::deserialize).transpose()?;
         let lasting = members.remove(LASTING).map(Lasting::deserialize).transpose()?.unwrap_or_default();
         let requests = members.remove(REQUESTS).map(Requests::deserialize).transpose()?;
         let start = (!members.is_empty()).then(|| Start::deserialize(Value::Object(members))).transpose()?;
-        Ok(Self { start, rules, has_early_faults, lasting, requests, rounds, has_deadlines, shares_boot })
+        Ok(Self { start, rules, has_early_faults, lasting, requests, rounds, has_deadlines })
     }
 }

@@ -37,7 +37,7 @@ impl Device for Engine {
     const ID: DeviceId = DeviceId(7);
 
     fn new(world: &Handle) -> Self {
-        let order_of_addresses = Stream::derive(world.seed_of_draws(), "order of addresses").into();
+        let order_of_addresses = Stream::derive(world.seed(), "order of addresses").into();
         Self { services: RefCell::default(), order_of_addresses, failed_lookups: RefCell::default() }
     }
 

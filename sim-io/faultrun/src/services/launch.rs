@@ -133,9 +133,8 @@ impl<'a> Launch<'a> {
             service.groups.iter().fold(self.process(cluster), Process::group).crashes_between_calls();
         if cluster.test.is_fast {
             // With one processor, a Go program does nothing else during a short sync.
-            process = process.processors(
-                *Stream::derive(Handle::current().seed_of_draws(), "processors").pick(&[1, 2, 2, 4]),
-            );
+            process = process
+                .processors(*Stream::derive(Handle::current().seed(), "processors").pick(&[1, 2, 2, 4]));
         }
         process = service.volumes.iter().fold(process, with_mount);
         process = cluster.disks.give(host.node, process);

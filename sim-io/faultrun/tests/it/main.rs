@@ -43,7 +43,6 @@ mod secrets;
 mod services;
 mod services_with_images;
 mod slow_starts;
-mod snapshots;
 mod verdicts;
 mod waiting_loops;
 mod workloads;

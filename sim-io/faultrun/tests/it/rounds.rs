@@ -143,3 +143,20 @@ x-faultrun: {http: false, faults: pause, recovery_timeout: 20m, first_start: fre
         .run("replay 2")
         .expect(1, &["app-1 is not healthy"]);
 }
+
+#[test]
+fn a_campaign_says_how_long_it_takes_and_where_the_time_went() {
+    let lines =
+        ["estimate: about ", "for 2 seeds", "before the seeds", "by phase: ", "boots", "by service: "];
+    jobs("").run("campaign --seeds 2").expect(0, &lines);
+}
+
+#[test]
+fn rounds_also_kill_child_processes_and_pause_clients() {
+    let project = jobs("")
+        .edited("clients: 1", "clients: 2")
+        .edited("{command: ", "{restart: always, command: timeout 1d ");
+    project
+        .run("campaign --seeds 1 --faults freeze,kill_process,pause_client")
+        .expect(0, &["all enabled faults struck"]);
+}

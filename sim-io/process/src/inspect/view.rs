@@ -171,7 +171,7 @@ impl ProcessView {
     }
 
     fn in_proc(&self, name: &str) -> PathBuf {
-        format!("/proc/{}/{name}", self.0.memory.id()).into()
+        format!("/proc/{}/{name}", self.0.memory.0).into()
     }
 
     /// The node's path and the real path of a mapped file.

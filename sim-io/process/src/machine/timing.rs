@@ -50,9 +50,8 @@ impl Default for Timing {
 impl TimingOptions {
     /// Depends on the seed alone, so that restarts and shrinking keep the result.
     pub(crate) fn draw(self) -> Timing {
-        let is_thorough = Stream::derive(Handle::current().seed_of_draws(), "process timing")
-            .below(SEEDS_PER_THOROUGH_SEED)
-            == 0;
+        let is_thorough =
+            Stream::derive(Handle::current().seed(), "process timing").below(SEEDS_PER_THOROUGH_SEED) == 0;
         let drawn = match (self.is_fast, is_thorough) {
             (true, false) => {
                 Timing { processors: 1, timer_slack: Duration::from_millis(10), ..Timing::default() }

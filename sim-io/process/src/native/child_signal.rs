@@ -8,7 +8,7 @@
 //! that is not all zeros, also when it restarts the wait after a signal. So the handler ends that wait by a store to the buffer.
 #![allow(unsafe_code, reason = "signals are C's")]
 
-use std::cell::{RefCell, UnsafeCell};
+use std::cell::UnsafeCell;
 use std::ffi::{c_int, c_void};
 use std::mem::{transmute, zeroed};
 use std::os::fd::{AsRawFd, BorrowedFd};
@@ -32,7 +32,7 @@ thread_local! {
     static TIMEOUT: [AtomicI64; 2] = const { [AtomicI64::new(0), AtomicI64::new(0)] };
     static BUFFER: UnsafeCell<libc::seccomp_notif> = const { UnsafeCell::new(EMPTY) };
     static IS_ALARM_SET: AtomicBool = const { AtomicBool::new(false) };
-    static ALARM: RefCell<Option<Alarm>> = Alarm::new().into();
+    static ALARM: Option<Alarm> = Alarm::new();
 }
 
 /// The handler that the test had installed.
@@ -73,13 +73,6 @@ pub(super) fn install() {
     signal_mask::unblock(libc::SIGCHLD);
 }
 
-/// In a fork of the simulator, which inherits no timer.
-pub(super) fn renew_alarm() {
-    // Its number may be that of the new one.
-    std::mem::forget(ALARM.replace(Alarm::new()));
-    IS_ALARM_SET.with(|flag| flag.store(false, SeqCst));
-}
-
 /// Whether the test has left the handler in place.
 fn is_installed() -> bool {
     // SAFETY: zeros are an empty action, and the call only fills it.
@@ -93,8 +86,7 @@ fn is_installed() -> bool {
 /// Returns whether the handler will run within [`SOON`].
 fn keep_alarm_set() -> bool {
     IS_ALARM_SET.with(|flag| {
-        let set =
-            |alarm: &RefCell<Option<Alarm>>| alarm.borrow().as_ref().is_some_and(|alarm| alarm.set(SOON));
+        let set = |alarm: &Option<Alarm>| alarm.as_ref().is_some_and(|alarm| alarm.set(SOON));
         let is_set = flag.swap(true, SeqCst) || is_installed() && ALARM.try_with(set) == Ok(true);
         if !is_set {
             flag.store(false, SeqCst);

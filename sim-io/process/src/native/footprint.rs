@@ -37,7 +37,7 @@ impl Memory {
 
     /// The same with shared pages divided among their processes. It is slow, since Linux visits each page.
     pub(crate) fn proportional_bytes(self) -> u64 {
-        let pages = sum_bytes(&format!("{}/smaps_rollup", self.id()), &["Pss_Anon", "Pss_Shmem", "SwapPss"]);
+        let pages = sum_bytes(&format!("{}/smaps_rollup", self.0), &["Pss_Anon", "Pss_Shmem", "SwapPss"]);
         pages.map_or_else(|| self.occupied_bytes(), |pages| pages + self.status_bytes(&["VmPTE"]))
     }
 
@@ -47,7 +47,7 @@ impl Memory {
     }
 
     fn status_bytes(self, names: &[&str]) -> u64 {
-        sum_bytes(&format!("{}/status", self.id()), names).unwrap_or(0)
+        sum_bytes(&format!("{}/status", self.0), names).unwrap_or(0)
     }
 }
 
@@ -76,4 +76,16 @@ pub(crate) fn coarse_time() -> Duration {
     // SAFETY: the structure may be written.
     unwatched(|| unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC_COARSE, &raw mut time) });
     Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
+}
+
+/// The CPU seconds of this process, and of the descendants that have been reaped.
+#[allow(unsafe_code, reason = "std does not measure it")]
+pub(crate) fn cpu_seconds() -> f64 {
+    let seconds = |whose| {
+        let mut usage: libc::rusage = zeroed();
+        // SAFETY: the structure may be written.
+        unsafe { libc::getrusage(whose, &raw mut usage) };
+        [usage.ru_utime, usage.ru_stime].map(|time| time.tv_sec as f64 + time.tv_usec as f64 / 1e6)
+    };
+    [libc::RUSAGE_SELF, libc::RUSAGE_CHILDREN].into_iter().flat_map(seconds).sum()
 }

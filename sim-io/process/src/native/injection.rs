@@ -84,7 +84,7 @@ impl Tracee {
             self.tree.group.add(id);
         }
         let child =
-            Self::new(self.tree.clone(), if is_thread { self.process.get() } else { id }, id, State::Stopped);
+            Self::new(self.tree.clone(), if is_thread { self.process } else { id }, id, State::Stopped);
         // The wait for the parent may have consumed the child's first stop.
         let registers = child.registers().or_else(|_| child.next_stop().and_then(|_| child.registers()))?;
         child.set_registers(registers.with_arguments(self.registers()?.arguments()).with_result(0))?;
@@ -109,7 +109,7 @@ impl Tracee {
     pub(crate) fn enter_handler(&self, info: SigInfo, handler: usize, saved_mask: SigSet) -> abi::Result<()> {
         /// Sending it has no side effects, unlike SIGCONT. It is replaced before its delivery.
         const CARRIER: c_int = libc::SIGURG;
-        self.tree.group.signal(self.process.get(), self.id(), CARRIER);
+        self.tree.group.signal(self.process, self.id(), CARRIER);
         self.run_until(Resume::Freely, Stop::Signal(Signal(CARRIER)))?;
         ptrace::set_signal_info(self.id(), info)?;
         ptrace::interrupt(self.id())?;
@@ -148,7 +148,7 @@ impl Tracee {
             Answer::NativeWith { descriptor, number: LENT_NUMBER }
         });
         let planned = SystemCall::planned(self.id(), number, arguments);
-        let reply = self.tree.policy.check(self.process.get(), &planned, answer)?;
+        let reply = self.tree.policy.check(self.process, &planned, answer)?;
         self.set_registers(registers.with_call(address, number, arguments))?;
         self.run_until(Resume::ToCall, Stop::Call)?;
         self.resume_as(Resume::ToCall, 0)?;

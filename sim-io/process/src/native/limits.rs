@@ -41,8 +41,8 @@ pub(crate) fn apply(thread: &Tracee, resource: u32, soft: u64) {
         libc::RLIMIT_DATA => below_own(Resource::Data),
         _ => return,
     };
-    if thread.tree.group.contains(thread.process.get()) {
+    if thread.tree.group.contains(thread.process) {
         // It fails only for a process that is dead.
-        let _ = prlimit(Pid::from_raw(thread.process.get()), resource, capped(resource, Some(soft)));
+        let _ = prlimit(Pid::from_raw(thread.process), resource, capped(resource, Some(soft)));
     }
 }

@@ -11,7 +11,6 @@ use std::os::fd::FromRawFd;
 use std::os::unix::ffi::OsStringExt;
 use std::path::PathBuf;
 use std::slice;
-use std::sync::OnceLock;
 
 use crate::abi::{Errno, Ptr, Result, SigAction, SigInfo, SigSet, require};
 
@@ -20,10 +19,7 @@ pub(crate) const MAX_COPY_BYTES: usize = 16 << 20;
 
 /// The memory of a process.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Memory(pub(super) c_int);
-
-/// In a branch of a snapshot: the real ids of its processes, with those of their copies. Suspended calls still have the former.
-pub(super) static COPIES: OnceLock<Vec<(c_int, c_int)>> = OnceLock::new();
+pub(crate) struct Memory(pub(crate) c_int);
 
 /// A type of which all bytes are valid, whatever they are, and none is padding that matters.
 ///
@@ -83,12 +79,6 @@ pub(crate) fn bytes_of<T: Plain>(value: &T) -> &[u8] {
 
 /// Every method fails with EFAULT where the process has no such memory. An address is a [`Ptr`] or a `u64`.
 impl Memory {
-    /// The real id of the process.
-    pub(crate) fn id(self) -> c_int {
-        let mut copies = COPIES.get().into_iter().flatten();
-        copies.find(|(original, _)| *original == self.0).map_or(self.0, |(_, copy)| *copy)
-    }
-
     /// Fills `values` from `address` on.
     pub(crate) fn read<T: Plain>(self, address: impl Into<Ptr<T>>, values: &mut [T]) -> Result<()> {
         let len = size_of_val(values);
@@ -98,7 +88,7 @@ impl Memory {
         let to = libc::iovec { iov_base: values.as_mut_ptr().cast(), iov_len: len };
         let from = libc::iovec { iov_base: address.into().address() as *mut c_void, iov_len: len };
         // SAFETY: `to` is a slice that may be written with any bytes, and the kernel checks `from`.
-        let count = unsafe { libc::process_vm_readv(self.id(), &raw const to, 1, &raw const from, 1, 0) };
+        let count = unsafe { libc::process_vm_readv(self.0, &raw const to, 1, &raw const from, 1, 0) };
         require(count == len as isize, libc::EFAULT)
     }
 
@@ -138,7 +128,7 @@ impl Memory {
         let from = libc::iovec { iov_base: values.as_ptr().cast_mut().cast(), iov_len: len };
         let to = libc::iovec { iov_base: address.into().address() as *mut c_void, iov_len: len };
         // SAFETY: `from` is a slice, which the kernel only reads; it checks `to`.
-        let count = unsafe { libc::process_vm_writev(self.id(), &raw const from, 1, &raw const to, 1, 0) };
+        let count = unsafe { libc::process_vm_writev(self.0, &raw const from, 1, &raw const to, 1, 0) };
         require(count == len as isize, libc::EFAULT)
     }
 

@@ -18,8 +18,7 @@
 //! | `tracee` | runs and stops a thread |
 //! | `injection` | starts calls and signal handlers in a thread |
 //! | `ptrace`, `registers`, `child_signal`, `alarm` | the kernel's interfaces for that |
-//! | `memory`, `mappings` | memory of another process |
-//! | `copies`, `shared_pages`, `own_fork` | for snapshots: copies of processes, of their shared memory, and of the simulator |
+//! | `memory` | memory of another process |
 //! | `sharing` | finds the object behind shared memory |
 //! | `exec` | the auxiliary vector of a new program |
 //! | `loader` | maps a program for a dynamic linker that Linux cannot find |
@@ -51,11 +50,7 @@ pub(crate) mod tracee;
 pub(crate) mod stack;
 pub(crate) mod registers;
 pub(crate) mod memory;
-pub(crate) mod mappings;
 pub(crate) mod sharing;
-pub(crate) mod shared_pages;
-pub(crate) mod copies;
-pub(crate) mod own_fork;
 pub(crate) mod exec;
 pub(crate) mod loader;
 pub(crate) mod vdso;

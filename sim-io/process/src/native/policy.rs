@@ -170,10 +170,6 @@ impl Policy {
         match call.number {
             _ if lists(HARMLESS, call) => Ok(()),
             libc::SYS_clone if a & !(CLONE_FLAGS as u64) == 0 => Ok(()),
-            // The copies of a snapshot make these. The calls of a program have a handler.
-            libc::SYS_prctl if [libc::PR_SET_PDEATHSIG, libc::PR_SET_PTRACER].contains(&(a as c_int)) => {
-                Ok(())
-            }
             libc::SYS_mmap => require(d as c_int & libc::MAP_ANONYMOUS != 0, libc::EBADF),
             // The handler has looked up the program and its interpreters among the visible files.
             libc::SYS_execve => Ok(()),

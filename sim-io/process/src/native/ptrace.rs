@@ -67,21 +67,9 @@ pub(super) fn set_registers(thread: c_int, registers: Registers) -> Result<()> {
     transfer_registers(libc::PTRACE_SETREGSET, thread, registers).map(drop)
 }
 
-const NT_X86_XSTATE: usize = 0x202;
-
-/// All registers but the general ones, on x86-64.
-pub(super) fn extended_state(thread: c_int) -> Result<Vec<u8>> {
-    register_set(thread, NT_X86_XSTATE, 32 << 10)
-}
-
-pub(super) fn set_extended_state(thread: c_int, bytes: &[u8]) -> Result<()> {
-    let mut vector = libc::iovec { iov_base: bytes.as_ptr().cast_mut().cast(), iov_len: bytes.len() };
-    // SAFETY: the request only reads the memory that the vector names.
-    unsafe { ptrace(libc::PTRACE_SETREGSET, thread, NT_X86_XSTATE, &raw mut vector as usize) }
-}
-
 /// The floating-point and vector registers, up to those of AVX-512.
 pub(super) fn vector_registers(thread: c_int) -> Result<Vec<u8>> {
+    const NT_X86_XSTATE: usize = 0x202;
     /// It tells which registers the processor takes to be unused, which a context switch may change.
     const XSTATE_HEADER: std::ops::Range<usize> = 464..576;
     let mut bytes = vec![0_u8; 2_688];
@@ -97,14 +85,10 @@ pub(super) fn vector_registers(thread: c_int) -> Result<Vec<u8>> {
 
 /// The register set `NT_PRFPREG`.
 pub(super) fn float_registers(thread: c_int) -> Result<Vec<u8>> {
-    register_set(thread, libc::NT_PRFPREG as usize, 1_024)
-}
-
-fn register_set(thread: c_int, set: usize, max_len: usize) -> Result<Vec<u8>> {
-    let mut bytes = vec![0_u8; max_len];
+    let mut bytes = vec![0_u8; 1_024];
     let mut vector = libc::iovec { iov_base: bytes.as_mut_ptr().cast(), iov_len: bytes.len() };
     // SAFETY: the request writes only the memory that the vector names, and its length.
-    unsafe { ptrace(libc::PTRACE_GETREGSET, thread, set, &raw mut vector as usize) }?;
+    unsafe { ptrace(libc::PTRACE_GETREGSET, thread, libc::NT_PRFPREG as usize, &raw mut vector as usize) }?;
     bytes.truncate(vector.iov_len);
     Ok(bytes)
 }

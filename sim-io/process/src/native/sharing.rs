@@ -15,8 +15,7 @@ pub(crate) struct SharedByte {
 }
 
 /// `None` if `address` is in private memory.
-pub(crate) fn shared_byte(memory: Memory, address: u64) -> Option<SharedByte> {
-    let process = memory.id();
+pub(crate) fn shared_byte(Memory(process): Memory, address: u64) -> Option<SharedByte> {
     sim_guard::unwatched(|| {
         if is_anonymous(process, address) == Some(true) {
             return None;

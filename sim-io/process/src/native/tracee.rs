@@ -62,9 +62,9 @@ pub(super) enum Stop {
 #[derive(Debug)]
 pub(crate) struct Tracee {
     pub(super) tree: Rc<RealTree>,
-    pub(super) process: Cell<c_int>,
+    pub(super) process: c_int,
     /// `execve` changes it to that of the process.
-    pub(super) id: Cell<c_int>,
+    id: Cell<c_int>,
     pub(super) state: Cell<State>,
     /// The call from which `hold` has taken it, until that call is answered.
     pub(super) held_call: Cell<Option<SystemCall>>,
@@ -76,8 +76,7 @@ pub(crate) struct Tracee {
 impl Tracee {
     pub(super) fn new(tree: Rc<RealTree>, process: c_int, id: c_int, state: State) -> Self {
         let (held_call, traps, is_executing) = Default::default();
-        let (process, id, state) = (Cell::new(process), Cell::new(id), Cell::new(state));
-        Self { tree, process, id, state, held_call, traps, is_executing }
+        Self { tree, process, id: Cell::new(id), state: Cell::new(state), held_call, traps, is_executing }
     }
 
     /// The main thread of a new tree. It waits in its first call.
@@ -94,7 +93,7 @@ impl Tracee {
     }
 
     pub(crate) fn memory(&self) -> Memory {
-        Memory(self.process.get())
+        Memory(self.process)
     }
 
     /// The call in which it waits.
@@ -209,8 +208,7 @@ impl Tracee {
         if !matches!(self.state.get(), State::InCall(_)) || answer.needs_stop() {
             return self.answer_and_hold(call, answer);
         }
-        let is_alive =
-            self.tree.listener.reply(self.tree.policy.check(self.process.get(), call, answer)?).is_ok();
+        let is_alive = self.tree.listener.reply(self.tree.policy.check(self.process, call, answer)?).is_ok();
         self.state.set(if is_alive { State::Running } else { State::Killed(Signal(libc::SIGKILL)) });
         Ok(())
     }
@@ -226,7 +224,7 @@ impl Tracee {
 
     /// Kills the whole process. None of its code runs any more.
     pub(crate) fn kill(&self) {
-        self.tree.group.kill(self.process.get());
+        self.tree.group.kill(self.process);
     }
 
     /// The processes of the tree that were killed from outside, as when the real machine is out of memory.
@@ -236,7 +234,7 @@ impl Tracee {
 
     /// Ends a thread that is in `exit`. The first thread of a process stays there, because memory is accessed by its id.
     pub(crate) fn exit(&self, call: &SystemCall) {
-        if self.id() != self.process.get() {
+        if self.id() != self.process {
             // It fails only for a thread that is dead.
             let _ = self.answer(call, Answer::Native);
         }
@@ -277,15 +275,14 @@ impl Tracee {
 
     /// Its id, if it can be waited for alone. A wait for the whole group takes time for each of its threads.
     fn waitable_id(&self) -> Option<c_int> {
-        Some(self.id()).filter(|id| *id != self.process.get() && !self.is_executing.get())
+        Some(self.id()).filter(|id| *id != self.process && !self.is_executing.get())
     }
 
     /// Without `only`, it reaps the other threads that have ended: Linux reports neither a first thread nor an `execve` before that.
     fn find_stop(&self, only: Option<c_int>, flags: c_int) -> Option<Stop> {
         let status = loop {
             let (thread, status) = self.tree.group.wait(only, flags)?;
-            if thread == self.id() || thread == self.process.get() && status >> 16 == libc::PTRACE_EVENT_EXEC
-            {
+            if thread == self.id() || thread == self.process && status >> 16 == libc::PTRACE_EVENT_EXEC {
                 self.id.set(thread);
                 break status;
             }

@@ -79,13 +79,12 @@ pub(crate) struct Patches {
 
 impl Patches {
     /// Leaves out the addresses that cannot be written.
-    pub(crate) fn insert(process: Memory, addresses: &[u64]) -> Self {
+    pub(crate) fn insert(Memory(process): Memory, addresses: &[u64]) -> Self {
         if addresses.is_empty() {
             return Self::default();
         }
         let memory =
-            unwatched(|| File::options().read(true).write(true).open(format!("/proc/{}/mem", process.id())))
-                .ok();
+            unwatched(|| File::options().read(true).write(true).open(format!("/proc/{process}/mem"))).ok();
         let mut patches = Self { memory, originals: Vec::new() };
         for &address in addresses {
             if let Some(byte) =

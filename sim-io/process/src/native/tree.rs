@@ -51,11 +51,6 @@ impl RealGroup {
         self.members.borrow_mut().insert(process, Member::Alive);
     }
 
-    /// In a fork of the simulator, which has none of its children.
-    pub(super) fn forget_members(&self) {
-        self.members.borrow_mut().clear();
-    }
-
     pub(super) fn contains(&self, process: c_int) -> bool {
         self.members.borrow().contains_key(&process)
     }

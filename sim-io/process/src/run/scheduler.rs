@@ -117,7 +117,7 @@ impl Running {
                     note_thread(None);
                     // Nothing may access their memory any more, since Linux can reuse their real ids.
                     for (memory, signal) in thread.real.take_lost_processes() {
-                        let lost = self.processes().find(|process| process.memory.id() == memory.id());
+                        let lost = self.processes().find(|process| process.memory.0 == memory.0);
                         lost.into_iter().for_each(|process| process.note_death(signal));
                     }
                 }

@@ -238,7 +238,7 @@ impl Subject {
         if self.process.has_ended() {
             return Vec::new();
         }
-        unwatched(|| fs::read(format!("/proc/{}/{name}", self.process.memory.id()))).unwrap_or_default()
+        unwatched(|| fs::read(format!("/proc/{}/{name}", self.process.memory.0))).unwrap_or_default()
     }
 
     /// Before an `execve`, the real arguments and variables are those of the test.

@@ -22,7 +22,6 @@ const LAYERS: &[&str] = &[
     "output",
     "objects",
     "machine",
-    "snapshots",
     "faults",
     "vfs",
     "syscalls",

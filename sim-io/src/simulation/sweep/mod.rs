@@ -35,6 +35,7 @@ use sim_ordered::OrderedSet;
 use sim_runner::campaign::{self, Event, Found, MOST_JOBS, Observed, Settings};
 use sim_runner::known;
 use sim_runner::scenario::Scenario;
+use sim_runtime::World;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
@@ -46,6 +47,7 @@ pub use report::{ClassRow, StrikeCounts, SweepFinding, SweepReport};
 use super::{
     AnyParameters, Core, CoreTimeline, LONGEST, Parameters, Simulation, SimulationTimeline, erase_timeline,
 };
+use crate::moments::Moments;
 use crate::plan::{FullPlan, PlanConfig};
 use pilot::Pilot;
 use strikes::Strikes;
@@ -311,8 +313,10 @@ fn runner(
     move |index, context| {
         let strike = strikes.order[index as usize];
         let (timeline, id) = strikes.timeline(strike);
-        let (mut report, course) = simulation.course(&timeline, context);
-        if !course.moments.contains(&(id, strikes.moment(strike).ordinal)) {
+        let mut moments = None;
+        let watch = |world: &mut World| moments = Some(world.handle().device::<Moments>());
+        let mut report = simulation.play(&timeline, context, false, Box::new(watch)).report;
+        if moments.and_then(|moments| moments.struck_at(id)) != Some(strikes.moment(strike).ordinal) {
             missed.lock().unwrap_or_else(PoisonError::into_inner).insert(index);
         }
         // The summary names runs by this.

@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 
 use sim_io::checks::OPERATIONS_OK;
 use sim_io::simulation::Core;
-use sim_runner::campaign::{self, Event, FailedRun, Observed, Settings, Summary};
+use sim_runner::campaign::{self, Event, FailedRun, Observed, Settings, Summary, by_seed};
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::Category;
 use sim_runtime::waiting_loops;
@@ -251,10 +251,10 @@ impl<'a> Campaign<'a> {
             }
             Event::Waiting(_) => {}
         };
-        let (simulation, of_worker) = (self.simulation.clone(), condition.clone());
+        let (run, of_worker) = (by_seed(self.simulation.clone()), condition.clone());
         // The worker must know before it takes another seed.
         let run = move |seed, context: &_| {
-            let report = simulation.run_among_others(&simulation.timeline(seed), context);
+            let report = run(seed, context);
             if report.findings.has_new_failure() && !waiting_loops::has_found(&report) {
                 report.findings.first().inspect(|failure| of_worker.note(failure));
             }

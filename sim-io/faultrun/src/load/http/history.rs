@@ -84,10 +84,7 @@ fn describe(store: &Store<'_>, suspects: &[Suspect]) -> Failure {
 }
 
 pub(crate) fn watch(context: Context, world: &mut World) {
-    // A shared boot does not know the requests of its runs.
-    if context.run.parameters().requests.is_none()
-        && !(context.run.is_booting() && context.cluster.plan.has_requests())
-    {
+    if context.run.parameters().requests.is_none() {
         return;
     }
     let history = context.cluster.plan.collections().next().map(|_| {

@@ -70,16 +70,8 @@ pub(crate) struct Client<'a> {
 
 impl Steps for Client<'_> {
     async fn work(&mut self, context: &Context, me: &Node) {
-        let is_set_up = context.run.is_booting();
-        if is_set_up {
-            context.awaiting(NO_ANSWER.to_owned(), self.warm_up()).await;
-            context.end_boot();
-        }
         let requests = context.run.parameters().requests;
         if requests.is_some() || context.mode == Mode::Pilot {
-            if !is_set_up {
-                context.awaiting(NO_ANSWER.to_owned(), self.set_up()).await;
-            }
             context.awaiting(NO_ANSWER.to_owned(), self.begin()).await;
         }
         NoLoad.work(context, me).await;
@@ -132,18 +124,10 @@ impl<'a> Client<'a> {
         Ok(())
     }
 
-    /// A server compiles and caches much at its first requests, so these belong to a boot that is shared.
-    async fn warm_up(&self) {
-        self.set_up().await;
-        let mut stream = Stream::derive(Handle::current().seed_of_draws(), "pages");
-        for (site, session) in self.context.cluster.plan.sites.iter().zip(&self.sessions) {
-            Pages::draw(session, site, &mut stream).until_served().await;
-        }
-    }
-
     /// Chooses the pages and collections of this run, and uses each before the faults.
     async fn begin(&mut self) {
         let (plan, seed) = (&self.context.cluster.plan, Handle::current().seed());
+        self.set_up().await;
         let mut stream = Stream::derive(seed, "pages");
         for (site, session) in plan.sites.iter().zip(&self.sessions) {
             let mut pages = Pages::draw(session, site, &mut stream);

@@ -45,7 +45,6 @@ pub(crate) struct Tests<'a> {
 
 impl Steps for Tests<'_> {
     async fn work(&mut self, context: &Context, me: &Node) {
-        context.end_boot();
         let (suite, requests) = (context.cluster.suite, context.run.parameters().requests);
         let is_repeatable = context.is_judged && suite.is_some_and(|suite| suite.is_repeatable);
         if is_repeatable && requests.is_none() {

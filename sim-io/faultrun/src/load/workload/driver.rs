@@ -78,7 +78,7 @@ impl<'a> Driver<'a> {
 
     /// Repeats the first requests until they show that the server is set up. They are not in the history.
     pub(super) async fn until_served(&mut self) {
-        let requests = self.workload.first_requests(Handle::current().seed_of_draws());
+        let requests = self.workload.first_requests(Handle::current().seed());
         let began = Instant::now();
         loop {
             let mut is_served = true;

@@ -55,15 +55,6 @@ fn rate_limits_are_awaited() {
 
 #[needs(python3)]
 #[test]
-fn a_shared_boot_hides_no_loss() {
-    let project = documented("", &["lost"]);
-    let mut timeline = outage(&project, 1, WEB, 3..4);
-    timeline["config"]["parameters"]["shared_boot"] = true.into();
-    replay(&project, &timeline).expect(1, &["a created item is lost"]);
-}
-
-#[needs(python3)]
-#[test]
 fn a_rate_limit_hides_no_loss() {
     with_late_kill(&documented("limit", &["lost"])).expect(1, &["POST /api/lost: a created item is lost"]);
 }

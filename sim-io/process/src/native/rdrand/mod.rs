@@ -88,12 +88,12 @@ impl Replacements {
     }
 
     /// Writes them into the private mappings of a process. Unlike `ptrace`, its file of memory needs no stopped thread.
-    pub(crate) fn apply(&self, process: Memory, origin: u64) {
+    pub(crate) fn apply(&self, Memory(process): Memory, origin: u64) {
         if self.is_empty() {
             return;
         }
         let written = unwatched(|| {
-            let memory = File::options().write(true).open(format!("/proc/{}/mem", process.id()))?;
+            let memory = File::options().write(true).open(format!("/proc/{process}/mem"))?;
             self.0
                 .iter()
                 .try_for_each(|(at, it)| memory.write_all_at(&it.replacement(), origin.wrapping_add(*at)))

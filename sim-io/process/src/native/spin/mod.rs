@@ -78,7 +78,7 @@ impl Detector {
             return Err(Interruption::Fault(fault.into()));
         }
         self.looks = self.looks.saturating_add(1);
-        let task = format!("{}/task/{}", thread.process.get(), thread.id());
+        let task = format!("{}/task/{}", thread.process, thread.id());
         let used = processor_time(&task).unwrap_or(self.next_sample);
         if used < self.next_sample || thread.registers()?.is_in_call() {
             return Ok(None);

@@ -33,9 +33,6 @@ const DATA: u64 = CODE + PAGE_BYTES as u64;
 const VECTOR: u64 = DATA + 256;
 const MAX_VECTOR_ENTRIES: usize = 64;
 
-/// The rest of the page is free.
-pub(super) const SCRATCH: u64 = DATA + 2_048;
-
 const MAP_FLAGS: c_int = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED_NOREPLACE;
 const PROTECTION: c_int = libc::PROT_READ | libc::PROT_WRITE | libc::PROT_EXEC;
 

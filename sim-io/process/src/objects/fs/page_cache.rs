@@ -14,7 +14,7 @@
 //! of bytes on average, whatever is mapped. Holes that no process has touched are never compared.
 
 use std::cell::{Cell, OnceCell, RefCell};
-use std::fs::File;
+use std::fs::{self, File};
 use std::ops::{Bound, Range};
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
 use std::os::unix::fs::FileExt;
@@ -30,7 +30,6 @@ use sim_ordered::{OrderedMap, OrderedSet};
 use super::node::{BLOCK_BYTES, Key};
 use super::stored::mark_modified;
 use crate::abi::{Errno, Result};
-pub(crate) use crate::native::mappings::{Mapping, mappings_of};
 use crate::native::memory::{Memory, create_memory_file};
 use crate::objects::refuse_with;
 
@@ -40,11 +39,42 @@ const BACKGROUND_BYTES: i64 = 16 << 10;
 /// The start of a mirror's name in the real `/proc/PID/maps`. The number of its key follows.
 const NAME: &str = "node-file-";
 
+/// One line of the real `/proc/PID/maps`.
+pub(crate) struct Mapping {
+    pub(crate) addresses: Range<u64>,
+    /// As `rw-s`.
+    pub(crate) permissions: String,
+    pub(crate) offset: u64,
+    pub(crate) inode: u64,
+    pub(crate) name: String,
+}
+
 impl Mapping {
+    fn parse(line: &str) -> Option<Self> {
+        let number = |digits| u64::from_str_radix(digits, 16).ok();
+        let mut fields = line.splitn(6, ' ');
+        let (start, end) = fields.next()?.split_once('-')?;
+        let (permissions, offset) = (fields.next()?.to_owned(), number(fields.next()?)?);
+        let inode = fields.nth(1)?.parse().ok()?;
+        let name = fields.next().unwrap_or_default().trim_start().to_owned();
+        Some(Self { addresses: number(start)?..number(end)?, permissions, offset, inode, name })
+    }
+
+    pub(crate) fn is_shared(&self) -> bool {
+        self.permissions.ends_with('s')
+    }
+
     /// The number of the key of the simulated file that it shows.
     pub(crate) fn file(&self) -> Option<u64> {
         self.name.strip_prefix("/memfd:")?.strip_prefix(NAME)?.split(' ').next()?.parse().ok()
     }
+}
+
+/// The mappings of a process, by address.
+#[expect(clippy::disallowed_methods, reason = "the mappings are real")]
+pub(crate) fn mappings_of(memory: Memory) -> io::Result<Vec<Mapping>> {
+    let maps = unwatched(|| fs::read(format!("/proc/{}/maps", memory.0)))?;
+    Ok(String::from_utf8_lossy(&maps).lines().filter_map(Mapping::parse).collect())
 }
 
 /// Opens a real descriptor. The soft limit of the shell must not decide how many files a node can map.
@@ -257,10 +287,6 @@ impl PageCache {
     /// The mirror that `mapping` shows.
     pub(crate) fn mirror_of(&self, mapping: &Mapping) -> Option<Rc<Mirror>> {
         self.mirrors.borrow().get(&mapping.file()?).cloned()
-    }
-
-    pub(crate) fn mirrors(&self) -> Vec<Rc<Mirror>> {
-        self.mirrors.borrow().values().cloned().collect()
     }
 
     /// Whether a write-back compares any mirror.

@@ -221,7 +221,7 @@ for request in map(json.loads, sys.stdin):
     let project = project.with("broker.py", QUEUE).with("worker.py", WORKER).with("client.py", CLIENT);
     let note = "worker-1 waits for an answer on a dead connection: queue-1, port 7000";
     project
-        .run("campaign --faults power_off:queue --jobs 1")
+        .run("campaign --faults power_off:queue --seeds 4")
         .expect(1, &["stopped on a dead connection", note]);
     let killed = project.run("campaign --faults kill:queue --jobs 1").expect(1, &["jobs: stopped"]);
     assert!(!killed.stdout.contains("dead connection"), "{}", killed.stdout);

@@ -2,11 +2,15 @@
 
 import re
 from collections import defaultdict
+from statistics import geometric_mean
 
 from . import measured
 from .manifest import ROOT, Case, CaseError
 
 PAGES = [ROOT / "results/known_bugs.md", ROOT / "results/findings.md"]
+
+# Drawn by lot from the cases of the benchmark `speed`, before the focused seeds were designed.
+SET_ASIDE = ("bull-reconnect", "celery-reconnect", "etcd3-election", "nats-2.9")
 
 # A column has a heading, and a format for the keys of a manifest and the figures of a job.
 BUG = {"software": "{software}", "source": "{source}", "symptom": "{summary}"}
@@ -26,6 +30,7 @@ TABLES = {
     "shrink": ("shrink", SHRUNK),
     "survey": ("survey", SEEDS | {"CPU s": "{cpu_s}"} | SWEEP),
     "web": ("survey", SEEDS | {"CPU s": "{cpu_s}", "database; our lines": "{remark}"}),
+    "lap": ("lap", {"seeds": "{runs}", "cells struck": "{cells}", "CPU s before them": "{pilot_cpu_s}", "their CPU s": "{cpu_s}"}),
     "twice": ("twice", SEEDS | {"CPU s a seed": "{seed_cpu_s}"}),
 }
 
@@ -42,9 +47,25 @@ def control_in_words(case: Case) -> str:
     return words
 
 
+def speed_table(cases: list[Case]) -> str:
+    """A search that has found nothing counts with the time that it had."""
+    text, gains = "| case | baseline, CPU s | CPU s | gain | commit |\n| --- | --- | --- | --- | --- |\n", {}
+    for case in sorted(cases, key=lambda case: case.name in SET_ASIDE):
+        if figures := measured.of(case, "speed"):
+            sides, build = (figures["baseline"], figures["searches"]), f"{figures['commit']}, {figures['processor']}"
+            before, after = (geometric_mean(search["cpu_s"] for search in side) for side in sides)
+            cells = (", ".join(f"{'' if it['found'] else 'over '}{it['cpu_s']:.0f}" for it in side) for side in sides)
+            gains[case.name] = before / after
+            text += f"| `{case.name}`{' (set aside)' * (case.name in SET_ASIDE)} | {' | '.join(cells)} | {before / after:.1f} | {build} |\n"
+    overall, aside = geometric_mean(gains.values()), geometric_mean(gains[name] for name in SET_ASIDE)
+    return f"{text}\nThe geometric mean of the gains is {overall:.1f}, and {aside:.1f} for those set aside.\n"
+
+
 def table(name: str, cases: list[Case]) -> str:
+    if name == "speed":
+        return speed_table(cases)
     job, columns = TABLES[name]
-    cases = [case for case in cases if case.table == name or (measured.of(case, name) and case.table != "web")]
+    cases = [case for case in cases if case.table == name or (measured.of(case, name) and (case.table, name) != ("web", "survey"))]
     builds = {f"{figures['commit']}, {figures['processor']}" for case in cases if (figures := measured.of(case, job))}
     if len(builds) > 1:
         columns = columns | {"commit": "{commit}, {processor}"}

@@ -55,7 +55,8 @@ struct RaftFlags {
 impl RaftFlags {
     fn simulation(&self) -> Result<Simulation<Parameters>, String> {
         self.features.check(self.raft.profile).map_err(|error| error.to_string())?;
-        let raft = self.premises.apply(self.raft.simulation_without(self.features.without()));
+        let raft =
+            self.premises.apply(self.raft.simulation_without(self.features.without()).strict_premises());
         Ok(if self.old_disk { raft.traitors(Traitors::up_to(1).only(&[Behaviour::OldDisk])) } else { raft })
     }
 }

@@ -313,6 +313,12 @@ impl Cluster {
         server.log.extend(new.into_iter().rev());
     }
 
+    /// The configuration in force at a server.
+    pub(crate) fn configuration_of(&self, at: usize) -> &Configuration {
+        let server = &self.servers[at];
+        server.configuration.as_ref().unwrap_or_else(|| self.tree.configuration(server.log()))
+    }
+
     /// The members of the cluster, by the longest log that a server knows to be committed.
     pub fn members(&self) -> Members {
         let latest = self.servers.iter().max_by_key(|server| server.commit);

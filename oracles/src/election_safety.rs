@@ -41,6 +41,11 @@ impl ElectionSafety {
         }
     }
 
+    /// Nobody can have noticed the leader of this term.
+    pub(crate) fn forget(&mut self, term: u64) {
+        self.leaders.remove(&term);
+    }
+
     fn another(&mut self, owner: Owner, term: u64, evidence: Evidence, report: &mut Report<'_>) {
         let new = (owner, evidence, report.record());
         let (first, first_evidence, record) = *self.leaders.entry(term).or_insert(new);

@@ -25,6 +25,7 @@ use crate::beliefs::Beliefs;
 use crate::clients::Recorder;
 use crate::cluster::{Appended, Cluster};
 use crate::config::JudgeConfig;
+use crate::decisions::{Clock, Decisions, Step};
 use crate::disk_state::{DiskCache, DiskState, SimulatedDisks};
 use crate::durability::Durability;
 use crate::election_safety::{ElectionSafety, Evidence};
@@ -32,6 +33,7 @@ use crate::event::{Event, decode};
 use crate::exactly_once::ExactlyOnce;
 use crate::executions::Executions;
 use crate::fidelity::Fidelity;
+use crate::guards::{Guards, Known};
 use crate::leader_completeness::{ClaimKind, LeaderCompleteness};
 use crate::liveness::Liveness;
 use crate::log_tree::Prefix;
@@ -45,6 +47,9 @@ use crate::state_machine_safety::StateMachineSafety;
 use crate::{leader_append_only, log_matching, premises};
 
 mod rare;
+pub(crate) mod reported;
+
+const KINDS_OF_SERVERS: std::ops::Range<u16> = 200..300;
 
 /// The judge of a run.
 #[derive(Debug)]
@@ -75,6 +80,8 @@ struct Checkers {
     session_ends: Option<SessionEnds>,
     liveness: Liveness,
     fidelity: Fidelity,
+    guards: Option<Guards>,
+    decisions: Option<Decisions>,
     acknowledged: u64,
 }
 
@@ -102,6 +109,8 @@ impl Judge {
             session_ends: None,
             liveness,
             fidelity: Fidelity::new(config.sweeps),
+            guards: None,
+            decisions: None,
             acknowledged: 0,
         };
         Self { dir: config.dir, disk_cache: DiskCache::default(), checkers, beliefs: None, observer: () }
@@ -112,6 +121,16 @@ impl Judge {
     #[must_use]
     pub fn comparing_beliefs(mut self, shortest_election_timeout: Duration) -> Self {
         self.beliefs = Some(Beliefs::new(self.checkers.cluster.servers().len(), shortest_election_timeout));
+        self
+    }
+
+    /// Also takes each decision of the servers of `raft-async` a second time. They have this configuration.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn repeating_decisions(mut self, config: raft_async::Config) -> Self {
+        self.checkers.guards.get_or_insert_default().known =
+            Known { terms: true, votes: true, durable_votes: true };
+        self.checkers.decisions = Some(Decisions::new(self.checkers.cluster.servers().len(), config));
         self
     }
 
@@ -130,7 +149,7 @@ impl Judge {
 
     /// Checks the records of one step. `first` is the ordinal of the first one.
     pub fn step(&mut self, first: u64, records: &[Record], disks: &impl DiskState, found: &mut Findings) {
-        self.checkers.step(first, records, disks, &mut self.observer, found);
+        self.checkers.step(first, records, disks, &|_| 0, &mut self.observer, found);
     }
 
     /// Runs the checks for the end of a run.
@@ -153,12 +172,21 @@ impl<C: RecordObserver> Invariant for Judge<C> {
     }
 
     fn concerns(&self, kind: Kind) -> bool {
-        Event::of(kind).is_some() || self.beliefs.is_some() && Beliefs::concerns(kind)
+        Event::of(kind).is_some()
+            || self.beliefs.is_some() && Beliefs::concerns(kind)
+            || self.checkers.decisions.is_some() && Decisions::concerns(kind)
     }
 
     fn observe(&mut self, view: &View<'_>, found: &mut Findings) {
         let disks = SimulatedDisks::new(view, &self.dir, &self.disk_cache);
-        self.checkers.step(view.first_fresh(), view.fresh(), &disks, &mut self.observer, found);
+        self.checkers.step(
+            view.first_fresh(),
+            view.fresh(),
+            &disks,
+            &|node| view.clock_ns(node),
+            &mut self.observer,
+            found,
+        );
         if let Some(beliefs) = &mut self.beliefs {
             beliefs.step(view.fresh(), &self.checkers.cluster, |node| view.clock_ns(node), found);
         }
@@ -176,11 +204,19 @@ impl Checkers {
         first: u64,
         records: &[Record],
         disks: &impl DiskState,
+        clock: Clock<'_>,
         observer: &mut impl RecordObserver,
         found: &mut Findings,
     ) {
         let mut report = Report::new(found, self.disabled);
         for (ordinal, record) in (first..).zip(records) {
+            if KINDS_OF_SERVERS.contains(&record.kind.0)
+                && let (Some(decisions), Some(at)) = (&mut self.decisions, self.cluster.place(record.node))
+            {
+                report.set_record(Some(ordinal));
+                decisions
+                    .observe(record, &mut Step { cluster: &self.cluster, at, clock, report: &mut report });
+            }
             if let Some(event) = Event::of(record.kind) {
                 report.set_record((record.node != NodeId::HOST).then_some(ordinal));
                 self.event(event, record, disks, &mut report);
@@ -339,6 +375,9 @@ impl Checkers {
             Appended::AtEnd { prefix, new } => {
                 if new {
                     log_matching::holds(&self.cluster, at, prefix, report);
+                }
+                if let Some(guards) = &self.guards {
+                    guards.appends(&self.cluster, at, prefix, new, report);
                 }
                 let server = self.cluster.server(at);
                 if entry.index <= server.commit {

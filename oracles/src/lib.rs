@@ -1,4 +1,4 @@
-//! Checks of Raft's properties, one property per file.
+//! Checks of Raft's properties, one property per file. For a Raft of your own, see [`facts`] and [`RaftOracles`].
 //!
 //! ```text
 //!   state machine wrapper, clients ─┐
@@ -22,6 +22,8 @@
 //! | linearizability | §8 | [`clients`], crate `linearizability` |
 //! | premises: rules whose violation has done no harm yet | §5.2, §5.4, Figure 2 | [`premises`] |
 //! | premises: configurations, leases and pre-votes that servers believe in | §6; thesis, §6.4.1, §9.6 | `beliefs` |
+//! | premises: the guards of the specification, on states and on messages | thesis, Appendix B | `guards`, `decisions` |
+//! | premise: what any Raft calls persisted is durable | Figure 2 | `writes` |
 //! | a session lasts for its timeout | thesis, §6.3 | `session_ends` |
 //!
 //! [`judge`] calls all oracles, in one place. The clients' history is judged at the end of a run, by [`Recorder::judge`].
@@ -37,6 +39,7 @@
 //! | module | contents |
 //! |---|---|
 //! | [`records`], [`instrumented`], [`clients`] | trace records of the harness, the state machine wrapper and the clients |
+//! | [`facts`], `any_raft` | the reports of any other Raft, and their way into the same model |
 //! | [`event`] | decoded records |
 //! | [`judge`], [`config`], [`observer`] | dispatch of events to the oracles |
 //! | [`disk_state`] | contents of the disks |
@@ -46,6 +49,8 @@
 //! | `dense` | list with integer keys |
 //! | [`property`] | names of the properties |
 
+pub mod facts;
+mod any_raft;
 pub mod records;
 pub mod instrumented;
 pub mod clients;
@@ -73,10 +78,14 @@ pub mod liveness;
 pub mod fidelity;
 pub mod premises;
 mod beliefs;
+mod guards;
+mod decisions;
+mod writes;
 mod session_ends;
 pub mod property;
 mod deprecated;
 
+pub use any_raft::RaftOracles;
 pub use clients::{Call, Recorder};
 pub use cluster::Cluster;
 pub use config::JudgeConfig;

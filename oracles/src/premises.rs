@@ -24,12 +24,12 @@ use crate::replica::{HardState, Replica};
 
 /// A server is the first to treat the last entry of `log` as committed.
 pub fn first_claim(cluster: &Cluster, at: usize, log: Prefix, report: &mut Report<'_>) {
-    let configuration = cluster.tree.configuration(cluster.server(at).log());
-    if !cluster.chosen.is_chosen(log, configuration) {
+    if !cluster.chosen.is_chosen(log, cluster.configuration_of(at)) {
         report.premise(Premise::ClaimedNotChosen, || {
             let (node, accepted) = (cluster.server(at).node(), cluster.chosen.acceptors(log));
             let (index, term) = (cluster.tree.index(log), cluster.tree.term(log));
-            format!("{node} commits entry {index} of term {term}, accepted by {accepted} of the servers only")
+            let now = cluster.server(at).hard.term;
+            format!("{node} commits entry {index} of term {term} in term {now}, but only {accepted} of the servers stored it during term {term}")
         });
     }
 }

@@ -138,7 +138,7 @@ impl Premise {
 
 /// Collects the findings of oracles.
 pub struct Report<'a> {
-    found: &'a mut Findings,
+    pub(crate) found: &'a mut Findings,
     disabled: Names,
     /// Ordinal of the current record, unless it is one of the harness.
     record: Option<u64>,
@@ -205,8 +205,15 @@ impl<'a> Report<'a> {
     #[cold]
     pub fn premise(&mut self, premise: Premise, evidence: impl FnOnce() -> String) {
         if self.disabled.0 & premise.bit() == 0 {
-            self.found.premise(premise.name(), evidence);
+            self.found.because(self.record).premise(premise.name(), evidence);
         }
+    }
+
+    /// A premise that [`Premise`] does not list is violated.
+    #[cold]
+    pub(crate) fn broken(&mut self, premise: &'static str, evidence: impl std::fmt::Display) {
+        let records = std::mem::take(&mut self.earlier).into_iter().chain(self.record);
+        self.found.because(records).premise(premise, || evidence.to_string());
     }
 
     /// No operation completed, so the run proves nothing.

@@ -21,6 +21,7 @@
 
 use std::fmt;
 
+use raft_async::membership::Configuration;
 use raft_async::trace::{Became, CommitAdvanced, EntryWritten, HardStateWritten, LogTruncated, RoleKind};
 use sim_io::records::FileResized;
 use sim_runtime::trace::Down;
@@ -123,6 +124,8 @@ pub struct Replica {
     /// A snapshot that may not be durable yet.
     pub(crate) pending_snapshot: Option<(Prefix, Location)>,
     pub(crate) pending_hard: Vec<(HardState, Location)>,
+    /// The configuration that it reports, if that does not follow from its log.
+    pub(crate) configuration: Option<Configuration>,
     /// Every vote that was ever durable, by term.
     votes: Vec<HardState>,
     /// The power failed, and it has not recovered yet.
@@ -150,6 +153,7 @@ impl Replica {
             covered: 0,
             pending_snapshot: None,
             pending_hard: Vec::new(),
+            configuration: None,
             votes: Vec::new(),
             power_failed: false,
             recovering: false,

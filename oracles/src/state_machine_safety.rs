@@ -55,6 +55,9 @@ impl StateMachineSafety {
         if entry(&first.applied) != entry(applied) {
             let shape = "different entries are applied at one index";
             report.because([first.record]).violation(Property::StateMachineSafety, shape, || {
+                if applied.term == 0 {
+                    return format!("at index {index}, {} and {by} applied different commands", first.by);
+                }
                 let say = |a: &Applied| match a.session {
                     0 => format!("an entry of no client, of term {}", a.term),
                     session => format!("operation {} of session {session}, of term {}", a.sequence, a.term),

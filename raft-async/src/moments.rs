@@ -22,6 +22,8 @@ pub const LOG_RECOVERED: Moment = Moment::new("log being recovered");
 pub const SNAPSHOT_WRITTEN: Moment = Moment::new("snapshot being written");
 /// A part of a snapshot was sent to a follower.
 pub const SNAPSHOT_SENT: Moment = Moment::new("snapshot sent");
+/// A follower has got a part of a snapshot.
+pub const SNAPSHOT_RECEIVED: Moment = Moment::new("snapshot received");
 /// A follower replaces its log and state by a snapshot.
 pub const SNAPSHOT_INSTALLED: Moment = Moment::new("snapshot being installed");
 /// The voters are being changed, and both the old and the new ones decide.

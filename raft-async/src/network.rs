@@ -11,6 +11,7 @@
 //! Not here: format of messages (`wire.rs`), sockets (`transport.rs`), retries (`replicator.rs`, `candidate.rs`).
 
 use crate::config::{Config, Limits};
+use crate::inputs;
 use crate::mutant::{Mutant, Planted};
 use crate::status::Status;
 use crate::trace::FrameRejected;
@@ -130,6 +131,7 @@ pub(crate) struct Inbox {
     sender: SocketAddr,
     /// The frame in the buffer must be returned once more.
     put_back: Cell<bool>,
+    is_unread: Cell<bool>,
 }
 
 impl Inbox {
@@ -142,6 +144,7 @@ impl Inbox {
             frame: Vec::with_capacity(TYPICAL_FRAME_BYTES),
             sender: SocketAddr::from(([0, 0, 0, 0], 0)),
             put_back: Cell::new(false),
+            is_unread: Cell::new(false),
         }
     }
 
@@ -154,7 +157,12 @@ impl Inbox {
     /// `None`. So is a request for the status, after a call of `answer_status`.
     pub(crate) fn open(&self, answer_status: &dyn Fn()) -> Option<Message<'_>> {
         match wire::decode(&self.frame) {
-            Ok(message) if message.sender().is_none_or(|server| self.is_peer(server)) => Some(message),
+            Ok(message) if message.sender().is_none_or(|server| self.is_peer(server)) => {
+                if self.is_unread.take() {
+                    inputs::report(&self.world, &message);
+                }
+                Some(message)
+            }
             Ok(_) | Err(wire::Malformed) => {
                 self.reject(answer_status);
                 None
@@ -202,6 +210,7 @@ impl Future for Arrival<'_> {
         match ready!(inbox.endpoint.poll_receive(cx, &mut inbox.frame)) {
             Ok(sender) => {
                 inbox.sender = sender;
+                inbox.is_unread.set(true);
                 Poll::Ready(())
             }
             // An endpoint fails only when its incarnation ends, together with this task.

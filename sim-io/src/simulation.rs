@@ -481,6 +481,13 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
+    /// Undoes [`Simulation::strict_premises`]: broken premises are counted and attract faults, and only harm fails a run.
+    #[must_use]
+    pub fn lenient_premises(mut self) -> Self {
+        self.core.premises_fail = false;
+        self
+    }
+
     /// How long faults go on.
     ///
     /// # Panics

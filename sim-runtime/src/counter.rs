@@ -115,6 +115,8 @@ pub enum Counter<'a> {
     Checked(&'a str),
     /// Runs that did not check this property, although a reader of their result might expect that.
     NotChecked(&'a str),
+    /// Runs that had a fact which checks need. If it stays at 0, these words say what was not checked.
+    Needed(&'a str),
     /// Faults of a family that began on a service: `Struck("db", "kills")`.
     Struck(&'a str, &'a str),
     /// Crashes with this [stack](crate::stacks) that no failure shows.
@@ -133,6 +135,7 @@ const CUSTOM_FAULT_SEEN: &str = "custom fault seen by the program: ";
 const PROBING: &str = "probing: ";
 const CHECKED: &str = "runs that checked: ";
 const NOT_CHECKED: &str = "not checked: ";
+const NEEDED: &str = "runs with a fact; if none, not checked: ";
 const STRUCK: &str = "faults of service ";
 const STACK: &str = "stack of ";
 /// Programs form the names of their notes with this prefix themselves.
@@ -159,6 +162,7 @@ impl<'a> Counter<'a> {
             Self::Note(event) => [NOTE, event],
             Self::Checked(property) => [CHECKED, property],
             Self::NotChecked(property) => [NOT_CHECKED, property],
+            Self::Needed(checks) => [NEEDED, checks],
             Self::Struck(service, family) => return format!("{STRUCK}{service}: {family}"),
             Self::Stack(text) => [STACK, text],
             Self::Declared(declared) => ["", declared.name],
@@ -180,6 +184,7 @@ impl<'a> Counter<'a> {
             .or(after(NOTE).map(Self::Note))
             .or(after(CHECKED).map(Self::Checked))
             .or(after(NOT_CHECKED).map(Self::NotChecked))
+            .or(after(NEEDED).map(Self::Needed))
             .or(after(STRUCK).and_then(|rest| rest.rsplit_once(": ")).map(|(of, by)| Self::Struck(of, by)))
             .or(after(STACK).filter(|text| text.contains('\n')).map(Self::Stack))
             .or_else(|| declared.find(|declared| declared.name == name).map(Self::Declared))
@@ -199,8 +204,18 @@ impl<'a> Counter<'a> {
             Self::CustomFault(_) | Self::CustomFaultSeen(_) => Some(Section::Faults),
             Self::Probing(_) | Self::Struck(..) => Some(Section::FaultPlan),
             Self::Declared(declared) => Some(declared.section),
-            Self::Note(_) | Self::Checked(_) | Self::NotChecked(_) | Self::Stack(_) | Self::Other(_) => None,
+            Self::Note(_)
+            | Self::Checked(_)
+            | Self::NotChecked(_)
+            | Self::Needed(_)
+            | Self::Stack(_)
+            | Self::Other(_) => None,
         }
+    }
+
+    /// Whether it counts a fault of `sim-io` that strikes only connections.
+    pub fn needs_connections(self) -> bool {
+        matches!(self, Self::CustomFault("moment: caller gone" | "moment: caller gives up"))
     }
 
     /// Its name in tables.

@@ -442,6 +442,31 @@ impl Handle {
     }
 }
 
+/// The target of the events of [`report_fact`].
+#[doc(hidden)]
+pub const FACT: &str = "fact";
+
+/// Leaves an event of the program for a check. No subscriber of the program can take it away. Outside a simulation, nothing happens.
+#[doc(hidden)]
+pub fn report_fact(name: &str, fields: &dyn Fn() -> Vec<(&'static str, Value)>) {
+    let (level, is_of_library) = (Level::INFO, false);
+    match context::try_current() {
+        Some(world) if world.is_real() || world.core.observing.get() => {}
+        Some(world) => world.add_event(
+            name.to_owned(),
+            Source { target: FACT, is_of_library },
+            level,
+            fields(),
+            Vec::new(),
+        ),
+        None => export(|| {
+            let fields = fields().into_iter().map(|(name, value)| (name.to_owned(), value)).collect();
+            let (name, target, level) = (name.to_owned(), FACT.to_owned(), level.to_string());
+            Exported::Event(ExportedEvent { name, target, level, is_of_library, fields })
+        }),
+    }
+}
+
 /// An event as data, for another process.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct ExportedEvent {

@@ -106,6 +106,7 @@ impl<'a> View<'a> {
     }
 
     /// The ordinal of the first of [`View::fresh`].
+    #[inline]
     pub fn first_fresh(&self) -> u64 {
         self.trace.fresh().0
     }
@@ -220,8 +221,8 @@ impl World {
         let upto = self.handle.core.trace.borrow().len();
         self.ask_invariants(|invariant, view, findings| invariant.observe(view, findings));
         let core = &self.handle.core;
-        if std::mem::take(&mut core.findings.borrow_mut().has_new_premise) {
-            self.handle.pass_broken_premise();
+        if !core.findings.borrow().passed.is_empty() {
+            self.handle.pass_moments_of_invariants();
         }
         core.trace.borrow_mut().mark_seen(upto);
         core.events.borrow_mut().forget_distant(core.options.keep_trace);
@@ -243,7 +244,8 @@ impl World {
             findings.at(core.now_ns.get(), trace.len());
             core.observing.set(true);
             let asking = catch_unwind(AssertUnwindSafe(|| {
-                for invariant in &mut self.invariants {
+                let count = self.invariants.len() - if trace.has_rare() { 0 } else { self.rare_invariants };
+                for invariant in &mut self.invariants[..count] {
                     asked = invariant.name();
                     view.show_to(asked);
                     let known = findings.failures.len();

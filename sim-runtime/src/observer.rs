@@ -68,6 +68,12 @@ pub trait RunObserver {
         let _ = (deadline_ns, slot);
     }
 
+    /// A future of the task that runs has to wait.
+    #[doc(hidden)]
+    fn on_wait(&self, reason: &'static str) {
+        let _ = reason;
+    }
+
     /// A timer fires that was due at `deadline_ns`.
     fn on_timer(&self, deadline_ns: u64, timer: FiredTimer) {
         let _ = (deadline_ns, timer);

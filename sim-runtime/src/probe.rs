@@ -185,8 +185,8 @@ pub struct WindowId {
 
 impl Handle {
     #[cold]
-    pub(crate) fn pass_broken_premise(&self) {
-        let node = self
+    pub(crate) fn pass_moments_of_invariants(&self) {
+        let latest = self
             .core
             .trace
             .borrow()
@@ -195,8 +195,9 @@ impl Handle {
             .iter()
             .map(|record| record.node)
             .rfind(|node| *node != NodeId::HOST);
-        if let Some(node) = node {
-            self.pass_point(PREMISE_BROKEN.name(), node);
+        let passed = std::mem::take(&mut self.core.findings.borrow_mut().passed);
+        for (moment, node) in passed {
+            node.or(latest).into_iter().for_each(|node| self.pass_point(moment.name(), node));
         }
     }
 

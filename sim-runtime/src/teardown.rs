@@ -148,6 +148,7 @@ impl World {
     }
 
     pub(crate) fn drop_invariants(&mut self) {
+        self.rare_invariants = 0;
         for invariant in std::mem::take(&mut self.invariants) {
             catch_in_drop("while an invariant was dropped", || drop(invariant));
         }

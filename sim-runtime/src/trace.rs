@@ -26,6 +26,10 @@ pub fn emit<P: Payload>(payload: P) {
 /// Records that stay readable when a run does not keep all of them.
 const RECENT: usize = 64;
 
+/// The two lists of invariants: those that see every record, and those of [`World::watch_rare`](crate::World::watch_rare).
+pub(crate) const USUAL: u8 = 1;
+pub(crate) const RARE: u8 = 2;
+
 /// The records that are held at most between two looks, apart from those of the last step.
 const MOST_HELD: usize = 8 * RECENT;
 
@@ -54,12 +58,12 @@ pub(crate) struct Trace {
     base: u64,
     /// How many of all records the invariants have seen.
     seen: u64,
-    /// Those that invariants look at.
-    interests: Kinds,
+    /// By kind: the lists of invariants that look at it. The last element stands for all open kinds.
+    interests: [u8; OPEN_KINDS as usize + 1],
     /// Those of the first `digested` records, and all that were before them.
     occurred: Kinds,
     /// A record that concerns an invariant has come, or so many that it is time to let go of some.
-    wants_look: bool,
+    wants_look: u8,
     /// With so many records held, invariants look whether or not one concerns them, so that some can go.
     look_due: usize,
     keep: bool,
@@ -97,9 +101,9 @@ impl Trace {
             records,
             base: 0,
             seen: 0,
-            interests: Kinds::default(),
+            interests: std::array::from_fn(|kind| if kind == OPEN_KINDS.into() { USUAL } else { 0 }),
             occurred: Kinds::default(),
-            wants_look: false,
+            wants_look: 0,
             look_due: MOST_HELD,
             keep,
             digests: Digests::default(),
@@ -110,11 +114,11 @@ impl Trace {
     /// Small, since it stands wherever something is recorded: the digest follows later, for many records in a row.
     #[inline]
     pub(crate) fn push(&mut self, record: Record) {
-        self.wants_look |= self.interests.has(record.kind.0);
+        self.wants_look |= self.interests[usize::from(record.kind.0.min(OPEN_KINDS))];
         self.records.push(record);
         // Not the capacity: a step that goes beyond it doubles it, and then ever more records are held.
         if self.records.len() >= self.look_due {
-            self.wants_look = true;
+            self.wants_look |= USUAL;
         }
     }
 
@@ -130,8 +134,10 @@ impl Trace {
     }
 
     /// From now on records of these kinds are looked at after the step that leaves them.
-    pub(crate) fn look_at(&mut self, concerns: impl Fn(Kind) -> bool) {
-        (0..OPEN_KINDS).filter(|kind| concerns(Kind(*kind))).for_each(|kind| self.interests.add(kind));
+    pub(crate) fn look_at(&mut self, list: u8, concerns: impl Fn(Kind) -> bool) {
+        (0..OPEN_KINDS)
+            .filter(|kind| concerns(Kind(*kind)))
+            .for_each(|kind| self.interests[usize::from(kind)] |= list);
     }
 
     /// How many records there have been.
@@ -147,10 +153,16 @@ impl Trace {
     /// Whether invariants are to look now.
     #[inline]
     pub(crate) fn wants_look(&self) -> bool {
-        self.wants_look
+        self.wants_look != 0
+    }
+
+    #[inline]
+    pub(crate) fn has_rare(&self) -> bool {
+        self.wants_look & RARE != 0
     }
 
     /// The records that no invariant has seen, with the ordinal of the first.
+    #[inline]
     pub(crate) fn fresh(&self) -> (u64, &[Record]) {
         (self.seen, &self.records[(self.seen - self.base) as usize..])
     }
@@ -159,7 +171,7 @@ impl Trace {
     #[inline]
     pub(crate) fn mark_seen(&mut self, upto: u64) {
         self.seen = upto;
-        self.wants_look = false;
+        self.wants_look = 0;
         let done = (self.seen - self.base) as usize;
         let drains = !self.keep && done >= 4 * RECENT;
         if drains || self.records.len() - self.digested >= 4 * RECENT {

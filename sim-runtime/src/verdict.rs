@@ -14,6 +14,8 @@ use crate::assert::Assertions;
 use crate::details::Details;
 use crate::device::Coverage;
 use crate::event::FieldError;
+use crate::node::NodeId;
+use crate::probe::{Moment, PREMISE_BROKEN};
 use crate::rng::{hash_bytes, mix};
 use crate::subscriptions::EventCoverage;
 use crate::words::without_numbers;
@@ -185,6 +187,8 @@ pub struct Findings {
     pub premise_evidence: BTreeMap<&'static str, String>,
     /// The virtual time and the record at which each broken premise was first noticed.
     premise_noticed: BTreeMap<&'static str, (u64, u64)>,
+    /// The records that it was about then.
+    premise_records: OrderedMap<&'static str, Vec<u64>>,
     /// By fingerprint of the failure.
     compared: OrderedMap<u64, Compared>,
     /// Records that the next violation is about.
@@ -201,8 +205,11 @@ pub struct Findings {
     pub(crate) last_exit: Option<(String, String)>,
     /// Of the next violation.
     measured: Option<u64>,
-    /// A premise was broken in the current step.
-    pub(crate) has_new_premise: bool,
+    /// The moments that invariants have seen in the current step. One without a node is on that of the latest record.
+    pub(crate) passed: Vec<(Moment, Option<NodeId>)>,
+    /// The number of messages, and the most frequent ones in words if they were many.
+    #[doc(hidden)]
+    pub traffic: (u64, String),
     now_ns: u64,
     record: u64,
 }
@@ -215,7 +222,7 @@ impl Findings {
         (self.now_ns, self.record) = (now_ns, record);
     }
 
-    /// Names the records that the violation found next is about, so that its story shows them.
+    /// Names the records that the violation or broken premise found next is about, so that its story shows them.
     ///
     /// ```
     /// # use sim_runtime::{event::Event, verdict::Findings};
@@ -332,15 +339,31 @@ impl Findings {
     }
 
     /// A rule was broken; whether harm follows is for others to see. Faults can aim at this moment:
-    /// [`PREMISE_BROKEN`](crate::probe::PREMISE_BROKEN).
+    /// [`PREMISE_BROKEN`].
     pub fn premise(&mut self, property: &'static str, evidence: impl FnOnce() -> String) {
-        self.has_new_premise = true;
+        let records = std::mem::take(&mut self.named);
+        if !self.passed.contains(&(PREMISE_BROKEN, None)) {
+            self.passed.push((PREMISE_BROKEN, None));
+        }
         let count = self.premise.entry(property).or_default();
         *count += 1;
         if *count == 1 {
             self.premise_evidence.insert(property, evidence());
             self.premise_noticed.insert(property, (self.now_ns, self.record));
+            self.premise_records.insert(property, records);
         }
+    }
+
+    /// `node` has passed a point at which faults can aim.
+    #[doc(hidden)]
+    pub fn pass(&mut self, moment: Moment, node: NodeId) {
+        self.passed.push((moment, Some(node)));
+    }
+
+    /// The records that show the first breach of a premise.
+    #[doc(hidden)]
+    pub fn premise_records(&self, property: &'static str) -> &[u64] {
+        self.premise_records.get(&property).map_or(&[], Vec::as_slice)
     }
 
     /// The broken premises, each with the virtual time at which it was first noticed.
@@ -357,6 +380,7 @@ impl Findings {
         for ((time_ns, record), property) in broken {
             self.at(time_ns, record);
             let evidence = self.premise_evidence.get(property).cloned().unwrap_or_default();
+            self.named = self.premise_records(property).to_vec();
             self.violation(property, "a premise is broken", evidence);
         }
     }

@@ -100,7 +100,7 @@ pub(crate) fn wake(waker: Waker) {
 impl Core {
     /// Notes that the current task waits for `reason`. `waker` ends the wait; it may belong to one of several futures of the
     /// task.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn note_wait(&self, waker: &Waker, reason: &'static str) {
         let Some(id) = self.current.get().task else { return };
         let is_nested = {
@@ -108,7 +108,15 @@ impl Core {
             task.waiting = reason;
             !task.waker.will_wake(waker)
         };
-        if is_nested {
+        if is_nested || self.observer.is_some() {
+            self.note_unusual_wait(is_nested.then_some(id), waker, reason);
+        }
+    }
+
+    #[cold]
+    fn note_unusual_wait(&self, nested_in: Option<u32>, waker: &Waker, reason: &'static str) {
+        self.observed(|observer| observer.on_wait(reason));
+        if let Some(id) = nested_in {
             self.nested_waits.note(id, waker, reason);
         }
     }

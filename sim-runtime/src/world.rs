@@ -39,6 +39,7 @@ use crate::status::Status;
 use crate::subscriptions::Subscriptions;
 use crate::task::WorldNumber;
 use crate::trace::Trace;
+use crate::trace::{RARE, USUAL};
 use crate::verdict::Findings;
 use crate::wait_reasons::NestedWaits;
 
@@ -139,6 +140,8 @@ impl Core {
 pub struct World {
     pub(crate) handle: Handle,
     pub(crate) invariants: Vec<Box<dyn Invariant>>,
+    /// So many at the end of that list are asked only about their own records.
+    pub(crate) rare_invariants: usize,
     pub(crate) inspector: Option<crate::executor::Inspector>,
     pub(crate) steps: u64,
     /// How many steps had been taken when time last moved.
@@ -209,6 +212,7 @@ impl World {
         Self {
             handle: Handle { core: Rc::new(core) },
             invariants: Vec::new(),
+            rare_invariants: 0,
             inspector: None,
             steps: 0,
             window_began: 0,
@@ -231,8 +235,16 @@ impl World {
 
     /// The same for an observer of the harness, which may look for records in vain.
     pub fn attach(&mut self, observer: impl Invariant + 'static) {
-        self.handle.core.trace.borrow_mut().look_at(|kind| observer.concerns(kind));
+        self.handle.core.trace.borrow_mut().look_at(USUAL, |kind| observer.concerns(kind));
+        self.invariants.insert(self.invariants.len() - self.rare_invariants, Box::new(observer));
+    }
+
+    /// [`World::attach`] for one that is called only with records that concern it, and not at the end. This saves 1.5 % of a seed of the Raft.
+    #[doc(hidden)]
+    pub fn watch_rare(&mut self, observer: impl Invariant + 'static) {
+        self.handle.core.trace.borrow_mut().look_at(RARE, |kind| observer.concerns(kind));
         self.invariants.push(Box::new(observer));
+        self.rare_invariants += 1;
     }
 
     /// Uses a scheduler of the caller's own instead of the one in the options.

@@ -26,11 +26,18 @@ pub(super) struct Measured<S> {
     store: S,
     new: fn() -> S,
     written: Rc<Written>,
+    /// Without snapshots, nothing is measured.
+    is_saved: bool,
 }
 
 impl<S: Store> Measured<S> {
     pub(super) fn new(me: &Node, new: fn() -> S) -> Self {
-        Self { store: new(), new, written: me.shared() }
+        Self {
+            store: new(),
+            new,
+            written: me.shared(),
+            is_saved: me.parameters().raft.snapshot_interval.is_some(),
+        }
     }
 
     /// A new store with the contents that clients can read.
@@ -55,8 +62,10 @@ impl<S: Store> Measured<S> {
 
 impl<S: Store> Store for Measured<S> {
     fn execute(&mut self, origin: Origin, op: &Op) -> OpReply {
-        self.written.keys.borrow_mut().insert(op.key());
-        self.written.is_due.set(self.written.is_due.get() || matches!(op, Op::Delete { .. }));
+        if self.is_saved {
+            self.written.keys.borrow_mut().insert(op.key());
+            self.written.is_due.set(self.written.is_due.get() || matches!(op, Op::Delete { .. }));
+        }
         self.store.execute(origin, op)
     }
 

@@ -206,7 +206,11 @@ impl Raft {
             .custom_fault(CustomFault::old_datagrams().weight(0))
             .custom_fault(settings::definition())
             .observe(judge)
-            .progress(progress::obligations)
+            .progress(if self.profile == Profile::Swarm {
+                progress::watched_obligations
+            } else {
+                progress::obligations
+            })
             .at_phase(report_phase)
             .settling(|run| run.shared::<ReplicationLag>().total(&run.processes()))
             .quorum(|run, living| run.shared::<ReplicationLag>().is_core(living))
@@ -301,7 +305,7 @@ fn judge(run: &Run<Parameters>, world: &mut World) {
         judging.cut_off = Some((*one, *other));
     }
     judging.leaders_stay = run.config().settle_ms > 0;
-    let mut judge = Judge::new(judging);
+    let mut judge = Judge::new(judging).repeating_decisions(run.parameters().raft.clone());
     let Parameters { raft, operator, .. } = run.parameters();
     if raft.pre_vote || raft.protect_leader || operator.is_some() {
         judge = judge.comparing_beliefs(Duration::from_millis(raft.election_timeout_min_ms));
@@ -310,7 +314,6 @@ fn judge(run: &Run<Parameters>, world: &mut World) {
         judge = judge.sessions_last(least);
     }
     Model::install(run, world, judge.with(ClusterStats::new(run.shared(), lasting.is_some())));
-    world.watch(renames::Renames(run.clone()));
 }
 
 /// Whether data that was durable may be damaged or gone.

@@ -10,7 +10,7 @@ use raft_async::trace::{
     AppendReplySent, AppendSent, Became, CommitAdvanced, LogTruncated, Recovered, RoleKind, SnapshotReceived,
     SnapshotStored, WriteRefused,
 };
-use sim_io::records::{DirSynced, FsyncDone};
+use sim_io::records::{DirSynced, FsyncDone, NameChanged};
 use sim_io::simulation::Run;
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::trace::{Kind, Payload, Record};
@@ -19,6 +19,7 @@ use sim_runtime::{NodeId, World};
 
 use super::Parameters;
 use super::cluster_stats::ClusterStats;
+use super::renames::Renames;
 
 /// A shared value of a run.
 #[derive(Default)]
@@ -58,7 +59,7 @@ impl Model {
         let model = run.shared::<Self>();
         assert!(model.judge.set(RefCell::new(judge)).is_ok(), "a run has one judge");
         model.activities.replace(vec![Activity::default(); usize::from(run.config().processes) + 1]);
-        world.watch(SharedJudge(model));
+        world.watch(SharedJudge(model, Renames(run.clone())));
     }
 
     pub(super) fn cluster(&self) -> Ref<'_, Cluster> {
@@ -78,12 +79,15 @@ impl Model {
         self.judge.get().expect("it is installed before the run")
     }
 
-    fn note_activities(&self, records: &[Record]) {
-        let mut activities = self.activities.borrow_mut();
+    /// Returns the server that has changed a name after a restart, if one has.
+    fn note_activities(&self, records: &[Record]) -> Option<NodeId> {
+        let (mut activities, mut renames) = (self.activities.borrow_mut(), None);
         for record in records {
             let kind = record.kind;
             if kind == FsyncDone::KIND || kind == DirSynced::KIND || kind == SnapshotReceived::KIND {
                 activities[record.node.index()].steps += 1;
+            } else if kind == NameChanged::KIND {
+                renames = Some(record.node).filter(|_| record.incarnation > 1);
             } else if kind == WriteRefused::KIND {
                 activities[record.node.index()].writes_refused += 1;
             } else if kind == Recovered::KIND || kind == LogTruncated::KIND {
@@ -106,10 +110,11 @@ impl Model {
                 }
             }
         }
+        renames
     }
 }
 
-struct SharedJudge(Rc<Model>);
+struct SharedJudge(Rc<Model>, Renames);
 
 impl Invariant for SharedJudge {
     fn name(&self) -> &'static str {
@@ -122,7 +127,11 @@ impl Invariant for SharedJudge {
 
     fn observe(&mut self, view: &View<'_>, found: &mut Findings) {
         self.0.judge().borrow_mut().observe(view, found);
-        self.0.note_activities(view.fresh());
+        if let Some(node) = self.0.note_activities(view.fresh())
+            && self.0.cluster().servers().iter().any(|server| server.node() == node && server.recovering())
+        {
+            self.1.check(node, &view.device(), found);
+        }
     }
 
     fn finish(&mut self, view: &View<'_>, found: &mut Findings) {

@@ -63,6 +63,7 @@ pub(super) async fn run(me: Node, parameters: OperatorParameters) {
     let (world, interruption) = (Handle::current(), me.shared::<Interruption>());
     for ordinal in 1_u64.. {
         race(sleep(pause), interruption.0.notified()).await;
+        sim_io::nemesis::quiet().resumed().await;
         if me.phase() != Phase::Faults {
             break;
         }

@@ -29,7 +29,7 @@ use super::model::Model;
 use super::parameters::{self, Config, Parameters};
 use super::session_table::SessionTimes;
 
-/// A refused write is remembered for so many calls, because some clients write rarely.
+/// A refused write is remembered for so many samples, because some clients write rarely.
 const SAMPLES: usize = 4;
 
 /// How long sound servers may go without progress: several times the longest wait of the protocol, the links and the disks.
@@ -48,6 +48,12 @@ pub(super) fn patience(config: &Config) -> Duration {
     };
     let applier_ms = raft.apply_delay_us.div_ceil(1_000);
     Duration::from_millis(protocol_ms + delays_ms + disk_ms + held_ms + streams_ms + applier_ms)
+}
+
+/// [`obligations`] that suspend the faults when they lag. A lost message is sent again well within a timeout.
+pub(super) fn watched_obligations(run: &Run<Parameters>, health: &Health) -> Vec<Obligation> {
+    let time = Duration::from_millis(run.config().timeout_ms);
+    obligations(run, health).into_iter().map(|owed| owed.suspicious_after(time)).collect()
 }
 
 pub(super) fn obligations(run: &Run<Parameters>, health: &Health) -> Vec<Obligation> {
@@ -70,7 +76,7 @@ pub(super) fn obligations(run: &Run<Parameters>, health: &Health) -> Vec<Obligat
         if history.had_quorum {
             all.extend(leadership.ending_sessions(run, &history));
             all.extend(leadership.committing(&history.part));
-            all.extend(leadership.accepting(&mut history));
+            all.extend(leadership.accepting(run, &mut history));
         }
         if is_steady {
             histories.0.borrow_mut().push(history);
@@ -90,13 +96,14 @@ struct History {
     part: Vec<NodeId>,
     /// A part that was a quorum must stay one: a change of the members needs the answers of its new quorum.
     had_quorum: bool,
-    /// The length of the leader's log and the number of writes that it had refused, at the latest calls.
+    /// The length of the leader's log and the number of writes that it had refused, every two timeouts.
     samples: VecDeque<(u64, u64)>,
+    next_sample_ns: u64,
 }
 
 impl History {
     fn new(leader: &Replica, part: Vec<NodeId>) -> Self {
-        Self { term: leader.hard.term, part, had_quorum: false, samples: VecDeque::new() }
+        Self { term: leader.hard.term, part, had_quorum: false, samples: VecDeque::new(), next_sample_ns: 0 }
     }
 
     fn is_of_same_part(&self, other: &Self) -> bool {
@@ -204,14 +211,18 @@ impl Leadership<'_> {
         })
     }
 
-    fn accepting(&self, history: &mut History) -> Option<Obligation> {
+    fn accepting(&self, run: &Run<Parameters>, history: &mut History) -> Option<Obligation> {
         let (last, refused) =
             (self.leader.last_index(), self.model.activity(self.leader.node()).writes_refused);
         let (oldest, latest) = (history.samples.front().copied(), history.samples.back().copied());
-        if history.samples.len() == SAMPLES {
-            history.samples.pop_front();
+        let now_ns = Handle::current().now_ns();
+        if now_ns >= history.next_sample_ns {
+            history.next_sample_ns = now_ns + 2 * run.config().timeout_ms * 1_000_000;
+            if history.samples.len() == SAMPLES {
+                history.samples.pop_front();
+            }
+            history.samples.push_back((last, refused));
         }
-        history.samples.push_back((last, refused));
         let ((_, refused_then), (recent, _)) = (oldest?, latest?);
         // A handover to a follower with a backlog can fail again and again.
         let mut followers = self.followers().filter(|server| history.part.contains(&server.node()));

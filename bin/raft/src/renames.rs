@@ -8,20 +8,17 @@
 use raft_async::Planted;
 use raft_async::disk::image;
 use sim_io::fs::Disks;
-use sim_io::records::NameChanged;
 use sim_io::simulation::Run;
 use sim_runtime::NodeId;
-use sim_runtime::invariant::{Invariant, View};
-use sim_runtime::trace::{Kind, Payload};
 use sim_runtime::verdict::Findings;
 
-use super::model::Model;
 use super::{Parameters, loses_data};
 
 pub(super) struct Renames(pub(super) Run<Parameters>);
 
 impl Renames {
-    fn check(&self, node: NodeId, disks: &Disks, found: &mut Findings) {
+    #[cold]
+    pub(super) fn check(&self, node: NodeId, disks: &Disks, found: &mut Findings) {
         let config = self.0.config();
         if config.disk.journalled
             || config.disk.lying_fsync
@@ -42,28 +39,6 @@ impl Renames {
                         format!("the disk of {node}, if only the name {} is kept: {corrupt}", to.display());
                     found.violation("fidelity", "a power loss could leave a disk that is corrupt", evidence);
                 }
-            }
-        }
-    }
-}
-
-impl Invariant for Renames {
-    fn name(&self) -> &'static str {
-        "renames"
-    }
-
-    fn concerns(&self, kind: Kind) -> bool {
-        kind == NameChanged::KIND
-    }
-
-    fn observe(&mut self, view: &View<'_>, found: &mut Findings) {
-        let model = self.0.shared::<Model>();
-        let cluster = model.cluster();
-        for record in
-            view.fresh().iter().filter(|record| record.kind == NameChanged::KIND && record.incarnation > 1)
-        {
-            if cluster.place(record.node).is_some_and(|at| cluster.server(at).recovering()) {
-                self.check(record.node, &view.device(), found);
             }
         }
     }

@@ -3,6 +3,7 @@
 //! | seeds | faults |
 //! |---|---|
 //! | over UDP | a candidate or a leader gets copies of old datagrams |
+//! | with snapshots | the receiver of one restarts while its leader stays, or both get old datagrams |
 //! | with leases | a leader loses the other servers and keeps its clients |
 //! | with an operator | a server that breaks a premise is made the leader, or loses its leader and campaigns |
 //!
@@ -12,7 +13,7 @@ use std::time::Duration;
 
 use raft_async::{Transport, moments};
 use sim_io::FaultName;
-use sim_io::nemesis::faults::{CutLink, Pause, SlowLinks};
+use sim_io::nemesis::faults::{CutLink, Kill, Pause, PowerOff, SlowLinks};
 use sim_io::nemesis::{Fault, Links, PlannedCustomFault, PlannedFault, Target, When};
 use sim_io::simulation::Draws;
 use sim_runtime::probe::PREMISE_BROKEN;
@@ -20,6 +21,8 @@ use sim_runtime::rng::Stream;
 
 use super::pursuit::Pursuit;
 use super::{RaftTimeline, calm, idle_connections, lost_files, operator, settings};
+
+const OLD_DATAGRAMS: FaultName = FaultName::new("old datagrams");
 
 pub(super) fn draw(draws: &Draws, timeline: &mut RaftTimeline) {
     calm::draw_faults(draws, timeline);
@@ -36,12 +39,46 @@ pub(super) fn draw(draws: &Draws, timeline: &mut RaftTimeline) {
         repeat_old_datagrams(&mut draws.stream("old datagrams"), timeline);
     }
     settings::draw(draws, timeline);
+    if timeline.config.parameters.raft.snapshot_interval.is_some() && disturbs_transfers(draws) {
+        disturb_transfers(&mut draws.stream("transfers"), has_datagrams, timeline);
+    }
+}
+
+pub(super) fn disturbs_transfers(draws: &Draws) -> bool {
+    !calm::is_drawn(draws) && draws.chance("disturbs transfers", 500_000)
+}
+
+/// Other faults mostly strike leaders, and a new leader begins its transfers anew.
+fn disturb_transfers(stream: &mut Stream, has_datagrams: bool, timeline: &mut RaftTimeline) {
+    let (timeout_us, sync_us) = (timeline.config.timeout_ms * 1_000, timeline.config.disk.fsync_max_us);
+    for _ in 0..6 {
+        let after_ns = stream.below(timeline.plan.heal_at_ns.max(1));
+        let after = |delay_us| When::Point { name: moments::SNAPSHOT_RECEIVED, after_ns, delay_us };
+        let (delay_us, lasts_us) = (stream.below(4 * sync_us + 1), stream.range(1, timeout_us / 2));
+        if stream.chance(600_000) {
+            let what = if stream.chance(500_000) {
+                Kill { target: Target::Hit }.into()
+            } else {
+                PowerOff { target: Target::Hit }.into()
+            };
+            PlannedFault { id: 0, when: after(delay_us), what, lasts_us }.add_to(timeline);
+        }
+        if has_datagrams {
+            PlannedCustomFault::new(
+                OLD_DATAGRAMS,
+                after(delay_us + lasts_us + stream.below(timeout_us)),
+                Target::AllServers,
+                Duration::from_millis(1),
+            )
+            .with("choice", stream.below(1 << 16))
+            .add_to(timeline);
+        }
+    }
 }
 
 /// A server that waits for replies gets those of its earlier elections and leaderships. A leader that believes them does harm only
 /// when it is replaced, so some then lose the other servers.
 fn repeat_old_datagrams(stream: &mut Stream, timeline: &mut RaftTimeline) {
-    const NAME: FaultName = FaultName::new("old datagrams");
     let timeout_us = timeline.config.parameters.raft.election_timeout_max_ms * 1_000;
     for _ in 0..8 {
         let after_ns = stream.below(timeline.plan.heal_at_ns.max(1));
@@ -52,7 +89,7 @@ fn repeat_old_datagrams(stream: &mut Stream, timeline: &mut RaftTimeline) {
         } else {
             (after_commit(0), stream.chance(500_000))
         };
-        PlannedCustomFault::new(NAME, when, Target::Hit, Duration::from_millis(1))
+        PlannedCustomFault::new(OLD_DATAGRAMS, when, Target::Hit, Duration::from_millis(1))
             .with("choice", stream.below(1 << 16))
             .add_to(timeline);
         if parts_leader {

@@ -252,7 +252,11 @@ fn server(draws: &Draws, config: &Config, members_change: bool) -> ServerConfig 
         session_timeout_ms: draws
             .chance("sessions end", 300_000)
             .then(|| draws.doubling("session timeout", 2 * min_ms, 32 * min_ms)),
-        snapshot_chunk_bytes: draws.doubling("snapshot chunk", 64, 16 * 1024) as usize,
+        snapshot_chunk_bytes: if strikes::disturbs_transfers(draws) {
+            64
+        } else {
+            draws.doubling("snapshot chunk", 64, 16 * 1024) as usize
+        },
         apply_delay_us: if applies_late {
             draws.doubling("apply delay", 100, 16_000).min(min_ms * 250)
         } else {

@@ -51,14 +51,21 @@ pub(crate) struct ExampleFlags<E: Example> {
 /// A flag of every protocol.
 #[derive(Args, Copy, Clone, Debug)]
 pub(crate) struct Premises {
-    /// A run that breaks a protocol rule fails, also if no harm follows.
+    /// A run that breaks a protocol rule fails, also if no harm follows; the default for Raft.
     #[arg(long)]
     strict_premises: bool,
+    /// Only harm fails a run, and broken protocol rules are counted; the default for Paxos and HotStuff.
+    #[arg(long, conflicts_with = "strict_premises")]
+    lenient_premises: bool,
 }
 
 impl Premises {
     pub(crate) fn apply<P: sim_io::simulation::Parameters>(self, simulation: Simulation<P>) -> Simulation<P> {
-        if self.strict_premises { simulation.strict_premises() } else { simulation }
+        match self {
+            Self { strict_premises: true, .. } => simulation.strict_premises(),
+            Self { lenient_premises: true, .. } => simulation.lenient_premises(),
+            _ => simulation,
+        }
     }
 }
 

@@ -26,7 +26,7 @@ fn a_campaign_ends_with_its_verdict() {
     assert!(text.contains("\ndigest ") && text.contains("(seeds 1 to 20)"), "{text}");
     let failed = bin(&["campaign", "--profile", "reference", "--seeds", "20", "--mutant", "canary"]);
     let text = stdout(&failed);
-    let verdict = "20 of 20 runs failed: 1 kind";
+    let verdict = "20 of 20 runs failed: 1 kind; 3 protocol rules broken in at least 20 runs";
     assert_eq!((failed.status.code(), text.lines().last()), (Some(1), Some(verdict)), "{text}");
     assert_eq!(text.matches("reproduce: ").count(), 1, "the first of each kind: {text}");
     assert!(
@@ -39,9 +39,10 @@ fn a_campaign_ends_with_its_verdict() {
 #[test]
 fn a_campaign_is_summarised_for_a_pull_request() {
     let file = folder("summary").join("summary.md");
-    for (mutant, verdict) in
-        [("canary", "3 of 3 runs failed: 1 kind"), ("control_late_reply", "no failure in 3 runs")]
-    {
+    for (mutant, verdict) in [
+        ("canary", "3 of 3 runs failed: 1 kind; 3 protocol rules broken in at least 3 runs"),
+        ("control_late_reply", "no failure in 3 runs"),
+    ] {
         bin(&["campaign", "--seeds", "3", "--mutant", mutant, "--summary", text(&file)]);
         let summary = fs::read_to_string(&file).expect("written");
         assert!(summary.starts_with(&format!("### raft: {verdict}\n")), "{summary}");

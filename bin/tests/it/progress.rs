@@ -8,23 +8,41 @@ use sim_io::net::{Net, NetConfig, TcpConfig, TcpListener, TcpStream, addr_of};
 use sim_io::simulation::Obligation;
 use sim_io::{NodeId, Phase, Scenario, Simulation};
 use sim_runtime::Handle;
+use sim_runtime::verdict::RunReport;
 
 /// Whether nodes 1 and 2 fail an obligation of one second in 1.8 s, with a short fault in the middle.
 fn fails(mark: fn() -> u64, fault: Option<Fault>) -> bool {
+    run(mark, fault, Duration::MAX).findings.failures.iter().any(|failure| failure.shape == "it stalls")
+}
+
+fn run(mark: fn() -> u64, fault: Option<Fault>, suspicious: Duration) -> RunReport {
     let simulation = Simulation::new("stalled")
         .processes(3, |_| std::future::pending::<()>())
         .workloads(1, async |me| me.until(Phase::Recovery).await)
         .duration(Duration::from_millis(1_800))
         .progress(move |_, _| {
-            vec![Obligation::new("it stalls", &[NodeId(1), NodeId(2)], mark(), Duration::from_secs(1))]
+            vec![
+                Obligation::new("it stalls", &[NodeId(1), NodeId(2)], mark(), Duration::from_secs(1))
+                    .suspicious_after(suspicious),
+            ]
         });
     let mut timeline = simulation.timeline(1);
     if let Some(what) = fault {
         PlannedFault { id: 0, when: When::At { at_ns: 900_000_000 }, what, lasts_us: 1_000 }
             .add_to(&mut timeline);
     }
-    let report = simulation.run_observed(&timeline, |_| {});
-    report.findings.failures.iter().any(|failure| failure.shape == "it stalls")
+    simulation.run_observed(&timeline, |_| {})
+}
+
+#[test]
+fn no_fault_strikes_while_a_lag_is_suspicious() {
+    let outcome = |mark| {
+        let pause = Pause { target: Target::Nodes(vec![NodeId(2)]) };
+        let report = run(mark, Some(pause.into()), Duration::from_millis(200));
+        (report.findings.category().is_failure(), report.coverage.get("faults left out while a node lagged"))
+    };
+    assert_eq!(outcome(|| 0), (true, 1));
+    assert_eq!(outcome(|| Handle::current().now_ns().max(700_000_000)), (false, 0));
 }
 
 #[test]
@@ -71,7 +89,7 @@ fn a_full_backlog_is_an_excuse_only_if_its_handshakes_are_unfinished() {
 
 #[cfg(feature = "mutants")]
 #[test]
-fn the_last_line_names_broken_premises_and_an_option_makes_them_failures() {
+fn the_last_line_names_broken_premises_which_fail_a_run_by_default() {
     use crate::common::{bin, stdout};
 
     let campaign = |option: &str| {
@@ -80,12 +98,13 @@ fn the_last_line_names_broken_premises_and_an_option_makes_them_failures() {
         let output = bin(&line.split(' ').chain(option.split_whitespace()).collect::<Vec<_>>());
         (output.status.code(), stdout(&output))
     };
-    let (status, text) = campaign("");
+    let (status, text) = campaign("--lenient-premises");
     let last = text.lines().last().unwrap_or_default();
     assert!(
         status == Some(0) && last.starts_with("no failure in 1 run; ") && last.contains(" broken in "),
         "{text}"
     );
+    assert_eq!(campaign("").0, Some(1));
     let (status, text) = campaign("--strict-premises");
     assert!(status == Some(1) && text.contains("replay 1 ") && text.contains("--strict-premises"), "{text}");
 }

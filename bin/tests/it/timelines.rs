@@ -39,7 +39,7 @@ fn a_failure_shrinks_to_a_small_file_that_fails_alike() {
     let folder = folder("shrink");
     let (file, again) = (folder.join("small.json"), folder.join("smaller.json"));
     let (file, again) = (text(&file), text(&again));
-    let flags = ["--profile", "reference", "--mutant", "double_vote"];
+    let flags = ["--profile", "reference", "--mutant", "double_vote", "--lenient-premises"];
     let shrunk = bin(&[&["shrink", &failing_seed(&flags), "--out", file][..], &flags].concat());
     assert_eq!(shrunk.status.code(), Some(1), "{shrunk:?}");
     assert!(stdout(&shrunk).contains("election safety"), "{}", stdout(&shrunk));
@@ -79,7 +79,7 @@ fn what_passes_is_not_shrunk() {
 #[test]
 fn a_file_is_compared_with_what_it_says() {
     let file = folder("compare").join("small.json");
-    let flags = ["--profile", "reference", "--mutant", "double_vote"];
+    let flags = ["--profile", "reference", "--mutant", "double_vote", "--lenient-premises"];
     let shrunk = bin(&[&["shrink", &failing_seed(&flags), "--out", text(&file)][..], &flags].concat());
     assert_eq!(shrunk.status.code(), Some(1), "{shrunk:?}");
     let value = read(&file);
@@ -202,7 +202,7 @@ fn a_campaign_groups_its_failures_and_shrinks_one_of_each_kind() {
     assert_eq!(output.status.code(), Some(1), "{text}");
     assert!(
         text.contains("seed 1 (and 2 more): invariant: election safety: ")
-            && text.ends_with("\n3 of 3 runs failed: 1 kind\n"),
+            && text.ends_with("\n3 of 3 runs failed: 1 kind; 3 protocol rules broken in at least 3 runs\n"),
         "{text}"
     );
     let lines: Vec<&str> = text.lines().filter(|line| line.contains("-shrunk.json")).collect();

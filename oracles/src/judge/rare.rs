@@ -1,6 +1,6 @@
 //! Events that are rare in a run: restarts, elections, snapshots, and those that do not come from servers.
 
-use raft_async::trace::{Became, RoleKind, VoteReplySent, VoteRequestSent};
+use raft_async::trace::{Became, HardStateWritten, RoleKind, VoteReplySent, VoteRequestSent};
 use sim_io::records::NameChanged;
 use sim_runtime::trace::{NodeDown, Record};
 
@@ -48,6 +48,15 @@ impl Checkers {
             }
             Event::Became => {
                 let became: Became = decode(record);
+                match (&mut self.guards, became.role) {
+                    (Some(guards), RoleKind::Candidate) => {
+                        guards.campaigns(&self.cluster, at, became.term, report.record())
+                    }
+                    (Some(guards), RoleKind::Leader) => {
+                        guards.elected(&self.cluster, at, became.term, report)
+                    }
+                    _ => {}
+                }
                 self.cluster.server_mut(at).became(&became);
                 self.liveness.leadership_changed(&self.cluster, record.time_ns);
                 if became.role == RoleKind::Leader {
@@ -59,12 +68,17 @@ impl Checkers {
                 }
             }
             Event::HardStateWritten => {
-                self.cluster.server_mut(at).hard_state_written(&decode(record));
+                let written @ HardStateWritten { term, vote, .. } = decode(record);
+                if let Some(guards) = self.guards.as_mut().filter(|_| !self.cluster.server(at).recovering()) {
+                    guards.votes(&self.cluster, at, HardState { term, vote }, report);
+                }
+                self.cluster.server_mut(at).hard_state_written(&written);
                 self.liveness.leadership_changed(&self.cluster, record.time_ns);
             }
             Event::LogTruncated => {
                 let cut = decode(record);
                 leader_append_only::truncates(&self.cluster, at, &cut, report);
+                self.guards.iter().for_each(|guards| guards.truncates(&self.cluster, at, cut.from, report));
                 self.cluster.server_mut(at).truncated(&cut);
             }
             Event::Recovered => {

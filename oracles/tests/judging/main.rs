@@ -9,6 +9,8 @@ mod scenes;
 mod safety;
 mod state;
 mod clients;
+mod decisions;
+mod facts;
 mod disks;
 mod snapshots;
 mod premises;

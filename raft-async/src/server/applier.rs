@@ -9,6 +9,7 @@
 //!
 //! Invariant: a client is told `done` only for the entry that carries its command, found by index *and* term.
 
+use crate::inputs::ReadConfirmed;
 use crate::mutant::Mutant;
 use crate::server::node::Node;
 use crate::server::reads::Read;
@@ -100,6 +101,7 @@ impl PendingReplies {
 
     /// A confirmed read is answered as soon as the state machine has reached its index.
     pub(crate) fn when_applied(&self, node: &Node, term: Term, index: Index, read: Read) {
+        node.world.emit(ReadConfirmed { index: index.0, arrived_ns: read.arrived_ns, commit: read.commit.0 });
         if index <= self.applied() || node.planted().has(Mutant::ReadBeforeApply) {
             read.answer(node, term, index);
         } else {

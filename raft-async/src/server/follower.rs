@@ -14,6 +14,7 @@
 
 use crate::disk::hard_state::HardState;
 use crate::halt::Halt;
+use crate::inputs::TimerReset;
 use crate::mutant::Mutant;
 use crate::network::Inbox;
 use crate::rules;
@@ -86,6 +87,7 @@ pub(crate) async fn follow(node: &Rc<Node>, inbox: &mut Inbox, is_candidate: boo
         };
         match heard {
             Ok(Heard::Authority) => {
+                node.world.emit(TimerReset {});
                 timer.reset();
                 pre_votes.forget();
             }

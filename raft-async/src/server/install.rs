@@ -50,6 +50,7 @@ impl Incoming {
         if chunk.offset as usize == self.bytes.len() {
             self.bytes.extend_from_slice(chunk.bytes);
             node.world.emit(SnapshotReceived { index: self.id.last.index.0, len: self.bytes.len() as u64 });
+            probe::point(moments::SNAPSHOT_RECEIVED);
         }
     }
 }

@@ -17,6 +17,7 @@ mod sessions;
 
 use crate::disk::hard_state::HardState;
 use crate::halt::Halt;
+use crate::inputs;
 use crate::membership::{Configuration, Members};
 use crate::moments;
 use crate::mutant::Mutant;
@@ -54,6 +55,8 @@ pub(crate) struct Leadership {
     pub(crate) followers: RefCell<Vec<Follower>>,
     /// The latest round of heartbeats.
     pub(crate) round: Cell<u64>,
+    /// The latest round that the trace has.
+    pub(crate) reported_round: Cell<u64>,
 }
 
 /// Replication state of one follower.
@@ -143,6 +146,7 @@ impl<'a> Leader<'a> {
             term: Cell::new(node.term()),
             followers: RefCell::new(followers),
             round: Cell::new(0),
+            reported_round: Cell::new(0),
         });
         node.leadership.replace(Rc::downgrade(&leadership));
         let first_entry = node.log.append(Entry { term: node.term(), command: Command::Noop });
@@ -234,7 +238,12 @@ impl<'a> Leader<'a> {
     fn receive_request(&mut self, request: ClientRequest, client: SocketAddr) {
         let ClientRequest { session, sequence, ack_below, op } = request;
         if op.is_read() {
-            self.receive_read(Read { request, client });
+            self.receive_read(Read {
+                request,
+                client,
+                arrived_ns: inputs::clock_ns(),
+                commit: self.node.commit(),
+            });
             return;
         }
         if self.handover.as_ref().is_some_and(Handover::refuses_writes) {

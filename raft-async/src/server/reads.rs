@@ -25,6 +25,9 @@ use std::net::SocketAddr;
 pub(crate) struct Read {
     pub(crate) request: ClientRequest,
     pub(crate) client: SocketAddr,
+    /// The clock and the commit index at its arrival, for the trace.
+    pub(crate) arrived_ns: u64,
+    pub(crate) commit: Index,
 }
 
 impl Read {

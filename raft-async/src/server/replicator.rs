@@ -7,6 +7,7 @@
 //!
 //! Not here: which entries may be sent (`progress.rs`), acknowledgements (`leader.rs`).
 
+use crate::inputs::RoundSent;
 use crate::moments;
 use crate::mutant::Mutant;
 use crate::server::lazy_timer::LazyTimer;
@@ -216,6 +217,9 @@ impl Sending<'_> {
             round: self.leadership.round.get(),
             entries: Entries::NONE,
         };
+        if self.leadership.reported_round.replace(head.round) != head.round {
+            node.world.emit(RoundSent { round: head.round, at_ns: self.now.since_boot().as_nanos() as u64 });
+        }
         node.world.emit(AppendSent {
             term: head.term.0,
             to: follower.id.0.into(),

@@ -9,7 +9,7 @@
 //! | [`exclusive`] | two nodes are between two events at a time: two holders of a lock |
 //! | [`acknowledged_stays`] | an acknowledged value is missing at the end |
 //! | [`Linearizable`] | no order of the recorded operations explains all answers |
-//! | [`linearizable`] | the same, where clients are processes of their own |
+//! | [`linearizable`] | the same, also where clients are processes of their own |
 //! | [`history()`] | the operations of clients contradict a model of Jepsen: register, set, counter, queue, bank, transactions, jobs, lock, unique ids |
 //! | [`returns_within`] | an operation of a client takes too long after the faults, or never returns |
 //!

@@ -57,15 +57,12 @@ fn json(value: &impl Serialize) -> String {
 
 impl<S: Spec<Input: Serialize, Output: Serialize>> ReportedOperation<S> {
     /// The client begins an operation on the object `key`.
-    ///
-    /// # Panics
-    /// In a client that is not a process of its own: it uses [`Operations`](super::Operations).
     pub fn begin(key: &str, input: &S::Input) -> Self {
         // A static of the simulation's own process would survive the run.
         static NUMBERS: AtomicU64 = AtomicU64::new(1);
-        assert!(Handle::try_current().is_none(), "this client shares memory with the run: use `Operations`");
         // A node can have several processes, such as a workload and its probes.
-        let number = u64::from(std::process::id()) << 32 | NUMBERS.fetch_add(1, Ordering::Relaxed);
+        let in_process = || u64::from(std::process::id()) << 32 | NUMBERS.fetch_add(1, Ordering::Relaxed);
+        let number = Handle::try_current().map_or_else(in_process, |world| world.record_count());
         tracing::info!(operation = number, key, input = json(input), "operation begins");
         Self { number, has_ended: false, spec: PhantomData }
     }

@@ -9,7 +9,7 @@ use sim_runtime::NodeId;
 use super::draws::Draws;
 use super::long_outage::Longest;
 use crate::config::{CoreConfig, CoreTimeline};
-use crate::plan::PlanConfig;
+use crate::plan::{Aim, PlanConfig};
 
 /// The nodes that a custom fault may strike, given the number of processes.
 pub(crate) type Candidates = Arc<dyn Fn(&Draws, u16) -> Vec<NodeId> + Send + Sync>;
@@ -26,6 +26,8 @@ pub(crate) struct Choices {
     pub fewer_processes: Vec<u16>,
     pub has_duration: bool,
     pub has_timeout: bool,
+    /// In addition to those of the configuration.
+    pub aims: Vec<Aim>,
     pub pursuits: Vec<(&'static str, PlanConfig)>,
     pub draw: Option<Draw>,
     pub draw_faults: Option<DrawFaults>,
@@ -51,6 +53,7 @@ impl Default for Choices {
             fewer_processes: Vec::new(),
             has_duration: false,
             has_timeout: false,
+            aims: Vec::new(),
             pursuits: Vec::new(),
             draw: None,
             draw_faults: None,

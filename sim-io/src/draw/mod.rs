@@ -81,6 +81,7 @@ impl Choices {
         candidates: &[Option<Candidates>],
     ) -> Configured {
         let (mut draws, mut config, mut table) = (Draws::new(seed), usual.clone(), table.clone());
+        config.faults.aims.extend(self.aims.iter().filter(|_| !usual.faults.is_none()).cloned());
         let is_swarm = !self.processes.is_empty();
         if is_swarm {
             swarm::draw_pursuit(self, &mut draws, &mut config, &mut table);

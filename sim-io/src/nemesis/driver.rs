@@ -46,7 +46,8 @@ const FIRED: &str = "aimed faults fired";
 const NEVER_FIRED: &str = "aimed faults never fired";
 const OVERDUE: &str = "aimed faults begun at their deadline";
 const IDLE: &str = "faults that found nothing to do";
-sim_runtime::declare_counters!(FaultPlan: FIRED, NEVER_FIRED, OVERDUE, IDLE);
+const SUSPENDED: &str = "faults left out while a node lagged";
+sim_runtime::declare_counters!(FaultPlan: SUSPENDED, FIRED, NEVER_FIRED, OVERDUE, IDLE);
 const LEFT_OUT: Counter<'_> = Counter::Note("a fault was left out (a program had asked for a quiet period)");
 const CLIENTS: &str = "clients killed or paused";
 
@@ -100,8 +101,8 @@ pub(crate) async fn run_full(
     strikes_clients: bool,
     Pacing { aims_within, rounds, ids_of_rounds }: Pacing,
 ) {
-    let ids: OrderedSet<u32> = plan.faults.iter().map(|fault| fault.id).collect();
-    assert_eq!(ids.len(), plan.faults.len(), "each fault of a plan has an id of its own");
+    let places: OrderedMap<u32, usize> = plan.faults.iter().map(|fault| fault.id).zip(0..).collect();
+    assert_eq!(places.len(), plan.faults.len(), "each fault of a plan has an id of its own");
     let world = Handle::current();
     let heal_at_ns = plan.heal_at_ns;
     let nemesis = Rc::new(Nemesis {
@@ -110,6 +111,7 @@ pub(crate) async fn run_full(
         disks: world.device(),
         at_classes: faults_at_classes(&plan),
         plan,
+        places,
         reach: Rc::new(table.reach.clone()),
         table,
         deploy,
@@ -172,6 +174,8 @@ struct Nemesis {
     net: Rc<Net>,
     disks: Rc<Disks>,
     plan: FullPlan,
+    /// The place of each id in the plan.
+    places: OrderedMap<u32, usize>,
     /// The id of a fault that is aimed at a class, and a fault that must fit its moment.
     at_classes: Vec<(u32, MomentFault)>,
     table: Table,
@@ -227,8 +231,8 @@ impl Striker for Nemesis {
         let is_reached = |kind| self.reach.has_call(kind, node, peer);
         !self.is_client(node)
             && !self.is_quiet()
-            && self.fault(id).action.limited_as().is_none_or(is_reached)
             && together.all(|(_, fault)| fault.fits(moment) && is_reached(fault.whole()))
+            && self.fault(id).action.limited_as().is_none_or(is_reached)
     }
 
     fn found(&self, id: u32, moment: MomentAim<'static>, node: NodeId) {
@@ -261,6 +265,7 @@ impl Striker for Nemesis {
             let end = async move {
                 nemesis.deploy.await_exit(&nemesis.world, id).await;
                 sleep(lasts).await;
+                nemesis.quiet.resumed().await;
                 nemesis.end(id);
             };
             self.ending.borrow_mut().push(self.world.spawn_on(Owner::HOST, "fault", id.into(), end));
@@ -319,7 +324,7 @@ impl Nemesis {
     }
 
     fn fault(&self, id: u32) -> &Entry {
-        self.plan.faults.iter().find(|fault| fault.id == id).expect("only faults of the plan are aimed")
+        &self.plan.faults[*self.places.get(&id).expect("only faults of the plan are aimed")]
     }
 
     /// The time and the call of a fault that begins at an automatic moment.
@@ -336,7 +341,7 @@ impl Nemesis {
     }
 
     fn is_quiet(&self) -> bool {
-        self.world.now_ns() < self.quiet.until_ns()
+        self.world.now_ns() < self.quiet.until_ns() || self.quiet.is_suspended()
     }
 
     fn is_client(&self, node: NodeId) -> bool {
@@ -413,6 +418,7 @@ impl Nemesis {
         if self.begin(fault, hit) {
             self.deploy.await_exit(&self.world, fault.id).await;
             sleep(Duration::from_micros(fault.lasts_us)).await;
+            self.quiet.resumed().await;
             self.end(fault.id);
         }
     }
@@ -473,7 +479,7 @@ impl Nemesis {
     /// Applies the fault; false when it found nothing to do.
     fn begin(&self, fault: &Entry, hit: Option<NodeId>) -> bool {
         if self.is_quiet() && disturbs(fault) {
-            self.world.count(LEFT_OUT.interned(), 1);
+            self.world.count(if self.quiet.is_suspended() { SUSPENDED } else { LEFT_OUT.interned() }, 1);
             return false;
         }
         let (id, kind) = (u64::from(fault.id), self.table.kind_of(&fault.action));

@@ -6,7 +6,7 @@
 use std::net::IpAddr;
 
 use sim_ordered::OrderedMap;
-use sim_runtime::NodeId;
+use sim_runtime::{Handle, NodeId};
 
 use crate::fs::DiskDetails;
 use crate::records::FaultDetails;
@@ -20,10 +20,23 @@ pub struct Contents {
     streams: OrderedMap<(u64, NodeId), Vec<u8>>,
     /// By connection: the address that it asked for, if the server had left that.
     pub(crate) former_addresses: OrderedMap<u64, IpAddr>,
+    /// A datagram can wait in a socket for long, so its arrival does not tell what follows from it.
+    pub(crate) reads: Vec<DatagramRead>,
     /// The custom faults of the run. They are here because no other part of a `Tape` can gain a field.
     pub(crate) custom_faults: Vec<FaultDetails>,
     /// The details of its disks, for the same reason.
     pub(crate) disks: DiskDetails,
+}
+
+/// A task has asked its socket for a datagram.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) struct DatagramRead {
+    pub node: NodeId,
+    /// The ordinal of the next record.
+    pub record: u64,
+    pub time_ns: u64,
+    /// `None` if there was none.
+    pub id: Option<u64>,
 }
 
 impl Contents {
@@ -62,6 +75,13 @@ impl Contents {
     #[cold]
     pub(super) fn sent(&mut self, id: u64, bytes: &[u8]) {
         self.datagrams.insert(id, bytes.to_owned());
+    }
+
+    #[cold]
+    pub(super) fn read(&mut self, node: NodeId, id: Option<u64>) {
+        let read =
+            |world: Handle| DatagramRead { node, record: world.record_count(), time_ns: world.now_ns(), id };
+        self.reads.extend(Handle::try_current().map(read));
     }
 
     #[cold]

@@ -35,6 +35,7 @@ use super::moments::{pass_receive, pass_send};
 use super::network_state::{Network, NetworkState, SharedNetwork};
 use super::packet::{COPY, ENVELOPED, FROM_LOOPBACK, Header, MARKS, Packet, Packets, TO_LOOPBACK};
 use super::posix::BufferMemory;
+use super::sample::Sample;
 use super::socket::{OVERHEAD_BYTES, Socket, SocketKey, Sockets, Woken};
 use crate::records::{DatagramDelivered, DatagramSent, Lost};
 
@@ -99,6 +100,10 @@ impl Net {
     /// Keeps a copy of all that is sent from now on, on streams too, for one who tells the run's story.
     pub fn keep_contents(&self) {
         self.network.borrow_mut().net.contents.get_or_insert_default();
+    }
+
+    pub(crate) fn take_sample(&self) -> Sample {
+        std::mem::take(&mut self.network.borrow_mut().net.sample)
     }
 
     /// What was kept since [`Net::keep_contents`]; nothing more is kept.
@@ -261,7 +266,11 @@ impl Net {
     ) -> Poll<io::Result<(T, SocketAddr)>> {
         let Network { net, datagrams: state, .. } = &mut *self.network.borrow_mut();
         let Some(socket) = state.sockets.get(key) else { return Poll::Ready(Err(gone())) };
-        let Some(slot) = socket.queue.take_first() else {
+        let slot = socket.queue.take_first();
+        if let Some(contents) = &mut net.contents {
+            contents.read(socket.owner.node, slot.map(|slot| state.packets.get(slot).header.id));
+        }
+        let Some(slot) = slot else {
             if let Some(waker) = waker {
                 socket.waiting.add(waker);
             }
@@ -321,6 +330,7 @@ impl Datagrams {
         envelope: Option<Envelope>,
     ) -> Option<u32> {
         let is_dropped = envelope.is_some() && net.memory(datagram.from.node).is_exhausted();
+        net.sample.note(datagram.bytes);
         let NetworkState { config, links, contents, moments, .. } = net;
         let OutgoingDatagram { from, from_port, to: Reached { node: to, .. }, to_port, bytes, .. } =
             *datagram;

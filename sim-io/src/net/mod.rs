@@ -12,6 +12,7 @@
 //! | [`device`] | `Net`: sending, arriving, a node's ports |
 //! | `counts` | counters of datagrams |
 //! | [`contents`] | copies of sent bytes, for explanations |
+//! | `sample` | some messages of a run that sends very many |
 //! | `network_state` | what datagrams and streams share: links, configuration, which machines have power |
 //! | `link` | the fate of a message on a link, cuts |
 //! | `packet` | datagrams under way and in receive buffers |
@@ -59,6 +60,7 @@ pub mod udp;
 pub mod device;
 mod moments;
 pub mod contents;
+mod sample;
 pub(crate) mod counts;
 mod network_state;
 mod link;

@@ -16,6 +16,7 @@ use super::contents::Contents;
 use super::device::Datagrams;
 use super::link::{Fate, Links};
 use super::posix::BufferMemory;
+use super::sample::Sample;
 use super::tcp::Streams;
 use crate::moments::Moments;
 use crate::records::Lost;
@@ -45,6 +46,7 @@ pub(super) struct NetworkState {
     pub(super) cuts_made: u64,
     /// What is sent, if somebody wants to know.
     pub(super) contents: Option<Box<Contents>>,
+    pub(super) sample: Sample,
     /// Set while calls are reported as moments.
     pub(super) moments: Option<Rc<Moments>>,
     pub(super) addresses: Addresses,

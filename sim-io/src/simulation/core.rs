@@ -19,6 +19,7 @@ use futures::future::LocalBoxFuture;
 use sim_ordered::OrderedSet;
 use sim_runner::explore::{General, Signature};
 use sim_runner::known::KnownFailures;
+use sim_runtime::verdict::Failure;
 use sim_runtime::{NodeId, World};
 
 use super::custom_fault::Definitions;
@@ -28,7 +29,7 @@ use super::{
 };
 use crate::draw::Choices;
 use crate::nemesis::Pacing;
-use crate::story::{Framing, Reads, Story};
+use crate::story::{Framing, Reads, Story, Tape};
 
 /// A finished run of a [`Core`].
 pub type CoreRecorded = Recorded<AnyParameters>;
@@ -42,6 +43,7 @@ pub(super) type Distance = Arc<dyn Fn(&CoreRun) -> u64 + Send + Sync>;
 pub(super) type Readiness = Arc<dyn Fn(CoreRun) -> LocalBoxFuture<'static, ()> + Send + Sync>;
 pub(super) type Pacer = Arc<dyn Fn(&CoreRun) -> Pacing + Send + Sync>;
 pub(super) type Quorum = Arc<dyn Fn(&CoreRun, &[NodeId]) -> bool + Send + Sync>;
+pub(super) type TellState = fn(&[NodeId], &Tape, &Failure) -> Vec<String>;
 type Observer = Arc<dyn Fn(&CoreRun, &mut World) + Send + Sync>;
 type Check = Arc<dyn Fn(&CoreTimeline) -> Result<(), String> + Send + Sync>;
 type NodeNames = Arc<dyn Fn(&CoreConfig) -> BTreeMap<NodeId, String> + Send + Sync>;
@@ -72,6 +74,7 @@ pub struct Core {
     pub(super) reads: Option<Reads>,
     pub(super) framing: Option<Framing>,
     pub(super) story: Option<ReadStory>,
+    pub(super) tell_state: Option<TellState>,
     pub(super) node_names: Option<NodeNames>,
     pub(super) check: Check,
     pub(super) further_checks: Vec<Check>,
@@ -118,6 +121,7 @@ impl Core {
             reads: None,
             framing: None,
             story: None,
+            tell_state: None,
             node_names: None,
             check: Arc::new(|timeline| check::values(timeline, None)),
             further_checks: Vec::new(),

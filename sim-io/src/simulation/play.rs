@@ -178,7 +178,10 @@ impl Core {
         };
         let planned = plan.clone();
         world.run(async move { director.lead(plan, table, deploy).await });
+        let sample = world.handle().device::<Net>().take_sample();
+        let traffic = (sample.count, self.in_words().frequent(sample.messages.into()));
         let mut report = world.finish();
+        report.findings.traffic = traffic;
         if self.premises_fail {
             report.findings.fail_for_premises();
         }

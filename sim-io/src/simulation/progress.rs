@@ -3,6 +3,7 @@
 //! ```text
 //!   every two timeouts:  Health ──the program's closure──► obligations ──same mark, sound all the time──► failure
 //!   every fault:         obligations of the nodes that it strikes begin again
+//!   a suspicious lag:    no fault begins or ends until the mark changes
 //! ```
 //!
 //! Not here: the progress of workloads after the last fault (`workload_watch.rs`).
@@ -21,6 +22,7 @@ use sim_runtime::verdict::{Category, Findings};
 use sim_runtime::{Handle, NodeId, Owner, World};
 
 use super::{CoreRun, IDLE, MS, PROBING, Parameters, Phase, Run, Simulation};
+use crate::nemesis::quiet;
 use crate::net::Net;
 use crate::plan::FaultKind;
 use crate::records::{FaultBegan, FaultEnded};
@@ -73,13 +75,22 @@ pub struct Obligation {
     nodes: Vec<NodeId>,
     mark: u64,
     within: Duration,
+    suspicious_after: Option<Duration>,
 }
 
 impl Obligation {
     /// `complaint` describes the failure. `mark` is any number that changes when the work advances, such as an offset. It must change
     /// `within` this time, which must allow for the loss and the delays that links and disks have without faults.
     pub fn new(complaint: &'static str, nodes: &[NodeId], mark: u64, within: Duration) -> Self {
-        Self { complaint, nodes: nodes.to_vec(), mark, within }
+        Self { complaint, nodes: nodes.to_vec(), mark, within, suspicious_after: None }
+    }
+
+    /// Once the mark has stayed for this long, the run goes on without its later faults, and the active ones last, until the mark
+    /// changes. Otherwise the next fault often frees a stuck node before its time is up. During the faults, the work is then listed twice
+    /// within this time, and at most four times per timeout.
+    #[must_use]
+    pub fn suspicious_after(self, time: Duration) -> Self {
+        Self { suspicious_after: Some(time), ..self }
     }
 }
 
@@ -160,21 +171,29 @@ fn watch(run: &CoreRun, world: &mut World, obligations: Obligations) {
         changed_ns: Cell::new(0),
     };
     let state = Rc::new(State { health, open: RefCell::default() });
-    world.watch(FaultWatch(state.clone()));
-    drop(world.handle().spawn_on(Owner::HOST, PROGRESS, 0, async move { state.judge(obligations).await }));
+    world.watch_rare(FaultWatch(state.clone()));
+    let judge = async move {
+        state.judge(obligations).await;
+        quiet().set_suspended(false);
+    };
+    drop(world.handle().spawn_on(Owner::HOST, PROGRESS, 0, judge));
 }
 
 impl State {
     async fn judge(&self, obligations: Obligations) {
         let Health { world, run, .. } = &self.health;
         let interval = 2 * Duration::from_millis(run.config().timeout_ms.max(1));
+        let mut during_faults = interval;
         loop {
-            sleep(interval).await;
+            sleep(if run.phase() == Phase::Faults { during_faults } else { interval }).await;
             if run.phase() > Phase::Recovery {
                 return;
             }
             let (now_ns, before) = (world.now_ns(), self.open.take());
             for owed in obligations(run, &self.health) {
+                during_faults = owed
+                    .suspicious_after
+                    .map_or(during_faults, |time| (time / 2).clamp(interval / 8, during_faults));
                 if !self.health.is_sound(&owed.nodes) {
                     continue;
                 }
@@ -189,6 +208,10 @@ impl State {
                 }
                 self.open.borrow_mut().push((owed, since_ns));
             }
+            let lags = |(owed, since_ns): &(Obligation, u64)| {
+                owed.suspicious_after.is_some_and(|time| Duration::from_nanos(now_ns - since_ns) >= time)
+            };
+            quiet().set_suspended(self.open.borrow().iter().any(lags));
         }
     }
 }
@@ -202,7 +225,7 @@ impl Invariant for FaultWatch {
     }
 
     fn concerns(&self, kind: Kind) -> bool {
-        [FaultBegan::KIND, FaultEnded::KIND, NodeUp::KIND, NodeDown::KIND].contains(&kind)
+        matches!(kind, FaultBegan::KIND | FaultEnded::KIND | NodeUp::KIND | NodeDown::KIND)
     }
 
     fn observe(&mut self, view: &View<'_>, _found: &mut Findings) {

@@ -126,7 +126,9 @@ impl<P> Run<P> {
             "`shared` is not available in a node that runs as a process of its own: use `tracing` events"
         );
         let mut values = self.state.values.borrow_mut();
-        if let Some(known) = values.iter().find_map(|value| value.clone().downcast().ok()) {
+        if let Some(known) =
+            values.iter().filter(|value| value.is::<T>()).find_map(|value| value.clone().downcast().ok())
+        {
             return known;
         }
         let value = Rc::<T>::default();

@@ -12,6 +12,7 @@ use sim_runner::isolation::as_repeat;
 use sim_runtime::NodeId;
 use sim_runtime::verdict::{Failure, RunReport};
 
+use super::core::TellState;
 use super::{
     Core, CoreConfig, CoreRecorded, CoreTimeline, Parameters, Recorded, Simulation, SimulationConfig,
     SimulationTimeline, erase_timeline, typed_timeline,
@@ -77,6 +78,14 @@ impl<P: Parameters> Simulation<P> {
             let story = read(&typed);
             (typed.with(timeline, run), story)
         }));
+        self
+    }
+
+    /// Adds lines to the evidence in the usual story of a failure.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn telling_state(mut self, state: TellState) -> Self {
+        self.core.tell_state = Some(state);
         self
     }
 
@@ -180,11 +189,14 @@ impl Core {
             decode_sessions(&mut entries, &recorded.tape);
         }
         note_answers(&mut entries, &recorded.tape, subject);
-        let proof = Proof::of_first(&recorded.report.findings, &entries, &recorded.tape);
+        let mut proof = Proof::of_first(&recorded.report.findings, &entries, &recorded.tape);
+        if let (Some(state), Some(failure)) = (self.tell_state, recorded.report.findings.first()) {
+            proof.sentences.extend(state(&recorded.run.processes(), &recorded.tape, failure));
+        }
         (recorded, Story::new(entries, proof, program))
     }
 
-    fn in_words(&self) -> Plain {
+    pub(super) fn in_words(&self) -> Plain {
         Plain::reading(self.reads).framing(self.framing)
     }
 }

@@ -9,7 +9,7 @@ use super::{
     Draws, Parameters, Simulation, SimulationConfig, SimulationTimeline, erase_timeline, millis,
     typed_timeline,
 };
-use crate::plan::PlanConfig;
+use crate::plan::{Aim, PlanConfig};
 
 /// Configurations that differ from seed to seed.
 impl<P: Parameters> Simulation<P> {
@@ -101,6 +101,14 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
+    /// Adds to the aims of [`Simulation::faults`], before or after that call.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn also_aiming_at(mut self, aims: &[Aim]) -> Self {
+        self.core.choices.aims.extend_from_slice(aims);
+        self
+    }
+
     /// So many percent of the seeds have further faults, which begin right after rare calls of a process, such as the truncation
     /// inside `fs::write`, and after broken premises. The default is 25. See `docs/design/seed.md` in the manual.
     ///
@@ -154,7 +162,7 @@ mod tests {
     use sim_runtime::schedule::Schedule;
 
     use super::*;
-    use crate::nemesis::{Aim, FaultKind};
+    use crate::nemesis::FaultKind;
     use crate::net::NetConfig;
 
     const SEEDS: u64 = 2_000;

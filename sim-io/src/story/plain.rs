@@ -4,14 +4,16 @@
 //! happened last on its node. What happened there before an answer may have had a say too, which counts less
 //! ([`Description::before`]).
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use sim_ordered::OrderedMap;
+use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::NodeId;
-use sim_runtime::event::Event;
+use sim_runtime::event::{Event, FACT};
 use sim_runtime::trace::{NodeUp, TaskPanicked};
+use sim_runtime::words::without_numbers;
 
-use super::description::{Description, Program, Seen, Weight, describe, span};
+use super::description::{Description, Program, Seen, Span, Weight, describe, span, without_middle};
 use super::frames::{self, Frame};
 use super::labels::Label;
 use super::operations::OperationEvents;
@@ -35,6 +37,8 @@ pub struct Plain {
     latest: OrderedMap<NodeId, u64>,
     /// What arrived on each socket and has no answer.
     arrived: OrderedMap<(NodeId, Socket), u64>,
+    /// The latest fact of each name, by node and incarnation.
+    facts: OrderedMap<(NodeId, u32, String), String>,
     /// Ports of datagrams, by number.
     ports: OrderedMap<u64, (u16, u16)>,
 }
@@ -70,11 +74,20 @@ impl Plain {
         }
         self.operations.describe(event).unwrap_or_else(|| {
             let label = if event.is_of_library { Label::LogLine } else { Label::Event };
+            // A server reports several facts for each request.
+            let is_routine = event.target == FACT && span(event) == Span::None;
             Description {
                 span: span(event),
-                ..Description::new(Weight::Scene, describe(event)).labelled(label)
+                ..Description::new(if is_routine { Weight::Cause } else { Weight::Scene }, describe(event))
+                    .labelled(label)
             }
         })
+    }
+
+    /// A server may report its whole state after each message.
+    fn is_repeated_fact(&mut self, event: &Event) -> bool {
+        let key = || (event.node, event.incarnation, event.name.clone());
+        event.target == FACT && self.facts.insert(key(), describe(event)) == Some(describe(event))
     }
 
     fn messages(&self, seen: &Seen<'_>) -> Description {
@@ -83,6 +96,28 @@ impl Plain {
         Description::joined(
             seen.messages.iter().map(|(bytes, _)| Description::new(Weight::Cause, text(bytes))),
         )
+    }
+
+    /// The most frequent kinds among `sample`, each with its share and an example.
+    pub(crate) fn frequent(&self, sample: Vec<Vec<u8>>) -> String {
+        const WORDS_OF_A_KIND: usize = 3;
+        let (all, mut kinds) = (sample.len(), OrderedMap::new());
+        for mut bytes in sample {
+            sim_runtime::secrets::current().overwrite(&mut bytes);
+            let read = self.reads.and_then(|reads| reads(&bytes));
+            let is_binary = read.is_none() && (bytes.contains(&0) || str::from_utf8(&bytes).is_err());
+            let text = read.unwrap_or_else(|| frames::describe(&bytes));
+            let words = || without_numbers(&text).split(' ').take(WORDS_OF_A_KIND).collect();
+            let kind = if is_binary { bytes.len().to_string() } else { words() };
+            kinds.entry(kind).or_insert((0, text)).0 += 1;
+        }
+        let mut kinds: Vec<&(usize, String)> = kinds.values().collect();
+        kinds.compact_sort_by_key(|(count, _)| Reverse(*count));
+        let told = kinds
+            .iter()
+            .take(2)
+            .map(|(count, text)| format!("{} % like `{}`", count * 100 / all, without_middle(text, 70)));
+        told.collect::<Vec<_>>().join(", ")
     }
 
     /// The socket of a record of the network, and whether something leaves there.
@@ -117,6 +152,9 @@ impl Program for Plain {
     fn describe(&mut self, seen: &Seen<'_>) -> Option<Description> {
         let (at, node) = (seen.ordinal, seen.record.node);
         let description = match (seen.event, self.socket(seen)) {
+            (Some(event), _) if self.is_repeated_fact(event) => {
+                return Some(Description::new(Weight::Detail, describe(event)));
+            }
             (Some(event), _) => self.event(event).after(self.latest.get(&node).copied()),
             // The rest of a message that began in a piece before.
             (None, Some(_)) if seen.messages.is_empty() => return None,

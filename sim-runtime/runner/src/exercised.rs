@@ -20,7 +20,8 @@ const SHOWN: usize = 30;
 /// What `summary` covers: verdicts, events, moments and counters by section, each on one line, then a line for
 /// everything that was enabled and did not occur.
 pub fn exercised(scenario: &impl Scenario, summary: &Summary) -> Vec<String> {
-    let counters = || summary.coverage.iter().filter(|(name, _)| !is_in(Section::Moments, name));
+    let counters =
+        || summary.coverage.iter().filter(|(name, _)| !is_in(Section::Moments, name) && !is_fact(name));
     let sections = by_section(scenario, counters().filter(|(_, count)| *count > 0));
     let verdicts = Category::ALL.iter().map(|category| (category.name(), summary.count(*category)));
     let seconds = summary.virtual_ns / 1_000_000_000;
@@ -70,10 +71,10 @@ fn not_covered(scenario: &impl Scenario, summary: &Summary) -> Vec<String> {
 
 /// Counters that were enabled and stayed at 0, without those that are [`inapplicable`].
 pub fn unreached(coverage: &Coverage) -> impl Iterator<Item = &str> {
-    never(coverage).filter(|name| !is_inapplicable(coverage, name))
+    never(coverage).filter(|name| !is_inapplicable(coverage, name) && !is_fact(name))
 }
 
-/// Counters that were enabled and that these runs could not reach, because they sent no datagrams.
+/// Counters that were enabled and that these runs could not reach, because they used no datagrams, or no connections.
 pub fn inapplicable(coverage: &Coverage) -> impl Iterator<Item = &str> {
     never(coverage).filter(|name| is_inapplicable(coverage, name))
 }
@@ -82,10 +83,15 @@ fn never(coverage: &Coverage) -> impl Iterator<Item = &str> {
     coverage.iter().filter(|(_, count)| *count == 0).map(|(name, _)| name)
 }
 
-/// Whether it counts what faults do to datagrams, in runs without any.
+/// Whether it belongs to a device that no run has used.
 fn is_inapplicable(coverage: &Coverage, name: &str) -> bool {
-    is_in(Section::Datagrams, name)
-        && !coverage.iter().any(|(other, count)| count > 0 && is_in(Section::Datagrams, other))
+    let is_unused = |section| !coverage.iter().any(|(other, count)| count > 0 && is_in(section, other));
+    Counter::of_stored_name(name).needs_connections() && is_unused(Section::Streams)
+        || [Section::Datagrams, Section::Streams].into_iter().any(|it| is_in(it, name) && is_unused(it))
+}
+
+fn is_fact(name: &str) -> bool {
+    matches!(Counter::of_stored_name(name), Counter::Needed(_))
 }
 
 fn is_in(section: Section, name: &str) -> bool {

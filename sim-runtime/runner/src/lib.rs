@@ -21,6 +21,7 @@
 //! | `workers` | threads that make runs, and their watchdog |
 //! | [`campaign`] | many seeds on many threads |
 //! | [`exercised`] | report of what many runs covered |
+//! | `traffic` | runs with a storm of messages |
 //! | `refused` | a test's warning about refused system calls |
 //! | [`summary`] | a failure as Markdown |
 //! | `page` | recognizes our HTML pages |
@@ -44,6 +45,8 @@ mod fork_gate;
 pub mod alone;
 mod workers;
 pub mod campaign;
+#[doc(hidden)]
+pub mod traffic;
 pub mod exercised;
 mod refused;
 pub mod summary;

@@ -10,6 +10,8 @@ use sim_runtime::words::printable;
 
 use crate::isolation::is_repeat;
 
+use crate::traffic::Traffic;
+
 /// The counters of the runs of a test that starts its simulations itself, in a process of its own.
 static COLLECTED: Mutex<Option<Coverage>> = Mutex::new(None);
 
@@ -29,7 +31,7 @@ impl Collector {
 
 impl Drop for Collector {
     fn drop(&mut self) {
-        warn(&self.0, &collected().take().unwrap_or_default());
+        warn(&self.0, &collected().take().unwrap_or_default(), &Traffic::default());
     }
 }
 
@@ -40,8 +42,13 @@ pub(crate) fn collect(coverage: &Coverage) {
     }
 }
 
-pub(crate) fn warn(test: &str, coverage: &Coverage) {
-    for warning in [coverage.refused_calls_warning(), probes_warning(coverage)].into_iter().flatten() {
+pub(crate) fn warn(test: &str, coverage: &Coverage, traffic: &Traffic) {
+    let not_checked = coverage.counters().filter_map(|counted| match counted {
+        (Counter::Needed(checks), 0) => Some(format!("warning: not checked: {checks}")),
+        _ => None,
+    });
+    let warnings = [coverage.refused_calls_warning(), probes_warning(coverage)].into_iter().flatten();
+    for warning in warnings.chain(not_checked).chain(traffic.storms()) {
         print_uncaptured(&format!("{test}: {warning}\n"));
     }
 }

@@ -47,6 +47,7 @@ use crate::refused::{self, Collector};
 use crate::scenario::{Scenario, Timeline};
 use crate::shrink;
 use crate::summary::FailureSummary;
+use crate::traffic::Traffic;
 use crate::variables;
 
 /// What is known of a test.
@@ -214,15 +215,16 @@ where
     let settings = campaign::Settings::default();
     let failed = settings.failed.clone();
     let seeds = seeds.take_while(move |_| !failed.load(Ordering::Relaxed));
-    let mut latest = Instant::now();
-    let summary = campaign::run_confirmed(by_seed(scenario.clone()), seeds, &settings, |_, summary| {
+    let (mut latest, mut traffic) = (Instant::now(), Traffic::default());
+    let summary = campaign::run_confirmed(by_seed(scenario.clone()), seeds, &settings, |report, summary| {
+        report.into_iter().for_each(|report| traffic.add(report));
         if latest.elapsed() > PROGRESS {
             latest = Instant::now();
             eprintln!("{}: {}, {} failed", test.path(), counted(summary.runs, "run"), summary.failed());
         }
     });
     print_if_asked(&test.path(), &*scenario, &summary);
-    refused::warn(&test.path(), &summary.coverage);
+    refused::warn(&test.path(), &summary.coverage, &traffic);
     // One seed is run to look at its failure, even if that is known.
     let known = scenario.known_failures().filter(|_| matches!(wanted, Wanted::Many(_)));
     let failing = first_new_failure(test, &summary, known);

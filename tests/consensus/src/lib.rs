@@ -4,16 +4,12 @@
 //! |---|---|
 //! | `protocol` | the datagrams of clients, and the addresses of nodes |
 //! | `store` | the state machine |
-//! | `events` | what servers report, for checks and as aims of faults |
 //! | `journal` | the file of a server |
 //! | `servers` | one adapter for each library |
 //! | `workload` | clients, and an operator that changes the voters |
-//! | `agreement` | the check that servers apply the same commands |
 //!
 //! Invariant: only the adapters know a library. Faults, workload and checks are the same for all.
 
-mod agreement;
-mod events;
 mod journal;
 mod protocol;
 mod servers;
@@ -24,6 +20,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
+use oracles::RaftOracles;
 use serde::{Deserialize, Serialize};
 use sim_tokio::checks::linearizability::models::Kv;
 use sim_tokio::simulation::{Draws, ENDLESS_OPERATIONS, SimulationConfig};
@@ -107,7 +104,7 @@ pub fn simulation(flags: &Flags) -> Simulation<Parameters> {
         think_max_ms: 40,
     };
     let without = [flags.library.unsupported(), &flags.leave_out].concat();
-    let mut faults = PlanConfig { aims: events::aims(), ..PlanConfig::all() };
+    let mut faults = PlanConfig::all();
     faults.kinds.retain(|kind, _| match kind {
         FaultKind::Kill | FaultKind::PowerOff => !without.contains(&Feature::Restarts),
         FaultKind::DuplicationBurst => !without.contains(&Feature::Duplicates),
@@ -124,8 +121,7 @@ pub fn simulation(flags: &Flags) -> Simulation<Parameters> {
         .workloads(3, workload::run)
         .operations(ENDLESS_OPERATIONS)
         .observe(|run, world| world.watch(checks::Linearizable::<Kv>::of(run)))
-        .invariant(|| checks::unique(events::LEADS, "term"))
-        .invariant(agreement::Agreement::default)
+        .raft_oracles()
         .faults(faults)
         .timeout(Duration::from_millis(100))
         .swarm(&[3, 3, 4, 5])

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use oracles::facts;
 use serde::{Deserialize, Serialize};
 
-use crate::events;
 use crate::protocol::{Command, Reply, decode, encode};
 
 /// All that a snapshot contains.
@@ -21,9 +21,15 @@ pub struct Store {
     state: State,
     /// Commands that clients have sent to this server.
     awaited: BTreeSet<Command>,
+    reports: bool,
 }
 
 impl Store {
+    /// For an adapter that does not see the log. The store reports its commands itself, numbered without the repeated ones.
+    pub fn reporting() -> Self {
+        Self { reports: true, ..Self::default() }
+    }
+
     /// Has [`Store::apply`] reply to this command.
     pub fn expect(&mut self, command: Command) {
         self.awaited.insert(command);
@@ -35,7 +41,9 @@ impl Store {
         if sequence > *latest {
             *latest = sequence;
             self.state.commands += 1;
-            events::applies(self.state.commands, command);
+            if self.reports {
+                facts::apply(self.state.commands, &command);
+            }
             self.state.registers.extend(write.map(|value| (key, value)));
         }
         self.awaited.remove(&command).then(|| self.read(command))
@@ -51,6 +59,8 @@ impl Store {
 
     pub fn restore(&mut self, snapshot: &[u8]) {
         self.state = decode(snapshot);
-        events::restores(self.state.commands);
+        if self.reports {
+            facts::snapshot(self.state.commands, 0);
+        }
     }
 }

@@ -119,6 +119,7 @@ impl MergeArgs {
         }
         if self.json.is_some() {
             print_failures(&whole, out);
+            whole.traffic.storms().iter().for_each(|line| say!(out, "{line}"));
             for line in notes::event_lines(&whole.coverage, &whole.first_seed_by_note) {
                 say!(out, "{line}");
             }

@@ -21,6 +21,7 @@ use sim_runner::campaign::{FailedRun, Summary};
 use sim_runner::exercised::unreached;
 use sim_runner::known;
 use sim_runner::scenario::Scenario;
+use sim_runner::traffic::Traffic;
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
 use sim_runtime::verdict::{Category, Failure, Findings};
@@ -218,6 +219,9 @@ pub struct Outcome {
     /// The lowest seed that has each note of `coverage`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) first_seed_by_note: BTreeMap<String, u64>,
+    /// How many messages the runs sent, for the warnings of storms.
+    #[serde(default, skip_serializing_if = "Traffic::is_empty")]
+    pub(crate) traffic: Traffic,
     /// The reasons for the exit status 3, in words.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) not_a_pass: Vec<String>,
@@ -305,6 +309,7 @@ impl Outcome {
             checked: checked(&summary.coverage),
             not_checked: not_checked(&summary.coverage),
             first_seed_by_note: BTreeMap::new(),
+            traffic: Traffic::default(),
             not_a_pass: Vec::new(),
             distributions: distributions
                 .map(|(name, values)| ((*name).to_owned(), distribution(values)))
@@ -349,6 +354,7 @@ impl Outcome {
         self.interrupted |= other.interrupted;
         self.abandoned_seeds.extend(other.abandoned_seeds);
         keep_lowest(&mut self.first_seed_by_note, other.first_seed_by_note);
+        self.traffic.merge(other.traffic);
         add(&mut self.verdicts, other.verdicts);
         self.coverage.merge(&other.coverage);
         self.refused_calls = refused_calls(&self.coverage);
@@ -505,6 +511,9 @@ impl Outcome {
             };
             reasons.push(format!("{} with a known failure{cut_short}", counted(self.known(), "run")));
         }
+        if !self.traffic.storms().is_empty() {
+            reasons.push("a storm of messages occurred".to_owned());
+        }
         if !self.refused_calls.is_empty() {
             reasons.push(format!("{} refused", counted(self.refused_calls.values().sum(), "system call")));
         }
@@ -597,8 +606,8 @@ pub(crate) fn checked(coverage: &Coverage) -> Vec<String> {
 }
 
 pub(crate) fn not_checked(coverage: &Coverage) -> Vec<String> {
-    let properties = coverage.counters().filter_map(|(counter, _)| match counter {
-        Counter::NotChecked(property) => Some(property.to_owned()),
+    let properties = coverage.counters().filter_map(|counted| match counted {
+        (Counter::NotChecked(property), _) | (Counter::Needed(property), 0) => Some(property.to_owned()),
         _ => None,
     });
     properties.collect()

@@ -127,13 +127,14 @@ pub(super) fn totals(outcome: &Outcome) -> Vec<String> {
         lines.push(format!("{operations} completed; per run: minimum {fewest}, median {median}"));
     }
     lines.extend(notes::event_lines(&outcome.coverage, &outcome.first_seed_by_note));
+    lines.extend(outcome.traffic.storms());
     if !outcome.premise.is_empty() {
         let rules: Vec<_> = outcome
             .premise
             .iter()
             .map(|(rule, runs)| format!("{rule} ({})", counted(*runs, "run")))
             .collect();
-        lines.push(format!("protocol rules broken, which by default is not a failure: {}", rules.join(", ")));
+        lines.push(format!("protocol rules broken: {}", rules.join(", ")));
     }
     lines
 }

@@ -6,7 +6,7 @@ use comfy_table::Cell;
 use sim_io::FaultKind;
 use sim_runner::exercised::{by_section, inapplicable, unreached};
 use sim_runner::scenario::Scenario;
-use sim_runtime::counter::Counter;
+use sim_runtime::counter::{Counter, Section};
 use sim_runtime::verdict::Category;
 
 use crate::files::outcome::Outcome;
@@ -22,9 +22,9 @@ pub(crate) fn print_coverage(scenario: &impl Scenario, outcome: &Outcome, out: &
         rows.add_row([indented(category.name()), right(outcome.count(category).to_string())]);
     }
     let mut sections = Vec::new();
-    let is_stack = |name| matches!(Counter::of_stored_name(name), Counter::Stack(_));
+    let is_sentence = |name| matches!(Counter::of_stored_name(name), Counter::Stack(_) | Counter::Needed(_));
     for (section, counters) in
-        by_section(scenario, outcome.coverage.iter().filter(|(name, _)| !is_stack(name)))
+        by_section(scenario, outcome.coverage.iter().filter(|(name, _)| !is_sentence(name)))
     {
         let mut counters: Vec<_> =
             counters.into_iter().map(|(name, total)| (in_words(name), total)).collect();
@@ -46,7 +46,10 @@ pub(crate) fn print_coverage(scenario: &impl Scenario, outcome: &Outcome, out: &
     for gap in not_covered(outcome) {
         say!(out, "not covered: {}", escaped(&gap));
     }
-    for name in inapplicable(&outcome.coverage).filter(|_| outcome.enabled_faults.is_none()) {
+    let is_of_datagrams = |name: &&str| Counter::of_stored_name(name).section() == Some(Section::Datagrams);
+    for name in
+        inapplicable(&outcome.coverage).filter(is_of_datagrams).filter(|_| outcome.enabled_faults.is_none())
+    {
         say!(out, "not applicable: {name} (no datagrams were sent)");
     }
     say!(out);

@@ -312,6 +312,10 @@ impl Tcp {
                 return Poll::Pending;
             }
             let count = connection.granted_write(side, fits, out);
+            // A message that takes several short writes counts once.
+            if count == bytes.len() {
+                out.net.sample.note(bytes);
+            }
             connection.write(side, &bytes[..count], out);
             Poll::Ready(Ok(count))
         });

@@ -88,6 +88,7 @@ impl TcpSocket {
                 let place = connection.sides[side].half.written + bytes.len() as u64 - 1;
                 connection.socket_mut(1 - side).urgent = Some(Urgent { place, byte: Some(last) });
             }
+            out.net.sample.note(bytes);
             connection.write(side, bytes, out);
         });
     }

@@ -7,6 +7,7 @@
 //! | module | chooses and tells |
 //! |---|---|
 //! | `premises` | the rules of the protocol that the run broke |
+//! | `messages` | the messages behind the records of the violation, and repeated requests |
 //! | `requests` | the requests and answers behind the events of the violation, and the work on files between them |
 //! | `damage` | files that a power loss damaged, and that were read afterwards |
 //! | `losses` | unsynced changes that a power loss destroyed |
@@ -24,6 +25,7 @@
 //! Invariants: an observation states what the records show, and no guess; nothing is known of any one program.
 
 mod premises;
+mod messages;
 mod requests;
 mod damage;
 mod losses;
@@ -254,6 +256,7 @@ impl<'a> Case<'a> {
         }
         self.hide_routine(&mut diagnosis);
         self.tell_faults(needs_conditions, &mut diagnosis);
+        messages::tell(self, found, &mut diagnosis);
         requests::choose(self, &mut diagnosis);
         damage::tell(self, reruns, &mut diagnosis);
         losses::tell(self, reruns, &mut diagnosis);

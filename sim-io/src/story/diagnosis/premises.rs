@@ -10,8 +10,10 @@ use crate::story::devices::millis;
 const LONGEST_EVIDENCE: usize = 250;
 
 pub(super) fn tell(case: &Case<'_>, found: &Findings, diagnosis: &mut Diagnosis) {
-    let mut broken: Vec<_> =
-        found.premise_times().filter(|(_, at_ns)| *at_ns <= case.failure.time_ns).collect();
+    let mut broken: Vec<_> = found
+        .premise_times()
+        .filter(|(name, at_ns)| *at_ns <= case.failure.time_ns && *name != case.failure.property)
+        .collect();
     broken.compact_sort_by_key(|(_, at_ns)| *at_ns);
     for (property, at_ns) in broken {
         let evidence = found.premise_evidence.get(property).map_or("", String::as_str);

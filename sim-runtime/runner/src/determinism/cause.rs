@@ -231,6 +231,9 @@ pub(super) fn explain(evidence: &Evidence<'_>) -> Cause {
     let by_entry = entries.chain(evidence.origins.iter().map(|origin| origin.call.as_str()));
     let candidates: Vec<&str> = match kind {
         CauseKind::HashOrder => by_entry.chain(by_host_call).collect(),
+        CauseKind::Select => {
+            evidence.origins.iter().map(|origin| origin.select.as_str()).chain(by_entry).collect()
+        }
         _ => by_host_call.into_iter().chain(by_entry).collect(),
     };
     let with_line = |text: &&str| Some((Frames::parse(text), Frames::parse(text).program_line()?));
@@ -337,7 +340,7 @@ fn kind_of_steady(evidence: &Evidence<'_>) -> Option<CauseKind> {
     if let Some((_, host_call)) = found {
         return Some(CauseKind::of_host_call(*host_call));
     }
-    if evidence.uses(HostCall::Thread) {
+    if evidence.uses(HostCall::Thread) || evidence.is_shuffled() {
         // The runs differ by themselves, and did so under a perturbation by chance.
         return None;
     }

@@ -10,7 +10,7 @@
 use std::backtrace::Backtrace;
 
 use serde::{Deserialize, Serialize};
-use sim_ordered::OrderedMap;
+use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::ambient::HostCall;
 use sim_runtime::frames::Frames;
 
@@ -105,6 +105,8 @@ pub(super) struct Origin {
     pub(super) host_calls: Vec<HostCallNote>,
     /// Whether `futures::select!` shuffled branches; `None` when that cannot be told.
     pub(super) is_shuffled: Option<bool>,
+    /// The backtrace of the latest such macro in which a task waited; that of the task of the entry, if there is one.
+    pub(super) select: String,
 }
 
 impl Origin {
@@ -122,6 +124,8 @@ pub(super) struct Search {
     call: Option<Backtrace>,
     /// The latest use by each task.
     host_calls: OrderedMap<(HostCall, u32), HostCallUsed>,
+    /// The latest wait of each task for each reason, with its number.
+    waits: OrderedMap<(u32, &'static str), (u64, Backtrace)>,
     uses: u64,
     /// The task of the entry.
     task: u32,
@@ -136,7 +140,15 @@ struct HostCallUsed {
 
 impl Search {
     pub(super) fn new(mark: Mark) -> Self {
-        Self { mark, entry: None, call: None, host_calls: OrderedMap::new(), uses: 0, task: 0 }
+        Self {
+            mark,
+            entry: None,
+            call: None,
+            host_calls: OrderedMap::new(),
+            waits: OrderedMap::new(),
+            uses: 0,
+            task: 0,
+        }
     }
 
     #[inline(never)]
@@ -164,7 +176,27 @@ impl Search {
         self.host_calls.insert((host_call, task), used);
     }
 
-    pub(super) fn into_origin(self) -> Origin {
+    #[inline(never)]
+    pub(super) fn at_wait(&mut self, reason: &'static str, task: u32) {
+        if self.entry.is_none() {
+            self.uses += 1;
+            self.waits.insert((task, reason), (self.uses, Backtrace::force_capture()));
+        }
+    }
+
+    /// The choice of a `futures::select!` leaves no entry, and may show much later. But the macro is on the stack whenever a branch waits.
+    fn select(&self) -> Option<String> {
+        let mut waits: Vec<_> = self.waits.iter().collect();
+        waits.compact_sort_by_key(|((task, _), (number, _))| (*task == self.task, *number));
+        waits.iter().rev().find_map(|(_, (_, backtrace))| {
+            let text = backtrace.to_string();
+            let (_, callers) = text.split_once("async_await/select_mod.rs")?.1.split_once('\n')?;
+            Frames::parse(callers).program_line().map(|_| callers.to_owned())
+        })
+    }
+
+    pub(super) fn into_origin(self, is_shuffled: Option<bool>) -> Origin {
+        let select = is_shuffled.filter(|is| *is).and_then(|_| self.select()).unwrap_or_default();
         let text = |backtrace: Option<Backtrace>| backtrace.map(|b| b.to_string()).unwrap_or_default();
         let latest = |host_call: HostCall| {
             let own = self.host_calls.get(&(host_call, self.task));
@@ -178,6 +210,6 @@ impl Search {
             })
         };
         let host_calls = HostCall::ALL.into_iter().filter_map(latest).collect();
-        Origin { entry: text(self.entry), call: text(self.call), host_calls, is_shuffled: None }
+        Origin { entry: text(self.entry), call: text(self.call), host_calls, is_shuffled, select }
     }
 }

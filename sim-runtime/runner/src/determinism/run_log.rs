@@ -187,7 +187,7 @@ impl RunLog {
         let Content { entries, tasks, external, streams, search, accepted, .. } = self.0.into_inner();
         let compared = entries.iter().enumerate().filter(|(_, entry)| entry.is_compared());
         let compared = compared.map(|(place, _)| place).collect();
-        let origin = search.map(|search| Origin { is_shuffled, ..search.into_origin() });
+        let origin = search.map(|search| search.into_origin(is_shuffled));
         Recording { entries, compared, tasks, external, streams, origin, report, accepted }
     }
 }
@@ -227,6 +227,11 @@ impl RunObserver for RunLog {
         let mut content = self.0.borrow_mut();
         let call = content.calls.set_timer(deadline_ns, slot.unwrap_or(u32::MAX));
         content.note_call(call);
+    }
+
+    fn on_wait(&self, reason: &'static str) {
+        let Content { search, task, .. } = &mut *self.0.borrow_mut();
+        search.iter_mut().for_each(|search| search.at_wait(reason, *task));
     }
 
     fn on_timer(&self, deadline_ns: u64, timer: FiredTimer) {

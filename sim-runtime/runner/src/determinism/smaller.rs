@@ -19,6 +19,9 @@ pub(super) struct Smaller<C, P> {
     pub(super) parted: Box<Parted>,
 }
 
+/// A longer run counts as several in the budget. Otherwise a difference that shows only by chance takes minutes.
+const STEPS_OF_A_RUN: u64 = 300;
+
 /// `None` when the timeline does not diverge again, or nothing is smaller.
 pub(super) fn smaller<S>(
     checker: &Checker<'_, S>,
@@ -98,6 +101,9 @@ where
         let (baseline, compared) = self.checker.compare_anew(timeline, self.perturbation);
         let differs = matches!(compared, Compared::Parted(_));
         let mut report = baseline.run.report.expect("a scenario that panics is not shrunk");
+        if self.perturbation.surroundings() == Surroundings::SameProcess {
+            self.ran.fetch_add(report.steps / STEPS_OF_A_RUN, Ordering::Relaxed);
+        }
         report.findings = Default::default();
         if differs {
             report.findings.failure(Category::Nondeterministic, "runs differ", "", String::new());

@@ -11,6 +11,8 @@ pub mod raft_rs;
 
 use std::time::Duration;
 
+use sim_tokio::NodeId;
+
 use crate::Node;
 
 const ELECTION_TICKS: u32 = 10;
@@ -26,6 +28,15 @@ fn id(me: &Node) -> u64 {
 
 fn all_servers(me: &Node) -> impl Iterator<Item = u64> + use<> {
     1..=u64::from(me.config().processes)
+}
+
+fn node(id: u64) -> NodeId {
+    NodeId(id as u16)
+}
+
+fn report_members(voters: &[u64], joint: &[u64]) {
+    let [voters, joint] = [voters, joint].map(|ids| Vec::from_iter(ids.iter().copied().map(node)));
+    oracles::facts::members(&voters, &joint);
 }
 
 /// Makes the names of new files durable.

@@ -340,6 +340,8 @@ impl<'a> Campaign<'a> {
         }
         if !self.options.quiet {
             summary::print(outcome, elapsed, self.settings.jobs, self.options.coverage, out);
+        } else {
+            outcome.traffic.storms().iter().for_each(|line| say!(out, "{line}"));
         }
         summary::advice_on_faults(outcome).iter().for_each(|line| say!(out, "{line}"));
         if let Some(warning) = outcome.coverage.refused_calls_warning() {

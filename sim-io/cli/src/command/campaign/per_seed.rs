@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use sim_runner::traffic::Traffic;
 use sim_runtime::counter::NOTE;
 use sim_runtime::verdict::RunReport;
 
@@ -17,6 +18,7 @@ pub(super) struct PerSeed {
     digests: BTreeMap<u64, String>,
     failures: BTreeMap<u64, (Vec<String>, Option<RunSize>)>,
     first_seed_by_note: BTreeMap<String, u64>,
+    traffic: Traffic,
 }
 
 impl PerSeed {
@@ -26,6 +28,7 @@ impl PerSeed {
     }
 
     pub(super) fn add(&mut self, report: &RunReport) {
+        self.traffic.add(report);
         if self.keeps_digests {
             self.digests.insert(report.seed, format!("{:016x}", report.digest()));
         }
@@ -46,6 +49,11 @@ impl PerSeed {
         for failed in &mut outcome.failures {
             (failed.also, failed.size) = self.failures.remove(&failed.seed).unwrap_or_default();
         }
-        Outcome { run_digests: self.digests, first_seed_by_note: self.first_seed_by_note, ..outcome }
+        Outcome {
+            run_digests: self.digests,
+            first_seed_by_note: self.first_seed_by_note,
+            traffic: self.traffic,
+            ..outcome
+        }
     }
 }

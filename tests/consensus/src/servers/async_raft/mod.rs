@@ -8,10 +8,10 @@ use std::sync::Arc;
 use anyhow::Result;
 use async_raft::raft::ClientWriteRequest;
 use async_raft::{AppData, AppDataResponse, Config, RaftStorage, SnapshotPolicy, State};
+use oracles::facts::{self, Role};
 
 use super::{HEARTBEAT_TICKS, all_servers, id, tick};
 use crate::Node;
-use crate::events::{self, Leadership};
 use crate::protocol::{Command, Incoming, Reply, Request, address, decode, encode};
 use network::Network;
 use storage::Storage;
@@ -78,14 +78,11 @@ impl Server {
     }
 
     async fn report_changes(self) {
-        let (mut metrics, mut leadership, mut members) = (self.raft.metrics(), Leadership::default(), None);
+        let mut metrics = self.raft.metrics();
         while metrics.changed().await.is_ok() {
             let now = metrics.borrow().clone();
             if now.state == State::Leader {
-                leadership.note(now.current_term);
-            }
-            if members.replace(now.membership_config.clone()).as_ref() != Some(&now.membership_config) {
-                events::has_new_voters(&now.membership_config);
+                facts::role(now.current_term, Role::Leader);
             }
         }
     }

@@ -71,7 +71,7 @@ impl Storage {
             hard_state,
             log: BTreeMap::new(),
             snapshot: None,
-            store: Store::default(),
+            store: Store::reporting(),
             applied: 0,
         };
         records.into_iter().for_each(|record| state.remember(decode(record)));

@@ -15,10 +15,10 @@ use little_raft::replica::Replica;
 use little_raft::state_machine::{
     Snapshot, StateMachine, StateMachineTransition, TransitionAbandonedReason, TransitionState,
 };
+use oracles::facts::{self, Role};
 
 use super::{ELECTION_TICKS, HEARTBEAT_TICKS, all_servers, id, sync_folder, tick};
 use crate::Node;
-use crate::events::Leadership;
 use crate::protocol::{Command, Incoming, Reply, Request, address, decode, encode, for_peer};
 use crate::store::Store;
 
@@ -40,12 +40,8 @@ impl StateMachineTransition for Transition {
 
 pub fn serve(me: &Node) -> io::Result<()> {
     let socket = Arc::new(UdpSocket::bind(address(id(me)))?);
-    let network = Arc::new(Mutex::new(Network {
-        socket: socket.clone(),
-        inbox: Vec::new(),
-        leadership: Leadership::default(),
-    }));
-    let machine = Machine { socket: socket.clone(), store: Store::default(), pending: Vec::new() };
+    let network = Arc::new(Mutex::new(Network { socket: socket.clone(), inbox: Vec::new() }));
+    let machine = Machine { socket: socket.clone(), store: Store::reporting(), pending: Vec::new() };
     let machine = Arc::new(Mutex::new(machine));
     let mut replica = Replica::new(
         id(me) as usize,
@@ -82,14 +78,13 @@ pub fn serve(me: &Node) -> io::Result<()> {
 struct Network {
     socket: Arc<UdpSocket>,
     inbox: Vec<Message>,
-    leadership: Leadership,
 }
 
 impl Cluster<Transition, String> for Network {
     fn send_message(&mut self, to: usize, message: Message) {
         // The library shows its term only in messages.
         if let Message::AppendEntryRequest { term, .. } = message {
-            self.leadership.note(term as u64);
+            facts::role(term as u64, Role::Leader);
         }
         let _ = self.socket.send_to(&for_peer(&wire::encode(message)), address(to as u64));
     }

@@ -5,14 +5,14 @@ mod log;
 use std::collections::BTreeSet;
 
 use anyhow::Result;
+use oracles::facts::{self, Role};
 use raft_io::{Action, Error, Event, RaftConfig, RaftLog, RaftNode, framing};
 use sim_tokio::net::UdpSocket;
 use sim_tokio::runtime::rng::rng_named;
 use sim_tokio::time::{Instant, timeout};
 
-use super::{ELECTION_TICKS, HEARTBEAT_TICKS, all_servers, id, tick};
+use super::{ELECTION_TICKS, HEARTBEAT_TICKS, all_servers, id, report_members, tick};
 use crate::Node;
-use crate::events::{self, Leadership};
 use crate::protocol::{Command, Incoming, Reply, Request, address, decode, encode, for_peer};
 use crate::store::Store;
 use log::Log;
@@ -21,7 +21,6 @@ struct Server {
     raft: RaftNode<Log>,
     socket: UdpSocket,
     store: Store,
-    leadership: Leadership,
     /// By the id of the read.
     reads: Vec<Command>,
 }
@@ -44,7 +43,7 @@ pub async fn serve(me: Node) -> Result<()> {
 
 impl Server {
     async fn start(me: &Node) -> Result<Self> {
-        let (log, mut store) = (Log::open().await?, Store::default());
+        let (log, mut store) = (Log::open().await?, Store::reporting());
         if let Some(snapshot) = log.snapshot() {
             store.restore(&snapshot.data);
         }
@@ -55,7 +54,7 @@ impl Server {
             .with_snapshot_threshold(me.parameters().snapshot_every.unwrap_or(0) as usize)
             .with_seed(rng_named("election timeouts", 0).below(u64::MAX));
         let (raft, socket) = (RaftNode::with_log(config, log), UdpSocket::bind(address(id(me))).await?);
-        Ok(Self { raft, socket, store, leadership: Leadership::default(), reads: Vec::new() })
+        Ok(Self { raft, socket, store, reads: Vec::new() })
     }
 
     fn event_of(&mut self, datagram: &[u8]) -> Result<Option<Event>> {
@@ -94,7 +93,7 @@ impl Server {
         };
         self.raft.log().flush().await?;
         if self.raft.is_leader() {
-            self.leadership.note(self.raft.term());
+            facts::role(self.raft.term(), Role::Leader);
         }
         let mut snapshot = None;
         for action in actions {
@@ -105,7 +104,7 @@ impl Server {
                     snapshot = Some(Event::Snapshot { index, data: self.store.snapshot() });
                 }
                 Action::RestoreSnapshot { data, .. } => self.store.restore(&data),
-                Action::MembershipChanged { members } => events::has_new_voters(&members),
+                Action::MembershipChanged { members } => report_members(&members, &[]),
                 Action::ReadReady { id, .. } => {
                     let read = self.reads[id as usize];
                     self.reply(read, self.store.read(read));

@@ -7,6 +7,7 @@ mod storage;
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
+use oracles::facts::{self, Role};
 use protobuf::Message as _;
 use raft::prelude::*;
 use raft::{StateRole, Storage as _};
@@ -14,9 +15,8 @@ use sim_tokio::net::UdpSocket;
 use sim_tokio::runtime::rng::rng_named;
 use sim_tokio::time::{Instant, timeout};
 
-use super::{ELECTION_TICKS, HEARTBEAT_TICKS, all_servers, id, tick};
+use super::{ELECTION_TICKS, HEARTBEAT_TICKS, all_servers, id, node, report_members, tick};
 use crate::Node;
-use crate::events::{self, Leadership};
 use crate::protocol::{Command, Incoming, Reply, Request, address, decode, encode, for_peer};
 use crate::store::Store;
 use storage::{Record, Storage};
@@ -29,7 +29,6 @@ struct Server {
     raft: RawNode<Storage>,
     socket: UdpSocket,
     store: Store,
-    leadership: Leadership,
     applied: u64,
     /// As of `applied`.
     members: ConfState,
@@ -60,7 +59,10 @@ impl Server {
         let storage = Storage::open(ConfState::from((all_servers(&me), []))).await?;
         let (applied, members) = (storage.base(), storage.snapshot.get_metadata().get_conf_state().clone());
         let mut store = Store::default();
+        let (HardState { term, vote, .. }, last) = (storage.hard_state(), storage.last_index()?);
+        facts::recover(*term, (*vote > 0).then(|| node(*vote)), last, storage.term(last)?);
         if applied > 0 {
+            report_snapshot(&storage.snapshot);
             store.restore(&storage.snapshot.data);
         }
         let config = Config {
@@ -77,7 +79,6 @@ impl Server {
             socket: UdpSocket::bind(address(id(&me))).await?,
             me,
             store,
-            leadership: Leadership::default(),
             applied,
             members,
             reads_begun: 0,
@@ -131,11 +132,9 @@ impl Server {
     }
 
     async fn process_ready(&mut self) -> Result<()> {
-        if self.raft.raft.state == StateRole::Leader {
-            self.leadership.note(self.raft.raft.term);
-        }
         while self.raft.has_ready() {
             let mut ready = self.raft.ready();
+            self.report(&ready);
             let mut snapshots_to = self.send(ready.take_messages())?;
             if !ready.snapshot().is_empty() {
                 self.install(ready.snapshot().clone()).await?;
@@ -149,6 +148,10 @@ impl Server {
             }
             if ready.must_sync() {
                 self.raft.store().sync().await?;
+                let (store, last) = (self.raft.store(), self.raft.store().last_index()?);
+                let HardState { term, vote, .. } = *store.hard_state();
+                facts::persist_vote(term, (vote > 0).then(|| node(vote)));
+                facts::persist_log(last, store.term(last)?);
             }
             snapshots_to.extend(self.send(ready.take_persisted_messages())?);
             for read in ready.take_read_states() {
@@ -161,6 +164,7 @@ impl Server {
                 let state = HardState { commit, ..self.raft.store().hard_state().clone() };
                 self.raft.mut_store().write(Record::HardState(state)).await?;
             }
+            facts::commit(self.raft.raft.raft_log.committed);
             snapshots_to.extend(self.send(light.take_messages())?);
             self.apply(light.take_committed_entries())?;
             self.raft.advance_apply();
@@ -170,6 +174,27 @@ impl Server {
             self.compact().await?;
         }
         Ok(())
+    }
+
+    fn report(&self, ready: &Ready) {
+        let raft = &self.raft.raft;
+        if ready.hs().is_some() || ready.ss().is_some() {
+            facts::term(raft.term);
+            if raft.vote > 0 {
+                facts::vote(raft.term, node(raft.vote));
+            }
+            let role = match raft.state {
+                StateRole::Leader => Role::Leader,
+                StateRole::Candidate => Role::Candidate,
+                StateRole::Follower | StateRole::PreCandidate => Role::Follower,
+            };
+            facts::role(raft.term, role);
+        }
+        if !ready.snapshot().is_empty() {
+            report_snapshot(ready.snapshot());
+        }
+        ready.entries().iter().for_each(|entry| facts::append(entry.index, entry.term, &entry.data));
+        facts::commit(raft.raft_log.committed);
     }
 
     /// Returns the receivers of snapshots.
@@ -191,9 +216,11 @@ impl Server {
     fn apply(&mut self, entries: Vec<Entry>) -> Result<()> {
         for entry in entries {
             self.applied = entry.index;
+            facts::apply(entry.index, &entry.data);
             if entry.entry_type == EntryType::EntryConfChangeV2 {
                 self.members = self.raft.apply_conf_change(&ConfChangeV2::parse_from_bytes(&entry.data)?)?;
-                events::has_new_voters(&[&self.members.voters, &self.members.voters_outgoing]);
+                report_members(&self.members.voters, &self.members.voters_outgoing);
+                facts::commit(self.raft.raft.raft_log.committed);
             } else if !entry.data.is_empty() {
                 let command = decode(&entry.data);
                 if let Some(reply) = self.store.apply(command) {
@@ -227,4 +254,10 @@ impl Server {
     fn reply(&self, to: Command, reply: Reply) {
         let _ = self.socket.try_send_to(&encode(&reply), address(to.client));
     }
+}
+
+fn report_snapshot(snapshot: &Snapshot) {
+    let (metadata, members) = (snapshot.get_metadata(), snapshot.get_metadata().get_conf_state());
+    facts::snapshot(metadata.index, metadata.term);
+    report_members(&members.voters, &members.voters_outgoing);
 }

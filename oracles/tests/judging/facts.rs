@@ -1,0 +1,193 @@
+//! The facts of any Raft: a correct scene raises no alarm whatever it leaves out, and each wrong step breaks its rule.
+
+use std::time::Duration;
+
+use oracles::RaftOracles;
+use oracles::facts::{self, Role};
+use sim_io::nemesis::faults::Kill;
+use sim_io::nemesis::{PlannedFault, Target, When};
+use sim_io::time::sleep;
+use sim_io::{Category, Node, NodeId, Scenario, Simulation, fs};
+use sim_runtime::Handle;
+use sim_runtime::verdict::RunReport;
+
+/// Steps of three servers: the server, a function of `facts`, and its numbers. n1 leads term 1, and keeps an entry to itself. n2
+/// leads term 2, and replaces that entry. Then n1 restarts.
+const SCENE: &str = "1 recover 0 0 0 0, 2 recover 0 0 0 0, 3 recover 0 0 0 0, \
+    1 term 1, 1 vote 1 1, 1 role 1 1, 1 persist_vote 1 1, 2 term 1, 2 vote 1 1, 2 persist_vote 1 1, 1 role 1 2, \
+    1 append 1 1 10, 1 persist_log 1 1, 2 append 1 1 10, 2 persist_log 1 1, 1 commit 1, 1 apply 1 10, \
+    1 append 2 1 11, 1 persist_log 2 1, \
+    2 term 2, 2 vote 2 2, 2 role 2 1, 2 persist_vote 2 2, 3 term 2, 3 vote 2 2, 3 write, 3 sync, 3 persist_vote 2 2, \
+    2 role 2 2, 2 append 2 2 12, 2 persist_log 2 2, \
+    1 term 2, 1 role 2 0, 1 truncate 2, 1 append 2 2 12, 1 persist_vote 2 0, 1 persist_log 2 2, \
+    2 commit 2, 2 apply 1 10, 2 apply 2 12, 1 kill, 1 recover 2 0 2 2, 1 commit 2, 1 apply 1 10";
+
+const OPTIONAL: [&str; 10] = [
+    "recover",
+    "term",
+    "vote",
+    "role",
+    "append",
+    "persist_vote",
+    "persist_log",
+    "commit",
+    "apply",
+    "truncate",
+];
+const STEP_NS: u64 = 1_000_000_000;
+
+type Step = (u64, NodeId, String, Vec<u64>);
+
+async fn server(me: Node, steps: Vec<Step>) -> std::io::Result<()> {
+    let file = fs::File::options().write(true).create(true).open("log").await?;
+    fs::sync_dir("/").await?;
+    let node = |id: u64| NodeId(id as u16);
+    for (at_ns, _, name, numbers) in steps.into_iter().filter(|step| step.1 == me.id) {
+        let Some(left_ns) = at_ns.checked_sub(Handle::current().now_ns()) else { continue };
+        sleep(Duration::from_nanos(left_ns)).await;
+        match (&*name, &numbers[..]) {
+            ("recover", &[term, vote, index, last]) => {
+                facts::recover(term, (vote > 0).then(|| node(vote)), index, last)
+            }
+            ("term", &[term]) => facts::term(term),
+            ("vote", &[term, vote]) => facts::vote(term, node(vote)),
+            ("role", &[term, role]) => {
+                facts::role(term, [Role::Follower, Role::Candidate, Role::Leader][role as usize])
+            }
+            ("append", &[index, term, command]) => facts::append(index, term, &command),
+            ("truncate", &[from]) => facts::truncate(from),
+            ("persist_vote", &[term, vote]) => facts::persist_vote(term, (vote > 0).then(|| node(vote))),
+            ("persist_log", &[index, term]) => facts::persist_log(index, term),
+            ("commit", &[index]) => facts::commit(index),
+            ("apply", &[index, command]) => facts::apply(index, &command),
+            ("snapshot", &[index, term]) => facts::snapshot(index, term),
+            ("members", ids) => facts::members(&Vec::from_iter(ids.iter().copied().map(node)), &[]),
+            ("write", []) => _ = file.append(b"entry").await?,
+            ("sync", []) => file.sync_all().await?,
+            step => assert_eq!(step.0, "kill"),
+        }
+    }
+    std::future::pending().await
+}
+
+fn run(scene: &str, without: &[&str]) -> RunReport {
+    let step = |(nth, text): (u64, &str)| {
+        let words: Vec<&str> = text.split(' ').collect();
+        let numbers = words[2..].iter().map(|word| word.parse().unwrap()).collect();
+        (nth * STEP_NS, NodeId(words[0].parse().unwrap()), words[1].to_owned(), numbers)
+    };
+    let steps: Vec<Step> =
+        (1..).zip(scene.split(", ")).map(step).filter(|step: &Step| !without.contains(&&*step.2)).collect();
+    let kills: Vec<Step> = steps.iter().filter(|step| step.2 == "kill").cloned().collect();
+    let raft = Simulation::new("scene").processes(3, move |me| server(me, steps.clone()));
+    let raft = raft.duration(Duration::from_secs(100)).raft_oracles();
+    let mut timeline = raft.timeline(1);
+    for (at_ns, node, ..) in kills {
+        let what = Kill { target: Target::Nodes(vec![node]) }.into();
+        PlannedFault { id: 0, when: When::At { at_ns }, what, lasts_us: 1 }.add_to(&mut timeline);
+    }
+    raft.replay(&timeline)
+}
+
+#[test]
+fn missing_facts_are_named_and_raise_no_alarm() {
+    for subset in 0..1_u32 << OPTIONAL.len() {
+        let without: Vec<&str> =
+            (0..).zip(OPTIONAL).filter(|(bit, _)| subset >> bit & 1 == 1).map(|(_, name)| name).collect();
+        let report = run(SCENE, &without);
+        let has_none = OPTIONAL[..9].iter().all(|name| without.contains(name));
+        let expected = if has_none { Category::Idle } else { Category::Pass };
+        assert_eq!(
+            report.findings.category(),
+            expected,
+            "without {without:?}: {:?}",
+            report.findings.failures
+        );
+        for name in &OPTIONAL[..9] {
+            let is_named = report
+                .coverage
+                .iter()
+                .any(|(words, runs)| runs == 0 && words.ends_with(&format!("`facts::{name}`")));
+            assert_eq!(is_named, without.contains(name), "{name}");
+        }
+    }
+}
+
+#[test]
+fn each_wrong_step_is_reported() {
+    for (steps, property) in [
+        ("3 role 2 2", "election safety"),
+        ("2 truncate 2", "leader append-only"),
+        ("3 append 1 1 99", "log matching"),
+        ("3 role 3 2", "leader completeness"),
+        ("1 apply 2 11", "state machine safety"),
+        ("2 apply 3 13, 1 apply 3 13", "monotonicity"),
+        ("3 kill, 3 recover 2 0 0 0", "monotonicity"),
+        ("2 snapshot 1 1", "monotonicity"),
+        ("1 kill, 1 recover 2 0 1 1", "fidelity"),
+        ("3 snapshot 2 7", "fidelity"),
+        ("3 append 0 1 10", "fidelity"),
+        ("3 vote 2 1", "term or vote taken back"),
+        ("3 role 3 1, 1 vote 3 3", "vote for a log that is not up to date"),
+        ("1 role 3 1, 1 role 3 2", "elected without a quorum"),
+        ("1 role 3 1, 3 vote 3 1, 1 role 3 2", "elected without a quorum"),
+        ("3 append 1 1 10, 3 append 2 1 11", "entry that is not the leader's"),
+        ("1 append 3 2 13", "entry that is not the leader's"),
+        ("1 truncate 2", "entries removed without a conflict"),
+        ("2 append 3 2 13, 2 persist_log 3 2, 1 append 3 2 13, 2 commit 3", "claimed before chosen"),
+        ("2 append 3 2 13, 2 write, 2 persist_log 3 2", "persisted but not durable"),
+        ("3 term 3, 3 write, 3 persist_vote 3 0", "persisted but not durable"),
+        ("3 term 3, 3 persist_vote 3 0", "persisted but not durable"),
+        ("1 role 3 1, 2 vote 3 1, 2 persist_vote 3 1, 1 role 3 2", "elected without a quorum"),
+        (
+            "2 members 2 3, 2 append 3 2 13, 1 append 3 2 13, 1 persist_log 3 2, 2 persist_log 3 2, 2 commit 3",
+            "claimed before chosen",
+        ),
+        ("2 append 3 2 13, 2 apply 3 13", "claimed before chosen"),
+        ("2 apply 4 14, 1 apply 2 12, 1 apply 3 13", "monotonicity"),
+        ("1 kill, 1 term 2, 1 recover 2 0 2 2", "fidelity"),
+        ("1 vote 3 0", "fidelity"),
+        ("1 members 200", "fidelity"),
+        // These are right.
+        (
+            "2 members 2, 2 vote 3 2, 2 role 3 2, 2 kill, 2 recover 2 2 2 2, 2 members 2, 2 vote 3 2, 2 role 3 2",
+            "",
+        ),
+        (
+            "1 vote 3 1, 1 persist_vote 3 1, 2 vote 3 1, 2 term 4, 2 persist_vote 3 1, 1 role 3 2, 2 kill, 2 recover 3 1 2 2",
+            "",
+        ),
+        ("2 members 2, 2 append 3 2 13, 2 persist_log 3 2, 2 commit 3", ""),
+        ("3 snapshot 2 2, 2 append 3 2 13, 3 append 3 2 13, 3 kill, 3 snapshot 2 2, 3 recover 2 2 2 2", ""),
+        ("2 apply 4 14, 2 commit 1, 2 role 2 2, 1 append 1 1 10", ""),
+    ] {
+        let found = run(&format!("{SCENE}, {steps}"), &[]).findings;
+        assert_eq!(
+            found.first().map_or("", |failure| &failure.property),
+            property,
+            "{steps}: {:?}",
+            found.failures
+        );
+    }
+}
+
+#[test]
+fn a_log_may_come_from_a_bootstrap_or_from_a_snapshot_that_was_only_stored() {
+    let bootstrap = "1 recover 1 0 2 1, 1 term 1, 1 commit 2, 2 recover 1 0 2 1, 1 role 2 2, 1 append 3 2 7, 2 append 3 2 7, 1 commit 3";
+    let (before, _) = SCENE.split_once(", 1 term 2").unwrap();
+    let snapshot = "3 append 1 1 10, 3 append 2 2 12, 3 write, 3 sync, 3 persist_log 2 2, 2 commit 2, 1 kill, 1 recover 1 1 2 2";
+    for scene in [bootstrap, &format!("{before}, {snapshot}")] {
+        assert_eq!(run(scene, &[]).findings.first(), None);
+    }
+}
+
+#[test]
+fn outside_a_simulation_a_command_is_not_even_printed() {
+    struct Unprintable;
+    impl std::fmt::Debug for Unprintable {
+        fn fmt(&self, _: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+            panic!("it was printed")
+        }
+    }
+    facts::apply(1, &Unprintable);
+}

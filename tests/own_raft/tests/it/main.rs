@@ -1,0 +1,116 @@
+//! The tutorial "Test your own Raft" is true, and each bug of its sample is found and explained.
+
+mod raft;
+
+use std::process::Command;
+
+use own_raft::simulation::{Bug, simulation};
+use sim_io::Scenario;
+use test_support::quick_or_full;
+
+const TUTORIAL: &str = include_str!("../../../../sim-io/docs/start/raft.md");
+const SERVER: &str = include_str!("../../src/raft.rs");
+
+fn blocks(language: &str) -> Vec<&'static str> {
+    let blocks = TUTORIAL
+        .split(&format!("```{language}\n"))
+        .skip(1)
+        .map(|rest| rest.split_once("\n```").unwrap().0)
+        .collect::<Vec<_>>();
+    assert!(!blocks.is_empty(), "the tutorial has no {language}");
+    blocks
+}
+
+/// Runs commands that are separated by semicolons. Returns the output of the last, in one line.
+fn run(commands: &str) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    let output = |line: &str| {
+        Command::new(env!("CARGO_BIN_EXE_own-raft"))
+            .args(line.split(' '))
+            .current_dir(&folder)
+            .output()
+            .unwrap()
+            .stdout
+    };
+    String::from_utf8(commands.split("; ").map(output).collect::<Vec<_>>().pop().unwrap())
+        .unwrap()
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ")
+}
+
+#[test]
+fn the_tutorial_shows_the_code_of_the_sample() {
+    let sources = [
+        SERVER,
+        include_str!("../../src/client.rs"),
+        include_str!("../../src/simulation.rs"),
+        include_str!("raft.rs"),
+    ]
+    .concat();
+    blocks("rust,ignore").iter().for_each(|code| assert!(sources.contains(code), "{code}"));
+    let dependencies = |manifest: &'static str| {
+        let lines =
+            manifest.split_once("[dependencies]\n").unwrap().1.lines().take_while(|line| !line.is_empty());
+        Vec::from_iter(lines.map(|line| line.split(['.', ' ']).next()))
+    };
+    assert_eq!(dependencies(blocks("toml")[0]), dependencies(include_str!("../../Cargo.toml")));
+    let select = SERVER.lines().position(|line| line.trim() == "futures::select! {").unwrap() + 1;
+    assert!(TUTORIAL.contains(&format!("src/raft.rs:{select}\n")));
+}
+
+#[test]
+fn the_commands_of_the_tutorial_print_what_it_shows() {
+    for example in blocks("console").iter().flat_map(|block| block.split("$ cargo run -- ").skip(1)) {
+        let (command, shown) = example.split_once('\n').unwrap();
+        let output = run(command);
+        shown.lines().for_each(|line| assert!(output.contains(line), "{command} lacks {line:?}: {output}"));
+    }
+}
+
+#[test]
+fn each_bug_is_found_within_200_seeds_and_its_deciding_message_is_shown() {
+    for (bug, property, shown) in [
+        (Bug::ForgetsVote, "monotonicity", "recovers term="),
+        (Bug::LongerLogWins, "vote for a log that is not up to date", r#"{"Vote":"#),
+        (Bug::Figure8, "claimed before chosen", r#"{"Appended":"#),
+        (Bug::NoDedup, "linearizability", "and it arrived"),
+    ] {
+        let raft = simulation(bug);
+        let seed =
+            (1..=200).find(|seed| raft.run_seed(*seed).findings.category().is_failure()).expect(property);
+        let (report, story) = raft.tell(&raft.timeline(seed));
+        assert_eq!(report.findings.first().unwrap().property, property);
+        assert!(
+            story.to_string().contains(shown) && story.to_string().contains("Servers at the failure"),
+            "{story}"
+        );
+    }
+}
+
+#[test]
+fn a_storm_is_named_also_after_a_merge() {
+    let shard = |nth| format!("campaign --seeds 200 --bug storm --shard {nth}/2 --json {nth}.json");
+    let output = run(&format!("{}; {}; merge 1.json 2.json --json all.json", shard(1), shard(2)));
+    assert!(
+        output.contains("warning: a storm in seed ") && output.contains(r#"% like `{"Append":"#),
+        "{output}"
+    );
+}
+
+#[test]
+fn the_correct_raft_has_no_failure_no_storm_and_no_gap_that_needs_tcp() {
+    let output = run(&format!("campaign --seeds {} --coverage", quick_or_full(50, 10_000)));
+    assert!(
+        output.contains("no failure in ") && !output.contains("storm") && !output.contains("not checked"),
+        "{output}"
+    );
+    for gap in output.split("not covered: ").skip(1) {
+        assert!(
+            ["connections", "segments", "custom fault: moment: caller"]
+                .iter()
+                .all(|of_tcp| !gap.starts_with(of_tcp)),
+            "{gap}"
+        );
+    }
+}

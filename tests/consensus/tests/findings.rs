@@ -18,7 +18,12 @@ fn finds(arguments: &str, failure: &str) {
 
 #[test]
 fn raft_rs_has_a_stale_read() {
-    finds("--library raft-rs --seeds 5000", ": linearizability:");
+    finds("--library raft-rs --seeds 5000 --leave-out restarts", ": linearizability:");
+}
+
+#[test]
+fn a_sole_voter_of_raft_rs_leads_one_term_twice() {
+    finds("--library raft-rs --seeds 5000", "two lives of one server lead in the same term");
 }
 
 #[test]

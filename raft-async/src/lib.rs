@@ -37,7 +37,7 @@
 //! | [`rescue`] | | a new beginning for a cluster that has lost its quorum |
 //! | [`machine`], [`sessions`], [`kv`] | §8 | interface of the state machine, deduplication, key-value store |
 //! | [`trace`], [`moments`] | | trace records, and moments that faults can aim at |
-//! | `inputs` | trace records of the messages that a server reads |
+//! | `inputs` | | trace records of the messages that a server reads |
 //! | [`mutant`] | | planted defects, to test the oracles |
 //!
 //! [`run`] starts a server, on a simulated node or for real (as the package `raft-kv` does), and [`Client`] talks to it:

@@ -213,11 +213,6 @@ impl<'a> Counter<'a> {
         }
     }
 
-    /// Whether it counts a fault of `sim-io` that strikes only connections.
-    pub fn needs_connections(self) -> bool {
-        matches!(self, Self::CustomFault("moment: caller gone" | "moment: caller gives up"))
-    }
-
     /// Its name in tables.
     pub fn shown(self) -> Cow<'a, str> {
         match self {

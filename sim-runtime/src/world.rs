@@ -38,8 +38,7 @@ use crate::secrets::Secrets;
 use crate::status::Status;
 use crate::subscriptions::Subscriptions;
 use crate::task::WorldNumber;
-use crate::trace::Trace;
-use crate::trace::{RARE, USUAL};
+use crate::trace::{RARE, Trace, USUAL};
 use crate::verdict::Findings;
 use crate::wait_reasons::NestedWaits;
 
@@ -239,7 +238,7 @@ impl World {
         self.invariants.insert(self.invariants.len() - self.rare_invariants, Box::new(observer));
     }
 
-    /// [`World::attach`] for one that is called only with records that concern it, and not at the end. This saves 1.5 % of a seed of the Raft.
+    /// [`World::attach`] for one that is called only with records that concern it, and not at the end.
     #[doc(hidden)]
     pub fn watch_rare(&mut self, observer: impl Invariant + 'static) {
         self.handle.core.trace.borrow_mut().look_at(RARE, |kind| observer.concerns(kind));

@@ -172,12 +172,13 @@ impl Decisions {
         let mut times_ns = leadership.rounds.iter().map(|sent| sent.at_ns).chain([step.now_ns()]);
         leadership.earlier_lease_ns = leadership.earlier_lease_ns.max(times_ns.rfind(is_confirmed));
         let have_entries = leadership.those(step, |follower| follower.matched > 0);
+        let skips_step =
+            if old.is_joint() { *new != Configuration::of(old.next) } else { new.voters != old.voters };
         let reason = if step.commit() < leadership.first_index {
             "has committed no entry of its term"
         } else if model.log_to(step.commit()).is_none_or(|log| tree.configuration(log) != old) {
             "has not committed the previous change"
-        } else if if old.is_joint() { *new != Configuration::of(old.next) } else { new.voters != old.voters }
-        {
+        } else if skips_step {
             "skips a step of joint consensus"
         } else if !new.next.without(old.voters).without(have_entries).is_empty() {
             "has sent no entry to a new voter"

@@ -86,7 +86,11 @@ fn never(coverage: &Coverage) -> impl Iterator<Item = &str> {
 /// Whether it belongs to a device that no run has used.
 fn is_inapplicable(coverage: &Coverage, name: &str) -> bool {
     let is_unused = |section| !coverage.iter().any(|(other, count)| count > 0 && is_in(section, other));
-    Counter::of_stored_name(name).needs_connections() && is_unused(Section::Streams)
+    let needs_connections = matches!(
+        Counter::of_stored_name(name),
+        Counter::CustomFault("moment: caller gone" | "moment: caller gives up")
+    );
+    needs_connections && is_unused(Section::Streams)
         || [Section::Datagrams, Section::Streams].into_iter().any(|it| is_in(it, name) && is_unused(it))
 }
 

@@ -9,7 +9,6 @@ use sim_runtime::device::Coverage;
 use sim_runtime::words::printable;
 
 use crate::isolation::is_repeat;
-
 use crate::traffic::Traffic;
 
 /// The counters of the runs of a test that starts its simulations itself, in a process of its own.

@@ -1,3 +1,5 @@
+//! The command line of the simulation: `campaign`, `replay`, `shrink` and others.
+
 use own_raft::simulation::{Bug, simulation};
 
 #[derive(clap::Args, Clone, Debug)]

@@ -4,11 +4,11 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::process::{Output, Stdio};
 
 use test_support::quick_or_full;
 
-use crate::common::{bin, folder, stderr, stdout, text};
+use crate::common::{bin, command, folder, stderr, stdout, text};
 
 fn json(output: &Output) -> serde_json::Value {
     serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{error}: {}", stdout(output)))
@@ -176,8 +176,7 @@ fn the_plan_of_a_seed_is_printed_as_json_and_not_run() {
 
 #[test]
 fn a_reader_that_goes_away_does_no_harm() {
-    let mut child = Command::new(env!("CARGO_BIN_EXE_raft-sim"))
-        .args(["replay", "1", "--trace"])
+    let mut child = command(&["replay", "1", "--trace"])
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()

@@ -6,6 +6,8 @@ use std::process::{Command, Stdio};
 
 use test_needs::needs;
 
+use crate::common::NEVER_SLOW;
+
 /// What a terminal with so many columns shows.
 fn on_terminal(columns: usize, args: &str) -> String {
     let program = env!("CARGO_BIN_EXE_raft-sim");
@@ -13,6 +15,7 @@ fn on_terminal(columns: usize, args: &str) -> String {
     let script = Command::new("script")
         .args(["--quiet", "--command", &command, "/dev/null"])
         .env("NO_COLOR", "1")
+        .envs([NEVER_SLOW])
         .stdin(Stdio::null())
         .output();
     let text =
@@ -47,7 +50,8 @@ fn lines_fit_the_terminal_and_words_stay_whole() {
         ("--help", "Tests Raft"),
         ("mutants --help", "Measure"),
         ("campaign --seeds 2", ""),
-        ("campaign --seeds 2 --mutant canary", "seed 1"),
+        // Before the report, the seed that fails first is announced. That can be either.
+        ("campaign --seeds 2 --mutant canary", "seed 1 (and 1 more)"),
         ("campaign --seeds 2 --coverage", "verdicts"),
         // Between the events, a wider terminal has room for more.
         ("replay 1 --mutant kv_no_dedup --trace", "seed 1: invariant"),

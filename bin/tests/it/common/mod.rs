@@ -6,10 +6,13 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
+/// A slow command prints its progress and its first failure early. Without this, its output would depend on the machine's load.
+pub const NEVER_SLOW: (&str, &str) = ("SIM_PROGRESS_AFTER", "3600");
+
 /// The program with these arguments, default signals, and nothing on its standard input.
 pub fn command(args: &[&str]) -> Command {
     let mut command = test_support::signals::command(env!("CARGO_BIN_EXE_raft-sim"));
-    command.args(args).stdin(Stdio::null());
+    command.args(args).envs([NEVER_SLOW]).stdin(Stdio::null());
     command
 }
 

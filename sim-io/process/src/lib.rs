@@ -104,10 +104,11 @@ pub use sim_images::{Error as ImageError, Image};
 #[cfg(supported)]
 #[doc(hidden)]
 pub use {
+    inspect::crash::note_all_stacks,
     native::requirements::check_machine,
     objects::fs::{image_entry_of, origin_of},
     program::{Activity, forget_surroundings, guest},
-    run::waits_of,
+    run::{is_deadlocked, waits_of},
 };
 #[cfg(not(supported))]
 mod other_systems;

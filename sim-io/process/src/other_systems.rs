@@ -266,6 +266,16 @@ pub fn waits_of(_node: sim_io::NodeId) -> Vec<String> {
     Vec::new()
 }
 
+/// On Linux with glibc: whether all threads of a node wait without a timeout.
+#[doc(hidden)]
+pub fn is_deadlocked(_node: sim_io::NodeId) -> bool {
+    false
+}
+
+/// On Linux with glibc: adds the stacks of all threads of a node to the failure that follows.
+#[doc(hidden)]
+pub fn note_all_stacks(_node: sim_io::NodeId) {}
+
 /// On Linux with glibc: the work of a node.
 #[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]

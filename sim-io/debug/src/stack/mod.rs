@@ -64,7 +64,7 @@ pub fn stack(process: &ProcessView, thread: &ThreadView) -> Stack {
     unwatched(|| walk::walk(&space, Registers::of_thread(&registers)))
 }
 
-inventory::submit! { FrameReader(frames) }
+inventory::submit! { FrameReader { of_thread: frames, of_process: stacks } }
 
 fn frames(process: &ProcessView, thread: &ThreadView, fault: Option<Fault>) -> Frames {
     let mut stack = stack(process, thread);

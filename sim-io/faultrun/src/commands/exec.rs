@@ -12,14 +12,14 @@ use sim_cli::seeds::duration;
 use sim_debug::relay;
 use sim_io::fs::DiskConfig;
 use sim_io::time::timeout;
-use sim_io::{Scenario, Simulation};
+use sim_io::{Node, Scenario, Simulation};
 use sim_process::HOME;
 
 use crate::file::{Place, Programs, assignment};
 use crate::model::cluster::{CLUSTER_FOLDER, Environment};
 use crate::services::antithesis;
 use crate::services::launch::{base_process, explained};
-use crate::services::status::{notes, stacks};
+use crate::services::status::{note_threads, notes, stacks};
 
 /// The statuses of `timeout` and `env` for a time limit, a failure of their own, and a missing program.
 const TIMED_OUT: u8 = 124;
@@ -81,15 +81,18 @@ impl ExecArgs {
         let (seed, limit, ended) =
             (self.seed, self.time.min(Duration::from_secs(12 * 3_600)), Arc::new(OnceLock::new()));
         let result = ended.clone();
-        let program = move |_| {
+        let program = move |me: Node| {
             let process = base_process(&self.words, &environment, working_dir, &folder, &programs.readable);
             let mut process = antithesis::listen_passively(process)
                 .on_stdout(relay(io::stdout()))
                 .on_stderr(relay(io::stderr()));
             process.piped_stdin().write(&input);
-            let (process, result) =
+            let (mut process, result) =
                 (if self.strace { process.trace_calls() } else { process }, result.clone());
-            async move { drop(result.set(timeout(limit, process).await)) }
+            async move {
+                let ended = timeout(limit, &mut process).await;
+                drop(result.set(ended.map_err(|_| note_threads(me.id))));
+            }
         };
         let simulation = Simulation::new("exec")
             .workloads(1, program)
@@ -122,10 +125,11 @@ impl ExecArgs {
                 }
                 error.status().unwrap_or(FAILED)
             }
-            Err(_) => {
+            Err(deadlock) => {
                 complain(&format!(
                     "error: the program still runs after {limit:?} of virtual time (`--time`)"
                 ));
+                deadlock.iter().for_each(|note| complain(&format!("  note: {note}")));
                 TIMED_OUT
             }
         };

@@ -6,7 +6,7 @@ use sim_runtime::details::Details;
 
 use super::state::{ClientState, Context, Stage, State};
 use crate::model::workload::Workload;
-use crate::services::status::{Obstacle, of_host};
+use crate::services::status::{Obstacle, note_threads, of_host};
 
 /// Adds the state of each node to the status of the run.
 pub(crate) fn describe_nodes(context: Context, world: &Handle) {
@@ -77,9 +77,12 @@ pub(crate) fn obstacle(context: &Context, state: &State) -> Obstacle {
     let further_server = state.clients.get(&client).and_then(|client| client.further_server);
     let (name, server) = (cluster.client_title(client), further_server.unwrap_or(cluster.server_of(client)));
     if cluster.test.load.workload().is_none() {
+        let deadlock = note_threads(client);
+        let advice = deadlock.is_none().then_some("if it only needs more time, raise `recovery_timeout`");
         let details = (Details::new(format!("{name} does not end")).on(client))
             .notes(context.services.last_lines(client))
-            .advice(["if it only needs more time, raise `recovery_timeout`".to_owned()]);
+            .notes(deadlock)
+            .advice(advice.map(str::to_owned));
         return Obstacle::new(&cluster.with_kind("client", client), details);
     }
     let what = match (cluster.test.load.workload(), stage) {

@@ -113,6 +113,13 @@ pub(crate) fn waits(node: NodeId) -> Option<String> {
     )
 }
 
+/// Adds the stacks of a program that does not end to the failure. Returns a note if none of its threads can go on.
+pub(crate) fn note_threads(node: NodeId) -> Option<String> {
+    sim_process::note_all_stacks(node);
+    sim_process::is_deadlocked(node)
+        .then(|| "every thread waits without a timeout, as in a deadlock".to_owned())
+}
+
 /// Notes with the refused calls of all nodes. Nodes with the same calls share one.
 pub(crate) fn refused_calls(world: &Handle) -> Vec<String> {
     let mut groups: Vec<(Vec<String>, Vec<String>)> = Vec::new();

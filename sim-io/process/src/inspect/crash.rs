@@ -3,9 +3,9 @@
 use std::rc::Rc;
 
 use sim_runtime::words::escaped;
-use sim_runtime::{Handle, external};
+use sim_runtime::{Handle, NodeId, external};
 
-use super::{Fault, FrameReader, Frames, ProcessView, ThreadView};
+use super::{Fault, FrameReader, Frames, ProcessView, ThreadView, processes};
 use crate::abi::Signal;
 use crate::machine::{Ended, Process, Thread};
 
@@ -41,8 +41,24 @@ pub(crate) fn stack_note(thread: &Rc<Thread>) -> Option<String> {
     Some(sim_runtime::stacks::as_note(&describe(thread, "", &frames(thread, None)?)))
 }
 
+/// Adds the stacks of all threads of `node` to the failure that follows. Its program must not have been dropped.
+pub fn note_all_stacks(node: NodeId) {
+    let Some(reader) = reader() else { return };
+    let stacks =
+        external::without_watchdog(|| String::from_iter(processes(node).iter().map(reader.of_process)));
+    if !stacks.is_empty() {
+        let world = Handle::current();
+        let host = escaped(&world.node_summary(node).name);
+        world.note_stack(format!("each thread on {host}\n{}", stacks.trim_end()));
+    }
+}
+
+fn reader() -> Option<&'static FrameReader> {
+    inventory::iter::<FrameReader>.into_iter().next()
+}
+
 fn frames(thread: &Rc<Thread>, fault: Option<Fault>) -> Option<Frames> {
-    let FrameReader(read) = inventory::iter::<FrameReader>.into_iter().next()?;
+    let read = reader()?.of_thread;
     let (process, thread) = (ProcessView(thread.process.clone()), ThreadView(thread.clone()));
     // Large debug files take seconds.
     Some(external::without_watchdog(|| read(&process, &thread, fault))).filter(|it| !it.lines.is_empty())

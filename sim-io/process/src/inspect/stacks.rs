@@ -23,7 +23,12 @@ pub struct Frames {
     pub begin_at_fault: bool,
 }
 
-/// Reads the frames of a thread, whose latest fault is given. It is registered with `inventory`.
-pub struct FrameReader(pub fn(&ProcessView, &ThreadView, Option<Fault>) -> Frames);
+/// Reads stacks. It is registered with `inventory`.
+pub struct FrameReader {
+    /// The frames of a thread, whose latest fault is given.
+    pub of_thread: fn(&ProcessView, &ThreadView, Option<Fault>) -> Frames,
+    /// The stacks of all threads, as text.
+    pub of_process: fn(&ProcessView) -> String,
+}
 
 inventory::collect!(FrameReader);

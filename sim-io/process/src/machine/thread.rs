@@ -30,6 +30,8 @@ pub(crate) struct Thread {
     pub(crate) signals: ThreadSignals,
     /// Whether `SA_RESTART` applies to the current call.
     pub(crate) may_restart: Cell<bool>,
+    /// The global time since which it waits in a call without a timeout.
+    pub(crate) blocked_since_ns: Cell<Option<u64>>,
     /// The futex that is cleared and woken at its exit.
     pub(crate) exit_futex: Cell<Ptr<u32>>,
     /// The head of the list of robust mutexes that it holds.
@@ -61,6 +63,7 @@ impl Thread {
             rounds: Rounds::default(),
             breakpoint_hits: Cell::default(),
             may_restart: Cell::default(),
+            blocked_since_ns: Cell::default(),
             exit_futex: Cell::default(),
             robust_list: Cell::default(),
             stack_bytes: Cell::default(),

@@ -33,4 +33,4 @@ mod waits;
 
 pub(crate) use scheduler::Running;
 pub(crate) use shutdown::Supervised;
-pub use waits::waits_of;
+pub use waits::{is_deadlocked, waits_of};

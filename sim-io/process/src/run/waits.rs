@@ -31,6 +31,24 @@ pub fn waits_of(node: NodeId) -> Vec<String> {
     first_of(processes.filter_map(|process| of_process(&process)).collect(), SHOWN_LINES)
 }
 
+/// Whether every thread of `node` has waited for a second in a call without a timeout, and no timer is set.
+/// Only another node can end such waits.
+#[doc(hidden)]
+pub fn is_deadlocked(node: NodeId) -> bool {
+    /// Data between the sockets of one node arrives within this time.
+    const SETTLED_NS: u64 = 1_000_000_000;
+    let now_ns = Handle::current().now_ns();
+    let is_blocked = |thread: &Thread| {
+        let launch = &thread.process.launch;
+        thread.blocked_since_ns.get().is_some_and(|since_ns| now_ns - since_ns >= SETTLED_NS)
+            && launch.timers.is_empty()
+            && launch.queue.is_empty()
+    };
+    let processes = Machine::of(node).map(|machine| machine.processes()).unwrap_or_default();
+    let threads: Vec<_> = processes.iter().flat_map(|process| process.threads()).collect();
+    !threads.is_empty() && threads.iter().all(|thread| is_blocked(thread))
+}
+
 fn first_of(mut items: Vec<String>, count: usize) -> Vec<String> {
     if items.len() > count + 1 {
         let more = items.drain(count..).count();

@@ -12,6 +12,7 @@ use std::task::Poll;
 use std::time::Duration;
 
 use futures::future::{Either, FutureExt, select};
+use sim_runtime::Handle;
 use sim_runtime::time::sleep;
 
 use crate::abi::{Credentials, Errno, Fd, Ptr, Result, SigInfo, SigSet, Signal, Ucred, require};
@@ -85,6 +86,17 @@ impl Context {
     /// Waits for `future`, or fails with EINTR when the thread has a signal to handle. A ready future wins,
     /// unless a stop of the process has ended the call.
     pub(crate) async fn interruptible<T>(&self, future: impl Future<Output = T>) -> Result<T> {
+        let mut waiting = pin!(self.until_signal(future));
+        poll_fn(|cx| {
+            let poll = waiting.as_mut().poll(cx);
+            let is_blocked = poll.is_pending() && !self.has_socket_timeout();
+            self.thread.blocked_since_ns.set(is_blocked.then(|| Handle::current().now_ns()));
+            poll
+        })
+        .await
+    }
+
+    async fn until_signal<T>(&self, future: impl Future<Output = T>) -> Result<T> {
         let (mut future, stops) = (pin!(future), self.process.stops.get());
         poll_fn(|cx| {
             if self.process.stops.get() != stops && self.ends_at_stop() {
@@ -100,17 +112,21 @@ impl Context {
 
     /// Whether the call fails with EINTR when its process is stopped and continued, as signal(7) lists. Other calls go on.
     fn ends_at_stop(&self) -> bool {
-        let timeout = match self.call.number {
+        match self.call.number {
             #[cfg(target_arch = "x86_64")]
-            libc::SYS_epoll_wait => return true,
+            libc::SYS_epoll_wait => true,
             libc::SYS_epoll_pwait
             | libc::SYS_epoll_pwait2
             | libc::SYS_rt_sigtimedwait
             | libc::SYS_semop
             | libc::SYS_semtimedop
-            | libc::SYS_io_getevents => {
-                return true;
-            }
+            | libc::SYS_io_getevents => true,
+            _ => self.has_socket_timeout(),
+        }
+    }
+
+    fn has_socket_timeout(&self) -> bool {
+        let timeout = match self.call.number {
             libc::SYS_read
             | libc::SYS_readv
             | libc::SYS_recvfrom
@@ -150,7 +166,7 @@ impl Context {
                     Either::Left((result, _)) => Some(result),
                     Either::Right(_) => None,
                 });
-                self.interruptible(first).await
+                self.until_signal(first).await
             }
         }
     }

@@ -3,6 +3,7 @@
 #[cfg(target_arch = "x86_64")]
 mod gdb;
 mod shell;
+mod stacks;
 
 use std::process::Command;
 

@@ -63,6 +63,8 @@ mod frozen;
 mod config;
 mod draw;
 pub mod nemesis;
+#[doc(hidden)]
+pub mod holds;
 pub mod story;
 pub mod simulation;
 pub mod byzantine;

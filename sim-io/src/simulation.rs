@@ -73,6 +73,7 @@ mod services;
 mod lasting;
 mod reduce;
 mod shrinking;
+mod fewer_holds;
 mod nearby;
 mod scenario;
 #[cfg(unix)]

@@ -96,7 +96,7 @@ impl Section {
     }
 }
 
-fn number(bytes: &[u8]) -> u64 {
+pub(crate) fn number(bytes: &[u8]) -> u64 {
     bytes.iter().rev().fold(0, |high, byte| high << 8 | u64::from(*byte))
 }
 

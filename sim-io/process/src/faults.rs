@@ -3,6 +3,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use sim_io::holds::{HOLD_THREADS, LONGEST_US};
 use sim_io::{ActiveFault, CustomFault, FaultName};
 use sim_runtime::{Handle, NodeId, Owner};
 
@@ -31,6 +32,25 @@ pub fn kill_process<P>() -> CustomFault<P> {
         .only_on(|_, node| !Handle::current().is_paused(node) && !supervised(node).is_empty())
         .describe(describe)
         .on_begin(|_, fault| kill(fault))
+}
+
+/// The custom fault `hold_threads`: for a while, threads of a node are held between instructions and after system calls, as on a
+/// busy machine. This finds races between threads, and tests that depend on timing. A hold lasts up to 200 ms of virtual time.
+///
+/// Shrinking keeps only the holds that the failure needs. On other processors than x86-64, threads are held only at calls.
+///
+/// ```
+/// let simulation = sim_io::Simulation::new("pool").custom_fault(sim_process::hold_threads());
+/// ```
+pub fn hold_threads<P>() -> CustomFault<P> {
+    CustomFault::new(HOLD_THREADS)
+        .parameter(LONGEST_US, 1..=200_000)
+        .describe(|_| "has threads held".to_owned())
+        .on_begin(|_, fault| {
+            let longest = Duration::from_micros(fault.value(LONGEST_US));
+            Machine::shared_state().hold_faults.borrow_mut().insert(fault.node, (fault.id, longest));
+        })
+        .on_end(|_, fault| _ = Machine::shared_state().hold_faults.borrow_mut().remove(&fault.node))
 }
 
 fn supervised(node: NodeId) -> Vec<Rc<Process>> {

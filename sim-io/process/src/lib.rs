@@ -19,7 +19,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `program` | [`Process`], the main future of a node, and [`Container`] |
-//! | `faults` | [`kill_process`] |
+//! | `faults` | [`kill_process`] and [`hold_threads`] |
 //! | `run` | the loop that runs one thread at a time |
 //! | `inspect` | a read-only view of processes, for stacks, core files and debuggers |
 //! | `syscalls` | the table of system calls, and their handlers |
@@ -79,7 +79,7 @@ pub mod engine;
 #[cfg(supported)]
 mod faults;
 #[cfg(supported)]
-pub use faults::kill_process;
+pub use faults::{hold_threads, kill_process};
 #[doc(hidden)]
 pub mod elf;
 mod watchpoint;

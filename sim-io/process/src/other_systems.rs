@@ -26,6 +26,11 @@ pub fn kill_process<P>() -> sim_io::CustomFault<P> {
     sim_io::CustomFault::new(sim_io::FaultName::new("kill_process")).only_on(|_, _| false)
 }
 
+/// On Linux with glibc: a fault that holds threads of a node. Here it finds none.
+pub fn hold_threads<P>() -> sim_io::CustomFault<P> {
+    sim_io::CustomFault::new(sim_io::holds::HOLD_THREADS).only_on(|_, _| false)
+}
+
 /// The main future of a node that is a process of its own, on Linux.
 #[derive(Debug)]
 pub struct Process;

@@ -20,6 +20,7 @@ use sim_runtime::rng::hash_name;
 use sim_runtime::{Handle, NodeId};
 
 use super::quiet::Quiet;
+use crate::holds::Holds;
 use crate::plan::{CustomKind, FaultName, Values};
 use crate::records::FaultDetails;
 
@@ -72,11 +73,19 @@ pub(crate) struct CustomFaults {
     /// See [`treat_as_client`](super::treat_as_client).
     pub(super) spared: RefCell<Vec<NodeId>>,
     quiet: Rc<Quiet>,
+    holds: Rc<Holds>,
 }
 
 /// The quiet periods of the current run.
 pub fn quiet() -> Rc<Quiet> {
     Handle::current().device::<CustomFaults>().quiet.clone()
+}
+
+impl Holds {
+    /// Those of a world.
+    pub fn of(world: &Handle) -> Rc<Self> {
+        world.device::<CustomFaults>().holds.clone()
+    }
 }
 
 impl CustomFaults {

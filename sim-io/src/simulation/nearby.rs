@@ -9,6 +9,7 @@ use sim_runtime::rng::{Stream, mix};
 use super::{
     Core, CoreTimeline, MS, Parameters, Simulation, SimulationTimeline, erase_timeline, typed_timeline,
 };
+use crate::holds;
 use crate::plan::FullPlan;
 
 /// The greatest shift of a fault, by turns. A failure may need a fault within microseconds of its place, and another build of the
@@ -45,7 +46,9 @@ impl Core {
             fault.from_ns =
                 fault.from_ns.saturating_add_signed(shifts.get(&fault.from_ns).copied().unwrap_or(0));
         }
-        SimulationTimeline { seed, ..plan.put_in(timeline) }
+        let mut nearby = SimulationTimeline { seed, ..plan.put_in(timeline) };
+        nearby.overrides.retain(|edit| !holds::is_selection(edit));
+        nearby
     }
 }
 

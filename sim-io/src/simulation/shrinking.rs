@@ -43,7 +43,7 @@ impl Core {
         settings: &Settings,
         watch: &Watch<CoreConfig, Plan>,
     ) -> Option<Shrunk<CoreConfig, Plan>> {
-        if self.is_costly {
+        let shrunk = if self.is_costly {
             let costly = Costly {
                 core: self,
                 seeds: settings.seeds,
@@ -53,7 +53,8 @@ impl Core {
             shrink::shrink_costly(&costly, start, settings, watch)
         } else {
             shrink::shrink_large_first(self, start, settings, watch)
-        }
+        };
+        Some(self.shrink_holds(shrunk?, settings, watch))
     }
 
     /// The same simulation, which adds each of its runs to `runs`.

@@ -15,7 +15,9 @@ use std::future::Future;
 pub use sim_io::*;
 /// A test of a program under many seeds; see [`sim_runner::test`](macro@sim_runner::test).
 pub use sim_macros::sim_tokio_test as test;
-pub use sim_process::{Container, Image, ImageError, Process, ProcessError, exec, kill_process, process};
+pub use sim_process::{
+    Container, Image, ImageError, Process, ProcessError, exec, hold_threads, kill_process, process,
+};
 
 // It registers the reader of stacks.
 use sim_debug as _;

@@ -153,10 +153,10 @@ impl ProcessView {
         self.exists().then(|| vdso::auxiliary_vector(self.0.memory).ok()).flatten().unwrap_or_default()
     }
 
-    /// Whether a debugger can stop it at instructions. With switches at atomic instructions, the run itself uses the means for that.
+    /// Whether a debugger can stop it at instructions. In waiting loops and generated code, the run itself uses the means for that.
     pub fn can_be_followed(&self) -> bool {
         cfg!(target_arch = "x86_64")
-            && !self.0.launch.timing.switches_at_atomics
+            && self.0.space().holds.places.borrow().generated.is_empty()
             && self.0.loop_places().is_empty()
     }
 

@@ -28,7 +28,6 @@ pub(crate) struct Launch {
     /// In place of SIGTERM.
     pub(crate) stop_signal: Option<Signal>,
     pub(crate) timing: Timing,
-    pub(crate) atomics: Atomics,
     pub(crate) pace: CallPace,
     pub(crate) timers: Rc<TimerQueues>,
     pub(crate) traces_calls: bool,
@@ -48,14 +47,6 @@ pub(crate) struct Launch {
     /// See [`crate::Process::crash_is_failure`].
     pub(crate) crash_is_failure: bool,
     pub(crate) queue: RunQueue,
-}
-
-/// The atomic instructions that the threads of a program were seen to run.
-#[derive(Default)]
-pub(crate) struct Atomics {
-    /// In the order in which they were found.
-    pub(crate) addresses: RefCell<Vec<u64>>,
-    pub(crate) searches: Cell<u32>,
 }
 
 impl Launch {

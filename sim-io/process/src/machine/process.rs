@@ -9,6 +9,7 @@ use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::descriptors::Descriptors;
 use super::futexes::Futexes;
+use super::holds::SpaceHolds;
 use super::limits::Limits;
 use super::readings::ShownClocks;
 use super::signals::{Actions, Pending};
@@ -64,6 +65,7 @@ pub(crate) struct AddressSpace {
     /// Those in private memory.
     pub(crate) futexes: Futexes,
     pub(crate) aio: AioContexts,
+    pub(crate) holds: SpaceHolds,
     pub(super) shown_clocks: ShownClocks,
     /// Its real memory, unless a thread has run since that was measured.
     pub(super) occupied_bytes: Cell<Option<u64>>,
@@ -73,7 +75,9 @@ pub(crate) struct AddressSpace {
 
 impl AddressSpace {
     pub(crate) fn fork(&self) -> Self {
+        self.holds.has_forked.set(true);
         Self {
+            holds: self.holds.clone(),
             image: self.image.clone(),
             program: self.program.clone(),
             scratch: self.scratch.clone(),

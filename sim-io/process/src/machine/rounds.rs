@@ -38,8 +38,7 @@ impl Process {
         let machine = self.machine();
         let loops =
             machine.shared.waiting_loops.get_or_init(|| waiting_loops::of_seed(Handle::current().seed()));
-        // Both need the processor's breakpoints.
-        if loops.is_empty() || self.launch.timing.switches_at_atomics {
+        if loops.is_empty() {
             return Vec::new();
         }
         let name = self.program_name();

@@ -40,6 +40,7 @@ pub(crate) struct Machine {
     pub(crate) sockets: Sockets,
     pub(crate) fifos: Fifos,
     pub(crate) spinners: Spinners,
+    pub(crate) holds: super::holds::MachineHolds,
     /// See [`crate::Activity`].
     pub(crate) calls: Cell<u64>,
     pub(crate) executions: Cell<u64>,
@@ -63,6 +64,8 @@ pub(crate) struct SharedState {
     /// The [`Machine::activity`] of the machines that have gone down.
     past_activity: Cell<[u64; 3]>,
     pub(super) waiting_loops: OnceCell<Vec<WaitingLoop>>,
+    /// The id and the longest hold of each active fault `hold_threads`. It outlasts a restart.
+    pub(crate) hold_faults: RefCell<OrderedMap<NodeId, (u64, std::time::Duration)>>,
     /// By the node and the number of its power losses. They outlast a machine whose node is killed.
     pub(super) semaphores: RefCell<OrderedMap<(NodeId, u32), Rc<Semaphores>>>,
 }
@@ -83,6 +86,10 @@ impl Machine {
     /// `None` if no program has run on `node` since its boot.
     pub(crate) fn of(node: NodeId) -> Option<Rc<Self>> {
         Handle::current().device::<Machines>().0.borrow().get(&node).cloned()
+    }
+
+    pub(crate) fn shared_state() -> Rc<SharedState> {
+        Handle::current().device::<Machines>().1.clone()
     }
 
     /// The activity of all machines that the run has had.

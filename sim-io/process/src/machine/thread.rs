@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::task::Waker;
 
+use super::holds::ThreadHolds;
 use super::pace::Polling;
 use super::rounds::Rounds;
 use super::signals::ThreadSignals;
@@ -25,8 +26,7 @@ pub(crate) struct Thread {
     pub(crate) scheduling: Cell<Scheduling>,
     pub(crate) polling: Polling,
     pub(crate) rounds: Rounds,
-    /// Since its breakpoints were chosen.
-    pub(crate) breakpoint_hits: Cell<u32>,
+    pub(crate) holds: ThreadHolds,
     pub(crate) signals: ThreadSignals,
     /// Whether `SA_RESTART` applies to the current call.
     pub(crate) may_restart: Cell<bool>,
@@ -61,7 +61,7 @@ impl Thread {
                 .into(),
             polling: Polling::default(),
             rounds: Rounds::default(),
-            breakpoint_hits: Cell::default(),
+            holds: ThreadHolds::default(),
             may_restart: Cell::default(),
             blocked_since_ns: Cell::default(),
             exit_futex: Cell::default(),
@@ -118,6 +118,7 @@ impl Thread {
         self.robust_list.take();
         self.stack_bytes.take();
         self.rounds.armed.take();
+        self.holds.stops.take();
     }
 
     fn register(self: &Rc<Self>) {

@@ -26,12 +26,12 @@
 //! | `tsc_switch` | cheaper switches between the simulator and a node |
 //! | `rdrand` | random numbers of the processor |
 //! | `spin` | threads that wait without a system call |
-//! | `atomics` | finds atomic instructions, and stops a thread at them |
+//! | `code` | the instructions before which a thread can be held |
 //! | `fresh` | removes the history of the test process from a fork |
 //! | `inherited` | removes the descriptors and file mappings that a fork inherits |
 //! | `seccomp` | the filter, and system calls of another process |
 //! | `stack` | the position of a thread that hangs |
-//! | `traps` | a debugger's breakpoints and watchpoints |
+//! | `traps` | hardware breakpoints and watchpoints, and a debugger's patches |
 //! | `policy` | first barrier: the calls that Linux may run for a node |
 //! | `grants` | the real files that a node may read or execute |
 //! | `interpreter` | the interpreters that Linux loads for a program |
@@ -58,7 +58,7 @@ pub(crate) mod tsc;
 pub(crate) mod tsc_switch;
 pub(crate) mod rdrand;
 pub(crate) mod spin;
-pub(crate) mod atomics;
+pub(crate) mod code;
 pub(crate) mod traps;
 mod fresh;
 mod node;

@@ -1,19 +1,18 @@
-//! A debugger's breakpoints and watchpoints in a real thread. Only x86-64 is supported.
+//! Hardware breakpoints and watchpoints in a real thread, and the patches of a debugger. Only x86-64 is supported.
 //!
-//! Not here: when they are set, and what a hit means (`run::debugged`).
+//! Not here: when they are set, and what a hit means (`run::debugged`, `run::loops`).
 
-use std::fs::File;
-use std::os::unix::fs::FileExt;
-
-use sim_guard::unwatched;
-
+use super::code::CodeMemory;
 use super::memory::Memory;
 use super::ptrace::{debug_register, set_debug_register};
 use super::tracee::Tracee;
 use crate::abi::{Result, SigInfo};
 use crate::watchpoint::Watchpoint;
 
-const INT3: u8 = 0xcc;
+/// How many hardware traps a thread can have.
+pub(crate) const BREAKPOINTS: usize = 4;
+
+pub(super) const INT3: u8 = 0xcc;
 /// The debug registers that say which traps have been hit, and which are enabled.
 const STATUS: usize = 6;
 const CONTROL: usize = 7;
@@ -25,7 +24,22 @@ pub(crate) struct HardwareTraps {
     pub(crate) instructions: Vec<u64>,
 }
 
+/// Whether a thread has stopped at a hardware trap. When it is resumed, it runs the instruction of a breakpoint.
+pub(crate) fn is_breakpoint(fault: &SigInfo) -> bool {
+    (fault.number, fault.code) == (libc::SIGTRAP, libc::TRAP_HWBKPT)
+}
+
 impl Tracee {
+    /// Replaces the breakpoints that the run itself has in a stopped thread. New threads and programs have none.
+    pub(crate) fn set_breakpoints(&self, addresses: &[u64]) -> Result<()> {
+        let mut enabled = 0;
+        for (number, address) in addresses.iter().take(BREAKPOINTS).enumerate() {
+            set_debug_register(self.id(), number, *address)?;
+            enabled |= 1 << (2 * number);
+        }
+        set_debug_register(self.id(), CONTROL, enabled)
+    }
+
     pub(crate) fn has_traps(&self) -> bool {
         *self.traps.borrow() != HardwareTraps::default()
     }
@@ -72,20 +86,17 @@ impl Tracee {
 /// Breakpoint instructions in the memory of a process, until this is dropped.
 #[derive(Default)]
 pub(crate) struct Patches {
-    /// Unlike `ptrace`, the file can be written while the thread is in a call.
-    memory: Option<File>,
+    memory: Option<CodeMemory>,
     originals: Vec<(u64, u8)>,
 }
 
 impl Patches {
     /// Leaves out the addresses that cannot be written.
-    pub(crate) fn insert(Memory(process): Memory, addresses: &[u64]) -> Self {
+    pub(crate) fn insert(memory: Memory, addresses: &[u64]) -> Self {
         if addresses.is_empty() {
             return Self::default();
         }
-        let memory =
-            unwatched(|| File::options().read(true).write(true).open(format!("/proc/{process}/mem"))).ok();
-        let mut patches = Self { memory, originals: Vec::new() };
+        let mut patches = Self { memory: Some(CodeMemory::open(memory)), originals: Vec::new() };
         for &address in addresses {
             if let Some(byte) =
                 patches.get(address).filter(|byte| *byte != INT3 && patches.put(address, INT3))
@@ -112,11 +123,11 @@ impl Patches {
 
     fn get(&self, address: u64) -> Option<u8> {
         let (memory, mut byte) = (self.memory.as_ref()?, [0]);
-        unwatched(|| memory.read_exact_at(&mut byte, address)).ok().map(|()| byte[0])
+        memory.read(address, &mut byte).then_some(byte[0])
     }
 
     fn put(&self, address: u64, byte: u8) -> bool {
-        self.memory.as_ref().is_some_and(|memory| unwatched(|| memory.write_all_at(&[byte], address)).is_ok())
+        self.memory.as_ref().is_some_and(|memory| memory.write(address, &[byte]))
     }
 }
 

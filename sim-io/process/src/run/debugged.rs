@@ -10,11 +10,10 @@ use super::watch::{Halt, until_halt};
 use crate::abi::{Result, SigSet, Signal};
 use crate::inspect::{Approach, Arrival, Ending, Move, ProcessView, Watchpoint, with_debugger};
 use crate::machine::{Ended, Machine, Process, Thread};
-use crate::native::atomics::is_breakpoint;
 use crate::native::seccomp::Answer;
 use crate::native::spin::Interruption;
 use crate::native::tracee::Event;
-use crate::native::traps::{HardwareTraps, Instruction, Patches, instruction_at};
+use crate::native::traps::{HardwareTraps, Instruction, Patches, instruction_at, is_breakpoint};
 use crate::syscalls::Context;
 
 type Moved<T> = std::result::Result<T, Interruption>;

@@ -18,8 +18,8 @@ use sim_runtime::words::escaped;
 use sim_runtime::{Handle, rng};
 
 use crate::machine::Thread;
-use crate::native::atomics::{BREAKPOINTS, set_breakpoints};
 use crate::native::spin::{Interruption, place_in_loop, step_through};
+use crate::native::traps::BREAKPOINTS;
 
 /// The loop may also do work that ends by itself.
 const FREE_ROUNDS: u32 = 1_024;
@@ -32,8 +32,15 @@ const MOST_STEPS: u32 = 128;
 /// The real time without a call after which a thread is first compared with the loops of other seeds.
 const FIRST_COMPARISON: Duration = Duration::from_millis(250);
 
-fn wanted_places(thread: &Thread) -> Vec<u64> {
+fn loop_places(thread: &Thread) -> Vec<u64> {
     if thread.rounds.waited.get() < LONGEST_WAIT { thread.process.loop_places() } else { Vec::new() }
+}
+
+/// Holds in generated code get the breakpoints that loops leave.
+fn wanted_places(thread: &Thread) -> Vec<u64> {
+    let mut places = loop_places(thread);
+    places.extend(&*thread.holds.stops.borrow());
+    places
 }
 
 /// Whether the thread has to be stopped for [`arm`].
@@ -44,13 +51,15 @@ pub(super) fn must_arm(thread: &Thread) -> bool {
 /// Sets the breakpoints of a thread, unless it runs.
 pub(super) fn arm(thread: &Thread) {
     let places = wanted_places(thread);
-    if *thread.rounds.armed.borrow() != places && set_breakpoints(&thread.real, &places).is_ok() {
+    if *thread.rounds.armed.borrow() != places && thread.real.set_breakpoints(&places).is_ok() {
         thread.rounds.armed.replace(places);
     }
 }
 
-pub(super) fn is_armed(thread: &Thread) -> bool {
-    !thread.rounds.armed.borrow().is_empty()
+/// Of a thread that has stopped at a hardware breakpoint.
+pub(super) fn is_in_loop(thread: &Thread) -> bool {
+    let stops = thread.holds.stops.borrow();
+    stops.is_empty() || !thread.real.registers().is_ok_and(|it| stops.contains(&it.instruction_pointer()))
 }
 
 /// The thread has stopped at one of its breakpoints.
@@ -95,9 +104,8 @@ impl Search {
         self.next_comparison = silent_for * 2;
         let (program, known) = (process.program_name(), process.loop_places());
         let can_hold = cfg!(target_arch = "x86_64")
-            && !launch.timing.switches_at_atomics
             && known.len() < BREAKPOINTS
-            && *thread.rounds.armed.borrow() == known;
+            && thread.rounds.armed.borrow().starts_with(&known);
         if !can_hold || !is_hung && !waiting_loops::any(&|other| other.program == program) {
             return Ok(());
         }

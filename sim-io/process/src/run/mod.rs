@@ -6,7 +6,7 @@
 //! | `scheduler` | polls the threads that are woken, and releases the processes that have ended |
 //! | `thread` | the life of a thread: calls, answers and signal handlers |
 //! | `watch` | waits while a thread runs |
-//! | `preemption` | switches at atomic instructions |
+//! | `holds` | holds threads at seeded places |
 //! | `parking` | keeps idle threads from slowing the others |
 //! | `loops` | a thread that waits in a loop without a call |
 //! | `hang` | a thread that makes no call for too long |
@@ -21,7 +21,7 @@ mod shutdown;
 mod scheduler;
 mod thread;
 mod watch;
-pub(crate) mod preemption;
+mod holds;
 mod parking;
 mod loops;
 mod hang;

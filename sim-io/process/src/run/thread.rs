@@ -16,7 +16,7 @@ use syscalls::Sysno;
 
 use super::parking::Parking;
 use super::watch::next_event;
-use super::{call_trace, debugged, guest, hang, loops, preemption};
+use super::{call_trace, debugged, guest, hang, holds, loops};
 use crate::abi::{Disposition, Errno, Result, SigInfo, Signal};
 use crate::machine::{Ended, Machine, Thread};
 use crate::native::host_call::HostCall;
@@ -28,15 +28,18 @@ use crate::syscalls::{Context, delay, host, is_tapped_write, table};
 /// Never returns: the scheduler drops it when the thread has ended.
 pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<Parking>) {
     let process = &thread.process;
-    let (mut is_stopped, mut preparation) = (true, None);
+    let (mut is_stopped, mut due) = (true, holds::draw(&machine, &thread, None));
     loop {
+        if let Some(due) = due.take().filter(|_| !process.has_ended()) {
+            Box::pin(holds::perform(&machine, &thread, due)).await;
+        }
         if is_stopped {
             while let Some(signal) = next_signal(&thread).await {
                 start_handler(&thread, thread.take_signal(signal.into()).expect("the signal is pending"));
             }
             thread.show_clocks();
         }
-        let event = next_event(&machine, &thread, preparation.take()).await;
+        let event = next_event(&machine, &thread, &mut due).await;
         is_stopped = true;
         hang::note_event(&thread, event.as_ref()).await;
         match event {
@@ -47,11 +50,14 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
                 let (credentials, memory) = (thread.credentials(), process.memory);
                 let ctx = Context { machine, process: process.clone(), thread, credentials, memory, call };
                 guest::note_call(&ctx);
-                let result = handle(&ctx).await;
+                let is_logging = is_logging(&ctx);
+                let result = handle(&ctx, is_logging).await;
                 guest::note_result(&ctx, &result);
                 debugged::note_result(&ctx, &result);
-                preparation = preemption::draw(&ctx.thread);
-                is_stopped = finish(&ctx, result, preparation.is_some()).await;
+                if !is_logging && !process.has_ended() {
+                    due = holds::draw(&ctx.machine, &ctx.thread, Some(&call));
+                }
+                is_stopped = finish(&ctx, result, due.is_some()).await;
             }
             Some(Event::Fault(info)) => fault(&thread, info),
             Some(Event::Killed(signal)) => process.note_death(signal),
@@ -60,7 +66,15 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
     }
 }
 
-async fn handle(ctx: &Context) -> Result<Answer> {
+/// Logging must not change the schedule.
+fn is_logging(ctx: &Context) -> bool {
+    match HostCall::of(&ctx.call) {
+        Some(message) => message == HostCall::Exported,
+        None => is_tapped_write(ctx, table::row(ctx.call.number)),
+    }
+}
+
+async fn handle(ctx: &Context, is_logging: bool) -> Result<Answer> {
     let message = HostCall::of(&ctx.call);
     let row = table::row(ctx.call.number).filter(|_| message.is_none());
     ctx.thread.may_restart.set(row.is_some_and(|row| row.restarts));
@@ -70,10 +84,7 @@ async fn handle(ctx: &Context) -> Result<Answer> {
     if executes || row.is_some_and(|row| row.number == Sysno::exit) {
         ctx.machine.lead();
     }
-    // Logging must not change the schedule.
-    let is_local = message == Some(HostCall::Exported)
-        || row.is_some_and(|row| row.is_local)
-        || is_tapped_write(ctx, row);
+    let is_local = is_logging || row.is_some_and(|row| row.is_local);
     if let Some(delay) = delay(ctx, row) {
         sleep(delay).await;
         ctx.thread.polling.note_end_of_delay();

@@ -12,15 +12,16 @@ use rand_core::Rng;
 use sim_runtime::time::sleep;
 use sim_runtime::{Handle, rng};
 
-use super::preemption::{self, Preparation};
+use super::holds::{self, Due};
 use super::{debugged, hang, loops};
 use crate::abi::Signal;
 use crate::machine::pace::Probe;
 use crate::machine::{Machine, Thread};
-use crate::native::atomics;
+use crate::native::code::Trap;
 use crate::native::rdrand::Draw;
 use crate::native::spin::{Cycle, Detector, Interruption};
 use crate::native::tracee::{Event, LOOK_EVERY};
+use crate::native::traps::is_breakpoint;
 use crate::native::tsc::Reading;
 use crate::objects::clock::Clock;
 
@@ -29,12 +30,9 @@ const SHORTEST_STAY: Duration = Duration::from_micros(10);
 const LONGEST_STAY: Duration = Duration::from_millis(100);
 
 /// Lets the thread run, and returns its next event. `None` if it is stopped, and is to handle its signals and go on.
-pub(super) async fn next_event(
-    machine: &Machine,
-    thread: &Thread,
-    preparation: Option<Preparation>,
-) -> Option<Event> {
-    let event = match run(machine, thread, preparation).await {
+/// At a breakpoint, a hold can become `due`.
+pub(super) async fn next_event(machine: &Machine, thread: &Thread, due: &mut Option<Due>) -> Option<Event> {
+    let event = match run(machine, thread, due).await {
         Ok(event) => event,
         Err(Interruption::Fault(info)) => Some(Event::Fault(*info)),
         Err(Interruption::Killed) => Some(Event::Killed(Signal(libc::SIGKILL))),
@@ -56,10 +54,10 @@ pub(super) async fn next_event(
         pace(thread, Probe::Reading).await;
         return None;
     }
-    if matches!(&event, Some(Event::Fault(info)) if atomics::is_breakpoint(info)) {
-        match loops::is_armed(thread) {
+    if matches!(&event, Some(Event::Fault(info)) if is_breakpoint(info)) {
+        match loops::is_in_loop(thread) {
             true => loops::hit(thread).await,
-            false => preemption::hit(thread).await,
+            false => *due = holds::at_stop(machine, thread),
         }
         return None;
     }
@@ -69,16 +67,25 @@ pub(super) async fn next_event(
 async fn run(
     machine: &Machine,
     thread: &Thread,
-    preparation: Option<Preparation>,
+    due: &mut Option<Due>,
 ) -> Result<Option<Event>, Interruption> {
-    if let Some(preparation) = preparation {
-        preemption::prepare(thread, preparation)?;
-    }
+    holds::pass_breakpoint(thread);
     loops::arm(thread);
     let halt = match debugged::run(machine, thread).await {
         Some(halt) => halt,
         None => until_halt(machine, thread).await,
     };
+    let fault = match &halt {
+        Ok(Halt::Event(Event::Fault(info))) => Some(info),
+        Err(Interruption::Fault(info)) => Some(&**info),
+        _ => None,
+    };
+    if let Some(trap) = holds::note_halt(thread, fault) {
+        if let Trap::Hit(address) = trap {
+            *due = holds::at_site(machine, thread, address);
+        }
+        return Ok(None);
+    }
     match halt? {
         Halt::Event(event) => Ok(Some(event)),
         Halt::Spin(cycle) => hold(machine, thread, cycle).await.map(|()| None),

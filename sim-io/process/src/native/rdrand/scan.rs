@@ -5,13 +5,12 @@
 //! a long sequence of valid instructions.
 
 use std::fs::File;
-use std::os::unix::fs::{FileExt, MetadataExt};
-use std::sync::{Arc, Mutex};
-
-use sim_ordered::OrderedMap;
+use std::os::unix::fs::FileExt;
+use std::sync::Arc;
 
 use super::Instruction;
 use crate::elf::Header;
+use crate::native::code::ByFile;
 
 const OPCODE: [u8; 2] = [0x0f, 0xc7];
 /// Decoding from a wrong start finds the true boundaries well within so many bytes.
@@ -26,28 +25,9 @@ pub(super) struct Site {
     pub(super) instruction: Instruction,
 }
 
-/// Device, inode, size and time of the last change.
-type Version = (u64, u64, u64, i64, i64);
-
-/// A file with a name is scanned once in the life of this process.
 pub(super) fn sites_of(file: &File) -> Arc<[Site]> {
-    static KNOWN: Mutex<OrderedMap<Version, Arc<[Site]>>> = Mutex::new(OrderedMap::new());
-    sim_guard::unwatched(|| {
-        let Some(status) = file.metadata().ok().filter(|_| cfg!(target_arch = "x86_64")) else {
-            return Arc::default();
-        };
-        let version = (status.dev(), status.ino(), status.size(), status.ctime(), status.ctime_nsec());
-        let known = || KNOWN.lock().expect("nothing panics under this lock");
-        if let Some(sites) = known().get(&version) {
-            return sites.clone();
-        }
-        let sites: Arc<[Site]> =
-            code_of(file).unwrap_or_default().iter().flat_map(|code| code.scan(file)).collect();
-        if status.nlink() > 0 {
-            known().insert(version, sites.clone());
-        }
-        sites
-    })
+    static KNOWN: ByFile<Arc<[Site]>> = ByFile::new();
+    KNOWN.get(file, || code_of(file).unwrap_or_default().iter().flat_map(|code| code.scan(file)).collect())
 }
 
 /// A section or segment with instructions.

@@ -1,0 +1,100 @@
+//! What a machine, an address space and a thread know about holds.
+//!
+//! Not here: all decisions (`run::holds`).
+
+use std::cell::{Cell, RefCell};
+use std::ops::Range;
+use std::rc::{Rc, Weak};
+use std::time::Duration;
+
+use sim_io::holds::Decision;
+use sim_ordered::{OrderedMap, OrderedSet};
+
+use super::Process;
+use super::process::AddressSpace;
+use crate::native::code::{Breakpoints, CodeMemory};
+
+/// A time in which threads are held.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(crate) struct Window {
+    pub(crate) pattern: Decision,
+    pub(crate) longest: Duration,
+}
+
+#[derive(Default)]
+pub(crate) struct MachineHolds {
+    /// Hits and steps, less what system calls have paid for.
+    pub(crate) cost: Cell<i64>,
+    /// The time in which any thread was held, less what has been forgiven, and the end of the last hold.
+    pub(crate) delay_ns: Cell<u64>,
+    pub(crate) until_ns: Cell<u64>,
+    /// One for all processes, since real descriptors are limited.
+    memory: RefCell<Option<(Weak<AddressSpace>, Rc<CodeMemory>)>>,
+}
+
+/// Where a thread can be held.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Position {
+    /// Before the instruction of a file with this address.
+    Site(u64),
+    /// The same in code that the program has generated.
+    Generated(u64),
+    /// After the system call with this number.
+    Call(i64),
+    Start,
+}
+
+#[derive(Copy, Clone, Default)]
+pub(crate) struct Place {
+    /// The same in each run, wherever its file is mapped.
+    pub(crate) key: u64,
+    pub(crate) hits: u64,
+    /// Since its breakpoint was set.
+    pub(crate) hits_of_turn: u64,
+    /// The id of the youngest thread that has been here.
+    pub(crate) youngest: i32,
+}
+
+/// The places of an address space in one window.
+#[derive(Clone, Default)]
+pub(crate) struct Places {
+    pub(crate) window: Option<Window>,
+    pub(crate) all: OrderedMap<Position, Place>,
+    /// The sites that have had their turn, and have no breakpoint now.
+    pub(crate) resting: Vec<u64>,
+    pub(crate) turns: u64,
+    pub(crate) started_threads: u32,
+    pub(crate) are_mappings_known: bool,
+    /// The starts of the mappings whose sites have been chosen.
+    pub(crate) mappings: OrderedSet<u64>,
+    pub(crate) generated: Vec<Range<u64>>,
+    /// Instructions in that code which have run, each as often as it was seen.
+    pub(crate) learned: Vec<u64>,
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct SpaceHolds {
+    pub(crate) breakpoints: RefCell<Breakpoints>,
+    pub(crate) places: RefCell<Places>,
+    /// It may share memory with a parent or a child.
+    pub(crate) has_forked: Cell<bool>,
+}
+
+#[derive(Default)]
+pub(crate) struct ThreadHolds {
+    /// The site whose breakpoint it passes when it goes on.
+    pub(crate) at_site: Cell<Option<u64>>,
+    /// The addresses in generated code at which it stops next, and how often it will get new ones.
+    pub(crate) stops: RefCell<Vec<u64>>,
+    pub(crate) stops_left: Cell<u32>,
+    pub(crate) draws: Cell<u64>,
+}
+
+impl Process {
+    pub(crate) fn code_memory(&self) -> Rc<CodeMemory> {
+        let (machine, space) = (self.machine(), Rc::downgrade(&self.space()));
+        let mut last = machine.holds.memory.borrow_mut();
+        last.take_if(|(of, _)| !of.ptr_eq(&space));
+        last.get_or_insert_with(|| (space, CodeMemory::open(self.memory).into())).1.clone()
+    }
+}

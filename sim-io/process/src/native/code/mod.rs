@@ -1,0 +1,59 @@
+//! The instructions of a program or library before which a thread can be held. Only x86-64 is decoded.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `functions` | where functions are, from tables that a stripped file keeps |
+//! | `packages` | whose code a function is |
+//! | `sites` | the calls and accesses to memory in a function |
+//! | `breakpoints` | breakpoints at those, in the memory of a process |
+
+mod functions;
+mod packages;
+mod sites;
+mod breakpoints;
+
+use std::fs::File;
+use std::os::unix::fs::MetadataExt;
+use std::sync::{Arc, Mutex};
+
+use sim_ordered::OrderedMap;
+
+pub(crate) use breakpoints::{Breakpoints, CodeMemory, Trap};
+pub(crate) use functions::Code;
+pub(crate) use packages::{Package, is_standard_library};
+pub(crate) use sites::Site;
+
+/// Device, inode, size and time of the last change.
+type Version = (u64, u64, u64, i64, i64);
+
+/// A result for each file. That of a file with a name is computed once in the life of this process.
+pub(super) struct ByFile<T>(Mutex<OrderedMap<Version, T>>);
+
+impl<T: Clone + Default> ByFile<T> {
+    pub(super) const fn new() -> Self {
+        Self(Mutex::new(OrderedMap::new()))
+    }
+
+    pub(super) fn get(&self, file: &File, compute: impl FnOnce() -> T) -> T {
+        sim_guard::unwatched(|| {
+            let Some(status) = file.metadata().ok().filter(|_| cfg!(target_arch = "x86_64")) else {
+                return T::default();
+            };
+            let version = (status.dev(), status.ino(), status.size(), status.ctime(), status.ctime_nsec());
+            let known = || self.0.lock().expect("nothing panics under this lock");
+            if let Some(result) = known().get(&version) {
+                return result.clone();
+            }
+            let result = compute();
+            if status.nlink() > 0 {
+                known().insert(version, result.clone());
+            }
+            result
+        })
+    }
+}
+
+pub(crate) fn code_of(file: &File) -> Arc<Code> {
+    static KNOWN: ByFile<Arc<Code>> = ByFile::new();
+    KNOWN.get(file, || Code::read(file).unwrap_or_default().into())
+}

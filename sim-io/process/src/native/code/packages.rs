@@ -1,0 +1,90 @@
+//! Tells from the name of a function whose code it is. Go and Rust link a few lines of the user with megabytes of others.
+
+use sim_runtime::rng::hash_name;
+
+/// The first parts of the paths of Go's own packages, and of the names of functions that its compiler generates.
+const OF_GO: &str = "archive bufio bytes cmp compress container crypto embed encoding errors flag fmt go hash html internal io iter log \
+                     maps math mime net os path reflect regexp runtime slices sort strconv strings syscall testing text time type \
+                     unicode unique vendor weak";
+const OF_RUST: &str = "addr2line alloc core getopts gimli hashbrown miniz_oxide object rustc_demangle serde_core serde_json std test";
+const OF_CPP: [&str; 5] = ["_ZSt", "_ZNS", "_ZNKS", "_ZN9__gnu_cxx", "_ZNK9__gnu_cxx"];
+const LIBRARIES: [&str; 10] =
+    ["ld", "libc", "libgcc_s", "libjava", "libjimage", "libjli", "libjvm", "libm", "libpthread", "libstdc++"];
+
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Package {
+    /// The library or runtime of a language. A race is rarely there, and each call of it is a site of the caller.
+    Standard,
+    /// With the hash of its name.
+    Other(u64),
+}
+
+pub(crate) fn is_standard_library(file_name: &str) -> bool {
+    file_name.contains(".so")
+        && file_name.split(['.', '-']).next().is_some_and(|stem| LIBRARIES.contains(&stem))
+}
+
+impl Package {
+    /// All of C, and all that has no symbol.
+    pub(super) const UNNAMED: Self = Self::Other(0);
+
+    /// Of `example.com/shop/pool.(*Pool).Get[...]`.
+    pub(super) fn of_go(name: &str) -> Self {
+        let name = name.split(['[', '(']).next().unwrap_or(name);
+        let folders = name.rfind('/').unwrap_or(0);
+        // The runtime's functions in assembly have no package.
+        let Some(dot) = name[folders..].find('.') else { return Self::Standard };
+        let path = &name[..folders + dot];
+        let first = path.split(['/', ':']).next();
+        if OF_GO.split(' ').any(|it| first == Some(it)) {
+            Self::Standard
+        } else {
+            Self::Other(hash_name(path))
+        }
+    }
+
+    pub(super) fn of_symbol(name: &str) -> Self {
+        // How much of the simulator's own code runs in a node depends on what is logged.
+        let is_ours = |name: &str| name.starts_with("sim_") || name.starts_with("tracing");
+        match crate_of(name) {
+            Some(name) if is_ours(name) || OF_RUST.split(' ').any(|it| it == name) => Self::Standard,
+            Some(name) => Self::Other(hash_name(name)),
+            None if OF_CPP.iter().any(|start| name.starts_with(start)) => Self::Standard,
+            None => Self::UNNAMED,
+        }
+    }
+}
+
+/// The first crate in a mangled name of Rust, in either scheme.
+fn crate_of(name: &str) -> Option<&str> {
+    let counted = match name.strip_prefix("_R") {
+        Some(path) => path.split_once("Cs")?.1.split_once('_')?.1,
+        None => name.strip_prefix("_ZN").filter(|path| path.contains("17h"))?,
+    };
+    let (len, rest) = counted.split_at(counted.find(|letter: char| !letter.is_ascii_digit())?);
+    // The implementation of a trait begins as `_$LT$alloc..string..String`.
+    rest.get(..len.parse().ok()?)?.split("..").next()?.rsplit('$').next()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_code_of_a_language_is_told_from_that_of_its_users() {
+        let other = |name| Package::Other(hash_name(name));
+        assert_eq!(Package::of_go("go.etcd.io/raft.(*node).run[a/b.C]"), other("go.etcd.io/raft"));
+        assert_eq!(Package::of_go("main.main.func1"), other("main"));
+        for name in ["net/http.Get", "aeshashbody", "type:.eq.main.T"] {
+            assert_eq!(Package::of_go(name), Package::Standard, "{name}");
+        }
+        for name in ["_ZN4pool3get17h01E", "_RNvCs12_4pool3get", "_ZN19_$LT$pool..Pool$GT$3get17h01E"] {
+            assert_eq!(Package::of_symbol(name), other("pool"), "{name}");
+        }
+        assert_eq!(
+            ["_ZN3std2io17h01E", "_ZNSt5mutex4lockEv"].map(Package::of_symbol),
+            [Package::Standard; 2]
+        );
+        assert_eq!(["_ZN4Pool3getEv", "_ZN99é17h"].map(Package::of_symbol), [Package::UNNAMED; 2]);
+    }
+}

@@ -1,0 +1,158 @@
+//! Shrinks the holds of a timeline: to fewer places, then to fewer hits of those, then to a shorter time.
+//!
+//! Places come first. Without one hold the later hits have other numbers, but a place within a race stays one.
+
+use std::sync::{Mutex, PoisonError};
+
+use sim_ordered::OrderedSet;
+use sim_runner::scenario::Scenario;
+use sim_runner::shrink::{self, Settings, Shrunk, Watch};
+use sim_runtime::condition::{Condition, Override, Set};
+use sim_runtime::observer::RunContext;
+use sim_runtime::verdict::{Failure, RunReport};
+
+use super::{Core, CoreConfig, CoreTimeline};
+use crate::frozen::Plan;
+use crate::holds::{Decision, HIT, HOLD_THREADS, Hold, Holds, LONGEST_US, PATTERN, PLACE};
+use crate::plan::{Action, Custom, FullPlan};
+
+/// The runs of one stage, for each of [`Settings::seeds`].
+const RUNS_PER_SEED: u64 = 24;
+/// Places and hits are divided into at most so many parts.
+const MOST_PARTS: usize = 16;
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Stage {
+    Places,
+    Hits,
+    Length,
+}
+
+impl Core {
+    /// Goes on from a timeline whose faults have been shrunk.
+    pub(super) fn shrink_holds(
+        &self,
+        mut best: Shrunk<CoreConfig, Plan>,
+        settings: &Settings,
+        watch: &Watch<CoreConfig, Plan>,
+    ) -> Shrunk<CoreConfig, Plan> {
+        for stage in [Stage::Places, Stage::Hits, Stage::Length] {
+            if best.interrupted || hold_faults(&mut FullPlan::of(&best.timeline)).next().is_none() {
+                break;
+            }
+            let most = settings.most.min(RUNS_PER_SEED * u64::from(settings.seeds));
+            let seeds = if stage == Stage::Length { 1 } else { settings.seeds };
+            let settings = Settings { most, seeds, many_seeds: seeds, ..settings.clone() };
+            let scenario = FewerHolds { core: self, stage, failed: Mutex::default() };
+            let Some(shrunk) = shrink::shrink_large_first(&scenario, best.timeline.clone(), &settings, watch)
+            else {
+                break;
+            };
+            best = Shrunk { steps: best.steps + shrunk.steps, ..shrunk };
+        }
+        best
+    }
+}
+
+fn hold_faults(plan: &mut FullPlan) -> impl Iterator<Item = &mut Custom> {
+    plan.faults.iter_mut().filter_map(|fault| match &mut fault.action {
+        Action::Custom(custom) if custom.name == HOLD_THREADS => Some(custom),
+        _ => None,
+    })
+}
+
+struct FewerHolds<'a> {
+    core: &'a Core,
+    stage: Stage,
+    failed: Mutex<Vec<(CoreTimeline, Vec<Hold>)>>,
+}
+
+impl Scenario for FewerHolds<'_> {
+    type Config = CoreConfig;
+    type Plan = Plan;
+
+    fn config(&self, seed: u64) -> CoreConfig {
+        self.core.config(seed)
+    }
+
+    fn plan(&self, seed: u64, config: &CoreConfig) -> Plan {
+        self.core.plan(seed, config)
+    }
+
+    fn run(&self, timeline: &CoreTimeline, context: &RunContext) -> RunReport {
+        let mut holds = None;
+        let played = self.core.play(
+            timeline,
+            context,
+            false,
+            Box::new(|world| holds = Some(Holds::of(&world.handle()))),
+        );
+        if let Some(holds) = holds.filter(|_| played.report.findings.first().is_some()) {
+            self.failed
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .push((timeline.clone(), holds.0.take()));
+        }
+        played.report
+    }
+
+    fn reductions(&self, timeline: &CoreTimeline, _: &Failure) -> Vec<CoreTimeline> {
+        let failed = self.failed.lock().unwrap_or_else(PoisonError::into_inner);
+        let found = failed.iter().rev().find(|(other, _)| other == timeline);
+        let (_, holds) = found.expect("only a timeline that has failed is reduced");
+        let mut pinned = timeline.clone();
+        pin(&mut pinned, PATTERN, &distinct(holds, |hold| hold.pattern));
+        let (condition, all) = match self.stage {
+            Stage::Places => (PLACE, distinct(holds, |hold| hold.place)),
+            Stage::Hits => (HIT, distinct(holds, |hold| hold.hit)),
+            Stage::Length => return shorter(timeline, holds),
+        };
+        let with_only = |kept: Vec<Decision>| {
+            let mut fewer = pinned.clone();
+            pin(&mut fewer, condition, &kept);
+            fewer
+        };
+        subsets(&all).into_iter().map(with_only).collect()
+    }
+}
+
+/// The latest first, since a failure usually follows its cause soon.
+fn distinct(holds: &[Hold], decision: fn(&Hold) -> Decision) -> Vec<Decision> {
+    let mut seen = OrderedSet::new();
+    holds.iter().rev().map(decision).filter(|it| seen.insert(it.key)).collect()
+}
+
+/// As in delta debugging: each half, then each quarter and all but it, and so on.
+fn subsets(all: &[Decision]) -> Vec<Vec<Decision>> {
+    let mut subsets = Vec::new();
+    for parts in (1..=MOST_PARTS.ilog2()).map(|power| 1 << power) {
+        let chunks = all.chunks(all.len().div_ceil(parts).max(1));
+        let others = |chunk: &[Decision]| all.iter().copied().filter(|it| !chunk.contains(it)).collect();
+        for subset in chunks.clone().map(Vec::from).chain(chunks.map(others)) {
+            if (1..all.len()).contains(&subset.len()) && !subsets.contains(&subset) {
+                subsets.push(subset);
+            }
+        }
+    }
+    subsets
+}
+
+/// Disables `condition`, except that it has the `kept` values under any seed.
+fn pin(timeline: &mut CoreTimeline, condition: Condition, kept: &[Decision]) {
+    let set =
+        |key, set| Override { condition: condition.name().to_owned(), key, from_ns: 0, to_ns: u64::MAX, set };
+    timeline.overrides.retain(|edit| edit.condition != condition.name());
+    timeline.overrides.push(set(None, Set::Disabled));
+    timeline.overrides.extend(kept.iter().map(|it| set(Some(it.key), Set::Bits(it.bits))));
+}
+
+fn shorter(timeline: &CoreTimeline, holds: &[Hold]) -> Vec<CoreTimeline> {
+    let now_us = holds.iter().map(|hold| hold.lasts.as_micros() as u64).max().unwrap_or(0);
+    let with_longest = |longest_us: u64| {
+        let mut plan = FullPlan::of(timeline);
+        hold_faults(&mut plan).for_each(|fault| _ = fault.values.insert(LONGEST_US.to_owned(), longest_us));
+        plan.put_in(timeline)
+    };
+    let lengths = OrderedSet::from([1, now_us / 16, now_us / 2, now_us * 3 / 4]);
+    lengths.into_iter().filter(|us| (1..now_us).contains(us)).map(with_longest).collect()
+}

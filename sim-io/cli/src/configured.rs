@@ -174,7 +174,7 @@ impl Configured<'_> {
         Ok((simulation, saved, program))
     }
 
-    fn with_flags(&self, words: &[String]) -> Result<Self, clap::Error> {
+    pub(crate) fn with_flags(&self, words: &[String]) -> Result<Self, clap::Error> {
         let matches = self.definition.clone().no_binary_name(true).try_get_matches_from(words)?;
         Ok(Self {
             program: self.program,

@@ -16,6 +16,13 @@ use sim_runtime::status;
 /// The commands of the first release lack `logs`.
 static HAS_LOGS: AtomicBool = AtomicBool::new(false);
 
+static IS_NAMED_AS_STARTED: AtomicBool = AtomicBool::new(false);
+
+/// For the runner of another project's tests, where `cargo run` would not find this program.
+pub(crate) fn name_as_started() {
+    IS_NAMED_AS_STARTED.store(true, Ordering::Relaxed);
+}
+
 /// Notes that this program has the command `logs`.
 pub(crate) fn offer_logs() {
     HAS_LOGS.store(true, Ordering::Relaxed);
@@ -30,7 +37,7 @@ pub(crate) fn logs_of(reproduce: &str) -> Option<String> {
 
 /// The command that runs this program with `arguments` and then `flags`.
 pub fn command_line(arguments: &[&str], flags: &[String]) -> String {
-    let executable = std::env::current_exe().ok();
+    let executable = std::env::current_exe().ok().filter(|_| !IS_NAMED_AS_STARTED.load(Ordering::Relaxed));
     let start = executable.as_deref().filter(|executable| is_in_project(executable)).and_then(with_cargo);
     let start = start.unwrap_or_else(|| quoted(&std::env::args().next().unwrap_or_default()));
     let flags = flags.iter().map(String::as_str);

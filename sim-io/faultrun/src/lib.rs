@@ -17,6 +17,7 @@
 //! | `judge` | the course of a run, and its time limits |
 //! | `setup` | the runs that precede a campaign, and the cluster as a [`sim_io::Simulation`] |
 //! | `images` | gets images into the cache |
+//! | `flaky` | a test command as a simulation, without a cluster |
 //! | `commands` | the command line |
 
 mod model;
@@ -28,6 +29,7 @@ mod faults;
 mod judge;
 mod setup;
 mod images;
+mod flaky;
 mod commands;
 
 // It registers the reader of stacks.

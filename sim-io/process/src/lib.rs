@@ -91,8 +91,10 @@ pub use signal_names::{signal_name, signal_number};
 #[doc(hidden)]
 pub mod consulted;
 mod mounts;
-pub use mounts::{Tmpfs, Volume};
+pub use mounts::{ListingFilter, Tmpfs, Volume};
 mod cause;
+#[doc(hidden)]
+pub use cause::without_colours;
 mod frozen;
 mod explanation;
 pub use explanation::{Explanation, HiddenFiles};

@@ -257,6 +257,17 @@ impl Process {
         self
     }
 
+    #[doc(hidden)]
+    #[must_use]
+    pub fn working_copy(
+        self,
+        _path: impl Into<PathBuf>,
+        _source: impl Into<PathBuf>,
+        _is_listed: crate::ListingFilter,
+    ) -> Self {
+        self
+    }
+
     /// On Linux with glibc: starts a volume with the files of another run.
     #[doc(hidden)]
     #[must_use]
@@ -294,6 +305,11 @@ pub struct Activity {
 }
 
 impl Activity {
+    /// None runs here.
+    pub fn threads_started(_node: sim_io::NodeId) -> u32 {
+        0
+    }
+
     /// Here it is none.
     pub fn of_node() -> Self {
         Self::default()

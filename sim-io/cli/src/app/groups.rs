@@ -4,7 +4,7 @@ use clap::Command;
 
 /// The commands of all executables, in the order in which users need them. Any other belongs to the last group.
 const GROUPS: [(&str, &[&str]); 5] = [
-    ("Commands", &["init", "pull", "campaign"]),
+    ("Commands", &["init", "pull", "campaign", "test"]),
     ("Commands for a failure", &["replay", "logs", "shrink", "debug"]),
     ("Commands for further searches", &["sweep", "explore", "merge", "engine"]),
     ("Commands for images", &["load", "images", "prune"]),

@@ -27,6 +27,7 @@ use std::process::ExitCode;
 
 use clap::{Arg, ArgMatches};
 
+pub use crate::command::campaign::repetition::Repetition;
 pub use crate::configured::Forecast;
 pub use crate::conventions::Conventions;
 pub use crate::files::outcome::FIRST_START;

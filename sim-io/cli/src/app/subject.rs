@@ -9,11 +9,13 @@ use clap::{Arg, ArgMatches, Args, FromArgMatches, Subcommand};
 use super::execution::finish;
 use super::own_command::OwnCommand;
 use crate::command::Command;
+use crate::command::campaign::repetition::Repetition;
 use crate::command::campaign::{CampaignOptions, ShrinkTime};
 use crate::command::debug::{self, DebugOptions};
 use crate::command::report_files::ReportFiles;
 use crate::configured::{AnyProgram, Configured, Forecast, given};
 use crate::conventions::Conventions;
+use crate::status::Error;
 
 /// The command that only an executable with a debugger has.
 const DEBUG: &str = "debug";
@@ -41,6 +43,8 @@ pub struct Subject {
     pub(super) adjust: fn(clap::Command) -> clap::Command,
     /// The name and the description of its [`Subject::quick_command`].
     pub(super) quick_command: Option<clap::Command>,
+    /// Makes that a [`Subject::repeating_command`].
+    repetition: Option<Repetition>,
     stops_at_first_failure: bool,
     preparation: Option<Preparation>,
     conventions: Conventions,
@@ -56,6 +60,7 @@ impl Subject {
             commands: Vec::new(),
             adjust: |command| command,
             quick_command: None,
+            repetition: None,
             stops_at_first_failure: false,
             preparation: None,
             conventions: Conventions::default(),
@@ -79,6 +84,12 @@ impl Subject {
     #[must_use]
     pub fn quick_command(self, command: clap::Command) -> Self {
         Self { quick_command: Some(command), ..self }
+    }
+
+    /// Adds a command with arguments of its own, which chooses this subject and counts how often each of its tests fails.
+    #[must_use]
+    pub fn repeating_command(self, command: clap::Command, repetition: Repetition) -> Self {
+        Self { repetition: Some(repetition), ..self.quick_command(command) }
     }
 
     /// Says how users configure this subject.
@@ -122,6 +133,9 @@ impl Subject {
 
     pub(super) fn quick_definition(&self) -> Option<clap::Command> {
         let described = self.quick_command.as_ref()?;
+        if self.repetition.is_some() {
+            return Some(Repetition::with_options(described.clone()));
+        }
         let campaign = ShrinkTime::augment_args(CampaignOptions::augment_args(described.clone()));
         let campaign =
             ReportFiles::augment_args(campaign).mut_args(|option| match option.get_id().as_str() {
@@ -162,11 +176,26 @@ impl Subject {
         choice: Option<&Arg>,
         matches: &ArgMatches,
     ) -> Result<ExitCode, clap::Error> {
+        if let Some(repetition) = self.repetition {
+            return self.repeat(repetition, matches);
+        }
         let (options, limit) =
             (CampaignOptions::from_arg_matches(matches)?, ShrinkTime::from_arg_matches(matches)?);
         let words = [self.choice_words(choice), given(&self.flags(None), matches)].concat();
         let reports = ReportFiles::from_arg_matches(matches)?;
         self.run(Command::Campaign { options, limit, reports }, choice, words, matches)
+    }
+
+    fn repeat(&self, repetition: Repetition, matches: &ArgMatches) -> Result<ExitCode, clap::Error> {
+        let options = Repetition::options(matches)?;
+        Ok(finish(options.result.json.as_deref().as_slice(), |out| {
+            let words = (repetition.record)(matches).map_err(Error::Other)?;
+            let flags = self.flags(None).no_binary_name(true).try_get_matches_from(&words);
+            let program = flags.and_then(|flags| self.configured(None, words, &flags));
+            repetition
+                .run(&options, matches, &program.expect("`record` returns valid flags"), out)
+                .map(ExitCode::from)
+        }))
     }
 
     /// The words that choose it by name.

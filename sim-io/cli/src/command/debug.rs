@@ -45,7 +45,7 @@ pub(crate) struct DebugOptions {
     #[arg(long, value_name = "PORT", num_args = 0..=1, require_equals = true, default_missing_value = "0", group = "action", help_heading = INSTEAD)]
     gdb: Option<u16>,
     /// Run this program with its arguments; its exit status is that of `debug`.
-    #[arg(last = true, value_name = "COMMAND", group = "action", help_heading = INSTEAD)]
+    #[arg(id = "words", last = true, value_name = "COMMAND", group = "action", help_heading = INSTEAD)]
     command: Vec<String>,
 }
 

@@ -101,6 +101,16 @@ impl Failed {
     }
 }
 
+/// A test that a repeated command has failed, or another kind of its failures.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct FailedTest {
+    pub(crate) name: String,
+    pub(crate) evidence: String,
+    pub(crate) seeds: Vec<u64>,
+    pub(crate) timeline: Option<PathBuf>,
+}
+
 /// Orders runs by how easy they are to read.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -248,6 +258,9 @@ pub struct Outcome {
     pub virtual_ns: u64,
     /// Runs that were not a pass, by seed.
     pub failures: Vec<Failed>,
+    /// For a repeated command, whose runs can have several failures.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) tests: Vec<FailedTest>,
     /// The results of the corpus, if there is one.
     pub corpus: Option<CorpusOutcome>,
 }
@@ -332,6 +345,7 @@ impl Outcome {
             steps: summary.steps,
             virtual_ns: u64::try_from(summary.virtual_ns).unwrap_or(u64::MAX),
             failures: summary.failures.iter().map(failed).collect(),
+            tests: Vec::new(),
             corpus: None,
         }
     }

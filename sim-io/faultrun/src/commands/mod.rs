@@ -87,6 +87,7 @@ const EXAMPLES: Examples = &[
          # Search for ten minutes, and keep a small timeline of each failure\n\
          faultrun campaign --seeds 100000 --time 10m --shrink --corpus failures",
     ),
+    ("test", "# Make a flaky test fail\nfaultrun test -- pytest tests/test_pool.py"),
     (
         "replay",
         "# Explain the failure of seed 6\n\
@@ -162,7 +163,7 @@ pub fn app() -> App {
     let load = "Put the images of archives into the cache";
     let images = "List the cache";
     let prune = "Remove saved results, and the images without a name, from the cache";
-    App::new(root, EXAMPLES, vec![cluster(), engine()])
+    App::new(root, EXAMPLES, vec![cluster(), engine(), crate::flaky::subject()])
         .command(OwnCommand::new("init", init, |_| Vec::new(), InitArgs::run))
         .command(OwnCommand::new("exec", exec, |_| Vec::new(), |args: &ExecArgs, _| args.clone().run()))
         .command(OwnCommand::new("pull", pull, |_| Vec::new(), PullArgs::run))

@@ -26,9 +26,10 @@ use sim_images::Image;
 
 pub(crate) use compose::images::{Build, NeededImage, PullPolicy};
 pub(crate) use compose::outline::{Outline, ServiceOutline};
-pub(crate) use compose::programs::{Place, Programs};
+pub(crate) use compose::programs::{Place, Programs, is_program};
 pub(crate) use extension::known::advice as known_advice;
 pub(crate) use flags::{ClusterFlags, ProjectFlags, assignment, combine as combine_flags};
+pub(crate) use secrets::secrets_of;
 
 use crate::model::cluster::{Cluster, Environment, Service, ServiceId, Test, Words, braced_words};
 use crate::model::names::Names;

@@ -14,7 +14,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_perc
 use serde_json::Value;
 use sim_runtime::secrets::Secrets;
 
-use crate::model::cluster::{Service, Test};
+use crate::model::cluster::{Environment, Service, Test};
 
 /// Endings of the name of a secret, as in `PGPASSWORD`.
 const ENDINGS: &str =
@@ -151,6 +151,13 @@ impl Candidates {
             self.secret.iter().filter(|text| !is_harmless(text)).flat_map(|text| spellings(text)).collect(),
         )
     }
+}
+
+/// The secrets among the variables of a shell.
+pub(crate) fn secrets_of(environment: &Environment) -> Secrets {
+    let mut candidates = Candidates::default();
+    environment.iter().for_each(|(name, value)| candidates.add_variable(name, value));
+    candidates.into_secrets()
 }
 
 /// Of `user:password@host`. An image with a digest and Kafka's `1@a:9093,2@b:9093` have that form, too.

@@ -2,8 +2,10 @@
 
 #[test]
 fn the_sources_keep_their_layers() {
-    let layers =
-        ["model", "openapi", "file", "services", "load", "faults", "judge", "setup", "images", "commands"];
+    let layers = [
+        "model", "openapi", "file", "services", "load", "faults", "judge", "setup", "images", "flaky",
+        "commands",
+    ];
     test_support::layers::assert_kept(env!("CARGO_MANIFEST_DIR"), &layers);
 }
 

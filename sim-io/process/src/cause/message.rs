@@ -86,7 +86,8 @@ fn is_vague(text: &str) -> bool {
     })
 }
 
-fn without_colours(text: &str) -> String {
+/// `text` without the escape sequences of a terminal.
+pub fn without_colours(text: &str) -> String {
     let mut parts = text.split("\x1b[");
     let first = parts.next();
     first

@@ -25,6 +25,7 @@ use sim_runtime::rng::hash_bytes;
 
 use crate::signal_names::signal_number;
 use message::Message;
+pub use message::without_colours;
 
 /// After a longer silence, no message explains an exit. Docker gives a program this long to shut down.
 const SHUTDOWN_NS: u64 = 10_000_000_000;

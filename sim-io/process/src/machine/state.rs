@@ -29,7 +29,7 @@ pub(crate) struct Machine {
     pub(super) processes: RefCell<OrderedMap<Pid, Rc<Process>>>,
     pub(super) threads: RefCell<OrderedMap<Tid, Rc<Thread>>>,
     /// How many ids of processes and threads have been used. None is used twice, until a container starts again.
-    used_ids: Cell<c_int>,
+    pub(crate) used_ids: Cell<c_int>,
     /// Added to an id, it gives a number that no earlier start of the container has had.
     pub(crate) id_offset: Cell<c_int>,
     /// The thread that runs, or whose call is handled.

@@ -27,6 +27,11 @@ impl Activity {
         Self { calls, programs, read_bytes }
     }
 
+    /// The threads that all processes of `node` have had.
+    pub fn threads_started(node: NodeId) -> u32 {
+        Machine::of(node).map_or(0, |machine| machine.used_ids.get().unsigned_abs())
+    }
+
     /// Of any node.
     pub fn of(node: NodeId) -> Self {
         let [calls, programs, read_bytes] = Machine::of(node).unwrap_or_default().activity([0; 3]);

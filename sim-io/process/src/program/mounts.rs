@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use sim_io::fs::InitialDisk;
 
 use super::Process;
-use crate::mounts::{Tmpfs, Volume};
-use crate::vfs::Mountable;
+use crate::mounts::{ListingFilter, Tmpfs, Volume};
+use crate::vfs::{Mountable, Source};
 
 impl Process {
     /// Mounts a file system in memory at `path`. It is empty again when the node has gone down, or its container starts again.
@@ -23,6 +23,20 @@ impl Process {
     #[must_use]
     pub fn volume(mut self, path: impl Into<PathBuf>, volume: &Volume) -> Self {
         self.settings.files.mounts.push((path.into(), Mountable::Volume(volume.clone())));
+        self
+    }
+
+    /// Puts a writable copy of the real folder `source` at the absolute `path` of a node without an image. Unlike with
+    /// [`Process::initial_copy`], an entry costs nothing until a program looks it up.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn working_copy(
+        mut self,
+        path: impl Into<PathBuf>,
+        source: impl Into<PathBuf>,
+        is_listed: ListingFilter,
+    ) -> Self {
+        self.settings.files.initial.push((path.into(), Source::WorkingCopy(source.into(), is_listed)));
         self
     }
 

@@ -21,8 +21,9 @@ use crate::abi::{Errno, Result, require};
 use crate::consulted::{self, Aspect};
 use crate::engine::{BuiltIn, NameServer};
 use crate::machine::Machine;
+use crate::mounts::ListingFilter;
 use crate::native::grants::{Program, normal};
-use crate::objects::fs::{BLOCK_BYTES, Files, Location, Node, initialise};
+use crate::objects::fs::{BLOCK_BYTES, Files, Location, Node, initialise, real_origin};
 use crate::output::Sink;
 
 pub(super) const FOLDER: u32 = libc::S_IFDIR | 0o755;
@@ -57,6 +58,8 @@ pub(crate) enum Source {
     Bytes(Vec<u8>),
     /// A real file or folder.
     Real(PathBuf),
+    /// A real folder whose entries are copied when they are looked up.
+    WorkingCopy(PathBuf, ListingFilter),
     Folder,
     /// A folder without the files that an image has there.
     EmptyFolder,
@@ -161,6 +164,12 @@ impl Vfs<'_> {
                 self.install(path, libc::S_IFDIR | 0o700, &[]).map(drop).map_err(io::Error::from)
             }
             Source::Real(real) => self.install_copy(path, real, LastLink::Follow),
+            Source::WorkingCopy(real, is_listed) => {
+                let origin = real_origin(real.clone(), is_listed).ok_or(io::ErrorKind::NotFound)?;
+                self.install(path, FOLDER, &[])?.set_origin(origin);
+                self.machine.files.working_copies.borrow_mut().push(path.to_owned());
+                Ok(())
+            }
         }
     }
 

@@ -4,10 +4,12 @@ use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use sim_guard::unwatched;
+
 use super::{Vfs, missing};
 use crate::abi::{Errno, Result, require};
 use crate::native::grants::MAX_LINKS;
-use crate::objects::fs::{File, Generated, Location, Node};
+use crate::objects::fs::{File, Generated, Location, Node, copied_from};
 
 const MAX_NAME_BYTES: usize = 255;
 
@@ -153,7 +155,11 @@ impl Vfs<'_> {
     pub(crate) fn read_link(self, link: &Location) -> Result<PathBuf> {
         match &link.node {
             Node::Stored(inode) => {
-                inode.metadata(|_, extras| extras.target.clone()).ok_or(Errno(libc::EINVAL))
+                let target = inode.metadata(|_, extras| extras.target.clone()).ok_or(Errno(libc::EINVAL))?;
+                if let Some(real) = copied_from(inode) {
+                    unwatched(|| self.machine.files.real.grants.borrow_mut().add_target_of(&real));
+                }
+                Ok(target)
             }
             Node::Real(file) if link.kind() == libc::S_IFLNK => {
                 let is_followed_for_real = !self.machine.files.has_image();

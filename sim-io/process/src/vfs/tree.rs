@@ -35,6 +35,7 @@ impl Vfs<'_> {
             Node::Stored(inode) => match inode.child(name) {
                 Some(child) => Node::Stored(child),
                 None if inode.is_removed() || inode.is_mounted() => return None,
+                None if self.machine.files.is_in_working_copy(&path) => return None,
                 None => self.unstored(&path)?,
             },
             Node::Real(real) => Node::Real(self.machine.files.real.find(joined(&real.path, name))?),
@@ -118,6 +119,9 @@ impl Vfs<'_> {
         let real = &self.machine.files.real;
         if let Node::Real(file) = &folder.node {
             return real.names_in(&file.path).into_iter().collect();
+        }
+        if self.machine.files.is_in_working_copy(&folder.path) {
+            return OrderedSet::new();
         }
         let grants = real.grants.borrow();
         let readable = unwatched(|| grants.covering(&folder.path)).map(|path| real.names_in(&path));

@@ -9,6 +9,7 @@ mod corpus;
 mod stop;
 mod per_seed;
 mod estimate;
+pub(crate) mod repetition;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -20,7 +21,7 @@ use sim_io::checks::OPERATIONS_OK;
 use sim_io::simulation::Core;
 use sim_runner::campaign::{self, Event, FailedRun, Observed, Settings, Summary, by_seed};
 use sim_runner::scenario::Scenario;
-use sim_runtime::verdict::Category;
+use sim_runtime::verdict::{Category, RunReport};
 use sim_runtime::waiting_loops;
 
 pub(crate) use options::{CampaignOptions, ShrinkTime};
@@ -104,7 +105,7 @@ pub(crate) fn run(
     let mut finds =
         options.corpus.as_ref().map(|folder| Finds::new(&campaign.simulation, &campaign.origin, folder));
     let abandoned = earlier.as_ref().map_or(&[][..], |earlier| &earlier.abandoned_seeds);
-    let (summary, outcome, mut elapsed) = campaign.run_seeds(done, abandoned, finds.as_mut());
+    let (summary, outcome, mut elapsed) = campaign.run_seeds(done, abandoned, finds.as_mut(), None);
     let mut outcome = Outcome { corpus, ..outcome };
     if let Some(earlier) = earlier {
         outcome = resume::joined(earlier, outcome);
@@ -211,12 +212,14 @@ impl<'a> Campaign<'a> {
     }
 
     /// Runs the seeds that an earlier part with `done` runs has `left` unfinished, and those after them. Returns their results, and the time that they took.
+    /// `is_enough` sees each run, and can end the campaign. Its caller reports the failures.
     #[expect(clippy::disallowed_methods, reason = "seeds per second are about real time")]
     fn run_seeds(
         &self,
         done: u64,
         left: &[u64],
         mut finds: Option<&mut Finds<'_>>,
+        mut is_enough: Option<&mut dyn FnMut(&RunReport) -> bool>,
     ) -> (Summary, Outcome, Duration) {
         let Self { options, settings, .. } = self;
         let total = options.seeds.count();
@@ -232,12 +235,16 @@ impl<'a> Campaign<'a> {
                 condition.note(found.failure);
                 match &mut finds {
                     Some(finds) => finds.add(&format!("seed {seed}"), &self.simulation.timeline(seed), found),
+                    None if is_enough.is_some() => {}
                     None => finds::announce(&format!("seed {seed}"), found.failure, None),
                 }
             }
             Event::Ended(report, summary) => {
                 if let Some(report) = report {
                     per_seed.add(report);
+                    if is_enough.as_mut().is_some_and(|is_enough| is_enough(report)) {
+                        condition.give_up();
+                    }
                     known += u64::from(report.findings.are_all_known());
                 }
                 show_progress(&mut progress, summary, known, share);

@@ -18,6 +18,7 @@ pub(super) struct StopCondition {
     time: Option<Duration>,
     fail_fast: bool,
     failed: Arc<AtomicBool>,
+    has_given_up: Arc<AtomicBool>,
     reason: Arc<Mutex<Option<Stopped>>>,
 }
 
@@ -25,12 +26,24 @@ impl StopCondition {
     pub(super) fn new(options: &CampaignOptions, started: Instant, settings: &Settings) -> Self {
         let failed = if options.fail_fast { settings.failed.clone() } else { Arc::default() };
         let fail_fast = options.fail_fast || options.stops_by_default;
-        Self { started, time: options.time, fail_fast, failed, reason: Arc::default() }
+        Self {
+            started,
+            time: options.time,
+            fail_fast,
+            failed,
+            has_given_up: Arc::default(),
+            reason: Arc::default(),
+        }
     }
 
     /// A run has a failure that is not known.
     pub(super) fn note(&self, failure: &Failure) {
         self.failed.fetch_or(!failure.evidence.contains(FIRST_START), Ordering::Relaxed);
+    }
+
+    /// The failures so far make further seeds useless.
+    pub(super) fn give_up(&self) {
+        self.has_given_up.store(true, Ordering::Relaxed);
     }
 
     /// `seeds`, until a limit is reached.
@@ -47,7 +60,8 @@ impl StopCondition {
     }
 
     fn reached(&self) -> Option<Stopped> {
-        if self.fail_fast && self.failed.load(Ordering::Relaxed) {
+        if self.fail_fast && self.failed.load(Ordering::Relaxed) || self.has_given_up.load(Ordering::Relaxed)
+        {
             return Some(Stopped::Failure);
         }
         self.time.is_some_and(|time| self.started.elapsed() >= time).then_some(Stopped::Time)

@@ -133,7 +133,7 @@ impl Programs {
 
     /// The program that the shim of a version manager would start in the folder of the cluster file. The shim itself does not
     /// work in a node, which sees neither the manager nor its settings.
-    fn behind_shim(&self, shim: &Path) -> Option<PathBuf> {
+    pub(crate) fn behind_shim(&self, shim: &Path) -> Option<PathBuf> {
         let root = shim.parent().filter(|folder| folder.ends_with("shims"))?.parent()?;
         let name = root.file_name()?.to_str()?.trim_start_matches('.');
         let name = VERSION_MANAGERS.into_iter().find(|manager| *manager == name)?;
@@ -143,7 +143,7 @@ impl Programs {
         Some(PathBuf::from(str::from_utf8(&output.stdout).ok()?.trim_end())).filter(|real| is_program(real))
     }
 
-    fn read_program(&mut self, program: &Path) {
+    pub(crate) fn read_program(&mut self, program: &Path) {
         self.inputs.insert(program.to_owned());
         for file in [Some(program.to_owned()), program.canonicalize().ok()].into_iter().flatten() {
             file.parent().into_iter().for_each(|folder| self.read_installation(folder));
@@ -169,6 +169,6 @@ impl Programs {
     }
 }
 
-fn is_program(path: &Path) -> bool {
+pub(crate) fn is_program(path: &Path) -> bool {
     path.metadata().is_ok_and(|file| file.is_file() && file.mode() & 0o111 != 0)
 }

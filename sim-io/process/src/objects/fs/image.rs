@@ -19,7 +19,8 @@ use sim_io::fs::Attributes;
 use sim_io::fs::inodes::{FileOwner, Inode, InodeExtras, Origin, SharedBytes};
 use sim_ordered::{OrderedMap, OrderedSet};
 
-use super::{Files, Key, Location};
+use super::{Files, Key, Location, copied_from};
+use crate::consulted::{self, Aspect};
 use crate::native::grants::Grants;
 use crate::objects::refuse_with;
 
@@ -116,7 +117,8 @@ impl Files {
         let bytes = inode.original_bytes()?;
         let file = self.real.open_path(bytes.path()?).ok()?;
         let flags = unwatched(|| fstatvfs(&*file)).ok()?.f_flag;
-        let name = bytes.path()?.file_name()?.to_owned();
+        copied_from(inode).inspect(|real| consulted::note(real, Aspect::Contents));
+        let name = self.name_of_mapped(bytes.path()?)?.to_owned();
         self.image
             .mapped
             .borrow_mut()
@@ -143,6 +145,11 @@ impl Files {
 
     /// The file of the node that a mapping of the real file `name` shows, if that is in the cache.
     pub(crate) fn image_file_of(&self, name: &str) -> Option<(Key, PathBuf)> {
-        self.image.mapped.borrow().get(Path::new(name).file_name()?).cloned()
+        self.image.mapped.borrow().get(self.name_of_mapped(Path::new(name))?).cloned()
+    }
+
+    /// The names in the cache are unique, and those in a working copy are not.
+    fn name_of_mapped<'a>(&self, real: &'a Path) -> Option<&'a OsStr> {
+        if self.has_image() { real.file_name() } else { Some(real.as_os_str()) }
     }
 }

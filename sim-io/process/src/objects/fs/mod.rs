@@ -9,6 +9,7 @@
 //! | `page_cache` | the real memory of mapped files |
 //! | `real` | readable files of the real machine |
 //! | `image` | the files of an image |
+//! | `working_copy` | a writable copy of a real folder |
 //! | `mounts` | tmpfs and volumes, and the state that machines share for volumes |
 //! | `locks` | `flock`, record locks and locks of open files |
 //! | `inotify` | watches |
@@ -23,6 +24,7 @@ mod stored;
 mod page_cache;
 mod real;
 mod image;
+mod working_copy;
 mod mounts;
 mod locks;
 mod inotify;
@@ -45,6 +47,7 @@ pub(crate) use node::{BLOCK_BYTES, Device, FileSystem, Generated, Key, Location,
 pub(crate) use page_cache::{Mapping, Mirror, copy_to, mappings_of};
 pub(crate) use permission::{may_set_group_id, mode_grants, owner_for};
 pub(crate) use stored::{initialise, mark_changed, mark_modified, seals};
+pub(crate) use working_copy::{copied_from, real_origin};
 
 /// The state that the processes of a machine share.
 pub(crate) struct Files {
@@ -55,6 +58,7 @@ pub(crate) struct Files {
     pub(crate) memory: Inode,
     pub(crate) real: real::RealFiles,
     image: image::ImageFiles,
+    pub(crate) working_copies: RefCell<Vec<PathBuf>>,
     pub(crate) cache: Rc<page_cache::PageCache>,
     pub(crate) mounts: mounts::Mounts,
     pub(crate) locks: locks::Locks,
@@ -78,6 +82,7 @@ impl Default for Files {
             memory: Inode::root(Medium::Memory),
             real: real::RealFiles::new(),
             image: image::ImageFiles::default(),
+            working_copies: RefCell::default(),
             cache,
             mounts: mounts::Mounts::default(),
             locks: locks::Locks::default(),

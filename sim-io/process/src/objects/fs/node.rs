@@ -16,7 +16,7 @@ use crate::objects::OpenFile;
 pub(crate) const BLOCK_BYTES: u64 = 4_096;
 
 /// The time of real and generated files: 2020-01-01. Archive formats reject 1970.
-const INSTALLED: Duration = Duration::from_secs(1_577_836_800);
+pub(super) const INSTALLED: Duration = Duration::from_secs(1_577_836_800);
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum FileSystem {

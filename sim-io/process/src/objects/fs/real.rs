@@ -176,7 +176,7 @@ impl RealFiles {
     }
 }
 
-fn describe(path: PathBuf, real: &Metadata) -> RealFile {
+pub(super) fn describe(path: PathBuf, real: &Metadata) -> RealFile {
     let permissions = match real.mode() {
         _ if real.is_symlink() => 0o777,
         _ if real.is_dir() => 0o755,

@@ -11,8 +11,11 @@ use sim_io::fs::inodes::Inode;
 use super::names::create;
 use super::paths::{find_path, folder_of, note_failure, start_of, vfs};
 use crate::abi::{Errno, Fd, Ptr, Result, SetIds, require};
+use crate::consulted::{self, Aspect};
 use crate::native::memory::create_memory_file;
-use crate::objects::fs::{Device, File, Generated, Key, Location, Node, copy_to, initialise, owner_for};
+use crate::objects::fs::{
+    Device, File, Generated, Key, Location, Node, copied_from, copy_to, initialise, owner_for,
+};
 use crate::objects::pipe::PipeEnd;
 use crate::objects::{OpenFile, refuse_with};
 use crate::syscalls::{Context, tap};
@@ -123,6 +126,7 @@ async fn find_and_open(
         let path = found.path.join(format!("#{}", inode.id().0));
         return open_as_is(ctx, Location { node: Node::Stored(inode), path }, flags);
     }
+    found.stored().and_then(copied_from).inspect(|real| consulted::note(real, Aspect::Contents));
     if has(libc::O_PATH) { open_as_is(ctx, found, flags) } else { open_existing(ctx, found, flags).await }
 }
 

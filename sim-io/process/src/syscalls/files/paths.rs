@@ -73,7 +73,9 @@ pub(super) fn note_failure(ctx: &Context, error: Errno, folder: Fd, path: &Path,
     {
         let start = start.current_path();
         let path = if start == Path::new(HOME) { path.to_owned() } else { normal(&start.join(path)) };
-        if !["/proc", "/sys", "/dev"].iter().any(|generated| path.starts_with(generated)) {
+        if !["/proc", "/sys", "/dev"].iter().any(|generated| path.starts_with(generated))
+            && !ctx.machine.files.is_in_working_copy(&path)
+        {
             ctx.machine.files.real.note_missing(
                 path.strip_prefix(".").unwrap_or(&path),
                 was_opened,

@@ -1,0 +1,257 @@
+//! A campaign that repeats a command of the user. One run can fail several tests, so it counts every failure of a run.
+//!
+//! ```text
+//!   command ──record──► flags ──seeds──► Tally ──for each kind: the run with the fewest holds──► timeline file, report
+//! ```
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use clap::parser::ValueSource;
+use clap::{ArgMatches, Args, FromArgMatches};
+use sim_runner::campaign::FailedRun;
+use sim_runner::scenario::Scenario;
+use sim_runtime::verdict::{Category, Failure, RunReport};
+
+use super::{Campaign, CampaignOptions};
+use crate::command::finds::Finds;
+use crate::command::options::HungAfter;
+use crate::configured::{Configured, given};
+use crate::files::outcome::{FailedTest, Outcome};
+use crate::files::{Kind, Outputs, write_json};
+use crate::invocation::{self, command_line, reproduce_file};
+use crate::numbers::{counted, grouped};
+use crate::out::{Out, escaped, escaped_lines, print_error};
+use crate::report::notes;
+use crate::status::{Error, Status};
+use crate::{say, signals, watch};
+
+/// The options of `campaign` that it has.
+const OPTIONS: [&str; 7] = ["seeds", "jobs", "time", "fail_fast", "hung_after_s", "json", "quiet"];
+
+/// Without `--seeds`, it gives up after so many runs in which nothing has passed.
+const HOPELESS_RUNS: u64 = 10;
+
+/// Further kinds get one line and no timeline, which costs a run.
+const SAVED_KINDS: usize = 10;
+
+type Words = Vec<String>;
+type Keep = fn(&ArgMatches, &Failure) -> Result<(Words, PathBuf), String>;
+
+/// The parts of such a campaign that depend on the executable.
+#[derive(Copy, Clone)]
+pub struct Repetition {
+    /// Turns the arguments of the command into the flags of its subject.
+    pub record: fn(&ArgMatches) -> Result<Words, String>,
+    /// Turns those into the flags of a timeline whose verdict is this failure, and names its file.
+    pub keep: Keep,
+}
+
+impl Repetition {
+    /// The counter of holds.
+    pub const HOLDS: &str = "holds of threads";
+    /// The counter of runs with a second thread or process.
+    pub const CONCURRENT: &str = "runs with several threads";
+    /// The counter of failed runs in which no test is known to have passed.
+    pub const NOTHING_PASSED: &str = "runs in which nothing passed";
+    /// The property of a run whose command does not start.
+    pub const START: &str = "start";
+
+    /// Adds the options to `command`.
+    pub(crate) fn with_options(command: clap::Command) -> clap::Command {
+        let all = CampaignOptions::augment_args(clap::Command::new("campaign"));
+        let options = all.get_arguments().filter(|option| OPTIONS.contains(&option.get_id().as_str()));
+        command.args(options).mut_arg("seeds", |seeds| seeds.default_value("100"))
+    }
+
+    /// The other options of a campaign have their defaults.
+    pub(crate) fn options(matches: &ArgMatches) -> Result<CampaignOptions, clap::Error> {
+        let words = given(&Self::with_options(clap::Command::new("options")), matches);
+        let all = CampaignOptions::augment_args(clap::Command::new("campaign").no_binary_name(true));
+        let options = CampaignOptions::from_arg_matches(&all.try_get_matches_from(words)?)?;
+        Ok(CampaignOptions { seeds: matches.get_one("seeds").cloned().expect("it has a default"), ..options })
+    }
+
+    /// `program` has the flags from `record`.
+    pub(crate) fn run(
+        self,
+        options: &CampaignOptions,
+        matches: &ArgMatches,
+        program: &Configured<'_>,
+        out: &mut Out,
+    ) -> Result<Status, Error> {
+        invocation::name_as_started();
+        HungAfter { seconds: Some(options.hung_after_s).filter(|seconds| *seconds != 20) }.apply();
+        watch::set_quiet(options.quiet);
+        let mut outputs = Outputs::default();
+        let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
+        let mut campaign = Campaign::new(options, program.build(&mut outputs)?, program);
+        // They are long, and each failed run would repeat them.
+        campaign.origin.arguments.clear();
+        signals::install(&campaign.settings.stop)?;
+
+        let may_give_up = matches.value_source("seeds") != Some(ValueSource::CommandLine);
+        let mut tally = Tally::default();
+        let mut is_enough = |report: &RunReport| {
+            tally.add(report);
+            tally.failed_start().is_some() || may_give_up && tally.is_hopeless()
+        };
+        let (summary, mut outcome, _) = campaign.run_seeds(0, &[], None, Some(&mut is_enough));
+        if let Some(failure) = tally.failed_start() {
+            format!("error: {}", failure.evidence).lines().for_each(|line| print_error(&escaped(line)));
+            return Ok(Status::Unusable);
+        }
+        // A run that hangs has no report.
+        for FailedRun { seed, first, .. } in &summary.failures {
+            tally.count(first, Example { holds: u64::MAX, seed: *seed });
+        }
+        for (place, kind) in tally.into_kinds(outcome.runs).into_iter().enumerate() {
+            let saved = (place < SAVED_KINDS).then(|| self.save(&kind, program));
+            let saved = saved.transpose().unwrap_or_else(|error| {
+                print_error(&escaped(&format!("warning: no timeline is saved: {error}")));
+                None
+            });
+            kind.print(outcome.runs, place < SAVED_KINDS, saved.as_deref(), out);
+            kind.add_to(&mut outcome, saved);
+        }
+        if !options.quiet {
+            print_totals(&outcome, out);
+        }
+        let (status, verdict) = conclude(&mut outcome);
+        if !options.quiet || options.time.is_some() || status != Status::Clean {
+            say!(out, "{verdict}");
+        }
+        write_json(file, &outcome.to_json())?;
+        Ok(status)
+    }
+
+    fn save(self, kind: &Tallied, program: &Configured<'_>) -> Result<PathBuf, Error> {
+        let flags = program.definition.clone().no_binary_name(true).try_get_matches_from(&program.words);
+        let (words, file) =
+            (self.keep)(&flags.expect("they were parsed"), &kind.failure).map_err(Error::Other)?;
+        let program = program.with_flags(&words).expect("`keep` returns valid flags");
+        let (simulation, origin) = (program.recipe.build().map_err(Error::Other)?, program.origin());
+        let name = format!("{}-{}.json", file.file_name().unwrap_or_default().display(), kind.example.seed);
+        let mut finds = Finds::new(&simulation, &origin, file.parent().unwrap_or(&file));
+        finds.keep(&name, &simulation.timeline(kind.example.seed), &kind.failure)
+    }
+}
+
+/// The least one is the easiest to shrink.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Example {
+    holds: u64,
+    seed: u64,
+}
+
+/// A kind of failure, as its example has it.
+struct Tallied {
+    failure: Failure,
+    example: Example,
+    seeds: std::collections::BTreeSet<u64>,
+}
+
+#[derive(Default)]
+struct Tally {
+    runs: u64,
+    hopeless_runs: u64,
+    /// By fingerprint.
+    kinds: BTreeMap<u64, Tallied>,
+}
+
+impl Tally {
+    fn add(&mut self, report: &RunReport) {
+        self.runs += 1;
+        self.hopeless_runs += report.coverage.get(Repetition::NOTHING_PASSED);
+        let example = Example { holds: report.coverage.get(Repetition::HOLDS), seed: report.seed };
+        report.findings.failures.iter().for_each(|failure| self.count(failure, example));
+    }
+
+    fn count(&mut self, failure: &Failure, example: Example) {
+        let new = || Tallied { failure: failure.clone(), example, seeds: Default::default() };
+        let kind = self.kinds.entry(failure.fingerprint()).or_insert_with(new);
+        kind.seeds.insert(example.seed);
+        if example < kind.example {
+            (kind.failure, kind.example) = (failure.clone(), example);
+        }
+    }
+
+    fn failed_start(&self) -> Option<&Failure> {
+        let constant = self.kinds.values().filter(|kind| kind.is_constant(self.runs));
+        constant.map(|kind| &kind.failure).find(|failure| failure.property == Repetition::START)
+    }
+
+    fn is_hopeless(&self) -> bool {
+        self.runs >= HOPELESS_RUNS
+            && self.hopeless_runs == self.runs
+            && self.kinds.values().all(|kind| kind.is_constant(self.runs))
+    }
+
+    /// Flaky ones first, and the most frequent of them.
+    fn into_kinds(self, runs: u64) -> Vec<Tallied> {
+        let mut kinds: Vec<_> = self.kinds.into_values().collect();
+        kinds.sort_by_key(|kind| (kind.is_constant(runs), std::cmp::Reverse(kind.seeds.len())));
+        kinds
+    }
+}
+
+impl Tallied {
+    fn is_constant(&self, runs: u64) -> bool {
+        self.seeds.len() as u64 == runs
+    }
+
+    fn print(&self, runs: u64, is_whole: bool, file: Option<&Path>, out: &mut Out) {
+        let Failure { category, evidence, .. } = &self.failure;
+        let evidence = if is_whole { evidence } else { evidence.lines().next().unwrap_or_default() };
+        let verdict = match category {
+            Category::Invariant | Category::Crash | Category::Stuck => String::new(),
+            other => format!("{other}: {}: ", escaped(&self.failure.property)),
+        };
+        let count = grouped(self.seeds.len() as u64);
+        say!(out, "{count} of {}: {verdict}{}", counted(runs, "run"), escaped_lines(evidence));
+        if is_whole && runs > 1 && self.is_constant(runs) {
+            say!(out, "  note: this occurs in every run; check whether it also does without the simulation");
+        }
+        let Some(file) = file else { return };
+        say!(out, "  reproduce: {}", reproduce_file(file));
+        let is_shrinkable = category.is_failure() && *category != Category::Hung;
+        for command in ["logs"].into_iter().chain(is_shrinkable.then_some("shrink")) {
+            say!(out, "  {command}: {}", command_line(&[command, &file.display().to_string()], &[]));
+        }
+        say!(out);
+    }
+
+    fn add_to(self, outcome: &mut Outcome, timeline: Option<PathBuf>) {
+        let fingerprint = format!("{:016x}", self.failure.fingerprint());
+        for failed in outcome.failures.iter_mut().filter(|failed| failed.fingerprint == fingerprint) {
+            failed.reproduce = timeline.as_deref().map(reproduce_file).unwrap_or_default();
+        }
+        let Failure { shape: name, evidence, .. } = self.failure;
+        outcome.tests.push(FailedTest { name, evidence, seeds: Vec::from_iter(self.seeds), timeline });
+    }
+}
+
+fn print_totals(outcome: &Outcome, out: &mut Out) {
+    let (coverage, seconds) = (&outcome.coverage, outcome.wall_ms as f64 / 1e3);
+    let holds = counted(coverage.get(Repetition::HOLDS), "hold");
+    say!(out, "{} in {seconds:.1} s, with {holds} of threads", counted(outcome.runs, "run"));
+    if outcome.count(Category::Pass) > 0 && coverage.get(Repetition::CONCURRENT) == 0 {
+        say!(out, "note: the command never had a second thread or process, so no race was tested");
+    }
+    notes::event_lines(coverage, &outcome.first_seed_by_note).iter().for_each(|line| say!(out, "{line}"));
+    coverage.refused_calls_warning().iter().for_each(|warning| say!(out, "{}", escaped(warning)));
+}
+
+fn conclude(outcome: &mut Outcome) -> (Status, String) {
+    let (status, verdict) = outcome.conclude(0);
+    let (failed, runs) = (outcome.failed(), outcome.runs);
+    let stop = match outcome.share() {
+        all if runs < all => format!("; stopped after {} of {}", grouped(runs), counted(all, "seed")),
+        _ => String::new(),
+    };
+    match failed {
+        0 => (status, verdict),
+        2.. if failed == runs => (status, format!("the command fails in every run{stop}")),
+        _ => (status, format!("{} of {} failed{stop}", grouped(failed), counted(runs, "run"))),
+    }
+}

@@ -1,0 +1,152 @@
+//! All that a timeline needs from the shell that started a command, so that any other shell can repeat its run.
+
+use std::collections::BTreeSet;
+use std::env::split_paths;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use serde::{Deserialize, Serialize};
+use sim_cli::files::is_output;
+use sim_cli::out::print_error;
+use sim_runtime::rng::hash_bytes;
+
+use super::variables::{self, Variables};
+use crate::file::{Programs, is_program, secrets_of};
+use crate::model::cluster::{Environment, Words};
+
+/// The folder for timelines and their programs.
+pub(super) const SAVED: &str = ".faultrun";
+
+/// Where the node has the folder in which `go test` has built its program. The real name is new each time.
+pub(super) const GO_BUILD: &str = "/tmp/go-build";
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Recording {
+    /// The working folder.
+    pub(super) folder: PathBuf,
+    /// The entries that it had. Python and test runners list it, so a new log file would change their runs.
+    pub(super) names: BTreeSet<String>,
+    pub(super) variables: Variables,
+    /// The variables that stand in the command as `${NAME}`, since they are secrets.
+    quoted: Vec<String>,
+    /// The folder of the program that a version manager has chosen. Its shim would start dozens of processes in each run.
+    first_on_path: Option<String>,
+    /// The real folder behind [`GO_BUILD`].
+    pub(super) go_build: Option<PathBuf>,
+    /// The shape of the failure that the timeline is about. A run that has it reports no other.
+    pub(super) focus: Option<String>,
+}
+
+impl Recording {
+    /// Records this process, and changes `words` to the form for a timeline.
+    pub(super) fn new(words: &mut Words) -> Result<Self, String> {
+        let unreadable = |error| format!("cannot read the current folder: {error}");
+        let (folder, shell) = (std::env::current_dir().map_err(unreadable)?, variables::of_shell());
+        if folder.to_str().is_none() {
+            return Err("the path of the current folder is not UTF-8".to_owned());
+        }
+        let entries = fs::read_dir(&folder).map_err(unreadable)?.flatten();
+        let names = entries.filter(|entry| !is_own(&entry.path()));
+        let program = find_program(&words[0], &folder, &shell)?;
+        let chosen = Programs::new(&folder, &[])?.behind_shim(&program);
+        let go_build = program.parent().filter(|_| is_of_go_test(&program)).map(Path::to_owned);
+        if let Some(real) = &go_build {
+            replace(words, &real.to_string_lossy(), GO_BUILD);
+        }
+        Ok(Self {
+            names: names.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect(),
+            variables: Variables::record(&shell),
+            quoted: quote_secrets(words, &shell),
+            first_on_path: chosen.and_then(|program| Some(program.parent()?.to_str()?.to_owned())),
+            go_build,
+            focus: None,
+            folder,
+        })
+    }
+
+    /// Gives `words` their secrets back, and returns the environment.
+    pub(super) fn restore(&self, words: &mut Words, set: &Environment) -> Environment {
+        let mut environment = self.variables.restore(&variables::of_shell());
+        if let Some((first, path)) = self.first_on_path.as_ref().zip(environment.get_mut("PATH")) {
+            *path = format!("{first}:{path}");
+        }
+        environment.extend(set.clone());
+        environment.entry("HOME".to_owned()).or_insert(sim_process::HOME.to_owned());
+        for (name, value) in environment.iter().filter(|(name, _)| self.quoted.contains(name)) {
+            replace(words, &format!("${{{name}}}"), value);
+        }
+        environment
+    }
+
+    /// Creates the folder for timelines, with a copy of `program` if `go test` will remove that.
+    pub(super) fn make_lasting(&mut self, program: &Path) -> io::Result<()> {
+        let saved = self.folder.join(SAVED);
+        if !saved.exists() {
+            fs::create_dir_all(&saved)?;
+            fs::write(saved.join(".gitignore"), "*\n")?;
+        }
+        if let Some((build, name)) = self.go_build.as_mut().zip(program.file_name()) {
+            let real = build.join(name);
+            *build = saved.join(format!("{:016x}", hash_bytes(0, &fs::read(&real)?)));
+            fs::create_dir_all(&build)?;
+            // A replay may be running an earlier copy.
+            let unfinished = build.join(std::process::id().to_string());
+            fs::copy(real, &unfinished)?;
+            fs::rename(unfinished, build.join(name))?;
+        }
+        Ok(())
+    }
+}
+
+/// The file that a shell in `folder` starts for `name`.
+pub(super) fn find_program(name: &str, folder: &Path, environment: &Environment) -> Result<PathBuf, String> {
+    let path =
+        if name.contains('/') { "" } else { environment.get("PATH").map_or("/bin:/usr/bin", String::as_str) };
+    let mut candidates = split_paths(path).map(|programs| folder.join(programs).join(name));
+    candidates.find(|file| is_program(file)).ok_or_else(|| {
+        let why = match (name.contains('/'), folder.join(name).exists()) {
+            (false, _) => "is not on the PATH",
+            (true, false) => "does not exist",
+            (true, true) => "is not an executable file",
+        };
+        format!("the command cannot start: `{}` {why}", name.escape_debug())
+    })
+}
+
+/// As in `/tmp/go-build123/b001/pool.test`.
+fn is_of_go_test(program: &Path) -> bool {
+    program.iter().nth_back(2).is_some_and(|name| name.as_encoded_bytes().starts_with(b"go-build"))
+}
+
+/// Whether faultrun has written it.
+fn is_own(path: &Path) -> bool {
+    let may_be_output = path.extension().is_some_and(|end| end == "json" || end == "html")
+        && path.metadata().is_ok_and(|file| (1..16 << 20).contains(&file.len()));
+    path.ends_with(SAVED) || (may_be_output || path.is_dir()) && is_output(path)
+}
+
+/// Puts the names of secret variables in place of their values, and returns those names.
+fn quote_secrets(words: &mut Words, shell: &Environment) -> Vec<String> {
+    let (secrets, mut quoted) = (secrets_of(shell), Vec::new());
+    for (name, value) in shell {
+        if secrets.masked(value) != **value && words.iter().any(|word| word.contains(value)) {
+            replace(words, value, &format!("${{{name}}}"));
+            quoted.push(name.clone());
+        }
+    }
+    // As a path, a word is searched only for passwords in URLs and options.
+    let has_secret = |word: &String| {
+        !word.contains("${") && secrets_of(&[("PATH".to_owned(), word.clone())].into()).masked(word) != **word
+    };
+    if words.iter().any(has_secret) {
+        print_error(
+            "warning: the command seems to contain a secret, and timelines store it; pass it in an exported variable",
+        );
+    }
+    quoted
+}
+
+fn replace(words: &mut Words, old: &str, new: &str) {
+    words.iter_mut().for_each(|word| *word = word.replace(old, new));
+}

@@ -1,0 +1,186 @@
+//! Finds every failed test in the output of a test runner, with the lines that say why it has failed.
+//!
+//! The name of a test is the kind of its failure, so only the exact forms of known runners count. `load::tests::report` guesses
+//! more freely, and would take `FAIL: lost 3 updates` for a name.
+
+const QUOTED_LINES: usize = 6;
+/// A failure's report is searched this far.
+const REPORT_LINES: usize = 400;
+/// A run reports no more.
+const MOST_TESTS: usize = 1_000;
+
+#[derive(PartialEq, Debug)]
+pub(super) struct FailedTest<'a> {
+    pub(super) name: String,
+    pub(super) reason: Vec<&'a str>,
+}
+
+/// A line with its surroundings.
+#[derive(Copy, Clone)]
+struct Position<'a> {
+    before: &'a [&'a str],
+    line: &'a str,
+    after: &'a [&'a str],
+}
+
+type Reader = fn(Position<'_>) -> Option<FailedTest<'_>>;
+
+const READERS: [Reader; 8] = [pytest, unittest, tap, node, junit4, junit5, go, libtest];
+
+pub(super) fn failed_tests<'a>(lines: &'a [&'a str]) -> Vec<FailedTest<'a>> {
+    let read = |(at, line): (usize, &&'a str)| {
+        let after = &lines[at + 1..lines.len().min(at + REPORT_LINES)];
+        READERS.iter().find_map(|read| read(Position { before: &lines[..at], line, after }))
+    };
+    let mut tests: Vec<FailedTest<'_>> = Vec::new();
+    for test in lines.iter().enumerate().filter_map(read).take(MOST_TESTS) {
+        if tests.iter().all(|other| other.name != test.name) {
+            tests.push(test);
+        }
+    }
+    tests
+}
+
+/// Whether the runner's totals show that it has run only the `failed` tests.
+pub(super) fn have_all_failed(lines: &[&str], failed: usize) -> bool {
+    let of_pytest = [" failed in ", " error in ", " errors in "].map(|end| format!("{failed}{end}"));
+    let totals = [
+        &format!("Ran {failed} test"),
+        &format!("Tests run: {failed},"),
+        "0 tests successful",
+        "test result: FAILED. 0 passed",
+    ];
+    let is_total = |line: &str| {
+        totals.into_iter().chain(of_pytest.iter().map(String::as_str)).any(|it| line.starts_with(it))
+    };
+    lines.iter().any(|line| is_total(line.trim_start_matches(['=', '[', ' '])))
+}
+
+fn failed<'a>(name: impl Into<String>, reason: impl Iterator<Item = &'a &'a str>) -> Option<FailedTest<'a>> {
+    let reason = reason.map(|line| line.trim()).take(QUOTED_LINES).collect();
+    Some(FailedTest { name: name.into(), reason }).filter(|test| !test.name.is_empty())
+}
+
+/// The lines after the last one that `is_title`.
+fn section<'a>(lines: &'a [&'a str], is_title: impl Fn(&str) -> bool) -> &'a [&'a str] {
+    lines.iter().rposition(|line| is_title(line)).map_or(&[], |at| &lines[at + 1..])
+}
+
+fn indentation(line: &str) -> usize {
+    line.len() - line.trim_start().len()
+}
+
+/// The lines that are indented below this one.
+fn nested<'a>(at: Position<'a>) -> &'a [&'a str] {
+    &at.after[..at.after.iter().take_while(|line| indentation(line) > indentation(at.line)).count()]
+}
+
+/// `FAILED test_pool.py::Pool::test_get - assert 1 == 2`
+fn pytest(at: Position<'_>) -> Option<FailedTest<'_>> {
+    let rest = at.line.strip_prefix("FAILED ").or(at.line.strip_prefix("ERROR "))?;
+    let (name, message) = rest.split_once(" - ").unwrap_or((rest, ""));
+    let title = format!(" {} _", name.split_once(".py::")?.1.replace("::", "."));
+    let is_title = |line: &str| line.starts_with('_') && !line.starts_with("_ _");
+    let report = section(at.before, |line| is_title(line) && line.contains(&title));
+    let report = report.iter().take_while(|line| !is_title(line) && !line.starts_with(['=', '-']));
+    let place = report.clone().filter(|line| !line.starts_with([' ', 'E']) && line.contains(".py:")).last();
+    let errors = report.filter(|line| line.starts_with("E ") || line.starts_with("> "));
+    let mut test = failed(name, place.into_iter().chain(errors))?;
+    test.reason.extend((test.reason.is_empty() && !message.is_empty()).then_some(message));
+    Some(test)
+}
+
+/// `FAIL: test_get (pool.Pool.test_get)`, below a rule.
+fn unittest(at: Position<'_>) -> Option<FailedTest<'_>> {
+    let name = at.line.strip_prefix("FAIL: ").or(at.line.strip_prefix("ERROR: "))?;
+    at.before.last().filter(|rule| rule.starts_with("=====") && name.contains(" ("))?;
+    let is_rule = |line: &&str| line.starts_with("=====") || line.starts_with("-----");
+    let trace = at.after.split(is_rule).nth(1).unwrap_or_default();
+    let frame = trace.iter().rposition(|line| line.starts_with("  File ")).unwrap_or(0);
+    // The parameters of a subtest follow.
+    failed(name.split_inclusive(')').next()?, trace[frame..].iter())
+}
+
+/// `not ok 7 - gets`. Node quotes the TAP of a test file as comments.
+fn tap(at: Position<'_>) -> Option<FailedTest<'_>> {
+    fn plain(line: &str) -> &str {
+        line.trim_start_matches([' ', '#'])
+    }
+    let rest = plain(at.line).strip_prefix("not ok ")?;
+    let (number, name) = rest.split_once(' ').unwrap_or((rest, rest));
+    number.parse::<u32>().ok().filter(|_| !name.contains("# TODO"))?;
+    let is_end =
+        |line: &&str| ["...", "ok ", "not ok ", "stack:", "1.."].iter().any(|it| plain(line).starts_with(it));
+    let report = at.after.split(is_end).next()?;
+    let has = |text| report.iter().any(|line| line.contains(text));
+    let of_file = at.before.iter().rev().take_while(|line| line.starts_with('#'));
+    if has("'subtestsFailed'")
+        || has("exitCode:") && of_file.clone().any(|line| plain(line).starts_with("not ok "))
+    {
+        return None;
+    }
+    if has("exitCode:") && of_file.clone().any(|line| line.contains("Error")) {
+        return failed(name.trim_start_matches("- "), of_file.filter(|line| line.contains("Error")));
+    }
+    let routine = ["---", "duration_ms:", "type:", "failureType:", "error: |", "code:", "name:", "operator:"];
+    let reason = report.iter().filter(|line| !routine.iter().any(|it| plain(line).starts_with(it)));
+    failed(name.trim_start_matches("- "), reason)
+}
+
+/// `✖ gets (1.5ms)`, below its place in the summary of Node's reporter `spec`.
+fn node(at: Position<'_>) -> Option<FailedTest<'_>> {
+    let name = at.line.strip_prefix("✖ ")?;
+    let place = at.before.last().filter(|line| line.starts_with("test at "))?;
+    let message = nested(at).iter().take_while(|line| !line.trim_start().starts_with("at "));
+    let name = name.rsplit_once(" (").filter(|_| name.ends_with("ms)")).map_or(name, |(name, _)| name);
+    failed(name, [place].into_iter().chain(message))
+}
+
+/// `1) gets(com.example.PoolTest)`
+fn junit4(at: Position<'_>) -> Option<FailedTest<'_>> {
+    let (_, name) = at.line.split_once(") ").filter(|(number, _)| number.parse::<u32>().is_ok())?;
+    let (method, class) = name.strip_suffix(')')?.rsplit_once('(')?;
+    at.after.iter().find(|line| line.starts_with("\tat "))?;
+    java(class, method, at.after)
+}
+
+/// `MethodSource [className = 'com.example.PoolTest', methodName = 'gets', ..]`
+fn junit5(at: Position<'_>) -> Option<FailedTest<'_>> {
+    let rest = at.line.trim_start().strip_prefix("MethodSource [className = '")?;
+    let (class, rest) = rest.split_once("', methodName = '")?;
+    java(class, rest.split('\'').next()?, at.after)
+}
+
+fn java<'a>(class: &str, method: &str, trace: &'a [&'a str]) -> Option<FailedTest<'a>> {
+    let frame = trace.iter().find(|line| line.contains(class) && line.contains(".java:"));
+    failed(format!("{class}.{method}"), trace.first().into_iter().chain(frame))
+}
+
+/// `--- FAIL: TestGet (0.01s)`. With `-v`, its messages come before.
+fn go(at: Position<'_>) -> Option<FailedTest<'_>> {
+    let (name, _) = at.line.trim_start().strip_prefix("--- FAIL: ")?.split_once(" (")?;
+    if nested(at).iter().any(|line| line.contains("--- FAIL: ")) {
+        return None;
+    }
+    let verbose =
+        section(at.before, |line| line.starts_with("=== ") && line.rsplit(' ').next() == Some(name));
+    let messages: Vec<_> =
+        verbose.iter().take_while(|line| line.starts_with(' ')).chain(nested(at)).collect();
+    let panic = at.after.get(nested(at).len()).filter(|line| line.starts_with("panic: "));
+    let earlier = messages.len().saturating_sub(QUOTED_LINES);
+    failed(name, panic.into_iter().chain(messages.into_iter().skip(earlier)))
+}
+
+/// An indented name in the list between `failures:` and the totals.
+fn libtest(at: Position<'_>) -> Option<FailedTest<'_>> {
+    let name = at.line.strip_prefix("    ")?;
+    let is_outside = |line: &&&str| !line.starts_with("    ");
+    at.after.iter().find(is_outside).filter(|line| line.starts_with("test result: FAILED"))?;
+    let (thread, title) = (format!("thread '{name}' "), format!("---- {name} stdout"));
+    let report = match at.before.iter().rposition(|line| line.contains(&thread)) {
+        Some(panic) => &at.before[panic..],
+        None => section(at.before, |line| line.starts_with(&title)),
+    };
+    let ends = ["---- ", "failures:", "note: run with", "stack backtrace:", "test "];
+    failed(name, report.iter().take_while(|line| !ends.iter().any(|end| line.starts_with(end))))
+}

@@ -1,0 +1,152 @@
+//! The flags of a command under test, and its subject of the command line.
+
+use std::path::{Path, PathBuf};
+
+use clap::{ArgMatches, Args, Command, FromArgMatches};
+use sim_cli::Program;
+use sim_cli::app::{Conventions, Repetition, Selector, Subject};
+use sim_cli::files::Tracer;
+use sim_cli::out::{escaped, print_error};
+use sim_io::Simulation;
+use sim_runtime::verdict::Failure;
+
+use super::recording::{GO_BUILD, Recording, SAVED, find_program};
+use super::simulation::{TEST, TestCommand};
+use super::variables;
+use super::view::View;
+use crate::file::{assignment, combine_flags, secrets_of};
+use crate::model::cluster::Words;
+use crate::setup::saved::opened_by;
+
+const ABOUT: &str =
+    "Repeat a test command while its threads are held, and save a timeline of each test that fails";
+
+const HOLDS: &str = "hold_threads";
+
+#[derive(Args, Clone, Debug)]
+struct Settings {
+    /// With `none`, no thread is held.
+    #[arg(long, value_name = "NAME", default_value = HOLDS, value_parser = [HOLDS, "none"])]
+    faults: String,
+    /// Let the program read this real file or folder, too, at its absolute path.
+    #[arg(long, value_name = "PATH")]
+    reads: Vec<PathBuf>,
+}
+
+#[derive(Args)]
+struct TestArgs {
+    #[command(flatten)]
+    settings: Settings,
+    /// The program and its arguments.
+    #[arg(required = true, trailing_var_arg = true, value_name = "COMMAND")]
+    words: Vec<String>,
+}
+
+#[derive(Args, Clone, Debug)]
+struct TestFlags {
+    /// The command of `test`, as one argument.
+    #[arg(long, value_name = "COMMAND")]
+    command: Option<String>,
+    #[command(flatten)]
+    settings: Settings,
+    /// Change a variable that a timeline file records.
+    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
+    set: Vec<(String, String)>,
+    /// Only timeline files have it. Otherwise, the current shell counts.
+    #[arg(long, hide = true, value_parser = |text: &str| serde_json::from_str::<Recording>(text))]
+    recording: Option<Recording>,
+}
+
+pub(crate) fn subject() -> Subject {
+    let tracer = |flags: &TestFlags| {
+        let project = flags.recorded().ok()?.1.folder;
+        Some(Tracer { project, earlier: Default::default(), trace: opened_by })
+    };
+    let secrets = |flags: &TestFlags| {
+        let Ok((_, recording)) = flags.recorded() else { return Vec::new() };
+        recording.variables.withheld().map(|name| format!("${name}").into()).collect()
+    };
+    let program = Program::try_new(TestFlags::simulation).with_secrets(secrets);
+    let program = program.running_executables(|_| Vec::new(), |_, _| (), tracer);
+    let combine = |recorded: &[String], given: &[String]| {
+        combine_flags(recorded, given)
+            .map_err(|_| "only `--set` can change the timeline of a test".to_owned())
+    };
+    let command = TestArgs::augment_args(Command::new("test")).about(ABOUT).long_about(None);
+    Subject::new("Tests", Selector::Flag("command"), Box::new(program))
+        .with_conventions(Conventions {
+            marking: None,
+            combine_flags: Some(combine),
+            inspect_with: &["logs", "debug"],
+        })
+        .repeating_command(command, Repetition { record, keep })
+}
+
+impl TestFlags {
+    fn recorded(&self) -> Result<(Words, Recording), String> {
+        let words = self.command.as_deref().and_then(shlex::split).filter(|words| !words.is_empty());
+        let mut words =
+            words.ok_or("invalid `--command`: expected a program and its arguments, quoted as in a shell")?;
+        let recording = self.recording.clone().map_or_else(|| Recording::new(&mut words), Ok)?;
+        Ok((words, recording))
+    }
+
+    fn simulation(&self) -> Result<Simulation, String> {
+        sim_process::check_machine()?;
+        let ((mut words, recording), set) = (self.recorded()?, self.set.iter().cloned().collect());
+        let folder = recording.folder.clone();
+        if !folder.is_dir() {
+            return Err(escaped(&format!("its working folder {} does not exist", folder.display())));
+        }
+        if std::env::current_dir().is_ok_and(|here| !folder.starts_with(here)) {
+            print_error(&escaped(&format!("note: the command runs in {}, as recorded", folder.display())));
+        }
+        for message in recording.variables.differences(&variables::of_shell(), &set) {
+            print_error(&escaped(&message));
+        }
+        let environment = recording.restore(&mut words, &set);
+        let name = match &recording.go_build {
+            Some(real) => words[0].replacen(GO_BUILD, &real.to_string_lossy(), 1),
+            None => words[0].clone(),
+        };
+        let program = find_program(&name, &folder, &environment)?;
+        let view = View::new(&recording, &program, &words[1..], &environment, &self.settings.reads)?;
+        let (secrets, has_holds) = (secrets_of(&environment), self.settings.faults == HOLDS);
+        Ok(TestCommand { words, environment, folder, view, secrets, focus: recording.focus, has_holds }
+            .simulation())
+    }
+}
+
+/// The [`TestFlags`] of a timeline.
+fn flags(words: &[String], settings: &Settings, recording: &Recording) -> Result<Words, String> {
+    let command = shlex::try_join(words.iter().map(String::as_str)).map_err(|error| error.to_string())?;
+    let recording = serde_json::to_string(recording).map_err(|error| error.to_string())?;
+    let reads = settings.reads.iter().map(|path| ("reads", path.display().to_string()));
+    let all = [("command", command), ("faults", settings.faults.clone()), ("recording", recording)];
+    Ok(all.into_iter().chain(reads).map(|(flag, value)| format!("--{flag}={value}")).collect())
+}
+
+fn record(matches: &ArgMatches) -> Result<Words, String> {
+    let TestArgs { settings, mut words } = TestArgs::from_arg_matches(matches).expect("they were parsed");
+    let recording = Recording::new(&mut words)?;
+    flags(&words, &settings, &recording)
+}
+
+fn keep(matches: &ArgMatches, failure: &Failure) -> Result<(Words, PathBuf), String> {
+    let given = TestFlags::from_arg_matches(matches).expect("they were parsed");
+    let (words, mut recording) = given.recorded()?;
+    recording.focus = Some(failure.shape.clone());
+    recording.make_lasting(Path::new(&words[0])).map_err(|error| format!("cannot write {SAVED}: {error}"))?;
+    // These two start a test in another folder than the user's.
+    let is_runner = recording.go_build.is_some() || std::env::var_os("CARGO_MANIFEST_DIR").is_some();
+    let folder = if is_runner { recording.folder.join(SAVED) } else { SAVED.into() };
+    let name = file_name(if failure.property == TEST { &failure.shape } else { &words[0] });
+    Ok((flags(&words, &given.settings, &recording)?, folder.join(name)))
+}
+
+/// The last part of the name of a test or a program, in characters that need no quotes.
+fn file_name(name: &str) -> String {
+    const MOST_CHARS: usize = 40;
+    let last = name.split(" (").next().and_then(|name| name.rsplit([':', '/']).next()).unwrap_or(name);
+    last.chars().take(MOST_CHARS).map(|it| if it.is_ascii_alphanumeric() { it } else { '_' }).collect()
+}

@@ -1,0 +1,126 @@
+//! The environment of a command, and how a timeline stores it.
+//!
+//! | variable | in the timeline | at a replay |
+//! |---|---|---|
+//! | of the shell or the terminal | nothing | the command never has it |
+//! | a setting of a tool, a path, a switch | its value | that value |
+//! | any other, which may be a secret | an [`Outline`] | the shell's value, or else a stand-in of the same length |
+//!
+//! Programs copy their environment, so even a variable that they ignore moves their allocations, and thereby their holds.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+use sim_runtime::rng::hash_bytes;
+
+use crate::file::secrets_of;
+use crate::model::cluster::Environment;
+
+/// They differ between shells, or lead to processes and descriptors that a node lacks. `*` stands for any ending.
+const VOLATILE: &str = "_ PWD OLDPWD SHLVL PS1 PROMPT_COMMAND COLUMNS LINES TERM TERM_* TERMINAL_* COLORTERM LS_COLORS \
+    WINDOW WINDOWID DISPLAY WAYLAND_DISPLAY XAUTHORITY STY TMUX* ZELLIJ* SSH_AUTH_SOCK SSH_AGENT_PID SSH_CLIENT \
+    SSH_CONNECTION SSH_TTY GPG_TTY XDG_SESSION_* XDG_RUNTIME_DIR XDG_VTNR DBUS_* GNOME_* KONSOLE_* KITTY_* ALACRITTY_* \
+    WEZTERM_* ITERM_* VTE_* WT_* WSL_INTEROP VSCODE_* INVOCATION_ID JOURNAL_STREAM SYSTEMD_EXEC_PID MAKEFLAGS \
+    CARGO_MAKEFLAGS";
+
+const SETTINGS: &str = "PATH LD_LIBRARY_PATH LANG LANGUAGE LC_* TZ USER LOGNAME PYTHON* PYTEST_* PYENV_* VIRTUAL_ENV* \
+    NODE_ENV NODE_OPTIONS NODE_PATH CLASSPATH GODEBUG GOGC GOMAXPROCS GOTRACEBACK CARGO_PKG_* RUST_* RUSTUP_TOOLCHAIN";
+
+/// As in `false` and `debug`.
+const SWITCH_BYTES: usize = 5;
+/// A byte of its checksum would help to guess a shorter secret.
+const LONG_SECRET_BYTES: usize = 16;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(untagged)]
+enum Stored {
+    Value(String),
+    Withheld(Outline),
+}
+
+/// Enough to notice that a value has changed, and too little to find it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Outline {
+    bytes: u16,
+    checksum: Option<u8>,
+}
+
+impl Outline {
+    fn of(value: &str, has_checksum: bool) -> Self {
+        let checksum = has_checksum.then(|| hash_bytes(0, value.as_bytes()) as u8);
+        Self { bytes: value.len().try_into().unwrap_or(u16::MAX), checksum }
+    }
+
+    fn fits(&self, value: &str) -> bool {
+        let other = Self::of(value, self.checksum.is_some());
+        (self.bytes, self.checksum) == (other.bytes, other.checksum)
+    }
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(transparent)]
+pub(super) struct Variables(BTreeMap<String, Stored>);
+
+/// The variables of this process that a command gets.
+pub(super) fn of_shell() -> Environment {
+    let all =
+        std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
+    all.filter(|(name, _)| !is_in(VOLATILE, name)).collect()
+}
+
+fn is_in(list: &str, name: &str) -> bool {
+    list.split(' ').any(|it| it.strip_suffix('*').map_or(it == name, |start| name.starts_with(start)))
+}
+
+impl Variables {
+    pub(super) fn record(shell: &Environment) -> Self {
+        let secrets = secrets_of(shell);
+        let store = |name: &str, value: &str| {
+            let is_secret = secrets.masked(value) != value;
+            let is_path = value.split(':').all(|path| Path::new(path).exists());
+            if !is_secret && (is_path || value.len() <= SWITCH_BYTES || is_in(SETTINGS, name)) {
+                Stored::Value(value.to_owned())
+            } else {
+                Stored::Withheld(Outline::of(value, !is_secret || value.len() >= LONG_SECRET_BYTES))
+            }
+        };
+        Self(shell.iter().map(|(name, value)| (name.clone(), store(name, value))).collect())
+    }
+
+    /// The names of those without a value.
+    pub(super) fn withheld(&self) -> impl Iterator<Item = &String> {
+        self.0.iter().filter(|(_, stored)| matches!(stored, Stored::Withheld(_))).map(|(name, _)| name)
+    }
+
+    pub(super) fn restore(&self, shell: &Environment) -> Environment {
+        let value = |name: &str, stored: &Stored| match (stored, shell.get(name)) {
+            (Stored::Value(value), _) | (Stored::Withheld(_), Some(value)) => value.clone(),
+            (Stored::Withheld(outline), None) => "?".repeat(outline.bytes.into()),
+        };
+        self.0.iter().map(|(name, stored)| (name.clone(), value(name, stored))).collect()
+    }
+
+    /// Messages that name the variables in which `shell` differs, apart from those that are `set`.
+    pub(super) fn differences(&self, shell: &Environment, set: &Environment) -> Vec<String> {
+        const KEPT: &str =
+            "note: these variables differ in this shell, and stay as recorded unless `--set` changes them";
+        const CHANGED: &str =
+            "warning: these variables have changed, and the timeline lacks their old values";
+        const MISSING: &str = "warning: these variables are not set, and the timeline lacks their values";
+        let mut groups = BTreeMap::<_, Vec<&str>>::new();
+        let new = shell.keys().filter(|name| !self.0.contains_key(*name));
+        for name in self.0.keys().chain(new).filter(|name| !set.contains_key(*name)) {
+            let message = match (self.0.get(name), shell.get(name)) {
+                (Some(Stored::Value(old)), Some(now)) if old != now => KEPT,
+                (Some(Stored::Withheld(old)), Some(now)) if !old.fits(now) => CHANGED,
+                (Some(Stored::Withheld(_)), None) => MISSING,
+                (None, _) => KEPT,
+                _ => continue,
+            };
+            groups.entry(message).or_default().push(name);
+        }
+        groups.iter().map(|(message, names)| format!("{message}: {}", names.join(", "))).collect()
+    }
+}

@@ -86,7 +86,7 @@ impl ShrinkOptions {
         outputs.open(Some(&file), Kind::Timeline)?;
         let began = Instant::now();
         let before = Size::of(&start.timeline());
-        let Some(Explained { shrunk, story, runs, .. }) = shrink_to(
+        let Some(Explained { shrunk, story, runs, holds, .. }) = shrink_to(
             &simulation,
             (&origin, &start.timeline()),
             &settings,
@@ -114,7 +114,7 @@ impl ShrinkOptions {
         } else if page.is_some() {
             print_error("warning: interrupted before the page was written; `replay --html` writes it");
         }
-        let value = json!({
+        let mut value = json!({
             "seed": seed,
             "verdict": shrunk.failure.category.name(),
             "property": shrunk.failure.property,
@@ -126,6 +126,9 @@ impl ShrinkOptions {
             "wall_ms": wall_ms,
             "file": file,
         });
+        if let [before @ (1..), after] = holds {
+            (value["before"]["holds"], value["after"]["holds"]) = (before.into(), after.into());
+        }
         write_json(json_file, &value)?;
         Ok(Status::Failed)
     }

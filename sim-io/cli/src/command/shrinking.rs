@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use serde::Serialize;
+use sim_io::holds;
 use sim_io::nemesis::{Plan, PlannedCustomFault};
 use sim_io::simulation::{
     Core, CoreConfig, CoreTimeline, ENDLESS_OPERATIONS, IDLE, PROBING, SimulationConfig,
@@ -49,6 +50,8 @@ pub(super) struct Explained {
     pub(super) runs: u64,
     /// The other failures of the shrunk run, or else of the original one.
     also: Vec<String>,
+    /// The holds of threads before and after.
+    pub(super) holds: [u64; 2],
 }
 
 impl Explained {
@@ -177,6 +180,8 @@ pub(super) fn shrink_to(
         file
     };
     let report = explained.as_ref().map(|(_, report, _)| report.clone()).or_else(|| Some(watch.best()?.1));
+    let holds =
+        [watch.first_report(), report.as_ref()].map(|it| it.map_or(0, |it| it.coverage.get(holds::COUNTER)));
     let mut also = report.map(|report| further_failures(&report.findings)).unwrap_or_default();
     if let Some(first) = watch.first_report().filter(|_| also.is_empty()) {
         also = further_failures(&first.findings)
@@ -185,8 +190,14 @@ pub(super) fn shrink_to(
             .collect();
     }
     let runs = shrunk.tried + further_runs.load(Ordering::Relaxed);
-    let result =
-        Explained { shrunk, story: explained.map(|(_, _, story)| story), file: file.clone(), runs, also };
+    let result = Explained {
+        shrunk,
+        story: explained.map(|(_, _, story)| story),
+        file: file.clone(),
+        runs,
+        also,
+        holds,
+    };
     summarise(start, &result, cut_short, out);
     if !is_explained {
         say!(out, "  explain: {} --trace", reproduce_file(file));
@@ -195,12 +206,11 @@ pub(super) fn shrink_to(
 }
 
 fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mut Out) {
-    let Explained { shrunk, story, file, runs, also } = result;
+    let Explained { shrunk, story, file, runs, also, holds: [holds_before, holds] } = result;
     say!(out, "seed {}: {}: {}", start.seed, shrunk.failure.category, escaped(&shrunk.failure.property));
     say!(out, "  {}", escaped_lines(&shrunk.failure.evidence));
     print_further(also, out);
     say!(out, "  {}, {} of them for the explanation{cut_short}", counted(*runs, "run"), runs - shrunk.tried);
-    say!(out, "  from {}", Size::of(start));
     let size = Size::of(&shrunk.timeline);
     let struck = story.as_ref().map(|story| story.faults().len()).filter(|struck| *struck < size.faults);
     let struck =
@@ -209,7 +219,14 @@ fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mu
     let conditions = conditions.map(|conditions| {
         format!("; the failure needs {} of the whole run", counted(conditions as u64, "condition"))
     });
-    say!(out, "  to   {size}{}{}", struck.unwrap_or_default(), conditions.unwrap_or_default());
+    // A single command has nothing but holds to lose.
+    if (start.config.processes, start.config.operations) != (0, 0) {
+        say!(out, "  from {}", Size::of(start));
+        say!(out, "  to   {size}{}{}", struck.unwrap_or_default(), conditions.unwrap_or_default());
+    }
+    if *holds_before > 0 {
+        say!(out, "  from {} of threads to {holds}", counted(*holds_before, "hold"));
+    }
     crate::report::run::print_reproduction(&reproduce_file(file), out);
     if shrunk.interrupted {
         say!(out, "  continue: {}", command_line(&["shrink", &file.display().to_string()], &[]));

@@ -25,6 +25,8 @@ pub(super) const GO_BUILD: &str = "/tmp/go-build";
 pub(super) struct Recording {
     /// The working folder.
     pub(super) folder: PathBuf,
+    #[serde(skip)]
+    pub(super) moved_from: Option<PathBuf>,
     /// The entries that it had. Python and test runners list it, so a new log file would change their runs.
     pub(super) names: BTreeSet<String>,
     pub(super) variables: Variables,
@@ -34,8 +36,8 @@ pub(super) struct Recording {
     first_on_path: Option<String>,
     /// The real folder behind [`GO_BUILD`].
     pub(super) go_build: Option<PathBuf>,
-    /// The shape of the failure that the timeline is about. A run that has it reports no other.
-    pub(super) focus: Option<String>,
+    /// The hash of the shape of the failure that the timeline is about. A run with that failure reports no other.
+    pub(super) focus: Option<u64>,
 }
 
 impl Recording {
@@ -61,8 +63,21 @@ impl Recording {
             first_on_path: chosen.and_then(|program| Some(program.parent()?.to_str()?.to_owned())),
             go_build,
             focus: None,
+            moved_from: None,
             folder,
         })
+    }
+
+    /// Reads the text in a timeline. If its folder is gone, as on another machine, the current one takes its place in all paths.
+    pub(super) fn parse(text: &str) -> serde_json::Result<Self> {
+        let recorded: Self = serde_json::from_str(text)?;
+        if recorded.folder.is_dir() {
+            return Ok(recorded);
+        }
+        let [old, new] =
+            [&recorded.folder, &std::env::current_dir().unwrap_or_default()].map(serde_json::to_string);
+        let moved = serde_json::from_str(&text.replace(old?.trim_matches('"'), new?.trim_matches('"')))?;
+        Ok(Self { moved_from: Some(recorded.folder), ..moved })
     }
 
     /// Gives `words` their secrets back, and returns the environment.
@@ -75,6 +90,9 @@ impl Recording {
         environment.entry("HOME".to_owned()).or_insert(sim_process::HOME.to_owned());
         for (name, value) in environment.iter().filter(|(name, _)| self.quoted.contains(name)) {
             replace(words, &format!("${{{name}}}"), value);
+        }
+        if let Some(old) = &self.moved_from {
+            replace(words, &old.to_string_lossy(), &self.folder.to_string_lossy());
         }
         environment
     }

@@ -53,7 +53,9 @@ pub(super) fn have_all_failed(lines: &[&str], failed: usize) -> bool {
     let is_total = |line: &str| {
         totals.into_iter().chain(of_pytest.iter().map(String::as_str)).any(|it| line.starts_with(it))
     };
+    let is_tap = lines.iter().any(|line| line.starts_with("TAP version"));
     lines.iter().any(|line| is_total(line.trim_start_matches(['=', '[', ' '])))
+        || is_tap && !lines.iter().any(|line| plain(line).starts_with("ok "))
 }
 
 fn failed<'a>(name: impl Into<String>, reason: impl Iterator<Item = &'a &'a str>) -> Option<FailedTest<'a>> {
@@ -101,11 +103,13 @@ fn unittest(at: Position<'_>) -> Option<FailedTest<'_>> {
     failed(name.split_inclusive(')').next()?, trace[frame..].iter())
 }
 
-/// `not ok 7 - gets`. Node quotes the TAP of a test file as comments.
+/// Node quotes the TAP of a test file as comments.
+fn plain(line: &str) -> &str {
+    line.trim_start_matches([' ', '#'])
+}
+
+/// `not ok 7 - gets`
 fn tap(at: Position<'_>) -> Option<FailedTest<'_>> {
-    fn plain(line: &str) -> &str {
-        line.trim_start_matches([' ', '#'])
-    }
     let rest = plain(at.line).strip_prefix("not ok ")?;
     let (number, name) = rest.split_once(' ').unwrap_or((rest, rest));
     number.parse::<u32>().ok().filter(|_| !name.contains("# TODO"))?;

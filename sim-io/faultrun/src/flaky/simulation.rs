@@ -10,11 +10,14 @@ use std::time::Duration;
 
 use sim_cli::app::Repetition;
 use sim_io::fs::DiskConfig;
+use sim_io::holds::{HOLD_THREADS, LONGEST_US};
+use sim_io::nemesis::{PlannedCustomFault, Target, When};
 use sim_io::time::{sleep, timeout};
 use sim_io::{Category, Cursor, Findings, Invariant, Node, NodeId, Simulation, View};
 use sim_process::{Activity, Process, ProcessError, without_colours};
 use sim_runtime::Handle;
 use sim_runtime::details::Details;
+use sim_runtime::rng::hash_name;
 use sim_runtime::secrets::Secrets;
 
 use super::runners::{FailedTest, failed_tests, have_all_failed};
@@ -28,6 +31,11 @@ use crate::services::status;
 pub(super) const TEST: &str = "test";
 
 const NODE: NodeId = NodeId(1);
+
+/// Seeds 1, 17 and so on have no holds.
+const SEEDS_PER_UNDISTURBED_RUN: u64 = 16;
+/// A loaded machine stops a thread for about this long. Most seeds draw a lower limit.
+const LONGEST_HOLD_US: u64 = 200_000;
 
 /// Limits of virtual time. `go test` gives up after ten minutes, and then prints its goroutines.
 const LONGEST_SILENCE: Duration = Duration::from_secs(11 * 60);
@@ -45,7 +53,7 @@ pub(super) struct TestCommand {
     pub(super) view: view::View,
     pub(super) secrets: Secrets,
     /// See `Recording::focus`.
-    pub(super) focus: Option<String>,
+    pub(super) focus: Option<u64>,
     pub(super) has_holds: bool,
 }
 
@@ -58,12 +66,27 @@ struct Verdict {
 
 impl TestCommand {
     pub(super) fn simulation(self) -> Simulation {
-        let command = Arc::new(self);
+        let (has_holds, command) = (self.has_holds, Arc::new(self));
+        let mut network = usual_network().without_faults();
+        (network.tcp.partial_read_per_million, network.tcp.partial_write_per_million) = (0, 0);
         Simulation::new("test")
             .workloads(1, move |me| command.clone().run(me))
             .node_names(|_, _| "test".to_owned())
             .observe(|run, world| world.attach(OutputKeeper(run.shared(), Cursor::default())))
-            .network(usual_network().without_faults())
+            .custom_fault(sim_process::hold_threads().weight(0))
+            .draw_any_faults(move |draws, timeline| {
+                if has_holds && draws.seed() % SEEDS_PER_UNDISTURBED_RUN != 1 {
+                    PlannedCustomFault::new(
+                        HOLD_THREADS,
+                        When::At { at_ns: 0 },
+                        Target::Nodes(vec![NODE]),
+                        LONGEST_RUN,
+                    )
+                    .with(LONGEST_US, LONGEST_HOLD_US)
+                    .add_to(timeline);
+                }
+            })
+            .network(network)
             .disk(DiskConfig { journalled: true, ..usual_disk() })
             .configure(|config| (config.hold_per_million, config.long_hold_per_million) = (0, 0))
             .operations(0)
@@ -104,7 +127,7 @@ impl TestCommand {
                 break vec![verdict];
             }
         };
-        let is_focus = |verdict: &Verdict| Some(&verdict.shape) == self.focus.as_ref();
+        let is_focus = |verdict: &Verdict| Some(hash_name(&verdict.shape)) == self.focus;
         if verdicts.iter().any(is_focus) {
             verdicts.retain(is_focus);
         }
@@ -157,7 +180,7 @@ fn of_exit(error: &ProcessError, output: &Output) -> Vec<Verdict> {
 fn of_endless_run(output: &Output) -> Option<Verdict> {
     let world = Handle::current();
     let now = Duration::from_nanos(world.now_ns());
-    let (shape, why) = if false {
+    let (shape, why) = if sim_process::is_deadlocked(NODE) {
         ("deadlock", "it is in a deadlock, in which every thread waits without a timeout".to_owned())
     } else if now - output.last_line_at.get() >= LONGEST_SILENCE {
         (
@@ -170,6 +193,7 @@ fn of_endless_run(output: &Output) -> Option<Verdict> {
         return None;
     };
     world.count(Repetition::NOTHING_PASSED, 1);
+    sim_process::note_all_stacks(NODE);
     let details = Details::new(format!("the command does not end: {why}"))
         .notes(status::last_lines(&world, NODE))
         .notes(status::refused_calls(&world));

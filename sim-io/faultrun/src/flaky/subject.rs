@@ -8,6 +8,8 @@ use sim_cli::app::{Conventions, Repetition, Selector, Subject};
 use sim_cli::files::Tracer;
 use sim_cli::out::{escaped, print_error};
 use sim_io::Simulation;
+use sim_io::holds::HOLD_THREADS;
+use sim_runtime::rng::hash_name;
 use sim_runtime::verdict::Failure;
 
 use super::recording::{GO_BUILD, Recording, SAVED, find_program};
@@ -21,7 +23,7 @@ use crate::setup::saved::opened_by;
 const ABOUT: &str =
     "Repeat a test command while its threads are held, and save a timeline of each test that fails";
 
-const HOLDS: &str = "hold_threads";
+const HOLDS: &str = HOLD_THREADS.as_str();
 
 #[derive(Args, Clone, Debug)]
 struct Settings {
@@ -53,7 +55,7 @@ struct TestFlags {
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment)]
     set: Vec<(String, String)>,
     /// Only timeline files have it. Otherwise, the current shell counts.
-    #[arg(long, hide = true, value_parser = |text: &str| serde_json::from_str::<Recording>(text))]
+    #[arg(long, hide = true, value_parser = Recording::parse)]
     recording: Option<Recording>,
 }
 
@@ -95,10 +97,12 @@ impl TestFlags {
         sim_process::check_machine()?;
         let ((mut words, recording), set) = (self.recorded()?, self.set.iter().cloned().collect());
         let folder = recording.folder.clone();
-        if !folder.is_dir() {
-            return Err(escaped(&format!("its working folder {} does not exist", folder.display())));
-        }
-        if std::env::current_dir().is_ok_and(|here| !folder.starts_with(here)) {
+        if let Some(old) = &recording.moved_from {
+            print_error(&escaped(&format!(
+                "warning: {} does not exist, so the command runs here",
+                old.display()
+            )));
+        } else if std::env::current_dir().is_ok_and(|here| !folder.starts_with(here)) {
             print_error(&escaped(&format!("note: the command runs in {}, as recorded", folder.display())));
         }
         for message in recording.variables.differences(&variables::of_shell(), &set) {
@@ -135,7 +139,7 @@ fn record(matches: &ArgMatches) -> Result<Words, String> {
 fn keep(matches: &ArgMatches, failure: &Failure) -> Result<(Words, PathBuf), String> {
     let given = TestFlags::from_arg_matches(matches).expect("they were parsed");
     let (words, mut recording) = given.recorded()?;
-    recording.focus = Some(failure.shape.clone());
+    recording.focus = Some(hash_name(&failure.shape));
     recording.make_lasting(Path::new(&words[0])).map_err(|error| format!("cannot write {SAVED}: {error}"))?;
     // These two start a test in another folder than the user's.
     let is_runner = recording.go_build.is_some() || std::env::var_os("CARGO_MANIFEST_DIR").is_some();

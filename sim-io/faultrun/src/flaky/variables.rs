@@ -25,7 +25,8 @@ const VOLATILE: &str = "_ PWD OLDPWD SHLVL PS1 PROMPT_COMMAND COLUMNS LINES TERM
     CARGO_MAKEFLAGS";
 
 const SETTINGS: &str = "PATH LD_LIBRARY_PATH LANG LANGUAGE LC_* TZ USER LOGNAME PYTHON* PYTEST_* PYENV_* VIRTUAL_ENV* \
-    NODE_ENV NODE_OPTIONS NODE_PATH CLASSPATH GODEBUG GOGC GOMAXPROCS GOTRACEBACK CARGO_PKG_* RUST_* RUSTUP_TOOLCHAIN";
+    NODE_ENV NODE_OPTIONS NODE_PATH CLASSPATH GODEBUG GOGC GOMAXPROCS GOTRACEBACK RUST_* RUSTUP_TOOLCHAIN* \
+    CARGO_PKG_* CARGO_CRATE_NAME CARGO_BIN_* CARGO_TARGET_*";
 
 /// As in `false` and `debug`.
 const SWITCH_BYTES: usize = 5;
@@ -78,7 +79,9 @@ impl Variables {
     pub(super) fn record(shell: &Environment) -> Self {
         let secrets = secrets_of(shell);
         let store = |name: &str, value: &str| {
-            let is_secret = secrets.masked(value) != value;
+            // Output keeps a password such as `admin`, which is also a common word.
+            let has_secret_name = secrets_of(&[(name.to_owned(), "word".to_owned())].into()).has_word("word");
+            let is_secret = has_secret_name || secrets.masked(value) != value;
             let is_path = value.split(':').all(|path| Path::new(path).exists());
             if !is_secret && (is_path || value.len() <= SWITCH_BYTES || is_in(SETTINGS, name)) {
                 Stored::Value(value.to_owned())
@@ -108,7 +111,8 @@ impl Variables {
             "note: these variables differ in this shell, and stay as recorded unless `--set` changes them";
         const CHANGED: &str =
             "warning: these variables have changed, and the timeline lacks their old values";
-        const MISSING: &str = "warning: these variables are not set, and the timeline lacks their values";
+        const MISSING: &str =
+            "warning: the timeline lacks the values of these variables; set those that the command needs";
         let mut groups = BTreeMap::<_, Vec<&str>>::new();
         let new = shell.keys().filter(|name| !self.0.contains_key(*name));
         for name in self.0.keys().chain(new).filter(|name| !set.contains_key(*name)) {

@@ -4,11 +4,12 @@
 //!   command ──record──► flags ──seeds──► Tally ──for each kind: the run with the fewest holds──► timeline file, report
 //! ```
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, FromArgMatches};
+use sim_io::holds;
 use sim_runner::campaign::FailedRun;
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::{Category, Failure, RunReport};
@@ -48,8 +49,6 @@ pub struct Repetition {
 }
 
 impl Repetition {
-    /// The counter of holds.
-    pub const HOLDS: &str = "holds of threads";
     /// The counter of runs with a second thread or process.
     pub const CONCURRENT: &str = "runs with several threads";
     /// The counter of failed runs in which no test is known to have passed.
@@ -148,7 +147,7 @@ struct Example {
 struct Tallied {
     failure: Failure,
     example: Example,
-    seeds: std::collections::BTreeSet<u64>,
+    seeds: BTreeSet<u64>,
 }
 
 #[derive(Default)]
@@ -163,7 +162,7 @@ impl Tally {
     fn add(&mut self, report: &RunReport) {
         self.runs += 1;
         self.hopeless_runs += report.coverage.get(Repetition::NOTHING_PASSED);
-        let example = Example { holds: report.coverage.get(Repetition::HOLDS), seed: report.seed };
+        let example = Example { holds: report.coverage.get(holds::COUNTER), seed: report.seed };
         report.findings.failures.iter().for_each(|failure| self.count(failure, example));
     }
 
@@ -233,7 +232,7 @@ impl Tallied {
 
 fn print_totals(outcome: &Outcome, out: &mut Out) {
     let (coverage, seconds) = (&outcome.coverage, outcome.wall_ms as f64 / 1e3);
-    let holds = counted(coverage.get(Repetition::HOLDS), "hold");
+    let holds = counted(coverage.get(holds::COUNTER), "hold");
     say!(out, "{} in {seconds:.1} s, with {holds} of threads", counted(outcome.runs, "run"));
     if outcome.count(Category::Pass) > 0 && coverage.get(Repetition::CONCURRENT) == 0 {
         say!(out, "note: the command never had a second thread or process, so no race was tested");

@@ -72,6 +72,11 @@ impl Binary {
         })
     }
 
+    /// The address of one of the variables by which interpreters describe themselves.
+    pub(crate) fn variable(&self, name: &str) -> Option<u64> {
+        self.symbols.variables.iter().find(|(known, _)| *known == name).map(|(_, address)| *address)
+    }
+
     /// At least one. The last is the function that contains the instruction, and the others were inlined.
     pub(crate) fn positions(&self, address: u64) -> Vec<Position> {
         let mut positions = self.lines.as_ref().map(|lines| lines.positions(address)).unwrap_or_default();

@@ -12,8 +12,11 @@ const ENTRY_BYTES: usize = 24;
 const FUNCTIONS: [u8; 2] = [2, 10];
 /// Names with templates can have thousands of characters, and a damaged one can expand without bound.
 const MAX_NAME_BYTES: usize = 160;
+const VARIABLES: [&str; 3] = ["_PyRuntime", "Py_Version", "PyCode_Type"];
 
 pub(super) struct Symbols {
+    /// Those of [`VARIABLES`] that the binary defines.
+    pub(super) variables: Vec<(&'static str, u64)>,
     /// The address, the length and the offset of the name of each function, in that order.
     functions: Vec<[u64; 3]>,
     names: Vec<u8>,
@@ -30,7 +33,12 @@ impl Symbols {
         };
         let mut functions: Vec<_> = table.chunks(ENTRY_BYTES).filter_map(function).collect();
         functions.sort_unstable_by_key(|function| function[0]);
-        Self { functions, names }
+        let variable = |entry: &[u8]| {
+            let address = u64_at(entry, 8).filter(|address| *address != 0)?;
+            let name = string_at(&names, u32_at(entry, 0)?)?;
+            Some((VARIABLES.into_iter().find(|known| known.as_bytes() == name)?, address))
+        };
+        Self { variables: table.chunks(ENTRY_BYTES).filter_map(variable).collect(), functions, names }
     }
 
     pub(super) fn name(&self, address: u64) -> Option<String> {

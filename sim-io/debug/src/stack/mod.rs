@@ -3,9 +3,11 @@
 //! | module | contents |
 //! |---|---|
 //! | `walk` | finds the frames |
+//! | `python` | replaces those of CPython |
 //! | `text` | shows them |
 
 pub(crate) mod walk;
+mod python;
 mod text;
 
 use std::cell::RefCell;
@@ -54,27 +56,48 @@ pub enum FrameKind {
     Inlined,
     /// A signal has interrupted the next frame.
     Signal,
+    /// An interpreter runs it, so it has no address.
+    Interpreted,
 }
 
 /// The stack of a thread that does not run. It is empty if the thread has ended.
 pub fn stack(process: &ProcessView, thread: &ThreadView) -> Stack {
-    let Some(registers) = thread.registers() else { return Stack::default() };
+    stack_from(process, thread, None).0
+}
+
+/// Also returns whether the stack begins at `fault`.
+fn stack_from(process: &ProcessView, thread: &ThreadView, fault: Option<Fault>) -> (Stack, bool) {
+    /// On x86-64, this register has the `pthread_t`, with glibc and with musl.
+    const FS_BASE: usize = 21;
+    let Some(registers) = thread.registers() else { return (Stack::default(), false) };
     let (mappings, pages) = (process.mappings(), RefCell::default());
     let space = ProcessSpace { process, mappings, pages, cache: RefCell::new(cache::lock()) };
-    unwatched(|| walk::walk(&space, Registers::of_thread(&registers)))
+    unwatched(|| {
+        let mut stack = walk::walk(&space, Registers::of_thread(&registers));
+        let begins_at_fault = remove_handler(&mut stack, fault);
+        if cfg!(target_arch = "x86_64") {
+            python::interpret(&space, registers[FS_BASE], &mut stack);
+        }
+        (stack, begins_at_fault)
+    })
 }
 
 inventory::submit! { FrameReader { of_thread: frames, of_process: stacks } }
 
 fn frames(process: &ProcessView, thread: &ThreadView, fault: Option<Fault>) -> Frames {
-    let mut stack = stack(process, thread);
+    let (stack, begin_at_fault) = stack_from(process, thread, fault);
+    Frames { lines: stack.lines(), begin_at_fault }
+}
+
+/// Removes the frames of the handler of `fault`. Returns false if the thread no longer handles it.
+fn remove_handler(stack: &mut Stack, fault: Option<Fault>) -> bool {
     let is_fault = |at: &usize| {
         let is_interrupted = *at == 0 || stack.frames[at - 1].kind == FrameKind::Signal;
         is_interrupted && fault.is_some_and(|fault| fault.instruction == stack.frames[*at].address)
     };
     let start = (0..stack.frames.len()).find(is_fault);
     stack.frames.drain(..start.unwrap_or(0));
-    Frames { lines: stack.lines(), begin_at_fault: start.is_some() }
+    start.is_some()
 }
 
 /// No page is smaller.

@@ -13,7 +13,7 @@ use crate::binary::registers::{INSTRUCTION, Registers, STACK_POINTER};
 use crate::binary::{Binary, Position, Unwound};
 
 /// A crash handler can add some dozens to those that are shown, and recursion is folded.
-const MAX_CALLS: usize = 128;
+pub(super) const MAX_CALLS: usize = 128;
 
 /// The memory of a process, and its binaries.
 pub(crate) trait Space {
@@ -22,6 +22,13 @@ pub(crate) trait Space {
     fn code_at(&self, address: u64) -> Option<&Mapping>;
     /// Calls `look` if the mapping shows a binary.
     fn with_binary(&self, mapping: &Mapping, look: &mut dyn FnMut(&Binary));
+
+    /// The address of a variable in the binary of `frame`.
+    fn variable(&self, frame: &Frame, name: &str) -> Option<u64> {
+        let (base, mut found) = (frame.address.wrapping_sub(frame.binary.as_ref()?.1), None);
+        self.with_binary(self.code_at(frame.address)?, &mut |binary| found = binary.variable(name));
+        Some(base.wrapping_add(found?))
+    }
 }
 
 pub(crate) fn walk(space: &dyn Space, mut registers: Registers) -> Stack {

@@ -20,3 +20,26 @@ fn a_deadlock_is_reported_with_all_stacks() {
     let asleep = project.run("exec sleep 1000").expect(124, &["in clock_nanosleep"]);
     assert!(!asleep.stderr.contains("deadlock"), "{}", asleep.stderr);
 }
+
+#[cfg(target_arch = "x86_64")]
+#[test_needs::needs(python3)]
+#[test]
+fn the_stacks_of_python_have_its_own_frames() {
+    let source = format!(
+        "import threading\nlock = threading.Lock()\ndef wärte():{}    while lock.acquire():\n        pass\n\
+         threading.Thread(target=wärte).start()\nthreading.Event().wait()",
+        "\n".repeat(300)
+    );
+    let ended = Project::empty().with("锁.py", &source).run("exec /usr/bin/python3 锁.py");
+    let ended = ended.expect(124, &["wärte at /cluster/锁.py:303", "<module> at /cluster/锁.py:306"]);
+    assert!(!ended.stderr.contains("_PyEval"), "{}", ended.stderr);
+}
+
+#[test]
+fn debug_stops_before_a_failed_client_exits() {
+    let cluster =
+        "services:\n  db: {command: sleep 1000}\nx-faultrun: {client: ./fails, clients: 1, faults: none}";
+    let project = Project::new(cluster).with("fails.c", "#include <stdlib.h>\nint main() { exit(1); }");
+    compile(&project, "cc -g -o fails fails.c");
+    project.run("debug 1 --stacks").expect(0, &["client-1, process", "fails.c:2"]);
+}

@@ -1,0 +1,159 @@
+//! The frames of Python code, from the memory of CPython.
+//!
+//! ```text
+//!   _PyRuntime ──► interpreter ──► thread ──► frame ──► code: name, file, line table
+//! ```
+//!
+//! Invariant: the work is bounded, whatever the memory contains. A thread may be stopped in the middle of any update.
+
+mod layout;
+mod lines;
+
+use std::iter::successors;
+use std::path::Path;
+
+use super::walk::{MAX_CALLS, Space};
+use super::{Frame, FrameKind, Stack};
+use crate::binary::registers::ReadWord;
+use layout::Layout;
+
+const MAX_THREADS: usize = 4_096;
+const MAX_CHARACTERS: u64 = 1_024;
+const MAX_TABLE_BYTES: u64 = 1 << 20;
+
+/// Offsets in every object, in strings and in bytes.
+const TYPE: u64 = 8;
+const LENGTH: u64 = 16;
+const STRING_STATE: u64 = 32;
+const BYTES: u64 = 32;
+
+/// Replaces the interpreter's frames by those of Python. The frames of a library that Python has called stay.
+pub(super) fn interpret(space: &dyn Space, pthread: u64, stack: &mut Stack) -> Option<()> {
+    let (first, runtime) = (stack.frames.iter().enumerate())
+        .find_map(|(at, frame)| Some((at, space.variable(frame, "_PyRuntime")?)))?;
+    let (frame, read) = (&stack.frames[first], &|at| space.word(at));
+    let minor = match space.variable(frame, "Py_Version") {
+        Some(version) => read(version)? >> 16 & 0xff,
+        None => minor_in_name(&frame.binary.as_ref()?.0)?,
+    };
+    let (layout, code_type) = (Layout::of(minor, runtime, read)?, space.variable(frame, "PyCode_Type")?);
+    let python = Interpreter { read, layout, code_type }.stack(runtime, pthread)?;
+    stack.frames.splice(first.., python.frames);
+    stack.is_cut = python.is_cut;
+    Some(())
+}
+
+/// Before 3.11, only a name such as `libpython3.10.so.1.0` has the version.
+fn minor_in_name(path: &Path) -> Option<u64> {
+    let (_, version) = path.file_name()?.to_str()?.split_once("python3.")?;
+    version.split('.').next()?.parse().ok()
+}
+
+struct Interpreter<'a> {
+    read: ReadWord<'a>,
+    layout: Layout,
+    code_type: u64,
+}
+
+impl Interpreter<'_> {
+    /// `None` if the thread runs no Python code.
+    fn stack(&self, runtime: u64, pthread: u64) -> Option<Stack> {
+        let Layout { lists: [interpreters, threads], thread: [next, id, innermost], .. } = self.layout;
+        let first = self.field(self.field(runtime, interpreters)?, threads)?;
+        // Until a new thread runs, its state has the id of its creator, and no frame.
+        let mut own =
+            self.list(first, next).take(MAX_THREADS).filter(|it| self.field(*it, id) == Some(pthread));
+        own.find_map(|thread| {
+            let mut frame = self.field(thread, innermost)?;
+            if let Some(offset) = self.layout.in_c_frame {
+                frame = self.field(frame, offset)?;
+            }
+            let [caller, ..] = self.layout.frame;
+            let mut calls = self.list(frame, caller);
+            let frames: Vec<_> = calls.by_ref().take(MAX_CALLS).filter_map(|it| self.frame(it)).collect();
+            (!frames.is_empty()).then(|| Stack { frames, is_cut: calls.next().is_some() })
+        })
+    }
+
+    /// `None` for a frame that only marks a call from C.
+    fn frame(&self, frame: u64) -> Option<Frame> {
+        /// The low bits of a reference, in 3.14.
+        const TAGS: u64 = 3;
+        let [_, code, instruction] = self.layout.frame;
+        let [file, name, table, first_line, instructions] = self.layout.code;
+        let code = self.field(frame, code)? & !TAGS;
+        self.field(code, TYPE).filter(|it| *it == self.code_type)?;
+        let instruction = self.field(frame, instruction)?;
+        let offset = match self.layout.minor {
+            9 => i64::from(instruction as i32),
+            10 => i64::from(instruction as i32) * 2,
+            _ => instruction.wrapping_sub(code.wrapping_add(instructions)).cast_signed(),
+        };
+        let table = self.field(code, table)?;
+        let table = self.bytes(table.wrapping_add(BYTES), self.field(table, LENGTH)?.min(MAX_TABLE_BYTES))?;
+        let line = i64::from(self.field(code, first_line)? as i32)
+            + lines::distance(self.layout.minor, &table, offset);
+        let file = self.string(self.field(code, file)?).filter(|file| file != "<shim>")?;
+        Some(Frame {
+            kind: FrameKind::Interpreted,
+            address: 0,
+            binary: None,
+            function: Some(self.string(self.field(code, name)?)?),
+            source: Some((file, line.try_into().ok()?)),
+        })
+    }
+
+    fn string(&self, object: u64) -> Option<String> {
+        let state = self.field(object, STRING_STATE)?;
+        let (width, is_ascii) = (state >> 2 & 7, state & 0x40 != 0);
+        [1, 2, 4].contains(&width).then_some(())?;
+        let start = object.wrapping_add(self.layout.string_header(is_ascii));
+        let character = |index| {
+            let number = self.field(start, index * width)? & ((1 << (8 * width)) - 1);
+            Some(char::from_u32(number as u32).unwrap_or(char::REPLACEMENT_CHARACTER))
+        };
+        (0..self.field(object, LENGTH)?.min(MAX_CHARACTERS)).map(character).collect()
+    }
+
+    fn bytes(&self, start: u64, len: u64) -> Option<Vec<u8>> {
+        let words: Vec<u64> = (0..len).step_by(8).map(|at| self.field(start, at)).collect::<Option<_>>()?;
+        Some(words.into_iter().flat_map(u64::to_le_bytes).take(len as usize).collect())
+    }
+
+    fn list(&self, first: u64, next: u64) -> impl Iterator<Item = u64> {
+        successors(Some(first), move |item| self.field(*item, next)).take_while(|item| *item != 0)
+    }
+
+    fn field(&self, object: u64, offset: u64) -> Option<u64> {
+        (self.read)(object.wrapping_add(offset))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use sim_runtime::rng::hash_bytes;
+
+    use super::*;
+
+    #[test]
+    fn random_memory_gives_a_bounded_stack() {
+        /// Also the state of an ASCII string.
+        const COMMON: u64 = 0x64;
+        let mut found = 0;
+        for seed in 0..1_200 {
+            let read = &|address: u64| match hash_bytes(seed, &address.to_le_bytes()) {
+                random if random % 64 == 0 => None,
+                random if random % 64 < 8 => Some(random >> (random >> 58)),
+                random if random % 64 < 12 => Some(0),
+                _ => Some(COMMON),
+            };
+            let Some(layout) = Layout::of(9 + seed % 6, 0, read) else { continue };
+            let table: Vec<u8> = (0..50).map(|at| hash_bytes(seed, &[at]) as u8).collect();
+            lines::distance(layout.minor, &table, i64::MAX);
+            let stack = Interpreter { read, layout, code_type: COMMON }.stack(0, COMMON).unwrap_or_default();
+            assert!(stack.frames.len() <= MAX_CALLS && !stack.lines().concat().contains(char::is_control));
+            found += usize::from(!stack.frames.is_empty());
+        }
+        assert!(found > 20, "only {found} stacks");
+    }
+}

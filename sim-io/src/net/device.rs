@@ -102,6 +102,12 @@ impl Net {
         self.network.borrow_mut().net.contents.get_or_insert_default();
     }
 
+    /// Whether anything has been sent over a link.
+    #[doc(hidden)]
+    pub fn is_used(&self) -> bool {
+        !self.network.borrow().net.links.is_empty()
+    }
+
     pub(crate) fn take_sample(&self) -> Sample {
         std::mem::take(&mut self.network.borrow_mut().net.sample)
     }

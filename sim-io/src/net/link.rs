@@ -294,6 +294,10 @@ pub(super) struct Links {
 }
 
 impl Links {
+    pub(super) fn is_empty(&self) -> bool {
+        self.links.is_empty()
+    }
+
     #[inline]
     pub(super) fn place(&mut self, from: NodeId, to: NodeId) -> u32 {
         if let Some(row) = self.places.get(from.index())

@@ -156,10 +156,16 @@ fn millis(time_ns: u64) -> String {
 
 /// The end of a process that has just become the failure.
 fn cause_of_failure(stop: &Stop) -> Option<Exit> {
-    let (failure, _) =
-        stop.failure.as_ref().filter(|(it, _)| it.category == Category::Crash && stop.thread.is_none())?;
+    let (failure, details) = stop.failure.as_ref().filter(|_| stop.thread.is_none())?;
     let [crash, last] = stop.exits;
-    let last = last.filter(|exit| exit.time_ns == failure.time_ns)?;
+    let last = last.filter(|exit| match failure.category {
+        Category::Crash => exit.time_ns == failure.time_ns,
+        // A client or a test, whose output may be read before it is judged.
+        Category::Invariant if details.node == Some(exit.process.0) => {
+            exit.time_ns == failure.time_ns || details.exit.is_some()
+        }
+        _ => false,
+    })?;
     let is_cause =
         |crash: &Exit| crash.process.0 == last.process.0 && last.time_ns - crash.time_ns < CRASH_TO_EXIT_NS;
     crash.filter(is_cause).or(Some(last))

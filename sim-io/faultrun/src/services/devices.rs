@@ -83,7 +83,8 @@ fn eased_disk(drawn: &DiskConfig) -> DiskConfig {
 /// A note for the evidence of a failure that slowness can cause. `None` if the seed has drawn nothing slow.
 pub(crate) fn slow_settings(services: &Services) -> Option<String> {
     let config = services.run.config();
-    let settings = notable(&config.network, &config.disk);
+    let network = if Handle::current().device::<Net>().is_used() { config.network } else { usual_network() };
+    let settings = notable(&network, &config.disk);
     if settings.is_empty() {
         return None;
     }

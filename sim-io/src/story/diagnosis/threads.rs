@@ -23,7 +23,9 @@ fn replaces(change: &FileChange) -> bool {
 
 fn lost_update(case: &Case<'_>, diagnosis: &mut Diagnosis) -> Option<String> {
     let (changes, details) = (&case.entries.files.changes, &case.tape.contents.disks);
-    let mut updates = case.requests.iter().flat_map(|request| changes.range(request.during.clone()));
+    // Only an acknowledged request connects an update with the failure.
+    let acknowledged = case.requests.iter().filter(|request| request.is_success);
+    let mut updates = acknowledged.flat_map(|request| changes.range(request.during.clone()));
     updates.find_map(|(lost, update)| {
         let entry = &case.entries[*lost];
         let is_of_path = |(at, change): &(&u64, &FileChange)| case.entries[**at].node == entry.node && change.path == update.path;

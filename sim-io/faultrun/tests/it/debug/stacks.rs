@@ -16,7 +16,8 @@ fn a_deadlock_is_reported_with_all_stacks() {
     compile(&project, "cc -g -w -pthread -o stuck stuck.c");
     let parts = ["deadlock", "stuck.c:3", "stuck.c:4"];
     project.run("exec ./stuck").expect(124, &parts);
-    project.run("replay 1").expect(1, &parts);
+    let client = project.run("replay 1").expect(1, &parts);
+    assert!(!client.stdout.contains("TCP"), "it has no socket: {}", client.stdout);
     let asleep = project.run("exec sleep 1000").expect(124, &["in clock_nanosleep"]);
     assert!(!asleep.stderr.contains("deadlock"), "{}", asleep.stderr);
 }

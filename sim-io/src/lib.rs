@@ -65,6 +65,8 @@ mod draw;
 pub mod nemesis;
 #[doc(hidden)]
 pub mod holds;
+#[doc(hidden)]
+pub mod thread_log;
 pub mod story;
 pub mod simulation;
 pub mod byzantine;

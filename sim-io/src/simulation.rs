@@ -45,7 +45,7 @@
 //! | `scenario` | many runs: what campaigns, shrinking and searches ask |
 //! | `search` | shortcuts for searches and checks of determinism |
 //! | [`sweep`] | every single fault at every moment of one run |
-//! | `stories` | the explanation of a run |
+//! | `stories`, `races` | the explanation of a run, and of its threads |
 //! | `logs` | the log of a run |
 //! | `check` | validation of timelines from files |
 //! | `deprecated` | functions and timelines of release 97254d4 |
@@ -83,6 +83,7 @@ pub mod debugging;
 mod search;
 pub mod sweep;
 mod stories;
+mod races;
 mod logs;
 mod check;
 mod deprecated;

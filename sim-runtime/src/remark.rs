@@ -14,6 +14,8 @@ pub enum Topic {
     Error,
     /// A system call, or a signal.
     Call,
+    /// A thread is held.
+    Hold,
 }
 
 /// A fact at its place in a run.

@@ -23,6 +23,7 @@ use super::quiet::Quiet;
 use crate::holds::Holds;
 use crate::plan::{CustomKind, FaultName, Values};
 use crate::records::FaultDetails;
+use crate::thread_log::ThreadLog;
 
 /// A custom fault on one node, between its beginning and its end.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -74,6 +75,7 @@ pub(crate) struct CustomFaults {
     pub(super) spared: RefCell<Vec<NodeId>>,
     quiet: Rc<Quiet>,
     holds: Rc<Holds>,
+    pub thread_log: Rc<ThreadLog>,
 }
 
 /// The quiet periods of the current run.
@@ -85,6 +87,13 @@ impl Holds {
     /// Those of a world.
     pub fn of(world: &Handle) -> Rc<Self> {
         world.device::<CustomFaults>().holds.clone()
+    }
+}
+
+impl ThreadLog {
+    /// That of a world.
+    pub fn of(world: &Handle) -> Rc<Self> {
+        world.device::<CustomFaults>().thread_log.clone()
     }
 }
 

@@ -10,6 +10,7 @@ use sim_runtime::{Handle, NodeId};
 
 use crate::fs::DiskDetails;
 use crate::records::FaultDetails;
+use crate::thread_log::{Census, Step};
 
 /// All that was sent over a network.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -26,6 +27,9 @@ pub struct Contents {
     pub(crate) custom_faults: Vec<FaultDetails>,
     /// The details of its disks, for the same reason.
     pub(crate) disks: DiskDetails,
+    /// Those of its threads.
+    pub(crate) census: Census,
+    pub(crate) steps: Vec<Step>,
 }
 
 /// A task has asked its socket for a datagram.

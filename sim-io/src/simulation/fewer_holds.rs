@@ -148,11 +148,12 @@ fn pin(timeline: &mut CoreTimeline, condition: Condition, kept: &[Decision]) {
 
 fn shorter(timeline: &CoreTimeline, holds: &[Hold]) -> Vec<CoreTimeline> {
     let now_us = holds.iter().map(|hold| hold.lasts.as_micros() as u64).max().unwrap_or(0);
-    let with_longest = |longest_us: u64| {
-        let mut plan = FullPlan::of(timeline);
-        hold_faults(&mut plan).for_each(|fault| _ = fault.values.insert(LONGEST_US.to_owned(), longest_us));
-        plan.put_in(timeline)
-    };
     let lengths = OrderedSet::from([1, now_us / 16, now_us / 2, now_us * 3 / 4]);
-    lengths.into_iter().filter(|us| (1..now_us).contains(us)).map(with_longest).collect()
+    lengths.into_iter().filter(|us| (1..now_us).contains(us)).map(|us| with_longest(timeline, us)).collect()
+}
+
+pub(super) fn with_longest(timeline: &CoreTimeline, longest_us: u64) -> CoreTimeline {
+    let mut plan = FullPlan::of(timeline);
+    hold_faults(&mut plan).for_each(|fault| _ = fault.values.insert(LONGEST_US.to_owned(), longest_us));
+    plan.put_in(timeline)
 }

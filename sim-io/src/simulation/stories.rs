@@ -123,7 +123,8 @@ impl Core {
         if is_costly {
             told.removable.truncate(if has_untried_faults { 0 } else { MOST_TRIED });
         }
-        let (_, report, mut story) = told.explained(|other| as_repeat(|| self.read_run(other, false)).into());
+        let (_, report, mut story) =
+            told.explained(self, |other| as_repeat(|| self.read_run(other, false)).into());
         story.diagnosis.has_untried_faults = has_untried_faults;
         (report, story)
     }
@@ -147,7 +148,7 @@ impl Core {
             }
             break reruns;
         };
-        told.explained(|other| {
+        told.explained(self, |other| {
             let known = reruns.iter().position(|(timeline, _)| timeline == other);
             known.map_or_else(|| self.read_run(other, true).into(), |at| reruns.swap_remove(at).1)
         })
@@ -213,7 +214,11 @@ struct Told {
 
 impl Told {
     /// Completes the story with what the runs without each fault show.
-    fn explained(self, run: impl FnMut(&CoreTimeline) -> Rerun) -> (CoreTimeline, RunReport, Story) {
+    fn explained(
+        self,
+        core: &Core,
+        run: impl FnMut(&CoreTimeline) -> Rerun,
+    ) -> (CoreTimeline, RunReport, Story) {
         let Self { timeline, report, tape, subject, mut story, removable } = self;
         if let Some(failure) = report.findings.first() {
             let case = Case::new(
@@ -228,6 +233,9 @@ impl Told {
             let mut reruns = Reruns::default();
             let needs = explain_with(failing, &report, removable, &mut reruns, run);
             story.diagnosis = case.diagnose(&report.findings, &reruns, !needs.is_empty());
+            let race =
+                case.focus().and_then(|focus| core.find_race(&timeline, &report, focus, subject.is_shrunk));
+            race.iter().for_each(|race| case.tell_race(race, &mut story.diagnosis));
             story.proof.needs = needs;
         }
         (timeline, report, story)

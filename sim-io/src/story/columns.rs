@@ -73,6 +73,10 @@ pub(super) fn draw_with(
     limit: Limit,
     style: Style,
 ) -> Vec<String> {
+    if diagnosis.is_about_threads && !limit.all && limit.until.is_none() {
+        // A path that is broken cannot be opened.
+        return [String::new()].into_iter().chain(diagnosis.observations.clone()).collect();
+    }
     let page = |shown: &BTreeSet<u64>| {
         Page::new(entries, arrange(entries, shown, &diagnosis.captions, limit.all), proof, style)
     };

@@ -156,6 +156,10 @@ impl TimelineEntries {
         self.faults.iter().copied()
     }
 
+    pub(super) fn has_several_nodes(&self) -> bool {
+        self.names().keys().filter(|node| **node != NodeId::HOST).count() > 1
+    }
+
     /// Whether a power loss destroyed something there.
     pub(super) fn is_loss(&self, ordinal: u64) -> bool {
         self.files.losses.contains_key(&ordinal)

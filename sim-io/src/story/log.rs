@@ -41,7 +41,7 @@ pub enum LineKind {
     Node,
     /// A process ends, or the main function of a node returns an error.
     Exit,
-    /// A fault begins or ends.
+    /// A fault begins or ends, or a thread is held.
     Fault,
     /// A power loss has destroyed data.
     Disk,
@@ -153,7 +153,11 @@ impl Log {
         while let Some(Remark { time_ns, record, node, topic, text }) =
             remarks.next_if(|remark| remark.record <= next)
         {
-            let kind = if topic == Topic::Call { LineKind::Call } else { LineKind::Exit };
+            let kind = match topic {
+                Topic::Call => LineKind::Call,
+                Topic::Hold => LineKind::Fault,
+                Topic::Exit | Topic::Error => LineKind::Exit,
+            };
             if topic != Topic::Error || !self.has_exit(node, time_ns) {
                 self.lines.push(LogLine { time_ns, record, node, kind, text });
             }

@@ -18,6 +18,7 @@
 //! | [`causal_slice`] | the causal past of the violation, as far as it fits |
 //! | [`removable`], [`necessity`], `difference` | a run without each of the faults, and what matters first in it |
 //! | `diagnosis` | the entries that connect faults and failure in any program, and observations about them |
+//! | `race` | held threads, and what the others did meanwhile |
 //! | `rows` | entries that are told in one line: a message with its receipt, one message to many |
 //! | [`columns`] | a column a node, the text at the right, time downwards |
 //! | [`lines`](mod@lines) | for programs: one JSON object a line, or every record in a line |
@@ -56,6 +57,7 @@ pub mod removable;
 mod difference;
 pub mod necessity;
 pub(crate) mod diagnosis;
+pub(crate) mod race;
 mod rows;
 pub mod columns;
 pub mod lines;

@@ -111,6 +111,8 @@ impl Invariant for Recording {
         let mut contents = view.device::<Net>().take_contents();
         contents.custom_faults = view.device::<CustomFaults>().begun();
         contents.disks = view.device::<Disks>().take_details();
+        let threads = &view.device::<CustomFaults>().thread_log;
+        (contents.census, contents.steps) = (threads.census.take(), threads.steps.take());
         contents.mask_secrets();
         let file_names = view.device::<Disks>().take_names();
         self.0.replace(Tape { records: records.to_vec(), events, contents, file_names, faults: Vec::new() });

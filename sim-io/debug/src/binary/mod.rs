@@ -20,6 +20,8 @@ mod lines;
 mod go;
 pub(crate) mod cache;
 
+use std::ops::Range;
+
 use elf::Elf;
 use registers::{ReadWord, Registers};
 use sim_process::elf::{PT_LOAD, Segment};
@@ -72,9 +74,9 @@ impl Binary {
         })
     }
 
-    /// The address of one of the variables by which interpreters describe themselves.
-    pub(crate) fn variable(&self, name: &str) -> Option<u64> {
-        self.symbols.variables.iter().find(|(known, _)| *known == name).map(|(_, address)| *address)
+    /// The addresses of one of the variables by which interpreters describe themselves.
+    pub(crate) fn variable(&self, name: &str) -> Option<Range<u64>> {
+        self.symbols.variables.iter().find(|(known, _)| *known == name).map(|(_, range)| range.clone())
     }
 
     /// At least one. The last is the function that contains the instruction, and the others were inlined.

@@ -1,6 +1,7 @@
 //! The names of functions from a symbol table, and their demangling.
 
 use std::fmt::{self, Write};
+use std::ops::Range;
 
 use cpp_demangle::DemangleOptions;
 
@@ -16,7 +17,7 @@ const VARIABLES: [&str; 3] = ["_PyRuntime", "Py_Version", "PyCode_Type"];
 
 pub(super) struct Symbols {
     /// Those of [`VARIABLES`] that the binary defines.
-    pub(super) variables: Vec<(&'static str, u64)>,
+    pub(super) variables: Vec<(&'static str, Range<u64>)>,
     /// The address, the length and the offset of the name of each function, in that order.
     functions: Vec<[u64; 3]>,
     names: Vec<u8>,
@@ -36,7 +37,10 @@ impl Symbols {
         let variable = |entry: &[u8]| {
             let address = u64_at(entry, 8).filter(|address| *address != 0)?;
             let name = string_at(&names, u32_at(entry, 0)?)?;
-            Some((VARIABLES.into_iter().find(|known| known.as_bytes() == name)?, address))
+            Some((
+                VARIABLES.into_iter().find(|known| known.as_bytes() == name)?,
+                address..address.checked_add(u64_at(entry, 16)?)?,
+            ))
         };
         Self { variables: table.chunks(ENTRY_BYTES).filter_map(variable).collect(), functions, names }
     }

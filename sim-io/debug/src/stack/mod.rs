@@ -12,12 +12,15 @@ mod text;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::PathBuf;
 
 use sim_guard::unwatched;
-use sim_process::inspect::{Fault, FrameReader, Frames, Mapping, ProcessView, ThreadView};
+use sim_process::inspect::{
+    Caller, Fault, FrameReader, Frames, Location, Mapping, Object, ProcessView, ThreadView,
+};
 
-use crate::binary::registers::Registers;
+use crate::binary::registers::{INSTRUCTION, Registers};
 use crate::binary::{Binary, cache};
 use crate::bytes::u64_at;
 pub use text::stacks;
@@ -45,6 +48,8 @@ pub struct Frame {
     pub function: Option<String>,
     /// The source file and its line.
     pub source: Option<(String, u32)>,
+    /// In Python, `self` or else the function.
+    pub object: Option<Object>,
 }
 
 /// How a frame has come about.
@@ -62,31 +67,50 @@ pub enum FrameKind {
 
 /// The stack of a thread that does not run. It is empty if the thread has ended.
 pub fn stack(process: &ProcessView, thread: &ThreadView) -> Stack {
-    stack_from(process, thread, None).0
+    read(process, thread, 0, |_| {}).0
 }
 
-/// Also returns whether the stack begins at `fault`.
-fn stack_from(process: &ProcessView, thread: &ThreadView, fault: Option<Fault>) -> (Stack, bool) {
+/// The stack at `back_bytes` before the next instruction, and the global state of its interpreter. `edit` gets the native frames.
+fn read(
+    process: &ProcessView,
+    thread: &ThreadView,
+    back_bytes: u64,
+    edit: impl FnOnce(&mut Stack),
+) -> (Stack, Option<Range<u64>>) {
     /// On x86-64, this register has the `pthread_t`, with glibc and with musl.
     const FS_BASE: usize = 21;
-    let Some(registers) = thread.registers() else { return (Stack::default(), false) };
+    let Some(words) = thread.registers() else { return Default::default() };
+    let mut registers = Registers::of_thread(&words);
+    registers.0[INSTRUCTION] = registers.get(INSTRUCTION).map(|address| address.wrapping_sub(back_bytes));
     let (mappings, pages) = (process.mappings(), RefCell::default());
     let space = ProcessSpace { process, mappings, pages, cache: RefCell::new(cache::lock()) };
     unwatched(|| {
-        let mut stack = walk::walk(&space, Registers::of_thread(&registers));
-        let begins_at_fault = remove_handler(&mut stack, fault);
-        if cfg!(target_arch = "x86_64") {
-            python::interpret(&space, registers[FS_BASE], &mut stack);
-        }
-        (stack, begins_at_fault)
+        let mut stack = walk::walk(&space, registers);
+        edit(&mut stack);
+        let pthread = cfg!(target_arch = "x86_64").then_some(words[FS_BASE]);
+        let interpreter = pthread.and_then(|pthread| python::interpret(&space, pthread, &mut stack));
+        (stack, interpreter)
     })
 }
 
-inventory::submit! { FrameReader { of_thread: frames, of_process: stacks } }
+inventory::submit! { FrameReader { of_thread: frames, of_process: stacks, locate } }
 
 fn frames(process: &ProcessView, thread: &ThreadView, fault: Option<Fault>) -> Frames {
-    let (stack, begin_at_fault) = stack_from(process, thread, fault);
+    let mut begin_at_fault = false;
+    let (stack, _) = read(process, thread, 0, |stack| begin_at_fault = remove_handler(stack, fault));
     Frames { lines: stack.lines(), begin_at_fault }
+}
+
+fn locate(process: &ProcessView, thread: &ThreadView, is_after: bool) -> Location {
+    let (stack, interpreter) = read(process, thread, is_after.into(), |_| {});
+    let caller = |frame: Frame| Caller {
+        text: frame.to_string(),
+        function: frame.function.unwrap_or_default(),
+        file: frame.source.unwrap_or_default().0,
+        binary: frame.binary.unwrap_or_default().0.file_name().unwrap_or_default().to_string_lossy().into(),
+        object: frame.object,
+    };
+    Location { callers: stack.frames.into_iter().map(caller).collect(), interpreter }
 }
 
 /// Removes the frames of the handler of `fault`. Returns false if the thread no longer handles it.

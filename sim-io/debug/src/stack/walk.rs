@@ -6,6 +6,8 @@
 //!
 //! Invariant: it ends after a bounded number of frames, whatever the memory and the files contain.
 
+use std::ops::Range;
+
 use sim_process::inspect::Mapping;
 
 use super::{Frame, FrameKind, Stack};
@@ -23,11 +25,11 @@ pub(crate) trait Space {
     /// Calls `look` if the mapping shows a binary.
     fn with_binary(&self, mapping: &Mapping, look: &mut dyn FnMut(&Binary));
 
-    /// The address of a variable in the binary of `frame`.
-    fn variable(&self, frame: &Frame, name: &str) -> Option<u64> {
+    /// The memory of a variable in the binary of `frame`.
+    fn variable(&self, frame: &Frame, name: &str) -> Option<Range<u64>> {
         let (base, mut found) = (frame.address.wrapping_sub(frame.binary.as_ref()?.1), None);
         self.with_binary(self.code_at(frame.address)?, &mut |binary| found = binary.variable(name));
-        Some(base.wrapping_add(found?))
+        found.map(|it| base.wrapping_add(it.start)..base.wrapping_add(it.end))
     }
 }
 
@@ -42,6 +44,7 @@ pub(crate) fn walk(space: &dyn Space, mut registers: Registers) -> Stack {
                 binary: None,
                 function: None,
                 source: None,
+                object: None,
             });
             (registers, is_interrupted) = (interrupted, true);
             continue;
@@ -80,7 +83,7 @@ fn step(
     let outermost = positions.len() - 1;
     for (index, Position { function, source }) in positions.into_iter().enumerate() {
         let kind = if index == outermost { FrameKind::Call } else { FrameKind::Inlined };
-        frames.push(Frame { kind, address, binary: binary.clone(), function, source });
+        frames.push(Frame { kind, address, binary: binary.clone(), function, source, object: None });
     }
 
     let is_plausible = |caller: &Registers| {

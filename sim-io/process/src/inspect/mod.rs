@@ -7,6 +7,7 @@
 //! | `view` | [`ProcessView`] and [`ThreadView`] |
 //! | `stacks` | the function by which `sim-debug` reads a stack for this crate |
 //! | `crash` | describes a thread that has crashed or hangs |
+//! | `location` | tells a program's own frames from those of its language |
 //! | `other_systems` | the same interface for systems on which node processes cannot run |
 //!
 //! Invariant: looking does not change the run. It draws nothing, records nothing and leaves the node's files as they are.
@@ -19,6 +20,8 @@ mod view;
 mod stacks;
 #[cfg(supported)]
 pub(crate) mod crash;
+#[cfg(supported)]
+mod location;
 #[cfg(not(supported))]
 mod other_systems;
 
@@ -29,7 +32,7 @@ pub use control::{Approach, Arrival, Debugger, Ending, Move, debug_with};
 pub use mapping::Mapping;
 #[cfg(not(supported))]
 pub use other_systems::*;
-pub use stacks::{Fault, FrameReader, Frames};
+pub use stacks::{Caller, Fault, FrameReader, Frames, Location, Object};
 #[cfg(supported)]
 pub use view::{ProcessView, ThreadView, processes};
 

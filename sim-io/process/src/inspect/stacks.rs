@@ -2,6 +2,8 @@
 //!
 //! Not here: where a report shows them (`sim_runtime::stacks`).
 
+use std::ops::Range;
+
 use super::{ProcessView, ThreadView};
 
 /// A signal that an instruction has raised.
@@ -23,12 +25,46 @@ pub struct Frames {
     pub begin_at_fault: bool,
 }
 
+/// Where a thread is, for the explanation of a race.
+#[derive(Default)]
+pub struct Location {
+    /// The innermost first.
+    pub callers: Vec<Caller>,
+    /// The memory that contains the global lock of its interpreter.
+    pub interpreter: Option<Range<u64>>,
+}
+
+/// One frame. What is unknown is empty.
+pub struct Caller {
+    /// As in a stack.
+    pub text: String,
+    /// Demangled.
+    pub function: String,
+    /// The path of its source.
+    pub file: String,
+    /// The file name of its program or library.
+    pub binary: String,
+    /// In an interpreter, what it works on.
+    pub object: Option<Object>,
+}
+
+/// An object of an interpreter.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Object {
+    /// Of its reference count, which each use changes.
+    pub address: u64,
+    /// As in "`Pool` object".
+    pub name: String,
+}
+
 /// Reads stacks. It is registered with `inventory`.
 pub struct FrameReader {
     /// The frames of a thread, whose latest fault is given.
     pub of_thread: fn(&ProcessView, &ThreadView, Option<Fault>) -> Frames,
     /// The stacks of all threads, as text.
     pub of_process: fn(&ProcessView) -> String,
+    /// With `true`, the location of the instruction that the thread has just run.
+    pub locate: fn(&ProcessView, &ThreadView, bool) -> Location,
 }
 
 inventory::collect!(FrameReader);

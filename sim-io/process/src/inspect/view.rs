@@ -63,6 +63,12 @@ impl ProcessView {
 
     /// Copies its memory from `address` on, up to the first page that cannot be read. Returns the number of bytes.
     pub fn read(&self, address: u64, into: &mut [u8]) -> usize {
+        let len = self.read_with_breakpoints(address, into);
+        self.0.space().holds.breakpoints.borrow().hide_in(address, &mut into[..len]);
+        len
+    }
+
+    fn read_with_breakpoints(&self, address: u64, into: &mut [u8]) -> usize {
         if !self.exists() {
             return 0;
         }

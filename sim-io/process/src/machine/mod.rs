@@ -18,7 +18,7 @@
 //! | `pace` | the virtual time that running threads take |
 //! | `readings` | the clocks that threads see |
 //! | `rounds` | the loops in which threads wait |
-//! | `holds` | the places at which threads are held |
+//! | `holds`, `absence` | the places at which threads are held |
 //! | `timers` | timers that send signals |
 //! | `descriptors` | the descriptor table |
 //! | `limits` | resource limits |
@@ -47,6 +47,7 @@ pub(crate) mod timing;
 pub(crate) mod pace;
 mod readings;
 mod rounds;
+pub(crate) mod absence;
 pub(crate) mod holds;
 pub(crate) mod timers;
 pub(crate) mod descriptors;

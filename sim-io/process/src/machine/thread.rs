@@ -4,6 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::task::Waker;
 
+use super::absence::Absence;
 use super::holds::ThreadHolds;
 use super::pace::Polling;
 use super::rounds::Rounds;
@@ -27,6 +28,7 @@ pub(crate) struct Thread {
     pub(crate) polling: Polling,
     pub(crate) rounds: Rounds,
     pub(crate) holds: ThreadHolds,
+    pub(crate) absence: RefCell<Option<Absence>>,
     pub(crate) signals: ThreadSignals,
     /// Whether `SA_RESTART` applies to the current call.
     pub(crate) may_restart: Cell<bool>,
@@ -62,6 +64,7 @@ impl Thread {
             polling: Polling::default(),
             rounds: Rounds::default(),
             holds: ThreadHolds::default(),
+            absence: RefCell::default(),
             may_restart: Cell::default(),
             blocked_since_ns: Cell::default(),
             exit_futex: Cell::default(),

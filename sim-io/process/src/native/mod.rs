@@ -31,7 +31,7 @@
 //! | `inherited` | removes the descriptors and file mappings that a fork inherits |
 //! | `seccomp` | the filter, and system calls of another process |
 //! | `stack` | the position of a thread that hangs |
-//! | `traps` | hardware breakpoints and watchpoints, and a debugger's patches |
+//! | `traps`, `operand` | hardware breakpoints and watchpoints, and a debugger's patches |
 //! | `policy` | first barrier: the calls that Linux may run for a node |
 //! | `grants` | the real files that a node may read or execute |
 //! | `interpreter` | the interpreters that Linux loads for a program |
@@ -60,6 +60,7 @@ pub(crate) mod rdrand;
 pub(crate) mod spin;
 pub(crate) mod code;
 pub(crate) mod traps;
+pub(crate) mod operand;
 mod fresh;
 mod node;
 mod tree;

@@ -58,7 +58,7 @@ impl Registers {
         self.0[layout::INSTRUCTION]
     }
 
-    pub(super) fn with_instruction_pointer(mut self, address: u64) -> Self {
+    pub(crate) fn with_instruction_pointer(mut self, address: u64) -> Self {
         self.0[layout::INSTRUCTION] = address;
         self
     }

@@ -131,7 +131,7 @@ fn print(id: c_int, text: impl Display) {
     let _ = sim_guard::unwatched(|| io::Write::write_all(&mut io::stderr(), line.as_bytes()));
 }
 
-fn error(number: c_int) -> String {
+pub(super) fn error(number: c_int) -> String {
     match ::syscalls::Errno::new(number).name_and_description() {
         Some((name, description)) => format!("-1 {name} ({description})"),
         None => format!("-1 (error {number})"),
@@ -139,7 +139,7 @@ fn error(number: c_int) -> String {
 }
 
 /// An address that cannot be read is shown as a number.
-fn argument(ctx: &Context, index: usize, kind: Kind) -> String {
+pub(super) fn argument(ctx: &Context, index: usize, kind: Kind) -> String {
     let (memory, value) = (ctx.memory, ctx.call.arguments[index]);
     let len = ctx.call.arguments.get(index + 1).map_or(0, |len| *len as usize);
     let pointer = || if value == 0 { "NULL".to_owned() } else { format!("{value:#x}") };

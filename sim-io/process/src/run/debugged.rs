@@ -7,6 +7,7 @@ use std::rc::Rc;
 use syscalls::Sysno;
 
 use super::watch::{Halt, until_halt};
+use super::witness::accesses;
 use crate::abi::{Result, SigSet, Signal};
 use crate::inspect::{Approach, Arrival, Ending, Move, ProcessView, Watchpoint, with_debugger};
 use crate::machine::{Ended, Machine, Process, Thread};
@@ -34,17 +35,21 @@ fn id(thread: &Thread) -> u32 {
 
 /// Whether the thread has to be stopped when its call is answered.
 pub(super) fn must_stop(thread: &Thread) -> bool {
-    with_debugger(|debugger| thread.real.has_traps() || debugger.may_follow(&view(thread))).unwrap_or(false)
+    accesses::is_watching(thread)
+        || with_debugger(|debugger| debugger.may_follow(&view(thread))) == Some(true)
 }
 
-/// Runs one stretch. `None` without a debugger.
+/// Runs one stretch. `None` if neither a debugger nor an explanation needs traps.
 pub(super) async fn run(machine: &Machine, thread: &Thread) -> Option<Moved<Halt>> {
     // The first thread of a program begins in a call.
     let begins = with_debugger(|debugger| {
         thread.real.pending_call().is_none().then(|| debugger.begin(&view(thread), id(thread)))
     });
-    let is_followed = begins??;
-    Some(Box::pin(stretch(machine, thread, is_followed)).await)
+    match begins {
+        Some(is_followed) => Some(Box::pin(stretch(machine, thread, is_followed?)).await),
+        None if accesses::is_watching(thread) => Some(Box::pin(accesses::run(machine, thread)).await),
+        None => None,
+    }
 }
 
 async fn stretch(machine: &Machine, thread: &Thread, is_followed: bool) -> Moved<Halt> {
@@ -60,8 +65,22 @@ async fn stretch(machine: &Machine, thread: &Thread, is_followed: bool) -> Moved
     if matches!(halt, Ok(Halt::Spin(_))) {
         thread.real.set_traps(HardwareTraps::default())?;
     }
+    // The debugger sees a thread that has hit a breakpoint for holds before that instruction.
+    let is_trap = matches!(&halt, Ok(Halt::Event(Event::Fault(fault))) if fault.number == libc::SIGTRAP);
+    let trapped = is_trap.then(|| thread.real.registers().ok()).flatten();
+    let trapped = trapped.filter(|it| is_planted(thread, it.instruction_pointer() - 1));
+    if let Some(registers) = trapped {
+        thread.real.set_registers(registers.with_instruction_pointer(registers.instruction_pointer() - 1))?;
+    }
     with_debugger(|debugger| debugger.end(&view(thread), id(thread), by));
+    trapped.map(|registers| thread.real.set_registers(registers)).transpose()?;
     halt
+}
+
+/// Whether a breakpoint for holds is at `address`.
+fn is_planted(thread: &Thread, address: u64) -> bool {
+    let mut own = [0];
+    view(thread).read(address, &mut own) > 0 && thread.process.memory.get::<u8>(address) != Ok(own[0])
 }
 
 /// Sets `by` to the kind of the last move.
@@ -81,6 +100,11 @@ async fn follow(machine: &Machine, thread: &Thread, by: &mut Approach) -> Moved<
             }
         };
         match outcome {
+            // The next stretch of the thread begins at this address, and the debugger must not arrive twice.
+            Outcome::Arrived(touched) if touched.is_empty() && is_planted(thread, address(thread)?) => {
+                thread.real.set_traps(HardwareTraps::default())?;
+                return until_halt(machine, thread).await;
+            }
             Outcome::Arrived(touched) => arrival = Arrival { address: address(thread)?, by: *by, touched },
             Outcome::Halted(halt) => return Ok(halt),
         }

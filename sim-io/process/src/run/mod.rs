@@ -11,6 +11,7 @@
 //! | `loops` | a thread that waits in a loop without a call |
 //! | `hang` | a thread that makes no call for too long |
 //! | `debugged` | stops for a debugger |
+//! | `witness` | what threads do around a hold, for explanations |
 //! | `guest` | the effects of a debugger's command |
 //! | `call_trace` | prints the calls |
 //! | `status`, `waits` | the state of all nodes of a slow run, and what their threads wait for |
@@ -26,6 +27,7 @@ mod parking;
 mod loops;
 mod hang;
 mod debugged;
+mod witness;
 mod guest;
 pub(crate) mod call_trace;
 mod status;

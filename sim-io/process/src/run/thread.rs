@@ -16,7 +16,7 @@ use syscalls::Sysno;
 
 use super::parking::Parking;
 use super::watch::next_event;
-use super::{call_trace, debugged, guest, hang, holds, loops};
+use super::{call_trace, debugged, guest, hang, holds, loops, witness};
 use crate::abi::{Disposition, Errno, Result, SigInfo, Signal};
 use crate::machine::{Ended, Machine, Thread};
 use crate::native::host_call::HostCall;
@@ -95,7 +95,9 @@ async fn handle(ctx: &Context, is_logging: bool) -> Result<Answer> {
     sim_io::moments::system_call_turn().await;
     match (message, row.and_then(|row| row.handler)) {
         (Some(message), _) => host::receive(ctx, message).map(Answer::from),
-        (None, Some(handler)) => call_trace::call(ctx, row, handler(ctx.clone())).await,
+        (None, Some(handler)) => {
+            call_trace::call(ctx, row, witness::calls::call(ctx, row, handler(ctx.clone()))).await
+        }
         (None, None) => call_trace::call(ctx, row, async { Err(refuse(ctx.call.name())) }).await,
     }
 }

@@ -18,7 +18,7 @@
 //! | `calls` | the rows of a request and its answer, for the four above |
 //! | `stops` | what a node had done last when it was stopped |
 //! | `connections` | connections that were closed early, reset, refused or left half-open |
-//! | `threads` | threads that overwrote each other's file |
+//! | `threads` | threads that overwrote each other's file, and whether to look for a race |
 //! | `errors` | the errors and last lines of workers and clients, and exits |
 //! | `output` | printed lines that are alarming, or that runs without the failure lack |
 //!
@@ -80,6 +80,8 @@ pub(crate) struct Diagnosis {
     /// Whether it shows requests with their connections and answers.
     pub(super) follows_calls: bool,
     pub(super) is_shrunk: bool,
+    /// Only the observations are told, since one program has failed without a fault other than holds.
+    pub(super) is_about_threads: bool,
     /// The run was too costly to repeat without each fault.
     pub(crate) has_untried_faults: bool,
 }

@@ -1,4 +1,4 @@
-//! Threads of node processes: an update of a file that another thread overwrote.
+//! Threads of node processes: where to look for a race, and an update of a file that another thread overwrote.
 //!
 //! ```text
 //!   thread 1   reads /list ─────────────────────────── replaces /list
@@ -6,10 +6,54 @@
 //! ```
 
 use sim_runtime::NodeId;
+use sim_runtime::verdict::Category;
 
-use super::{Case, Diagnosis, TELLING};
+use super::{Case, Diagnosis, Passage, TELLING};
 use crate::fs::FileId;
+use crate::holds::HOLD_THREADS;
 use crate::story::files::{ChangeKind, FileChange};
+use crate::story::race::Race;
+use crate::thread_log::Focus;
+
+const SHOWN_HOLDS: usize = 3;
+/// The stack of a call takes about a millisecond.
+const LAST_CALLS: u64 = 4_000;
+
+impl Case<'_> {
+    /// Where to look for a race. `None` if nothing points to one.
+    pub(crate) fn focus(&self) -> Option<Focus> {
+        let census = &self.tape.contents.census;
+        let holds = census.holds.partition_point(|record| *record <= self.end);
+        let first_call = if self.is_alone() { census.calls.saturating_sub(LAST_CALLS) } else { census.calls };
+        let focus =
+            Focus { holds: holds.saturating_sub(SHOWN_HOLDS)..holds, calls: first_call..census.calls };
+        // A run that hangs takes long, and ends by real time.
+        (self.failure.category != Category::Hung && (holds > 0 || !focus.calls.is_empty())).then_some(focus)
+    }
+
+    pub(crate) fn tell_race(&self, race: &Race, diagnosis: &mut Diagnosis) {
+        let lines = race.lines(self.entries);
+        if self.is_alone() && !lines.is_empty() {
+            diagnosis.is_about_threads = true;
+            diagnosis.observations.clear();
+        }
+        diagnosis.observations.extend(lines);
+    }
+
+    /// Whether a client or a test has failed without another node, and without a fault other than holds.
+    fn is_alone(&self) -> bool {
+        let holds =
+            self.tape.contents.custom_faults.iter().filter(|fault| fault.name == HOLD_THREADS.as_str());
+        self.details.node.is_some_and(|node| node > self.subject.last_server)
+            && self.operations.is_empty()
+            && self
+                .entries
+                .iter()
+                .all(|(_, it)| !matches!(it.passage, Passage::Sent { to, .. } if to != it.node))
+            && self.callers.is_empty()
+            && self.faults().count() <= holds.count()
+    }
+}
 
 pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
     let observation = lost_update(case, diagnosis).or_else(|| count(case));

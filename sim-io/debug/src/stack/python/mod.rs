@@ -10,11 +10,15 @@ mod layout;
 mod lines;
 
 use std::iter::successors;
+use std::ops::Range;
 use std::path::Path;
+
+use sim_process::inspect::Object;
 
 use super::walk::{MAX_CALLS, Space};
 use super::{Frame, FrameKind, Stack};
 use crate::binary::registers::ReadWord;
+use crate::bytes::text_at;
 use layout::Layout;
 
 const MAX_THREADS: usize = 4_096;
@@ -28,19 +32,22 @@ const STRING_STATE: u64 = 32;
 const BYTES: u64 = 32;
 
 /// Replaces the interpreter's frames by those of Python. The frames of a library that Python has called stay.
-pub(super) fn interpret(space: &dyn Space, pthread: u64, stack: &mut Stack) -> Option<()> {
+/// Returns the memory of `_PyRuntime`.
+pub(super) fn interpret(space: &dyn Space, pthread: u64, stack: &mut Stack) -> Option<Range<u64>> {
     let (first, runtime) = (stack.frames.iter().enumerate())
         .find_map(|(at, frame)| Some((at, space.variable(frame, "_PyRuntime")?)))?;
     let (frame, read) = (&stack.frames[first], &|at| space.word(at));
     let minor = match space.variable(frame, "Py_Version") {
-        Some(version) => read(version)? >> 16 & 0xff,
+        Some(version) => read(version.start)? >> 16 & 0xff,
         None => minor_in_name(&frame.binary.as_ref()?.0)?,
     };
-    let (layout, code_type) = (Layout::of(minor, runtime, read)?, space.variable(frame, "PyCode_Type")?);
-    let python = Interpreter { read, layout, code_type }.stack(runtime, pthread)?;
-    stack.frames.splice(first.., python.frames);
-    stack.is_cut = python.is_cut;
-    Some(())
+    let (layout, code_type) =
+        (Layout::of(minor, runtime.start, read)?, space.variable(frame, "PyCode_Type")?.start);
+    if let Some(python) = (Interpreter { read, layout, code_type }).stack(runtime.start, pthread) {
+        stack.frames.splice(first.., python.frames);
+        stack.is_cut = python.is_cut;
+    }
+    Some(runtime)
 }
 
 /// Before 3.11, only a name such as `libpython3.10.so.1.0` has the version.
@@ -79,7 +86,7 @@ impl Interpreter<'_> {
     fn frame(&self, frame: u64) -> Option<Frame> {
         /// The low bits of a reference, in 3.14.
         const TAGS: u64 = 3;
-        let [_, code, instruction] = self.layout.frame;
+        let [_, code, instruction, variables] = self.layout.frame;
         let [file, name, table, first_line, instructions] = self.layout.code;
         let code = self.field(frame, code)? & !TAGS;
         self.field(code, TYPE).filter(|it| *it == self.code_type)?;
@@ -94,13 +101,29 @@ impl Interpreter<'_> {
         let line = i64::from(self.field(code, first_line)? as i32)
             + lines::distance(self.layout.minor, &table, offset);
         let file = self.string(self.field(code, file)?).filter(|file| file != "<shim>")?;
+        let function = self.string(self.field(code, name)?)?;
+        let instance = self.field(frame, variables).and_then(|first| self.instance(first & !TAGS));
         Some(Frame {
+            object: instance
+                .or_else(|| Some(Object { address: code, name: format!("function `{function}`") })),
             kind: FrameKind::Interpreted,
             address: 0,
             binary: None,
-            function: Some(self.string(self.field(code, name)?)?),
+            function: Some(function),
             source: Some((file, line.try_into().ok()?)),
         })
+    }
+
+    /// `None` unless the class of the object is written in Python. All threads share `None` and small numbers.
+    fn instance(&self, address: u64) -> Option<Object> {
+        const NAME: u64 = 24;
+        const FLAGS: u64 = 168;
+        const HEAP_TYPE: u64 = 1 << 9;
+        const NAME_BYTES: u64 = 64;
+        let class = self.field(address, TYPE)?;
+        self.field(class, FLAGS).filter(|flags| flags & HEAP_TYPE != 0)?;
+        let name = text_at(&self.bytes(self.field(class, NAME)?, NAME_BYTES)?, 0)?;
+        Some(Object { address, name: format!("`{name}` object") })
     }
 
     fn string(&self, object: u64) -> Option<String> {

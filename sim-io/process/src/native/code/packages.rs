@@ -29,7 +29,7 @@ impl Package {
     pub(super) const UNNAMED: Self = Self::Other(0);
 
     /// Of `example.com/shop/pool.(*Pool).Get[...]`.
-    pub(super) fn of_go(name: &str) -> Self {
+    pub(crate) fn of_go(name: &str) -> Self {
         let name = name.split(['[', '(']).next().unwrap_or(name);
         let folders = name.rfind('/').unwrap_or(0);
         // The runtime's functions in assembly have no package.

@@ -55,7 +55,7 @@ pub(crate) fn steppable(memory: Memory, start: u64) -> Option<iced_x86::Instruct
 
 /// The value of a register that is part of an address.
 #[cfg(target_arch = "x86_64")]
-fn address_in(registers: &Registers, register: iced_x86::Register) -> Option<u64> {
+pub(crate) fn address_in(registers: &Registers, register: iced_x86::Register) -> Option<u64> {
     use iced_x86::Register;
     macro_rules! offsets {
         ($($name:ident),*) => { [$(std::mem::offset_of!(libc::user_regs_struct, $name)),*] };

@@ -30,7 +30,7 @@ use crate::abi::{Errno, SigInfo};
 use cycle::State;
 pub(crate) use cycle::{Cycle, Snapshot};
 #[cfg(target_arch = "x86_64")]
-pub(super) use instruction::steppable;
+pub(super) use instruction::{address_in, steppable};
 pub(crate) use place::{place_in_loop, step_through};
 
 const MIN_INTERVAL: Duration = Duration::from_micros(200);

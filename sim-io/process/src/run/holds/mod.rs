@@ -27,6 +27,7 @@ use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::mix;
 use sim_runtime::time::sleep;
 
+use super::witness;
 use crate::abi::SigInfo;
 use crate::machine::holds::{MachineHolds, Place, Places, Position, Window};
 use crate::machine::{Machine, Thread};
@@ -203,7 +204,7 @@ fn counter(thread: &Thread) -> &'static str {
     if thread.process.launch.timing.switches_at_atomics { SWITCHES } else { COUNTER }
 }
 
-async fn hold(machine: &Machine, thread: &Thread, _position: Position, mut hold: Hold) {
+async fn hold(machine: &Machine, thread: &Thread, position: Position, mut hold: Hold) {
     let (world, shared) = (Handle::current(), &machine.holds);
     let (now_ns, until_ns) = (world.now_ns(), shared.until_ns.get());
     let delay_ns = shared.delay_ns.get().saturating_sub(now_ns.saturating_sub(until_ns) / 4);
@@ -214,5 +215,7 @@ async fn hold(machine: &Machine, thread: &Thread, _position: Position, mut hold:
     shared.delay_ns.set(delay_ns + shared.until_ns.get() - until_ns.max(now_ns));
     world.count(counter(thread), 1);
     Holds::of(&world).0.borrow_mut().push(hold);
+    witness::begin_hold(thread, position, hold.lasts);
     sleep(hold.lasts).await;
+    witness::resume(thread);
 }

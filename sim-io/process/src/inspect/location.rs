@@ -1,0 +1,66 @@
+//! Tells the frames of a program's own code and its dependencies from those of its language.
+
+use sim_runtime::external;
+
+use super::{Caller, Location, ProcessView, ThreadView, crash};
+use crate::machine::Thread;
+use crate::native::code::{Package, is_standard_library};
+
+const SHOWN_FRAMES: usize = 4;
+
+const RUNTIMES: [&str; 5] = ["node", "libnode", "libuv", "python3", "libpython3"];
+const STANDARD_FILES: [&str; 4] = ["/rustc/", "library/", "/usr/include/c++/", "<frozen "];
+const STANDARD_FUNCTIONS: [&str; 9] =
+    ["std::", "core::", "alloc::", "sync.", "sync/", "java.", "jdk.", "sun.", "sim_"];
+
+impl Location {
+    /// Of a thread that does not run. With `is_after`, that of the instruction before.
+    pub(crate) fn of(thread: &Thread, is_after: bool) -> Self {
+        let view = thread.process.threads().into_iter().find(|it| it.id() == thread.id()).map(ThreadView);
+        let (Some(reader), Some(view)) = (crash::reader(), view) else { return Self::default() };
+        external::without_watchdog(|| (reader.locate)(&ProcessView(thread.process.clone()), &view, is_after))
+    }
+
+    pub(crate) fn own_callers(&self) -> impl Iterator<Item = &Caller> {
+        self.callers.iter().filter(|caller| caller.is_own()).take(SHOWN_FRAMES)
+    }
+
+    pub(crate) fn own_frames(&self) -> Vec<String> {
+        self.own_callers().map(|caller| caller.text.clone()).collect()
+    }
+
+    /// The same after the function of the language that they call. Without own frames, the innermost ones.
+    pub(crate) fn frames(&self) -> Vec<String> {
+        let foreign = match self.callers.iter().position(Caller::is_own) {
+            Some(own) => &self.callers[own.saturating_sub(1)..own],
+            None => &self.callers[..self.callers.len().min(SHOWN_FRAMES)],
+        };
+        foreign.iter().chain(self.own_callers()).map(|caller| caller.text.clone()).collect()
+    }
+
+    /// Whether a timeout here is one of the program. Go and Node wait for all of those in their schedulers.
+    pub(crate) fn has_own_timers(&self) -> bool {
+        let is_scheduler = |it: &Caller| ["runtime.netpoll", "uv_run"].contains(&it.function.as_str());
+        self.callers.iter().any(|caller| caller.is_own() || is_scheduler(caller))
+    }
+
+    pub(crate) fn is_go(&self) -> bool {
+        self.callers.iter().any(|caller| caller.file.ends_with(".go"))
+    }
+}
+
+impl Caller {
+    fn is_own(&self) -> bool {
+        let Self { function, file, binary, .. } = self;
+        let is_of_go =
+            (file.ends_with(".go") || file.ends_with(".s")) && Package::of_go(function) == Package::Standard;
+        let is_of_python = file.contains("/lib/python3") && !file.contains("-packages/");
+        let is_of_runtime =
+            is_standard_library(binary) || RUNTIMES.iter().any(|it| binary.split('.').next() == Some(it));
+        let is_standard = STANDARD_FILES.iter().any(|start| file.starts_with(start))
+            || STANDARD_FUNCTIONS.iter().any(|start| function.trim_start_matches('<').starts_with(start))
+            || function == "_start";
+        let is_unknown = file.is_empty() && binary.is_empty();
+        !(is_of_go || is_of_python || is_of_runtime || is_standard || is_unknown)
+    }
+}

@@ -1,0 +1,193 @@
+//! Notes the system calls that other threads can notice or that wait, with their lines of code.
+
+use std::ffi::c_int;
+use std::future::poll_fn;
+use std::pin::pin;
+
+use sim_io::story::output::{Severity, severity};
+use sim_io::thread_log::{Resource, StepKind, ThreadLog};
+use sim_runtime::Handle;
+
+use super::{displace, end_absence, note, resume};
+use crate::abi::{Errno, Fd, Result};
+use crate::inspect::Location;
+use crate::native::seccomp::Answer;
+use crate::run::call_trace::{argument, error};
+use crate::syscalls::Context;
+use crate::syscalls::table::{Kind, Row};
+
+/// The beginnings of the names of calls.
+const CHANGING: [&str; 7] = ["close", "unlink", "rename", "mkdir", "rmdir", "link", "symlink"];
+const TELLING: [&str; 16] = [
+    "open",
+    "read",
+    "pread",
+    "write",
+    "pwrite",
+    "send",
+    "recv",
+    "connect",
+    "accept",
+    "shutdown",
+    "flock",
+    "ftruncate",
+    "kill",
+    "statx",
+    "getdents",
+    "inotify",
+];
+const TIMED: [&str; 7] = ["nanosleep", "clock_nanosleep", "poll", "ppoll", "select", "pselect", "epoll"];
+
+/// Runs the `handler` of a call.
+pub(in crate::run) async fn call(
+    ctx: &Context,
+    row: Option<&Row>,
+    handler: impl Future<Output = Result<Answer>>,
+) -> Result<Answer> {
+    let log = ThreadLog::of(&Handle::current());
+    let is_concurrent = ctx.machine.thread_count() > 1;
+    log.census.borrow_mut().calls += u64::from(is_concurrent);
+    let Some((focus, row)) = log.focus.get().zip(row) else { return handler.await };
+    let is_for_lock = |location: &Option<std::ops::Range<u64>>| {
+        ctx.call.number == libc::SYS_futex
+            && location.as_ref().is_some_and(|it| it.contains(&ctx.call.arguments[0]))
+    };
+    let is_kept = || {
+        log.calls_left.get() > 0 || !focus.calls.is_empty() && log.census.borrow().calls > focus.calls.start
+    };
+    let is_absent =
+        ctx.thread.absence.borrow().as_ref().is_some_and(|it| is_for_lock(&it.interpreter) || row.is_local);
+    if !is_absent {
+        end_absence(&ctx.thread);
+    }
+    log.calls_left.update(|left| left.saturating_sub(1));
+    // A descriptor has no name after its `close`.
+    let (call, mut handler, mut has_waited) = (Call::of(ctx, row), pin!(handler), false);
+    let result = poll_fn(|cx| {
+        let poll = handler.as_mut().poll(cx);
+        if poll.is_pending() && !std::mem::replace(&mut has_waited, true) && is_kept() && call.can_block(ctx)
+        {
+            let location = Location::of(&ctx.thread, false);
+            if is_for_lock(&location.interpreter) {
+                displace(&ctx.thread, &location);
+            } else if location.own_callers().next().is_some() {
+                note(&ctx.thread, StepKind::Call, format!("waits in {}", call.text), location.own_frames());
+            }
+        }
+        poll
+    })
+    .await;
+    if has_waited {
+        resume(&ctx.thread);
+    }
+    if is_kept()
+        && let Some((kind, text)) = call.ending(ctx, result, has_waited)
+    {
+        let location = Location::of(&ctx.thread, false);
+        let is_own = match kind {
+            StepKind::Timeout => location.has_own_timers(),
+            _ => call.name != "futex" || location.own_callers().next().is_some(),
+        };
+        if is_own && !is_for_lock(&location.interpreter) {
+            note(&ctx.thread, kind, text, location.own_frames());
+        }
+    }
+    result
+}
+
+struct Call {
+    name: &'static str,
+    /// With the arguments that mean something to a reader.
+    text: String,
+    resources: Vec<Resource>,
+    is_alarm: bool,
+}
+
+impl Call {
+    fn of(ctx: &Context, row: &Row) -> Self {
+        let (name, mut arguments, mut resources) = (row.number.name(), Vec::new(), Vec::new());
+        for (index, kind) in row.arguments.iter().enumerate() {
+            let (number, text) = (ctx.call.arguments[index] as c_int, || argument(ctx, index, *kind));
+            match kind {
+                Kind::Fd if number >= 0 => {
+                    resources.push(Resource::Descriptor(ctx.process.id.0, number));
+                    let file =
+                        ctx.process.descriptors.get(Fd(number)).ok().filter(|_| number > libc::STDERR_FILENO);
+                    arguments.push(
+                        file.map_or_else(text, |it| format!("{number}<{}>", it.object.name().display())),
+                    );
+                }
+                Kind::Path => {
+                    resources.retain(|it| matches!(it, Resource::Path(_)));
+                    resources.push(Resource::Path(text()));
+                    arguments.push(text());
+                }
+                Kind::In | Kind::Address | Kind::Signal => arguments.push(text()),
+                _ => {}
+            }
+        }
+        let is_alarm = match &arguments[..] {
+            [stream, text] if name == "write" && ["1", "2"].contains(&stream.as_str()) => is_alarming(text),
+            _ => false,
+        };
+        let text = if arguments.is_empty() {
+            format!("`{name}`")
+        } else {
+            format!("`{name}({})`", arguments.join(", "))
+        };
+        Self { name, text, resources, is_alarm }
+    }
+
+    fn is_one_of(&self, beginnings: &[&str]) -> bool {
+        beginnings.iter().any(|beginning| self.name.starts_with(beginning))
+    }
+
+    /// Other calls only take time, and some of those need the thread where it is.
+    fn can_block(&self, ctx: &Context) -> bool {
+        self.name == "futex" || self.is_one_of(&TIMED) || ctx.thread.blocked_since_ns.get().is_some()
+    }
+
+    /// `None` if the end of the call tells nothing.
+    fn ending(&self, ctx: &Context, result: Result<Answer>, has_waited: bool) -> Option<(StepKind, String)> {
+        let Self { name, text, resources, .. } = self;
+        let result = match result {
+            Ok(Answer::Error(number)) | Err(Errno(number)) => Err(number),
+            Ok(Answer::Value(value)) => Ok(value),
+            Ok(_) => Ok(0),
+        };
+        let creates = *name == "openat" && ctx.call.arguments[2] as c_int & libc::O_CREAT != 0;
+        // Event loops wake themselves through these.
+        let is_telling = self.is_one_of(&TELLING) && !text.contains("[eventfd]");
+        let is_timeout = result == Err(libc::ETIMEDOUT) || result == Ok(0) && self.is_one_of(&TIMED);
+        let failure = |number| format!("fails in {text} with {}", error(number).trim_start_matches("-1 "));
+        Some(match (*name, result) {
+            ("exit", _) => (StepKind::Call, "ends".to_owned()),
+            ("exit_group", _) => {
+                (StepKind::Call, format!("exits with status {}", ctx.call.arguments[0] as u8))
+            }
+            _ if has_waited && is_timeout => {
+                (StepKind::Timeout, "reaches the end of a sleep or timeout".to_owned())
+            }
+            ("futex", Ok(0)) if has_waited => (StepKind::Call, "is woken".to_owned()),
+            ("futex", Ok(1..)) => (StepKind::Call, "wakes another thread".to_owned()),
+            (_, Err(number @ (libc::EBADF | libc::ENOENT | libc::EEXIST))) => {
+                (StepKind::Failed(resources.clone()), failure(number))
+            }
+            (_, Err(number)) if is_telling && number != libc::EAGAIN => (StepKind::Call, failure(number)),
+            (_, Ok(_)) if self.is_alarm => (StepKind::Alarm, format!("calls {text}")),
+            (_, Ok(_)) if creates || self.is_one_of(&CHANGING) => {
+                (StepKind::Changed(resources.clone()), format!("calls {text}"))
+            }
+            (_, Ok(value)) if is_telling => (StepKind::Call, format!("calls {text} = {value}")),
+            _ => return None,
+        })
+    }
+}
+
+/// Of the quoted beginning of what a program prints.
+fn is_alarming(quoted: &str) -> bool {
+    let text = quoted.trim_start_matches('"');
+    text.starts_with("not ok")
+        || text.starts_with("Traceback")
+        || !text.starts_with(['#']) && !text.starts_with("ok ") && severity(text) >= Severity::Error
+}

@@ -1,0 +1,128 @@
+//! Notes where threads are held and what the others do meanwhile, in a run that is explained or logged.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `accesses` | watchpoints on the memory that a held thread is about to use |
+//! | `calls` | the system calls that tell something |
+//!
+//! Invariant: it draws nothing, takes no virtual time and lets no other thread run.
+
+pub(super) mod accesses;
+pub(super) mod calls;
+
+use std::time::Duration;
+
+use sim_io::thread_log::{Step, StepKind, ThreadLog};
+use sim_runtime::Handle;
+use sim_runtime::remark::Topic;
+use syscalls::Sysno;
+
+use crate::inspect::Location;
+use crate::machine::Thread;
+use crate::machine::absence::Absence;
+use crate::machine::holds::Position;
+use crate::native::operand::Operand;
+
+/// So many calls are kept after the beginning of a hold, and after its end.
+const CALLS_PER_HOLD: u32 = 1_000;
+
+fn step(thread: &Thread, kind: StepKind, text: String, frames: Vec<String>) -> Step {
+    let world = Handle::current();
+    Step {
+        time_ns: world.now_ns(),
+        node: world.owner().node,
+        thread: thread.id().0.unsigned_abs(),
+        kind,
+        text,
+        frames,
+    }
+}
+
+fn note(thread: &Thread, kind: StepKind, text: String, frames: Vec<String>) {
+    ThreadLog::of(&Handle::current()).steps.borrow_mut().push(step(thread, kind, text, frames));
+}
+
+/// A hold of a stopped thread begins.
+pub(super) fn begin_hold(thread: &Thread, position: Position, lasts: Duration) {
+    let world = Handle::current();
+    let log = ThreadLog::of(&world);
+    let is_in_focus = log.focus.get().is_some_and(|it| it.holds.contains(&log.census.borrow().holds.len()));
+    log.census.borrow_mut().holds.push(world.record_count());
+    end_absence(thread);
+    if !is_in_focus && !world.keeps_remarks(Topic::Hold) {
+        return;
+    }
+    let location = match position {
+        Position::Start => Location::default(),
+        _ => Location::of(thread, false),
+    };
+    let is_native = matches!(position, Position::Site(_)) && location.interpreter.is_none();
+    let operand = is_native.then(|| accesses::operand(thread, &location)).flatten();
+    let moment = match (position, operand) {
+        (Position::Start, _) => " at its start".to_owned(),
+        (Position::Call(number), _) => {
+            format!(" after `{}`", Sysno::new(number as usize).map_or("?", |it| it.name()))
+        }
+        (_, Some(Operand::Read(_))) => " before a read".to_owned(),
+        (_, Some(Operand::Written(_))) => " before a write".to_owned(),
+        (_, Some(Operand::Passed(_))) => " before a call".to_owned(),
+        (_, None) => String::new(),
+    };
+    let text = format!("is held for {lasts:.1?}{moment}");
+    world.remark(Topic::Hold, &|| {
+        let caller = location.own_callers().next().or(location.callers.first());
+        format!(
+            "thread {} {text}{}",
+            thread.id().0,
+            caller.map(|it| format!(": {}", it.text)).unwrap_or_default()
+        )
+    });
+    if is_in_focus {
+        note(thread, StepKind::Held(lasts), text, location.frames());
+        log.calls_left.set(CALLS_PER_HOLD);
+        thread.absence.replace(Some(Absence {
+            watched: accesses::to_watch(thread, &location, operand),
+            accesses: 0,
+            interpreter: location.interpreter,
+            displaced_at: None,
+            resumed: (0, 0),
+        }));
+    }
+}
+
+/// The hold has ended, or a wait for the lock of an interpreter.
+pub(super) fn resume(thread: &Thread) {
+    let is_back = thread.absence.borrow_mut().as_mut().is_some_and(|absence| {
+        let world = Handle::current();
+        let log = ThreadLog::of(&world);
+        log.calls_left.set(CALLS_PER_HOLD);
+        absence.resumed = (world.now_ns(), log.steps.borrow().len());
+        absence.interpreter.is_none()
+    });
+    if is_back {
+        end_absence(thread);
+    }
+}
+
+/// Only the next call of an interpreter shows that it has gone on, so the step is dated back.
+fn end_absence(thread: &Thread) {
+    if let Some(Absence { resumed: (time_ns, steps), .. }) = thread.absence.take() {
+        let released = Step { time_ns, ..step(thread, StepKind::Released, "goes on".to_owned(), Vec::new()) };
+        ThreadLog::of(&Handle::current()).steps.borrow_mut().insert(steps, released);
+    }
+}
+
+/// The thread waits for the lock of its interpreter.
+fn displace(thread: &Thread, location: &Location) {
+    let frames = location.own_frames();
+    let has_moved = thread.absence.borrow_mut().as_mut().is_some_and(|absence| {
+        if absence.displaced_at.is_none() {
+            note(thread, StepKind::Displaced, "waits for the GIL".to_owned(), frames.clone());
+            absence.watched = accesses::to_watch(thread, location, None);
+        }
+        *absence.displaced_at.get_or_insert_with(|| frames.clone()) != frames
+    });
+    if has_moved {
+        end_absence(thread);
+    }
+}

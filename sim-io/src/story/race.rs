@@ -1,0 +1,181 @@
+//! Names the race behind a failure: the threads that were held, and what the others did meanwhile.
+//!
+//! Invariant: each line is a step of the run, in the order of the run. Only their choice is a guess.
+//! Not here: the runs that provide the steps (`simulation/races.rs`).
+
+use std::ops::Range;
+use std::time::Duration;
+
+use sim_ordered::{CompactSort, OrderedSet};
+use sim_runtime::words::{counted, escaped};
+
+use super::devices::millis;
+use super::entries::TimelineEntries;
+use crate::thread_log::{Step, StepKind};
+
+/// The most steps that are shown: of other threads during a hold, of the held thread after it, and of a run without holds.
+const DURING: usize = 7;
+const AFTER: usize = 2;
+const WITHOUT_HOLDS: usize = 14;
+/// Of one thread in a row.
+const IN_A_ROW: usize = 4;
+
+/// CPython gives its lock to another thread after 5 ms, and Go a processor after up to 20 ms.
+const INTERPRETER_SWITCH: Duration = Duration::from_millis(12);
+const RUNTIME_SWITCH: Duration = Duration::from_millis(40);
+
+pub(crate) struct Race {
+    pub steps: Vec<Step>,
+    /// The number of holds before the failure. Only the last ones have steps.
+    pub holds: usize,
+    /// The failure is gone if [`Race::long_hold`] is half as long.
+    pub needs_long_hold: bool,
+}
+
+/// The steps from the beginning of a hold until its thread goes on.
+struct Hold {
+    steps: Range<usize>,
+    lasts: Duration,
+}
+
+fn is_same_thread(one: &Step, other: &Step) -> bool {
+    (one.node, one.thread) == (other.node, other.thread)
+}
+
+impl Race {
+    fn shown_holds(&self) -> impl Iterator<Item = Hold> {
+        self.steps.iter().enumerate().filter_map(|(start, step)| {
+            let StepKind::Held(lasts) = step.kind else { return None };
+            let release = self.later_steps(start).find(|at| self.steps[*at].kind == StepKind::Released);
+            Some(Hold { steps: start..release.unwrap_or(self.steps.len()), lasts })
+        })
+    }
+
+    pub(crate) fn shows_all_holds(&self) -> bool {
+        self.shown_holds().count() == self.holds
+    }
+
+    /// Those of the same thread.
+    fn later_steps(&self, start: usize) -> impl Iterator<Item = usize> {
+        (start + 1..self.steps.len()).filter(move |at| is_same_thread(&self.steps[*at], &self.steps[start]))
+    }
+
+    /// The last timeout in the second half of a hold.
+    fn late_timeout(&self, hold: &Hold) -> Option<usize> {
+        let began_ns = self.steps[hold.steps.start].time_ns;
+        let is_late = |step: &Step| {
+            (hold.lasts / 2..=hold.lasts).contains(&Duration::from_nanos(step.time_ns - began_ns))
+        };
+        hold.steps.clone().rfind(|at| self.steps[*at].kind == StepKind::Timeout && is_late(&self.steps[*at]))
+    }
+
+    /// The length of a hold that may do more than let another thread run.
+    pub(crate) fn long_hold(&self) -> Option<Duration> {
+        let is_long = |hold: &Hold| {
+            let is_switch = hold.lasts <= INTERPRETER_SWITCH
+                && self.steps[hold.steps.clone()].iter().any(|step| step.kind == StepKind::Displaced);
+            hold.lasts > RUNTIME_SWITCH || !is_switch && self.late_timeout(hold).is_some()
+        };
+        self.shown_holds().filter(is_long).map(|hold| hold.lasts).max()
+    }
+
+    /// The steps that explain a hold. Many threads often do the same, which is shown once.
+    fn around(&self, hold: &Hold) -> Vec<usize> {
+        let (held, mut seen) = (&self.steps[hold.steps.start], OrderedSet::new());
+        let mut others: Vec<usize> = hold.steps.clone().collect();
+        others.retain(|at| {
+            let step = &self.steps[*at];
+            step.node == held.node
+                && step.thread != held.thread
+                && seen.insert((&step.text, step.frames.first()))
+        });
+        others.compact_sort_by_key(|at| {
+            let rank = match self.steps[*at].kind {
+                StepKind::Alarm => 0,
+                StepKind::Access(of) if of == held.thread => 1,
+                StepKind::Changed(_) | StepKind::Timeout => 2,
+                _ => 3,
+            };
+            (rank, std::cmp::Reverse(*at))
+        });
+        others.truncate(DURING);
+        let own = || self.later_steps(hold.steps.start);
+        let after = own().filter(|at| *at > hold.steps.end).take(AFTER);
+        let timeout = self.late_timeout(hold).filter(|_| self.needs_long_hold);
+        others.extend(own().take_while(|at| *at <= hold.steps.end).chain(after).chain(timeout));
+        others.push(hold.steps.start);
+        others
+    }
+
+    /// The last call before `end` that has failed on something that another thread had changed, after that change.
+    fn conflict(&self, end: usize) -> Option<[usize; 2]> {
+        (0..end).rev().find_map(|at| {
+            let failed = &self.steps[at];
+            let StepKind::Failed(used) = &failed.kind else { return None };
+            let change = self.steps[..at].iter().rposition(|step| match &step.kind {
+                StepKind::Changed(changed) => {
+                    step.node == failed.node && changed.iter().any(|it| used.contains(it))
+                }
+                _ => false,
+            })?;
+            (self.steps[change].thread != failed.thread).then_some([change, at])
+        })
+    }
+
+    /// The last steps before `end`, without the middle of a thread's long turn.
+    fn last_steps(&self, end: usize) -> Vec<usize> {
+        let all: Vec<usize> = (0..end).collect();
+        let turns = all.chunk_by(|one, other| is_same_thread(&self.steps[*one], &self.steps[*other]));
+        turns.rev().flat_map(|turn| turn.iter().rev().take(IN_A_ROW)).take(WITHOUT_HOLDS).copied().collect()
+    }
+
+    /// Sentences, and indented steps. Empty if there is nothing to tell.
+    pub(super) fn lines(&self, entries: &TimelineEntries) -> Vec<String> {
+        let from = self.shown_holds().next().map_or(0, |hold| hold.steps.start);
+        let alarm = (from..self.steps.len()).find(|at| self.steps[*at].kind == StepKind::Alarm);
+        let end = alarm.map_or(self.steps.len(), |at| at + 1);
+        let conflict = self.conflict(end).filter(|[_, failed]| *failed >= from);
+        let mut shown: OrderedSet<usize> = match self.holds {
+            0 => self.last_steps(end).into_iter().collect(),
+            _ => self.shown_holds().flat_map(|hold| self.around(&hold)).collect(),
+        };
+        shown.extend(conflict.into_iter().flatten().chain(alarm));
+        if shown.is_empty() {
+            return Vec::new();
+        }
+        let mut lines = vec![self.opening()];
+        let has_hosts = entries.has_several_nodes();
+        for at in shown {
+            let Step { time_ns, node, thread, kind, text, frames } = &self.steps[at];
+            let host = if has_hosts { format!(" of {}", entries.name(*node)) } else { String::new() };
+            lines.push(format!("{:>14}  thread {thread}{host} {text}", millis(*time_ns)));
+            let is_central = matches!(kind, StepKind::Held(_) | StepKind::Displaced)
+                || conflict.is_some_and(|it| it.contains(&at));
+            let depth = if is_central { frames.len() } else { 1 };
+            lines.extend(frames.iter().take(depth).map(|frame| format!("{:18}{frame}", "")));
+        }
+        lines.extend(conflict.map(|pair| {
+            let [change, failed] =
+                pair.map(|at| format!("thread {} {}", self.steps[at].thread, self.steps[at].text));
+            format!("After {change}, {failed}.")
+        }));
+        lines.iter().map(|line| escaped(line)).collect()
+    }
+
+    fn opening(&self) -> String {
+        let (shown, all) = (self.shown_holds().count(), counted(self.holds as u64, "hold"));
+        match self.long_hold().filter(|_| self.needs_long_hold) {
+            Some(lasts) => format!(
+                "The failure depends on timing: it occurs if a thread is {lasts:.1?} late, and not with half that delay."
+            ),
+            None if self.holds == 0 => {
+                "The failure needs no hold. The last calls of the threads, in the order that the seed chose:"
+                    .to_owned()
+            }
+            None if shown < self.holds => {
+                format!("The last {shown} of {all}, and what other threads did meanwhile:")
+            }
+            None => format!("The failure follows {all} of a thread, during which other threads went on:"),
+        }
+    }
+}

@@ -10,7 +10,7 @@ use super::{
     Core, CoreTimeline, MS, Parameters, Simulation, SimulationTimeline, erase_timeline, typed_timeline,
 };
 use crate::holds;
-use crate::plan::FullPlan;
+use crate::plan::{Action, Entry, FullPlan};
 
 /// The greatest shift of a fault, by turns. A failure may need a fault within microseconds of its place, and another build of the
 /// program may reach that place milliseconds later.
@@ -41,6 +41,14 @@ impl Core {
             let [earlier_ns, later_ns] =
                 [at_ns - before_ns, after_ns - at_ns].map(|gap_ns| most_ns.min(gap_ns.saturating_sub(1) / 2));
             shifts.insert(at_ns, stream.below(earlier_ns + later_ns + 1) as i64 - earlier_ns as i64);
+        }
+        // A test command can be over within microseconds.
+        let holds_from_start = |fault: &Entry| {
+            fault.from_ns == 0
+                && matches!(&fault.action, Action::Custom(it) if it.name == holds::HOLD_THREADS)
+        };
+        if plan.faults.iter().any(holds_from_start) {
+            shifts.insert(0, 0);
         }
         for fault in &mut plan.faults {
             fault.from_ns =

@@ -33,6 +33,11 @@ const REQUIREMENTS: &[Requirement] = &[
         description: "IPv6 on loopback",
         is_met: || UdpSocket::bind("[::1]:0").is_ok(),
     },
+    Requirement {
+        name: "junit",
+        description: "a JDK and junit4",
+        is_met: || succeeds("javap", &["-cp", "/usr/share/java/junit4.jar", "org.junit.Test"]),
+    },
     Requirement { name: "landlock", description: "a kernel with Landlock", is_met: has_landlock },
     Requirement {
         name: "leveldb",
@@ -42,11 +47,17 @@ const REQUIREMENTS: &[Requirement] = &[
     Requirement { name: "lmdb", description: "liblmdb-dev", is_met: || has_header("cc", "lmdb.h") },
     Requirement { name: "musl", description: "musl-tools", is_met: || succeeds("musl-gcc", &["--version"]) },
     Requirement { name: "nginx", description: "nginx", is_met: || succeeds("/usr/sbin/nginx", &["-v"]) },
+    Requirement { name: "node", description: "nodejs", is_met: || succeeds("node", &["-r", "node:test"]) },
     Requirement { name: "openssl", description: "openssl", is_met: || succeeds("openssl", &["version"]) },
     Requirement {
         name: "postgres",
         description: "postgresql-15",
         is_met: || succeeds("/usr/lib/postgresql/15/bin/postgres", &["-V"]),
+    },
+    Requirement {
+        name: "pytest",
+        description: "python3-pytest",
+        is_met: || succeeds("/usr/bin/pytest", &["--version"]),
     },
     Requirement { name: "python3", description: "python3", is_met: || succeeds("python3", &["-V"]) },
     Requirement { name: "redis", description: "redis-server", is_met: || succeeds("redis-server", &["-v"]) },

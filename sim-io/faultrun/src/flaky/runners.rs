@@ -58,8 +58,30 @@ pub(super) fn have_all_failed(lines: &[&str], failed: usize) -> bool {
         || is_tap && !lines.iter().any(|line| plain(line).starts_with("ok "))
 }
 
+/// Whether the runner says so, and yet succeeds.
+pub(super) fn has_run_no_test(lines: &[&str]) -> bool {
+    const TOTALS: [&str; 6] = [
+        "running 0 tests",
+        "testing: warning: no tests to run",
+        "# tests 0",
+        "ℹ tests 0",
+        "Ran 0 tests",
+        "0 tests found",
+    ];
+    lines.iter().any(|line| TOTALS.iter().any(|total| line.trim_start_matches(['[', ' ']).starts_with(total)))
+}
+
+/// The error with which Go has ended a program outside a test, and its goroutines.
+pub(super) fn go_dump<'a>(lines: &'a [&'a str]) -> Option<&'a [&'a str]> {
+    let is_error = |line: &&str| {
+        line.starts_with("fatal error: ") || line.starts_with("panic: ") && !line.contains("[recovered")
+    };
+    let dump = &lines[lines.iter().rposition(is_error)?..];
+    dump.iter().any(|line| line.starts_with("goroutine ")).then(|| &dump[..dump.len().min(REPORT_LINES)])
+}
+
 fn failed<'a>(name: impl Into<String>, reason: impl Iterator<Item = &'a &'a str>) -> Option<FailedTest<'a>> {
-    let reason = reason.map(|line| line.trim()).take(QUOTED_LINES).collect();
+    let reason = reason.map(|line| plain(line).trim()).take(QUOTED_LINES).collect();
     Some(FailedTest { name: name.into(), reason }).filter(|test| !test.name.is_empty())
 }
 
@@ -187,4 +209,65 @@ fn libtest(at: Position<'_>) -> Option<FailedTest<'_>> {
     };
     let ends = ["---- ", "failures:", "note: run with", "stack backtrace:", "test "];
     failed(name, report.iter().take_while(|line| !ends.iter().any(|end| line.starts_with(end))))
+}
+
+#[cfg(test)]
+mod tests {
+    use sim_runtime::rng::Stream;
+
+    use super::*;
+
+    /// Output, its failed tests with their reasons, and whether no other test has run.
+    const SAMPLES: [(&str, &str, bool); 10] = [
+        ("FAIL: lost 3 (of 4)|FAILED to bind|1) stop(all)|not ok at all", "", false),
+        ("FAILED t.py::a[1] - assert 0|== 1 failed in 1s ==", "t.py::a[1]: assert 0", true),
+        (
+            "_ ERROR at setup of a _|E  Gone|==|ERROR t.py::a|1 passed, 1 error in 1s",
+            "t.py::a: E  Gone",
+            false,
+        ),
+        ("======|FAIL: a (T.a) (n=1)|------|Gone|------|Ran 1 test in 1s", "a (T.a): Gone", true),
+        (
+            "TAP version 13|# not ok 7 a|#  actual: 1|# ok 8|not ok 1 - t.js|  exitCode: 1",
+            "a: actual: 1",
+            false,
+        ),
+        ("TAP version 13|not ok 1 - a|not ok 2 - b # TODO", "a: ", true),
+        ("✖ a (1ms)|test at t.js:6|✖ a (1ms)|  Gone|    at f", "a: test at t.js:6, Gone", false),
+        (
+            " MethodSource [className = 'T', methodName = 'a']| => Gone|[  0 tests successful ]",
+            "T.a: => Gone",
+            true,
+        ),
+        ("=== RUN   TestA|    a_test.go:7: gone|--- FAIL: TestA (0s)", "TestA: a_test.go:7: gone", false),
+        ("---- a stdout ----|Gone|failures:|    a|test result: FAILED. 0 passed", "a: Gone", true),
+    ];
+
+    #[test]
+    fn failed_tests_and_their_reasons_are_found() {
+        for (output, expected, is_all) in SAMPLES {
+            let lines = Vec::from_iter(output.split('|'));
+            let tests = failed_tests(&lines);
+            let found = tests.iter().map(|test| format!("{}: {}", test.name, test.reason.join(", ")));
+            assert_eq!(
+                (&*String::from_iter(found), have_all_failed(&lines, tests.len())),
+                (expected, is_all)
+            );
+        }
+    }
+
+    #[test]
+    fn any_output_gives_names_and_short_reasons() {
+        let mut random = Stream::derive(1, "output of runners");
+        let pieces =
+            Vec::from_iter(SAMPLES.iter().flat_map(|it| it.0.split_inclusive([' ', '|'])).chain(["é"]));
+        for _ in 0..5_000 {
+            let sample = random.pick(&SAMPLES).0.split_inclusive([' ', '|']);
+            let output: String =
+                sample.map(|it| if random.below(6) == 0 { *random.pick(&pieces) } else { it }).collect();
+            for test in failed_tests(&Vec::from_iter(output.split('|'))) {
+                assert!(!test.name.is_empty() && test.reason.len() <= QUOTED_LINES, "{output}");
+            }
+        }
+    }
 }

@@ -10,17 +10,18 @@ use std::time::Duration;
 
 use sim_cli::app::Repetition;
 use sim_io::fs::DiskConfig;
-use sim_io::holds::{HOLD_THREADS, LONGEST_US};
+use sim_io::holds::{HOLD_THREADS, Holds, LONGEST_US};
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
 use sim_io::time::{sleep, timeout};
 use sim_io::{Category, Cursor, Findings, Invariant, Node, NodeId, Simulation, View};
 use sim_process::{Activity, Process, ProcessError, without_colours};
 use sim_runtime::Handle;
+use sim_runtime::counter::Counter;
 use sim_runtime::details::Details;
 use sim_runtime::rng::hash_name;
 use sim_runtime::secrets::Secrets;
 
-use super::runners::{FailedTest, failed_tests, have_all_failed};
+use super::runners::{FailedTest, failed_tests, go_dump, has_run_no_test, have_all_failed};
 use super::view;
 use crate::model::cluster::{Environment, Words};
 use crate::services::devices::{usual_disk, usual_network};
@@ -37,7 +38,7 @@ const SEEDS_PER_UNDISTURBED_RUN: u64 = 16;
 /// A loaded machine stops a thread for about this long. Most seeds draw a lower limit.
 const LONGEST_HOLD_US: u64 = 200_000;
 
-/// Limits of virtual time. `go test` gives up after ten minutes, and then prints its goroutines.
+/// Limits of virtual time; holds extend the first. `go test` gives up after ten minutes, and prints its goroutines.
 const LONGEST_SILENCE: Duration = Duration::from_secs(11 * 60);
 const LONGEST_RUN: Duration = Duration::from_secs(2 * 3_600);
 const CHECK_EVERY: Duration = Duration::from_secs(1);
@@ -121,7 +122,8 @@ impl TestCommand {
             if let Ok(ended) = timeout(CHECK_EVERY, &mut process).await {
                 // Its last lines are kept when this step ends.
                 sim_runtime::yield_now().await;
-                break ended.err().map(|error| of_exit(&error, &output)).unwrap_or_default();
+                let lines = output.lines.take();
+                break of_exit(ended, &Vec::from_iter(lines.iter().map(String::as_str)));
             }
             if let Some(verdict) = of_endless_run(&output) {
                 break vec![verdict];
@@ -141,12 +143,22 @@ impl TestCommand {
     }
 }
 
-fn of_exit(error: &ProcessError, output: &Output) -> Vec<Verdict> {
-    let (exit, lines) = (explained(error, "add `--reads PATH`"), output.lines.borrow());
-    let lines: Vec<_> = lines.iter().map(String::as_str).collect();
-    let (tests, world) = (failed_tests(&lines), Handle::current());
-    world
-        .count(Repetition::NOTHING_PASSED, (tests.is_empty() || have_all_failed(&lines, tests.len())).into());
+fn of_exit(ended: Result<(), ProcessError>, lines: &[&str]) -> Vec<Verdict> {
+    let world = Handle::current();
+    let Err(error) = ended else {
+        // It is no error, since cargo also starts the targets that have no tests.
+        if has_run_no_test(lines) {
+            world.count(Counter::Note("the command has run no test").interned(), 1);
+        }
+        return Vec::new();
+    };
+    let mut exit = explained(&error, "add `--reads PATH`");
+    // The error of `execve` arrives in the form of `Debug`.
+    if let Some((_, why)) = exit.summary.strip_suffix("\" }").and_then(|text| text.rsplit_once(": ")) {
+        exit.summary = format!("{why}; check its format and its interpreter");
+    }
+    let tests = failed_tests(lines);
+    world.count(Repetition::NOTHING_PASSED, (tests.is_empty() || have_all_failed(lines, tests.len())).into());
     let (category, property, sentence) = match error.status() {
         // Shells and the dynamic linker have these statuses for a missing file.
         None | Some(126 | 127) if tests.is_empty() => {
@@ -156,10 +168,9 @@ fn of_exit(error: &ProcessError, output: &Output) -> Vec<Verdict> {
         _ => (Category::Invariant, "exit", "the command ends with"),
     };
     // A test that has failed before does not explain a crash.
-    let has_crashed = category == Category::Crash
-        || lines.iter().any(|line| {
-            line.starts_with("fatal error: ") || line.starts_with("panic: ") && !line.contains("[recovered")
-        });
+    let dump = go_dump(lines).map(|dump| dump.join("\n"));
+    let has_crashed = category == Category::Crash || dump.is_some();
+    exit.printed = dump.or(exit.printed);
     let details = exit.to_details(sentence.to_owned());
     let whole = (tests.is_empty() || has_crashed).then(|| Verdict {
         category,
@@ -180,9 +191,10 @@ fn of_exit(error: &ProcessError, output: &Output) -> Vec<Verdict> {
 fn of_endless_run(output: &Output) -> Option<Verdict> {
     let world = Handle::current();
     let now = Duration::from_nanos(world.now_ns());
+    let held: Duration = Holds::of(&world).0.borrow().iter().map(|hold| hold.lasts).sum();
     let (shape, why) = if sim_process::is_deadlocked(NODE) {
         ("deadlock", "it is in a deadlock, in which every thread waits without a timeout".to_owned())
-    } else if now - output.last_line_at.get() >= LONGEST_SILENCE {
+    } else if now - output.last_line_at.get() >= LONGEST_SILENCE + held {
         (
             "time limit",
             format!("it has printed no line for {} minutes of virtual time", LONGEST_SILENCE.as_secs() / 60),

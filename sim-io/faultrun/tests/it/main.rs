@@ -18,6 +18,7 @@ mod exports;
 mod compose_files;
 mod containers;
 mod fixes;
+mod flaky;
 mod known;
 mod layers;
 mod logs;

@@ -37,7 +37,7 @@ fn replace_all(command: &str, pairs: &[(&str, &str)]) -> String {
 }
 
 /// The language and the text of each block of code.
-fn blocks(page: &str) -> impl Iterator<Item = (&str, &str)> {
+pub fn blocks(page: &str) -> impl Iterator<Item = (&str, &str)> {
     page.split("```").skip(1).step_by(2).filter_map(|block| block.split_once('\n'))
 }
 
@@ -49,7 +49,7 @@ fn words(text: &str) -> String {
 
 /// Checks that `ended` has printed `shown`, in which `..` stands for any text.
 #[track_caller]
-fn assert_prints(ended: &Ended, shown: &str) {
+pub fn assert_prints(ended: &Ended, shown: &str) {
     let printed = format!("{}{}", ended.stdout, ended.stderr);
     // A report names the command as it was started.
     for part in shown.replace("faultrun", "..").lines().flat_map(|line| line.split("..")) {
@@ -58,7 +58,7 @@ fn assert_prints(ended: &Ended, shown: &str) {
 }
 
 /// Applies a diff with one hunk, whose first line names the file.
-fn edit(project: Project, diff: &str) -> Project {
+pub fn edit(project: Project, diff: &str) -> Project {
     let (file, hunk) = diff.strip_prefix("# ").and_then(|diff| diff.split_once('\n')).expect(diff);
     let without = |sign| -> String {
         hunk.split_inclusive('\n').filter(|line| !line.starts_with(sign)).map(|line| &line[1..]).collect()

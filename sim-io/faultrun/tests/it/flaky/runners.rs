@@ -1,0 +1,81 @@
+//! Real test runners. Each suite has a sound test, a broken one, and one that tosses a coin.
+
+use test_needs::needs;
+
+use super::{GUIDE, assert_repeats, shell, timeline};
+use crate::project::Project;
+
+/// The command in the guide's table.
+fn documented(runner: &str) -> &'static str {
+    GUIDE.split_once(&format!("| {runner} | `")).unwrap().1.split('`').next().unwrap()
+}
+
+/// One seed is enough for a runner that starts slowly.
+#[track_caller]
+fn assert_names(project: &Project, line: &str, name: &str, place: &str) {
+    let line = line.replace("faultrun test", "faultrun test --seeds 1").replace("PoolTest", "Coin");
+    let ended = shell(project, &line).expect(1, &[&format!("the test `{name}` fails"), place, "always"]);
+    let kinds = ended.stdout.lines().filter(|line| line.starts_with("1 of 1 run: "));
+    assert_eq!(kinds.filter(|line| !line.contains("flaky")).count(), 1, "{}", ended.stdout);
+}
+
+#[track_caller]
+fn assert_finds_flaky(project: &Project, line: &str) {
+    let found = shell(project, line).expect(1, &["100 of 100 runs: the test", "always", "tails"]);
+    let replayed = assert_repeats(project, "", timeline(&found)).expect(1, &["flaky` fails"]);
+    assert!(!replayed.stdout.contains("broken") && !replayed.stderr.contains("warning"), "{replayed:?}");
+    shell(project, &format!("faultrun shrink {}", timeline(&found))).expect(1, &["flaky` fails"]);
+}
+
+#[needs(pytest)]
+#[test]
+fn pytest_and_unittest() {
+    let project = Project::empty().with("test_coin.py", include_str!("coin.py"));
+    let pytest = format!("PATH=/usr/bin:$PATH {}", documented("pytest"));
+    assert_names(&project, &pytest, "test_coin.py::Coin::test_broken", "test_coin.py:7");
+    let unittest = "faultrun test python3 -m unittest";
+    assert_names(&project, unittest, "test_broken (test_coin.Coin.test_broken)", "line 7");
+}
+
+#[needs(node)]
+#[test]
+fn node() {
+    let project = Project::empty().with("coin.test.js", include_str!("coin.js"));
+    // Node 18 reports no place.
+    assert_names(&project, documented("Node"), "broken", "");
+}
+
+#[needs(junit)]
+#[test]
+fn junit() {
+    let project = Project::empty().with("Coin.java", include_str!("Coin.java"));
+    let line =
+        format!("export CLASSPATH=/usr/share/java/junit4.jar:.; javac Coin.java; {}", documented("JUnit"));
+    assert_names(&project, &line, "Coin.broken", "Coin.java:7");
+}
+
+#[needs(go)]
+#[test]
+fn the_program_of_go_test_outlives_its_build() {
+    let project =
+        Project::empty().with("coin_test.go", include_str!("coin.go")).with("go.mod", "module coin");
+    assert_finds_flaky(&project, &documented("Go").replace("test --", "test --faults none --"));
+}
+
+#[test]
+fn the_variables_of_cargo_are_recorded() {
+    let manifest = "package = { name = 'coin', edition = '2021' }\nlib.path = 'coin.rs'";
+    let project = Project::empty().with("coin.rs", include_str!("coin.rs.txt")).with("Cargo.toml", manifest);
+    assert_finds_flaky(&project, &documented("Rust").replace("test --\"", "test --faults none --\""));
+    assert!(!project.path("written").exists());
+}
+
+#[needs(go)]
+#[test]
+fn a_timeout_of_go_shows_its_goroutines_and_an_empty_selection_is_noted() {
+    let source = "package stuck\nimport \"testing\"\nfunc TestStuck(*testing.T) { select {} }";
+    let project = Project::empty().with("stuck_test.go", source);
+    let line = "go test -v -exec 'faultrun test --seeds 1 --' stuck_test.go";
+    shell(&project, line).expect(1, &["test timed out", "stuck_test.go:3"]);
+    shell(&project, &format!("{line} -run Other")).expect(0, &["has run no test"]);
+}

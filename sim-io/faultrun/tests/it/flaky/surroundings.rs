@@ -1,0 +1,63 @@
+//! The files and variables of a command, and what its timeline keeps of them.
+
+use test_needs::needs;
+
+use super::{assert_repeats, shell, timeline};
+use crate::project::Project;
+
+#[test]
+fn the_command_changes_copies_of_the_real_folders() {
+    let script = r#"#!/bin/sh -ex
+        test "$(pwd) $(nproc) $(date +%Y-%m)" = "$1 4 2020-01"
+        test "$(cat ../top ~/own "$2" link)" = "$(printf '1\n2\n3\n4')"
+        test "$(stat -c %s large)" = 5368709120
+        for file in ../top ~/own "$2" new /tmp/new; do echo changed >> "$file"; done
+        rm script && test ! -e script"#;
+    let project = Project::empty().with("script", script);
+    let line = "mkdir -p repo/.git repo/part home named linked; mv script repo/part; T=$PWD; cd repo/part
+        echo 1 > ../top; echo 2 > $T/home/own; echo 3 > $T/named/file; echo 4 > $T/linked/file
+        ln -s $T/linked/file link; truncate -s 5G large; chmod +x script
+        HOME=$T/home faultrun test --seeds 2 ./script $PWD $T/named/file && cat ../top $T/*/own $T/named/* && ls -A";
+    shell(&project, line).expect(0, &["1\n2\n3\nlarge\nlink\nscript\n"]);
+}
+
+#[test]
+fn a_timeline_stores_no_secret_and_repeats_in_another_shell() {
+    let project =
+        Project::empty().with("script", "ls -a; env | wc -c; echo $MODE $API_TOKEN $OLDPWD $1; false");
+    let secrets = "export API_TOKEN=swordfish DB_PASSWORD=admin OTHER=unrecognised;";
+    let test = format!("{secrets} MODE=bug faultrun test --seeds 1 --json all.json sh script $API_TOKEN");
+    let found = shell(&project, &test).expect(1, &["bug *** ***"]);
+    let file = timeline(&found);
+    let stored = project.read(file);
+    for secret in ["swordfish", "admin", "unrecognised"] {
+        assert!(!stored.contains(secret) && !project.read("all.json").contains(secret), "{secret}");
+    }
+    shell(&project, &format!("{secrets} faultrun shrink {file} --html page.html")).expect(1, &[]);
+    let again = shell(&project, &test);
+    assert_eq!(project.read(timeline(&again)), stored, "saved files change no run");
+
+    let replay = |before: &str| assert_repeats(&project, &format!("{secrets} {before}"), file);
+    assert_eq!(replay("touch new.log; OLDPWD=/usr SHLVL=7 TMUX_PANE=%3").stderr, "");
+    replay("unset OTHER; MODE=ok API_TOKEN=swordfish").expect(1, &["changes them: MODE", "needs: OTHER"]);
+    replay("OTHER=Unrecognised").expect(1, &["old values: OTHER"]);
+    shell(&project, &format!("{secrets} faultrun replay {file} --set MODE=new")).expect(1, &["new ***"]);
+    shell(&project, "faultrun test --seeds 1 true --password=swordfish")
+        .expect(0, &["seems to contain a secret"]);
+}
+
+#[test]
+fn a_timeline_follows_its_project_and_names_changed_files() {
+    let line = "mkdir old; cd old; echo false > script; faultrun test --seeds 1 sh $PWD/script
+        mv ../old ../new; echo true > script; faultrun replay .faultrun/sh-1.json";
+    shell(&Project::empty(), line).expect(3, &["so the command runs here", "./script has changed"]);
+}
+
+#[needs(python3)]
+#[test]
+fn a_virtual_environment_with_an_editable_install_applies() {
+    let module = "import socket\nserver = socket.create_server(('localhost', 0))\nsocket.create_connection(server.getsockname())";
+    let line = "mkdir work source; mv own.py source; python3 -m venv --without-pip venv; . venv/bin/activate
+        echo $PWD/source > $(echo venv/lib/*/site-packages)/own.pth; cd work; faultrun test --seeds 1 python -m own";
+    shell(&Project::empty().with("own.py", module), line).expect(0, &[]);
+}

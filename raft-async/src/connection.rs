@@ -15,7 +15,7 @@ use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 /// What a reply means for a request that is repeated until it is answered.
@@ -96,6 +96,13 @@ impl Connection {
             }
             let pause = Instant::now() + Duration::from_millis(config.retry_pause_ms);
             sleep_until(pause.min(deadline)).await;
+            // Otherwise each duplicate of a refusal would cause a request, and the answer would wait behind ever more of them.
+            let mut cx = Context::from_waker(Waker::noop());
+            while let Poll::Ready(late) = self.poll_reply(&mut cx, &mut read) {
+                if let Reply::Answer(answer) = late {
+                    return Some(answer);
+                }
+            }
         }
         None
     }

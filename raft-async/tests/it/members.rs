@@ -1,6 +1,6 @@
 //! Members, leaders and sessions of a running cluster come and go.
 
-use futures::future::join_all;
+use futures::future::{join, join_all};
 use raft_async::membership::Members;
 use raft_async::moments::LEADER;
 use raft_async::operator::{NotReached, Operator};
@@ -8,7 +8,7 @@ use raft_async::status::Status;
 use raft_async::types::{Index, Key, Op, OpReply, Sequence, ServerId, SessionId, Term, Value};
 use raft_async::wire::{
     self, Answer, Ballot, ClientRequest, Goal, GoalState, Message, OperatorReply, OperatorRequest,
-    TimeoutNow, VoteRequest,
+    SessionAnswer, SessionReply, TimeoutNow, VoteRequest,
 };
 use raft_async::{Client, ClientConfig, Config, Kv, Limits, Planted, Sessions, Unknown, run_with};
 use sim_io::fs::{DiskConfig, Disks};
@@ -287,6 +287,31 @@ fn a_sole_voter_answers_all_reads_that_waited_for_its_first_entry() {
             assert_eq!(answers, vec![Answer::Done(OpReply::Value(None)); 2]);
         },
     );
+}
+
+#[test]
+fn duplicates_of_a_refusal_cause_no_requests() {
+    let ended = World::new(1, Options::default()).run(async {
+        let address = addr_of(NodeId::HOST, 7_000);
+        let server = UdpSocket::bind(address).await.expect("the port is free");
+        let config = ClientConfig::new(SessionId(1), [(ServerId(1), address)].into());
+        let refuse_once = async {
+            let (answer, mut refusal) = (SessionAnswer::NotLeader { hint: None }, Vec::new());
+            wire::encode(&Message::SessionReply(SessionReply { number: 1, answer }), &mut refusal);
+            let (_, client) = server.recv_from(&mut [0; 64]).await.expect("the client asks");
+            for _ in 0..10 {
+                server.send_to(&refusal, client).await.expect("it is sent");
+            }
+            let mut retries = 0;
+            while timeout(LIMIT, server.recv_from(&mut [0; 64])).await.is_ok() {
+                retries += 1;
+            }
+            retries
+        };
+        let one_attempt = Duration::from_millis(config.attempt_timeout_ms);
+        join(Client::open_session(config, one_attempt), refuse_once).await.1
+    });
+    assert_eq!(ended, Some(1));
 }
 
 /// Otherwise the servers would remember every client for ever.

@@ -328,15 +328,17 @@ impl Cluster {
 
     /// The configurations that a server could use: those of its log, from the latest committed one on.
     pub fn configurations(&self) -> Vec<Configuration> {
-        let mut all = Vec::new();
+        let (mut all, mut previous) = (Vec::new(), std::ptr::null());
         for server in &self.servers {
             let committed = server.log_to(server.commit).unwrap_or(Prefix::EMPTY);
             let later = server.log.iter().skip(server.commit as usize).map(|slot| slot.prefix);
             for prefix in std::iter::once(committed).chain(later) {
-                let configuration = *self.tree.configuration(prefix);
-                if !all.contains(&configuration) {
-                    all.push(configuration);
+                let configuration = self.tree.configuration(prefix);
+                // Most entries share one. Comparing each by value takes 1 % of a campaign.
+                if !std::ptr::eq(configuration, previous) && !all.contains(configuration) {
+                    all.push(*configuration);
                 }
+                previous = configuration;
             }
         }
         all

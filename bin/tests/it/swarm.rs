@@ -5,10 +5,12 @@ use std::sync::Arc;
 
 use raft_async::Transport;
 use raft_sim::raft::{Profile, Raft};
+use sim_io::checks::OPERATIONS_OK;
 use sim_io::nemesis::faults::Drift;
 use sim_io::nemesis::{Fault, FaultKind, Plan, PlanConfig};
 use sim_runner::campaign::{self, Settings, Summary};
 use sim_runner::scenario::Scenario;
+use sim_runner::traffic::Traffic;
 use sim_runtime::schedule::Schedule;
 use sim_runtime::verdict::Category;
 use test_support::quick_or_full;
@@ -175,4 +177,18 @@ fn a_single_server_is_no_spare() {
     let simulation = Raft { servers: Some(1), ..Raft::default() }.simulation();
     let operators = (1..=30).filter_map(|seed| simulation.timeline(seed).config.parameters.operator);
     assert_eq!(operators.map(|operator| operator.spares).max(), Some(0));
+}
+
+/// A sole server can complete a hundred times the usual number of operations.
+#[test]
+fn the_messages_of_busy_clients_are_no_storm() {
+    let usual = Raft::of(Profile::Reference).simulation().run_seed(1);
+    let storms = |further_operations| {
+        let (mut busy, mut traffic) = (usual.clone(), Traffic::default());
+        busy.findings.traffic = (100 * usual.findings.traffic.0, "requests".to_owned());
+        busy.coverage.add(OPERATIONS_OK, further_operations);
+        [&usual, &usual, &busy].into_iter().for_each(|report| traffic.add(report));
+        traffic.storms().len()
+    };
+    assert_eq!([0, 99 * usual.coverage.get(OPERATIONS_OK)].map(storms), [1, 0]);
 }

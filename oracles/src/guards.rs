@@ -97,8 +97,12 @@ impl Guards {
         let voters: Members = durable.map(|voter| ServerId(voter.node().0)).collect();
         if self.known.votes && !is_quorum(voters) && !is_quorum(Members::one(ServerId(node.0))) {
             let what = if self.known.durable_votes { "stored a vote" } else { "voted" };
-            let evidence =
-                format!("{node} leads term {term}, but only the servers {voters:?} have {what} for it");
+            let who = match voters.len() {
+                0 => "no server has".to_owned(),
+                1 => format!("only server {voters} has"),
+                _ => format!("only the servers {voters} have"),
+            };
+            let evidence = format!("{node} leads term {term}, but {who} {what} for it");
             report.because(votes.iter().map(|(_, record)| *record)).broken(NO_QUORUM, evidence);
         }
     }

@@ -8,6 +8,7 @@ use raft_async::types::ServerId;
 use super::{Decisions, Leadership, Reply, Step};
 
 const TERM_UNFOUNDED: &str = "term taken without a reason";
+const OWN_VOTE: &str = "term begun without a vote for itself";
 const CANDIDACY: &str = "candidacy not permitted";
 const UNTRUE_REQUEST: &str = "vote request not true";
 const UNFOUNDED_VOTE: &str = "vote or pre-vote not permitted";
@@ -90,8 +91,11 @@ impl Decisions {
             return;
         }
         self.servers[step.at].votes = Members::NONE;
+        let was_ignored = input.is_barred && !self.is_recent(self.servers[step.at].heard_ns, step);
         if new.vote == u64::from(model.node().0) {
             self.campaigns(new.term, step);
+        } else if new.term == model.hard.term + 1 && (new.term != input.term || was_ignored) {
+            step.breaks(OWN_VOTE, "begins the next term, as a candidate does, but writes no vote for itself");
         } else if input.is_barred {
             step.breaks(
                 TERM_UNFOUNDED,

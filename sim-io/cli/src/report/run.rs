@@ -22,14 +22,11 @@ pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
         let evidence = escaped_lines(&failure.evidence);
         say!(out, "  {} at {at_ms} ms, record {}: {evidence}", escaped(&failure.property), failure.record);
     }
-    for (property, count) in &report.findings.premise {
+    let has_failed = |rule: &str| report.findings.failures.iter().any(|failure| failure.property == rule);
+    for (property, count) in report.findings.premise.iter().filter(|(rule, _)| !has_failed(rule)) {
         let evidence = report.findings.premise_evidence.get(property).map_or("", String::as_str);
         let times = counted(*count, "time");
-        say!(
-            out,
-            "  protocol rule broken {times} (by default not a failure): {property}: {}",
-            escaped_lines(evidence)
-        );
+        say!(out, "  protocol rule broken {times} (not a failure): {property}: {}", escaped_lines(evidence));
     }
     let RunReport { behaviour, draws, .. } = report;
     say!(out, "  digest {:016x} (behaviour {behaviour:016x}, draws {draws:016x})", report.digest());

@@ -69,6 +69,8 @@ pub enum StepKind {
     Released,
     /// It accesses the memory that this held thread was about to access.
     Access(u32),
+    /// It enters a function near that of a held thread.
+    Entry,
     /// A sleep or a timeout of the program ends.
     Timeout,
     /// A call has created, removed or closed these.

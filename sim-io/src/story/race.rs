@@ -13,6 +13,7 @@ use super::devices::millis;
 use super::entries::TimelineEntries;
 use crate::thread_log::{Step, StepKind};
 
+const SHOWN_HOLDS: usize = 3;
 /// The most steps that are shown: of other threads during a hold, of the held thread after it, and of a run without holds.
 const DURING: usize = 7;
 const AFTER: usize = 2;
@@ -42,13 +43,32 @@ fn is_same_thread(one: &Step, other: &Step) -> bool {
     (one.node, one.thread) == (other.node, other.thread)
 }
 
+fn is_call(step: &Step) -> bool {
+    use StepKind::{Alarm, Call, Changed, Failed, Timeout};
+    matches!(step.kind, Call | Changed(_) | Failed(_) | Alarm | Timeout) && !is_tick(step)
+}
+
+/// A timeout of an event loop, which does not say whose timer it is.
+fn is_tick(step: &Step) -> bool {
+    step.kind == StepKind::Timeout && step.frames.is_empty()
+}
+
 impl Race {
+    /// The last ones, with preference for those during which another thread has used the same memory, or has run at all.
     fn shown_holds(&self) -> impl Iterator<Item = Hold> {
-        self.steps.iter().enumerate().filter_map(|(start, step)| {
+        let hold = |(start, step): (usize, &Step)| {
             let StepKind::Held(lasts) = step.kind else { return None };
             let release = self.later_steps(start).find(|at| self.steps[*at].kind == StepKind::Released);
             Some(Hold { steps: start..release.unwrap_or(self.steps.len()), lasts })
-        })
+        };
+        let mut holds: Vec<Hold> = self.steps.iter().enumerate().filter_map(hold).collect();
+        holds.compact_sort_by_key(|hold| (self.has_access(hold), hold.steps.len() > 1, hold.steps.start));
+        holds.into_iter().rev().take(SHOWN_HOLDS)
+    }
+
+    fn has_access(&self, hold: &Hold) -> bool {
+        let steps = &self.steps[hold.steps.clone()];
+        steps.iter().any(|step| step.kind == StepKind::Access(steps[0].thread))
     }
 
     pub(crate) fn shows_all_holds(&self) -> bool {
@@ -83,24 +103,31 @@ impl Race {
     fn around(&self, hold: &Hold) -> Vec<usize> {
         let (held, mut seen) = (&self.steps[hold.steps.start], OrderedSet::new());
         let mut others: Vec<usize> = hold.steps.clone().collect();
+        let has_access = self.has_access(hold);
         others.retain(|at| {
             let step = &self.steps[*at];
-            step.node == held.node
+            let is_telling = match step.kind {
+                StepKind::Access(of) => of == held.thread,
+                StepKind::Entry => !has_access,
+                _ => is_call(step),
+            };
+            is_telling
+                && step.node == held.node
                 && step.thread != held.thread
                 && seen.insert((&step.text, step.frames.first()))
         });
         others.compact_sort_by_key(|at| {
             let rank = match self.steps[*at].kind {
                 StepKind::Alarm => 0,
-                StepKind::Access(of) if of == held.thread => 1,
-                StepKind::Changed(_) | StepKind::Timeout => 2,
+                StepKind::Access(_) => 1,
+                StepKind::Changed(_) | StepKind::Timeout | StepKind::Entry => 2,
                 _ => 3,
             };
             (rank, std::cmp::Reverse(*at))
         });
         others.truncate(DURING);
         let own = || self.later_steps(hold.steps.start);
-        let after = own().filter(|at| *at > hold.steps.end).take(AFTER);
+        let after = own().filter(|at| *at > hold.steps.end && is_call(&self.steps[*at])).take(AFTER);
         let timeout = self.late_timeout(hold).filter(|_| self.needs_long_hold);
         others.extend(own().take_while(|at| *at <= hold.steps.end).chain(after).chain(timeout));
         others.push(hold.steps.start);
@@ -124,14 +151,14 @@ impl Race {
 
     /// The last steps before `end`, without the middle of a thread's long turn.
     fn last_steps(&self, end: usize) -> Vec<usize> {
-        let all: Vec<usize> = (0..end).collect();
+        let all: Vec<usize> = (0..end).filter(|at| is_call(&self.steps[*at])).collect();
         let turns = all.chunk_by(|one, other| is_same_thread(&self.steps[*one], &self.steps[*other]));
         turns.rev().flat_map(|turn| turn.iter().rev().take(IN_A_ROW)).take(WITHOUT_HOLDS).copied().collect()
     }
 
     /// Sentences, and indented steps. Empty if there is nothing to tell.
     pub(super) fn lines(&self, entries: &TimelineEntries) -> Vec<String> {
-        let from = self.shown_holds().next().map_or(0, |hold| hold.steps.start);
+        let from = self.shown_holds().map(|hold| hold.steps.start).min().unwrap_or(0);
         let alarm = (from..self.steps.len()).find(|at| self.steps[*at].kind == StepKind::Alarm);
         let end = alarm.map_or(self.steps.len(), |at| at + 1);
         let conflict = self.conflict(end).filter(|[_, failed]| *failed >= from);
@@ -173,9 +200,11 @@ impl Race {
                     .to_owned()
             }
             None if shown < self.holds => {
-                format!("The last {shown} of {all}, and what other threads did meanwhile:")
+                format!(
+                    "The failure follows {all}. These are {shown} of the last, and the race may be at another:"
+                )
             }
-            None => format!("The failure follows {all} of a thread, during which other threads went on:"),
+            None => format!("The failure follows {all}, with these steps of the threads:"),
         }
     }
 }

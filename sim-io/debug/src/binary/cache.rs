@@ -12,14 +12,14 @@ use super::elf::Elf;
 const KEPT: usize = 32;
 
 /// A build id, because each run has its own copy of a program on a simulated disk.
-#[derive(PartialEq, Eq)]
-enum Identity {
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum Identity {
     Build(Vec<u8>),
     File(PathBuf, Option<SystemTime>),
 }
 
 /// With the length, since `strip` keeps the build id, and with the separate debug file.
-type Key = (Identity, u64, Option<PathBuf>);
+pub(crate) type Key = (Identity, u64, Option<PathBuf>);
 
 pub(crate) struct Cache(Vec<(Key, Binary)>);
 
@@ -29,21 +29,25 @@ pub(crate) fn lock() -> MutexGuard<'static, Cache> {
     CACHE.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// Of the file `real`, which `process` has mapped.
+pub(crate) fn key(process: &ProcessView, real: &Path) -> Option<Key> {
+    let elf = Elf::open(real)?;
+    let identity = match elf.section(".note.gnu.build-id").or_else(|| elf.section(".note.go.buildid")) {
+        Some(id) => Identity::Build(id),
+        None => Identity::File(real.to_owned(), real.metadata().and_then(|it| it.modified()).ok()),
+    };
+    let debug = elf.debug_path().map(|path| process.file_of_image(&path).unwrap_or_else(|| path.into()));
+    Some((identity, elf.len, debug.filter(|path| path.is_file())))
+}
+
 impl Cache {
-    /// The binary in the file `real`, which `process` has mapped.
-    pub(crate) fn get(&mut self, process: &ProcessView, real: &Path) -> Option<&Binary> {
-        let elf = Elf::open(real)?;
-        let identity = match elf.section(".note.gnu.build-id").or_else(|| elf.section(".note.go.buildid")) {
-            Some(id) => Identity::Build(id),
-            None => Identity::File(real.to_owned(), real.metadata().and_then(|it| it.modified()).ok()),
-        };
-        let debug = elf.debug_path().map(|path| process.file_of_image(&path).unwrap_or_else(|| path.into()));
-        let key = (identity, elf.len, debug.filter(|path| path.is_file()));
-        let entry = match self.0.iter().position(|(known, _)| *known == key) {
+    /// The binary in the file `real`.
+    pub(crate) fn get(&mut self, key: &Key, real: &Path) -> Option<&Binary> {
+        let entry = match self.0.iter().position(|(known, _)| known == key) {
             Some(at) => self.0.remove(at),
             None => {
-                let binary = Binary::new(&elf, key.2.as_deref().and_then(Elf::open).as_ref());
-                (key, binary)
+                let binary = Binary::new(&Elf::open(real)?, key.2.as_deref().and_then(Elf::open).as_ref());
+                (key.clone(), binary)
             }
         };
         self.0.truncate(KEPT - 1);

@@ -74,7 +74,7 @@ impl Binary {
         })
     }
 
-    /// The addresses of one of the variables by which interpreters describe themselves.
+    /// The addresses of one of the variables by which runtimes describe themselves.
     pub(crate) fn variable(&self, name: &str) -> Option<Range<u64>> {
         self.symbols.variables.iter().find(|(known, _)| *known == name).map(|(_, range)| range.clone())
     }

@@ -13,7 +13,8 @@ const ENTRY_BYTES: usize = 24;
 const FUNCTIONS: [u8; 2] = [2, 10];
 /// Names with templates can have thousands of characters, and a damaged one can expand without bound.
 const MAX_NAME_BYTES: usize = 160;
-const VARIABLES: [&str; 3] = ["_PyRuntime", "Py_Version", "PyCode_Type"];
+const VARIABLES: [&str; 6] =
+    ["gHotSpotVMStructs", "gHotSpotVMTypes", "runtime.allgs", "_PyRuntime", "Py_Version", "PyCode_Type"];
 
 pub(super) struct Symbols {
     /// Those of [`VARIABLES`] that the binary defines.

@@ -4,16 +4,20 @@
 //! |---|---|
 //! | `walk` | finds the frames |
 //! | `python` | replaces those of CPython |
+//! | `java` | those in the generated code of HotSpot |
+//! | `goroutines` | those of Go that no thread runs |
 //! | `text` | shows them |
 
 pub(crate) mod walk;
 mod python;
+mod java;
+mod goroutines;
 mod text;
 
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use sim_guard::unwatched;
 use sim_process::inspect::{
@@ -61,7 +65,7 @@ pub enum FrameKind {
     Inlined,
     /// A signal has interrupted the next frame.
     Signal,
-    /// An interpreter runs it, so it has no address.
+    /// It belongs to Python or Java.
     Interpreted,
 }
 
@@ -82,8 +86,7 @@ fn read(
     let Some(words) = thread.registers() else { return Default::default() };
     let mut registers = Registers::of_thread(&words);
     registers.0[INSTRUCTION] = registers.get(INSTRUCTION).map(|address| address.wrapping_sub(back_bytes));
-    let (mappings, pages) = (process.mappings(), RefCell::default());
-    let space = ProcessSpace { process, mappings, pages, cache: RefCell::new(cache::lock()) };
+    let space = ProcessSpace::new(process);
     unwatched(|| {
         let mut stack = walk::walk(&space, registers);
         edit(&mut stack);
@@ -104,6 +107,7 @@ fn frames(process: &ProcessView, thread: &ThreadView, fault: Option<Fault>) -> F
 fn locate(process: &ProcessView, thread: &ThreadView, is_after: bool) -> Location {
     let (stack, interpreter) = read(process, thread, is_after.into(), |_| {});
     let caller = |frame: Frame| Caller {
+        address: frame.address,
         text: frame.to_string(),
         function: frame.function.unwrap_or_default(),
         file: frame.source.unwrap_or_default().0,
@@ -133,6 +137,24 @@ struct ProcessSpace<'a> {
     /// Each with the first word of the next page.
     pages: RefCell<BTreeMap<u64, Vec<u8>>>,
     cache: RefCell<std::sync::MutexGuard<'static, cache::Cache>>,
+    /// By the start of a mapping. Finding a key takes a dozen system calls.
+    keys: RefCell<BTreeMap<u64, Option<cache::Key>>>,
+    java: OnceCell<Option<java::Structures>>,
+}
+
+impl<'a> ProcessSpace<'a> {
+    fn new(process: &'a ProcessView) -> Self {
+        let (pages, keys, java) = Default::default();
+        Self { process, mappings: process.mappings(), pages, keys, java, cache: RefCell::new(cache::lock()) }
+    }
+
+    /// The address of a variable in the binary whose path ends with `file`.
+    fn variable_in(&self, file: &Path, name: &str) -> Option<u64> {
+        let is_its_code =
+            |it: &&Mapping| it.is_executable && it.path.as_ref().is_some_and(|path| path.ends_with(file));
+        let code = &self.mappings.iter().find(is_its_code)?.range;
+        Some(self.variable(code.start.midpoint(code.end), name)?.start)
+    }
 }
 
 impl Space for ProcessSpace<'_> {
@@ -151,10 +173,23 @@ impl Space for ProcessSpace<'_> {
         self.mappings.iter().find(|mapping| mapping.is_executable && mapping.range.contains(&address))
     }
 
+    fn java(&self) -> Option<&java::Structures> {
+        let table =
+            |name| self.variable_in("libjvm.so".as_ref(), name).filter(|_| cfg!(target_arch = "x86_64"));
+        let read = || {
+            java::Structures::read(table("gHotSpotVMStructs")?, table("gHotSpotVMTypes")?, &|at| {
+                self.word(at)
+            })
+        };
+        self.java.get_or_init(read).as_ref()
+    }
+
     fn with_binary(&self, mapping: &Mapping, look: &mut dyn FnMut(&Binary)) {
-        let mut cache = self.cache.borrow_mut();
+        let (mut cache, mut keys) = (self.cache.borrow_mut(), self.keys.borrow_mut());
         if let Some(real) = &mapping.real
-            && let Some(binary) = cache.get(self.process, real)
+            && let Some(key) =
+                keys.entry(mapping.range.start).or_insert_with(|| cache::key(self.process, real))
+            && let Some(binary) = cache.get(key, real)
         {
             look(binary);
         }

@@ -1,11 +1,12 @@
 //! Stacks as text. Names come from the program, so their control characters are escaped.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use sim_process::inspect::{ProcessView, ThreadView};
 use sim_runtime::words::{counted, escaped};
 
-use super::{Frame, FrameKind, Stack, stack};
+use super::{Frame, FrameKind, Stack, goroutines, stack};
 
 const MAX_LINES: usize = 32;
 const MAX_PATH_BYTES: usize = 200;
@@ -51,7 +52,8 @@ impl fmt::Display for Frame {
             }
             (Some(function), None, Some(offset)) => format!("{function}{inlined} in {offset}"),
             (None, None, Some(offset)) => offset,
-            (_, None, None) => format!("{:#x}, which is in no program or library", self.address),
+            (Some(function), None, None) => function.clone(),
+            (None, None, None) => format!("{:#x}, which is in no program or library", self.address),
         }))
     }
 }
@@ -64,7 +66,7 @@ fn shortened(path: &str) -> &str {
     starts.find(|at| path.len() - at <= MAX_PATH_BYTES).map_or(path, |at| &path[at..])
 }
 
-/// The stacks of all threads of a process. Threads with equal stacks share one.
+/// The stacks of all threads and blocked goroutines of a process. Those with equal stacks share one.
 pub fn stacks(process: &ProcessView) -> String {
     let mut groups: Vec<(Vec<ThreadView>, Option<String>, Vec<String>)> = Vec::new();
     for thread in process.threads() {
@@ -85,5 +87,12 @@ pub fn stacks(process: &ProcessView) -> String {
         text += &format!("{noun} {}{more}{call}:\n", names.join(", "));
         lines.iter().for_each(|line| text += &format!("  {line}\n"));
     }
+    let mut counts = BTreeMap::new();
+    for stack in sim_guard::unwatched(|| goroutines::blocked(process)).unwrap_or_default() {
+        *counts.entry(stack.lines().join("\n  ")).or_insert(0) += 1;
+    }
+    text.extend(
+        counts.iter().map(|(lines, count)| format!("{}:\n  {lines}\n", counted(*count, "blocked goroutine"))),
+    );
     text
 }

@@ -10,6 +10,7 @@ use std::ops::Range;
 
 use sim_process::inspect::Mapping;
 
+use super::java::{HotSpot, Structures};
 use super::{Frame, FrameKind, Stack};
 use crate::binary::registers::{INSTRUCTION, Registers, STACK_POINTER};
 use crate::binary::{Binary, Position, Unwound};
@@ -25,11 +26,19 @@ pub(crate) trait Space {
     /// Calls `look` if the mapping shows a binary.
     fn with_binary(&self, mapping: &Mapping, look: &mut dyn FnMut(&Binary));
 
-    /// The memory of a variable in the binary of `frame`.
-    fn variable(&self, frame: &Frame, name: &str) -> Option<Range<u64>> {
-        let (base, mut found) = (frame.address.wrapping_sub(frame.binary.as_ref()?.1), None);
-        self.with_binary(self.code_at(frame.address)?, &mut |binary| found = binary.variable(name));
-        found.map(|it| base.wrapping_add(it.start)..base.wrapping_add(it.end))
+    /// `None` unless the process is a JVM.
+    fn java(&self) -> Option<&Structures> {
+        None
+    }
+
+    /// The memory of a variable in the binary that has code at the address `code`.
+    fn variable(&self, code: u64, name: &str) -> Option<Range<u64>> {
+        let (mapping, mut found) = (self.code_at(code)?, None);
+        let offset = mapping.offset.wrapping_add(code - mapping.range.start);
+        self.with_binary(mapping, &mut |binary| found = binary.variable(name).zip(binary.address_at(offset)));
+        let (variable, within) = found?;
+        let base = code.wrapping_sub(within);
+        Some(base.wrapping_add(variable.start)..base.wrapping_add(variable.end))
     }
 }
 
@@ -81,6 +90,14 @@ fn step(
         binary = mapping.path.clone().map(|path| (path, shown.wrapping_add(back)));
     }
     let outermost = positions.len() - 1;
+    if binary.is_none()
+        && let Some(structures) = space.java()
+        && let Some((of_java, caller)) =
+            (HotSpot { structures, read: &read }).unwind(registers, is_interrupted)
+    {
+        frames.extend(of_java.into_iter().map(|frame| Frame { address, ..frame }));
+        (positions, unwound) = (Vec::new(), Some(Unwound::Caller(Box::new(caller))));
+    }
     for (index, Position { function, source }) in positions.into_iter().enumerate() {
         let kind = if index == outermost { FrameKind::Call } else { FrameKind::Inlined };
         frames.push(Frame { kind, address, binary: binary.clone(), function, source, object: None });

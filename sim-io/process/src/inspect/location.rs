@@ -8,7 +8,7 @@ use crate::native::code::{Package, is_standard_library};
 
 const SHOWN_FRAMES: usize = 4;
 
-const RUNTIMES: [&str; 5] = ["node", "libnode", "libuv", "python3", "libpython3"];
+const RUNTIMES: [&str; 7] = ["libnio", "libnet", "node", "libnode", "libuv", "python3", "libpython3"];
 const STANDARD_FILES: [&str; 4] = ["/rustc/", "library/", "/usr/include/c++/", "<frozen "];
 const STANDARD_FUNCTIONS: [&str; 9] =
     ["std::", "core::", "alloc::", "sync.", "sync/", "java.", "jdk.", "sun.", "sim_"];
@@ -59,7 +59,7 @@ impl Caller {
             is_standard_library(binary) || RUNTIMES.iter().any(|it| binary.split('.').next() == Some(it));
         let is_standard = STANDARD_FILES.iter().any(|start| file.starts_with(start))
             || STANDARD_FUNCTIONS.iter().any(|start| function.trim_start_matches('<').starts_with(start))
-            || function == "_start";
+            || ["_start", "__rust_try"].contains(&function.as_str());
         let is_unknown = file.is_empty() && binary.is_empty();
         !(is_of_go || is_of_python || is_of_runtime || is_standard || is_unknown)
     }

@@ -36,6 +36,8 @@ pub struct Location {
 
 /// One frame. What is unknown is empty.
 pub struct Caller {
+    /// Its next instruction.
+    pub address: u64,
     /// As in a stack.
     pub text: String,
     /// Demangled.

@@ -10,6 +10,8 @@ pub(crate) struct Absence {
     /// The memory that the thread is about to use, with the words for an access by another thread.
     pub(crate) watched: Vec<(Watchpoint, String)>,
     pub(crate) accesses: u32,
+    /// The functions near its own that no other thread has entered yet.
+    pub(crate) functions: Vec<u64>,
     /// See `Location::interpreter`. Such a thread can lose that lock just after its hold, and is absent until it has it again.
     pub(crate) interpreter: Option<Range<u64>>,
     /// The frames at which it has lost the lock.

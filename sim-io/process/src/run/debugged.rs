@@ -20,7 +20,7 @@ use crate::syscalls::Context;
 type Moved<T> = std::result::Result<T, Interruption>;
 
 /// The result of a [`Move`].
-enum Outcome {
+pub(super) enum Outcome {
     Arrived(Vec<Watchpoint>),
     Halted(Halt),
 }
@@ -169,7 +169,7 @@ async fn finish_instruction(
     Ok(Outcome::Arrived(touched))
 }
 
-async fn until_trap(machine: &Machine, thread: &Thread, patches: &[u64]) -> Moved<Outcome> {
+pub(super) async fn until_trap(machine: &Machine, thread: &Thread, patches: &[u64]) -> Moved<Outcome> {
     let patches = Patches::insert(thread.process.memory, patches);
     let fault = match until_halt(machine, thread).await {
         Ok(Halt::Event(Event::Fault(fault))) => fault,

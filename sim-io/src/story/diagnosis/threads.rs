@@ -15,7 +15,7 @@ use crate::story::files::{ChangeKind, FileChange};
 use crate::story::race::Race;
 use crate::thread_log::Focus;
 
-const SHOWN_HOLDS: usize = 3;
+const LAST_HOLDS: usize = 24;
 /// The stack of a call takes about a millisecond.
 const LAST_CALLS: u64 = 4_000;
 
@@ -25,8 +25,7 @@ impl Case<'_> {
         let census = &self.tape.contents.census;
         let holds = census.holds.partition_point(|record| *record <= self.end);
         let first_call = if self.is_alone() { census.calls.saturating_sub(LAST_CALLS) } else { census.calls };
-        let focus =
-            Focus { holds: holds.saturating_sub(SHOWN_HOLDS)..holds, calls: first_call..census.calls };
+        let focus = Focus { holds: holds.saturating_sub(LAST_HOLDS)..holds, calls: first_call..census.calls };
         // A run that hangs takes long, and ends by real time.
         (self.failure.category != Category::Hung && (holds > 0 || !focus.calls.is_empty())).then_some(focus)
     }

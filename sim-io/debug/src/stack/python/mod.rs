@@ -35,14 +35,14 @@ const BYTES: u64 = 32;
 /// Returns the memory of `_PyRuntime`.
 pub(super) fn interpret(space: &dyn Space, pthread: u64, stack: &mut Stack) -> Option<Range<u64>> {
     let (first, runtime) = (stack.frames.iter().enumerate())
-        .find_map(|(at, frame)| Some((at, space.variable(frame, "_PyRuntime")?)))?;
+        .find_map(|(at, frame)| Some((at, space.variable(frame.address, "_PyRuntime")?)))?;
     let (frame, read) = (&stack.frames[first], &|at| space.word(at));
-    let minor = match space.variable(frame, "Py_Version") {
+    let minor = match space.variable(frame.address, "Py_Version") {
         Some(version) => read(version.start)? >> 16 & 0xff,
         None => minor_in_name(&frame.binary.as_ref()?.0)?,
     };
     let (layout, code_type) =
-        (Layout::of(minor, runtime.start, read)?, space.variable(frame, "PyCode_Type")?.start);
+        (Layout::of(minor, runtime.start, read)?, space.variable(frame.address, "PyCode_Type")?.start);
     if let Some(python) = (Interpreter { read, layout, code_type }).stack(runtime.start, pthread) {
         stack.frames.splice(first.., python.frames);
         stack.is_cut = python.is_cut;

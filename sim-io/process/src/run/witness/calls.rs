@@ -2,6 +2,7 @@
 
 use std::ffi::c_int;
 use std::future::poll_fn;
+use std::ops::Range;
 use std::pin::pin;
 
 use sim_io::story::output::{Severity, severity};
@@ -48,9 +49,9 @@ pub(in crate::run) async fn call(
     let is_concurrent = ctx.machine.thread_count() > 1;
     log.census.borrow_mut().calls += u64::from(is_concurrent);
     let Some((focus, row)) = log.focus.get().zip(row) else { return handler.await };
-    let is_for_lock = |location: &Option<std::ops::Range<u64>>| {
+    let is_for_lock = |interpreter: &Option<Range<u64>>| {
         ctx.call.number == libc::SYS_futex
-            && location.as_ref().is_some_and(|it| it.contains(&ctx.call.arguments[0]))
+            && interpreter.as_ref().is_some_and(|it| it.contains(&ctx.call.arguments[0]))
     };
     let is_kept = || {
         log.calls_left.get() > 0 || !focus.calls.is_empty() && log.census.borrow().calls > focus.calls.start
@@ -61,6 +62,9 @@ pub(in crate::run) async fn call(
         end_absence(&ctx.thread);
     }
     log.calls_left.update(|left| left.saturating_sub(1));
+    if is_kept() && ctx.call.number == libc::SYS_exit {
+        note(&ctx.thread, StepKind::Call, "ends".to_owned(), Vec::new());
+    }
     // A descriptor has no name after its `close`.
     let (call, mut handler, mut has_waited) = (Call::of(ctx, row), pin!(handler), false);
     let result = poll_fn(|cx| {
@@ -113,14 +117,14 @@ impl Call {
                     resources.push(Resource::Descriptor(ctx.process.id.0, number));
                     let file =
                         ctx.process.descriptors.get(Fd(number)).ok().filter(|_| number > libc::STDERR_FILENO);
-                    arguments.push(
-                        file.map_or_else(text, |it| format!("{number}<{}>", it.object.name().display())),
-                    );
+                    arguments.push(file.map_or_else(text, |it| {
+                        format!("{number}<{}>", shortened(&it.object.name().to_string_lossy()))
+                    }));
                 }
                 Kind::Path => {
                     resources.retain(|it| matches!(it, Resource::Path(_)));
                     resources.push(Resource::Path(text()));
-                    arguments.push(text());
+                    arguments.push(shortened(&text()));
                 }
                 Kind::In | Kind::Address | Kind::Signal => arguments.push(text()),
                 _ => {}
@@ -161,7 +165,7 @@ impl Call {
         let is_timeout = result == Err(libc::ETIMEDOUT) || result == Ok(0) && self.is_one_of(&TIMED);
         let failure = |number| format!("fails in {text} with {}", error(number).trim_start_matches("-1 "));
         Some(match (*name, result) {
-            ("exit", _) => (StepKind::Call, "ends".to_owned()),
+            ("write" | "getdents64", Ok(0)) => return None,
             ("exit_group", _) => {
                 (StepKind::Call, format!("exits with status {}", ctx.call.arguments[0] as u8))
             }
@@ -184,10 +188,21 @@ impl Call {
     }
 }
 
+/// A long path, which may be quoted, without all but its last folder.
+fn shortened(path: &str) -> String {
+    const LONGEST: usize = 40;
+    match path.find('/').zip(path.rmatch_indices('/').nth(1)) {
+        Some((first, (last, _))) if path.len() > LONGEST && first < last => {
+            format!("{}…{}", &path[..=first], &path[last..])
+        }
+        _ => path.to_owned(),
+    }
+}
+
 /// Of the quoted beginning of what a program prints.
 fn is_alarming(quoted: &str) -> bool {
     let text = quoted.trim_start_matches('"');
-    text.starts_with("not ok")
-        || text.starts_with("Traceback")
-        || !text.starts_with(['#']) && !text.starts_with("ok ") && severity(text) >= Severity::Error
+    let begins_with = |starts: &[&str]| starts.iter().any(|start| text.starts_with(start));
+    let is_name_of_test = begins_with(&["#", "ok ", "test ", "=== ", "--- PASS"]);
+    begins_with(&["not ok", "Traceback", "--- FAIL"]) || !is_name_of_test && severity(text) >= Severity::Error
 }

@@ -2,7 +2,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `accesses` | watchpoints on the memory that a held thread is about to use |
+//! | `accesses` | watchpoints on the memory that a held thread is about to use, and breakpoints near its code |
 //! | `calls` | the system calls that tell something |
 //!
 //! Invariant: it draws nothing, takes no virtual time and lets no other thread run.
@@ -24,7 +24,7 @@ use crate::machine::holds::Position;
 use crate::native::operand::Operand;
 
 /// So many calls are kept after the beginning of a hold, and after its end.
-const CALLS_PER_HOLD: u32 = 1_000;
+const CALLS_PER_HOLD: u32 = 400;
 
 fn step(thread: &Thread, kind: StepKind, text: String, frames: Vec<String>) -> Step {
     let world = Handle::current();
@@ -83,6 +83,7 @@ pub(super) fn begin_hold(thread: &Thread, position: Position, lasts: Duration) {
         thread.absence.replace(Some(Absence {
             watched: accesses::to_watch(thread, &location, operand),
             accesses: 0,
+            functions: accesses::functions_near(thread, &location).unwrap_or_default(),
             interpreter: location.interpreter,
             displaced_at: None,
             resumed: (0, 0),

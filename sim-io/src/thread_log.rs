@@ -71,6 +71,8 @@ pub enum StepKind {
     Access(u32),
     /// It enters a function near that of a held thread.
     Entry,
+    /// It starts this thread.
+    Started(u32),
     /// A sleep or a timeout of the program ends.
     Timeout,
     /// A call has created, removed or closed these.

@@ -22,7 +22,7 @@ const WITHOUT_HOLDS: usize = 14;
 const IN_A_ROW: usize = 4;
 
 /// CPython gives its lock to another thread after 5 ms, and Go a processor after up to 20 ms.
-const INTERPRETER_SWITCH: Duration = Duration::from_millis(12);
+const INTERPRETER_SWITCH: Duration = Duration::from_millis(14);
 const RUNTIME_SWITCH: Duration = Duration::from_millis(40);
 
 pub(crate) struct Race {
@@ -131,6 +131,9 @@ impl Race {
         let timeout = self.late_timeout(hold).filter(|_| self.needs_long_hold);
         others.extend(own().take_while(|at| *at <= hold.steps.end).chain(after).chain(timeout));
         others.push(hold.steps.start);
+        // A thread without a line of its own is known by the line that has started it.
+        let is_start = |step: &Step| step.node == held.node && step.kind == StepKind::Started(held.thread);
+        others.extend(self.steps.iter().position(is_start).filter(|_| held.frames.is_empty()));
         others
     }
 

@@ -8,9 +8,10 @@
 use sim_runtime::NodeId;
 use sim_runtime::verdict::Category;
 
-use super::{Case, Diagnosis, Passage, TELLING};
+use super::{Case, Diagnosis, Label, Passage, TELLING};
 use crate::fs::FileId;
 use crate::holds::HOLD_THREADS;
+use crate::story::entries::TimelineEntry;
 use crate::story::files::{ChangeKind, FileChange};
 use crate::story::race::Race;
 use crate::thread_log::Focus;
@@ -39,18 +40,20 @@ impl Case<'_> {
         diagnosis.observations.extend(lines);
     }
 
-    /// Whether a client or a test has failed without another node, and without a fault other than holds.
+    /// Whether a client or a test has failed without another node, without events, and without a fault other than holds.
     fn is_alone(&self) -> bool {
-        let holds =
-            self.tape.contents.custom_faults.iter().filter(|fault| fault.name == HOLD_THREADS.as_str());
-        self.details.node.is_some_and(|node| node > self.subject.last_server)
-            && self.operations.is_empty()
-            && self
-                .entries
-                .iter()
-                .all(|(_, it)| !matches!(it.passage, Passage::Sent { to, .. } if to != it.node))
+        let Some(node) = self.details.node.filter(|node| *node > self.subject.last_server) else {
+            return false;
+        };
+        let holds = self.tape.contents.custom_faults.iter().filter(|it| it.name == HOLD_THREADS.as_str());
+        let is_telling = |entry: &TimelineEntry| match entry.passage {
+            Passage::Sent { to, .. } => to != entry.node,
+            _ => entry.node == node && entry.description.is(Label::Event),
+        };
+        self.operations.is_empty()
             && self.callers.is_empty()
             && self.faults().count() <= holds.count()
+            && !self.entries.iter().any(|(_, entry)| is_telling(entry))
     }
 }
 

@@ -19,7 +19,11 @@ fn gdb(project: &Project, command: &str, script: &str) -> String {
 
 /// Returns the outputs of gdb and of `debug`.
 fn session(project: &Project, options: &str, script: &str) -> (String, String) {
-    let mut debug = project.command(&format!("debug 1 --gdb {options}"));
+    serve(project, &format!("debug 1 --gdb {options}"), script)
+}
+
+pub(super) fn serve(project: &Project, line: &str, script: &str) -> (String, String) {
+    let mut debug = project.command(line);
     let mut debug = debug.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let (mut errors, mut text) = (BufReader::new(debug.stderr.take().unwrap()), String::new());
     while !text.contains("waiting for: ") {
@@ -33,13 +37,13 @@ fn session(project: &Project, options: &str, script: &str) -> (String, String) {
 }
 
 #[track_caller]
-fn assert_in_order(text: &str, parts: &[&str]) {
+pub(super) fn assert_in_order(text: &str, parts: &[&str]) {
     parts.iter().fold(text, |rest, part| {
         rest.split_once(part).unwrap_or_else(|| panic!("no `{part}` in its place in:\n{text}")).1
     });
 }
 
-fn digest(output: &str) -> &str {
+pub(super) fn digest(output: &str) -> &str {
     output.lines().find(|line| line.starts_with("  digest ")).expect(output)
 }
 

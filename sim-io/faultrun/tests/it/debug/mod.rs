@@ -2,6 +2,8 @@
 
 #[cfg(target_arch = "x86_64")]
 mod gdb;
+#[cfg(target_arch = "x86_64")]
+mod races;
 mod shell;
 mod stacks;
 

@@ -44,3 +44,28 @@ fn debug_stops_before_a_failed_client_exits() {
     compile(&project, "cc -g -o fails fails.c");
     project.run("debug 1 --stacks").expect(0, &["client-1, process", "fails.c:2"]);
 }
+
+#[cfg(target_arch = "x86_64")]
+#[test_needs::needs(junit)]
+#[test]
+fn the_stacks_of_java_have_interpreted_and_compiled_methods() {
+    let source = "class Nap {
+        static void nap(int round) throws Exception {
+            if (round == 5000) Thread.sleep(9000); }
+        public static void main(String[] words) throws Exception { for (int i = 0; ; i++) nap(i); } }";
+    let project = Project::empty().with("Nap.java", source);
+    compile(&project, "javac Nap.java");
+    let ended = project.run("exec --time 2s java -Xbatch -XX:TieredStopAtLevel=1 Nap");
+    ended.expect(124, &["Nap.nap at Nap.java:3", "Nap.main at Nap.java:4"]);
+}
+
+#[cfg(target_arch = "x86_64")]
+#[test_needs::needs(go)]
+#[test]
+fn blocked_goroutines_have_stacks() {
+    let source = "package main\nimport \"time\"\nfunc wait() { <-make(chan int) }\n\
+                  func main() { go wait(); go wait(); time.Sleep(time.Hour) }";
+    let project = Project::empty().with("waits.go", source);
+    compile(&project, "go build waits.go");
+    project.run("exec --time 1s ./waits").expect(124, &["2 blocked goroutines", "waits.go:3", "waits.go:4"]);
+}

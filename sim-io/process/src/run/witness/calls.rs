@@ -9,7 +9,7 @@ use sim_io::story::output::{Severity, severity};
 use sim_io::thread_log::{Resource, StepKind, ThreadLog};
 use sim_runtime::Handle;
 
-use super::{displace, end_absence, note, resume};
+use super::{end_absence, is_displaced, note, resume};
 use crate::abi::{Errno, Fd, Result};
 use crate::inspect::Location;
 use crate::native::seccomp::Answer;
@@ -46,57 +46,60 @@ pub(in crate::run) async fn call(
     handler: impl Future<Output = Result<Answer>>,
 ) -> Result<Answer> {
     let log = ThreadLog::of(&Handle::current());
-    let is_concurrent = ctx.machine.thread_count() > 1;
-    log.census.borrow_mut().calls += u64::from(is_concurrent);
+    log.census.borrow_mut().calls += u64::from(ctx.machine.thread_count() > 1);
     let Some((focus, row)) = log.focus.get().zip(row) else { return handler.await };
-    let is_for_lock = |interpreter: &Option<Range<u64>>| {
-        ctx.call.number == libc::SYS_futex
-            && interpreter.as_ref().is_some_and(|it| it.contains(&ctx.call.arguments[0]))
-    };
-    let is_kept = || {
-        log.calls_left.get() > 0 || !focus.calls.is_empty() && log.census.borrow().calls > focus.calls.start
-    };
-    let is_absent =
-        ctx.thread.absence.borrow().as_ref().is_some_and(|it| is_for_lock(&it.interpreter) || row.is_local);
-    if !is_absent {
+    if ctx.thread.absence.borrow().as_ref().is_some_and(|it| is_for_lock(ctx, &it.interpreter)) {
+        let is_wait = ctx.call.arguments[1] as c_int & libc::FUTEX_CMD_MASK != libc::FUTEX_WAKE;
+        let (is_displaced, result) = (is_displaced(&ctx.thread, is_wait), handler.await);
+        if is_displaced {
+            resume(&ctx.thread);
+        }
+        return result;
+    }
+    if !row.is_local {
         end_absence(&ctx.thread);
     }
     log.calls_left.update(|left| left.saturating_sub(1));
-    if is_kept() && ctx.call.number == libc::SYS_exit {
-        note(&ctx.thread, StepKind::Call, "ends".to_owned(), Vec::new());
-    }
+    let is_kept = || {
+        log.calls_left.get() > 0 || !focus.calls.is_empty() && log.census.borrow().calls >= focus.calls.start
+    };
     // A descriptor has no name after its `close`.
     let (call, mut handler, mut has_waited) = (Call::of(ctx, row), pin!(handler), false);
+    if is_kept() && call.name == "exit" {
+        note(&ctx.thread, StepKind::Call, "ends".to_owned(), Vec::new());
+    }
     let result = poll_fn(|cx| {
         let poll = handler.as_mut().poll(cx);
         if poll.is_pending() && !std::mem::replace(&mut has_waited, true) && is_kept() && call.can_block(ctx)
         {
-            let location = Location::of(&ctx.thread, false);
-            if is_for_lock(&location.interpreter) {
-                displace(&ctx.thread, &location);
-            } else if location.own_callers().next().is_some() {
-                note(&ctx.thread, StepKind::Call, format!("waits in {}", call.text), location.own_frames());
-            }
+            note_unless_routine(ctx, StepKind::Call, format!("waits in {}", call.text), true);
         }
         poll
     })
     .await;
-    if has_waited {
-        resume(&ctx.thread);
-    }
     if is_kept()
         && let Some((kind, text)) = call.ending(ctx, result, has_waited)
     {
-        let location = Location::of(&ctx.thread, false);
-        let is_own = match kind {
-            StepKind::Timeout => location.has_own_timers(),
-            _ => call.name != "futex" || location.own_callers().next().is_some(),
-        };
-        if is_own && !is_for_lock(&location.interpreter) {
-            note(&ctx.thread, kind, text, location.own_frames());
-        }
+        note_unless_routine(ctx, kind, text, call.name == "futex");
     }
     result
+}
+
+fn is_for_lock(ctx: &Context, interpreter: &Option<Range<u64>>) -> bool {
+    ctx.call.number == libc::SYS_futex
+        && interpreter.as_ref().is_some_and(|it| it.contains(&ctx.call.arguments[0]))
+}
+
+/// The waits of a runtime's own threads are routine.
+fn note_unless_routine(ctx: &Context, kind: StepKind, text: String, is_about_waiting: bool) {
+    let location = Location::of(&ctx.thread, false);
+    let is_own = match kind {
+        StepKind::Timeout => location.has_own_timers(),
+        _ => !is_about_waiting || location.own_callers().next().is_some(),
+    };
+    if is_own && !is_for_lock(ctx, &location.interpreter) {
+        note(&ctx.thread, kind, text, location.own_frames());
+    }
 }
 
 struct Call {
@@ -166,6 +169,9 @@ impl Call {
         let failure = |number| format!("fails in {text} with {}", error(number).trim_start_matches("-1 "));
         Some(match (*name, result) {
             ("write" | "getdents64", Ok(0)) => return None,
+            ("clone" | "clone3", Ok(id @ 1..)) => {
+                (StepKind::Started(id as u32), format!("starts thread {id}"))
+            }
             ("exit_group", _) => {
                 (StepKind::Call, format!("exits with status {}", ctx.call.arguments[0] as u8))
             }

@@ -113,17 +113,20 @@ fn end_absence(thread: &Thread) {
     }
 }
 
-/// The thread waits for the lock of its interpreter.
-fn displace(thread: &Thread, location: &Location) {
+/// An absent thread makes a call for the lock of its interpreter. Returns whether it is where it has lost that lock.
+fn is_displaced(thread: &Thread, is_wait: bool) -> bool {
+    let location = Location::of(thread, false);
     let frames = location.own_frames();
-    let has_moved = thread.absence.borrow_mut().as_mut().is_some_and(|absence| {
-        if absence.displaced_at.is_none() {
+    let is_in_place = thread.absence.borrow_mut().as_mut().and_then(|absence| {
+        if is_wait && absence.displaced_at.is_none() {
             note(thread, StepKind::Displaced, "waits for the GIL".to_owned(), frames.clone());
-            absence.watched = accesses::to_watch(thread, location, None);
+            absence.watched = accesses::to_watch(thread, &location, None);
+            absence.displaced_at = Some(frames.clone());
         }
-        *absence.displaced_at.get_or_insert_with(|| frames.clone()) != frames
+        Some(*absence.displaced_at.as_ref()? == frames)
     });
-    if has_moved {
+    if is_in_place == Some(false) {
         end_absence(thread);
     }
+    is_in_place == Some(true)
 }

@@ -1,0 +1,67 @@
+//! The explanation of a race, and gdb in a run with holds.
+
+use test_needs::needs;
+
+use super::compile;
+use super::gdb::{assert_in_order, digest, serve};
+use crate::project::Project;
+
+/// Finds a failure of `command`, and shrinks it to `shrunk.json`. Returns the explanation.
+fn explained(command: &str) -> (Project, String) {
+    let project =
+        Project::empty().with("races.c", include_str!("races.c")).with("races.py", include_str!("races.py"));
+    compile(&project, "cc -g -w -pthread -o races races.c");
+    let mut searches =
+        [16, 64, 256].into_iter().map(|seeds| project.run(&format!("test --seeds {seeds} -- {command}")));
+    let found = searches.find(|ended| ended.status != 0).expect("a seed fails");
+    let shrink = found.reproduction().replace("replay", "shrink --out shrunk.json");
+    let explanation = project.run(&shrink).expect(1, &[]).stdout;
+    (project, explanation)
+}
+
+#[test]
+fn a_lost_update_names_both_lines() {
+    let (project, text) = explained("./races update");
+    let held = ["is held for", "before a write", "races.c:7"];
+    let meanwhile = ["reads the same memory", "races.c:6", "writes the same memory", "races.c:7", "goes on"];
+    assert_in_order(&text, &[&held[..], &meanwhile].concat());
+    assert!(!text.contains("timing") && !text.contains("o─>"), "{text}");
+    project.run("logs shrunk.json").expect(1, &held);
+    project.run("debug shrunk.json --stacks").expect(0, &["in exit_group"]);
+}
+
+#[test]
+fn a_sleep_that_is_too_short_is_a_dependence_on_timing() {
+    let (_, text) = explained("./races timing");
+    assert_in_order(&text, &["depends on timing", "races.c:", "the end of a sleep", "races.c:21"]);
+}
+
+#[test]
+fn an_order_of_threads_names_the_call_that_made_another_fail() {
+    let (_, text) = explained("./races close");
+    assert_in_order(
+        &text,
+        &["needs no hold", "close(3", "races.c:10", "EBADF", "races.c:22", "After thread"],
+    );
+}
+
+#[needs(python3)]
+#[test]
+fn a_hold_in_python_lasts_until_the_thread_has_the_gil_again() {
+    let (_, text) = explained("/usr/bin/python3 -S races.py");
+    assert_in_order(&text, &["is held for", "races.py:5", "uses the same `Counter` object", "goes on"]);
+    assert!(!text.contains("timing"), "{text}");
+}
+
+#[needs(gdb)]
+#[test]
+fn gdb_does_not_see_the_breakpoints_of_holds() {
+    let (project, _) = explained("./races update");
+    let script = "watch hits\nreverse-continue\ndelete\ndisassemble count\nset $store = $pc\n\
+                  stepi\nprint hits\nreverse-stepi\nprint $pc == $store\n\
+                  tbreak main\nreverse-continue\nbreak *$store\nignore $bpnum 9\ncontinue\ninfo breakpoints\n";
+    let (seen, said) = serve(&project, "debug shrunk.json --gdb", script);
+    assert_in_order(&seen, &["Old value = 1", "races.c:7", "$1 = 1", "$2 = 1", "already hit 2 times"]);
+    assert!(!seen.contains("int3"), "{seen}");
+    assert_eq!(digest(&said), digest(&project.run("replay shrunk.json").stdout));
+}

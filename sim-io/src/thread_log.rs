@@ -40,8 +40,10 @@ pub struct Census {
 pub struct Focus {
     /// With some calls after each.
     pub holds: Range<usize>,
-    /// Further calls.
-    pub calls: Range<u64>,
+    /// The calls from this one on. Of earlier calls, changes and failures are kept, without their frames.
+    pub first_call: Option<u64>,
+    /// Earlier calls that do get their frames.
+    pub chosen_calls: Vec<u64>,
 }
 
 /// One thing that a thread does.
@@ -51,6 +53,8 @@ pub struct Step {
     pub time_ns: u64,
     pub node: NodeId,
     pub thread: u32,
+    /// [`Census::calls`] at that time.
+    pub call: u64,
     pub kind: StepKind,
     /// It continues the words "thread 7".
     pub text: String,
@@ -77,7 +81,7 @@ pub enum StepKind {
     Timeout,
     /// A call has created, removed or closed these.
     Changed(Vec<Resource>),
-    /// A call has failed because these exist, or do not.
+    /// A call has failed because these exist or do not, or has locked a removed file.
     Failed(Vec<Resource>),
     /// It prints an error.
     Alarm,
@@ -92,4 +96,6 @@ pub enum Resource {
     Descriptor(i32, i32),
     /// As the call has named it.
     Path(String),
+    /// The last part of the path of a file that is unlinked.
+    Removed(String),
 }

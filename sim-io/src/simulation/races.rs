@@ -21,14 +21,12 @@ impl Core {
         focus: Focus,
         is_shrunk: bool,
     ) -> Option<Race> {
-        let (mut looking, holds) = (self.clone(), focus.holds.end);
-        looking
-            .observers
-            .push(Arc::new(move |_, world| _ = ThreadLog::of(&world.handle()).focus.set(focus.clone())));
-        let (digest, steps) =
-            as_repeat(|| looking.record(timeline, |run| (run.report.digest(), run.tape.contents.steps)));
-        let mut race =
-            (digest == report.digest()).then_some(Race { steps, holds, needs_long_hold: false })?;
+        let mut race = self.look_at(timeline, report, focus.clone())?;
+        let chosen_calls: Vec<u64> =
+            race.conflict().iter().flatten().map(|at| race.steps[*at].call).collect();
+        if chosen_calls.iter().any(|call| Some(*call) < focus.first_call) {
+            race = self.look_at(timeline, report, Focus { chosen_calls, ..focus })?;
+        }
         // With many holds, any change can hide the failure.
         if let Some(lasts) = race.long_hold().filter(|_| is_shrunk && race.shows_all_holds()) {
             let shorter = with_longest(timeline, (lasts.as_micros() as u64 / 2).max(1));
@@ -37,5 +35,15 @@ impl Core {
                 as_repeat(|| self.record(&shorter, |run| failure(&run.report))) != failure(report);
         }
         Some(race)
+    }
+
+    fn look_at(&self, timeline: &CoreTimeline, report: &RunReport, focus: Focus) -> Option<Race> {
+        let (mut looking, holds) = (self.clone(), focus.holds.end);
+        looking
+            .observers
+            .push(Arc::new(move |_, world| _ = ThreadLog::of(&world.handle()).focus.set(focus.clone())));
+        let (digest, steps) =
+            as_repeat(|| looking.record(timeline, |run| (run.report.digest(), run.tape.contents.steps)));
+        (digest == report.digest()).then_some(Race { steps, holds, needs_long_hold: false })
     }
 }

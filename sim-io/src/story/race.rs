@@ -17,9 +17,11 @@ const SHOWN_HOLDS: usize = 3;
 /// The most steps that are shown: of other threads during a hold, of the held thread after it, and of a run without holds.
 const DURING: usize = 7;
 const AFTER: usize = 2;
-const WITHOUT_HOLDS: usize = 14;
+const WITHOUT_HOLDS: usize = 10;
 /// Of one thread in a row.
 const IN_A_ROW: usize = 4;
+/// Each is compared with all steps before it.
+const SEARCHED_FAILURES: usize = 2_000;
 
 /// CPython gives its lock to another thread after 5 ms, and Go a processor after up to 20 ms.
 const INTERPRETER_SWITCH: Duration = Duration::from_millis(14);
@@ -137,9 +139,17 @@ impl Race {
         others
     }
 
-    /// The last call before `end` that has failed on something that another thread had changed, after that change.
-    fn conflict(&self, end: usize) -> Option<[usize; 2]> {
-        (0..end).rev().find_map(|at| {
+    /// From the first hold that is shown up to the first error that is printed after it.
+    fn suspect_steps(&self) -> Range<usize> {
+        let from = self.shown_holds().map(|hold| hold.steps.start).min().unwrap_or(0);
+        let alarm = (from..self.steps.len()).find(|at| self.steps[*at].kind == StepKind::Alarm);
+        from..alarm.map_or(self.steps.len(), |at| at + 1)
+    }
+
+    /// The last call that has failed on something that another thread had changed, after that change.
+    pub(crate) fn conflict(&self) -> Option<[usize; 2]> {
+        let failures = self.suspect_steps().filter(|at| matches!(self.steps[*at].kind, StepKind::Failed(_)));
+        failures.rev().take(SEARCHED_FAILURES).find_map(|at| {
             let failed = &self.steps[at];
             let StepKind::Failed(used) = &failed.kind else { return None };
             let change = self.steps[..at].iter().rposition(|step| match &step.kind {
@@ -161,12 +171,10 @@ impl Race {
 
     /// Sentences, and indented steps. Empty if there is nothing to tell.
     pub(super) fn lines(&self, entries: &TimelineEntries) -> Vec<String> {
-        let from = self.shown_holds().map(|hold| hold.steps.start).min().unwrap_or(0);
-        let alarm = (from..self.steps.len()).find(|at| self.steps[*at].kind == StepKind::Alarm);
-        let end = alarm.map_or(self.steps.len(), |at| at + 1);
-        let conflict = self.conflict(end).filter(|[_, failed]| *failed >= from);
+        let (suspect, conflict) = (self.suspect_steps(), self.conflict());
+        let alarm = suspect.clone().next_back().filter(|at| self.steps[*at].kind == StepKind::Alarm);
         let mut shown: OrderedSet<usize> = match self.holds {
-            0 => self.last_steps(end).into_iter().collect(),
+            0 => self.last_steps(suspect.end).into_iter().collect(),
             _ => self.shown_holds().flat_map(|hold| self.around(&hold)).collect(),
         };
         shown.extend(conflict.into_iter().flatten().chain(alarm));
@@ -176,7 +184,7 @@ impl Race {
         let mut lines = vec![self.opening()];
         let has_hosts = entries.has_several_nodes();
         for at in shown {
-            let Step { time_ns, node, thread, kind, text, frames } = &self.steps[at];
+            let Step { time_ns, node, thread, kind, text, frames, .. } = &self.steps[at];
             let host = if has_hosts { format!(" of {}", entries.name(*node)) } else { String::new() };
             lines.push(format!("{:>14}  thread {thread}{host} {text}", millis(*time_ns)));
             let is_central = matches!(kind, StepKind::Held(_) | StepKind::Displaced)

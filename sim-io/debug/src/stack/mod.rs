@@ -111,7 +111,7 @@ fn locate(process: &ProcessView, thread: &ThreadView, is_after: bool) -> Locatio
         text: frame.to_string(),
         function: frame.function.unwrap_or_default(),
         file: frame.source.unwrap_or_default().0,
-        binary: frame.binary.unwrap_or_default().0.file_name().unwrap_or_default().to_string_lossy().into(),
+        binary: frame.binary.unwrap_or_default().0.to_string_lossy().into(),
         object: frame.object,
     };
     Location { callers: stack.frames.into_iter().map(caller).collect(), interpreter }

@@ -54,7 +54,9 @@ impl Caller {
         let Self { function, file, binary, .. } = self;
         let is_of_go =
             (file.ends_with(".go") || file.ends_with(".s")) && Package::of_go(function) == Package::Standard;
-        let is_of_python = file.contains("/lib/python3") && !file.contains("-packages/");
+        let is_of_python =
+            [file, binary].iter().any(|it| it.contains("/lib/python3") && !it.contains("-packages/"));
+        let binary = binary.rsplit('/').next().unwrap_or_default();
         let is_of_runtime =
             is_standard_library(binary) || RUNTIMES.iter().any(|it| binary.split('.').next() == Some(it));
         let is_standard = STANDARD_FILES.iter().any(|start| file.starts_with(start))

@@ -44,7 +44,7 @@ pub struct Caller {
     pub function: String,
     /// The path of its source.
     pub file: String,
-    /// The file name of its program or library.
+    /// The path of its program or library.
     pub binary: String,
     /// In an interpreter, what it works on.
     pub object: Option<Object>,

@@ -18,17 +18,19 @@ use crate::thread_log::Focus;
 
 const LAST_HOLDS: usize = 24;
 /// The stack of a call takes about a millisecond.
-const LAST_CALLS: u64 = 4_000;
+const LAST_CALLS: u64 = 2_000;
 
 impl Case<'_> {
     /// Where to look for a race. `None` if nothing points to one.
     pub(crate) fn focus(&self) -> Option<Focus> {
         let census = &self.tape.contents.census;
         let holds = census.holds.partition_point(|record| *record <= self.end);
-        let first_call = if self.is_alone() { census.calls.saturating_sub(LAST_CALLS) } else { census.calls };
-        let focus = Focus { holds: holds.saturating_sub(LAST_HOLDS)..holds, calls: first_call..census.calls };
+        let first_call =
+            (census.calls > 0 && self.is_alone()).then(|| census.calls.saturating_sub(LAST_CALLS));
+        let focus =
+            Focus { holds: holds.saturating_sub(LAST_HOLDS)..holds, first_call, chosen_calls: Vec::new() };
         // A run that hangs takes long, and ends by real time.
-        (self.failure.category != Category::Hung && (holds > 0 || !focus.calls.is_empty())).then_some(focus)
+        (self.failure.category != Category::Hung && (holds > 0 || first_call.is_some())).then_some(focus)
     }
 
     pub(crate) fn tell_race(&self, race: &Race, diagnosis: &mut Diagnosis) {

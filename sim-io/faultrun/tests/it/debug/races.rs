@@ -53,6 +53,18 @@ fn a_hold_in_python_lasts_until_the_thread_has_the_gil_again() {
     assert!(!text.contains("timing"), "{text}");
 }
 
+#[needs(python3)]
+#[test]
+fn a_lock_on_a_removed_file_is_named_long_before_the_end() {
+    let source = "import fcntl, os, threading, time\nfile = open('lock', 'w')\n\
+                  threading.Thread(target=lambda: (os.unlink('lock'), time.sleep(2))).start()\ntime.sleep(1)\n\
+                  fcntl.flock(file, fcntl.LOCK_EX)\n[os.access('.', 0) for _ in range(3000)]\nos._exit(1)";
+    let cluster = "services:\n  db: {command: sleep 1000}\n\
+                   x-faultrun: {client: sh -c 'cd; /usr/bin/python3 /cluster/lock.py', clients: 1, faults: none}";
+    let text = Project::new(cluster).with("lock.py", source).run("replay 1 --trace").expect(1, &[]).stdout;
+    assert_in_order(&text, &["unlink", "lock.py:3", "locks a removed file", "lock.py:5"]);
+}
+
 #[needs(gdb)]
 #[test]
 fn gdb_does_not_see_the_breakpoints_of_holds() {

@@ -39,6 +39,9 @@ const TELLING: [&str; 16] = [
 ];
 const TIMED: [&str; 7] = ["nanosleep", "clock_nanosleep", "poll", "ppoll", "select", "pselect", "epoll"];
 
+/// The end of the text of a call on a removed file.
+const DELETED: &str = " (deleted)>)`";
+
 /// Runs the `handler` of a call.
 pub(in crate::run) async fn call(
     ctx: &Context,
@@ -61,7 +64,10 @@ pub(in crate::run) async fn call(
     }
     log.calls_left.update(|left| left.saturating_sub(1));
     let is_kept = || {
-        log.calls_left.get() > 0 || !focus.calls.is_empty() && log.census.borrow().calls >= focus.calls.start
+        let number = log.census.borrow().calls;
+        log.calls_left.get() > 0
+            || focus.first_call.is_some_and(|first| number >= first)
+            || focus.chosen_calls.contains(&number)
     };
     // A descriptor has no name after its `close`.
     let (call, mut handler, mut has_waited) = (Call::of(ctx, row), pin!(handler), false);
@@ -77,10 +83,12 @@ pub(in crate::run) async fn call(
         poll
     })
     .await;
-    if is_kept()
-        && let Some((kind, text)) = call.ending(ctx, result, has_waited)
-    {
-        note_unless_routine(ctx, kind, text, call.name == "futex");
+    match call.ending(ctx, result, has_waited) {
+        Some((kind, text)) if is_kept() => note_unless_routine(ctx, kind, text, call.name == "futex"),
+        Some((kind @ (StepKind::Changed(_) | StepKind::Failed(_)), text)) if focus.first_call.is_some() => {
+            note(&ctx.thread, kind, text, Vec::new())
+        }
+        _ => {}
     }
     result
 }
@@ -127,6 +135,7 @@ impl Call {
                 Kind::Path => {
                     resources.retain(|it| matches!(it, Resource::Path(_)));
                     resources.push(Resource::Path(text()));
+                    resources.extend(name.starts_with("unlink").then(|| removed(text().trim_matches('"'))));
                     arguments.push(shortened(&text()));
                 }
                 Kind::In | Kind::Address | Kind::Signal => arguments.push(text()),
@@ -163,6 +172,7 @@ impl Call {
             Ok(_) => Ok(0),
         };
         let creates = *name == "openat" && ctx.call.arguments[2] as c_int & libc::O_CREAT != 0;
+        let is_locking = ctx.call.arguments[1] as c_int & libc::LOCK_UN == 0;
         // Event loops wake themselves through these.
         let is_telling = self.is_one_of(&TELLING) && !text.contains("[eventfd]");
         let is_timeout = result == Err(libc::ETIMEDOUT) || result == Ok(0) && self.is_one_of(&TIMED);
@@ -178,10 +188,15 @@ impl Call {
             _ if has_waited && is_timeout => {
                 (StepKind::Timeout, "reaches the end of a sleep or timeout".to_owned())
             }
+            ("flock", Ok(_)) if is_locking && text.ends_with(DELETED) => (
+                StepKind::Failed(vec![removed(text.trim_end_matches(DELETED))]),
+                format!("locks a removed file in {text}"),
+            ),
             ("futex", Ok(0)) if has_waited => (StepKind::Call, "is woken".to_owned()),
             ("futex", Ok(1..)) => (StepKind::Call, "wakes another thread".to_owned()),
             (_, Err(number @ (libc::EBADF | libc::ENOENT | libc::EEXIST))) => {
-                (StepKind::Failed(resources.clone()), failure(number))
+                let named = resources.iter().filter(|it| !matches!(it, Resource::Removed(_)));
+                (StepKind::Failed(named.cloned().collect()), failure(number))
             }
             (_, Err(number)) if is_telling && number != libc::EAGAIN => (StepKind::Call, failure(number)),
             (_, Ok(_)) if self.is_alarm => (StepKind::Alarm, format!("calls {text}")),
@@ -192,6 +207,10 @@ impl Call {
             _ => return None,
         })
     }
+}
+
+fn removed(path: &str) -> Resource {
+    Resource::Removed(path.rsplit('/').next().unwrap_or(path).to_owned())
 }
 
 /// A long path, which may be quoted, without all but its last folder.

@@ -28,7 +28,9 @@ const CALLS_PER_HOLD: u32 = 400;
 
 fn step(thread: &Thread, kind: StepKind, text: String, frames: Vec<String>) -> Step {
     let world = Handle::current();
+    let call = ThreadLog::of(&world).census.borrow().calls;
     Step {
+        call,
         time_ns: world.now_ns(),
         node: world.owner().node,
         thread: thread.id().0.unsigned_abs(),

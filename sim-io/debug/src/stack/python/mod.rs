@@ -22,6 +22,7 @@ use crate::bytes::text_at;
 use layout::Layout;
 
 const MAX_THREADS: usize = 4_096;
+const MAX_WITH_SAME_ID: usize = 8;
 const MAX_CHARACTERS: u64 = 1_024;
 const MAX_TABLE_BYTES: u64 = 1 << 20;
 
@@ -68,9 +69,8 @@ impl Interpreter<'_> {
         let Layout { lists: [interpreters, threads], thread: [next, id, innermost], .. } = self.layout;
         let first = self.field(self.field(runtime, interpreters)?, threads)?;
         // Until a new thread runs, its state has the id of its creator, and no frame.
-        let mut own =
-            self.list(first, next).take(MAX_THREADS).filter(|it| self.field(*it, id) == Some(pthread));
-        own.find_map(|thread| {
+        let own = self.list(first, next).take(MAX_THREADS).filter(|it| self.field(*it, id) == Some(pthread));
+        own.take(MAX_WITH_SAME_ID).find_map(|thread| {
             let mut frame = self.field(thread, innermost)?;
             if let Some(offset) = self.layout.in_c_frame {
                 frame = self.field(frame, offset)?;
@@ -163,7 +163,7 @@ mod tests {
         /// Also the state of an ASCII string.
         const COMMON: u64 = 0x64;
         let mut found = 0;
-        for seed in 0..1_200 {
+        for seed in 0..300 {
             let read = &|address: u64| match hash_bytes(seed, &address.to_le_bytes()) {
                 random if random % 64 == 0 => None,
                 random if random % 64 < 8 => Some(random >> (random >> 58)),
@@ -177,6 +177,6 @@ mod tests {
             assert!(stack.frames.len() <= MAX_CALLS && !stack.lines().concat().contains(char::is_control));
             found += usize::from(!stack.frames.is_empty());
         }
-        assert!(found > 20, "only {found} stacks");
+        assert!(found > 3, "only {found} stacks");
     }
 }

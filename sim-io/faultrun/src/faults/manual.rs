@@ -241,6 +241,13 @@ fn application_entry(fault: &Fault) -> Option<String> {
             "in `default`; `no_kill` removes it, too",
             "`.custom_fault(sim_process::kill_process())`",
         ),
+        Fault::HoldThreads => (
+            "For 250 ms from a request, threads of the servers are [held](../design/node_processes.md#holds) between instructions, each \
+             time for up to 20 ms. One seed in eight has such windows, and several processors. As the only fault, it is in every seed.",
+            "two requests update a counter without a lock, and both get the same id.",
+            "in `default`",
+            "`.custom_fault(sim_process::hold_threads())`",
+        ),
         Fault::PauseClient => (
             "A client stands still in the middle of an operation, as in a long garbage collection, and then goes on. That \
              time does not count towards `operation_timeout`. It is at most four recovery times, but in a seed with a \

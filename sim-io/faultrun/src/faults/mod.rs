@@ -4,6 +4,7 @@ mod operator;
 mod losses;
 mod client_pauses;
 mod early_answers;
+mod holds;
 mod conductor;
 mod focus;
 mod rounds;
@@ -48,7 +49,9 @@ pub(crate) fn add(
         simulation =
             simulation.probes(probes::definition(move |run| Context::new(&cluster, Mode::Test, run)));
     }
-    let own = losses::faults(cluster).into_iter().chain([client_pauses::definition()]);
+    let own = losses::faults(cluster)
+        .into_iter()
+        .chain([client_pauses::definition(), sim_process::hold_threads().weight(0)]);
     seed::draw(cluster, aimed(cluster, own.fold(simulation, Simulation::custom_fault)), pace)
 }
 

@@ -32,6 +32,7 @@ pub(crate) enum Fault {
     Kind(FaultKind),
     RollingDeploy,
     KillProcess,
+    HoldThreads,
     PauseClient,
     LongOutage,
     LostDisk,
@@ -48,7 +49,7 @@ impl Fault {
         // A second copy of a server would not know its health and restart policy.
         let kinds = FaultKind::ALL.into_iter().filter(|kind| *kind != StartTwice).map(Self::Kind);
         use Fault::*;
-        kinds.chain([RollingDeploy, KillProcess, PauseClient, LongOutage, LostDisk, LostHost])
+        kinds.chain([RollingDeploy, KillProcess, HoldThreads, PauseClient, LongOutage, LostDisk, LostHost])
     }
 
     pub(crate) fn name(&self) -> &str {
@@ -56,6 +57,7 @@ impl Fault {
             Self::Kind(kind) => kind.name(),
             Self::RollingDeploy => "rolling_deploy",
             Self::KillProcess => "kill_process",
+            Self::HoldThreads => sim_io::holds::HOLD_THREADS.as_str(),
             Self::PauseClient => "pause_client",
             Self::LongOutage => "long_outage",
             Self::LostDisk => "lost_disk",

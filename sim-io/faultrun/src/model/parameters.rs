@@ -63,6 +63,7 @@ pub(crate) struct Rounds {
 
 const ROUNDS: &str = "rounds";
 const DEADLINES: &str = "deadlines";
+const PROCESSORS: &str = "several_processors";
 const REQUESTS: &str = "requests";
 const RULES: &str = "rules";
 const LASTING: &str = "lasting";
@@ -80,6 +81,8 @@ pub(crate) struct Parameters {
     pub(crate) rounds: Option<Rounds>,
     /// An aimed fault begins even if its moment does not come.
     pub(crate) has_deadlines: bool,
+    /// Even with `fast`, hosts have several.
+    pub(crate) has_processors: bool,
 }
 
 impl From<Parameters> for Value {
@@ -88,7 +91,11 @@ impl From<Parameters> for Value {
         if parameters.rules != Rules::default() {
             written[RULES] = serde_json::json!(parameters.rules);
         }
-        let flags = [(EARLY_FAULTS, parameters.has_early_faults), (DEADLINES, parameters.has_deadlines)];
+        let flags = [
+            (EARLY_FAULTS, parameters.has_early_faults),
+            (DEADLINES, parameters.has_deadlines),
+            (PROCESSORS, parameters.has_processors),
+        ];
         for (flag, _) in flags.into_iter().filter(|(_, is_set)| *is_set) {
             written[flag] = true.into();
         }
@@ -113,10 +120,11 @@ impl TryFrom<Option<Map<String, Value>>> for Parameters {
         let rules = members.remove(RULES).map(Rules::deserialize).transpose()?.unwrap_or_default();
         let mut flag = |name| members.remove(name).map_or(Ok(false), bool::deserialize);
         let (has_early_faults, has_deadlines) = (flag(EARLY_FAULTS)?, flag(DEADLINES)?);
+        let has_processors = flag(PROCESSORS)?;
         let rounds = members.remove(ROUNDS).map(Rounds::deserialize).transpose()?;
         let lasting = members.remove(LASTING).map(Lasting::deserialize).transpose()?.unwrap_or_default();
         let requests = members.remove(REQUESTS).map(Requests::deserialize).transpose()?;
         let start = (!members.is_empty()).then(|| Start::deserialize(Value::Object(members))).transpose()?;
-        Ok(Self { start, rules, has_early_faults, lasting, requests, rounds, has_deadlines })
+        Ok(Self { start, rules, has_early_faults, lasting, requests, rounds, has_deadlines, has_processors })
     }
 }

@@ -42,7 +42,7 @@ pub(crate) async fn until_interrupted(services: &Services, host: &Host) {
     if node == host.node && Handle::current().incarnation(node) == 1 {
         services.state.change(|state| state.awaits_interruption = true);
         // The next start shows why it has ended, if it has.
-        _ = server(&services.cluster, host, None, None).await;
+        _ = server(services, host, None, None).await;
     }
     services.state.until(|_| Handle::current().incarnation(node) > 1).await;
 }

@@ -14,7 +14,7 @@ use sim_runtime::counter::Counter;
 use sim_runtime::rng::Stream;
 
 use super::engine::Engine;
-use super::{antithesis, child_crashes, first_start, resolver, stop_faults};
+use super::{Services, antithesis, child_crashes, first_start, resolver, stop_faults};
 use crate::model::cluster::{
     CLUSTER_FOLDER, Cluster, Contents, Environment, HealthCheck, Hook, Host, Restart, SERVER, Service,
     Storage, Volume, Words, replace_placeholders,
@@ -189,7 +189,7 @@ fn with_volume(process: Process, service: &Service, volume: &Volume) -> Process 
 
 /// The program of the host's service, or the `upgrade` that takes the place of its entrypoint and command.
 pub(crate) async fn server(
-    cluster: &Prepared,
+    Services { cluster, run, .. }: &Services,
     host: &Host,
     upgrade: Option<&Words>,
     saved: Option<&Disks>,
@@ -209,6 +209,9 @@ pub(crate) async fn server(
     resolver::forget(host.node);
     let network = matches!(service.connections.mode, Mode::Host | Mode::Of(_));
     process = process.keeps(KeptNamespaces { network, ipc: service.has_host_ipc });
+    if cluster.test.is_fast && run.parameters().has_processors {
+        process = process.processors(2);
+    }
     if service.has_init {
         process = process.init();
     }

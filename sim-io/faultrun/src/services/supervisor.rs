@@ -75,7 +75,7 @@ async fn run_program<'a>(services: &'a Services, host: &'a Host) -> Exit<'a> {
     let (upgrade, began) = (upgrade.map(|(_, command)| command), Instant::now());
     peers::forget(services, node);
     let error = select! {
-        ended = launch::server(cluster, host, upgrade, first_start::saved_disks(services)) => ended.err(),
+        ended = launch::server(services, host, upgrade, first_start::saved_disks(services)) => ended.err(),
         never = accompany(services, host, began) => match never {},
     };
     if error.is_none() {

@@ -260,6 +260,7 @@ fn usual(test: &Test, has_longest_outage: bool) -> FaultSet {
     let own = test.operator.iter().map(|command| command.name.as_str()).chain(upgrade);
     let further = [
         (Fault::KillProcess, true),
+        (Fault::HoldThreads, true),
         (Fault::PauseClient, has_workload),
         (Fault::LongOutage, waits || has_longest_outage),
     ];

@@ -1,0 +1,45 @@
+//! Holds threads of the hosts, in short windows that begin with a request.
+
+use std::time::Duration;
+
+use sim_io::holds::{HOLD_THREADS, LONGEST_US};
+use sim_io::nemesis::{PlannedCustomFault, Target, When};
+use sim_io::simulation::{Draws, SimulationTimeline};
+
+use crate::load::CALLED;
+use crate::model::Parameters;
+use crate::model::cluster::Cluster;
+use crate::model::faults::Fault;
+
+/// Seeds 7, 15, 23 and so on, which are mixed ones. They cost more than others, mostly because of their second processor.
+const SEEDS_PER_HOLDS: u64 = 8;
+const WINDOWS: u64 = 8;
+const WINDOW: Duration = Duration::from_millis(250);
+/// Enough for another request to overtake. `pause` has the times that exceed timeouts.
+const LONGEST: Duration = Duration::from_millis(20);
+const MS: u64 = 1_000_000;
+
+/// Where they are the only fault, every seed has them.
+pub(super) fn draw(cluster: &Cluster, draws: &Draws, timeline: &mut SimulationTimeline<Parameters>) {
+    let (test, config) = (&cluster.test, &mut timeline.config);
+    let hosts = cluster.hosts.iter().filter(|host| test.faults.strikes(&Fault::HoldThreads, host.service));
+    let hosts: Vec<_> = hosts.map(|host| host.node).collect();
+    let is_due = draws.seed() % SEEDS_PER_HOLDS == SEEDS_PER_HOLDS - 1 || test.faults.enabled.len() == 1;
+    if hosts.is_empty() || !is_due {
+        return;
+    }
+    config.parameters.has_processors = true;
+    let has_requests = config.parameters.requests.is_some() || test.load.workload().is_some();
+    let first_ns = config.faults.first_ms * MS;
+    let gap_ns = (config.faults.heal_at_ms * MS).saturating_sub(first_ns) / WINDOWS;
+    // The first window has the first requests, for which programs initialise much.
+    for after_ns in (0..WINDOWS).map(|nth| if nth == 0 { 0 } else { first_ns + nth * gap_ns }) {
+        let when = match has_requests {
+            true => When::Point { name: CALLED, after_ns, delay_us: 0 },
+            false => When::At { at_ns: after_ns },
+        };
+        PlannedCustomFault::new(HOLD_THREADS, when, Target::Nodes(hosts.clone()), WINDOW)
+            .with(LONGEST_US, LONGEST.as_micros() as u64)
+            .add_to(timeline);
+    }
+}

@@ -159,11 +159,9 @@ impl ProcessView {
         self.exists().then(|| vdso::auxiliary_vector(self.0.memory).ok()).flatten().unwrap_or_default()
     }
 
-    /// Whether a debugger can stop it at instructions. In waiting loops and generated code, the run itself uses the means for that.
+    /// Whether a debugger can stop it at instructions. In a loop that waits, the run itself uses the means for that.
     pub fn can_be_followed(&self) -> bool {
-        cfg!(target_arch = "x86_64")
-            && self.0.space().holds.places.borrow().generated.is_empty()
-            && self.0.loop_places().is_empty()
+        cfg!(target_arch = "x86_64") && self.0.loop_places().is_empty()
     }
 
     /// The likely address of the instruction that ends at `address`.

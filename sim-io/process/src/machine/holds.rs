@@ -3,7 +3,6 @@
 //! Not here: all decisions (`run::holds`).
 
 use std::cell::{Cell, RefCell};
-use std::ops::Range;
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
@@ -23,7 +22,7 @@ pub(crate) struct Window {
 
 #[derive(Default)]
 pub(crate) struct MachineHolds {
-    /// Hits and steps, less what system calls have paid for.
+    /// Hits, less what system calls have paid for.
     pub(crate) cost: Cell<i64>,
     /// The time in which any thread was held, less what has been forgiven, and the end of the last hold.
     pub(crate) delay_ns: Cell<u64>,
@@ -35,13 +34,13 @@ pub(crate) struct MachineHolds {
 /// Where a thread can be held.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Position {
-    /// Before the instruction of a file with this address.
+    /// Before the instruction with this address.
     Site(u64),
-    /// The same in code that the program has generated.
-    Generated(u64),
     /// After the system call with this number.
     Call(i64),
     Start,
+    /// Before it ends its process.
+    Exit,
 }
 
 #[derive(Copy, Clone, Default)]
@@ -53,6 +52,8 @@ pub(crate) struct Place {
     pub(crate) hits_of_turn: u64,
     /// The id of the youngest thread that has been here.
     pub(crate) youngest: i32,
+    /// It is in the interpreter of a JVM, so it stands for many lines of the program.
+    pub(crate) is_bytecode: bool,
 }
 
 /// The places of an address space in one window.
@@ -63,13 +64,14 @@ pub(crate) struct Places {
     /// The sites that have had their turn, and have no breakpoint now.
     pub(crate) resting: Vec<u64>,
     pub(crate) turns: u64,
-    pub(crate) started_threads: u32,
     pub(crate) are_mappings_known: bool,
     /// The starts of the mappings whose sites have been chosen.
     pub(crate) mappings: OrderedSet<u64>,
-    pub(crate) generated: Vec<Range<u64>>,
-    /// Instructions in that code which have run, each as often as it was seen.
-    pub(crate) learned: Vec<u64>,
+    /// The process is a JVM whose interpreter has not been found yet.
+    pub(crate) awaits_interpreter: bool,
+    /// These all get their turn together.
+    pub(crate) resting_bytecodes: Vec<u64>,
+    pub(crate) followed_hits: u64,
 }
 
 #[derive(Clone, Default)]
@@ -84,10 +86,8 @@ pub(crate) struct SpaceHolds {
 pub(crate) struct ThreadHolds {
     /// The site whose breakpoint it passes when it goes on.
     pub(crate) at_site: Cell<Option<u64>>,
-    /// The addresses in generated code at which it stops next, and how often it will get new ones.
-    pub(crate) stops: RefCell<Vec<u64>>,
-    pub(crate) stops_left: Cell<u32>,
-    pub(crate) draws: Cell<u64>,
+    /// Its next hits of bytecodes that end no turn.
+    pub(crate) followed_for: Cell<u64>,
 }
 
 impl Process {

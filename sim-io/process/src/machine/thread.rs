@@ -121,7 +121,6 @@ impl Thread {
         self.robust_list.take();
         self.stack_bytes.take();
         self.rounds.armed.take();
-        self.holds.stops.take();
     }
 
     fn register(self: &Rc<Self>) {

@@ -32,15 +32,8 @@ const MOST_STEPS: u32 = 128;
 /// The real time without a call after which a thread is first compared with the loops of other seeds.
 const FIRST_COMPARISON: Duration = Duration::from_millis(250);
 
-fn loop_places(thread: &Thread) -> Vec<u64> {
-    if thread.rounds.waited.get() < LONGEST_WAIT { thread.process.loop_places() } else { Vec::new() }
-}
-
-/// Holds in generated code get the breakpoints that loops leave.
 fn wanted_places(thread: &Thread) -> Vec<u64> {
-    let mut places = loop_places(thread);
-    places.extend(&*thread.holds.stops.borrow());
-    places
+    if thread.rounds.waited.get() < LONGEST_WAIT { thread.process.loop_places() } else { Vec::new() }
 }
 
 /// Whether the thread has to be stopped for [`arm`].
@@ -54,12 +47,6 @@ pub(super) fn arm(thread: &Thread) {
     if *thread.rounds.armed.borrow() != places && thread.real.set_breakpoints(&places).is_ok() {
         thread.rounds.armed.replace(places);
     }
-}
-
-/// Of a thread that has stopped at a hardware breakpoint.
-pub(super) fn is_in_loop(thread: &Thread) -> bool {
-    let stops = thread.holds.stops.borrow();
-    stops.is_empty() || !thread.real.registers().is_ok_and(|it| stops.contains(&it.instruction_pointer()))
 }
 
 /// The thread has stopped at one of its breakpoints.
@@ -105,7 +92,7 @@ impl Search {
         let (program, known) = (process.program_name(), process.loop_places());
         let can_hold = cfg!(target_arch = "x86_64")
             && known.len() < BREAKPOINTS
-            && thread.rounds.armed.borrow().starts_with(&known);
+            && *thread.rounds.armed.borrow() == known;
         if !can_hold || !is_hung && !waiting_loops::any(&|other| other.program == program) {
             return Ok(());
         }

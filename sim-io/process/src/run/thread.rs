@@ -31,7 +31,7 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
     let (mut is_stopped, mut due) = (true, holds::draw(&machine, &thread, None));
     loop {
         if let Some(due) = due.take().filter(|_| !process.has_ended()) {
-            Box::pin(holds::perform(&machine, &thread, due)).await;
+            Box::pin(holds::hold(&machine, &thread, due)).await;
         }
         if is_stopped {
             while let Some(signal) = next_signal(&thread).await {
@@ -83,6 +83,11 @@ async fn handle(ctx: &Context, is_logging: bool) -> Result<Answer> {
     ctx.machine.executions.update(|executions| executions + u64::from(executes));
     if executes || row.is_some_and(|row| row.number == Sysno::exit) {
         ctx.machine.lead();
+    }
+    if ctx.call.number == libc::SYS_exit_group
+        && let Some(due) = holds::before_exit(&ctx.machine, &ctx.thread)
+    {
+        Box::pin(holds::hold(&ctx.machine, &ctx.thread, due)).await;
     }
     let is_local = is_logging || row.is_some_and(|row| row.is_local);
     if let Some(delay) = delay(ctx, row) {

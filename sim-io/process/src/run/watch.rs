@@ -55,10 +55,7 @@ pub(super) async fn next_event(machine: &Machine, thread: &Thread, due: &mut Opt
         return None;
     }
     if matches!(&event, Some(Event::Fault(info)) if is_breakpoint(info)) {
-        match loops::is_in_loop(thread) {
-            true => loops::hit(thread).await,
-            false => *due = holds::at_stop(machine, thread),
-        }
+        loops::hit(thread).await;
         return None;
     }
     event

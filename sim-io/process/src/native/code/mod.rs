@@ -5,11 +5,13 @@
 //! | `functions` | where functions are, from tables that a stripped file keeps |
 //! | `packages` | whose code a function is |
 //! | `sites` | the calls and accesses to memory in a function |
+//! | `hotspot` | the same in the interpreter of a JVM |
 //! | `breakpoints` | breakpoints at those, in the memory of a process |
 
 mod functions;
 mod packages;
 mod sites;
+mod hotspot;
 mod breakpoints;
 
 use std::fs::File;
@@ -20,6 +22,7 @@ use sim_ordered::OrderedMap;
 
 pub(crate) use breakpoints::{Breakpoints, CodeMemory, Trap};
 pub(crate) use functions::Code;
+pub(crate) use hotspot::{enters_compiled_method, interpreter_sites};
 pub(crate) use packages::{Package, is_standard_library};
 pub(crate) use sites::Site;
 

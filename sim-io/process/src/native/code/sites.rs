@@ -17,6 +17,21 @@ pub(crate) struct Site {
     pub(super) context_len: u8,
 }
 
+#[cfg(target_arch = "x86_64")]
+impl Site {
+    /// The address of the instruction counts from the start of `code`, which is at `offset`.
+    pub(super) fn new(code: &[u8], offset: u64, instruction: &iced_x86::Instruction) -> Self {
+        let rest = &code[instruction.ip() as usize..];
+        Self {
+            offset: offset + instruction.ip(),
+            is_atomic: instruction.has_lock_prefix() || instruction.mnemonic() == iced_x86::Mnemonic::Xchg,
+            len: instruction.len() as u8,
+            context: std::array::from_fn(|at| rest.get(at).copied().unwrap_or(0)),
+            context_len: rest.len().min(CONTEXT_BYTES) as u8,
+        }
+    }
+}
+
 /// `code` is a whole function, at `offset` in its file.
 #[cfg(target_arch = "x86_64")]
 pub(super) fn sites_in(code: &[u8], offset: u64) -> Option<Vec<Site>> {
@@ -40,16 +55,7 @@ pub(super) fn sites_in(code: &[u8], offset: u64) -> Option<Vec<Site>> {
             || it.segment_prefix() == Register::FS;
         let accesses = it.op_kinds().any(|kind| kind == OpKind::Memory)
             && !matches!(it.mnemonic(), Mnemonic::Lea | Mnemonic::Nop | Mnemonic::Jmp);
-        (accesses && !is_private || it.mnemonic() == Mnemonic::Call).then(|| {
-            let rest = &code[it.ip() as usize..];
-            Site {
-                offset: offset + it.ip(),
-                is_atomic: it.has_lock_prefix() || it.mnemonic() == Mnemonic::Xchg,
-                len: it.len() as u8,
-                context: std::array::from_fn(|at| rest.get(at).copied().unwrap_or(0)),
-                context_len: rest.len().min(CONTEXT_BYTES) as u8,
-            }
-        })
+        (accesses && !is_private || it.mnemonic() == Mnemonic::Call).then(|| Site::new(code, offset, it))
     };
     // A thread passes a breakpoint with the help of one at the next instruction.
     let (_, with_next) = all.split_last()?;

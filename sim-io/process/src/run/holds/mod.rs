@@ -7,8 +7,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `pattern` | the probabilities |
-//! | `planting` | breakpoints in programs and libraries |
-//! | `generated` | breakpoints in generated code |
+//! | `planting` | breakpoints in programs, libraries and the interpreter of a JVM |
 //!
 //! A site has its breakpoint for a few hits, and then rests. System calls pay for further turns, so holds go on throughout a long
 //! run, and take a bounded share of its real time.
@@ -16,7 +15,6 @@
 
 mod pattern;
 mod planting;
-mod generated;
 
 use std::time::Duration;
 
@@ -31,19 +29,25 @@ use super::witness;
 use crate::abi::SigInfo;
 use crate::machine::holds::{MachineHolds, Place, Places, Position, Window};
 use crate::machine::{Machine, Thread};
-use crate::native::code::Trap;
+use crate::native::code::{Trap, enters_compiled_method};
 use crate::native::seccomp::SystemCall;
-use pattern::{Pattern, happens, hits_per_turn};
+use crate::native::spin::step_through;
+use crate::native::traps::HardwareTraps;
+use pattern::{Pattern, happens, hits_per_turn, pick};
 
-/// The hits that calls can have paid for in advance, and those that they pay for afterwards.
-const COST: std::ops::RangeInclusive<i64> = -512..=128;
+/// In calls: what they can have paid in advance, and what they pay afterwards.
+const COST: std::ops::RangeInclusive<i64> = -1_024..=1_024;
+const CALLS_PER_HIT: i64 = 3;
 /// The first hit of a thread does not count towards the turn of a site, up to so many hits.
 const MOST_THREADS: u64 = 256;
-const CALLS_PER_WALK: u64 = 8;
+/// New threads of a JVM are followed for so many hits in all, before calls have to pay.
+const FREE_FOLLOWED_HITS: u64 = 2_048;
+/// From a call in the interpreter through a short compiled method.
+const MOST_STEPS: u64 = 96;
 
-/// Beyond this delay, holds are short: their sum would exceed the timeouts of a correct test.
-const MOST_DELAY_NS: u64 = 500_000_000;
-const SHORTENING: u32 = 128;
+/// Beyond this delay, holds become ever shorter: their sum would exceed the timeouts of a correct test.
+const FREE_DELAY_NS: u64 = 400_000_000;
+const DELAY_PER_HALVING_NS: u64 = 25_000_000;
 /// A long test has more time.
 const FORGIVEN_PER_CALL_NS: u64 = 200_000;
 
@@ -51,12 +55,8 @@ const FORGIVEN_PER_CALL_NS: u64 = 200_000;
 const LONGEST_SWITCH: Duration = Duration::from_nanos(100);
 const SWITCHES: &str = "threads switched at an atomic instruction";
 
-/// What happens to a thread once it is stopped.
-#[derive(Copy, Clone)]
-pub(super) struct Due {
-    hold: Option<(Position, Hold)>,
-    is_followed: bool,
-}
+/// A hold that begins once its thread is stopped.
+pub(super) struct Due(Position, Hold);
 
 fn decide(condition: Condition, key: u64) -> Option<Decision> {
     let sample = Handle::current().sample_fixed(condition, key);
@@ -70,7 +70,7 @@ fn window(machine: &Machine, thread: &Thread) -> Option<Window> {
     Some(Window { pattern: decide(PATTERN, fault)?, longest })
 }
 
-/// The thread is new, or its `call` is about to be answered. With a result, it must be stopped for [`perform`].
+/// The thread is new, or its `call` is about to be answered. With a result, it must be stopped for [`hold`].
 pub(super) fn draw(machine: &Machine, thread: &Thread, call: Option<&SystemCall>) -> Option<Due> {
     let window = window(machine, thread)?;
     let (process, space, shared) = (&thread.process, thread.process.space(), &machine.holds);
@@ -85,11 +85,9 @@ pub(super) fn draw(machine: &Machine, thread: &Thread, call: Option<&SystemCall>
         planting::plant(thread, places, Pattern(window.pattern.bits));
         places.are_mappings_known = true;
     }
-    places.started_threads += u32::from(call.is_none());
     places.are_mappings_known &= match call {
         Some(call) => call.number != libc::SYS_mmap || call.arguments[2] & libc::PROT_EXEC as u64 == 0,
-        // Anonymous memory is mapped without the simulator.
-        None => places.started_threads < 4 || !places.started_threads.is_power_of_two(),
+        None => !places.awaits_interpreter,
     };
     // The first thread of a program begins in a call.
     if machine.thread_count() < 2 || call.is_none() && thread.real.pending_call().is_some() {
@@ -99,24 +97,20 @@ pub(super) fn draw(machine: &Machine, thread: &Thread, call: Option<&SystemCall>
     if is_paid {
         give_turn(thread, places, window);
     }
-    let is_followed = !places.generated.is_empty()
-        && (call.is_none() || is_paid && generated::draw(thread, places, CALLS_PER_WALK) == 0);
-    let position = call.map_or(Position::Start, |call| Position::Call(call.number));
-    let hold = note_hit(thread, places, window, position).map(|hold| (position, hold));
-    (hold.is_some() || is_followed).then_some(Due { hold, is_followed })
+    if is_paid || call.is_none() && places.followed_hits < FREE_FOLLOWED_HITS {
+        follow(thread, places, window);
+    }
+    note_hit(thread, places, window, call.map_or(Position::Start, |call| Position::Call(call.number)))
 }
 
-pub(super) async fn perform(machine: &Machine, thread: &Thread, due: Due) {
-    if due.is_followed {
-        generated::follow(thread, &thread.process.space().holds.places.borrow());
-    }
-    if let Some((position, drawn)) = due.hold {
-        hold(machine, thread, position, drawn).await;
-    }
+/// Other threads go on while a process exits, and may find its state destroyed.
+pub(super) fn before_exit(machine: &Machine, thread: &Thread) -> Option<Due> {
+    let window = window(machine, thread).filter(|_| thread.process.thread_count() > 1)?;
+    note_hit(thread, &mut thread.process.space().holds.places.borrow_mut(), window, Position::Exit)
 }
 
-fn pay(shared: &MachineHolds, hits: i64) {
-    shared.cost.update(|cost| (cost + hits).clamp(*COST.start(), *COST.end()));
+fn pay(shared: &MachineHolds, calls: i64) {
+    shared.cost.update(|cost| (cost + calls).clamp(*COST.start(), *COST.end()));
 }
 
 /// Sets the breakpoint of a resting site again.
@@ -128,9 +122,32 @@ fn give_turn(thread: &Thread, places: &mut Places, window: Window) {
     }
 }
 
+/// A few hits of a bytecode would all be in the libraries of Java. So one thread has all of them, for a longer time.
+fn follow(thread: &Thread, places: &mut Places, window: Window) {
+    let bits = mix(window.pattern.bits, places.followed_hits);
+    thread.holds.followed_for.update(|hits| hits.max(pick(bits, "followed", &[64, 256, 1_024])));
+    set_bytecodes_again(thread, places);
+}
+
+fn set_bytecodes_again(thread: &Thread, places: &mut Places) {
+    for address in places.resting_bytecodes.drain(..) {
+        thread
+            .process
+            .space()
+            .holds
+            .breakpoints
+            .borrow_mut()
+            .set_again(&thread.process.code_memory(), address);
+    }
+}
+
 /// To be called just before a thread runs.
 pub(super) fn pass_breakpoint(thread: &Thread) {
     if let Some(address) = thread.holds.at_site.take() {
+        // Other threads may have ended their turns.
+        if thread.holds.followed_for.get() > 0 {
+            set_bytecodes_again(thread, &mut thread.process.space().holds.places.borrow_mut());
+        }
         thread.process.space().holds.breakpoints.borrow_mut().pass(&thread.process.code_memory(), address);
     }
 }
@@ -155,48 +172,54 @@ pub(super) fn at_site(machine: &Machine, thread: &Thread, address: u64) -> Optio
         clear();
         return None;
     };
-    pay(&machine.holds, 1);
-    let (id, is_alone) = (thread.id().0, machine.thread_count() < 2);
-    place.hits_of_turn += u64::from(id <= place.youngest || place.hits > MOST_THREADS);
+    pay(&machine.holds, CALLS_PER_HIT);
+    let (id, is_alone, is_bytecode) = (thread.id().0, machine.thread_count() < 2, place.is_bytecode);
+    let is_followed = is_bytecode && thread.holds.followed_for.get() > 0;
+    thread.holds.followed_for.update(|hits| hits - u64::from(is_followed));
+    places.followed_hits += u64::from(is_followed);
+    place.hits_of_turn += u64::from(!is_followed && (id <= place.youngest || place.hits > MOST_THREADS));
     place.youngest = place.youngest.max(id);
-    if is_alone || place.hits_of_turn >= hits_per_turn(decision.bits) {
+    if is_alone || place.hits_of_turn >= hits_per_turn(place, decision.bits) {
         place.hits_of_turn = 0;
-        places.resting.push(address);
+        if is_bytecode { &mut places.resting_bytecodes } else { &mut places.resting }.push(address);
         clear();
     }
     // During its hold, the site can get another turn.
     thread.holds.at_site.set(Some(address));
-    let hold = note_hit(thread, places, window, position).filter(|_| !is_alone)?;
-    Some(Due { hold: Some((position, hold)), is_followed: false })
-}
-
-/// The thread has hit a hardware breakpoint in generated code.
-pub(super) fn at_stop(machine: &Machine, thread: &Thread) -> Option<Due> {
-    thread.holds.stops.take();
-    let space = thread.process.space();
-    let places = &mut *space.holds.places.borrow_mut();
-    let window = window(machine, thread).filter(|window| places.window == Some(*window))?;
-    let (address, steps) = generated::walk(thread, places)?;
-    pay(&machine.holds, 1 + steps as i64 / 4);
-    let position = Position::Generated(address);
-    Some(Due { hold: Some((position, note_hit(thread, places, window, position)?)), is_followed: false })
+    let due =
+        note_hit(thread, places, window, position).filter(|_| !is_alone && is_followed == is_bytecode)?;
+    // Compiled methods have no sites, so some holds come a few instructions later.
+    if is_followed
+        && mix(due.1.hit.bits, 3).is_multiple_of(4)
+        && enters_compiled_method(&thread.real) == Some(true)
+    {
+        clear();
+        places.resting_bytecodes.push(address);
+        // A debugger's trap must not end the steps. A fault of the program comes again when it is resumed.
+        let _ = thread.real.set_traps(HardwareTraps::default());
+        let _ = step_through(&thread.real, 1 + (mix(due.1.hit.bits, 0) % MOST_STEPS) as u32, &mut |_, _| {});
+    }
+    Some(due)
 }
 
 /// Counts a hit, and returns its hold if it has one.
-fn note_hit(thread: &Thread, places: &mut Places, window: Window, position: Position) -> Option<Hold> {
+fn note_hit(thread: &Thread, places: &mut Places, window: Window, position: Position) -> Option<Due> {
     let key = match position {
-        Position::Site(address) | Position::Generated(address) => address,
+        Position::Site(address) => address,
         Position::Call(number) => number as u64,
         Position::Start => u64::MAX,
+        Position::Exit => u64::MAX - 1,
     };
     let counted = places.all.entry(position).or_insert(Place { key, ..Place::default() });
     counted.hits += 1;
     let (pattern, place) = (Pattern(window.pattern.bits), decide(PLACE, counted.key)?);
     let process = mix(Handle::current().owner().node.0.into(), thread.process.id.0 as u64);
     let hit = decide(HIT, mix(mix(mix(window.pattern.key, process), place.key), counted.hits))?;
-    happens(hit.bits, pattern.probability(position, counted, place.bits)).then(|| {
-        let lasts = pattern.length(place.bits, hit.bits).min(window.longest);
-        Hold { pattern: window.pattern, place, hit, lasts }
+    let is_spared =
+        pattern.is_by_place() && thread.id().0 == thread.process.id.0 && position != Position::Exit;
+    (!is_spared && happens(hit.bits, pattern.probability(position, counted, place.bits))).then(|| {
+        let lasts = pattern.length(position, place.bits, hit.bits).min(window.longest);
+        Due(position, Hold { pattern: window.pattern, place, hit, lasts })
     })
 }
 
@@ -204,13 +227,12 @@ fn counter(thread: &Thread) -> &'static str {
     if thread.process.launch.timing.switches_at_atomics { SWITCHES } else { COUNTER }
 }
 
-async fn hold(machine: &Machine, thread: &Thread, position: Position, mut hold: Hold) {
+pub(super) async fn hold(machine: &Machine, thread: &Thread, Due(position, mut hold): Due) {
     let (world, shared) = (Handle::current(), &machine.holds);
     let (now_ns, until_ns) = (world.now_ns(), shared.until_ns.get());
     let delay_ns = shared.delay_ns.get().saturating_sub(now_ns.saturating_sub(until_ns) / 4);
-    if delay_ns > MOST_DELAY_NS {
-        hold.lasts = (hold.lasts / SHORTENING).max(LONGEST_SWITCH);
-    }
+    let halvings = (delay_ns.saturating_sub(FREE_DELAY_NS) / DELAY_PER_HALVING_NS).min(20);
+    hold.lasts = (hold.lasts / (1 << halvings)).max(LONGEST_SWITCH);
     shared.until_ns.set(until_ns.max(now_ns + hold.lasts.as_nanos() as u64));
     shared.delay_ns.set(delay_ns + shared.until_ns.get() - until_ns.max(now_ns));
     world.count(counter(thread), 1);

@@ -35,19 +35,31 @@ pub(super) struct Pattern(pub(super) u64);
 impl Pattern {
     /// The probability that a site of a package with so many bytes gets a breakpoint.
     pub(super) fn density(self, package: Package, bytes: u64) -> u64 {
-        let most = ALWAYS * SMALL_BYTES.isqrt() / bytes.max(SMALL_BYTES).isqrt();
+        let most = ALWAYS * SMALL_BYTES.isqrt() / bytes.max(SMALL_BYTES / 8).isqrt();
         match package {
             Package::Standard => most * pick(self.0, "standard", &[0, 0, 1, 4]) / 256,
-            Package::Other(name) => most / pick(mix(self.0, name), "density", &[1, 2, 4, 4, 8, 16, 32]),
+            Package::Other(name) => {
+                (most / pick(mix(self.0, name), "density", &[1, 2, 4, 4, 8, 16])).min(ALWAYS)
+            }
         }
+    }
+
+    pub(super) fn density_of_bytecodes(self) -> u64 {
+        ALWAYS / pick(self.0, "bytecodes", &[1, 2, 4])
+    }
+
+    /// Whether a place holds each thread, and for the same time. The first thread of a process is spared, so that those which it
+    /// starts set out together.
+    pub(super) fn is_by_place(self) -> bool {
+        pick(self.0, "by place", &[true, false, false])
     }
 
     /// The probability of a hold at the latest hit of a place, whose condition has `bits`.
     pub(super) fn probability(self, position: Position, place: &Place, bits: u64) -> u64 {
-        let own = ALWAYS / pick(bits, "probability", &[1, 1, 2, 4, 8]);
+        let own = if self.is_by_place() { ALWAYS } else { ALWAYS / pick(bits, "probability", &[1, 2, 2, 4]) };
         match position {
             Position::Site(_) => own,
-            Position::Generated(_) => ALWAYS / pick(self.0, "generated", &[2, 4, 8]),
+            Position::Exit => ALWAYS / 2,
             Position::Start => pick(self.0, "start", &[0, own]),
             Position::Call(_) if happens(bits, pick(self.0, "calls", &[0, ALWAYS / 8, ALWAYS / 2])) => {
                 own / (1 + place.hits / FREQUENT_HITS).min(32)
@@ -57,17 +69,21 @@ impl Pattern {
     }
 
     /// The length of a hold, from the bits of its place and its hit.
-    pub(super) fn length(self, place: u64, hit: u64) -> Duration {
+    pub(super) fn length(self, position: Position, place: u64, hit: u64) -> Duration {
         // Go's scheduler needs some 100 µs to move a goroutine, and CPython 5 ms to demand its lock.
         let longest_us: u64 =
             pick(self.0, "longest", &[1_000, 4_000, 16_000, 16_000, 16_000, 32_000, 64_000, 200_000]);
-        let halvings = pick(self.0, "spread", &[2, 5, 10]);
-        let most_ns = (longest_us * 1_000) >> (mix(pick(place, "alike", &[place, hit]), 1) % halvings);
-        Duration::from_nanos(most_ns - mix(hit, 2) % (most_ns / 2))
+        let bits = if self.is_by_place() { place } else { hit };
+        let most_ns = match position {
+            // The other threads have several holds before them.
+            Position::Exit => longest_us * 4_000,
+            _ => (longest_us * 1_000) >> (mix(bits, 1) % pick(self.0, "spread", &[2, 6, 10, 10])),
+        };
+        Duration::from_nanos(most_ns - mix(bits, 2) % (most_ns / 2))
     }
 }
 
 /// The hits after which a site rests.
-pub(super) fn hits_per_turn(place: u64) -> u64 {
-    pick(place, "turn", &[1, 2, 4, 8, 16])
+pub(super) fn hits_per_turn(place: &Place, bits: u64) -> u64 {
+    if place.is_bytecode { 1 } else { pick(bits, "turn", &[1, 2, 4, 8, 16]) }
 }

@@ -9,30 +9,26 @@ use super::pattern::{ALWAYS, Pattern, happens};
 use crate::inspect::{Mapping, ProcessView};
 use crate::machine::Thread;
 use crate::machine::holds::{Place, Places, Position};
-use crate::native::code::{Package, Site, code_of, is_standard_library};
+use crate::native::code::{Package, Site, code_of, interpreter_sites, is_standard_library};
 
 /// A file gets at most as many breakpoints as so much code has sites, about 2,000. Each takes some microseconds to set.
 const MOST_BYTES: u64 = 32_768;
 /// A function is so many times as likely to be chosen as a site. All its atomic instructions then get a breakpoint.
 const FUNCTIONS_PER_SITE: u64 = 8;
-/// Smaller mappings hold trampolines.
-const LEAST_GENERATED_BYTES: u64 = 1 << 20;
+const JVM: &str = "libjvm.so";
 
-/// Sets breakpoints in the files that are new in the thread's process, and notes its generated code.
+/// Sets breakpoints in the files that are new in the thread's process.
 pub(super) fn plant(thread: &Thread, places: &mut Places, pattern: Pattern) {
     let (process, space) = (&thread.process, thread.process.space());
     let (view, is_fork_of_test) = (ProcessView(process.clone()), space.image.executable.is_none());
-    places.generated.clear();
-    for mapping in view.mappings().iter().filter(|it| it.is_executable && !it.is_shared) {
-        let Some(path) = &mapping.path else {
-            let is_large = mapping.range.end - mapping.range.start >= LEAST_GENERATED_BYTES;
-            places.generated.extend((is_large && !is_fork_of_test).then(|| mapping.range.clone()));
-            continue;
-        };
+    let mappings = view.mappings();
+    for mapping in mappings.iter().filter(|it| it.is_executable && !it.is_shared) {
+        let Some(path) = &mapping.path else { continue };
         if mapping.is_writable || !places.mappings.insert(mapping.range.start) {
             continue;
         }
         let name = path.file_name().unwrap_or_default().to_string_lossy();
+        places.awaits_interpreter |= name == JVM;
         let density =
             |package, bytes| match if is_standard_library(&name) { Package::Standard } else { package } {
                 // What runs there depends on what the test has initialised before the fork.
@@ -43,12 +39,33 @@ pub(super) fn plant(thread: &Thread, places: &mut Places, pattern: Pattern) {
         let file = if name.contains(".so") { hash_name(&name) } else { 0 };
         for site in choose(mapping, mix(pattern.0, file), &density).unwrap_or_default() {
             let address = mapping.range.start + (site.offset - mapping.offset);
-            space.holds.breakpoints.borrow_mut().set(&process.code_memory(), address, site);
-            places
-                .all
-                .insert(Position::Site(address), Place { key: mix(file, site.offset), ..Place::default() });
+            add(thread, places, address, site, Place { key: mix(file, site.offset), ..Place::default() });
         }
     }
+    if places.awaits_interpreter
+        && let Some((start, sites)) = interpreter(thread, &mappings)
+    {
+        places.awaits_interpreter = false;
+        for site in sites
+            .into_iter()
+            .filter(|site| happens(mix(pattern.0, site.offset), pattern.density_of_bytecodes()))
+        {
+            let place = Place { key: mix(1, site.offset), is_bytecode: true, ..Place::default() };
+            add(thread, places, start + site.offset, site, place);
+        }
+    }
+}
+
+fn add(thread: &Thread, places: &mut Places, address: u64, site: Site, place: Place) {
+    thread.process.space().holds.breakpoints.borrow_mut().set(&thread.process.code_memory(), address, site);
+    places.all.insert(Position::Site(address), place);
+}
+
+fn interpreter(thread: &Thread, mappings: &[Mapping]) -> Option<(u64, Vec<Site>)> {
+    let last = mappings.iter().rposition(|it| it.path.as_ref().is_some_and(|path| path.ends_with(JVM)))?;
+    let variables = &mappings.get(last + 1)?.range;
+    let mut generated = mappings.iter().filter(|it| it.is_executable && it.is_writable && it.path.is_none());
+    generated.find_map(|it| interpreter_sites(thread.process.memory, variables, &it.range))
 }
 
 #[expect(clippy::disallowed_methods, reason = "programs are real files")]

@@ -86,6 +86,8 @@ pub(crate) struct SpaceHolds {
 pub(crate) struct ThreadHolds {
     /// The site whose breakpoint it passes when it goes on.
     pub(crate) at_site: Cell<Option<u64>>,
+    /// It has started a thread or a process.
+    pub(crate) is_parent: Cell<bool>,
     /// Its next hits of bytecodes that end no turn.
     pub(crate) followed_for: Cell<u64>,
 }

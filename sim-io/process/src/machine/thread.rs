@@ -75,6 +75,7 @@ impl Thread {
         if id.0 == process.id.0 {
             process.credentials.replace(thread.credentials());
         }
+        creator.inspect(|creator| creator.holds.is_parent.set(true));
         thread.register();
         process.launch.queue.push(Work::Start(thread.clone()));
         thread

@@ -49,7 +49,9 @@ const MOST_STEPS: u64 = 96;
 const FREE_DELAY_NS: u64 = 400_000_000;
 const DELAY_PER_HALVING_NS: u64 = 25_000_000;
 /// A long test has more time.
-const FORGIVEN_PER_CALL_NS: u64 = 200_000;
+const FORGIVEN_PER_CALL_NS: i64 = 200_000;
+const WAITS: [i64; 4] =
+    [libc::SYS_futex, libc::SYS_sched_yield, libc::SYS_nanosleep, libc::SYS_clock_nanosleep];
 
 /// With `switches_at_atomics`, no timer should win.
 const LONGEST_SWITCH: Duration = Duration::from_nanos(100);
@@ -79,8 +81,12 @@ pub(super) fn draw(machine: &Machine, thread: &Thread, call: Option<&SystemCall>
         *places = Places { window: Some(window), ..Places::default() };
         Handle::current().count(counter(thread), 0);
     }
-    pay(shared, -1);
-    shared.delay_ns.update(|delay_ns| delay_ns.saturating_sub(FORGIVEN_PER_CALL_NS));
+    // Threads that wait for a held one make many calls. If those paid, holds would cause ever more holds.
+    let is_due_to_hold = Handle::current().now_ns() <= shared.until_ns.get()
+        && call.is_some_and(|call| WAITS.contains(&call.number));
+    let calls = if is_due_to_hold { 1 } else { -1 };
+    pay(shared, calls);
+    shared.delay_ns.update(|delay_ns| delay_ns.saturating_add_signed(calls * FORGIVEN_PER_CALL_NS));
     if !places.are_mappings_known && (process.thread_count() > 1 || space.holds.has_forked.get()) {
         planting::plant(thread, places, Pattern(window.pattern.bits));
         places.are_mappings_known = true;
@@ -179,7 +185,10 @@ pub(super) fn at_site(machine: &Machine, thread: &Thread, address: u64) -> Optio
     places.followed_hits += u64::from(is_followed);
     place.hits_of_turn += u64::from(!is_followed && (id <= place.youngest || place.hits > MOST_THREADS));
     place.youngest = place.youngest.max(id);
-    if is_alone || place.hits_of_turn >= hits_per_turn(place, decision.bits) {
+    if is_alone
+        || place.hits_of_turn
+            >= hits_per_turn(place, decision.bits, machine.holds.cost.get() > COST.end() / 2)
+    {
         place.hits_of_turn = 0;
         if is_bytecode { &mut places.resting_bytecodes } else { &mut places.resting }.push(address);
         clear();
@@ -215,10 +224,9 @@ fn note_hit(thread: &Thread, places: &mut Places, window: Window, position: Posi
     let (pattern, place) = (Pattern(window.pattern.bits), decide(PLACE, counted.key)?);
     let process = mix(Handle::current().owner().node.0.into(), thread.process.id.0 as u64);
     let hit = decide(HIT, mix(mix(mix(window.pattern.key, process), place.key), counted.hits))?;
-    let is_spared =
-        pattern.is_by_place() && thread.id().0 == thread.process.id.0 && position != Position::Exit;
-    (!is_spared && happens(hit.bits, pattern.probability(position, counted, place.bits))).then(|| {
-        let lasts = pattern.length(position, place.bits, hit.bits).min(window.longest);
+    let is_parent = thread.holds.is_parent.get();
+    happens(hit.bits, pattern.probability(position, counted, place.bits, is_parent)).then(|| {
+        let lasts = pattern.length(position, [place.bits, hit.bits], is_parent).min(window.longest);
         Due(position, Hold { pattern: window.pattern, place, hit, lasts })
     })
 }

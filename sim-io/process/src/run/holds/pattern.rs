@@ -1,9 +1,4 @@
 //! The probabilities of holds. Each is a function of the bits of a condition.
-//!
-//! No one setting finds all races, so each window draws its own:
-//! - Few places and long holds are PCT's points of change: one thread waits until the others have done all that they can.
-//! - Many places and times that differ widely give each access a random priority, as POS does.
-//! - A place that holds every thread keeps all writers of a variable from a reader. RFF finds such orders by feedback.
 
 use std::time::Duration;
 
@@ -28,19 +23,38 @@ pub(super) fn happens(bits: u64, probability: u64) -> bool {
     bits % ALWAYS < probability
 }
 
+/// No one way of holding finds all races, so each window draws its own.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Style {
+    /// Long holds at few hits, as the points of change in PCT: one thread waits until the others have done all that they can.
+    Sparse,
+    /// Holds at most hits. Their lengths differ so widely that they act as the random priorities of POS.
+    Priorities,
+    /// A place holds every thread alike, which keeps all writers of a variable from a reader, as the constraints of RFF do. Threads
+    /// that start others are spared, so that those set out together.
+    ByPlace,
+    /// The reverse: a thread that has started others goes on first, and they overtake it at some later point.
+    SlowParents,
+}
+
 /// The settings of one window.
 #[derive(Copy, Clone)]
 pub(super) struct Pattern(pub(super) u64);
 
 impl Pattern {
+    fn style(self) -> Style {
+        pick(self.0, "style", &[Style::Sparse, Style::Priorities, Style::ByPlace, Style::SlowParents])
+    }
+
     /// The probability that a site of a package with so many bytes gets a breakpoint.
     pub(super) fn density(self, package: Package, bytes: u64) -> u64 {
-        let most = ALWAYS * SMALL_BYTES.isqrt() / bytes.max(SMALL_BYTES / 8).isqrt();
-        match package {
-            Package::Standard => most * pick(self.0, "standard", &[0, 0, 1, 4]) / 256,
-            Package::Other(name) => {
-                (most / pick(mix(self.0, name), "density", &[1, 2, 4, 4, 8, 16])).min(ALWAYS)
+        let most = ALWAYS * SMALL_BYTES.isqrt() / bytes.max(SMALL_BYTES).isqrt();
+        match (package, self.style()) {
+            (Package::Standard, _) => most * pick(self.0, "standard", &[0, 0, 1, 4]) / 256,
+            (Package::Other(name), Style::ByPlace) => {
+                most / pick(mix(self.0, name), "density", &[2, 4, 4, 8])
             }
+            (Package::Other(name), _) => most / pick(mix(self.0, name), "density", &[1, 1, 2, 8]),
         }
     }
 
@@ -48,42 +62,49 @@ impl Pattern {
         ALWAYS / pick(self.0, "bytecodes", &[1, 2, 4])
     }
 
-    /// Whether a place holds each thread, and for the same time. The first thread of a process is spared, so that those which it
-    /// starts set out together.
-    pub(super) fn is_by_place(self) -> bool {
-        pick(self.0, "by place", &[true, false, false])
-    }
-
     /// The probability of a hold at the latest hit of a place, whose condition has `bits`.
-    pub(super) fn probability(self, position: Position, place: &Place, bits: u64) -> u64 {
-        let own = if self.is_by_place() { ALWAYS } else { ALWAYS / pick(bits, "probability", &[1, 2, 2, 4]) };
-        match position {
-            Position::Site(_) => own,
-            Position::Exit => ALWAYS / 2,
-            Position::Start => pick(self.0, "start", &[0, own]),
-            Position::Call(_) if happens(bits, pick(self.0, "calls", &[0, ALWAYS / 8, ALWAYS / 2])) => {
-                own / (1 + place.hits / FREQUENT_HITS).min(32)
+    pub(super) fn probability(self, position: Position, place: &Place, bits: u64, is_parent: bool) -> u64 {
+        let usual = match self.style() {
+            Style::Sparse => ALWAYS / pick(self.0, "rate", &[4, 8, 16, 32]),
+            Style::Priorities => ALWAYS / pick(self.0, "rate", &[1, 2, 4]),
+            Style::ByPlace => ALWAYS * u64::from(!is_parent),
+            Style::SlowParents => ALWAYS / pick(self.0, "rate", &[3, 6, 12]),
+        };
+        match (position, self.style()) {
+            (Position::Site(_), _) => usual,
+            (Position::Exit, _) => ALWAYS * 3 / 4,
+            (Position::Start, Style::Priorities | Style::SlowParents) => ALWAYS,
+            (Position::Start, _) => usual,
+            (Position::Call(_), _) if happens(bits, pick(self.0, "calls", &[0, ALWAYS / 8, ALWAYS / 2])) => {
+                usual / (1 + place.hits / FREQUENT_HITS).min(32)
             }
-            Position::Call(_) => 0,
+            (Position::Call(_), _) => 0,
         }
     }
 
     /// The length of a hold, from the bits of its place and its hit.
-    pub(super) fn length(self, position: Position, place: u64, hit: u64) -> Duration {
+    pub(super) fn length(self, position: Position, [place, hit]: [u64; 2], is_parent: bool) -> Duration {
         // Go's scheduler needs some 100 µs to move a goroutine, and CPython 5 ms to demand its lock.
-        let longest_us: u64 =
-            pick(self.0, "longest", &[1_000, 4_000, 16_000, 16_000, 16_000, 32_000, 64_000, 200_000]);
-        let bits = if self.is_by_place() { place } else { hit };
-        let most_ns = match position {
+        let longest_ms: u64 = pick(self.0, "longest", &[2, 16, 16, 16, 32, 32, 64, 200]);
+        let bits = if self.style() == Style::ByPlace { place } else { hit };
+        let halvings = match self.style() {
             // The other threads have several holds before them.
-            Position::Exit => longest_us * 4_000,
-            _ => (longest_us * 1_000) >> (mix(bits, 1) % pick(self.0, "spread", &[2, 6, 10, 10])),
+            _ if position == Position::Exit => return Duration::from_millis(2 * longest_ms),
+            Style::Sparse => mix(bits, 1) % 4,
+            Style::Priorities | Style::ByPlace => mix(bits, 1) % 14,
+            Style::SlowParents if is_parent => 0,
+            Style::SlowParents => 4 + mix(bits, 1) % 8,
         };
+        let most_ns = (longest_ms * 1_000_000) >> halvings;
         Duration::from_nanos(most_ns - mix(bits, 2) % (most_ns / 2))
     }
 }
 
-/// The hits after which a site rests.
-pub(super) fn hits_per_turn(place: &Place, bits: u64) -> u64 {
-    if place.is_bytecode { 1 } else { pick(bits, "turn", &[1, 2, 4, 8, 16]) }
+/// The hits after which a site rests. Turns are shorter while the run `is_costly`.
+pub(super) fn hits_per_turn(place: &Place, bits: u64, is_costly: bool) -> u64 {
+    match (place.is_bytecode, is_costly) {
+        (true, _) => 1,
+        (false, true) => pick(bits, "turn", &[1, 1, 1, 2, 4]),
+        (false, false) => pick(bits, "turn", &[2, 4, 8, 16, 32]),
+    }
 }

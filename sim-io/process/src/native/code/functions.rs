@@ -38,6 +38,11 @@ impl Function {
 type Entry = (u64, u64, Package);
 
 impl Code {
+    /// That of the function which begins at `offset`.
+    pub(crate) fn package_at(&self, offset: u64) -> Option<Package> {
+        Some(self.functions[self.functions.binary_search_by_key(&offset, |it| it.offset).ok()?].package)
+    }
+
     pub(super) fn read(file: &File) -> Option<Self> {
         let header = Header::of(file).filter(|header| header.is_native)?;
         let sections = header.sections(file);

@@ -24,7 +24,7 @@ pub(crate) use breakpoints::{Breakpoints, CodeMemory, Trap};
 pub(crate) use functions::Code;
 pub(crate) use hotspot::{enters_compiled_method, interpreter_sites};
 pub(crate) use packages::{Package, is_standard_library};
-pub(crate) use sites::Site;
+pub(crate) use sites::{Site, SiteKind};
 
 /// Device, inode, size and time of the last change.
 type Version = (u64, u64, u64, i64, i64);

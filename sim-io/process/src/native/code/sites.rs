@@ -6,11 +6,21 @@
 /// More than the longest instruction.
 pub(super) const CONTEXT_BYTES: usize = 16;
 
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[cfg_attr(not(target_arch = "x86_64"), allow(dead_code, reason = "only x86-64 is decoded"))]
+pub(crate) enum SiteKind {
+    Read,
+    Write,
+    Atomic,
+    /// With the offset of its target, if that is fixed.
+    Call(Option<u64>),
+}
+
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Site {
     /// In its file.
     pub(crate) offset: u64,
-    pub(crate) is_atomic: bool,
+    pub(crate) kind: SiteKind,
     pub(super) len: u8,
     /// The instruction, and at least one byte of the next.
     pub(super) context: [u8; CONTEXT_BYTES],
@@ -21,10 +31,21 @@ pub(crate) struct Site {
 impl Site {
     /// The address of the instruction counts from the start of `code`, which is at `offset`.
     pub(super) fn new(code: &[u8], offset: u64, instruction: &iced_x86::Instruction) -> Self {
+        use iced_x86::{Mnemonic, OpKind};
+        let kind = match instruction.mnemonic() {
+            _ if instruction.has_lock_prefix() => SiteKind::Atomic,
+            Mnemonic::Xchg => SiteKind::Atomic,
+            Mnemonic::Call => SiteKind::Call(
+                instruction.is_call_near().then(|| offset.wrapping_add(instruction.near_branch_target())),
+            ),
+            Mnemonic::Cmp | Mnemonic::Test => SiteKind::Read,
+            _ if instruction.op0_kind() == OpKind::Memory => SiteKind::Write,
+            _ => SiteKind::Read,
+        };
         let rest = &code[instruction.ip() as usize..];
         Self {
             offset: offset + instruction.ip(),
-            is_atomic: instruction.has_lock_prefix() || instruction.mnemonic() == iced_x86::Mnemonic::Xchg,
+            kind,
             len: instruction.len() as u8,
             context: std::array::from_fn(|at| rest.get(at).copied().unwrap_or(0)),
             context_len: rest.len().min(CONTEXT_BYTES) as u8,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use sim_runtime::rng::{hash_name, mix};
 
 use crate::machine::holds::{Place, Position};
-use crate::native::code::Package;
+use crate::native::code::{Package, SiteKind};
 
 /// A probability of 1.
 pub(super) const ALWAYS: u64 = 1 << 24;
@@ -58,6 +58,18 @@ impl Pattern {
         }
     }
 
+    /// A factor for that density. Holds only at calls find most races between locked sections, and holds only at writes most data
+    /// races, with far fewer orders to try.
+    pub(super) fn weight(self, kind: SiteKind) -> u64 {
+        let [calls, writes, reads] =
+            pick(self.0, "kinds", &[[2, 0, 0], [2, 0, 0], [0, 2, 0], [2, 2, 0], [1, 1, 1], [1, 1, 1]]);
+        match kind {
+            SiteKind::Call(_) | SiteKind::Atomic => calls,
+            SiteKind::Write => writes,
+            SiteKind::Read => reads,
+        }
+    }
+
     pub(super) fn density_of_bytecodes(self) -> u64 {
         ALWAYS / pick(self.0, "bytecodes", &[1, 2, 4])
     }
@@ -65,10 +77,10 @@ impl Pattern {
     /// The probability of a hold at the latest hit of a place, whose condition has `bits`.
     pub(super) fn probability(self, position: Position, place: &Place, bits: u64, is_parent: bool) -> u64 {
         let usual = match self.style() {
-            Style::Sparse => ALWAYS / pick(self.0, "rate", &[4, 8, 16, 32]),
-            Style::Priorities => ALWAYS / pick(self.0, "rate", &[1, 2, 4]),
+            Style::Sparse => ALWAYS / pick(self.0, "rate", &[3, 6, 12, 24]),
+            Style::Priorities => ALWAYS / pick(self.0, "rate", &[1, 1, 2]),
             Style::ByPlace => ALWAYS * u64::from(!is_parent),
-            Style::SlowParents => ALWAYS / pick(self.0, "rate", &[3, 6, 12]),
+            Style::SlowParents => ALWAYS / pick(self.0, "rate", &[2, 4, 8]),
         };
         match (position, self.style()) {
             (Position::Site(_), _) => usual,

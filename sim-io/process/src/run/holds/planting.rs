@@ -9,7 +9,7 @@ use super::pattern::{ALWAYS, Pattern, happens};
 use crate::inspect::{Mapping, ProcessView};
 use crate::machine::Thread;
 use crate::machine::holds::{Place, Places, Position};
-use crate::native::code::{Package, Site, code_of, interpreter_sites, is_standard_library};
+use crate::native::code::{Package, Site, SiteKind, code_of, interpreter_sites, is_standard_library};
 
 /// A file gets at most as many breakpoints as so much code has sites, about 2,000. Each takes some microseconds to set.
 const MOST_BYTES: u64 = 32_768;
@@ -37,7 +37,7 @@ pub(super) fn plant(thread: &Thread, places: &mut Places, pattern: Pattern) {
             };
         // A program may run under a temporary name.
         let file = if name.contains(".so") { hash_name(&name) } else { 0 };
-        for site in choose(mapping, mix(pattern.0, file), &density).unwrap_or_default() {
+        for site in choose(mapping, pattern, mix(pattern.0, file), &density).unwrap_or_default() {
             let address = mapping.range.start + (site.offset - mapping.offset);
             add(thread, places, address, site, Place { key: mix(file, site.offset), ..Place::default() });
         }
@@ -69,7 +69,12 @@ fn interpreter(thread: &Thread, mappings: &[Mapping]) -> Option<(u64, Vec<Site>)
 }
 
 #[expect(clippy::disallowed_methods, reason = "programs are real files")]
-fn choose(mapping: &Mapping, seed: u64, density: &dyn Fn(Package, u64) -> u64) -> Option<Vec<Site>> {
+fn choose(
+    mapping: &Mapping,
+    pattern: Pattern,
+    seed: u64,
+    density: &dyn Fn(Package, u64) -> u64,
+) -> Option<Vec<Site>> {
     let file = sim_guard::unwatched(|| File::open(mapping.real.as_ref()?).ok())?;
     let code = code_of(&file);
     let packages =
@@ -87,7 +92,16 @@ fn choose(mapping: &Mapping, seed: u64, density: &dyn Fn(Package, u64) -> u64) -
         let is_mapped =
             mapped.contains(&function.offset) && mapped.contains(&(function.offset + function.len));
         if is_mapped && happens(mix(!seed, function.offset), of_function) {
-            let within = |site: &Site| if site.is_atomic { ALWAYS } else { of_site * ALWAYS / of_function };
+            let within = |site: &Site| match site.kind {
+                SiteKind::Atomic => ALWAYS,
+                // The function that it calls has its own sites.
+                SiteKind::Call(Some(to))
+                    if of_function == ALWAYS && code.package_at(to) == Some(function.package) =>
+                {
+                    0
+                }
+                kind => of_site * ALWAYS / of_function * pattern.weight(kind),
+            };
             chosen.extend(
                 function.sites(&file).iter().filter(|site| happens(mix(seed, site.offset), within(site))),
             );

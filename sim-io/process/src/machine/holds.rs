@@ -50,8 +50,8 @@ pub(crate) struct Place {
     pub(crate) hits: u64,
     /// Since its breakpoint was set.
     pub(crate) hits_of_turn: u64,
-    /// The id of the youngest thread that has been here.
-    pub(crate) youngest: i32,
+    /// A bit for each thread that has been here, by its id.
+    pub(crate) threads: u128,
     /// It is in the interpreter of a JVM, so it stands for many lines of the program.
     pub(crate) is_bytecode: bool,
 }

@@ -354,9 +354,8 @@ impl Process {
         self
     }
 
-    /// Lets threads also switch at atomic instructions, as between two locked sections without a system call. A seed can take
-    /// seconds. On other processors than x86-64, runs are undecided. The manual has the method and its limits:
-    /// `sim-io/docs/design/node_processes.md`.
+    /// Lets threads also switch between system calls, as at atomic instructions, throughout the run. These are the holds of
+    /// [`hold_threads`](crate::hold_threads), but too short for a timer to expire.
     #[must_use]
     pub fn switches_at_atomics(mut self) -> Self {
         self.settings.timing.switches_at_atomics = true;

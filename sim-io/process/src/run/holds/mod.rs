@@ -38,8 +38,6 @@ use pattern::{Pattern, happens, hits_per_turn, pick};
 /// In calls: what they can have paid in advance, and what they pay afterwards.
 const COST: std::ops::RangeInclusive<i64> = -1_024..=1_024;
 const CALLS_PER_HIT: i64 = 3;
-/// The first hit of a thread does not count towards the turn of a site, up to so many hits.
-const MOST_THREADS: u64 = 256;
 /// New threads of a JVM are followed for so many hits in all, before calls have to pay.
 const FREE_FOLLOWED_HITS: u64 = 2_048;
 /// From a call in the interpreter through a short compiled method.
@@ -183,8 +181,10 @@ pub(super) fn at_site(machine: &Machine, thread: &Thread, address: u64) -> Optio
     let is_followed = is_bytecode && thread.holds.followed_for.get() > 0;
     thread.holds.followed_for.update(|hits| hits - u64::from(is_followed));
     places.followed_hits += u64::from(is_followed);
-    place.hits_of_turn += u64::from(!is_followed && (id <= place.youngest || place.hits > MOST_THREADS));
-    place.youngest = place.youngest.max(id);
+    // The first hit of a thread does not count, so that a place can hold all of them.
+    let own_bit = 1 << (id.unsigned_abs() % u128::BITS);
+    place.hits_of_turn += u64::from(!is_followed && place.threads & own_bit != 0);
+    place.threads |= own_bit;
     if is_alone
         || place.hits_of_turn
             >= hits_per_turn(place, decision.bits, machine.holds.cost.get() > COST.end() / 2)

@@ -104,7 +104,9 @@ impl Pattern {
             _ if position == Position::Exit => return Duration::from_millis(2 * longest_ms),
             Style::Sparse => mix(bits, 1) % 4,
             Style::Priorities | Style::ByPlace => mix(bits, 1) % 14,
-            Style::SlowParents if is_parent => 0,
+            Style::SlowParents if is_parent => 1,
+            // The parent then finds them in the middle of their work.
+            Style::SlowParents if position != Position::Start && happens(mix(hit, 3), ALWAYS / 2) => 0,
             Style::SlowParents => 4 + mix(bits, 1) % 8,
         };
         let most_ns = (longest_ms * 1_000_000) >> halvings;

@@ -1,0 +1,77 @@
+//! The kinds of code in which threads are held. Each race has a correct twin.
+
+use serde_json::Value;
+use test_needs::needs;
+use test_support::quick_or_full;
+
+use super::{assert_repeats, shell, timeline};
+use crate::project::Project;
+
+/// Returns the timeline of the failure.
+#[track_caller]
+fn assert_needs_holds(project: &Project, command: &str, seeds: u32) -> String {
+    let test = |line: &str| shell(project, &format!("faultrun test {line}"));
+    test(&format!("--seeds 2 --faults none {command}")).expect(0, &[]);
+    test(&format!("--seeds {} {command} locked", quick_or_full(seeds, 10 * seeds))).expect(0, &[]);
+    let found = test(&format!("--seeds 300 --jobs 1 --fail-fast {command}")).expect(1, &["exit status 1"]);
+    assert_repeats(project, "", timeline(&found));
+    timeline(&found).to_owned()
+}
+
+#[test]
+fn stripped_libraries_child_processes_and_exits_have_holds_that_shrink() {
+    let project = Project::empty().with("holds.c", include_str!("holds.c"));
+    let build =
+        "cc -s -O2 -shared -fPIC -DLIBRARY holds.c -o libadd.so && cc -s -O2 -pthread holds.c -o holds -ldl";
+    shell(&project, build).expect(0, &[]);
+    for mode in ["threads", "processes", "exit"] {
+        let file = assert_needs_holds(&project, &format!("./holds {mode}"), 20);
+        shell(&project, &format!("faultrun shrink {file} --json shrunk.json")).expect(1, &[]);
+        let shrunk: Value = serde_json::from_str(&project.read("shrunk.json")).unwrap();
+        assert!(matches!(shrunk["after"]["holds"].as_u64(), Some(1 | 2)), "{mode}: {shrunk}");
+    }
+}
+
+#[needs(junit)]
+#[test]
+fn a_jvm_has_holds_between_bytecodes() {
+    let project = Project::empty().with("Holds.java", include_str!("Holds.java"));
+    shell(&project, "javac Holds.java").expect(0, &[]);
+    assert_needs_holds(&project, "java Holds", 4);
+}
+
+const SERVER: &str = r#"
+import contextlib, socketserver, sys, threading
+ids, lock = [0], threading.Lock() if sys.argv[1:] else contextlib.nullcontext()
+class Handler(socketserver.BaseRequestHandler):
+    def handle(self):
+        with lock:
+            new = int(str(max(sorted(set(ids))))) + 1
+            ids.append(new)
+        self.request.send(b"%d" % new)
+socketserver.ThreadingTCPServer(("", 7000), Handler).serve_forever()
+"#;
+
+const CLIENT: &str = r#"
+import socket, sys
+for request in sys.stdin:
+    try:
+        print('{"type":"ok","value":%d}' % int(socket.create_connection(("ids", 7000)).recv(9)), flush=True)
+    except (OSError, ValueError):
+        print('{"type":"fail"}', flush=True)
+"#;
+
+#[needs(python3)]
+#[test]
+fn a_server_has_holds_during_requests() {
+    let cluster = "services:\n  ids: {command: python3 -S /cluster/server.py}\n\
+                   x-faultrun: {client: python3 -S client.py, clients: 3, workload: unique-ids, operations: 20}";
+    let project = Project::new(cluster).with("server.py", SERVER).with("client.py", CLIENT);
+    let has_holds = |line| project.run(line).expect(0, &[]).stdout.contains("\"name\": \"hold_threads\"");
+    assert!(has_holds("replay 7 --plan") && !has_holds("replay 6 --plan"));
+    assert!(!has_holds("replay 7 --plan --faults no_hold_threads"));
+    project.run("campaign --seeds 2 --faults none").expect(0, &[]);
+    project.run("campaign --faults hold_threads --fail-fast").expect(1, &["unique-ids: duplicated"]);
+    let locked = project.edited("server.py", "server.py locked");
+    locked.run("campaign --seeds 4 --faults hold_threads").expect(0, &["faults: hold_threads"]);
+}

@@ -22,7 +22,7 @@ use sim_runtime::trace::{Kind, Payload, Record};
 use sim_runtime::verdict::Findings;
 
 use crate::cluster::Cluster;
-use crate::event::{KINDS_OF_SERVERS, decode};
+use crate::event::decode;
 use crate::log_tree::Prefix;
 
 const WRONG_CONFIGURATION: &str = "configuration in force not that of the log";
@@ -68,7 +68,7 @@ impl Beliefs {
         found: &mut Findings,
     ) {
         let mut reconfigured = None;
-        for record in records.iter().filter(|record| KINDS_OF_SERVERS.contains(&record.kind.0)) {
+        for record in records {
             let Some(at) = cluster.place(record.node) else { continue };
             let server = &mut self.servers[at];
             match record.kind {

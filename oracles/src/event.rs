@@ -14,8 +14,6 @@ use crate::records::{
     Acknowledged, Applied, Executed, Healed, Invoked, Quiesced, Restored, Saved, Settled, Unknown,
 };
 
-pub(crate) const KINDS_OF_SERVERS: std::ops::Range<u16> = 200..300;
-
 #[allow(deprecated)]
 pub use crate::deprecated::said;
 

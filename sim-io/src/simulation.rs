@@ -373,7 +373,17 @@ impl<P: Parameters> Simulation<P> {
     /// How much the processes have to catch up with when the workloads have finished; 0 when they are level. The run goes on
     /// until then. It is `stuck` when nothing has come closer for the time of [`Simulation::grace`].
     #[must_use]
-    pub fn settling(mut self, distance: impl Fn(&Run<P>) -> u64 + Send + Sync + 'static) -> Self {
+    pub fn settling(self, distance: impl Fn(&Run<P>) -> u64 + Send + Sync + 'static) -> Self {
+        self.settling_in_steps(move |run| (distance(run), 0))
+    }
+
+    /// The same, with a count of steps that are progress although the distance stays. It must not grow for ever.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn settling_in_steps(
+        mut self,
+        distance: impl Fn(&Run<P>) -> (u64, u64) + Send + Sync + 'static,
+    ) -> Self {
         self.core.distance = Some(Arc::new(move |run| distance(&run.typed())));
         self
     }

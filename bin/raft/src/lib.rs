@@ -212,7 +212,10 @@ impl Raft {
                 progress::obligations
             })
             .at_phase(report_phase)
-            .settling(|run| run.shared::<ReplicationLag>().total(&run.processes()))
+            .settling_in_steps(|run| {
+                let lag = run.shared::<ReplicationLag>().total(&run.processes());
+                (lag, run.shared::<Model>().new_chunks())
+            })
             .quorum(|run, living| run.shared::<ReplicationLag>().is_core(living))
             .signature(|| Box::new(StateSignature::default()))
             .story(story::read)

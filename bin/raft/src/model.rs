@@ -28,6 +28,7 @@ pub(super) struct Model {
     /// By node.
     activities: RefCell<Vec<Activity>>,
     commit: Cell<(u64, u64)>,
+    new_chunks: Cell<u64>,
 }
 
 /// What a server does without changing its log or its commit index.
@@ -45,6 +46,8 @@ pub(super) struct Activity {
     acknowledged: u64,
     /// The latest term in which it was sent entries, and the lowest index that they followed.
     probed: (u64, u64),
+    /// The furthest that a transfer has come: incarnation, last entry of the snapshot, and bytes.
+    received: (u32, u64, u64),
 }
 
 impl Activity {
@@ -75,6 +78,11 @@ impl Model {
         self.commit.get()
     }
 
+    /// The parts of snapshots that servers have received. A transfer that keeps starting again adds none.
+    pub(super) fn new_chunks(&self) -> u64 {
+        self.new_chunks.get()
+    }
+
     fn judge(&self) -> &RefCell<Judge<ClusterStats>> {
         self.judge.get().expect("it is installed before the run")
     }
@@ -84,8 +92,12 @@ impl Model {
         let (mut activities, mut renames) = (self.activities.borrow_mut(), None);
         for record in records {
             let kind = record.kind;
-            if kind == FsyncDone::KIND || kind == DirSynced::KIND || kind == SnapshotReceived::KIND {
+            if kind == FsyncDone::KIND || kind == DirSynced::KIND {
                 activities[record.node.index()].steps += 1;
+            } else if let Some(SnapshotReceived { index, len }) = record.get() {
+                let (server, now) = (&mut activities[record.node.index()], (record.incarnation, index, len));
+                self.new_chunks.update(|count| count + u64::from(now > server.received));
+                (server.steps, server.received) = (server.steps + 1, server.received.max(now));
             } else if kind == NameChanged::KIND {
                 renames = Some(record.node).filter(|_| record.incarnation > 1);
             } else if kind == WriteRefused::KIND {

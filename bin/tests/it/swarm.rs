@@ -192,3 +192,11 @@ fn the_messages_of_busy_clients_are_no_storm() {
     };
     assert_eq!([0, 99 * usual.coverage.get(OPERATIONS_OK)].map(storms), [1, 0]);
 }
+
+/// In this seed, the 205 parts of a snapshot take longer than the time for recovery.
+#[cfg(feature = "mutants")]
+#[test]
+fn a_server_that_receives_a_snapshot_is_not_stuck() {
+    let output = bin(&["replay", "261230231500943", "--mutant", "control_duplicate_send"]);
+    assert_eq!(output.status.code(), Some(0), "{}", stdout(&output));
+}

@@ -39,7 +39,7 @@ pub(crate) type CoreNode = Node<AnyParameters>;
 /// The main future of a node, for each boot; its output is the error that it ended with.
 pub(super) type Program = Arc<dyn Fn(CoreNode) -> LocalBoxFuture<'static, Option<String>> + Send + Sync>;
 pub(super) type PhaseHook = Arc<dyn Fn(&CoreRun, Phase) + Send + Sync>;
-pub(super) type Distance = Arc<dyn Fn(&CoreRun) -> u64 + Send + Sync>;
+pub(super) type Distance = Arc<dyn Fn(&CoreRun) -> (u64, u64) + Send + Sync>;
 pub(super) type Readiness = Arc<dyn Fn(CoreRun) -> LocalBoxFuture<'static, ()> + Send + Sync>;
 pub(super) type Pacer = Arc<dyn Fn(&CoreRun) -> Pacing + Send + Sync>;
 pub(super) type Quorum = Arc<dyn Fn(&CoreRun, &[NodeId]) -> bool + Send + Sync>;

@@ -362,16 +362,16 @@ impl Director {
     async fn settle(&self, distance: &Distance) {
         const LOOK_EVERY: Duration = Duration::from_millis(20);
         let grace = Duration::from_millis(self.run.config().grace_ms);
-        let (mut least, mut since) = (distance(&self.run), Instant::now());
+        let ((mut least, mut steps), mut since) = (distance(&self.run), Instant::now());
         while least > 0 {
             if since.elapsed() >= grace {
                 let evidence = format!("{least} left, and none fewer for {grace:?}");
                 return Handle::current().fail(Category::Stuck, "settling", "", evidence);
             }
             sleep(LOOK_EVERY).await;
-            let now = distance(&self.run);
-            if now < least {
-                (least, since) = (now, Instant::now());
+            let (left, steps_now) = distance(&self.run);
+            if left < least || steps_now > steps {
+                (least, steps, since) = (least.min(left), steps_now, Instant::now());
             }
         }
     }

@@ -21,11 +21,11 @@ pub const LONGEST_US: &str = "longest_us";
 /// The counter of holds.
 pub const COUNTER: &str = "threads held";
 
-/// By the id of the fault.
+/// By the node.
 pub const PATTERN: Condition = Condition::new("hold pattern");
 /// By the name of a file and an offset in it, or by a system call.
 pub const PLACE: Condition = Condition::new("hold place");
-/// By the place, the process and the number of the hit.
+/// By the fault, the place, the process and the number of the hit.
 pub const HIT: Condition = Condition::new("hold hit");
 
 /// The value that a condition had.

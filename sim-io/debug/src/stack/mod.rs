@@ -21,7 +21,7 @@ use std::path::{Path, PathBuf};
 
 use sim_guard::unwatched;
 use sim_process::inspect::{
-    Caller, Fault, FrameReader, Frames, Location, Mapping, Object, ProcessView, ThreadView,
+    Caller, Fault, FrameReader, Frames, Location, Mapping, Object, ProcessView, PythonFiles, ThreadView,
 };
 
 use crate::binary::registers::{INSTRUCTION, Registers};
@@ -81,8 +81,6 @@ fn read(
     back_bytes: u64,
     edit: impl FnOnce(&mut Stack),
 ) -> (Stack, Option<Range<u64>>) {
-    /// On x86-64, this register has the `pthread_t`, with glibc and with musl.
-    const FS_BASE: usize = 21;
     let Some(words) = thread.registers() else { return Default::default() };
     let mut registers = Registers::of_thread(&words);
     registers.0[INSTRUCTION] = registers.get(INSTRUCTION).map(|address| address.wrapping_sub(back_bytes));
@@ -96,7 +94,11 @@ fn read(
     })
 }
 
-inventory::submit! { FrameReader { of_thread: frames, of_process: stacks, locate } }
+inventory::submit! { FrameReader { of_thread: frames, of_process: stacks, locate, python_files } }
+
+fn python_files(process: &ProcessView, code: u64) -> Option<PythonFiles> {
+    unwatched(|| python::files(&ProcessSpace::new(process), code))
+}
 
 fn frames(process: &ProcessView, thread: &ThreadView, fault: Option<Fault>) -> Frames {
     let mut begin_at_fault = false;
@@ -128,6 +130,8 @@ fn remove_handler(stack: &mut Stack, fault: Option<Fault>) -> bool {
     start.is_some()
 }
 
+/// On x86-64, this register has the `pthread_t`, with glibc and with musl.
+const FS_BASE: usize = 21;
 /// No page is smaller.
 const PAGE_BYTES: u64 = 4_096;
 

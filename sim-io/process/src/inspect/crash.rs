@@ -53,7 +53,7 @@ pub fn note_all_stacks(node: NodeId) {
     }
 }
 
-pub(super) fn reader() -> Option<&'static FrameReader> {
+pub(crate) fn reader() -> Option<&'static FrameReader> {
     inventory::iter::<FrameReader>.into_iter().next()
 }
 

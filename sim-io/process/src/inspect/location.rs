@@ -9,9 +9,13 @@ use crate::native::code::{Package, is_standard_library};
 const SHOWN_FRAMES: usize = 4;
 
 const RUNTIMES: [&str; 7] = ["libnio", "libnet", "node", "libnode", "libuv", "python3", "libpython3"];
-const STANDARD_FILES: [&str; 4] = ["/rustc/", "library/", "/usr/include/c++/", "<frozen "];
+const STANDARD_FILES: [&str; 3] = ["/rustc/", "library/", "/usr/include/c++/"];
 const STANDARD_FUNCTIONS: [&str; 9] =
     ["std::", "core::", "alloc::", "sync.", "sync/", "java.", "jdk.", "sun.", "sim_"];
+
+pub(crate) fn is_standard_python(path: &str) -> bool {
+    path.starts_with("<frozen ") || path.contains("/lib/python3") && !path.contains("-packages/")
+}
 
 impl Location {
     /// Of a thread that does not run. With `is_after`, that of the instruction before.
@@ -54,8 +58,7 @@ impl Caller {
         let Self { function, file, binary, .. } = self;
         let is_of_go =
             (file.ends_with(".go") || file.ends_with(".s")) && Package::of_go(function) == Package::Standard;
-        let is_of_python =
-            [file, binary].iter().any(|it| it.contains("/lib/python3") && !it.contains("-packages/"));
+        let is_of_python = [file, binary].iter().any(|it| is_standard_python(it));
         let binary = binary.rsplit('/').next().unwrap_or_default();
         let is_of_runtime =
             is_standard_library(binary) || RUNTIMES.iter().any(|it| binary.split('.').next() == Some(it));

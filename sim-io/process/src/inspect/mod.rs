@@ -25,10 +25,12 @@ mod location;
 #[cfg(not(supported))]
 mod other_systems;
 
-pub use crate::watchpoint::Watchpoint;
+pub use crate::watchpoint::{PythonFiles, Watchpoint};
 #[cfg(supported)]
 pub(crate) use control::with_debugger;
 pub use control::{Approach, Arrival, Debugger, Ending, Move, debug_with};
+#[cfg(supported)]
+pub(crate) use location::is_standard_python;
 pub use mapping::Mapping;
 #[cfg(not(supported))]
 pub use other_systems::*;

@@ -67,6 +67,8 @@ pub struct FrameReader {
     pub of_process: fn(&ProcessView) -> String,
     /// With `true`, the location of the instruction that the thread has just run.
     pub locate: fn(&ProcessView, &ThreadView, bool) -> Location,
+    /// For the CPython that has code at an address.
+    pub python_files: fn(&ProcessView, u64) -> Option<super::PythonFiles>,
 }
 
 inventory::collect!(FrameReader);

@@ -11,11 +11,15 @@ use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::Process;
 use super::process::AddressSpace;
+use crate::abi::Tid;
 use crate::native::code::{Breakpoints, CodeMemory};
+use crate::watchpoint::PythonFiles;
 
 /// A time in which threads are held.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(crate) struct Window {
+    pub(crate) fault: u64,
+    /// The same for all windows of a node, since setting breakpoints takes longer than a short window.
     pub(crate) pattern: Decision,
     pub(crate) longest: Duration,
 }
@@ -43,6 +47,12 @@ pub(crate) enum Position {
     Exit,
 }
 
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(crate) enum Interpreter {
+    Java,
+    Python,
+}
+
 #[derive(Copy, Clone, Default)]
 pub(crate) struct Place {
     /// The same in each run, wherever its file is mapped.
@@ -52,11 +62,11 @@ pub(crate) struct Place {
     pub(crate) hits_of_turn: u64,
     /// A bit for each thread that has been here, by its id.
     pub(crate) threads: u128,
-    /// It is in the interpreter of a JVM, so it stands for many lines of the program.
-    pub(crate) is_bytecode: bool,
+    /// With one, it is in the code of a bytecode, and stands for many lines of the program.
+    pub(crate) interpreter: Option<Interpreter>,
 }
 
-/// The places of an address space in one window.
+/// The places of an address space.
 #[derive(Clone, Default)]
 pub(crate) struct Places {
     pub(crate) window: Option<Window>,
@@ -71,7 +81,15 @@ pub(crate) struct Places {
     pub(crate) awaits_interpreter: bool,
     /// These all get their turn together.
     pub(crate) resting_bytecodes: Vec<u64>,
+    pub(crate) has_java: bool,
+    pub(crate) has_python: bool,
+    /// Set at its first use.
+    pub(crate) python_files: Option<Option<PythonFiles>>,
+    /// The hits for which a thread, or all, will still be followed, and those so far.
+    pub(crate) followed: OrderedMap<Option<Tid>, u64>,
     pub(crate) followed_hits: u64,
+    /// The end of the last sequel.
+    pub(crate) sequel_until_ns: u64,
 }
 
 #[derive(Clone, Default)]
@@ -88,8 +106,8 @@ pub(crate) struct ThreadHolds {
     pub(crate) at_site: Cell<Option<u64>>,
     /// It has started a thread or a process.
     pub(crate) is_parent: Cell<bool>,
-    /// Its next hits of bytecodes that end no turn.
-    pub(crate) followed_for: Cell<u64>,
+    /// It was held in CPython, and has not passed the lock on yet.
+    pub(crate) awaits_sequel: Cell<bool>,
 }
 
 impl Process {

@@ -2,6 +2,7 @@
 
 use crate::binary::registers::ReadWord;
 
+#[derive(Copy, Clone)]
 pub(super) struct Layout {
     pub(super) minor: u64,
     /// The list of interpreters in `_PyRuntime`, and the list of threads in an interpreter.

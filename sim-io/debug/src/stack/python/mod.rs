@@ -9,16 +9,18 @@
 mod layout;
 mod lines;
 
+use std::cell::RefCell;
 use std::iter::successors;
 use std::ops::Range;
 use std::path::Path;
+use std::rc::Rc;
 
-use sim_process::inspect::Object;
+use sim_process::inspect::{Object, PythonFiles};
 
 use super::walk::{MAX_CALLS, Space};
-use super::{Frame, FrameKind, Stack};
+use super::{FS_BASE, Frame, FrameKind, Stack};
 use crate::binary::registers::ReadWord;
-use crate::bytes::text_at;
+use crate::bytes::{text_at, u64_at};
 use layout::Layout;
 
 const MAX_THREADS: usize = 4_096;
@@ -38,17 +40,42 @@ pub(super) fn interpret(space: &dyn Space, pthread: u64, stack: &mut Stack) -> O
     let (first, runtime) = (stack.frames.iter().enumerate())
         .find_map(|(at, frame)| Some((at, space.variable(frame.address, "_PyRuntime")?)))?;
     let (frame, read) = (&stack.frames[first], &|at| space.word(at));
-    let minor = match space.variable(frame.address, "Py_Version") {
-        Some(version) => read(version.start)? >> 16 & 0xff,
-        None => minor_in_name(&frame.binary.as_ref()?.0)?,
-    };
-    let (layout, code_type) =
-        (Layout::of(minor, runtime.start, read)?, space.variable(frame.address, "PyCode_Type")?.start);
-    if let Some(python) = (Interpreter { read, layout, code_type }).stack(runtime.start, pthread) {
+    let (layout, code_type) = layout_of(space, frame.address, runtime.start)?;
+    if let Some(python) = (Interpreter { read, layout, code_type }).stack(runtime.start, pthread, MAX_CALLS) {
         stack.frames.splice(first.., python.frames);
         stack.is_cut = python.is_cut;
     }
     Some(runtime)
+}
+
+/// With the address of the type of code objects.
+fn layout_of(space: &dyn Space, code: u64, runtime: u64) -> Option<(Layout, u64)> {
+    let minor = match space.variable(code, "Py_Version") {
+        Some(version) => space.word(version.start)? >> 16 & 0xff,
+        None => minor_in_name(space.code_at(code)?.path.as_ref()?)?,
+    };
+    Some((Layout::of(minor, runtime, &|at| space.word(at))?, space.variable(code, "PyCode_Type")?.start))
+}
+
+/// Much faster than a whole stack, since holds ask often.
+pub(super) fn files(space: &dyn Space, code: u64) -> Option<PythonFiles> {
+    const BLOCK_BYTES: usize = 256;
+    let runtime = space.variable(code, "_PyRuntime")?.start;
+    let (layout, code_type) = layout_of(space, code, runtime)?;
+    Some(Rc::new(move |memory, registers| {
+        let last = RefCell::new((0, Vec::new()));
+        let read = &|at: u64| {
+            let (start, block) = &mut *last.borrow_mut();
+            u64_at(block, at.wrapping_sub(*start)).or_else(|| {
+                (*start, *block) = (at, vec![0; BLOCK_BYTES]);
+                let len = memory(at, block);
+                block.truncate(len);
+                u64_at(block, 0)
+            })
+        };
+        let mut stack = Interpreter { read, layout, code_type }.stack(runtime, registers[FS_BASE], 1)?;
+        Some(stack.frames.pop()?.source?.0)
+    }))
 }
 
 /// Before 3.11, only a name such as `libpython3.10.so.1.0` has the version.
@@ -65,7 +92,7 @@ struct Interpreter<'a> {
 
 impl Interpreter<'_> {
     /// `None` if the thread runs no Python code.
-    fn stack(&self, runtime: u64, pthread: u64) -> Option<Stack> {
+    fn stack(&self, runtime: u64, pthread: u64, most: usize) -> Option<Stack> {
         let Layout { lists: [interpreters, threads], thread: [next, id, innermost], .. } = self.layout;
         let first = self.field(self.field(runtime, interpreters)?, threads)?;
         // Until a new thread runs, its state has the id of its creator, and no frame.
@@ -77,7 +104,7 @@ impl Interpreter<'_> {
             }
             let [caller, ..] = self.layout.frame;
             let mut calls = self.list(frame, caller);
-            let frames: Vec<_> = calls.by_ref().take(MAX_CALLS).filter_map(|it| self.frame(it)).collect();
+            let frames: Vec<_> = calls.by_ref().take(most).filter_map(|it| self.frame(it)).collect();
             (!frames.is_empty()).then(|| Stack { frames, is_cut: calls.next().is_some() })
         })
     }
@@ -173,7 +200,9 @@ mod tests {
             let Some(layout) = Layout::of(9 + seed % 6, 0, read) else { continue };
             let table: Vec<u8> = (0..50).map(|at| hash_bytes(seed, &[at]) as u8).collect();
             lines::distance(layout.minor, &table, i64::MAX);
-            let stack = Interpreter { read, layout, code_type: COMMON }.stack(0, COMMON).unwrap_or_default();
+            let stack = Interpreter { read, layout, code_type: COMMON }
+                .stack(0, COMMON, MAX_CALLS)
+                .unwrap_or_default();
             assert!(stack.frames.len() <= MAX_CALLS && !stack.lines().concat().contains(char::is_control));
             found += usize::from(!stack.frames.is_empty());
         }

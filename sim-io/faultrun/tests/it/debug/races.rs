@@ -12,7 +12,7 @@ fn explained(command: &str) -> (Project, String) {
         Project::empty().with("races.c", include_str!("races.c")).with("races.py", include_str!("races.py"));
     compile(&project, "cc -g -w -pthread -o races races.c");
     let mut searches =
-        [16, 64, 256].into_iter().map(|seeds| project.run(&format!("test --seeds {seeds} -- {command}")));
+        [16, 64, 256].into_iter().map(|seeds| project.run(&format!("test --seeds {seeds} {command}")));
     let found = searches.find(|ended| ended.status != 0).expect("a seed fails");
     let shrink = found.reproduction().replace("replay", "shrink --out shrunk.json");
     let explanation = project.run(&shrink).expect(1, &[]).stdout;
@@ -38,7 +38,7 @@ fn a_sleep_that_is_too_short_is_a_dependence_on_timing() {
 
 #[test]
 fn an_order_of_threads_names_the_call_that_made_another_fail() {
-    let (_, text) = explained("./races close");
+    let (_, text) = explained("--faults none ./races close");
     assert_in_order(
         &text,
         &["needs no hold", "close(3", "races.c:10", "EBADF", "races.c:22", "After thread"],

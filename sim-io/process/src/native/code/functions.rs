@@ -57,7 +57,9 @@ impl Code {
         for name in [".gopclntab", ".data.rel.ro.gopclntab"] {
             entries.extend(of_go(&bytes(name), text.address).unwrap_or_default());
         }
-        entries.extend(of_symbols(&bytes(".symtab"), &bytes(".strtab")));
+        for (table, names) in [(".symtab", ".strtab"), (".dynsym", ".dynstr")] {
+            entries.extend(of_symbols(&bytes(table), &bytes(names)));
+        }
         entries.extend(of_frames(&bytes(".eh_frame"), section(".eh_frame").map_or(0, |it| it.address)));
         entries.compact_sort_by_key(|(address, ..)| *address);
 

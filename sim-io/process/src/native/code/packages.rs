@@ -15,6 +15,8 @@ const LIBRARIES: [&str; 10] =
 pub(crate) enum Package {
     /// The library or runtime of a language. A race is rarely there, and each call of it is a site of the caller.
     Standard,
+    /// The function of CPython that runs all bytecodes.
+    Python,
     /// With the hash of its name.
     Other(u64),
 }
@@ -49,6 +51,7 @@ impl Package {
         match crate_of(name) {
             Some(name) if is_ours(name) || OF_RUST.split(' ').any(|it| it == name) => Self::Standard,
             Some(name) => Self::Other(hash_name(name)),
+            None if name == "_PyEval_EvalFrameDefault" => Self::Python,
             None if OF_CPP.iter().any(|start| name.starts_with(start)) => Self::Standard,
             None => Self::UNNAMED,
         }

@@ -7,14 +7,17 @@
 //! | module | contents |
 //! |---|---|
 //! | `pattern` | the probabilities |
-//! | `planting` | breakpoints in programs, libraries and the interpreter of a JVM |
+//! | `budget` | the limits on hits and delays |
+//! | `planting` | the sites that get a breakpoint |
+//! | `bytecodes` | CPython and the JVM |
 //!
-//! A site has its breakpoint for a few hits, and then rests. System calls pay for further turns, so holds go on throughout a long
-//! run, and take a bounded share of its real time.
+//! A site has its breakpoint for a *turn* of a few hits, and then rests until the budget allows another.
 //! Invariant: a hit without a hold takes no virtual time, and lets no other thread run.
 
 mod pattern;
+mod budget;
 mod planting;
+mod bytecodes;
 
 use std::time::Duration;
 
@@ -27,36 +30,21 @@ use sim_runtime::time::sleep;
 
 use super::witness;
 use crate::abi::SigInfo;
-use crate::machine::holds::{MachineHolds, Place, Places, Position, Window};
+use crate::machine::holds::{Interpreter, Place, Places, Position, Window};
 use crate::machine::{Machine, Thread};
-use crate::native::code::{Trap, enters_compiled_method};
+use crate::native::code::Trap;
 use crate::native::seccomp::SystemCall;
-use crate::native::spin::step_through;
-use crate::native::traps::HardwareTraps;
-use pattern::{Pattern, happens, hits_per_turn, pick};
+use pattern::{Pattern, happens, hits_per_turn};
 
-/// In calls: what they can have paid in advance, and what they pay afterwards.
-const COST: std::ops::RangeInclusive<i64> = -1_024..=1_024;
-const CALLS_PER_HIT: i64 = 3;
-/// New threads of a JVM are followed for so many hits in all, before calls have to pay.
-const FREE_FOLLOWED_HITS: u64 = 2_048;
-/// From a call in the interpreter through a short compiled method.
-const MOST_STEPS: u64 = 96;
-
-/// Beyond this delay, holds become ever shorter: their sum would exceed the timeouts of a correct test.
-const FREE_DELAY_NS: u64 = 400_000_000;
-const DELAY_PER_HALVING_NS: u64 = 25_000_000;
-/// A long test has more time.
-const FORGIVEN_PER_CALL_NS: i64 = 200_000;
-const WAITS: [i64; 4] =
-    [libc::SYS_futex, libc::SYS_sched_yield, libc::SYS_nanosleep, libc::SYS_clock_nanosleep];
-
-/// With `switches_at_atomics`, no timer should win.
-const LONGEST_SWITCH: Duration = Duration::from_nanos(100);
+/// The counter of a program with `switches_at_atomics`.
 const SWITCHES: &str = "threads switched at an atomic instruction";
 
 /// A hold that begins once its thread is stopped.
-pub(super) struct Due(Position, Hold);
+pub(super) enum Due {
+    Hold(Position, Hold),
+    /// See [`bytecodes::sequel`].
+    Sequel(Duration),
+}
 
 fn decide(condition: Condition, key: u64) -> Option<Decision> {
     let sample = Handle::current().sample_fixed(condition, key);
@@ -65,28 +53,23 @@ fn decide(condition: Condition, key: u64) -> Option<Decision> {
 
 fn window(machine: &Machine, thread: &Thread) -> Option<Window> {
     let of_fault = machine.shared.hold_faults.borrow().get(&machine.files.node).copied();
-    let switches = thread.process.launch.timing.switches_at_atomics.then_some((u64::MAX, LONGEST_SWITCH));
+    let switches = thread.process.launch.timing.switches_at_atomics.then_some((u64::MAX, budget::SHORTEST));
     let (fault, longest) = of_fault.or(switches)?;
-    Some(Window { pattern: decide(PATTERN, fault)?, longest })
+    Some(Window { fault, pattern: decide(PATTERN, machine.files.node.0.into())?, longest })
 }
 
 /// The thread is new, or its `call` is about to be answered. With a result, it must be stopped for [`hold`].
 pub(super) fn draw(machine: &Machine, thread: &Thread, call: Option<&SystemCall>) -> Option<Due> {
     let window = window(machine, thread)?;
-    let (process, space, shared) = (&thread.process, thread.process.space(), &machine.holds);
+    let (space, pattern) = (thread.process.space(), Pattern(window.pattern.bits));
     let places = &mut *space.holds.places.borrow_mut();
     if places.window != Some(window) {
-        *places = Places { window: Some(window), ..Places::default() };
+        planting::begin_window(thread, places, window);
         Handle::current().count(counter(thread), 0);
     }
-    // Threads that wait for a held one make many calls. If those paid, holds would cause ever more holds.
-    let is_due_to_hold = Handle::current().now_ns() <= shared.until_ns.get()
-        && call.is_some_and(|call| WAITS.contains(&call.number));
-    let calls = if is_due_to_hold { 1 } else { -1 };
-    pay(shared, calls);
-    shared.delay_ns.update(|delay_ns| delay_ns.saturating_add_signed(calls * FORGIVEN_PER_CALL_NS));
-    if !places.are_mappings_known && (process.thread_count() > 1 || space.holds.has_forked.get()) {
-        planting::plant(thread, places, Pattern(window.pattern.bits));
+    call.inspect(|call| machine.holds.note_call(call));
+    if !places.are_mappings_known && (thread.process.thread_count() > 1 || space.holds.has_forked.get()) {
+        planting::plant(thread, places, pattern);
         places.are_mappings_known = true;
     }
     places.are_mappings_known &= match call {
@@ -97,62 +80,34 @@ pub(super) fn draw(machine: &Machine, thread: &Thread, call: Option<&SystemCall>
     if machine.thread_count() < 2 || call.is_none() && thread.real.pending_call().is_some() {
         return None;
     }
-    let is_paid = shared.cost.get() < 0;
-    if is_paid {
-        give_turn(thread, places, window);
+    if let Some(lasts) = call.and_then(|call| bytecodes::sequel(thread, places, call)) {
+        return Some(Due::Sequel(lasts.min(window.longest)));
     }
-    if is_paid || call.is_none() && places.followed_hits < FREE_FOLLOWED_HITS {
-        follow(thread, places, window);
+    if machine.holds.is_paid() {
+        places.turns += 1;
+        if let Some(index) = mix(pattern.0, places.turns).checked_rem(places.resting.len() as u64) {
+            planting::set_again(thread, places.resting.swap_remove(index as usize));
+        }
     }
-    note_hit(thread, places, window, call.map_or(Position::Start, |call| Position::Call(call.number)))
+    bytecodes::draw_following(thread, places, pattern, call.is_none(), machine.holds.is_paid());
+    let position = call.map_or(Position::Start, |call| Position::Call(call.number));
+    Some(Due::Hold(position, note_hit(thread, places, window, position)?))
 }
 
 /// Other threads go on while a process exits, and may find its state destroyed.
 pub(super) fn before_exit(machine: &Machine, thread: &Thread) -> Option<Due> {
     let window = window(machine, thread).filter(|_| thread.process.thread_count() > 1)?;
-    note_hit(thread, &mut thread.process.space().holds.places.borrow_mut(), window, Position::Exit)
-}
-
-fn pay(shared: &MachineHolds, calls: i64) {
-    shared.cost.update(|cost| (cost + calls).clamp(*COST.start(), *COST.end()));
-}
-
-/// Sets the breakpoint of a resting site again.
-fn give_turn(thread: &Thread, places: &mut Places, window: Window) {
-    if let Some(index) = mix(window.pattern.bits, places.turns).checked_rem(places.resting.len() as u64) {
-        places.turns += 1;
-        let (process, address) = (&thread.process, places.resting.swap_remove(index as usize));
-        process.space().holds.breakpoints.borrow_mut().set_again(&process.code_memory(), address);
-    }
-}
-
-/// A few hits of a bytecode would all be in the libraries of Java. So one thread has all of them, for a longer time.
-fn follow(thread: &Thread, places: &mut Places, window: Window) {
-    let bits = mix(window.pattern.bits, places.followed_hits);
-    thread.holds.followed_for.update(|hits| hits.max(pick(bits, "followed", &[64, 256, 1_024])));
-    set_bytecodes_again(thread, places);
-}
-
-fn set_bytecodes_again(thread: &Thread, places: &mut Places) {
-    for address in places.resting_bytecodes.drain(..) {
-        thread
-            .process
-            .space()
-            .holds
-            .breakpoints
-            .borrow_mut()
-            .set_again(&thread.process.code_memory(), address);
-    }
+    let hold =
+        note_hit(thread, &mut thread.process.space().holds.places.borrow_mut(), window, Position::Exit)?;
+    Some(Due::Hold(Position::Exit, hold))
 }
 
 /// To be called just before a thread runs.
 pub(super) fn pass_breakpoint(thread: &Thread) {
     if let Some(address) = thread.holds.at_site.take() {
-        // Other threads may have ended their turns.
-        if thread.holds.followed_for.get() > 0 {
-            set_bytecodes_again(thread, &mut thread.process.space().holds.places.borrow_mut());
-        }
-        thread.process.space().holds.breakpoints.borrow_mut().pass(&thread.process.code_memory(), address);
+        let space = thread.process.space();
+        bytecodes::go_on_following(thread, &mut space.holds.places.borrow_mut());
+        space.holds.breakpoints.borrow_mut().pass(&thread.process.code_memory(), address);
     }
 }
 
@@ -168,51 +123,45 @@ pub(super) fn note_halt(thread: &Thread, fault: Option<&SigInfo>) -> Option<Trap
 pub(super) fn at_site(machine: &Machine, thread: &Thread, address: u64) -> Option<Due> {
     let (space, position) = (thread.process.space(), Position::Site(address));
     let places = &mut *space.holds.places.borrow_mut();
-    let clear = || space.holds.breakpoints.borrow_mut().clear(&thread.process.code_memory(), address);
     let window = window(machine, thread).filter(|window| places.window == Some(*window));
     let decided =
         window.and_then(|_| places.all.get_mut(&position)).and_then(|it| Some((decide(PLACE, it.key)?, it)));
     let (Some(window), Some((decision, place))) = (window, decided) else {
-        clear();
+        planting::clear(thread, address);
         return None;
     };
-    pay(&machine.holds, CALLS_PER_HIT);
-    let (id, is_alone, is_bytecode) = (thread.id().0, machine.thread_count() < 2, place.is_bytecode);
-    let is_followed = is_bytecode && thread.holds.followed_for.get() > 0;
-    thread.holds.followed_for.update(|hits| hits - u64::from(is_followed));
-    places.followed_hits += u64::from(is_followed);
-    // The first hit of a thread does not count, so that a place can hold all of them.
-    let own_bit = 1 << (id.unsigned_abs() % u128::BITS);
-    place.hits_of_turn += u64::from(!is_followed && place.threads & own_bit != 0);
-    place.threads |= own_bit;
-    if is_alone
-        || place.hits_of_turn
-            >= hits_per_turn(place, decision.bits, machine.holds.cost.get() > COST.end() / 2)
-    {
-        place.hits_of_turn = 0;
-        if is_bytecode { &mut places.resting_bytecodes } else { &mut places.resting }.push(address);
-        clear();
-    }
+    machine.holds.note_hit();
     // During its hold, the site can get another turn.
     thread.holds.at_site.set(Some(address));
-    let due =
-        note_hit(thread, places, window, position).filter(|_| !is_alone && is_followed == is_bytecode)?;
-    // Compiled methods have no sites, so some holds come a few instructions later.
-    if is_followed
-        && mix(due.1.hit.bits, 3).is_multiple_of(4)
-        && enters_compiled_method(&thread.real) == Some(true)
-    {
-        clear();
-        places.resting_bytecodes.push(address);
-        // A debugger's trap must not end the steps. A fault of the program comes again when it is resumed.
-        let _ = thread.real.set_traps(HardwareTraps::default());
-        let _ = step_through(&thread.real, 1 + (mix(due.1.hit.bits, 0) % MOST_STEPS) as u32, &mut |_, _| {});
+    let interpreter = place.interpreter;
+    let may_hold = if interpreter.is_some() {
+        bytecodes::note_hit(thread, places, address)
+    } else {
+        // The first hit of a thread does not count, so that a place can hold all of them.
+        let (own_bit, is_alone) =
+            (1 << (thread.id().0.unsigned_abs() % u128::BITS), machine.thread_count() < 2);
+        place.hits_of_turn += u64::from(place.threads & own_bit != 0);
+        place.threads |= own_bit;
+        if is_alone || place.hits_of_turn >= hits_per_turn(decision.bits, machine.holds.is_costly()) {
+            place.hits_of_turn = 0;
+            places.resting.push(address);
+            planting::clear(thread, address);
+        }
+        !is_alone
+    };
+    let hold = may_hold.then(|| note_hit(thread, places, window, position))??;
+    match interpreter {
+        Some(Interpreter::Java) => bytecodes::prepare_java(thread, places, address, hold.hit.bits),
+        Some(Interpreter::Python) if !bytecodes::prepare_python(thread, places, hold.hit.bits) => {
+            return None;
+        }
+        _ => {}
     }
-    Some(due)
+    Some(Due::Hold(position, hold))
 }
 
 /// Counts a hit, and returns its hold if it has one.
-fn note_hit(thread: &Thread, places: &mut Places, window: Window, position: Position) -> Option<Due> {
+fn note_hit(thread: &Thread, places: &mut Places, window: Window, position: Position) -> Option<Hold> {
     let key = match position {
         Position::Site(address) => address,
         Position::Call(number) => number as u64,
@@ -222,12 +171,12 @@ fn note_hit(thread: &Thread, places: &mut Places, window: Window, position: Posi
     let counted = places.all.entry(position).or_insert(Place { key, ..Place::default() });
     counted.hits += 1;
     let (pattern, place) = (Pattern(window.pattern.bits), decide(PLACE, counted.key)?);
-    let process = mix(Handle::current().owner().node.0.into(), thread.process.id.0 as u64);
-    let hit = decide(HIT, mix(mix(mix(window.pattern.key, process), place.key), counted.hits))?;
+    let process = mix(window.pattern.key, thread.process.id.0 as u64);
+    let hit = decide(HIT, mix(mix(mix(window.fault, process), place.key), counted.hits))?;
     let is_parent = thread.holds.is_parent.get();
     happens(hit.bits, pattern.probability(position, counted, place.bits, is_parent)).then(|| {
-        let lasts = pattern.length(position, [place.bits, hit.bits], is_parent).min(window.longest);
-        Due(position, Hold { pattern: window.pattern, place, hit, lasts })
+        let lasts = pattern.length(position, counted.interpreter, [place.bits, hit.bits], is_parent);
+        Hold { pattern: window.pattern, place, hit, lasts: lasts.min(window.longest) }
     })
 }
 
@@ -235,14 +184,12 @@ fn counter(thread: &Thread) -> &'static str {
     if thread.process.launch.timing.switches_at_atomics { SWITCHES } else { COUNTER }
 }
 
-pub(super) async fn hold(machine: &Machine, thread: &Thread, Due(position, mut hold): Due) {
-    let (world, shared) = (Handle::current(), &machine.holds);
-    let (now_ns, until_ns) = (world.now_ns(), shared.until_ns.get());
-    let delay_ns = shared.delay_ns.get().saturating_sub(now_ns.saturating_sub(until_ns) / 4);
-    let halvings = (delay_ns.saturating_sub(FREE_DELAY_NS) / DELAY_PER_HALVING_NS).min(20);
-    hold.lasts = (hold.lasts / (1 << halvings)).max(LONGEST_SWITCH);
-    shared.until_ns.set(until_ns.max(now_ns + hold.lasts.as_nanos() as u64));
-    shared.delay_ns.set(delay_ns + shared.until_ns.get() - until_ns.max(now_ns));
+pub(super) async fn hold(machine: &Machine, thread: &Thread, due: Due) {
+    let (position, hold) = match due {
+        Due::Hold(position, hold) => (position, Hold { lasts: machine.holds.allow(hold.lasts), ..hold }),
+        Due::Sequel(lasts) => return sleep(machine.holds.allow(lasts)).await,
+    };
+    let world = Handle::current();
     world.count(counter(thread), 1);
     Holds::of(&world).0.borrow_mut().push(hold);
     witness::begin_hold(thread, position, hold.lasts);

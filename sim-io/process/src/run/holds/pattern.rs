@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use sim_runtime::rng::{hash_name, mix};
 
-use crate::machine::holds::{Place, Position};
+use crate::machine::holds::{Interpreter, Place, Position};
 use crate::native::code::{Package, SiteKind};
 
 /// A probability of 1.
@@ -23,7 +23,7 @@ pub(super) fn happens(bits: u64, probability: u64) -> bool {
     bits % ALWAYS < probability
 }
 
-/// No one way of holding finds all races, so each window draws its own.
+/// No one way of holding finds all races, so each run draws its own.
 #[derive(Copy, Clone, PartialEq, Eq)]
 enum Style {
     /// Long holds at few hits, as the points of change in PCT: one thread waits until the others have done all that they can.
@@ -37,7 +37,7 @@ enum Style {
     SlowParents,
 }
 
-/// The settings of one window.
+/// The settings of one node in one run.
 #[derive(Copy, Clone)]
 pub(super) struct Pattern(pub(super) u64);
 
@@ -50,6 +50,7 @@ impl Pattern {
     pub(super) fn density(self, package: Package, bytes: u64) -> u64 {
         let most = ALWAYS * SMALL_BYTES.isqrt() / bytes.max(SMALL_BYTES).isqrt();
         match (package, self.style()) {
+            (Package::Python, _) => ALWAYS / pick(self.0, "bytecodes", &[24, 48]),
             (Package::Standard, _) => most * pick(self.0, "standard", &[0, 0, 1, 4]) / 256,
             (Package::Other(name), Style::ByPlace) => {
                 most / pick(mix(self.0, name), "density", &[2, 4, 4, 8])
@@ -70,6 +71,11 @@ impl Pattern {
         }
     }
 
+    /// Whether a new thread is followed. If all were, the first tests of a suite would have all holds.
+    pub(super) fn follows(self, thread: u64) -> bool {
+        mix(self.0, thread).is_multiple_of(pick(self.0, "follows", &[1, 1, 3, 12]))
+    }
+
     pub(super) fn density_of_bytecodes(self) -> u64 {
         ALWAYS / pick(self.0, "bytecodes", &[1, 2, 4])
     }
@@ -83,6 +89,9 @@ impl Pattern {
             Style::SlowParents => ALWAYS / pick(self.0, "rate", &[2, 4, 8]),
         };
         match (position, self.style()) {
+            _ if place.interpreter == Some(Interpreter::Python) => {
+                ALWAYS / pick(self.0, "switches", &[4, 10, 32])
+            }
             (Position::Site(_), _) => usual,
             (Position::Exit, _) => ALWAYS * 3 / 4,
             (Position::Start, Style::Priorities | Style::SlowParents) => ALWAYS,
@@ -95,8 +104,18 @@ impl Pattern {
     }
 
     /// The length of a hold, from the bits of its place and its hit.
-    pub(super) fn length(self, position: Position, [place, hit]: [u64; 2], is_parent: bool) -> Duration {
-        // Go's scheduler needs some 100 µs to move a goroutine, and CPython 5 ms to demand its lock.
+    pub(super) fn length(
+        self,
+        position: Position,
+        interpreter: Option<Interpreter>,
+        [place, hit]: [u64; 2],
+        is_parent: bool,
+    ) -> Duration {
+        // Another thread demands CPython's lock when it has waited for 5 ms.
+        if interpreter == Some(Interpreter::Python) && !happens(mix(hit, 4), ALWAYS / 16) {
+            return Duration::from_micros(5_500 + mix(hit, 2) % 2_000);
+        }
+        // Go's scheduler needs some 100 µs to move a goroutine.
         let longest_ms: u64 = pick(self.0, "longest", &[2, 16, 16, 16, 32, 32, 64, 200]);
         let bits = if self.style() == Style::ByPlace { place } else { hit };
         let halvings = match self.style() {
@@ -115,10 +134,6 @@ impl Pattern {
 }
 
 /// The hits after which a site rests. Turns are shorter while the run `is_costly`.
-pub(super) fn hits_per_turn(place: &Place, bits: u64, is_costly: bool) -> u64 {
-    match (place.is_bytecode, is_costly) {
-        (true, _) => 1,
-        (false, true) => pick(bits, "turn", &[1, 1, 1, 2, 4]),
-        (false, false) => pick(bits, "turn", &[2, 4, 8, 16, 32]),
-    }
+pub(super) fn hits_per_turn(place: u64, is_costly: bool) -> u64 {
+    pick(place, "turn", if is_costly { &[1, 1, 1, 2, 4] } else { &[2, 4, 8, 16, 32] })
 }

@@ -8,21 +8,50 @@ use sim_runtime::rng::{hash_name, mix};
 use super::pattern::{ALWAYS, Pattern, happens};
 use crate::inspect::{Mapping, ProcessView};
 use crate::machine::Thread;
-use crate::machine::holds::{Place, Places, Position};
+use crate::machine::holds::{Interpreter, Place, Places, Position, Window};
 use crate::native::code::{Package, Site, SiteKind, code_of, interpreter_sites, is_standard_library};
 
 /// A file gets at most as many breakpoints as so much code has sites, about 2,000. Each takes some microseconds to set.
 const MOST_BYTES: u64 = 32_768;
 /// A function is so many times as likely to be chosen as a site. All its atomic instructions then get a breakpoint.
 const FUNCTIONS_PER_SITE: u64 = 8;
+/// A server links dozens of libraries, and uses few.
+const MOST_DEPENDENCIES: u64 = 4;
 const JVM: &str = "libjvm.so";
+
+/// Begins anew with the same sites. The holds of a window should not depend on earlier windows, which shrinking removes.
+pub(super) fn begin_window(thread: &Thread, places: &mut Places, window: Window) {
+    let old = std::mem::replace(places, Places { window: Some(window), ..Places::default() });
+    if old.window.is_some_and(|old| old.pattern == window.pattern) {
+        (places.mappings, places.awaits_interpreter) = (old.mappings, old.awaits_interpreter);
+        (places.has_java, places.has_python) = (old.has_java, old.has_python);
+        for (&position, &Place { key, interpreter, .. }) in old.all.iter() {
+            if let Position::Site(address) = position {
+                places.all.insert(position, Place { key, interpreter, ..Place::default() });
+                set_again(thread, address);
+            }
+        }
+    }
+}
+
+pub(super) fn set_again(thread: &Thread, address: u64) {
+    thread.process.space().holds.breakpoints.borrow_mut().set_again(&thread.process.code_memory(), address);
+}
+
+/// Removes the breakpoint that the thread has just hit.
+pub(super) fn clear(thread: &Thread, address: u64) {
+    thread.process.space().holds.breakpoints.borrow_mut().clear(&thread.process.code_memory(), address);
+}
 
 /// Sets breakpoints in the files that are new in the thread's process.
 pub(super) fn plant(thread: &Thread, places: &mut Places, pattern: Pattern) {
     let (process, space) = (&thread.process, thread.process.space());
     let (view, is_fork_of_test) = (ProcessView(process.clone()), space.image.executable.is_none());
     let mappings = view.mappings();
-    for mapping in mappings.iter().filter(|it| it.is_executable && !it.is_shared) {
+    let code = || mappings.iter().filter(|it| it.is_executable && !it.is_shared);
+    let program = process.program_name();
+    let dependencies = code().filter(|it| is_dependency(it, &program)).count() as u64;
+    for mapping in code() {
         let Some(path) = &mapping.path else { continue };
         if mapping.is_writable || !places.mappings.insert(mapping.range.start) {
             continue;
@@ -37,9 +66,19 @@ pub(super) fn plant(thread: &Thread, places: &mut Places, pattern: Pattern) {
             };
         // A program may run under a temporary name.
         let file = if name.contains(".so") { hash_name(&name) } else { 0 };
-        for site in choose(mapping, pattern, mix(pattern.0, file), &density).unwrap_or_default() {
+        if is_dependency(mapping, &program) && mix(pattern.0, file) % dependencies >= MOST_DEPENDENCIES {
+            continue;
+        }
+        for (site, package) in choose(mapping, pattern, mix(pattern.0, file), &density).unwrap_or_default() {
             let address = mapping.range.start + (site.offset - mapping.offset);
-            add(thread, places, address, site, Place { key: mix(file, site.offset), ..Place::default() });
+            let interpreter = (package == Package::Python).then_some(Interpreter::Python);
+            add(
+                thread,
+                places,
+                address,
+                site,
+                Place { key: mix(file, site.offset), interpreter, ..Place::default() },
+            );
         }
     }
     if places.awaits_interpreter
@@ -50,15 +89,25 @@ pub(super) fn plant(thread: &Thread, places: &mut Places, pattern: Pattern) {
             .into_iter()
             .filter(|site| happens(mix(pattern.0, site.offset), pattern.density_of_bytecodes()))
         {
-            let place = Place { key: mix(1, site.offset), is_bytecode: true, ..Place::default() };
+            let place =
+                Place { key: mix(1, site.offset), interpreter: Some(Interpreter::Java), ..Place::default() };
             add(thread, places, start + site.offset, site, place);
         }
     }
 }
 
+/// Whether it is a library, but neither a standard one, nor the body of the program, as libpython is.
+fn is_dependency(mapping: &Mapping, program: &str) -> bool {
+    let name = mapping.path.as_ref().and_then(|path| path.file_name()).unwrap_or_default().to_string_lossy();
+    let own = format!("lib{}", program.trim_end_matches(|letter: char| !letter.is_alphabetic()));
+    name.contains(".so") && !is_standard_library(&name) && !name.starts_with(&own)
+}
+
 fn add(thread: &Thread, places: &mut Places, address: u64, site: Site, place: Place) {
     thread.process.space().holds.breakpoints.borrow_mut().set(&thread.process.code_memory(), address, site);
     places.all.insert(Position::Site(address), place);
+    places.has_java |= place.interpreter == Some(Interpreter::Java);
+    places.has_python |= place.interpreter == Some(Interpreter::Python);
 }
 
 fn interpreter(thread: &Thread, mappings: &[Mapping]) -> Option<(u64, Vec<Site>)> {
@@ -74,11 +123,16 @@ fn choose(
     pattern: Pattern,
     seed: u64,
     density: &dyn Fn(Package, u64) -> u64,
-) -> Option<Vec<Site>> {
+) -> Option<Vec<(Site, Package)>> {
     let file = sim_guard::unwatched(|| File::open(mapping.real.as_ref()?).ok())?;
     let code = code_of(&file);
-    let packages =
-        || code.package_bytes.iter().map(|(package, bytes)| (*package, *bytes, density(*package, *bytes)));
+    // The rest of CPython runs under its lock, so holds there would mostly use up time.
+    let divisor = if code.package_bytes.contains_key(&Package::Python) { 32 } else { 1 };
+    let packages = || {
+        code.package_bytes
+            .iter()
+            .map(|(package, bytes)| (*package, *bytes, density(*package, *bytes) / divisor))
+    };
     let chosen_bytes: u64 =
         packages().map(|(_, bytes, density)| bytes.saturating_mul(density) / ALWAYS).sum();
     let densities: OrderedMap<Package, u64> = packages()
@@ -88,11 +142,13 @@ fn choose(
     let mut chosen = Vec::new();
     for function in code.functions.iter().take_while(|_| chosen_bytes > 0) {
         let of_site = *densities.get(&function.package)?;
-        let of_function = (of_site * FUNCTIONS_PER_SITE).min(ALWAYS);
+        let is_python = function.package == Package::Python;
+        let of_function = if is_python { ALWAYS } else { (of_site * FUNCTIONS_PER_SITE).min(ALWAYS) };
         let is_mapped =
             mapped.contains(&function.offset) && mapped.contains(&(function.offset + function.len));
         if is_mapped && happens(mix(!seed, function.offset), of_function) {
             let within = |site: &Site| match site.kind {
+                _ if is_python => density(Package::Python, 0),
                 SiteKind::Atomic => ALWAYS,
                 // The function that it calls has its own sites.
                 SiteKind::Call(Some(to))
@@ -102,9 +158,9 @@ fn choose(
                 }
                 kind => of_site * ALWAYS / of_function * pattern.weight(kind),
             };
-            chosen.extend(
-                function.sites(&file).iter().filter(|site| happens(mix(seed, site.offset), within(site))),
-            );
+            let sites =
+                function.sites(&file).iter().filter(|site| happens(mix(seed, site.offset), within(site)));
+            chosen.extend(sites.map(|site| (*site, function.package)));
         }
     }
     Some(chosen)

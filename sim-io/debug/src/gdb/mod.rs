@@ -76,7 +76,7 @@ pub(crate) fn serve(
     let traveller = Traveller::new(core, timeline, moment.replay, moment.stop, program, thread);
     if traveller.look(|process| process.can_be_followed()) != Some(true) {
         return Err(
-            "gdb is served only on x86-64, and neither with `switches_at_atomics` nor for a program with a loop that waits\nhelp: use `--core FILE`"
+            "gdb is served only on x86-64, and not for a program with a loop that waits\nhelp: use `--core FILE`"
                 .to_owned(),
         );
     }

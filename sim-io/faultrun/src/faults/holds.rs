@@ -11,7 +11,7 @@ use crate::model::Parameters;
 use crate::model::cluster::Cluster;
 use crate::model::faults::Fault;
 
-/// Seeds 7, 15, 23 and so on, which are mixed ones. They cost more than others, mostly because of their second processor.
+/// Seeds 7, 15, 23 and so on, which are mixed ones. They cost up to half as much again.
 const SEEDS_PER_HOLDS: u64 = 8;
 const WINDOWS: u64 = 8;
 const WINDOW: Duration = Duration::from_millis(250);

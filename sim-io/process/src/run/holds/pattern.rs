@@ -71,7 +71,7 @@ impl Pattern {
         }
     }
 
-    /// Whether a new thread is followed. If all were, the first tests of a suite would have all holds.
+    /// Whether a new thread of an interpreter is followed. If all were, the first tests of a suite would have all holds.
     pub(super) fn follows(self, thread: u64) -> bool {
         mix(self.0, thread).is_multiple_of(pick(self.0, "follows", &[1, 1, 3, 12]))
     }

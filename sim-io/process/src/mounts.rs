@@ -67,6 +67,7 @@ pub struct Volume {
     pub(crate) name: String,
     pub(crate) source: Option<PathBuf>,
     pub(crate) takes_image_files: bool,
+    pub(crate) is_taken_over: bool,
     pub(crate) is_read_only: bool,
     pub(crate) folder: PathBuf,
 }
@@ -75,7 +76,14 @@ impl Volume {
     /// The volume of this name. It starts with the files that the first image to have any has at the path of its mount.
     pub fn new(name: impl Into<String>) -> Self {
         let (name, folder) = (name.into(), PathBuf::new());
-        Self { name, source: None, takes_image_files: true, is_read_only: false, folder }
+        Self {
+            name,
+            source: None,
+            takes_image_files: true,
+            is_taken_over: false,
+            is_read_only: false,
+            folder,
+        }
     }
 
     /// Starts the volume as a copy of a real folder or file, under the rules of
@@ -90,6 +98,14 @@ impl Volume {
     #[must_use]
     pub fn without_image_files(mut self) -> Self {
         self.takes_image_files = false;
+        self
+    }
+
+    /// For a container that replaces another: the volume gets the files and the owner of the new image only if it is empty.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn taken_over(mut self) -> Self {
+        self.is_taken_over = true;
         self
     }
 

@@ -15,7 +15,12 @@ const SOME_SERVICES_PER_MILLION: u32 = 500_000;
 /// Applies `reach`, and the choice of this seed among `services`.
 pub(super) fn fit(plan: &mut FullPlan, draws: &Draws, reach: &Reach, services: &[Vec<NodeId>]) {
     let (servers, left_out) = (plan.servers, left_out(plan, draws, reach, services));
+    let mut deployed = reach.deployed.as_ref().map(|nodes| nodes.iter());
     plan.faults.retain_mut(|fault| {
+        if let (Action::GracefulStop(target), Some(deployed)) = (&mut fault.action, &mut deployed) {
+            // They take the first steps, since the end of the faults cuts off the last.
+            return deployed.next().map(|node| *target = Target::Nodes(vec![*node])).is_some();
+        }
         let Some(kind) = fault.action.limited_as() else { return true };
         let permitted = reach.targets(kind, servers);
         let chosen: Vec<_> = permitted.iter().copied().filter(|node| !left_out.contains(node)).collect();

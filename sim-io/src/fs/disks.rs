@@ -142,6 +142,22 @@ impl Disks {
         self.state().lost = None;
     }
 
+    /// Empties the own disk of `node`, which is down. Its volumes stay as they are.
+    #[doc(hidden)]
+    pub fn erase(&self, world: &Handle, node: NodeId) {
+        assert!(!world.is_up(node), "{node} still uses its disk");
+        let (_, wakers) = self.end_flights(world, node);
+        {
+            let mut state = self.state();
+            let config = state.config(node).clone();
+            let disk = state.current_disk(world, node.into());
+            // It ends the journal and the pending changes, and makes all handles stale.
+            disk.lose_power(world, 0, &[], &config, &mut Counters::default());
+            disk.empty();
+        }
+        wakers.into_iter().for_each(Waker::wake);
+    }
+
     #[inline]
     pub(super) fn state(&self) -> RefMut<'_, State> {
         self.state.borrow_mut()

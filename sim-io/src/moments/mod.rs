@@ -38,6 +38,11 @@ pub fn is_pilot_of_sweep(world: &Handle) -> bool {
     world.device::<Moments>().is_recording()
 }
 
+/// Limits a sweep of this run to kills and power losses, at the calls for which `is_wanted` holds. It gets the node, and its peer.
+pub fn limit_sweep(world: &Handle, is_wanted: impl Fn(MomentKind, NodeId, Option<NodeId>) -> bool + 'static) {
+    world.device::<Moments>().limit.replace(Some(Box::new(is_wanted)));
+}
+
 /// The kind of call after which a moment comes.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]

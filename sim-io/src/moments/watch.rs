@@ -57,6 +57,7 @@ pub(crate) struct Passed<'a> {
 }
 
 type Recorder = Box<dyn FnMut(&Handle, &Passed<'_>)>;
+type Limit = Box<dyn Fn(MomentKind, NodeId, Option<NodeId>) -> bool>;
 
 struct Hold {
     node: NodeId,
@@ -83,6 +84,8 @@ pub(crate) struct Moments {
     until_ns: Cell<u64>,
     passed: Cell<u64>,
     recorder: RefCell<Option<Recorder>>,
+    /// See [`limit_sweep`](super::limit_sweep).
+    pub limit: RefCell<Option<Limit>>,
     striker: RefCell<Option<Rc<dyn Striker>>>,
     triggers: RefCell<Triggers>,
     holds: RefCell<Vec<Hold>>,
@@ -256,6 +259,6 @@ impl Device for Moments {
     }
 
     fn clear(&self) {
-        drop((self.striker.take(), self.recorder.take(), self.holds.take()));
+        drop((self.striker.take(), self.recorder.take(), self.limit.take(), self.holds.take()));
     }
 }

@@ -534,7 +534,10 @@ impl Nemesis {
             disks: self.disks.clone(),
             servers: self.plan.servers,
             fault: fault.id.into(),
-            kind: fault.action.limited_as(),
+            kind: match fault.action {
+                Action::GracefulStop(_) if self.reach.deployed.is_some() => None,
+                _ => fault.action.limited_as(),
+            },
             reach: self.reach.clone(),
             lasts_us: fault.lasts_us,
             hit,

@@ -18,6 +18,8 @@ pub(crate) struct Reach {
     /// A kind that is listed here has no other targets.
     chosen: Vec<(FaultKind, Vec<NodeId>)>,
     spared: Vec<(FaultKind, NodeId)>,
+    /// The nodes of a rolling deploy, if they are not the targets of kills.
+    pub deployed: Option<Vec<NodeId>>,
 }
 
 impl Reach {

@@ -41,6 +41,14 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
+    /// A rolling deploy restarts these processes, whether or not kills may strike them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn deploy_only(mut self, nodes: Vec<NodeId>) -> Self {
+        self.core.custom_faults.table.reach.deployed = Some(nodes);
+        self
+    }
+
     /// Lists the faults that the user has enabled, so that a campaign reports only those as not covered. A name is that of a
     /// [`FaultKind`] or of a custom fault, `rolling_deploy` or `long_outage`.
     #[doc(hidden)]

@@ -30,7 +30,7 @@ const COSTLY_STEPS: u64 = 2_000;
 const MOST_TRIED: usize = 4;
 
 impl<P: Parameters> Simulation<P> {
-    /// What its messages say in words, for stories: datagrams, and the messages of streams. Text, HTTP/1, RESP, PostgreSQL and frames
+    /// What its messages say in words, for stories: datagrams, and the messages of streams. Text, HTTP/1, RESP, PostgreSQL, MySQL and frames
     /// that begin with their length are recognised in a stream without help; a message is given without that length.
     #[must_use]
     pub fn reading(mut self, message: Reads) -> Self {

@@ -7,7 +7,7 @@
 //! | [`tape`] | all records, events and messages of a run |
 //! | [`description`] | what a record says in words; what a program adds to that ([`Program`]) |
 //! | `labels` | the labels and tracks that stories interpret |
-//! | [`frames`] | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `resp`: those of Redis; `postgres`: those of PostgreSQL |
+//! | [`frames`] | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `resp`: those of Redis; `postgres`, `mysql`: those of these databases |
 //! | `plain` | the words for a program that says nothing of itself |
 //! | `output`, `operations` | the words for printed lines, and for operations of clients |
 //! | `devices`, `files`, `connections` | the words for what runtime, network, disks and nemesis record |
@@ -40,6 +40,7 @@ mod labels;
 pub mod frames;
 mod resp;
 mod postgres;
+mod mysql;
 mod plain;
 #[doc(hidden)]
 pub mod output;

@@ -26,11 +26,11 @@ const LONGEST_WORDS: usize = 200;
 #[derive(Clone, Debug)]
 pub(super) struct Item {
     pub start: usize,
-    meaning: Meaning,
+    pub meaning: Meaning,
 }
 
 #[derive(Clone, Debug)]
-enum Meaning {
+pub(super) enum Meaning {
     /// A step of the protocol that says nothing about the application.
     Routine,
     Words(String),
@@ -38,6 +38,8 @@ enum Meaning {
     Statement(String),
     Row(String),
     Ready(Transaction),
+    /// Words, and `Ready`.
+    Done(String, Transaction),
 }
 
 /// The state of a session after an answer.
@@ -100,6 +102,10 @@ pub(super) fn decode(items: &[Item]) -> Decoded {
                 transaction = Some(*state);
                 continue;
             }
+            Meaning::Done(text, state) => {
+                transaction = Some(*state);
+                text.clone()
+            }
             Meaning::Statement(query) => {
                 let is_bound =
                     |later: &Item| matches!(&later.meaning, Meaning::Words(text) if text.starts_with(query));
@@ -130,6 +136,10 @@ pub(super) fn decode(items: &[Item]) -> Decoded {
     Decoded { brief, full: full.join("; "), transaction }
 }
 
+pub(super) fn one_line(text: &[u8]) -> String {
+    String::from_utf8_lossy(text).split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
 /// The rest of a message.
 struct Fields<'a>(&'a [u8]);
 
@@ -152,12 +162,7 @@ impl<'a> Fields<'a> {
     /// A text that ends with a zero, in one line.
     fn text(&mut self) -> Option<String> {
         let bytes = self.bytes(self.0.iter().position(|byte| *byte == 0)? + 1)?;
-        Some(
-            String::from_utf8_lossy(&bytes[..bytes.len() - 1])
-                .split_whitespace()
-                .collect::<Vec<_>>()
-                .join(" "),
-        )
+        Some(one_line(&bytes[..bytes.len() - 1]))
     }
 
     /// A count, and so many parameters or columns.
@@ -317,9 +322,40 @@ fn copy_data(fields: &Fields<'_>) -> String {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) fn assert_reads_damaged(
+    session: &[Vec<u8>; 2],
+    read: impl Fn(&[u8], &[u8]) -> Option<[Vec<Item>; 2]>,
+) {
     use sim_runtime::rng::mix;
+    let mut read_ones = 0;
+    for seed in 0..5_000 {
+        let mut streams = session.clone();
+        for nth in 0..1 + seed % 4 {
+            let random = |part| mix(mix(seed, nth), part) as usize;
+            let stream = &mut streams[random(0) % 2];
+            let at = random(1) % stream.len();
+            match random(2) % 8 {
+                0 => stream.truncate(at + 1),
+                1 => stream.insert(at, random(3) as u8),
+                2 => stream[at] = 0xff,
+                3 => stream[at] = 0,
+                _ => stream[at] = random(3) as u8,
+            }
+        }
+        for (items, stream) in read(&streams[0], &streams[1]).into_iter().flatten().zip(&streams) {
+            assert!(
+                items.is_sorted_by(|a, b| a.start < b.start)
+                    && items.iter().all(|item| item.start < stream.len())
+            );
+            assert!(!decode(&items).brief.is_empty());
+            read_ones += 1;
+        }
+    }
+    assert!(read_ones > 5_000, "{read_ones}");
+}
 
+#[cfg(test)]
+mod tests {
     use super::*;
 
     fn sized(body: &[u8]) -> Vec<u8> {
@@ -387,30 +423,6 @@ mod tests {
 
     #[test]
     fn damaged_sessions_are_read_in_order_as_far_as_they_go() {
-        let mut read_ones = 0;
-        for seed in 0..5_000 {
-            let mut streams = session();
-            for nth in 0..1 + seed % 4 {
-                let random = |part| mix(mix(seed, nth), part) as usize;
-                let stream = &mut streams[random(0) % 2];
-                let at = random(1) % stream.len();
-                match random(2) % 8 {
-                    0 => stream.truncate(at + 1),
-                    1 => stream.insert(at, random(3) as u8),
-                    2 => stream[at] = 0xff,
-                    3 => stream[at] = 0,
-                    _ => stream[at] = random(3) as u8,
-                }
-            }
-            for (items, stream) in read(&streams[0], &streams[1]).into_iter().flatten().zip(&streams) {
-                assert!(
-                    items.is_sorted_by(|a, b| a.start < b.start)
-                        && items.iter().all(|item| item.start < stream.len())
-                );
-                assert!(!decode(&items).brief.is_empty());
-                read_ones += 1;
-            }
-        }
-        assert!(read_ones > 5_000, "{read_ones}");
+        assert_reads_damaged(&session(), read);
     }
 }

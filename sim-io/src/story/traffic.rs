@@ -18,8 +18,8 @@ use super::description::{Origin, Weight};
 use super::entries::{Passage, TimelineEntries};
 use super::labels::Label;
 use super::postgres::{self, Transaction};
-use super::search;
 use super::tape::Tape;
+use super::{mysql, search};
 use crate::records as io;
 
 /// Writes to a stream within this time are one message.
@@ -43,7 +43,7 @@ pub(super) struct Message<'a> {
     pub bytes: &'a [u8],
     pub text: String,
     /// All that it says, if its protocol is binary and known.
-    decoded: String,
+    pub decoded: String,
     pub transaction: Option<Transaction>,
     /// The receipt of its last byte.
     pub arrival: Option<u64>,
@@ -61,6 +61,10 @@ impl Message<'_> {
     pub(super) fn is_readable(&self) -> bool {
         !self.decoded.is_empty()
             || self.bytes.iter().take(4).all(|byte| matches!(byte, b' '..=b'~' | b'\r' | b'\n'))
+    }
+
+    pub(super) fn is_sql_request(&self) -> bool {
+        self.is_request && !self.decoded.is_empty()
     }
 
     /// What messages of one kind have in common.
@@ -173,16 +177,15 @@ pub(super) fn read<'a>(entries: &TimelineEntries, tape: &'a Tape, end: u64) -> V
     all
 }
 
-/// Gives words to the pieces of all connections that speak the protocol of PostgreSQL.
+/// Gives words to the pieces of all connections that speak the protocol of PostgreSQL or MySQL.
 pub(crate) fn decode_sessions(entries: &mut TimelineEntries, tape: &Tape) {
     let mut streams = OrderedMap::new();
     for (id, connection) in entries.connections.0.iter() {
         let [client, server] = [CLIENT, SERVER].map(|side| connection.nodes[side]);
         let [requests, answers] = [server, client].map(|to| tape.contents.stream(*id, to));
         // Both directions of a connection within a node are in one stream.
-        if let Some([asked, answered]) =
-            (client != server).then(|| postgres::read(requests, answers)).flatten()
-        {
+        let read = || postgres::read(requests, answers).or_else(|| mysql::read(requests, answers));
+        if let Some([asked, answered]) = (client != server).then(read).flatten() {
             streams.extend([((*id, server), asked), ((*id, client), answered)]);
         }
     }

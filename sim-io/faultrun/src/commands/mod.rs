@@ -85,7 +85,9 @@ const EXAMPLES: Examples = &[
         "# Run cluster.yaml up to the first failure\n\
          faultrun campaign\n\
          # Search for ten minutes, and keep a small timeline of each failure\n\
-         faultrun campaign --seeds 100000 --time 10m --shrink --corpus failures",
+         faultrun campaign --seeds 100000 --time 10m --shrink --corpus failures\n\
+         # Test the upgrade of a service under faults\n\
+         faultrun campaign --upgrade web=shop:2",
     ),
     ("test", "# Make a flaky test fail\nfaultrun test -- pytest tests/test_pool.py"),
     (
@@ -121,7 +123,9 @@ const EXAMPLES: Examples = &[
     (
         "sweep",
         "# Try one fault in each run, at 500 moments of seed 1\n\
-         faultrun sweep 1 --no-planned-faults --runs 500",
+         faultrun sweep 1 --no-planned-faults --runs 500\n\
+         # Interrupt a migration at each of its statements and syncs\n\
+         faultrun sweep 1 --upgrade web=shop:2",
     ),
     ("explore", "# Stop at the first finding, or after 500 runs\nfaultrun explore --runs 500 --fail-fast"),
     (

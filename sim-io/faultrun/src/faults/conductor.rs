@@ -35,7 +35,9 @@ const NO_RECOVERY: Counter<'_> =
 
 pub(super) fn pacing(context: Context) -> Pacing {
     let (parameters, mut pacing) = (context.run.parameters(), Pacing::default());
-    pacing.aims_within = parameters.has_deadlines.then(|| context.services.recovery() / 2);
+    // The interruption of a deploy waits from the beginning.
+    let has_deadlines = parameters.has_deadlines && !context.cluster.has_deploys();
+    pacing.aims_within = has_deadlines.then(|| context.services.recovery() / 2);
     if let Some(plan) = parameters.rounds {
         // The plan goes on meanwhile, and later rounds need its operations.
         let gaps = if context.clients().count() > 1 || context.cluster.suite.is_some() { 1 } else { 2 };

@@ -21,7 +21,7 @@ const STARTS_PER_WHOLE_ONE: u64 = 3;
 
 /// The other faults of such a seed move behind its start.
 pub(super) fn draw_config(cluster: &Prepared, draws: &Draws, config: &mut SimulationConfig) {
-    let is_mixed = cluster.test.first_starts != Some(FirstStarts::Saved);
+    let is_mixed = cluster.test.first_starts != Some(FirstStarts::Saved) && !cluster.has_deploys();
     let is_due = is_mixed && draws.seed() % SEEDS_PER_START == FIRST_SEED;
     let Some(times) = cluster.installation.as_ref().filter(|_| is_due).map(|it| &it.times) else { return };
     let outages = [FaultKind::Kill, FaultKind::PowerOff].into_iter().flat_map(|kind| {

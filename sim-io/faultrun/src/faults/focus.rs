@@ -53,7 +53,8 @@ impl Focus {
     pub(super) fn of_seed(cluster: &Prepared, pace: &Pace, seed: u64) -> Option<(Self, Turn)> {
         // Such programs do not wait for a round, and may end during the first.
         let can_wait = !matches!(cluster.test.load, Load::Program(_) | Load::Templates(_));
-        let turn = (can_wait && matches!(seed % 4, 1 | 2)).then(|| seed / 4 * 2 + seed % 4 - 1)?;
+        let turn = (can_wait && !cluster.has_deploys() && matches!(seed % 4, 1 | 2))
+            .then(|| seed / 4 * 2 + seed % 4 - 1)?;
         let services = Some(services(cluster, pace)).filter(|services| !services.is_empty())?;
         let whole = Self { hosts: pace.lasting.hosts.clone(), is_together: true, is_cheap: false };
         let whole = Some(&whole).filter(|whole| !whole.faults(cluster, RESTARTS).is_empty());

@@ -105,7 +105,12 @@ fn lost_disk() -> CustomFault {
             let world = Handle::current();
             world.device::<Disks>().lose(&world, fault.node, fault.id);
         })
-        .on_end(|_, fault| Handle::current().boot(fault.node))
+        .on_end(|_, fault| {
+            // A deploy may have started it.
+            if !Handle::current().is_up(fault.node) {
+                Handle::current().boot(fault.node);
+            }
+        })
 }
 
 fn lost_host(cluster: Arc<Prepared>) -> CustomFault {

@@ -10,6 +10,7 @@ mod focus;
 mod rounds;
 mod table;
 mod first_start;
+mod upgrade;
 mod seed;
 #[cfg(test)]
 mod manual;
@@ -44,6 +45,13 @@ pub(crate) fn add(
         .observe(move |run, world| world.attach(table::Table(Services::new(&of_table, run), Vec::new())));
     // The order of the definitions gives the faults of a seed their ids.
     let mut simulation = operator::faults(cluster).into_iter().fold(simulation, Simulation::custom_fault);
+    if cluster.has_deploys() {
+        let of_sweeps = cluster.clone();
+        simulation = (upgrade::faults(cluster).into_iter().fold(simulation, Simulation::custom_fault))
+            .observe(move |run, world| {
+                upgrade::limit_sweeps(Services::new(&of_sweeps, run), &world.handle())
+            });
+    }
     if cluster.test.load.workload().is_some() {
         let cluster = cluster.clone();
         simulation =
@@ -77,6 +85,9 @@ fn aimed(cluster: &Cluster, mut simulation: Simulation) -> Simulation {
             simulation = simulation.strike_only(&struck, &[kind]);
         }
         simulation = simulation.spare(&spared, &[kind]);
+    }
+    if let Some(deployed) = &faults.deployed {
+        simulation = simulation.deploy_only(hosts(&|service| deployed.contains(&service)));
     }
     // A job that ends before the faults would waste the seeds that strike only it.
     let lasting = cluster

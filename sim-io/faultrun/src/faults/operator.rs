@@ -1,4 +1,4 @@
-//! An operator's commands and upgrades, as faults.
+//! An operator's commands, and the plain commands under `upgrade`, as faults.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +20,7 @@ pub(crate) fn faults(cluster: &Arc<Prepared>) -> Vec<CustomFault> {
     let is_on = |name: &str| cluster.test.faults.has(&Fault::Own(name.to_owned()));
     let commands = cluster.test.operator.iter().enumerate().filter(|(_, command)| is_on(&command.name));
     let commands = commands.map(|(index, _)| command(cluster, index));
-    let all = commands.chain(is_on(UPGRADE).then(|| upgrade(cluster)));
+    let all = commands.chain((is_on(UPGRADE) && !cluster.has_deploys()).then(|| upgrade(cluster)));
     all.map(|fault| fault.weight(cluster.test.faults.side_weight().max(50))).collect()
 }
 

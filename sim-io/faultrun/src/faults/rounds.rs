@@ -17,6 +17,7 @@ use super::focus::{
 };
 use crate::load::{ACKNOWLEDGED, CALLED};
 use crate::model::Parameters;
+use crate::model::cluster::Cluster;
 use crate::model::faults::Fault::{self, Kind};
 use crate::model::pace::{self, Pace, USUAL_FAULT};
 use crate::model::parameters::Rounds;
@@ -239,7 +240,7 @@ impl Planner<'_> {
                 if !timeline.plan.kinds.contains(kind) {
                     timeline.plan.kinds.push(*kind);
                 }
-                let (what, lasts_us) = (self.fault(*kind, hosts), lasts.as_micros() as u64);
+                let (what, lasts_us) = (built_in(self.cluster, *kind, hosts), lasts.as_micros() as u64);
                 return PlannedFault { id, when, what, lasts_us }.add_to(timeline);
             }
             Fault::KillProcess => custom(Target::Nodes(hosts)).with("process", self.stream.below(60)),
@@ -247,29 +248,6 @@ impl Planner<'_> {
         };
         planned.id = id;
         planned.add_to(timeline);
-    }
-
-    fn fault(&self, kind: FaultKind, hosts: Vec<NodeId>) -> nemesis::Fault {
-        let (cluster, target) = (self.cluster, Target::Nodes(hosts.clone()));
-        match kind {
-            PowerOff => faults::PowerOff { target }.into(),
-            Kill => faults::Kill { target }.into(),
-            Isolate => faults::Isolate { target }.into(),
-            Freeze => faults::Freeze { target }.into(),
-            Pause => faults::Pause { target }.into(),
-            Partition => {
-                // A replica keeps its own clients, so that it can give them wrong answers.
-                let is_own = |node: NodeId| {
-                    cluster.host(node).is_none()
-                        && cluster.test.servers.len() > 1
-                        && hosts.contains(&cluster.server_of(node))
-                };
-                let nodes = (1..=cluster.hosts.len() as u16 + cluster.test.clients).map(NodeId);
-                let (side, rest) = nodes.partition(|node| hosts.contains(node) || is_own(*node));
-                faults::Partition { sides: vec![side, rest] }.into()
-            }
-            _ => faults::ResetConnections { links: Links::Of(target) }.into(),
-        }
     }
 
     fn aim(&mut self, kind: &Fault, after_ns: u64) -> When {
@@ -289,5 +267,28 @@ impl Planner<'_> {
             }
             _ => When::Point { name: CALLED, after_ns, delay_us: stream.range(0, time.as_micros() as u64) },
         }
+    }
+}
+
+pub(super) fn built_in(cluster: &Cluster, kind: FaultKind, hosts: Vec<NodeId>) -> nemesis::Fault {
+    let target = Target::Nodes(hosts.clone());
+    match kind {
+        PowerOff => faults::PowerOff { target }.into(),
+        Kill => faults::Kill { target }.into(),
+        Isolate => faults::Isolate { target }.into(),
+        Freeze => faults::Freeze { target }.into(),
+        Pause => faults::Pause { target }.into(),
+        Partition => {
+            // A replica keeps its own clients, so that it can give them wrong answers.
+            let is_own = |node: NodeId| {
+                cluster.host(node).is_none()
+                    && cluster.test.servers.len() > 1
+                    && hosts.contains(&cluster.server_of(node))
+            };
+            let nodes = (1..=cluster.hosts.len() as u16 + cluster.test.clients).map(NodeId);
+            let (side, rest) = nodes.partition(|node| hosts.contains(node) || is_own(*node));
+            faults::Partition { sides: vec![side, rest] }.into()
+        }
+        _ => faults::ResetConnections { links: Links::Of(target) }.into(),
     }
 }

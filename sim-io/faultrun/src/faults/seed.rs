@@ -7,7 +7,7 @@ use sim_io::nemesis::faults::{Kill, PowerOff};
 use sim_io::nemesis::{self, Target};
 use sim_io::simulation::{Draws, SimulationTimeline};
 
-use super::{client_pauses, early_answers, first_start, holds, losses, rounds};
+use super::{client_pauses, early_answers, first_start, holds, losses, rounds, upgrade};
 use crate::model::faults::Fault;
 use crate::model::pace::{self, Pace};
 use crate::model::parameters::Requests;
@@ -54,6 +54,7 @@ pub(super) fn draw(
             rounds::draw(cluster, &pace(), draws, timeline);
             first_start::draw_power_loss(cluster, timeline);
             holds::draw(cluster, draws, timeline);
+            upgrade::draw(cluster, &pace(), draws, timeline);
         })
 }
 

@@ -30,6 +30,9 @@ pub(crate) struct ClusterFlags {
     /// Also start the services that have NAME in their `profiles`; `*` starts all.
     #[arg(long, value_name = "NAME")]
     pub(super) profile: Vec<String>,
+    /// Upgrade SERVICE to IMAGE in each run, together with the other services that have its image.
+    #[arg(long, value_name = "SERVICE=IMAGE", value_parser = upgrade)]
+    pub(super) upgrade: Vec<(String, String)>,
     /// For a timeline file: the names of the images that it has used.
     #[arg(skip)]
     pub(crate) recorded_images: Option<BTreeSet<String>>,
@@ -50,11 +53,14 @@ pub(crate) struct ProjectFlags {
     /// Include the services that have NAME in their `profiles`; `*` includes all.
     #[arg(long, value_name = "NAME")]
     profile: Vec<String>,
+    /// Include the image of an upgrade.
+    #[arg(long, value_name = "SERVICE=IMAGE", value_parser = upgrade)]
+    upgrade: Vec<(String, String)>,
 }
 
 impl From<ProjectFlags> for ClusterFlags {
-    fn from(ProjectFlags { file, set, profile }: ProjectFlags) -> Self {
-        Self { file, set, profile, ..Self::default() }
+    fn from(ProjectFlags { file, set, profile, upgrade }: ProjectFlags) -> Self {
+        Self { file, set, profile, upgrade, ..Self::default() }
     }
 }
 
@@ -68,7 +74,9 @@ impl ClusterFlags {
             .map(|file| ["-f".to_owned(), file.display().to_string()]);
         let variables = self.set.iter().map(|(name, value)| ["--set".to_owned(), format!("{name}={value}")]);
         let profiles = self.profile.iter().map(|name| ["--profile".to_owned(), name.clone()]);
-        let flags: Vec<_> = files.chain(variables).chain(profiles).flatten().collect();
+        let upgrades =
+            self.upgrade.iter().map(|(name, image)| ["--upgrade".to_owned(), format!("{name}={image}")]);
+        let flags: Vec<_> = files.chain(variables).chain(profiles).chain(upgrades).flatten().collect();
         shlex::try_join(["faultrun", "pull"].into_iter().chain(flags.iter().map(String::as_str)))
             .unwrap_or_default()
     }
@@ -127,23 +135,24 @@ impl TypedValueParser for FileNameParser {
     }
 }
 
-/// The flags for a timeline file that has `recorded` ones: a `given` `--path` replaces all of them, and `--set` that of its variable.
+/// The flags for a timeline file that has `recorded` ones: a `given` `--path` replaces all of them, and `--set` or `--upgrade` that of its name.
 /// Other flags may only be repeated.
 pub(crate) fn combine(recorded: &[String], given: &[String]) -> Result<Vec<String>, String> {
-    const CHANGEABLE: [&str; 2] = ["--path", "--set"];
+    const CHANGEABLE: [&str; 3] = ["--path", "--set", "--upgrade"];
     let (mut flags, given) = (pairs(recorded), pairs(given));
     for (flag, value) in &given {
         if !CHANGEABLE.contains(flag) && values(&flags, flag) != values(&given, flag) {
             return Err(format!(
                 "`{flag} {value}` cannot be combined with a timeline file\n\
-                 help: only `--path` and `--set` can change its flags; to change the cluster, edit its file"
+                 help: only `--path`, `--set` and `--upgrade` can change its flags; to change the cluster, edit its file"
             ));
         }
     }
     flags.retain(|(flag, _)| *flag != "--path" || values(&given, flag).is_empty());
     for (flag, value) in given {
         let has_variable = |old: &str| old.split('=').next() == value.split('=').next();
-        match flags.iter_mut().rfind(|(other, old)| flag == "--set" && *other == flag && has_variable(old)) {
+        let is_named = CHANGEABLE[1..].contains(&flag);
+        match flags.iter_mut().rfind(|(other, old)| is_named && *other == flag && has_variable(old)) {
             Some((_, old)) => *old = value,
             None if CHANGEABLE.contains(&flag) => flags.push((flag, value)),
             None => {}
@@ -168,4 +177,11 @@ fn values<'a>(pairs: &[(&str, &'a str)], flag: &str) -> Vec<&'a str> {
 pub(crate) fn assignment(text: &str) -> Result<(String, String), &'static str> {
     let pair = text.split_once('=').filter(|(name, _)| !name.is_empty());
     pair.map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or("expected NAME=VALUE")
+}
+
+fn upgrade(text: &str) -> Result<(String, String), &'static str> {
+    assignment(text)
+        .ok()
+        .filter(|(_, image)| !image.is_empty())
+        .ok_or("expected SERVICE=IMAGE, as in web=shop:2")
 }

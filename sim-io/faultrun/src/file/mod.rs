@@ -120,6 +120,7 @@ impl Reader<'_> {
         let hosts = topology::hosts(&services, &entries)?;
         self.share_volumes(&mut services, &entries)?;
         let networks = self.connect(&mut services, &entries)?;
+        self.read_upgrades(&mut services, &entries)?;
         let extension = root.get(EXTENSION);
         let is_misspelt = |entry: &&Value<'_>| (1..=3).contains(&strsim::levenshtein(entry.key, EXTENSION));
         if let (None, Some(similar)) = (extension, root.0.iter().find(is_misspelt)) {

@@ -53,7 +53,9 @@ impl Candidates {
         services.iter().map(|service| &service.name).chain(images).for_each(|name| self.add_public(name));
         let of_hooks =
             services.iter().flat_map(|service| &service.post_start).flat_map(|hook| &hook.environment);
-        let of_services = services.iter().flat_map(|service| &service.environment);
+        let versions =
+            services.iter().chain(services.iter().filter_map(|service| service.upgraded.as_deref()));
+        let of_services = versions.flat_map(|service| &service.environment);
         for (name, value) in of_services.chain(of_hooks).chain(&test.environment) {
             self.add_variable(name, value);
         }

@@ -13,7 +13,7 @@ use crate::services::exits::OBSERVED;
 use crate::services::sparing::how_to_spare;
 use crate::services::state::{HostState, State, Trouble, Watch, since, work};
 use crate::services::status::{Obstacle, awaited_dependencies};
-use crate::services::{Services, peers, ports};
+use crate::services::{Services, deploy, peers, ports};
 
 /// Our checks can take this long to notice that a host is healthy, so each limit is longer by it.
 const NOTICE: Duration = Duration::from_secs(5);
@@ -94,6 +94,9 @@ fn obstacle(services: &Services, state: &State) -> Obstacle {
         (Some(exit @ Trouble::Exit(_)), _) => exit.details(&sentence),
         (Some(trouble), _) => trouble.details(&sentence).notes(services.last_lines(host.node)),
         (None, Some(awaited)) => Details::new(format!("{sentence}: it waits for {awaited}")),
+        (None, None) if services.is_starting_anew(host) && deploy::is_job(services, host) => {
+            Details::new(format!("{} has not completed", host.name)).notes(services.last_lines(host.node))
+        }
         (None, None) => {
             Details::new(format!("{sentence}: it has passed no check")).notes(services.last_lines(host.node))
         }

@@ -13,7 +13,7 @@ use sim_io::net::posix::Attachment;
 use sim_io::{FaultKind, NodeId};
 use sim_runtime::secrets::Secrets;
 
-use super::faults::{Fault, Faults};
+use super::faults::{Fault, Faults, ROLLBACK, UPGRADE};
 use super::http::Http;
 use super::network::Connections;
 use super::template::Template;
@@ -95,12 +95,31 @@ pub(crate) struct Service {
     pub(crate) connections: Connections,
     /// Its `profiles` are off, so only an operator command starts it.
     pub(crate) is_spare: bool,
+    /// Its new version. That has only what a launch needs.
+    pub(crate) upgraded: Option<Box<Service>>,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(crate) enum Version {
+    Old,
+    New,
+}
+
+impl Version {
+    /// The name of a deploy of it, and of its fault.
+    pub(crate) fn deploy(self) -> &'static str {
+        if self == Self::New { UPGRADE } else { ROLLBACK }
+    }
 }
 
 impl Service {
     /// Its name without a final number. `etcd1` and `etcd-2` do the same job.
     pub(crate) fn family(&self) -> &str {
         self.name.trim_end_matches(|end: char| end.is_ascii_digit()).trim_end_matches(['-', '_', '.'])
+    }
+
+    pub(crate) fn in_version(&self, version: Option<Version>) -> &Self {
+        self.upgraded.as_deref().filter(|_| version == Some(Version::New)).unwrap_or(self)
     }
 
     /// False for a spare that never starts and could not.
@@ -134,6 +153,8 @@ pub(crate) struct Volume {
 pub(crate) enum Storage {
     /// The disk of the host.
     Own,
+    /// A file system of the host alone, which outlasts its container.
+    Separate,
     /// One file system for all hosts that mount it.
     Shared(Share),
     Memory(Memory),
@@ -237,6 +258,7 @@ pub(crate) struct Test {
     pub(crate) prepare: Vec<(ServiceId, Words)>,
     /// `None`: see [`Cluster::wants_installation`].
     pub(crate) first_starts: Option<FirstStarts>,
+    /// The plain commands under `upgrade`.
     pub(crate) upgrades: Vec<(ServiceId, Words)>,
     pub(crate) is_journalled: bool,
     pub(crate) is_fast: bool,
@@ -336,6 +358,16 @@ impl Cluster {
 
     pub(crate) fn hosts_of(&self, service: ServiceId) -> impl Iterator<Item = &Host> {
         self.hosts.iter().filter(move |host| host.service == service)
+    }
+
+    /// The hosts of the services that have a new version.
+    pub(crate) fn upgraded_hosts(&self) -> impl Iterator<Item = &Host> {
+        self.hosts.iter().filter(|host| self.service_of(host).upgraded.is_some())
+    }
+
+    /// Whether seeds deploy those versions.
+    pub(crate) fn has_deploys(&self) -> bool {
+        self.upgraded_hosts().next().is_some() && self.test.faults.has(&Fault::Own(UPGRADE.to_owned()))
     }
 
     /// Whether any service waits for this `condition` of `service`.

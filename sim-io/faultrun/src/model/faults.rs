@@ -11,6 +11,7 @@ use sim_io::{Incident, PlanConfig};
 use super::cluster::ServiceId;
 
 pub(crate) const UPGRADE: &str = "upgrade";
+pub(crate) const ROLLBACK: &str = "rollback";
 pub(crate) const DEFAULT: &str = "default";
 
 const PARTITIONS: [FaultKind; 5] = [Partition, Bridge, Isolate, CutLink, CutOneWay];
@@ -37,7 +38,7 @@ pub(crate) enum Fault {
     LongOutage,
     LostDisk,
     LostHost,
-    /// An operator command, or the upgrade.
+    /// An operator command, the upgrade or its rollback.
     Own(String),
 }
 
@@ -68,7 +69,7 @@ impl Fault {
 
     /// Whether it can be on for one service and off for another.
     pub(crate) fn is_of_services(&self) -> bool {
-        !matches!(self, Self::RollingDeploy | Self::PauseClient | Self::LongOutage)
+        !matches!(self, Self::PauseClient | Self::LongOutage)
     }
 }
 
@@ -94,6 +95,8 @@ pub(crate) struct Faults {
     pub(crate) enabled: FaultSet,
     /// By [`ServiceId`].
     pub(crate) services: Vec<Exposure>,
+    /// The services of a rolling deploy, if any is named for it. Otherwise it has those that kills may strike.
+    pub(crate) deployed: Option<Vec<ServiceId>>,
     /// `None`: the pilot run finds a limit.
     pub(crate) longest_outage: Option<Duration>,
 }

@@ -44,6 +44,8 @@ pub(crate) struct Pace {
     pub(crate) lasting: Lasting,
     /// The HTTP client or tests use the services. Runs then have their faults in twice the time, to leave room for requests.
     pub(crate) has_requests: bool,
+    /// Of all hosts, during an upgrade without faults.
+    pub(crate) syncs_of_upgrade: u64,
 }
 
 /// How long faults go on for a workload.
@@ -103,6 +105,7 @@ impl Pace {
             has_recovered: false,
             lasting: Lasting::default(),
             has_requests: false,
+            syncs_of_upgrade: 0,
         }
     }
 

@@ -13,6 +13,7 @@ use sim_io::net::{Net, NetConfig, TcpConfig};
 use sim_runtime::Handle;
 
 use super::state::Services;
+use crate::model::SimulationConfig;
 
 /// A setting is worth naming if it is this many times worse than usual.
 const NOTABLE: u64 = 2;
@@ -37,6 +38,12 @@ pub(crate) fn use_usual_timers(network: &mut NetConfig) {
 pub(crate) fn ease(services: &Services) {
     let config = services.run.config();
     configure(eased_network(config.network), eased_disk(&config.disk));
+}
+
+/// The same for a whole seed.
+pub(crate) fn ease_settings(config: &mut SimulationConfig) {
+    (config.network, config.disk) = (eased_network(config.network), eased_disk(&config.disk));
+    use_usual_timers(&mut config.network);
 }
 
 /// Does nothing in a quiet period.

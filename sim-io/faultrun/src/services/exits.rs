@@ -14,7 +14,7 @@ use super::launch::error_text;
 use super::peers::{self, Miss};
 use super::restarts::STABLE_AFTER;
 use super::sparing::how_to_spare;
-use super::state::{Services, Trouble};
+use super::state::{Services, Trouble, since};
 use super::{give_up, output};
 use crate::model::cluster::{Host, Restart, Service};
 
@@ -124,8 +124,9 @@ impl<'a> Exit<'a> {
         }
         if !has_failed && !self.has_lost_process && self.may_end() {
             Consequence::Completion
-        } else if (has_failed || policy == Restart::Never && self.is_unanswered())
-            && self.was_restarted_early(restarts).await
+        } else if self.was_interrupted()
+            || (has_failed || policy == Restart::Never && self.is_unanswered())
+                && self.was_restarted_early(restarts).await
         {
             Consequence::Restart(Reason::RestartedEarly)
         } else {
@@ -144,6 +145,12 @@ impl<'a> Exit<'a> {
         self.services.state.read(|state| {
             state.has_had_command || may_be_job && !state.has_faults && state.healed_ns.is_none()
         })
+    }
+
+    /// Whether a fault has struck during the start of a new container. An operator would repeat the deploy.
+    fn was_interrupted(&self) -> bool {
+        self.services.is_starting_anew(self.host)
+            && peers::end_of_faults(self.services).is_some_and(|end_ns| since(end_ns) <= self.lifetime)
     }
 
     fn is_unanswered(&self) -> bool {
@@ -165,6 +172,7 @@ impl<'a> Exit<'a> {
 
     fn advice(&self) -> Option<String> {
         let text = match (self.status, self.service().restart) {
+            _ if self.services.is_starting_anew(self.host) => return None,
             (Some(0), _) if self.has_lost_process => {
                 "a fault has killed one of its processes, and `restart: on-failure` needs another status"
             }
@@ -196,6 +204,7 @@ impl<'a> Exit<'a> {
         let (services, host) = (self.services, self.host);
         let has_started = self.has_come_up || self.has_lost_process;
         let (property, verb) = match (has_started, Handle::current().incarnation(host.node) > 1) {
+            _ if services.is_starting_anew(host) => ("a deploy fails", "exits with"),
             (false, true) => (RESTART, "cannot restart:"),
             (false, false) if services.ready_ns().is_none() => ("a server cannot start", "cannot start:"),
             _ => (EXITED, "exits with"),
@@ -221,7 +230,7 @@ impl<'a> Exit<'a> {
     }
 
     pub(super) fn complete(&self) {
-        let has_left = self.services.ready_ns().is_some();
+        let has_left = self.services.ready_ns().is_some() && !self.services.is_starting_anew(self.host);
         if has_left {
             self.note("exited by itself");
         }

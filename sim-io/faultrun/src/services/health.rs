@@ -6,7 +6,7 @@
 //!                                                               └── `retries` checks fail ─┘
 //! ```
 //!
-//! Each check starts a process, so none runs during the faults, and few while they pass.
+//! Each check starts a process, so only a deploy has some during the faults, and few while they pass.
 //!
 //! Invariant: checks can be more frequent than in Docker, but failures count only as often as Docker would check.
 
@@ -45,7 +45,7 @@ const DEAR_CHECK: u64 = 10_000;
 
 /// Accompanies a program that was started at `began`.
 pub(super) async fn monitor(services: &Services, host: &Host, began: Instant) -> Infallible {
-    let monitor = Monitor { services, host, began, check: services.cluster.service_of(host).health.as_ref() };
+    let monitor = Monitor { services, host, began, check: services.version_of(host).health.as_ref() };
     if monitor.check.is_some() {
         sleep(monitor.pause(Duration::ZERO)).await;
     } else {
@@ -69,7 +69,7 @@ pub(super) async fn monitor(services: &Services, host: &Host, began: Instant) ->
 
 /// Checks `host` once, in a task of its node.
 pub(super) async fn probe(services: &Services, host: &Host) -> Result<(), Trouble> {
-    let Some(check) = &services.cluster.service_of(host).health else {
+    let Some(check) = &services.version_of(host).health else {
         return ports::closed(services, host).map(Trouble::ClosedPort).map_or(Ok(()), Err);
     };
     let (before, mut process) = (effort(host.node), pin!(health_check(&services.cluster, host, check)));
@@ -112,6 +112,7 @@ impl Monitor<'_> {
         loop {
             if let Some(check) = self.check
                 && services.state.read(|state| state.has_faults)
+                && !services.is_starting_anew(self.host)
             {
                 select! {
                     () = services.state.until(|state| !state.has_faults) => {},
@@ -188,6 +189,7 @@ impl Monitor<'_> {
         match self.check {
             None => (waited / 8).clamp(PORT_POLL, SHORTEST_PAUSE),
             Some(check) if self.awaited_check().is_some() => check.poll,
+            Some(check) if self.services.is_starting_anew(self.host) && waited < OBSERVED => check.poll,
             Some(check) if self.services.ready_ns().is_none() && waited < OBSERVED => {
                 check.poll.min(LONGEST_PAUSE)
             }

@@ -17,7 +17,7 @@ use super::engine::Engine;
 use super::{Services, antithesis, child_crashes, first_start, resolver, stop_faults};
 use crate::model::cluster::{
     CLUSTER_FOLDER, Cluster, Contents, Environment, HealthCheck, Hook, Host, Restart, SERVER, Service,
-    Storage, Volume, Words, replace_placeholders,
+    Storage, Version, Volume, Words, replace_placeholders,
 };
 use crate::model::network::Mode;
 use crate::model::prepared::{Disks, Prepared};
@@ -59,7 +59,7 @@ struct Launch<'a> {
 
 impl<'a> Launch<'a> {
     fn on_host(cluster: &'a Cluster, host: &Host, words: &[String]) -> Self {
-        let service = cluster.service_of(host);
+        let service = cluster.service_of(host).in_version(version(host));
         Self {
             node: host.node,
             image: service.image.as_ref(),
@@ -128,7 +128,7 @@ impl<'a> Launch<'a> {
 
     /// With the processors, groups and volumes of the host.
     fn process_of(self, cluster: &Prepared, host: &Host) -> Process {
-        let (service, working_dir) = (cluster.service_of(host), self.working_dir);
+        let (service, working_dir) = (cluster.service_of(host).in_version(version(host)), self.working_dir);
         let mut process =
             service.groups.iter().fold(self.process(cluster), Process::group).crashes_between_calls();
         if cluster.test.is_fast {
@@ -136,8 +136,10 @@ impl<'a> Launch<'a> {
             process = process
                 .processors(*Stream::derive(Handle::current().seed(), "processors").pick(&[1, 2, 2, 4]));
         }
-        process = service.volumes.iter().fold(process, with_mount);
-        process = cluster.disks.give(host.node, process);
+        process = service.volumes.iter().fold(process, |process, volume| with_mount(process, host, volume));
+        if version(host).is_none() {
+            process = cluster.disks.give(host.node, process);
+        }
         if service.image.is_none() && !working_dir.starts_with(CLUSTER_FOLDER) {
             process = process.initial_folder(working_dir);
         }
@@ -145,14 +147,31 @@ impl<'a> Launch<'a> {
     }
 }
 
+/// `None` for the first container of a host. Only that begins with saved disks.
+fn version(host: &Host) -> Option<Version> {
+    Engine::current().services()?.read_host(host.node, |host| host.version)
+}
+
 fn filled(cluster: &Cluster, node: NodeId, words: &[String]) -> Words {
     words.iter().map(|word| cluster.fill(word, node)).collect()
 }
 
 /// Mounts a volume that is a file system of its own.
-fn with_mount(process: Process, volume: &Volume) -> Process {
+fn with_mount(process: Process, host: &Host, volume: &Volume) -> Process {
+    let named = |name: &str| {
+        let new = sim_process::Volume::new(name);
+        match &volume.contents {
+            Contents::OfImage if version(host).is_some() => new.taken_over(),
+            Contents::OfImage => new,
+            Contents::Real(source) => new.copy_of(source),
+            Contents::Empty | Contents::Text(_) => new.without_image_files(),
+        }
+    };
     match &volume.storage {
         Storage::Own => process,
+        Storage::Separate => {
+            process.volume(&volume.target, &named(&format!("{}:{}", host.name, volume.target.display())))
+        }
         Storage::Memory(memory) => {
             let tmpfs = memory.size_bytes.into_iter().fold(Tmpfs::new(), Tmpfs::size);
             let tmpfs = memory.mode.into_iter().fold(tmpfs, Tmpfs::mode);
@@ -162,12 +181,7 @@ fn with_mount(process: Process, volume: &Volume) -> Process {
             )
         }
         Storage::Shared(share) => {
-            let shared = sim_process::Volume::new(&share.name).folder(&share.folder);
-            let shared = match &volume.contents {
-                Contents::OfImage => shared,
-                Contents::Real(source) => shared.copy_of(source),
-                Contents::Empty | Contents::Text(_) => shared.without_image_files(),
-            };
+            let shared = named(&share.name).folder(&share.folder);
             process.volume(&volume.target, &if share.is_read_only { shared.read_only() } else { shared })
         }
     }
@@ -194,7 +208,7 @@ pub(crate) async fn server(
     upgrade: Option<&Words>,
     saved: Option<&Disks>,
 ) -> Result<(), ProcessError> {
-    let service = cluster.service_of(host);
+    let service = cluster.service_of(host).in_version(version(host));
     let mut launch =
         Launch { is_main: true, ..Launch::on_host(cluster, host, upgrade.unwrap_or(&service.command)) };
     if upgrade.is_none() {
@@ -205,9 +219,12 @@ pub(crate) async fn server(
     }
     let mut process =
         service.stop_signal.into_iter().fold(launch.process_of(cluster, host), Process::stop_signal);
-    process = saved.into_iter().fold(process, |process, disks| disks.give(host.node, process));
+    process = saved
+        .into_iter()
+        .filter(|_| version(host).is_none())
+        .fold(process, |process, disks| disks.give(host.node, process));
     resolver::forget(host.node);
-    let network = matches!(service.connections.mode, Mode::Host | Mode::Of(_));
+    let network = matches!(cluster.service_of(host).connections.mode, Mode::Host | Mode::Of(_));
     process = process.keeps(KeptNamespaces { network, ipc: service.has_host_ipc });
     if cluster.test.is_fast && run.parameters().has_processors {
         process = process.processors(2);

@@ -11,6 +11,7 @@
 //! | `health`, `ports` | whether a program is healthy |
 //! | `peers`, `output`, `exits` | whether it has reached the others, what it has printed, and what its exit means |
 //! | `restarts` | when it starts again |
+//! | `deploy` | stopping hosts, and replacing their containers |
 //! | `sparing`, `dead_calls`, `status` | notes and advice for failures |
 
 mod shared;
@@ -31,6 +32,7 @@ pub(crate) mod peers;
 pub(crate) mod output;
 pub(crate) mod exits;
 mod restarts;
+pub(crate) mod deploy;
 pub(crate) mod sparing;
 pub(crate) mod dead_calls;
 pub(crate) mod status;

@@ -11,14 +11,17 @@ use sim_io::records::{
     ConnectionEnded, ConnectionOpened, ConnectionStarted, Ended, FaultBegan, FaultEnded, FlightDelivered,
     FlightLost, FlightSent,
 };
+use sim_io::simulation::{IDLE, PROBING};
 use sim_io::time::timeout;
 use sim_io::{Findings, Invariant, NodeId, View};
+use sim_runtime::rng::hash_name;
 use sim_runtime::trace::{Kind, Payload, Record};
 use sim_runtime::{Handle, Owner};
 
 use super::restarts::STABLE_AFTER;
 use super::state::{Services, since};
 use super::{health, resolver};
+use crate::model::faults::{ROLLBACK, UPGRADE};
 
 /// A shorter silence is no reason to give up.
 const SHORTEST_TIMEOUT: Duration = Duration::from_millis(50);
@@ -64,6 +67,8 @@ struct Contact {
 /// A fault that has begun.
 struct Strike {
     id: u64,
+    /// The hash of its name.
+    kind: u64,
     /// Bit n for node n.
     nodes: u64,
     from_ns: u64,
@@ -81,8 +86,8 @@ struct Calls {
 impl Calls {
     fn add(&mut self, record: &Record, hosts: u16) -> Option<()> {
         let now_ns = record.time_ns;
-        if let Some(FaultBegan { id, nodes, .. }) = record.get() {
-            self.strikes.push(Strike { id, nodes, from_ns: now_ns, until_ns: u64::MAX });
+        if let Some(FaultBegan { id, kind, nodes }) = record.get() {
+            self.strikes.push(Strike { id, kind, nodes, from_ns: now_ns, until_ns: u64::MAX });
         } else if let Some(FaultEnded { id, .. }) = record.get() {
             self.strikes.iter_mut().rfind(|strike| strike.id == id)?.until_ns = now_ns;
         } else if let Some(ConnectionStarted { connection, to, ports }) = record.get() {
@@ -188,6 +193,13 @@ pub(crate) fn has_had_fault(services: &Services) -> bool {
     !calls(services).borrow().strikes.is_empty()
 }
 
+/// When the last fault has ended, or `u64::MAX`. `None` if none has struck. Deploys do not count.
+pub(crate) fn end_of_faults(services: &Services) -> Option<u64> {
+    let harmless = [UPGRADE, ROLLBACK, PROBING.as_str(), IDLE.as_str()].map(hash_name);
+    let calls = calls(services);
+    calls.borrow().strikes.iter().filter(|it| !harmless.contains(&it.kind)).map(|it| it.until_ns).max()
+}
+
 /// A new program starts on `node`.
 pub(super) fn forget(services: &Services, node: NodeId) {
     let calls = calls(services);
@@ -243,7 +255,7 @@ pub(super) async fn has_called_unhealthy(services: &Services, node: NodeId) -> b
     for peer in called(services, node).into_iter().filter_map(|peer| cluster.host(peer)) {
         let is_running = services.state.read(|state| state.running_since(peer.node)).is_some()
             && !world.is_paused(peer.node);
-        let Some(check) = cluster.service_of(peer).health.as_ref().filter(|_| is_running) else { continue };
+        let Some(check) = services.version_of(peer).health.as_ref().filter(|_| is_running) else { continue };
         let (owner, services) =
             (Owner { node: peer.node, incarnation: world.incarnation(peer.node) }, services.clone());
         let passes = world.spawn_on(owner, "health check", node.0.into(), async move {

@@ -10,7 +10,7 @@ use sim_io::net::Tcp;
 use sim_runtime::Handle;
 
 use super::state::Services;
-use crate::model::cluster::Host;
+use crate::model::cluster::{Host, Version};
 use crate::model::network::Mode;
 
 pub(crate) fn open(node: NodeId) -> Vec<u16> {
@@ -63,7 +63,9 @@ pub(crate) fn closed(services: &Services, host: &Host) -> Option<u16> {
             .closed
             .into_iter()
             .find(|port| published.contains(&(*port..=*port)) && !has_moved(*port));
-        needed.or_else(|| change(node).lost(has_moved))
+        // Another version may have fewer.
+        let is_excused = state.hosts[&node].version == Some(Version::New) && !open(node).is_empty();
+        needed.or_else(|| change(node).lost(has_moved).filter(|_| !is_excused))
     })
 }
 

@@ -70,7 +70,8 @@ impl Drop for NoteOfEnd {
 /// A note for the evidence of a host that has failed. If no fault has ended one of its processes, it proposes to spare it all faults.
 pub(crate) fn how_to_spare(services: &Services, host: &Host) -> Option<String> {
     let exposure = &services.cluster.test.faults.services[host.service];
-    if exposure.struck.is_empty() || services.ready_ns().is_none() {
+    let is_tested = services.read_host(host.node, |host| host.version.is_some());
+    if exposure.struck.is_empty() || services.ready_ns().is_none() || is_tested {
         return None;
     }
     let strikes = services.run.shared::<Strikes>();

@@ -9,9 +9,10 @@ use sim_process::{Activity, Explanation};
 use sim_runtime::device::DeviceApi;
 use sim_runtime::{Handle, Owner};
 
+use super::deploy::Stage;
 use super::restarts::Restarts;
 use super::{Shared, status};
-use crate::model::cluster::{Host, ServiceId};
+use crate::model::cluster::{Host, Service, ServiceId, Version};
 use crate::model::prepared::Prepared;
 use crate::model::{Run, pace};
 
@@ -45,6 +46,9 @@ pub(crate) struct State {
     pub(crate) awaits_interruption: bool,
     /// The services are stopped for good, so no exit counts.
     pub(crate) is_stopping: bool,
+    /// Those that have been due. Each waits for the one before.
+    pub(crate) deploys: Vec<Version>,
+    pub(crate) finished_deploys: usize,
 }
 
 /// How far the services have been watched since the load has ended.
@@ -70,6 +74,15 @@ pub(crate) enum Trouble {
 impl State {
     pub(crate) fn host(&mut self, node: NodeId) -> &mut HostState {
         self.hosts.entry(node).or_default()
+    }
+
+    pub(crate) fn is_deploying(&self) -> bool {
+        self.finished_deploys < self.deploys.len()
+    }
+
+    /// Whether any host runs another version than in the pilot run.
+    pub(crate) fn is_upgraded(&self) -> bool {
+        self.hosts.values().any(|host| host.upgraded_from.is_some() || host.version == Some(Version::New))
     }
 
     pub(crate) fn end_outage(&mut self) {
@@ -125,6 +138,9 @@ pub(crate) struct HostState {
     pub(crate) finished_hooks: usize,
     /// The last incarnation with the old command.
     pub(crate) upgraded_from: Option<u32>,
+    /// That of its container, if a deploy has replaced the first.
+    pub(crate) version: Option<Version>,
+    pub(crate) stage: Stage,
     /// Its last exit or failed health check since it was healthy.
     pub(crate) trouble: Option<Trouble>,
 }
@@ -140,6 +156,15 @@ pub(crate) struct Services {
 impl Services {
     pub(crate) fn new(cluster: &Arc<Prepared>, run: &Run) -> Self {
         Self { cluster: cluster.clone(), run: run.clone(), state: Shared::of(run) }
+    }
+
+    /// The version of its service that `host` runs now.
+    pub(crate) fn version_of(&self, host: &Host) -> &Service {
+        self.cluster.service_of(host).in_version(self.read_host(host.node, |host| host.version))
+    }
+
+    pub(crate) fn is_starting_anew(&self, host: &Host) -> bool {
+        self.read_host(host.node, |host| host.stage == Stage::Starting)
     }
 
     pub(crate) fn ready_ns(&self) -> Option<u64> {
@@ -193,7 +218,8 @@ impl Services {
                 !self.cluster.service_of(host).is_spare || state.started_spares.contains(&host.service);
             let is_live = |incarnation| Handle::current().is_live(Owner { node: host.node, incarnation });
             let is_well = |known: &HostState| {
-                known.has_completed || known.is_periodic || known.healthy.is_some_and(is_live)
+                let is_settled = known.stage == Stage::Settled;
+                known.has_completed || is_settled && (known.is_periodic || known.healthy.is_some_and(is_live))
             };
             should_run && !state.hosts.get(&host.node).is_some_and(is_well)
         })
@@ -212,12 +238,12 @@ impl Services {
     }
 
     pub(crate) async fn all_hosts_healthy(&self) {
-        self.state.until(|state| self.unhealthy_hosts(state).next().is_none()).await;
+        self.state.until(|state| !state.is_deploying() && self.unhealthy_hosts(state).next().is_none()).await;
     }
 
     /// Whether it had a port when the cluster was ready, or has passed its health check.
     pub(crate) fn has_served(&self, host: &Host) -> bool {
-        let has_check = self.cluster.service_of(host).health.is_some();
+        let has_check = self.version_of(host).health.is_some();
         self.ready_ns().is_some()
             && self
                 .read_host(host.node, |known| has_check && known.was_healthy || !known.usual_ports.is_empty())

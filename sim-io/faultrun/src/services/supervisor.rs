@@ -35,7 +35,8 @@ pub(crate) async fn run(services: Services, node: NodeId) {
     let (world, _end) = (Handle::current(), NoteOfEnd::of(&services, node));
     services.state.until(|state| may_start(&services, host, state)).await;
     let dependencies = &services.cluster.service_of(host).depends_on;
-    if world.incarnation(node) == 1 && dependencies.iter().any(|(_, on)| *on == Condition::Started) {
+    let is_new = world.incarnation(node) == 1 || services.is_starting_anew(host);
+    if is_new && dependencies.iter().any(|(_, on)| *on == Condition::Started) {
         sleep(HEAD_START).await;
     }
     first_start::until_interrupted(&services, host).await;
@@ -57,10 +58,11 @@ pub(crate) async fn run(services: Services, node: NodeId) {
     }
 }
 
-/// Dependencies concern the first start only, so their conditions never become false again.
+/// Dependencies concern only the first start of a container.
 fn may_start(services: &Services, host: &Host, state: &State) -> bool {
     (!services.cluster.service_of(host).is_spare || state.started_spares.contains(&host.service))
-        && status::awaited_dependencies(services, host, state).is_none()
+        && (state.hosts.get(&host.node).is_some_and(|known| known.has_started)
+            || status::awaited_dependencies(services, host, state).is_none())
 }
 
 async fn run_program<'a>(services: &'a Services, host: &'a Host) -> Exit<'a> {

@@ -15,7 +15,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime};
 
 use sim_io::fs::Side;
-use sim_io::time::{sleep, timeout};
+use sim_io::time::timeout;
 use sim_io::{NodeId, Scenario, select};
 use sim_runtime::Handle;
 
@@ -28,13 +28,11 @@ use crate::load::{Context, Mode};
 use crate::model::cluster::Host;
 use crate::model::prepared::{Disks, FirstStartTimes, Installation, Prepared};
 use crate::services::state::since;
-use crate::services::{Services, ports};
+use crate::services::{Services, deploy, ports};
 
 /// The clocks of runs must not be behind the times in the saved files. Tokens and leases seldom last for this time, so none expires
 /// in the middle of a run.
 const EARLIER: Duration = Duration::from_secs(5 * 3_600);
-/// Docker's, after which it kills a container.
-const STOP_GRACE: Duration = Duration::from_secs(10);
 const POLL: Duration = Duration::from_millis(10);
 
 pub(super) struct FirstStart {
@@ -134,22 +132,12 @@ async fn time_starts(
 
 /// Stops each service before those that it depends on, as Compose does.
 async fn stop(services: &Services) {
-    let (world, cluster) = (Handle::current(), &services.cluster);
+    let cluster = &services.cluster;
     services.state.change(|state| state.is_stopping = true);
     let height = |host: &Host| cluster.dependencies_of(host.service).len();
     let mut hosts = Vec::from_iter(services.running_hosts());
     hosts.sort_by_key(|host| height(host));
     for level in hosts.chunk_by(|one, other| height(one) == height(other)).rev() {
-        let began_ns = world.now_ns();
-        level.iter().filter(|host| world.is_up(host.node)).for_each(|host| world.shutdown(host.node));
-        for host in level {
-            let grace = cluster.service_of(host).stop_grace.unwrap_or(STOP_GRACE);
-            while world.runs_external_program(host.node) && since(began_ns) < grace {
-                sleep(10 * POLL).await;
-            }
-            if world.is_up(host.node) {
-                world.kill(host.node, 0);
-            }
-        }
+        deploy::stop(services, level, 0).await;
     }
 }

@@ -1,7 +1,7 @@
 //! Fits the faults to the system. A pilot run measures when the cluster is ready and how long it takes to recover.
 //!
 //! ```text
-//!   ready ──► survey ──► all hosts are killed ──► a write ──► one host is frozen ──► a write ──► .. the next host ──► idle
+//!   ready ──► survey ──► all hosts are killed ──► a write ──► one host is frozen ──► a write ──► .. the next host ──► idle ──► upgrade
 //! ```
 //!
 //! A load can need a second run for the steps after the survey: see [`starts_again`].
@@ -27,10 +27,11 @@ use super::{simulation, survey};
 use crate::judge::deadlines;
 use crate::load::study::{Lessons, Study};
 use crate::load::{Context, Mode, Stage};
-use crate::model::cluster::{Cluster, Load, Test};
+use crate::model::cluster::{Cluster, Load, Test, Version};
 use crate::model::pace::{LONGEST_CLIENT, Pace, SHORTEST_RECOVERY, duration};
 use crate::model::prepared::Prepared;
 use crate::model::template::pilot_seeds;
+use crate::services::deploy;
 use crate::services::state::{effort, effort_of_run, since};
 
 /// The pilot waits this long for a failover, which the system may not have.
@@ -183,6 +184,9 @@ async fn pilot(context: Context, surveyed: Option<Pace>, measured: Measured) {
     }
     measure_recovery(&context, load.await.ok().flatten(), &measured).await;
     measure_costs(&context, &measured).await;
+    if context.cluster.upgraded_hosts().next().is_some() {
+        measure_upgrade(&context, &measured).await;
+    }
     world.end_run();
 }
 
@@ -258,6 +262,22 @@ async fn measure_costs(context: &Context, measured: &Measured) {
         costs.operation =
             busy.saturating_sub(costs.of_waiting(BUSY_TIME)).checked_div(operations).unwrap_or(0);
     });
+}
+
+/// Makes the faults of a seed last for three times as long as the upgrade. Seed 1 shows why, if that fails.
+async fn measure_upgrade(context: &Context, measured: &Measured) {
+    let (test, began, mut syncs) = (&context.cluster.test, Instant::now(), 0);
+    let upgrade = deploy::run(&context.services, Version::New, 0, || syncs += 1);
+    if timeout(test.health_timeout, upgrade).await.is_ok() {
+        // Seeds with requests double the recovery time.
+        let share = began.elapsed() / if test.load.learns() { 4 } else { 2 };
+        measured.change(test, |pace| {
+            (pace.recovery, pace.syncs_of_upgrade) = (pace.recovery.max(share), syncs);
+            if !matches!(test.load, Load::Templates(_) | Load::Program(_)) {
+                pace.duration = duration(test, pace.recovery);
+            }
+        });
+    }
 }
 
 /// The time until a new write is acknowledged. `None` after `limit`.

@@ -17,7 +17,7 @@ use crate::model::parameters::{Rules, Start};
 use crate::model::prepared::Prepared;
 use crate::model::{Parameters, Run, Simulation};
 use crate::services::engine::Engine;
-use crate::services::{antithesis, devices, first_start, output, peers, supervisor};
+use crate::services::{antithesis, deploy, devices, first_start, output, peers, supervisor};
 
 /// With faults and checks. `pace` is only called for a seed.
 pub(super) fn whole(
@@ -38,6 +38,11 @@ pub(super) fn whole(
             .observe(move |run, world| history::watch(context(run), workload, world));
     } else if let Load::Http(_) = test.load {
         simulation = simulation.observe(move |run, world| http::history::watch(context(run), world));
+    }
+    if cluster.has_deploys() {
+        let context = contexts(cluster, Mode::Test);
+        simulation =
+            simulation.observe(move |run, world| world.attach(deploy::Marker(context(run).services)));
     }
     simulation =
         simulation.observe(move |run, world| world.attach(first_start::Marker(at_end(run).services)));

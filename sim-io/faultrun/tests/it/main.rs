@@ -44,6 +44,7 @@ mod secrets;
 mod services;
 mod services_with_images;
 mod slow_starts;
+mod upgrades;
 mod verdicts;
 mod waiting_loops;
 mod workloads;

@@ -13,6 +13,11 @@ const ENTRYPOINT: &str = "#!/bin/sh\nexport ENTERED=yes\nexec \"$@\"\n";
 
 /// Adds an image with this machine's `sh` and `sleep`, the user `db`, and the files `/entrypoint`, `/data/seed` and `/conf/own`.
 pub fn add_image(project: &Project, name: &str, config: &Value) {
+    add_image_with(project, name, config, &[]);
+}
+
+/// The same with further `files`.
+pub fn add_image_with(project: &Project, name: &str, config: &Value, files: &[(&str, &str)]) {
     let cache = Cache::open(&project.cache().join("faultrun")).unwrap();
     let mut tree = TreeBuilder::new(&cache);
     let programs = ["/bin/sh", "/bin/sleep"];
@@ -23,9 +28,8 @@ pub fn add_image(project: &Project, name: &str, config: &Value) {
         tree.file(path, Metadata::new(0o755), &mut File::open(path).unwrap()).unwrap();
     }
     let passwd = "root:x:0:0::/root:/bin/sh\ndb:x:999:999::/data:/bin/sh\n";
-    for (path, text) in
-        [("/entrypoint", ENTRYPOINT), ("/etc/passwd", passwd), ("/data/seed", ""), ("/conf/own", "")]
-    {
+    let usual = [("/entrypoint", ENTRYPOINT), ("/etc/passwd", passwd), ("/data/seed", ""), ("/conf/own", "")];
+    for (path, text) in usual.iter().chain(files) {
         tree.file(path, Metadata::new(0o755), &mut text.as_bytes()).unwrap();
     }
     cache.add_test_image(name, &tree.finish().unwrap(), config).unwrap();

@@ -154,7 +154,7 @@ impl Vfs<'_> {
                 (None, None) => {}
             }
         }
-        if volume.takes_image_files && is_whole {
+        if volume.takes_image_files && is_whole && !(volume.is_taken_over && root.has_entries()) {
             self.seed_volume(&root, point);
         }
         Ok(root)

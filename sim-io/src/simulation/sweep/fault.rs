@@ -105,7 +105,7 @@ impl FromStr for SweepFault {
 /// The faults of one sweep, and the nodes that they may strike.
 pub(super) struct Choice {
     pub faults: OrderedSet<SweepFault>,
-    /// The user has named them.
+    /// The user or the program has named them.
     pub is_explicit: bool,
     processes: u16,
     strikes_clients: bool,
@@ -141,6 +141,15 @@ impl Choice {
             failing_disks,
             reach: simulation.custom_faults.table.reach.clone(),
         }
+    }
+
+    /// Keeps the kill, and one kind of power loss.
+    pub fn keep_stops(&mut self) {
+        let is_limited = self.reach.is_limited(FaultKind::PowerOff);
+        let stops =
+            [SweepFault::Kill, if is_limited { SweepFault::PowerOff } else { SweepFault::PowerOffAll }];
+        self.faults = stops.into_iter().filter(|fault| self.faults.contains(fault)).collect();
+        self.is_explicit = true;
     }
 
     /// In how many ways `fault` can strike at `moment`.

@@ -259,7 +259,10 @@ impl CoreSweep {
             // Every strike would be blamed for that.
             (pilot.moments, pilot.classes) = Default::default();
         }
-        let faults = fault::Choice::new(&self.simulation, &self.timeline, self.faults);
+        let mut faults = fault::Choice::new(&self.simulation, &self.timeline, self.faults);
+        if pilot.is_limited && !faults.is_explicit {
+            faults.keep_stops();
+        }
         let has_probes = self.simulation.probes.is_some();
         let strikes = Arc::new(Strikes::new(self.timeline, pilot, faults, self.lasts, has_probes));
 

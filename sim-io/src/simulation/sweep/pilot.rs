@@ -37,6 +37,8 @@ pub(super) struct Pilot {
     pub moments: Vec<PilotMoment>,
     /// In the order of their first moments.
     pub classes: Vec<MomentClass>,
+    /// The program has chosen the moments.
+    pub is_limited: bool,
 }
 
 impl Pilot {
@@ -60,12 +62,13 @@ impl Pilot {
                             .record(move |world, passed| shared.borrow_mut().add(world, passed));
                     }),
                 );
-                let Recorder { moments, classes, .. } = recorder.take();
+                let Recorder { moments, classes, is_limited, .. } = recorder.take();
                 let mut classes: Vec<_> = classes.into_iter().collect();
                 classes.compact_sort_by_key(|(_, index)| *index);
                 Self {
                     report: played.report,
                     moments,
+                    is_limited,
                     classes: classes.into_iter().map(|(class, _)| class).collect(),
                 }
             })
@@ -77,6 +80,7 @@ impl Pilot {
 struct Recorder {
     nodes: Classifier,
     from_ns: u64,
+    is_limited: bool,
     moments: Vec<PilotMoment>,
     classes: OrderedMap<MomentClass, usize>,
     /// The calls at the instant of the latest moment.
@@ -96,6 +100,12 @@ impl Recorder {
         let object = interned(&(call.object)());
         let nth = self.at_instant.entry((node, call.kind, object)).or_default();
         *nth += 1;
+        if let Some(is_wanted) = &*world.device::<Moments>().limit.borrow() {
+            self.is_limited = true;
+            if !is_wanted(call.kind, node, call.peer) {
+                return;
+            }
+        }
         let aim = MomentAim { kind: call.kind, nth: *nth, object };
         let (class, next) = (self.nodes.class(world, call, &folded(object), callers), self.classes.len());
         let class = *self.classes.entry(class).or_insert(next);

@@ -16,6 +16,7 @@
 //! | `operations` | the calls of the operations in the violation, and of a slow one before it |
 //! | `workers` | hosts that fetch values, and did not get this one or have stopped |
 //! | `calls` | the rows of a request and its answer, for the four above |
+//! | `migrations` | the statement at which a change of a schema was interrupted or refused |
 //! | `stops` | what a node had done last when it was stopped |
 //! | `connections` | connections that were closed early, reset, refused or left half-open |
 //! | `threads` | threads that overwrote each other's file, and whether to look for a race |
@@ -34,6 +35,7 @@ mod values;
 mod sessions;
 mod operations;
 mod workers;
+mod migrations;
 mod stops;
 mod connections;
 mod threads;
@@ -270,6 +272,7 @@ impl<'a> Case<'a> {
             suspects = workers::tell(self, &mut diagnosis);
         }
         values::tell(self, !suspects.is_empty(), &mut diagnosis);
+        migrations::tell(self, &mut diagnosis);
         stops::tell(self, &mut diagnosis);
         connections::tell(self, &mut diagnosis);
         threads::tell(self, &mut diagnosis);

@@ -13,6 +13,7 @@ use super::project::{EXTENSION, Project};
 use super::service;
 use super::topology::{self, Role};
 use crate::file::Reader;
+use crate::file::extension::upgrades;
 use crate::file::flags::ClusterFlags;
 use crate::file::syntax::problem::{Problem, Result};
 use crate::file::syntax::tree::Line;
@@ -122,7 +123,7 @@ pub(crate) enum Lookup {
     Missing(String),
 }
 
-/// Those of the services that can start, and that of the clients. Each is listed once.
+/// Those of the services that can start, of their upgrades, and that of the clients. Each is listed once.
 pub(crate) fn needed(project: &Project, root: &Fields<'_>, flags: &ClusterFlags) -> Result<Vec<NeededImage>> {
     let all = crate::file::all_services(project, root)?;
     let mut images: Vec<NeededImage> = Vec::new();
@@ -134,6 +135,9 @@ pub(crate) fn needed(project: &Project, root: &Fields<'_>, flags: &ClusterFlags)
             owners.push((entry, Some(entry.key.to_owned())));
         }
     }
+    let running = Vec::from_iter(owners.iter().map(|(entry, _)| *entry));
+    let upgraded = upgrades::entries(root, &running, flags)?;
+    owners.extend(upgraded.iter().map(|entry| (Value::of(entry), Some(entry.key.to_string()))));
     for (owner, service) in owners.into_iter().chain(root.get(EXTENSION).map(|clients| (clients, None))) {
         let Some((name, line)) = name_of(owner, &project.variables)? else { continue };
         project.variables.reading.spend(images.len(), line)?;

@@ -6,12 +6,13 @@ use std::time::Duration;
 
 use sim_io::FaultKind;
 
+use super::has_new_versions;
 use crate::file::Reader;
 use crate::file::compose::project::EXTENSION;
 use crate::file::syntax::problem::{Problem, Result, suggestion};
 use crate::file::syntax::value::Value;
 use crate::model::cluster::{Load, Service, ServiceId, Test};
-use crate::model::faults::{self, DEFAULT, Exposure, Fault, FaultSet, Faults, UPGRADE};
+use crate::model::faults::{self, DEFAULT, Exposure, Fault, FaultSet, Faults, ROLLBACK, UPGRADE};
 
 /// The faults that the names so far have chosen.
 struct Selection<'a> {
@@ -39,7 +40,12 @@ impl Selection<'_> {
             Some(plain) => (plain, true),
             None => (name, false),
         };
-        let Some(mut faults) = faults::named(plain, &self.usual) else {
+        let is_rollback = plain == ROLLBACK && has_new_versions(self.services);
+        let rollback = is_rollback.then(|| [Fault::Own(ROLLBACK.to_owned())].into());
+        let Some(mut faults) = rollback.or_else(|| faults::named(plain, &self.usual)) else {
+            if [UPGRADE, ROLLBACK].contains(&plain) {
+                return Err("it needs a new version, as from `--upgrade SERVICE=IMAGE`".to_owned());
+            }
             let known = faults::names();
             let own = self.usual.iter().filter(|fault| matches!(fault, Fault::Own(_)));
             return Err(suggestion(plain, known.iter().map(String::as_str).chain(own.map(Fault::name))));
@@ -51,7 +57,7 @@ impl Selection<'_> {
         }
         let has_service =
             self.test.operator.iter().any(|command| command.name == plain && command.service.is_some());
-        if is_for_service && (has_service || plain == UPGRADE) {
+        if is_for_service && (has_service || plain == UPGRADE || is_rollback) {
             return Err(format!("the definition of `{plain}` names its service; change it there"));
         }
         if !removes && self.test.load.workload().is_none() && faults.contains(&Fault::PauseClient) {
@@ -118,8 +124,9 @@ impl Selection<'_> {
             return Err(list.invalid("expected a list, such as `[kill, pause]`"));
         }
         let (before, aimed) = (self.exposures[service].clone(), std::mem::take(&mut self.aimed[service]));
-        let everything =
-            Change { faults: Fault::built_in().chain(self.usual.iter().cloned()).collect(), removes: true };
+        // A rolling deploy spares the services that kills spare.
+        let all = Fault::built_in().filter(|fault| *fault != Fault::RollingDeploy);
+        let everything = Change { faults: all.chain(self.usual.iter().cloned()).collect(), removes: true };
         let changes = list
             .items()
             .into_iter()
@@ -160,7 +167,20 @@ impl Selection<'_> {
         let struck = self.exposures.iter().flat_map(|exposure| &exposure.struck);
         let general =
             self.general.iter().filter(|fault| !fault.is_of_services() || matches!(fault, Fault::Own(_)));
-        Faults { enabled: struck.chain(general).cloned().collect(), services: self.exposures, longest_outage }
+        let (deploy, ids) = (&Fault::RollingDeploy, 0..self.services.len());
+        let is_named =
+            |id: ServiceId| self.aimed[id].contains(deploy) || self.exposures[id].spared.contains(deploy);
+        let is_deployed = |id: &ServiceId| {
+            let Exposure { struck, spared } = &self.exposures[*id];
+            struck.contains(deploy) && (is_named(*id) || !spared.contains(&Fault::Kind(FaultKind::Kill)))
+        };
+        let deployed = ids.clone().any(is_named).then(|| ids.filter(is_deployed).collect());
+        Faults {
+            enabled: struck.chain(general).cloned().collect(),
+            services: self.exposures,
+            deployed,
+            longest_outage,
+        }
     }
 }
 
@@ -171,7 +191,7 @@ impl Reader<'_> {
         let longest_outage = key("longest_outage").map(Value::positive_duration).transpose()?;
         let mut selection = Selection {
             services,
-            usual: usual(test, longest_outage.is_some()),
+            usual: usual(test, services, longest_outage.is_some()),
             test,
             general: FaultSet::new(),
             exposures: vec![Exposure::default(); services.len()],
@@ -188,6 +208,15 @@ impl Reader<'_> {
             let unknown =
                 |help| Problem::without_place(format!("unknown fault `{name}` in `--faults`"), help);
             selection.add(name).map_err(unknown)?;
+        }
+        // A list of faults says what strikes during the upgrade.
+        if has_flag && has_new_versions(services) && self.flags.faults.iter().all(|name| name != "no_upgrade")
+        {
+            selection.add(UPGRADE).expect("it is known");
+        }
+        let is_on = |name: &str| selection.general.contains(&Fault::Own(name.to_owned()));
+        if has_new_versions(services) && is_on(ROLLBACK) && !is_on(UPGRADE) {
+            return Err(Problem::without_place("`rollback` needs the upgrade", "remove `no_upgrade`"));
         }
         if let Some(key) = key("longest_outage").filter(|_| !selection.general.contains(&Fault::LongOutage)) {
             key.note("`longest_outage` has no effect, since the faults do not include `long_outage`");
@@ -253,10 +282,10 @@ fn add_list_of_file(
 }
 
 /// A client without a workload and the commands of a test template have their own limits, and do not pause for an outage.
-fn usual(test: &Test, has_longest_outage: bool) -> FaultSet {
+fn usual(test: &Test, services: &[Service], has_longest_outage: bool) -> FaultSet {
     let has_workload = test.load.workload().is_some();
     let waits = matches!(test.load, Load::None | Load::Http(_) | Load::Tests(_) | Load::Workload(..));
-    let upgrade = (!test.upgrades.is_empty()).then_some(UPGRADE);
+    let upgrade = (!test.upgrades.is_empty() || has_new_versions(services)).then_some(UPGRADE);
     let own = test.operator.iter().map(|command| command.name.as_str()).chain(upgrade);
     let further = [
         (Fault::KillProcess, true),

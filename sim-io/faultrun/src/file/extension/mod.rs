@@ -4,6 +4,7 @@ mod clients;
 mod http;
 mod templates;
 mod faults;
+pub(super) mod upgrades;
 pub(super) mod known;
 
 use std::path::Path;
@@ -21,7 +22,7 @@ use super::{Environment, Reader};
 use crate::model::cluster::{
     CLUSTER_FOLDER, FirstStarts, Host, Load, OperatorCommand, Service, ServiceId, Test, Words,
 };
-use crate::model::faults::{Faults, UPGRADE};
+use crate::model::faults::{Faults, ROLLBACK, UPGRADE};
 use crate::model::http::Http;
 use crate::model::workload::{Kind, Workload};
 use clients::{Clients, MAX_CLIENTS};
@@ -162,7 +163,8 @@ impl Reader<'_> {
             operator,
             prepare: self.commands_by_service(fields.get("prepare"), services)?,
             first_starts: fields.read("first_start", |choice| choice.choice(&FIRST_STARTS))?,
-            upgrades: self.commands_by_service(fields.get(UPGRADE), services)?,
+            upgrades: self
+                .commands_by_service(fields.get(UPGRADE).filter(|_| !has_new_versions(services)), services)?,
             is_journalled: fields
                 .read("disk", |disk| disk.choice(&[("ext4", true), ("posix", false)]))?
                 .unwrap_or(true),
@@ -279,6 +281,7 @@ impl Reader<'_> {
         if !is_plain
             || name.starts_with("no_")
             || name == UPGRADE
+            || name == ROLLBACK && has_new_versions(services)
             || crate::model::faults::names().iter().any(|known| known == name)
         {
             let help = "use at most 40 letters, digits, `_` and `-`, and not the name of a built-in fault";
@@ -314,6 +317,10 @@ impl Reader<'_> {
             per_run,
         })
     }
+}
+
+fn has_new_versions(services: &[Service]) -> bool {
+    services.iter().any(|service| service.upgraded.is_some())
 }
 
 fn needs_workload(key: Value<'_>) -> Problem {

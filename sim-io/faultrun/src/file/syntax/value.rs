@@ -56,6 +56,10 @@ impl<'a> Value<'a> {
         Self { key: &entry.key, line: &entry.line, node: &entry.value }
     }
 
+    pub(crate) fn node(self) -> &'a Node {
+        self.node
+    }
+
     /// The file in which it is written.
     pub(crate) fn source(self) -> &'a Source {
         &self.node.line.source

@@ -32,7 +32,12 @@ pub(super) async fn until_accepted(store: &Store<'_>) -> Option<Item> {
         let call = item.writes[0].call.clone();
         let request = if call.is_preliminary { format!("a request before {name}") } else { name.clone() };
         let is_refused = !call.is_accepted() && !call.is_outage() && !call.is_preliminary;
-        if call.is_throttled() || is_refused && waiting.elapsed() > REFUSAL && may_refuse(store).await {
+        // Another version may want other fields, or lack the collection.
+        let is_upgraded = session.context.services.state.read(|state| state.is_upgraded());
+        if call.is_throttled()
+            || is_refused && waiting.elapsed() > REFUSAL && (is_upgraded || may_refuse(store).await)
+        {
+            store.is_dropped.set(is_upgraded && matches!(call.status(), Some(404 | 405 | 410)));
             note(&format!("{name} was refused with {} while no fault occurred", call.result()));
             return None;
         }
@@ -87,6 +92,9 @@ pub(super) async fn judge(context: &Context, stores: &[Store<'_>]) {
         let collection = &store.collection;
         match result {
             _ if collection.parents.iter().any(|key| expired.contains(&key)) => {}
+            Ok(Some(found)) if store.is_dropped.get() && !found.is_empty() => {
+                not_checked(&format!("{}, which the new version lacks", collection.name));
+            }
             Ok(Some(found)) => {
                 checked(&scope::of_collection(&context.cluster, collection));
                 suspects.extend(found.into_iter().map(|suspect| (store, suspect)));

@@ -12,6 +12,7 @@ use super::session::Session;
 use super::waiting::Waiting;
 use super::{RATE_LIMIT, await_as, not_checked, note};
 use crate::model::http::plan::{Page, Site};
+use crate::services::state::State;
 
 /// Of each server, besides those of the file.
 const PAGES_PER_RUN: usize = 6;
@@ -106,10 +107,12 @@ impl<'a> Pages<'a> {
     /// Requests `page`. A wrong answer becomes the evidence of the run, should its time end.
     async fn failure_of(&self, page: &Page) -> Option<Call> {
         let (session, call) = (&self.session, self.session.get(&page.path).await);
+        let difference = difference(page, &call)?;
         // Another version has other pages.
-        let is_upgraded =
-            session.context.services.state.read(|it| it.hosts.values().any(|it| it.upgraded_from.is_some()));
-        let difference = difference(page, &call).filter(|_| !is_upgraded || call.is_outage())?;
+        if session.context.services.state.read(State::is_upgraded) && !call.is_outage() {
+            note(&format!("after the upgrade, {} got {difference}", call.request()));
+            return None;
+        }
         if call.is_throttled() {
             return Some(call);
         }

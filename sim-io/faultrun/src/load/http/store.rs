@@ -1,6 +1,6 @@
 //! The items of one collection in one run: writes them, and reads them back.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::slice;
 
@@ -24,6 +24,8 @@ pub(super) struct Store<'a> {
     pub(super) items: RefCell<Vec<Item>>,
     /// An item that is never changed. It is the parent in the requests of other collections.
     pub(super) witness: Option<Item>,
+    /// Since an upgrade, the server does not know the request that creates an item.
+    pub(super) is_dropped: Cell<bool>,
 }
 
 /// The elements that acknowledged writes have added to the history.
@@ -48,7 +50,13 @@ pub(super) fn origin<'a>(call: &'a Call, marker: &'a str) -> Option<Origin<'a>> 
 
 impl<'a> Store<'a> {
     pub(super) fn new(session: &Rc<Session<'a>>, collection: Collection) -> Self {
-        Self { session: session.clone(), collection, items: RefCell::default(), witness: None }
+        Self {
+            session: session.clone(),
+            collection,
+            items: RefCell::default(),
+            witness: None,
+            is_dropped: false.into(),
+        }
     }
 
     pub(super) fn set_witness(&mut self, item: Item) {

@@ -35,6 +35,9 @@ impl Steps for Workload {
         let mut schedule = Schedule::new(context, me);
         schedule.follow(&mut driver).await;
         context.advance(me.id, Stage::Writing);
+        if context.services.state.read(|state| state.is_deploying()) {
+            driver.idle(context.services.state.until(|state| !state.is_deploying())).await;
+        }
         let healed_ns = Handle::current().now_ns();
         let server = in_place_of(context, driver.server());
         if server != driver.server() && context.cluster.gives_server_to(me.id) {

@@ -6,6 +6,7 @@ mod logins;
 mod pages;
 mod settings;
 mod suites;
+mod upgrades;
 
 use std::ops::Range;
 

@@ -48,7 +48,7 @@ def recover():
         except ValueError:
             continue
         bug = "back" if not item else "undone" if key in collections.get(name, {}) else "lost"
-        if not words_of(name) & {bug, "lost"}:
+        if not words_of(name) & {bug, "lost"} and "forgets" not in OPTIONS:
             apply(name, key, item)
         if item and "duplicated" in words_of(name):
             apply(name, -key, {**item, "id": -key})
@@ -245,6 +245,8 @@ def answer(request):
     """Returns the status, the body, and any headers."""
     if "failing" in OPTIONS or "database" in OPTIONS and not reaches_database():
         return 500, "no database"
+    if any(request.path.startswith(it[len("drops:") :]) for it in OPTIONS if it.startswith("drops:")):
+        return 404, {"error": "no such path"}
     if "fragile" in OPTIONS and has_run:
         return 500, "the table exists already"
     if "strict" in OPTIONS and request.method != "GET":

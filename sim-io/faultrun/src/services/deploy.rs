@@ -1,0 +1,165 @@
+//! Replaces containers with those of another version, as `docker compose up` does. Replicas go one by one.
+//!
+//! ```text
+//!   single hosts stop ──► jobs run again, and single hosts start ──► the replicas of each service
+//!                         └───────────── in the order of `depends_on` ─────────────┘
+//! ```
+//!
+//! Invariant: while a deploy runs, one of its hosts counts as unhealthy, so the time limit of the recovery applies.
+//! Not here: when a seed has one (`faults::upgrade`).
+
+use std::time::Duration;
+
+use sim_io::fs::{Disks, FSYNC_IN_FLIGHT};
+use sim_io::time::sleep;
+use sim_io::{Findings, Invariant, View, probe, select};
+use sim_runtime::device::DeviceApi;
+use sim_runtime::trace::Kind;
+use sim_runtime::{Handle, Owner};
+
+use super::state::{HostState, Services, since};
+use super::{peers, status};
+use crate::model::cluster::{Condition, Host, Version};
+
+/// Docker's, after which it kills a container.
+const STOP_GRACE: Duration = Duration::from_secs(10);
+const STOP_POLL: Duration = Duration::from_millis(100);
+/// Each step is watched for this time. Old and new replicas then serve together, and a program that listens first can finish its start.
+const PAUSE: Duration = Duration::from_secs(2);
+
+/// Sends the stop signals, and kills the hosts that outlast their grace period.
+pub(crate) async fn stop(services: &Services, hosts: &[&Host], fault: u64) {
+    let (world, began_ns) = (Handle::current(), Handle::current().now_ns());
+    hosts.iter().filter(|host| world.is_up(host.node)).for_each(|host| world.shutdown(host.node));
+    for host in hosts {
+        let grace = services.cluster.service_of(host).stop_grace.unwrap_or(STOP_GRACE);
+        let owner = Owner { node: host.node, incarnation: world.incarnation(host.node) };
+        while world.is_live(owner) && world.runs_external_program(host.node) && since(began_ns) < grace {
+            sleep(STOP_POLL).await;
+        }
+        if world.is_up(host.node) {
+            world.kill(host.node, fault);
+        }
+    }
+}
+
+/// Returns when all containers of `version` have become healthy or have completed. `on_sync` is called when any host begins a sync.
+pub(crate) async fn run(services: &Services, version: Version, fault: u64, mut on_sync: impl FnMut()) {
+    let turn = services.state.change(|state| {
+        state.deploys.push(version);
+        state.deploys.len() - 1
+    });
+    services.state.until(|state| state.finished_deploys == turn).await;
+    let syncs = async {
+        loop {
+            probe::next(FSYNC_IN_FLIGHT, None).await;
+            on_sync();
+        }
+    };
+    select! {
+        () = replace_all(services, version, fault) => {},
+        () = syncs => {},
+    }
+    tracing::info!("the {} is complete", version.deploy());
+    services.state.change(|state| state.finished_deploys += 1);
+}
+
+async fn replace_all(services: &Services, version: Version, fault: u64) {
+    let cluster = &services.cluster;
+    let is_needed = |job: &Host| {
+        cluster.upgraded_hosts().any(|it| cluster.dependencies_of(it.service).contains(&job.service))
+    };
+    let changes = |host: &Host| cluster.service_of(host).upgraded.is_some();
+    let hosts = cluster.hosts.iter().filter(|host| {
+        let is_present = services.read_host(host.node, |state| state.has_started && !state.is_lost);
+        is_present && (changes(host) || is_job(services, host) && is_needed(host))
+    });
+    let (together, mut replicas): (Vec<_>, Vec<_>) =
+        hosts.partition(|host| cluster.service_of(host).replicas == 1 || is_job(services, host));
+    replicas.sort_by_key(|host| cluster.dependencies_of(host.service).len());
+    // A single host may need a new replica, and so cannot be waited for before them.
+    replace(services, &together, version, fault).await;
+    for replica in replicas {
+        services.state.until(|state| status::awaited_dependencies(services, replica, state).is_none()).await;
+        replace(services, &[replica], version, fault).await;
+        settle(services, &[replica]).await;
+    }
+    settle(services, &together).await;
+}
+
+pub(crate) fn is_job(services: &Services, host: &Host) -> bool {
+    services.read_host(host.node, |state| state.is_job && !state.is_periodic)
+        || services.cluster.awaits(host.service, Condition::Completed)
+}
+
+/// The supervisors of the new containers wait for their dependencies.
+async fn replace(services: &Services, hosts: &[&Host], version: Version, fault: u64) {
+    let world = Handle::current();
+    let is_lost = |host: &Host| services.read_host(host.node, |state| state.is_lost);
+    hosts.iter().for_each(|host| services.change_host(host.node, |state| state.stage = Stage::Stopping));
+    stop(services, hosts, fault).await;
+    for host in hosts.iter().filter(|host| !is_lost(host)) {
+        // The end of a fault may have started it again.
+        world.kill(host.node, fault);
+        let service = services.cluster.service_of(host);
+        let version = service.upgraded.as_ref().map(|_| version);
+        if version.is_some() && service.image.is_some() {
+            world.device::<Disks>().erase(&world, host.node);
+        }
+        services.change_host(host.node, |state| {
+            let (usual_ports, is_job) = (std::mem::take(&mut state.usual_ports), state.is_job);
+            *state =
+                HostState { usual_ports, is_job, version, stage: Stage::Starting, ..HostState::default() };
+        });
+        world.boot(host.node);
+    }
+}
+
+async fn settle(services: &Services, hosts: &[&Host]) {
+    for host in hosts {
+        let may_run = !is_job(services, host);
+        let is_done = |it: &HostState| it.has_completed || it.is_periodic || it.was_healthy && may_run;
+        services.state.until(|state| is_done(&state.hosts[&host.node])).await;
+    }
+    sleep(PAUSE).await;
+    hosts.iter().for_each(|host| services.change_host(host.node, |state| state.stage = Stage::Settled));
+}
+
+/// The part of a host in a deploy.
+#[derive(Copy, Clone, PartialEq, Eq, Default)]
+pub(crate) enum Stage {
+    #[default]
+    Settled,
+    Stopping,
+    Starting,
+}
+
+/// Tells with each failure how far the deploys had come, and whether it needs another fault.
+pub(crate) struct Marker(pub(crate) Services);
+
+impl Invariant for Marker {
+    fn name(&self) -> &'static str {
+        "upgrade"
+    }
+
+    fn concerns(&self, _kind: Kind) -> bool {
+        false
+    }
+
+    fn observe(&mut self, _view: &View<'_>, _found: &mut Findings) {}
+
+    fn finish(&mut self, _view: &View<'_>, found: &mut Findings) {
+        let (deploys, finished) = self.0.state.read(|state| (state.deploys.clone(), state.finished_deploys));
+        let Some(deploy) = deploys.get(finished).or(deploys.last()).map(|it| it.deploy()) else { return };
+        let note = match peers::end_of_faults(&self.0) {
+            None => format!("the {deploy} fails even without a fault"),
+            Some(_) if finished < deploys.len() => format!("the {deploy} was under way"),
+            Some(_) => format!("the {deploy} had been completed"),
+        };
+        for index in 0..found.failures.len() {
+            if found.failures[index].category.is_failure() {
+                found.amend(index, |details| details.notes([note.clone()]));
+            }
+        }
+    }
+}

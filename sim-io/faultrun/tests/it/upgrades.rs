@@ -1,0 +1,165 @@
+//! Upgrades to another version, their rollbacks, and rolling deploys of one service.
+
+use std::fs;
+
+use serde_json::{Value, json};
+use test_needs::needs;
+
+use crate::manual::{assert_prints, blocks};
+use crate::project::Project;
+use crate::services_with_images::add_image_with;
+
+/// Each container says what it finds, and leaves a file with its version in each kind of place.
+const START: &str = r#"read -r version < /version
+echo "$HOSTNAME starts $version with" /named/* /declared/* /own/*
+for folder in /named /declared /own; do echo > $folder/by-$version; done
+trap "echo $HOSTNAME stops $version; exit" TERM
+[ "$1" = job ] || { sleep 10000 & wait; }"#;
+
+const SHOP: &str = "
+services:
+  migrate: {image: shop:1, command: job, volumes: [schema:/named]}
+  web:
+    image: shop:1
+    volumes: [files:/named]
+    deploy: {replicas: 2}
+    depends_on: {migrate: {condition: service_completed_successfully}}
+  other: {image: other, volumes: [/named]}
+x-faultrun: {http: false}";
+
+fn shop(new_start: &str) -> Project {
+    let project = Project::new(SHOP);
+    let config = json!({"Entrypoint": ["sh", "/start"], "Volumes": {"/declared": {}}});
+    for (name, version, start) in [("shop:1", "1", START), ("shop:2", "2", new_start), ("other", "0", START)]
+    {
+        let (version, own) = (format!("{version}\n"), format!("/declared/of-{version}"));
+        let files = [("/version", &*version), ("/start", start), (&own, ""), ("/own/file", "")];
+        add_image_with(&project, name, &config, &files);
+    }
+    project
+}
+
+/// The starts and stops in the log of a run.
+fn lives(project: &Project, arguments: &str) -> Vec<String> {
+    let log = project.run(&format!("logs {arguments}")).expect(0, &[]).stdout;
+    let life = |line: &str| {
+        let verb = line.find(" starts ").or(line.find(" stops "))?;
+        Some(line[line[..verb].rfind(' ')? + 1..].to_owned())
+    };
+    log.lines()
+        .filter_map(life)
+        .filter(|line| line.contains(" with /") || line.split(' ').count() == 3)
+        .collect()
+}
+
+#[test]
+fn volumes_stay_other_files_go_jobs_run_again_and_replicas_go_one_by_one() {
+    let project = shop(START);
+    let kept = "with /named/by-1 /declared/by-1 /declared/of-1 /own/file";
+    let upgrade = [
+        format!("migrate-1 starts 2 {kept}"),
+        "web-1 stops 1".to_owned(),
+        format!("web-1 starts 2 {kept}"),
+        "web-2 stops 1".to_owned(),
+        format!("web-2 starts 2 {kept}"),
+    ];
+    let all = lives(&project, "1 --upgrade web=shop:2");
+    assert_eq!(all[4..], upgrade, "{all:#?}");
+
+    let all = lives(&project, "2 --upgrade web=shop:2 --faults rollback");
+    assert_eq!(all[4..9], upgrade, "{all:#?}");
+    let both = "with /named/by-1 /named/by-2 /declared/by-1 /declared/by-2 /declared/of-1 /own/file";
+    assert_eq!(all[all.len() - 2..], ["web-2 stops 2".to_owned(), format!("web-2 starts 1 {both}")]);
+
+    let notes = ["`migrate` is upgraded to `shop:2`", "checked: the upgrade", "checked: the rollback"];
+    project.run("campaign --upgrade web=shop:2 --faults default,rollback --seeds 8").expect(0, &notes);
+}
+
+#[test]
+fn an_upgrade_that_fails_without_a_fault_is_called_so_and_its_fix_is_checked() {
+    let project = shop("echo 'error: no such column' >&2; exit 1");
+    let failure = ["seed 1", "migrate-1 exits with", "no such column", "upgrade fails even without a fault"];
+    project.run("campaign --upgrade web=shop:2 --jobs 1").expect(1, &failure);
+    project.run("sweep 1 --upgrade web=shop:2").expect(1, &["nothing was tried", failure[3]]);
+    project.run("shrink 1 --upgrade web=shop:2 --out small.json").expect(0, &[failure[3]]);
+    project.run("replay small.json").expect(1, &failure[1..]);
+    project.run("replay small.json --upgrade web=shop:1").expect(0, &[]);
+}
+
+#[test]
+fn a_migration_that_never_ends_is_named() {
+    let ended = shop("sleep 100000").run("replay 1 --upgrade web=shop:2");
+    ended.expect(1, &["stuck", "migrate-1 has not completed"]);
+}
+
+#[test]
+fn mistakes_in_the_flag_are_explained() {
+    let project = shop(START);
+    for (flag, error) in [
+        ("web", "expected SERVICE=IMAGE"),
+        ("web=", "expected SERVICE=IMAGE"),
+        ("wbe=shop:2", "unknown service `wbe` in `--upgrade`"),
+        ("web=shop:3", "`faultrun pull --upgrade 'web=shop:3'`"),
+    ] {
+        project.run(&format!("campaign --upgrade {flag}")).expect(2, &[error]);
+    }
+    let project = project.edited("{image: other, volumes: [/named]}", "{command: sleep 1000}");
+    project.run("campaign --upgrade other=shop:2").expect(2, &["`other` runs without an image"]);
+}
+
+#[needs(postgres)]
+#[test]
+fn the_guide_finds_an_interrupted_migration_and_its_fix_passes_a_whole_sweep() {
+    let page =
+        fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/guides/upgrades.md")).unwrap();
+    let block = |language| blocks(&page).find(|(of, _)| *of == language).expect(language).1;
+    let cluster = "
+services:
+  db:
+    command: sh -ec '[ -d db ] || initdb -D db -A trust --no-sync --wal-segsize 1; echo host all all all trust >db/pg_hba.conf;
+      sync; exec postgres -D db -h 0.0.0.0 -k \"\" -c shared_buffers=8MB'
+    stop_signal: SIGINT
+    healthcheck: {test: pg_isready -h db, interval: 1s}
+  migrate:
+    command: psql -h db postgres -c 'CREATE TABLE IF NOT EXISTS orders (id int)'
+    depends_on: {db: {condition: service_healthy}}
+x-faultrun:
+  http: false
+  upgrade:
+    migrate: {command: psql -h db postgres -v ON_ERROR_STOP=1 -f /cluster/2.sql}";
+    let project = Project::new(cluster).with("2.sql", block("sql"));
+    let sweep = "sweep 1 --path /usr/lib/postgresql/15/bin";
+    let ended = project.run(&format!("{sweep} --fail-fast --shrink --strike kill --jobs 1")).expect(1, &[]);
+    assert_prints(&ended, block("text"));
+    let project = project.with(
+        "2.sql",
+        &block("sql").replace("\\else\n", "\\else\nBEGIN;\n").replace("\\endif", "COMMIT;\n\\endif"),
+    );
+    project.run(sweep).expect(0, &["tried, 0 fail"]);
+}
+
+#[test]
+fn a_rolling_deploy_strikes_the_service_that_it_names() {
+    let command = "[sh, -c, 'trap \"echo $$HOSTNAME stops 1; exit\" TERM; sleep 10000 & wait']";
+    let services = ["db", "cache", "worker"].map(|name| format!("  {name}: {{command: {command}}}\n"));
+    let project = Project::new(&format!("services:\n{}x-faultrun: {{http: false}}", services.concat()));
+    for faults in [
+        "rolling_deploy:worker",
+        "kill:db,rolling_deploy:worker",
+        "rolling_deploy,no_kill:db,no_rolling_deploy:cache",
+    ] {
+        let plan = project.run(&format!("replay 8 --faults {faults} --plan")).expect(0, &[]).stdout;
+        let plan: Value = serde_json::from_str(&plan).unwrap();
+        let steps = plan["plan"]["faults"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter(|it| it["id"].as_u64() >= Some(1_000_000_000));
+        assert_eq!(
+            Vec::from_iter(steps.map(|step| &step["what"]["kill"]["target"]["nodes"])),
+            [&json!([3])],
+            "{faults}"
+        );
+        assert_eq!(lives(&project, &format!("8 --faults {faults}")), ["worker-1 stops 1"], "{faults}");
+    }
+}

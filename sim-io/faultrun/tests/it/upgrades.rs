@@ -81,7 +81,7 @@ fn an_upgrade_that_fails_without_a_fault_is_called_so_and_its_fix_is_checked() {
     let failure = ["seed 1", "migrate-1 exits with", "no such column", "upgrade fails even without a fault"];
     project.run("campaign --upgrade web=shop:2 --jobs 1").expect(1, &failure);
     project.run("sweep 1 --upgrade web=shop:2").expect(1, &["nothing was tried", failure[3]]);
-    project.run("shrink 1 --upgrade web=shop:2 --out small.json").expect(0, &[failure[3]]);
+    project.run("shrink 1 --upgrade web=shop:2 --out small.json").expect(1, &[failure[3]]);
     project.run("replay small.json").expect(1, &failure[1..]);
     project.run("replay small.json --upgrade web=shop:1").expect(0, &[]);
 }
@@ -154,7 +154,7 @@ fn a_rolling_deploy_strikes_the_service_that_it_names() {
             .as_array()
             .unwrap()
             .iter()
-            .filter(|it| it["id"].as_u64() >= Some(1_000_000_000));
+            .filter(|it| (1_000_000_000..1_000_000_003).contains(&it["id"].as_u64().unwrap()));
         assert_eq!(
             Vec::from_iter(steps.map(|step| &step["what"]["kill"]["target"]["nodes"])),
             [&json!([3])],

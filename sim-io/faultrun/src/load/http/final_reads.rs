@@ -34,8 +34,9 @@ pub(super) async fn until_accepted(store: &Store<'_>) -> Option<Item> {
         let is_refused = !call.is_accepted() && !call.is_outage() && !call.is_preliminary;
         // Another version may want other fields, or lack the collection.
         let is_upgraded = session.context.services.state.read(|state| state.is_upgraded());
+        let limit = if is_upgraded { REFUSAL.min(session.context.patience() / 2) } else { REFUSAL };
         if call.is_throttled()
-            || is_refused && waiting.elapsed() > REFUSAL && (is_upgraded || may_refuse(store).await)
+            || is_refused && waiting.elapsed() > limit && (is_upgraded || may_refuse(store).await)
         {
             store.is_dropped.set(is_upgraded && matches!(call.status(), Some(404 | 405 | 410)));
             note(&format!("{name} was refused with {} while no fault occurred", call.result()));

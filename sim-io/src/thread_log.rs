@@ -40,7 +40,7 @@ pub struct Census {
 pub struct Focus {
     /// With some calls after each.
     pub holds: Range<usize>,
-    /// The calls from this one on. Of earlier calls, changes and failures are kept, without their frames.
+    /// The calls from this one on. Of earlier calls, changes, failures and reports of failed tests are kept, without their frames.
     pub first_call: Option<u64>,
     /// Earlier calls that do get their frames.
     pub chosen_calls: Vec<u64>,

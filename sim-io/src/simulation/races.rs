@@ -22,8 +22,7 @@ impl Core {
         is_shrunk: bool,
     ) -> Option<Race> {
         let mut race = self.look_at(timeline, report, focus.clone())?;
-        let chosen_calls: Vec<u64> =
-            race.conflict().iter().flatten().map(|at| race.steps[*at].call).collect();
+        let chosen_calls = race.telling_calls();
         if chosen_calls.iter().any(|call| Some(*call) < focus.first_call) {
             race = self.look_at(timeline, report, Focus { chosen_calls, ..focus })?;
         }

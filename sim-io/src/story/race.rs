@@ -11,7 +11,7 @@ use sim_runtime::words::{counted, escaped};
 
 use super::devices::millis;
 use super::entries::TimelineEntries;
-use crate::thread_log::{Step, StepKind};
+use crate::thread_log::{Resource, Step, StepKind};
 
 const SHOWN_HOLDS: usize = 3;
 /// The most steps that are shown: of other threads during a hold, of the held thread after it, and of a run without holds.
@@ -22,6 +22,8 @@ const WITHOUT_HOLDS: usize = 10;
 const IN_A_ROW: usize = 4;
 /// Each is compared with all steps before it.
 const SEARCHED_FAILURES: usize = 2_000;
+/// The last steps before an error are among so many calls.
+const CALLS_BEFORE_ALARM: u64 = 200;
 
 /// CPython gives its lock to another thread after 5 ms, and Go a processor after up to 20 ms.
 const INTERPRETER_SWITCH: Duration = Duration::from_millis(14);
@@ -146,10 +148,26 @@ impl Race {
         from..alarm.map_or(self.steps.len(), |at| at + 1)
     }
 
-    /// The last call that has failed on something that another thread had changed, after that change.
-    pub(crate) fn conflict(&self) -> Option<[usize; 2]> {
+    fn alarm(&self) -> Option<usize> {
+        self.suspect_steps().next_back().filter(|at| self.steps[*at].kind == StepKind::Alarm)
+    }
+
+    /// The numbers of the calls that the explanation needs with their frames, however early they are.
+    pub(crate) fn telling_calls(&self) -> Vec<u64> {
+        let up_to = |at: usize| self.steps[at].call.saturating_sub(CALLS_BEFORE_ALARM)..=self.steps[at].call;
+        let conflict = self.conflict().into_iter().flatten().map(|at| self.steps[at].call);
+        conflict.chain(self.alarm().into_iter().flat_map(up_to)).collect()
+    }
+
+    /// A change, and a later call of another thread that has failed because of it.
+    ///
+    /// A program soon reports an error, so the last one counts. It does not notice a lock on a removed file, so the first of those
+    /// comes before all errors: the last ones may be due to the cleanup after a failed test.
+    fn conflict(&self) -> Option<[usize; 2]> {
         let failures = self.suspect_steps().filter(|at| matches!(self.steps[*at].kind, StepKind::Failed(_)));
-        failures.rev().take(SEARCHED_FAILURES).find_map(|at| {
+        let is_lock = |at: &usize| matches!(&self.steps[*at].kind, StepKind::Failed(used) if matches!(used[..], [Resource::Removed(_)]));
+        let locks = failures.clone().filter(is_lock).take(SEARCHED_FAILURES);
+        locks.chain(failures.rev().take(SEARCHED_FAILURES)).find_map(|at| {
             let failed = &self.steps[at];
             let StepKind::Failed(used) = &failed.kind else { return None };
             let change = self.steps[..at].iter().rposition(|step| match &step.kind {
@@ -172,12 +190,11 @@ impl Race {
     /// Sentences, and indented steps. Empty if there is nothing to tell.
     pub(super) fn lines(&self, entries: &TimelineEntries) -> Vec<String> {
         let (suspect, conflict) = (self.suspect_steps(), self.conflict());
-        let alarm = suspect.clone().next_back().filter(|at| self.steps[*at].kind == StepKind::Alarm);
         let mut shown: OrderedSet<usize> = match self.holds {
             0 => self.last_steps(suspect.end).into_iter().collect(),
             _ => self.shown_holds().flat_map(|hold| self.around(&hold)).collect(),
         };
-        shown.extend(conflict.into_iter().flatten().chain(alarm));
+        shown.extend(conflict.into_iter().flatten().chain(self.alarm()));
         if shown.is_empty() {
             return Vec::new();
         }

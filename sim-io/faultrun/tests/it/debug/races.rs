@@ -65,6 +65,39 @@ fn a_lock_on_a_removed_file_is_named_long_before_the_end() {
     assert_in_order(&text, &["unlink", "lock.py:3", "locks a removed file", "lock.py:5"]);
 }
 
+/// Explains a run without holds of a Python program, in which `remove` removes a file in another thread.
+fn explained_without_holds(body: &str) -> String {
+    let source = format!(
+        "import contextlib, fcntl, os, threading\n\
+         def remove(name): thread = threading.Thread(target=os.unlink, args=[name]); thread.start(); thread.join()\n\
+         threading.Thread(target=threading.Event().wait, daemon=True).start()\n\
+         file = open('cause', 'w'); open('cleanup', 'w'); remove('cause')\n\
+         {body}\n\
+         remove('cleanup')\n\
+         with contextlib.suppress(OSError): os.unlink('cleanup')\n\
+         [os.access('.', 0) for _ in range(3000)]\n\
+         os._exit(1)"
+    );
+    let project = Project::empty().with("late.py", &source);
+    let found = project.run("test --seeds 1 /usr/bin/python3 late.py");
+    project.run(&format!("{} --trace", found.reproduction())).expect(1, &[]).stdout
+}
+
+#[needs(python3)]
+#[test]
+fn the_cleanup_after_a_failed_test_is_not_blamed() {
+    let text = explained_without_holds("os.access('cause', 0) or os.write(1, b'not ok 1 reads\\n')");
+    assert_in_order(&text, &["unlink(\"cause\")", "late.py:5", "not ok 1 reads"]);
+    assert!(!text.contains("unlink(\"cleanup\")"), "{text}");
+}
+
+#[needs(python3)]
+#[test]
+fn a_lock_on_a_removed_file_is_blamed_before_later_errors() {
+    let text = explained_without_holds("fcntl.flock(file, fcntl.LOCK_EX)");
+    assert_in_order(&text, &["late.py:5", "After thread", "locks a removed file"]);
+}
+
 #[needs(gdb)]
 #[test]
 fn gdb_does_not_see_the_breakpoints_of_holds() {

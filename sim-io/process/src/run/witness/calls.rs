@@ -88,6 +88,10 @@ pub(in crate::run) async fn call(
         Some((kind @ (StepKind::Changed(_) | StepKind::Failed(_)), text)) if focus.first_call.is_some() => {
             note(&ctx.thread, kind, text, Vec::new())
         }
+        // What follows a failed test is not its cause. Other errors so long before the end are often expected ones.
+        Some((StepKind::Alarm, text)) if call.is_verdict && focus.first_call.is_some() => {
+            note(&ctx.thread, StepKind::Alarm, text, Vec::new())
+        }
         _ => {}
     }
     result
@@ -116,6 +120,8 @@ struct Call {
     text: String,
     resources: Vec<Resource>,
     is_alarm: bool,
+    /// It prints that a test has failed.
+    is_verdict: bool,
 }
 
 impl Call {
@@ -142,16 +148,19 @@ impl Call {
                 _ => {}
             }
         }
-        let is_alarm = match &arguments[..] {
-            [stream, text] if name == "write" && ["1", "2"].contains(&stream.as_str()) => is_alarming(text),
-            _ => false,
+        let printed = match &arguments[..] {
+            [stream, text] if name == "write" && ["1", "2"].contains(&stream.as_str()) => {
+                Some(text.trim_start_matches('"'))
+            }
+            _ => None,
         };
+        let (is_alarm, is_verdict) = (printed.is_some_and(is_alarming), printed.is_some_and(is_verdict));
         let text = if arguments.is_empty() {
             format!("`{name}`")
         } else {
             format!("`{name}({})`", arguments.join(", "))
         };
-        Self { name, text, resources, is_alarm }
+        Self { name, text, resources, is_alarm, is_verdict }
     }
 
     fn is_one_of(&self, beginnings: &[&str]) -> bool {
@@ -224,10 +233,12 @@ fn shortened(path: &str) -> String {
     }
 }
 
-/// Of the quoted beginning of what a program prints.
-fn is_alarming(quoted: &str) -> bool {
-    let text = quoted.trim_start_matches('"');
-    let begins_with = |starts: &[&str]| starts.iter().any(|start| text.starts_with(start));
-    let is_name_of_test = begins_with(&["#", "ok ", "test ", "=== ", "--- PASS"]);
-    begins_with(&["not ok", "Traceback", "--- FAIL"]) || !is_name_of_test && severity(text) >= Severity::Error
+/// Of the beginning of what a program prints.
+fn is_alarming(text: &str) -> bool {
+    let is_name_of_test = ["#", "ok ", "test ", "=== ", "--- PASS"].iter().any(|it| text.starts_with(it));
+    is_verdict(text) || text.starts_with("Traceback") || !is_name_of_test && severity(text) >= Severity::Error
+}
+
+fn is_verdict(text: &str) -> bool {
+    text.starts_with("not ok") && !text.contains("# TODO") || text.starts_with("--- FAIL")
 }

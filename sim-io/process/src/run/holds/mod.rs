@@ -175,7 +175,8 @@ fn note_hit(thread: &Thread, places: &mut Places, window: Window, position: Posi
     let hit = decide(HIT, mix(mix(mix(window.fault, process), place.key), counted.hits))?;
     let is_parent = thread.holds.is_parent.get();
     happens(hit.bits, pattern.probability(position, counted, place.bits, is_parent)).then(|| {
-        let lasts = pattern.length(position, counted.interpreter, [place.bits, hit.bits], is_parent);
+        let bits = [place.bits, hit.bits, thread.id().0 as u64];
+        let lasts = pattern.length(position, counted.interpreter, bits, is_parent);
         Hold { pattern: window.pattern, place, hit, lasts: lasts.min(window.longest) }
     })
 }

@@ -35,6 +35,9 @@ enum Style {
     ByPlace,
     /// The reverse: a thread that has started others goes on first, and they overtake it at some later point.
     SlowParents,
+    /// A random walk: each thread begins at its own time, and advances at its own pace by holds of similar length. In the other styles one
+    /// long hold outlasts many others, so two threads are rarely both in the middle of their work.
+    Paced,
 }
 
 /// The settings of one node in one run.
@@ -43,6 +46,9 @@ pub(super) struct Pattern(pub(super) u64);
 
 impl Pattern {
     fn style(self) -> Style {
+        if mix(self.0, hash_name("paced")).is_multiple_of(5) {
+            return Style::Paced;
+        }
         pick(self.0, "style", &[Style::Sparse, Style::Priorities, Style::ByPlace, Style::SlowParents])
     }
 
@@ -52,6 +58,7 @@ impl Pattern {
         match (package, self.style()) {
             (Package::Python, _) => ALWAYS / pick(self.0, "bytecodes", &[24, 48]),
             (Package::Standard, _) => most * pick(self.0, "standard", &[0, 0, 1, 4]) / 256,
+            (Package::Other(_), Style::Paced) => most,
             (Package::Other(name), Style::ByPlace) => {
                 most / pick(mix(self.0, name), "density", &[2, 4, 4, 8])
             }
@@ -87,6 +94,8 @@ impl Pattern {
             Style::Priorities => ALWAYS / pick(self.0, "rate", &[1, 1, 2]),
             Style::ByPlace => ALWAYS * u64::from(!is_parent),
             Style::SlowParents => ALWAYS / pick(self.0, "rate", &[2, 4, 8]),
+            // Otherwise loops would have nearly all steps.
+            Style::Paced => ALWAYS / place.hits.clamp(1, FREQUENT_HITS),
         };
         match (position, self.style()) {
             _ if place.interpreter == Some(Interpreter::Python) => {
@@ -94,7 +103,7 @@ impl Pattern {
             }
             (Position::Site(_), _) => usual,
             (Position::Exit, _) => ALWAYS * 3 / 4,
-            (Position::Start, Style::Priorities | Style::SlowParents) => ALWAYS,
+            (Position::Start, Style::Priorities | Style::SlowParents | Style::Paced) => ALWAYS,
             (Position::Start, _) => usual,
             (Position::Call(_), _) if happens(bits, pick(self.0, "calls", &[0, ALWAYS / 8, ALWAYS / 2])) => {
                 usual / (1 + place.hits / FREQUENT_HITS).min(32)
@@ -103,12 +112,12 @@ impl Pattern {
         }
     }
 
-    /// The length of a hold, from the bits of its place and its hit.
+    /// The length of a hold, from the bits of its place and its hit, and the id of its thread.
     pub(super) fn length(
         self,
         position: Position,
         interpreter: Option<Interpreter>,
-        [place, hit]: [u64; 2],
+        [place, hit, thread]: [u64; 3],
         is_parent: bool,
     ) -> Duration {
         // Another thread demands CPython's lock when it has waited for 5 ms.
@@ -127,6 +136,8 @@ impl Pattern {
             // The parent then finds them in the middle of their work.
             Style::SlowParents if position != Position::Start && happens(mix(hit, 3), ALWAYS / 2) => 0,
             Style::SlowParents => 4 + mix(bits, 1) % 8,
+            Style::Paced if position == Position::Start => mix(bits, 1) % 5,
+            Style::Paced => 3 + mix(self.0, thread) % 3 + mix(bits, 1) % 3,
         };
         let most_ns = (longest_ms * 1_000_000) >> halvings;
         Duration::from_nanos(most_ns - mix(bits, 2) % (most_ns / 2))

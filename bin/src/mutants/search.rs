@@ -263,7 +263,7 @@ mod tests {
     fn a_range_can_go_on_until_an_expected_oracle_objects() {
         let ranges = |expected_only| {
             let raft = Raft::of(Profile::Swarm);
-            let (budget, ranges) = quick_or_full((20, 1), (60, 4));
+            let (budget, ranges) = quick_or_full((300, 1), (300, 4));
             let search = Search::new(runners(raft.simulation(), &[Mutant::UnpersistedVote]), budget, ranges)
                 .until_expected(expected_only);
             Arc::new(search).run(&Settings::default(), |_| {}).0.remove(0).ranges

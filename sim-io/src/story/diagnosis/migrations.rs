@@ -32,7 +32,7 @@ fn changes_schema(request: &Message<'_>) -> bool {
 }
 
 fn quoted(message: &Message<'_>) -> String {
-    format!("`{}` (#{})", without_middle(&message.text, LONGEST_QUOTE), message.at)
+    format!("`{}` (#{})", without_middle(message.text.trim_end_matches("; ready"), LONGEST_QUOTE), message.at)
 }
 
 /// If the node of the record `stop` was at either end of a migration.

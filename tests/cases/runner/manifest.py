@@ -27,6 +27,7 @@ class Case:
     sid: str = ""
     conda: str = ""
     pypi: str = ""
+    pypi_new: str = ""
     npm: str = ""
     npm_before: str = ""
     # Its checks.

@@ -23,6 +23,7 @@ SHRUNK = {"seed": "{seed}", "runs": "{runs}", "faults before": "{before}", "faul
 TABLES = {
     "servers": ("search", FOUND),
     "applications": ("search", FOUND),
+    "upgrades": ("search", FOUND),
     "unread-causes": ("search", FOUND),
     "stacks": ("search", {"software": "{software}", "what was broken": "{summary}", "found in seed": "{runs}", "CPU s": "{cpu_s}"}),
     "missed": ("search", BUG | {"runs": "{runs}", "likely reason": "{remark}"}),

@@ -141,6 +141,9 @@ fn interruptions(cluster: &Cluster) -> Vec<(FaultKind, Vec<NodeId>)> {
         (PowerOff, all(PowerOff)),
         (ResetConnections, all(ResetConnections).into_iter().filter(is_deployed).collect()),
     ];
-    choices.retain(|(_, hosts)| !hosts.is_empty());
+    // A service that is alone has its database in its own files.
+    choices.retain(|(kind, hosts)| {
+        !hosts.is_empty() && (*kind != ResetConnections || cluster.services.len() > 1)
+    });
     choices
 }

@@ -5,8 +5,8 @@ use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 
 use crate::model::cluster::{Host, Load};
-use crate::services::ports;
 use crate::services::state::{HostState, Services};
+use crate::services::{deploy, ports};
 
 const ADD_A_WORKLOAD: &str = "To add a workload, set `client` and `workload` under `x-faultrun`; `faultrun init --workload set` drafts both";
 
@@ -70,7 +70,7 @@ pub(super) fn report(services: &Services, spared: &[NodeId]) {
     );
     of_services(
         "{} under faults: a service that exits with status 0 before them counts as a finished job",
-        &|_, state| state.has_completed,
+        &|host, state| state.has_completed && !(cluster.has_deploys() && deploy::takes_part(services, host)),
     );
     of_services("kills and power losses of {}, where test commands run and no port is open", &|host, _| {
         spared.contains(&host.node)

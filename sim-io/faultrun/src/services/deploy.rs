@@ -8,6 +8,7 @@
 //! Invariant: while a deploy runs, one of its hosts counts as unhealthy, so the time limit of the recovery applies.
 //! Not here: when a seed has one (`faults::upgrade`).
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use sim_io::fs::{Disks, FSYNC_IN_FLIGHT};
@@ -66,17 +67,11 @@ pub(crate) async fn run(services: &Services, version: Version, fault: u64, mut o
 
 async fn replace_all(services: &Services, version: Version, fault: u64) {
     let cluster = &services.cluster;
-    let is_needed = |job: &Host| {
-        cluster.upgraded_hosts().any(|it| cluster.dependencies_of(it.service).contains(&job.service))
-    };
-    let changes = |host: &Host| cluster.service_of(host).upgraded.is_some();
-    let hosts = cluster.hosts.iter().filter(|host| {
-        let is_present = services.read_host(host.node, |state| state.has_started && !state.is_lost);
-        is_present && (changes(host) || is_job(services, host) && is_needed(host))
-    });
+    let hosts = cluster.hosts.iter().filter(|host| takes_part(services, host));
     let (together, mut replicas): (Vec<_>, Vec<_>) =
         hosts.partition(|host| cluster.service_of(host).replicas == 1 || is_job(services, host));
-    replicas.sort_by_key(|host| cluster.dependencies_of(host.service).len());
+    // The first replica gets most requests, which should also meet the old version with the new schema.
+    replicas.sort_by_key(|host| (cluster.dependencies_of(host.service).len(), Reverse(host.index)));
     // A single host may need a new replica, and so cannot be waited for before them.
     replace(services, &together, version, fault).await;
     for replica in replicas {
@@ -85,6 +80,15 @@ async fn replace_all(services: &Services, version: Version, fault: u64) {
         settle(services, &[replica]).await;
     }
     settle(services, &together).await;
+}
+
+/// Whether it has a new version, or is a job that such a host depends on.
+pub(crate) fn takes_part(services: &Services, host: &Host) -> bool {
+    let cluster = &services.cluster;
+    let is_needed =
+        || cluster.upgraded_hosts().any(|it| cluster.dependencies_of(it.service).contains(&host.service));
+    services.read_host(host.node, |state| state.has_started && !state.is_lost)
+        && (cluster.service_of(host).upgraded.is_some() || is_job(services, host) && is_needed())
 }
 
 pub(crate) fn is_job(services: &Services, host: &Host) -> bool {

@@ -241,7 +241,10 @@ impl<'a> Exit<'a> {
 
     pub(super) fn note_restart(&self, reason: Reason) {
         let (status, kind) = (self.explanation.summary.as_str(), self.explanation.kind());
-        if reason == Reason::RestartedEarly {
+        if reason == Reason::RestartedEarly && self.services.is_starting_anew(self.host) {
+            tracing::warn!(status, "exits during a deploy that a fault has disturbed, and is tried again");
+            self.note(&format!("was tried again in a disturbed deploy, after `{kind}`"));
+        } else if reason == Reason::RestartedEarly {
             tracing::warn!(status, "cannot restart yet, and is tried again");
             self.note(&format!(
                 "could not restart while other services were away, and was tried again after `{kind}`"

@@ -33,6 +33,12 @@ const HOOK_DELAY: Duration = Duration::from_millis(10);
 pub(crate) async fn run(services: Services, node: NodeId) {
     let host = services.cluster.host(node).expect("a process is a host");
     let (world, _end) = (Handle::current(), NoteOfEnd::of(&services, node));
+    if services.is_starting_anew(host)
+        && let Some(awaited) =
+            services.state.read(|state| status::awaited_dependencies(&services, host, state))
+    {
+        tracing::info!("its new container waits for {awaited}");
+    }
     services.state.until(|state| may_start(&services, host, state)).await;
     let dependencies = &services.cluster.service_of(host).depends_on;
     let is_new = world.incarnation(node) == 1 || services.is_starting_anew(host);

@@ -58,10 +58,10 @@ fn volumes_stay_other_files_go_jobs_run_again_and_replicas_go_one_by_one() {
     let kept = "with /named/by-1 /declared/by-1 /declared/of-1 /own/file";
     let upgrade = [
         format!("migrate-1 starts 2 {kept}"),
-        "web-1 stops 1".to_owned(),
-        format!("web-1 starts 2 {kept}"),
         "web-2 stops 1".to_owned(),
         format!("web-2 starts 2 {kept}"),
+        "web-1 stops 1".to_owned(),
+        format!("web-1 starts 2 {kept}"),
     ];
     let all = lives(&project, "1 --upgrade web=shop:2");
     assert_eq!(all[4..], upgrade, "{all:#?}");
@@ -69,10 +69,12 @@ fn volumes_stay_other_files_go_jobs_run_again_and_replicas_go_one_by_one() {
     let all = lives(&project, "2 --upgrade web=shop:2 --faults rollback");
     assert_eq!(all[4..9], upgrade, "{all:#?}");
     let both = "with /named/by-1 /named/by-2 /declared/by-1 /declared/by-2 /declared/of-1 /own/file";
-    assert_eq!(all[all.len() - 2..], ["web-2 stops 2".to_owned(), format!("web-2 starts 1 {both}")]);
+    assert_eq!(all[all.len() - 2..], ["web-1 stops 2".to_owned(), format!("web-1 starts 1 {both}")]);
 
     let notes = ["`migrate` is upgraded to `shop:2`", "checked: the upgrade", "checked: the rollback"];
-    project.run("campaign --upgrade web=shop:2 --faults default,rollback --seeds 8").expect(0, &notes);
+    let ended =
+        project.run("campaign --upgrade web=shop:2 --faults default,rollback --seeds 8").expect(0, &notes);
+    assert!(!ended.stdout.contains("`migrate` under faults"), "{ended:?}");
 }
 
 #[test]
@@ -83,7 +85,9 @@ fn an_upgrade_that_fails_without_a_fault_is_called_so_and_its_fix_is_checked() {
     project.run("sweep 1 --upgrade web=shop:2").expect(1, &["nothing was tried", failure[3]]);
     project.run("shrink 1 --upgrade web=shop:2 --out small.json").expect(1, &[failure[3]]);
     project.run("replay small.json").expect(1, &failure[1..]);
-    project.run("replay small.json --upgrade web=shop:1").expect(0, &[]);
+    project
+        .run("replay small.json --upgrade web=shop:1")
+        .expect(3, &["`web` keeps its image", "no longer occurs"]);
 }
 
 #[test]

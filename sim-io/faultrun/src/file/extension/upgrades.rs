@@ -6,6 +6,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use sim_images::Image;
+
 use crate::file::compose::project::EXTENSION;
 use crate::file::compose::topology::Role;
 use crate::file::syntax::merge::merge;
@@ -96,7 +98,9 @@ impl Reader<'_> {
                 return Err(Problem::new(value.line, cause, "give it the `image` of its old version"));
             }
             if let Some(image) = image.filter(|_| old.image.is_some()) {
-                self.reading.note(format!("`{}` is upgraded to `{image}`", old.name));
+                let is_same = old.image.as_ref().map(Image::digest) == new.image.as_ref().map(Image::digest);
+                let change = if is_same { "keeps its image" } else { "is upgraded to" };
+                self.reading.note(format!("`{}` {change} `{image}`", old.name));
             }
             old.volumes = outlasting(old.volumes.clone(), old);
             new.volumes = outlasting(old.volumes.clone(), &new);

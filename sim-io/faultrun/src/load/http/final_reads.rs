@@ -93,7 +93,7 @@ pub(super) async fn judge(context: &Context, stores: &[Store<'_>]) {
         let collection = &store.collection;
         match result {
             _ if collection.parents.iter().any(|key| expired.contains(&key)) => {}
-            Ok(Some(found)) if store.is_dropped.get() && !found.is_empty() => {
+            _ if store.is_dropped.get() && !matches!(&result, Ok(Some(found)) if found.is_empty()) => {
                 not_checked(&format!("{}, which the new version lacks", collection.name));
             }
             Ok(Some(found)) => {

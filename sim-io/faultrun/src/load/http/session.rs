@@ -16,11 +16,12 @@ use sim_runtime::secrets::Secrets;
 use super::answer::{Answer, Silence};
 use super::call::{Call, MASK, TOO_MANY_REQUESTS};
 use super::html::{resolve, without_query};
-use super::wire;
+use super::{note, wire};
 use crate::load::Context;
 use crate::model::http::plan::Site;
 use crate::model::http::request::{Body, Headers, Method, Request, Values};
 use crate::model::http::{Http, Server, has_word, is_secret};
+use crate::services::deploy::Stage;
 use crate::services::state::{since, work};
 use crate::services::{peers, ports};
 
@@ -336,7 +337,25 @@ impl<'a> Session<'a> {
         }
         let call = self.call(shown, outcome, sent_ns);
         tracing::info!(server = self.name(), request = call.sentence(), "http");
+        self.note_error_in_deploy(&call);
         call
+    }
+
+    /// The old version may not work with the new schema. That is no failure, since few applications promise otherwise.
+    fn note_error_in_deploy(&self, call: &Call) {
+        let Context { cluster, services, .. } = self.context;
+        if let Some(status @ 500..) = call.status()
+            && let Some(deploy) =
+                services.state.read(|it| it.deploys.get(it.finished_deploys).map(|it| it.deploy()))
+            && let Some(host) = cluster.host(self.server.node)
+            && services.read_host(host.node, |host| host.stage == Stage::Settled)
+            && peers::end_of_faults(services).is_none()
+        {
+            let name = &cluster.service_of(host).name;
+            note(&format!(
+                "{name} answered with status {status} during the {deploy}, although no fault had struck"
+            ));
+        }
     }
 
     /// Those that the login has saved, and a request has as placeholders.

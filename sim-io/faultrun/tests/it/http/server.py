@@ -247,6 +247,8 @@ def answer(request):
         return 500, "no database"
     if any(request.path.startswith(it[len("drops:") :]) for it in OPTIONS if it.startswith("drops:")):
         return 404, {"error": "no such path"}
+    if "old-schema" in OPTIONS and os.path.exists("/schema/2"):
+        return 500, "no such column"
     if "fragile" in OPTIONS and has_run:
         return 500, "the table exists already"
     if "strict" in OPTIONS and request.method != "GET":

@@ -22,8 +22,14 @@ fn a_crash_shows_its_stack() {
 /// Two blocking tasks take an id, again and again.
 async fn take_ids(is_atomic: bool) {
     static NEXT: AtomicU32 = AtomicU32::new(0);
-    let take =
-        move || if is_atomic { NEXT.fetch_add(1, SeqCst) } else { NEXT.swap(NEXT.load(SeqCst) + 1, SeqCst) };
+    let take = move || {
+        if is_atomic {
+            return NEXT.fetch_add(1, SeqCst);
+        }
+        let id = NEXT.load(SeqCst);
+        NEXT.store(id + 1, SeqCst);
+        id
+    };
     for _ in 0..50 {
         let [one, other] = [take; 2].map(tokio::task::spawn_blocking);
         assert_ne!(one.await.unwrap(), other.await.unwrap(), "an id was taken twice");

@@ -47,6 +47,7 @@ pub(crate) async fn stop(services: &Services, hosts: &[&Host], fault: u64) {
 /// Returns when all containers of `version` have become healthy or have completed. `on_sync` is called when any host begins a sync.
 pub(crate) async fn run(services: &Services, version: Version, fault: u64, mut on_sync: impl FnMut()) {
     let turn = services.state.change(|state| {
+        state.first_deploy_ns.get_or_insert(Handle::current().now_ns());
         state.deploys.push(version);
         state.deploys.len() - 1
     });
@@ -160,8 +161,9 @@ impl Invariant for Marker {
             Some(_) if finished < deploys.len() => format!("the {deploy} was under way"),
             Some(_) => format!("the {deploy} had been completed"),
         };
+        let from_ns = self.0.state.read(|state| state.first_deploy_ns);
         for index in 0..found.failures.len() {
-            if found.failures[index].category.is_failure() {
+            if found.failures[index].category.is_failure() && Some(found.failures[index].time_ns) >= from_ns {
                 found.amend(index, |details| details.notes([note.clone()]));
             }
         }

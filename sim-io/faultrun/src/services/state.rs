@@ -49,6 +49,7 @@ pub(crate) struct State {
     /// Those that have been due. Each waits for the one before.
     pub(crate) deploys: Vec<Version>,
     pub(crate) finished_deploys: usize,
+    pub(crate) first_deploy_ns: Option<u64>,
 }
 
 /// How far the services have been watched since the load has ended.

@@ -146,6 +146,12 @@ impl Handle {
         findings.amend(last, |_| details);
     }
 
+    /// Whether a failure is on record.
+    #[doc(hidden)]
+    pub fn has_failures(&self) -> bool {
+        !self.core.findings.borrow().failures.is_empty()
+    }
+
     /// Ends the run after the current step, as when its main task returns. For a run in which nothing more can be learned.
     pub fn end_run(&self) {
         self.assert_simulated("`Handle::end_run`");

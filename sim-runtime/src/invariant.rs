@@ -12,12 +12,13 @@ use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
+use crate::check::CheckHandle;
 use crate::device::{Device, DeviceApi};
 use crate::event::{Event, Events};
 use crate::handle::Handle;
 use crate::node::{NodeId, Owner};
 use crate::trace::{Kind, Record, Trace};
-use crate::verdict::Findings;
+use crate::verdict::{Failure, Findings};
 use crate::words::panic_message;
 use crate::world::World;
 
@@ -25,6 +26,12 @@ use crate::world::World;
 pub trait Invariant {
     /// Its name in reports.
     fn name(&self) -> &'static str;
+
+    /// The name of its check in a world that [watches](World::watch) it. `None` if it declares its checks itself, or has none.
+    #[doc(hidden)]
+    fn check_name(&self) -> Option<String> {
+        Some(self.name().to_owned())
+    }
 
     /// Whether it looks at records of this kind. Steps that leave none which any invariant looks at are not shown
     /// to anybody by themselves: their records come with those of the next step that is. Asked once for each kind
@@ -73,20 +80,41 @@ pub struct View<'a> {
     handle: &'a Handle,
     trace: &'a Trace,
     events: &'a Events,
-    /// The name of the invariant that looks.
-    viewer: Cell<&'static str>,
+    /// The place in the world and the name of the invariant that looks.
+    viewer: Cell<(usize, &'static str)>,
     /// Names of events that were asked for, in a run that keeps its trace.
     asked: RefCell<Vec<String>>,
 }
 
 impl<'a> View<'a> {
     pub(crate) fn new(handle: &'a Handle, trace: &'a Trace, events: &'a Events) -> Self {
-        Self { handle, trace, events, viewer: Cell::new(""), asked: RefCell::default() }
+        Self { handle, trace, events, viewer: Cell::new((0, "")), asked: RefCell::default() }
     }
 
     #[inline]
-    pub(crate) fn show_to(&self, invariant: &'static str) {
-        self.viewer.set(invariant);
+    pub(crate) fn show_to(&self, place: usize, invariant: &'static str) {
+        self.viewer.set((place, invariant));
+    }
+
+    /// See [`Handle::check`].
+    #[doc(hidden)]
+    pub fn check(&self, name: &str) -> CheckHandle {
+        self.handle.check(name)
+    }
+
+    /// The check of the invariant that looks. If the invariant reports nothing there, its evidence is what it was shown.
+    #[doc(hidden)]
+    pub fn own_check(&self) -> CheckHandle {
+        let (place, name) = self.viewer.get();
+        self.handle.check_of_invariant(place).unwrap_or_else(|| self.check(name))
+    }
+
+    /// Assigns new failures to the check of the invariant at `place`, which has found them.
+    #[cold]
+    fn assign(&self, place: usize, failures: &[Failure]) {
+        if let Some(check) = self.handle.check_of_invariant(place) {
+            failures.iter().for_each(|failure| check.reports(&failure.property));
+        }
     }
 
     /// Attributes the failures from `first` on to the events that were asked for since the last call.
@@ -130,7 +158,8 @@ impl<'a> View<'a> {
         name: &'n str,
         cursor: &mut Cursor,
     ) -> impl Iterator<Item = &'a Event> + use<'a, 'n> {
-        self.handle.core.subscriptions.borrow_mut().add(self.viewer.get(), name);
+        let (place, invariant) = self.viewer.get();
+        self.handle.core.subscriptions.borrow_mut().add(place, invariant, name);
         self.unexpected(name, cursor)
     }
 
@@ -245,11 +274,14 @@ impl World {
             core.observing.set(true);
             let asking = catch_unwind(AssertUnwindSafe(|| {
                 let count = self.invariants.len() - if trace.has_rare() { 0 } else { self.rare_invariants };
-                for invariant in &mut self.invariants[..count] {
+                for (place, invariant) in self.invariants[..count].iter_mut().enumerate() {
                     asked = invariant.name();
-                    view.show_to(asked);
+                    view.show_to(place, asked);
                     let known = findings.failures.len();
                     ask(&mut **invariant, &view, &mut findings);
+                    if findings.failures.len() > known {
+                        view.assign(place, &findings.failures[known..]);
+                    }
                     if core.options.keep_trace {
                         view.note_asked(known, &mut findings);
                     }

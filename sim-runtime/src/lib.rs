@@ -55,6 +55,7 @@
 //! | [`invariant`] | properties that are checked after every step |
 //! | [`subscriptions`] | events that invariants look for, and whether they occurred |
 //! | [`verdict`] | verdicts and failures |
+//! | `check` | what a run has judged, and what it could not judge |
 //! | `details` | a failure in parts |
 //! | `counter` | what the counters of a run mean, and their sections in reports |
 //! | `stacks` | the stacks of processes that crashed, as notes of a report |
@@ -109,6 +110,8 @@ pub mod assert;
 pub mod invariant;
 pub mod subscriptions;
 pub mod verdict;
+#[doc(hidden)]
+pub mod check;
 #[doc(hidden)]
 pub mod details;
 #[doc(hidden)]

@@ -52,6 +52,7 @@ impl World {
             findings: core.findings.borrow().clone(),
             host_calls: core.ambient.uses(),
         };
+        report.findings.checks = self.concluded_checks(&report);
         crate::stacks::attach(&mut report);
         report
     }

@@ -15,6 +15,7 @@ use std::fmt;
 
 use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
 
+use crate::check::CheckTable;
 use crate::trace::{EventCaptured, Kind, LibraryEvent, OPEN_KINDS, Payload};
 use crate::words::counted;
 use crate::world::World;
@@ -45,28 +46,46 @@ impl fmt::Display for Subject {
 
 /// What the invariants of one run look for.
 #[derive(Debug, Default)]
-pub(crate) struct Subscriptions(Vec<(&'static str, Subject)>);
+pub(crate) struct Subscriptions(Vec<Subscription>);
+
+#[derive(Debug)]
+struct Subscription {
+    /// The place of the invariant in its world.
+    place: usize,
+    invariant: &'static str,
+    subject: Subject,
+}
 
 impl Subscriptions {
     /// Called at every look of an invariant: there are few entries.
-    pub(crate) fn add(&mut self, invariant: &'static str, event: &str) {
-        let is_it = |(of, subject): &(&str, Subject)| {
-            *of == invariant && matches!(subject, Subject::Event(name) if name == event)
+    pub(crate) fn add(&mut self, place: usize, invariant: &'static str, event: &str) {
+        let is_it = |known: &Subscription| {
+            known.place == place && matches!(&known.subject, Subject::Event(name) if name == event)
         };
         if !self.0.iter().any(is_it) && self.0.len() < MOST_NAMES {
-            self.0.push((invariant, Subject::Event(event.to_owned())));
+            self.0.push(Subscription { place, invariant, subject: Subject::Event(event.to_owned()) });
         }
     }
 
     /// Invariants that look at all kinds of records are not taken to look for any.
-    pub(crate) fn add_records(&mut self, invariant: &'static str, concerns: impl Fn(Kind) -> bool) {
+    pub(crate) fn add_records(
+        &mut self,
+        place: usize,
+        invariant: &'static str,
+        concerns: impl Fn(Kind) -> bool,
+    ) {
         let (wanted, others): (Vec<Kind>, Vec<Kind>) =
             (0..OPEN_KINDS).map(Kind).partition(|kind| concerns(*kind));
         let is_event = |kind: &Kind| [EventCaptured::KIND, LibraryEvent::KIND].contains(kind);
         let wanted: Vec<Kind> = wanted.into_iter().filter(|kind| !is_event(kind)).collect();
         if !wanted.is_empty() && !others.is_empty() {
-            self.0.push((invariant, Subject::Records(wanted)));
+            self.0.push(Subscription { place, invariant, subject: Subject::Records(wanted) });
         }
+    }
+
+    /// What the invariant at `place` looks for.
+    pub(crate) fn of(&self, place: usize) -> impl Iterator<Item = &Subject> {
+        self.0.iter().filter(move |known| known.place == place).map(|known| &known.subject)
     }
 }
 
@@ -76,6 +95,9 @@ pub struct EventCoverage {
     counts: BTreeMap<String, u64>,
     /// By invariant and subject: in how many runs it occurred.
     subscriptions: OrderedMap<(&'static str, Subject), u64>,
+    /// The checks of the runs of a summary, which is a released type and cannot gain a field for them.
+    #[doc(hidden)]
+    pub checks: CheckTable,
 }
 
 impl EventCoverage {
@@ -95,6 +117,14 @@ impl EventCoverage {
     /// How often each event occurred, by name.
     pub fn events(&self) -> impl Iterator<Item = (&str, u64)> {
         self.counts.iter().map(|(name, count)| (name.as_str(), *count))
+    }
+
+    /// How often `subject` occurred, if it is an event. Records are not counted.
+    pub(crate) fn occurrences(&self, subject: &Subject) -> u64 {
+        match subject {
+            Subject::Event(name) => self.counts.get(name).copied().unwrap_or(0),
+            Subject::Records(_) => 0,
+        }
     }
 
     /// What invariants looked for and never occurred: the invariant, and what.
@@ -139,6 +169,7 @@ impl EventCoverage {
 
     /// Adds those of other runs.
     pub fn merge(&mut self, other: &Self) {
+        self.checks.merge(&other.checks);
         other.events().for_each(|(name, n)| self.add(name, n));
         for ((invariant, subject), runs) in &other.subscriptions {
             *self.subscriptions.entry((invariant, subject.clone())).or_default() += runs;
@@ -147,11 +178,20 @@ impl EventCoverage {
 }
 
 impl World {
+    /// Whether `subject` may have occurred although `events` has no count for it.
+    pub(crate) fn may_have_occurred(&self, subject: &Subject, events: &EventCoverage) -> bool {
+        let occurred = self.handle.core.trace.borrow().kinds();
+        match subject {
+            Subject::Event(_) => events.counts.len() > MOST_NAMES,
+            Subject::Records(kinds) => kinds.iter().any(|Kind(kind)| occurred.has(*kind)),
+        }
+    }
+
     pub(crate) fn event_coverage(&self) -> EventCoverage {
         let core = &self.handle.core;
         let occurred = core.trace.borrow().kinds();
         let mut coverage = core.events.borrow().coverage().clone();
-        for (invariant, subject) in &core.subscriptions.borrow().0 {
+        for Subscription { invariant, subject, .. } in &core.subscriptions.borrow().0 {
             let has_occurred = match subject {
                 Subject::Event(name) => coverage.counts.contains_key(name),
                 Subject::Records(kinds) => kinds.iter().any(|Kind(kind)| occurred.has(*kind)),

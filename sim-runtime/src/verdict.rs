@@ -11,6 +11,7 @@ use sim_ordered::OrderedMap;
 
 use crate::ambient::HostCallUse;
 use crate::assert::Assertions;
+use crate::check::RunChecks;
 use crate::details::Details;
 use crate::device::Coverage;
 use crate::event::FieldError;
@@ -199,6 +200,8 @@ pub struct Findings {
     details: Vec<(Failure, Details)>,
     /// Fingerprints of the failures that the program has marked as known.
     known: Vec<u64>,
+    /// Empty until the report is made.
+    pub(crate) checks: RunChecks,
     /// Until the report is made.
     pub(crate) stacks: Vec<crate::stacks::NotedStack>,
     /// The error and the kind of the last exit of a node process.

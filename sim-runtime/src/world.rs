@@ -20,6 +20,7 @@ use crate::ambient::Ambient;
 use crate::assert::Sites;
 use crate::backend::Backend;
 use crate::blocking::Blocking;
+use crate::check::RunChecks;
 use crate::condition::Conditions;
 use crate::device::{AnyDevice, DEVICES};
 use crate::event::Events;
@@ -97,6 +98,7 @@ pub(crate) struct Core {
     pub(crate) trace: RefCell<Trace>,
     pub(crate) events: RefCell<Events>,
     pub(crate) subscriptions: RefCell<Subscriptions>,
+    pub(crate) checks: RefCell<RunChecks>,
     pub(crate) windows: RefCell<Windows>,
     pub(crate) counters: RefCell<BTreeMap<&'static str, u64>>,
     pub(crate) secrets: RefCell<Secrets>,
@@ -192,6 +194,7 @@ impl World {
             trace: RefCell::new(Trace::new(options.keep_trace)),
             events: RefCell::default(),
             subscriptions: RefCell::default(),
+            checks: RefCell::default(),
             windows: RefCell::default(),
             counters: RefCell::default(),
             secrets: RefCell::default(),
@@ -226,12 +229,17 @@ impl World {
 
     /// Has `invariant` look at the trace after every step.
     pub fn watch(&mut self, invariant: impl Invariant + 'static) {
+        let place = self.invariants.len() - self.rare_invariants;
+        if let Some(name) = invariant.check_name() {
+            self.handle.declare_invariant(place, &name);
+        }
+
         let concerns = |kind| invariant.concerns(kind);
-        self.handle.core.subscriptions.borrow_mut().add_records(invariant.name(), concerns);
+        self.handle.core.subscriptions.borrow_mut().add_records(place, invariant.name(), concerns);
         self.attach(invariant);
     }
 
-    /// The same for an observer of the harness, which may look for records in vain.
+    /// The same for an observer of the harness, which may look for records in vain, and is not listed among the checks.
     pub fn attach(&mut self, observer: impl Invariant + 'static) {
         self.handle.core.trace.borrow_mut().look_at(USUAL, |kind| observer.concerns(kind));
         self.invariants.insert(self.invariants.len() - self.rare_invariants, Box::new(observer));

@@ -4,6 +4,8 @@ use std::io;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use sim_runner::conclusion::Ending;
+
 use crate::out::{escaped, print_error, print_help};
 use crate::seed_or_file::SeedOrFile;
 use crate::shard::Shard;
@@ -26,6 +28,16 @@ pub enum Status {
 impl From<Status> for ExitCode {
     fn from(status: Status) -> Self {
         Self::from(status as u8)
+    }
+}
+
+impl Status {
+    pub(crate) fn of(ending: Ending) -> Self {
+        match ending {
+            Ending::Passed => Self::Clean,
+            Ending::Failed => Self::Failed,
+            Ending::NotAPass => Self::NotAPass,
+        }
     }
 }
 

@@ -31,11 +31,20 @@ pub(crate) struct Judge {
     unanswered: BTreeMap<String, usize>,
     /// While the engine lists: the number of that command, and what it has listed so far.
     list: Option<(String, Contents)>,
+    /// The number of listings that were compared with earlier writes.
+    compared: u64,
 }
 
 impl Judge {
     pub(crate) fn new(clients: u64) -> Self {
-        Self { seen: Cursor::default(), clients, writes: Vec::new(), unanswered: BTreeMap::new(), list: None }
+        Self {
+            seen: Cursor::default(),
+            clients,
+            writes: Vec::new(),
+            unanswered: BTreeMap::new(),
+            list: None,
+            compared: 0,
+        }
     }
 
     fn told(&mut self, number: &str, command: Command, record: u64, found: &mut Findings) {
@@ -86,6 +95,7 @@ impl Judge {
     }
 
     fn judge(&mut self, listed: &Contents, event: &Event, found: &mut Findings) {
+        self.compared += u64::from(!self.writes.is_empty());
         if let Some(held) = held_writes(&self.writes, listed) {
             let seen = |sent: &Sent| Sent { returned: sent.returned.min(event.record), ..sent.clone() };
             self.writes = held.into_iter().map(seen).collect();
@@ -118,6 +128,13 @@ impl Invariant for Judge {
                 "stdout" => self.answered(line, event, found),
                 _ => {}
             }
+        }
+    }
+
+    fn finish(&mut self, view: &View<'_>, _found: &mut Findings) {
+        match self.compared {
+            0 => view.own_check().not_applicable("the engine has not started again after a write"),
+            listings => view.own_check().held(listings, "restart"),
         }
     }
 }

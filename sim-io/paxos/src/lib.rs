@@ -111,7 +111,7 @@ pub fn simulation(planted: Planted) -> Simulation<Timing> {
         .invariant(invariants::Persistence::default)
         .invariant(invariants::Prefixes::default)
         .invariant(invariants::Clients::default)
-        .invariant(fault_coverage::Regimes::default)
+        .observe(|_, world| world.attach(fault_coverage::Regimes::default()))
         .faults(PlanConfig {
             every_min_ms: 20,
             every_max_ms: 200,

@@ -1,6 +1,7 @@
 //! Checks of a field of `tracing` events.
 
 use sim_ordered::{CompactSort, OrderedMap};
+use sim_runtime::check::Reason;
 use sim_runtime::event::Event;
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::verdict::{Category, Findings};
@@ -50,6 +51,10 @@ impl Invariant for NoRepetition {
         self.name
     }
 
+    fn check_name(&self) -> Option<String> {
+        Some(format!("{} ({})", self.name(), self.event))
+    }
+
     fn observe(&mut self, view: &View<'_>, found: &mut Findings) {
         for event in view.since(self.event, &mut self.seen) {
             let Some(value) = found.field(event.value(self.field)) else { continue };
@@ -79,6 +84,10 @@ struct NeverDecreases {
 impl Invariant for NeverDecreases {
     fn name(&self) -> &'static str {
         "never decreases"
+    }
+
+    fn check_name(&self) -> Option<String> {
+        Some(format!("{} ({})", self.name(), self.event))
     }
 
     fn observe(&mut self, view: &View<'_>, found: &mut Findings) {
@@ -130,6 +139,10 @@ struct Exclusive {
 impl Invariant for Exclusive {
     fn name(&self) -> &'static str {
         "exclusive"
+    }
+
+    fn check_name(&self) -> Option<String> {
+        Some(format!("{} ({})", self.name(), self.begins))
     }
 
     fn observe(&mut self, view: &View<'_>, found: &mut Findings) {
@@ -210,6 +223,10 @@ impl Invariant for AcknowledgedStays {
         "acknowledged stays"
     }
 
+    fn check_name(&self) -> Option<String> {
+        Some(format!("{} ({})", self.name(), self.acknowledged.name))
+    }
+
     fn observe(&mut self, view: &View<'_>, findings: &mut Findings) {
         self.acknowledged.collect(view, findings);
         self.found.collect(view, findings);
@@ -225,11 +242,19 @@ impl Invariant for AcknowledgedStays {
             .filter(is_missing)
             .map(|(value, record)| (value.as_str(), *record))
             .unzip();
-        // A workload that did not finish had no time to read everything.
-        if missing.is_empty() || !view.has_finished() || findings.category() != Category::Pass {
-            return;
-        }
         let Values { name, field, values, .. } = &self.acknowledged;
+
+        let check = view.own_check();
+        if values.is_empty() {
+            return check.not_applicable(format!("the program has left no events named {name:?}"));
+        }
+        if missing.is_empty() {
+            return check.held(values.len() as u64, "value");
+        }
+        if !view.has_finished() || findings.category() != Category::Pass {
+            return check.undecided(Reason::NotReached, "the workloads may not have read all values");
+        }
+
         let evidence = format!(
             "reported as {name:?} and never as {:?}: {field} {} ({} of {} values)",
             self.found.name,

@@ -13,6 +13,7 @@ use sim_runtime::event::{Event, FieldError, Value};
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::verdict::{Category, Findings};
 
+use super::operations::report_valid;
 use super::{OPERATIONS_FAILED, OPERATIONS_OK, OPERATIONS_UNKNOWN};
 use crate::story::Tape;
 
@@ -282,7 +283,10 @@ impl Invariant for HistoryCheck {
         // The last read of a run that was cut short may be stale.
         let is_certain = |anomaly: &&Anomaly| view.has_finished() || !Anomaly::is_loss(&anomaly.name);
         match report.map(|report| report.verdict) {
-            Ok(Verdict::Valid) => {}
+            Ok(Verdict::Valid) => {
+                let answered = events.iter().filter(|event| event.kind == Kind::Ok).count();
+                report_valid(view, answered as u64, events.is_empty());
+            }
             Ok(Verdict::Invalid(anomaly)) if !is_certain(&&anomaly) => {
                 let evidence = "the run ended before the clients had made their final reads".to_owned();
                 found.failure(Category::Undecided, property, "undecided", evidence);

@@ -65,6 +65,20 @@ struct Latency {
 }
 
 impl Latency {
+    /// Only the calls that were open after the event `from` have a limit.
+    fn report_evidence(&self, view: &View<'_>) {
+        let check = view.own_check();
+        let Some(from_ns) = self.from_ns else {
+            return check.not_applicable(format!("the program has left no events named {:?}", self.from));
+        };
+
+        let results = self.log.events.iter().filter(|event| event.kind != Kind::Invoke);
+        match results.filter(|event| event.time_ns >= Some(from_ns)).count() + self.log.pending.len() {
+            0 => check.not_applicable(format!("no call was made after the event {:?}", self.from)),
+            calls => check.held(calls as u64, "call"),
+        }
+    }
+
     /// Judges the invocation with the index `invoked`, which ends with the event `ended` or is open at `until_ns`.
     fn judge(&self, invoked: usize, ended: Option<usize>, until_ns: u64, found: &mut Findings) {
         let (call, Self { limit, from, .. }) = (&self.log.events[invoked], self);
@@ -100,6 +114,8 @@ impl Invariant for Latency {
     fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
         self.observe(view, found);
         let Log { events, records, pending, .. } = &self.log;
+        self.report_evidence(view);
+
         let mut open = OrderedMap::new();
         for (at, event) in events.iter().enumerate() {
             if event.kind == Kind::Invoke {

@@ -14,6 +14,7 @@ use std::rc::Rc;
 
 use linearizability::{History, OpId, Options, Outcome, Spec, Verdict, check};
 use sim_ordered::OrderedMap;
+use sim_runtime::check::{Reason, Why};
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::verdict::{Category, Findings};
 use sim_runtime::{Handle, NodeId};
@@ -35,11 +36,18 @@ pub(super) struct Log<S: Spec> {
     unknown: OrderedMap<NodeId, u32>,
     /// By operation that has no event: the latest record when it was answered, which is usually the arrival of that answer.
     answered: OrderedMap<u32, u64>,
+    /// The number of operations that have returned an output.
+    succeeded: u64,
 }
 
 impl<S: Spec> Default for Log<S> {
     fn default() -> Self {
-        Self { history: History::new(), unknown: OrderedMap::new(), answered: OrderedMap::new() }
+        Self {
+            history: History::new(),
+            unknown: OrderedMap::new(),
+            answered: OrderedMap::new(),
+            succeeded: 0,
+        }
     }
 }
 
@@ -54,6 +62,7 @@ impl<S: Spec> Log<S> {
         match outcome {
             Outcome::Ok(output) => {
                 self.history.complete(id, output);
+                self.succeeded += 1;
                 OPERATIONS_OK
             }
             Outcome::Failed => {
@@ -69,9 +78,15 @@ impl<S: Spec> Log<S> {
     }
 
     /// Looks for an order that explains all answers. `record` finds the event of an operation, if it has one.
-    pub(super) fn judge(&self, spec: &S, found: &mut Findings, record: impl Fn(&OpId) -> Option<u64>) {
+    pub(super) fn judge(
+        &self,
+        spec: &S,
+        view: &View<'_>,
+        found: &mut Findings,
+        record: impl Fn(&OpId) -> Option<u64>,
+    ) {
         match check(spec, &self.history, &Options::default()) {
-            Verdict::Linearizable(_) => {}
+            Verdict::Linearizable(_) => report_valid(view, self.succeeded, self.history.is_empty()),
             Verdict::Violation(violation) => {
                 let evidence = violation.explanation.clone();
                 let records = violation.operations.iter().filter_map(record);
@@ -79,9 +94,24 @@ impl<S: Spec> Log<S> {
             }
             Verdict::Undecided(_) => {
                 let evidence = format!("{} operations are too many to decide", self.history.len());
+                view.own_check().undecided(Reason::OverBudget, Why::with_help(&evidence, FEWER_OPERATIONS));
                 found.failure(Category::Undecided, "linearizability", "", evidence);
             }
         }
+    }
+}
+
+const FEWER_OPERATIONS: &str = "use more keys, or fewer operations that overlap or have an unknown outcome";
+
+/// Reports a history without a violation. That is evidence only if some of its operations have `succeeded`.
+pub(super) fn report_valid(view: &View<'_>, succeeded: u64, is_empty: bool) {
+    let check = view.own_check();
+    if is_empty {
+        check.not_applicable("no client has recorded an operation");
+    } else if succeeded == 0 {
+        check.undecided(Reason::NothingToJudge, "no operation succeeded");
+    } else {
+        check.held(succeeded, "operation");
     }
 }
 
@@ -224,8 +254,8 @@ impl<S: Spec> Invariant for Linearizable<S> {
 
     fn observe(&mut self, _view: &View<'_>, _found: &mut Findings) {}
 
-    fn finish(&mut self, _view: &View<'_>, found: &mut Findings) {
+    fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
         let log = self.operations.0.borrow();
-        log.judge(&self.spec, found, |OpId(id)| log.answered.get(id).copied());
+        log.judge(&self.spec, view, found, |OpId(id)| log.answered.get(id).copied());
     }
 }

@@ -189,6 +189,6 @@ where
 
     fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
         self.observe(view, found);
-        self.log.judge(&self.spec, found, |OpId(place)| self.invocations.get(*place as usize).copied());
+        self.log.judge(&self.spec, view, found, |OpId(place)| self.invocations.get(*place as usize).copied());
     }
 }

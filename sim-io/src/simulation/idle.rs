@@ -2,6 +2,7 @@
 //!
 //! Such a run passes all invariants. A wrong port is the usual reason for the second.
 
+use sim_runtime::check::{Check, Need, State};
 use sim_runtime::counter::Counter;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
@@ -22,7 +23,13 @@ pub(super) fn judge(report: &mut RunReport, nodes: u16) {
         return;
     }
     // A run that lists what it has not checked claims no more. In services without clients, only health checks may call.
-    if report.coverage.iter().any(|(name, _)| matches!(Counter::of_stored_name(name), Counter::NotChecked(_)))
+    let is_left_out =
+        |check: &Check| check.need == Need::Optional && matches!(check.state, State::NotApplicable(_));
+    if report.findings.checks().iter().any(is_left_out)
+        || report
+            .coverage
+            .iter()
+            .any(|(name, _)| matches!(Counter::of_stored_name(name), Counter::NotChecked(_)))
     {
         return;
     }

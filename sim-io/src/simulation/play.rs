@@ -10,6 +10,8 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use sim_runner::isolation::isolated;
+use sim_runner::scenario::Scenario;
+use sim_runtime::check::{Check, CheckHandle};
 use sim_runtime::observer::RunContext;
 use sim_runtime::remark::Topic;
 use sim_runtime::sync::Notify;
@@ -38,6 +40,19 @@ const FINISHED: &str = "workloads finished";
 sim_runtime::declare_counters!(Nodes: FINISHED);
 
 const COPIES_ENDED: &str = "second copies of a process that ended with an error";
+
+/// The check of a program that declares none.
+const RUNS_TO_ITS_END: &str = "the program runs to its end";
+
+/// A world with its observers, and without nodes.
+struct BuiltWorld {
+    world: World,
+    run: CoreRun,
+    deploy: Rc<Deploy>,
+    recording: Option<Recording>,
+    /// The check [`RUNS_TO_ITS_END`], if the observers have declared no other.
+    only_check: Option<CheckHandle>,
+}
 
 /// A run that is over.
 #[derive(Debug)]
@@ -110,18 +125,13 @@ impl Core {
         }
     }
 
-    /// Runs a timeline; `is_recorded` says whether everything is kept for a story.
-    pub(super) fn play(
-        &self,
-        timeline: &CoreTimeline,
-        context: &RunContext,
-        is_recorded: bool,
-        observe: Box<dyn FnOnce(&mut World) + '_>,
-    ) -> CoreRecorded {
-        let table = self.custom_faults.table.clone();
-        if let Err(why) = check::custom_faults(timeline, &table) {
-            panic!("invalid timeline: {why}");
-        }
+    /// The checks that the run of `seed` declares before its first step. No node is started.
+    pub fn declared_checks(&self, seed: u64) -> Vec<Check> {
+        let timeline = self.timeline(seed);
+        isolated(|context| self.build_world(&timeline, &context, false).world.handle().declared_checks())
+    }
+
+    fn build_world(&self, timeline: &CoreTimeline, context: &RunContext, is_recorded: bool) -> BuiltWorld {
         let config = &timeline.config;
         let run = CoreRun::new(
             config.clone(),
@@ -154,6 +164,27 @@ impl Core {
         let recording = is_recorded.then(|| Recording::start(&mut world));
         self.observers.iter().for_each(|observer| observer(&run, &mut world));
         world.attach(watch);
+
+        let has_checks = !world.handle().declared_checks().is_empty();
+        let only_check = (!has_checks).then(|| world.handle().check(RUNS_TO_ITS_END));
+        BuiltWorld { world, run, deploy, recording, only_check }
+    }
+
+    /// Runs a timeline; `is_recorded` says whether everything is kept for a story.
+    pub(super) fn play(
+        &self,
+        timeline: &CoreTimeline,
+        context: &RunContext,
+        is_recorded: bool,
+        observe: Box<dyn FnOnce(&mut World) + '_>,
+    ) -> CoreRecorded {
+        let table = self.custom_faults.table.clone();
+        if let Err(why) = check::custom_faults(timeline, &table) {
+            panic!("invalid timeline: {why}");
+        }
+        let config = &timeline.config;
+        let BuiltWorld { mut world, run, deploy, recording, only_check } =
+            self.build_world(timeline, context, is_recorded);
         observe(&mut world);
 
         let operator = Rc::new(Operator::new(run.clone()));
@@ -177,13 +208,20 @@ impl Core {
             quorum: self.quorum.clone(),
         };
         let planned = plan.clone();
-        world.run(async move { director.lead(plan, table, deploy).await });
+        let has_ended = world.run(async move { director.lead(plan, table, deploy).await }).is_some();
+        if let Some(check) = only_check {
+            // The program may have ended the run itself. Any other early end is a failure.
+            check.held((has_ended || !world.handle().has_failures()).into(), "run");
+        }
         let sample = world.handle().device::<Net>().take_sample();
         let traffic = (sample.count, self.in_words().frequent(sample.messages.into()));
         let mut report = world.finish();
         report.findings.traffic = traffic;
         if self.premises_fail {
             report.findings.fail_for_premises();
+        }
+        if !config.recovers {
+            report.findings.excuse_early_end();
         }
         idle::judge(&mut report, config.processes.saturating_add(config.workloads));
         self.known.mark(&mut report, run.phase() == Phase::End);

@@ -83,7 +83,7 @@ impl Recording {
         world.handle().device::<Net>().keep_contents();
         world.handle().device::<Disks>().keep_names();
         world.handle().device::<Disks>().keep_details();
-        world.watch(recording.clone());
+        world.attach(recording.clone());
         recording
     }
 

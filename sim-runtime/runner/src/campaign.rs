@@ -16,12 +16,13 @@ use std::thread;
 use std::time::Duration;
 
 use sim_runtime::assert::Assertions;
+use sim_runtime::check::CheckTable;
 use sim_runtime::device::Coverage;
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::mix;
 use sim_runtime::subscriptions::EventCoverage;
-use sim_runtime::verdict::{Category, Failure, RunReport};
+use sim_runtime::verdict::{Category, Failure, Findings, RunReport};
 use sim_runtime::{status, waiting_loops};
 
 use crate::determinism::{Repeater, place_of_outside_kill};
@@ -131,6 +132,12 @@ impl Summary {
         failed.min_by_key(|run| run.first.category.rank())
     }
 
+    /// The checks of all runs.
+    #[doc(hidden)]
+    pub fn checks(&self) -> &CheckTable {
+        &self.events.checks
+    }
+
     /// Adds one run.
     pub fn add(&mut self, report: &RunReport, distributions: &[&'static str]) {
         self.runs += 1;
@@ -138,6 +145,7 @@ impl Summary {
         self.coverage.merge(&report.coverage);
         self.assertions.merge(&report.assertions);
         self.events.merge(&report.events);
+        self.events.checks.add(report.seed, &report.findings);
         for name in distributions {
             self.distributions.entry(name).or_default().push(report.coverage.get(name));
         }
@@ -162,6 +170,10 @@ impl Summary {
     }
 
     fn add_lost(&mut self, lost: FailedRun) {
+        let mut findings = Findings::default();
+        findings.failures.push(lost.first.clone());
+        self.events.checks.add(lost.seed, &findings);
+
         self.runs += 1;
         *self.verdicts.entry(lost.first.category).or_default() += 1;
         self.digest = self.digest.wrapping_add(mix(lost.first.fingerprint(), lost.seed));

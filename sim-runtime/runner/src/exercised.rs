@@ -34,6 +34,8 @@ pub fn exercised(scenario: &impl Scenario, summary: &Summary) -> Vec<String> {
             lines.push(format!("{title}: {text}"));
         }
     };
+    let checks = summary.checks().rows().iter();
+    add("runs in which each check held", list(checks.map(|row| (row.name.as_str(), row.held))));
     add("events", list(summary.events.events()));
     for (section, counters) in sections {
         add(section, list(counters.into_iter()));
@@ -128,28 +130,16 @@ pub(crate) fn print_if_asked(test: &str, scenario: &impl Scenario, summary: &Sum
     }
 }
 
-/// Fewer runs may miss an event by chance.
-const MANY_RUNS: u64 = 10;
-
-/// Why passing runs prove nothing, if so: no run was a pass, or an invariant had nothing to look at.
-pub(crate) fn vacuous(summary: &Summary) -> Option<String> {
-    if summary.runs < MANY_RUNS {
-        return None;
-    }
-    // Any failures are known ones, and the caller has judged how much their runs have tested.
-    if summary.count(Category::Pass) + summary.failed() == 0 {
-        let verdicts = summary.verdicts.iter().map(|(category, runs)| (category.name(), *runs));
-        let first = summary.failures.first().map(|run| run.first.evidence.as_str()).unwrap_or_default();
-        return Some(format!("none of {} passed: {}: {first}", counted(summary.runs, "run"), list(verdicts)));
-    }
+/// For the invariants that had nothing to look at: the events that they may have meant.
+pub(crate) fn blind_invariants(summary: &Summary) -> Vec<String> {
     let blind = summary.events.blind();
-    if blind.is_empty() {
-        return None;
-    }
     let missing = summary.events.missing().zip(summary.events.missing_lines(summary.runs));
-    let lines: Vec<String> =
+    let mut lines: Vec<String> =
         missing.filter(|((invariant, _), _)| blind.contains(invariant)).map(|(_, line)| line).collect();
-    Some(format!("{}\n  help: ask for events that must not occur with `View::unexpected`", lines.join("\n")))
+    if !lines.is_empty() {
+        lines.push("  help: ask for events that must not occur with `View::unexpected`".to_owned());
+    }
+    lines
 }
 
 #[cfg(test)]

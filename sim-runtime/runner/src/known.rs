@@ -8,6 +8,7 @@
 //! Not here: known causes of nondeterminism (`determinism`).
 
 use sim_ordered::OrderedSet;
+use sim_runtime::check::accepted_by;
 use sim_runtime::details::UNKNOWN_CAUSE;
 use sim_runtime::device::Coverage;
 use sim_runtime::verdict::{Category, Failure, Findings, RunReport};
@@ -48,6 +49,11 @@ impl KnownFailures {
         &self.0
     }
 
+    /// The patterns without those that accept an undecided check.
+    pub fn of_failures(&self) -> impl Iterator<Item = &String> {
+        self.0.iter().filter(|pattern| accepted_by(pattern).is_none())
+    }
+
     /// Whether a pattern matches `failure`.
     pub fn contains(&self, failure: &Failure) -> bool {
         self.matching(failure).is_some()
@@ -65,7 +71,11 @@ impl KnownFailures {
         }
         let RunReport { findings, coverage, .. } = report;
         self.note_former_kinds(findings);
-        for pattern in &self.0 {
+        findings.accept_checks(&self.0);
+        if findings.is_accepted() {
+            coverage.add(&accepted_counter(findings.category()), 1);
+        }
+        for pattern in self.of_failures() {
             let has_matched = findings.failures.iter().any(|failure| matches(pattern, failure));
             coverage.add(&format!("{MATCHED}{pattern}"), has_matched.into());
         }
@@ -157,6 +167,15 @@ pub fn several_kinds<T: Ord>(pattern: &str, fingerprints: impl Iterator<Item = T
 /// The number of runs that a known failure has kept from making all their checks.
 pub fn cut_short(coverage: &Coverage) -> u64 {
     coverage.get(CUT_SHORT)
+}
+
+/// The number of runs that have `verdict` only because of checks that the user accepts as undecided.
+pub fn accepted_runs(coverage: &Coverage, verdict: Category) -> u64 {
+    coverage.get(&accepted_counter(verdict))
+}
+
+fn accepted_counter(verdict: Category) -> String {
+    format!("runs accepted as {verdict}")
 }
 
 /// Says why `runs` runs are no pass, if most of them were cut short.

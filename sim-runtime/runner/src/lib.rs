@@ -20,6 +20,7 @@
 //! | [`alone`] | tests in processes of their own |
 //! | `workers` | threads that make runs, and their watchdog |
 //! | [`campaign`] | many seeds on many threads |
+//! | `conclusion` | whether runs are a pass |
 //! | [`exercised`] | report of what many runs covered |
 //! | `traffic` | runs with a storm of messages |
 //! | `refused` | a test's warning about refused system calls |
@@ -45,6 +46,8 @@ mod fork_gate;
 pub mod alone;
 mod workers;
 pub mod campaign;
+#[doc(hidden)]
+pub mod conclusion;
 #[doc(hidden)]
 pub mod traffic;
 pub mod exercised;

@@ -4,10 +4,12 @@
 use std::io::{self, Write};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use sim_runtime::check::{CheckTable, Need};
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
 use sim_runtime::words::printable;
 
+use crate::conclusion::why_open;
 use crate::isolation::is_repeat;
 use crate::traffic::Traffic;
 
@@ -42,13 +44,18 @@ pub(crate) fn collect(coverage: &Coverage) {
 }
 
 pub(crate) fn warn(test: &str, coverage: &Coverage, traffic: &Traffic) {
-    let not_checked = coverage.counters().filter_map(|counted| match counted {
-        (Counter::Needed(checks), 0) => Some(format!("warning: not checked: {checks}")),
-        _ => None,
-    });
     let warnings = [coverage.refused_calls_warning(), probes_warning(coverage)].into_iter().flatten();
-    for warning in warnings.chain(not_checked).chain(traffic.storms()) {
+    for warning in warnings.chain(traffic.storms()) {
         print_uncaptured(&format!("{test}: {warning}\n"));
+    }
+}
+
+/// Names the checks of a passing test that have judged nothing, although its reader might expect that.
+pub(crate) fn warn_of_unjudged(test: &str, checks: &CheckTable) {
+    for row in checks.rows().iter().filter(|row| row.judged() == 0 && !row.is_accepted) {
+        if row.undecided > 0 || row.need >= Need::Expected {
+            print_uncaptured(&format!("{test}: warning: not checked: {}: {}\n", row.name, why_open(row)));
+        }
     }
 }
 

@@ -38,8 +38,9 @@ use sim_runtime::words::{counted, printable};
 
 use crate::alone;
 use crate::campaign::{self, FailedRun, Summary, by_seed};
+use crate::conclusion::{Ending, Evidence, HALF_PER_MILLION};
 use crate::determinism::{self, Fresh};
-use crate::exercised::{print_if_asked, vacuous};
+use crate::exercised::{blind_invariants, print_if_asked};
 use crate::isolation::as_repeat;
 use crate::known::{self, KnownFailures};
 use crate::page::is_page;
@@ -227,15 +228,7 @@ pub fn run_seeds<S: Scenario<Config: PartialEq, Plan: PartialEq> + Send + 'stati
         (Wanted::One(seed), _) | (_, Some(&FailedRun { seed, .. })) => print_log(&*scenario, seed, failing),
         (Wanted::Many(_), None) => false,
     };
-    let Some(run) = failing else {
-        if let Some(run) = summary.failures.iter().find(|run| run.first.is_from_machine()) {
-            fail(format!("seed {}: undecided: {}: {}", run.seed, run.first.property, run.first.evidence));
-        }
-        let cut_short = known::too_little_tested(known::cut_short(&summary.coverage), summary.runs);
-        return if let Some(why) = cut_short.or_else(|| vacuous(&summary)) {
-            fail(why.to_string())
-        };
-    };
+    let Some(run) = failing else { return expect_pass(test, &summary, scenario.known_failures()) };
     let first = &run.first;
     let what = format!("{}: {}: {}", first.category, first.property, first.evidence);
     let [page, summary] = ["SIM_HTML", "SIM_SUMMARY"].map(file);
@@ -254,6 +247,29 @@ pub fn run_seeds<S: Scenario<Config: PartialEq, Plan: PartialEq> + Send + 'stati
         eprintln!("{}", known::advice_line(&known::advice_for_rust(&pattern)));
     }
     resume_unwind(Box::new(message))
+}
+
+/// Ends a test that has no new failure, unless its runs are a pass. `known` is `None` if the scenario takes no patterns.
+fn expect_pass(test: &Test, summary: &Summary, known: Option<&KnownFailures>) {
+    if let Some(run) = summary.failures.iter().find(|run| run.first.is_from_machine()) {
+        fail(format!("seed {}: undecided: {}: {}", run.seed, run.first.property, run.first.evidence));
+    }
+
+    let evidence =
+        Evidence { has_failure: false, idle_allowed_per_million: HALF_PER_MILLION, ..Evidence::of(summary) };
+    let conclusion = evidence.conclude();
+    if conclusion.ending == Ending::Passed {
+        return refused::warn_of_unjudged(&test.path(), summary.checks());
+    }
+
+    let mut lines = vec![format!("not a pass: {}", conclusion.gaps.join("; "))];
+    lines.extend(conclusion.explanation(known.and(Some(known::advice_for_rust))));
+    lines.extend(blind_invariants(summary));
+
+    let mut examples = conclusion.open_checks.iter().filter_map(|row| row.example.as_ref());
+    let undecided_run = examples.find(|example| example.reason.is_some());
+    lines.extend(undecided_run.map(|run| format!("  reproduce: {}", test.reproduce(run.seed))));
+    fail(lines.join("\n"))
 }
 
 /// Prints the log of a seed, and returns whether `SIM_LOGS` asks for that.

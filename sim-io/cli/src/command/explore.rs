@@ -13,6 +13,7 @@ use clap::Args;
 use serde_json::{Value, json};
 use sim_io::nemesis::{Plan, PlanEdit};
 use sim_io::simulation::{Core, CoreConfig};
+use sim_runner::conclusion::{Ending, Evidence, HALF_PER_MILLION};
 use sim_runner::explore::{self, Change, Edit, EditScript, Exploration, Explored, Settings};
 use sim_runner::known::{self, KnownFailures};
 use sim_runner::scenario::Scenario;
@@ -139,7 +140,7 @@ impl ExploreOptions {
             }
         };
         let mut finds = Finds::new(&scenario, &origin, &self.out);
-        let explored =
+        let (explored, whole_runs) =
             explore::explore_observed(&scenario, &settings, &mut on_round, &mut |timeline, found| {
                 finds.add("the search", timeline, found)
             });
@@ -152,7 +153,7 @@ impl ExploreOptions {
             }
         }
         finds.finish();
-        let is_cut_short = report_known(scenario.known(), &explored, out);
+        let cut_short = report_known(scenario.known(), &explored, out);
         if !files.is_empty() {
             let folder = escaped(&self.out.display().to_string());
             say!(out, "{} saved in {folder}", counted(files.len() as u64, "timeline"));
@@ -183,23 +184,45 @@ impl ExploreOptions {
                 )?;
             }
         }
-        write_json(file, &as_json(&explored, &scenario, &files))?;
-        Ok(if explored.findings.iter().any(is_new) {
-            Status::Failed
-        } else if explored.stopped.is_abort() || explored.pruned == explored.runs || is_cut_short {
-            Status::NotAPass
-        } else {
-            Status::Clean
-        })
+
+        let evidence = Evidence {
+            has_failure: explored.findings.iter().any(is_new),
+            idle_allowed_per_million: HALF_PER_MILLION,
+            cut_short,
+            unfinished: Vec::from_iter(unfinished_work(&explored).map(str::to_owned)),
+            ..Evidence::of(&whole_runs)
+        };
+        let conclusion = evidence.conclude();
+        conclusion.explanation(program.conventions.marking).iter().for_each(|line| say!(out, "{line}"));
+        match conclusion.ending {
+            Ending::Passed if !self.quiet => {
+                let new = if explored.findings.is_empty() { "" } else { "new " };
+                say!(out, "no {new}failure in {}", counted(explored.runs, "run"));
+            }
+            Ending::NotAPass => say!(out, "not a pass: {}", conclusion.gaps.join("; ")),
+            Ending::Passed | Ending::Failed => {}
+        }
+
+        let mut value = as_json(&explored, &scenario, &files);
+        value["checks"] = json!(whole_runs.checks());
+        write_json(file, &value)?;
+        Ok(Status::of(conclusion.ending))
     }
 }
 
-/// Prints how often each pattern has matched. Returns whether too little was tested: a search follows no run beyond its failure.
-fn report_known(known: &KnownFailures, explored: &Explored<CoreConfig, Plan>, out: &mut Out) -> bool {
+fn unfinished_work(explored: &Explored<CoreConfig, Plan>) -> Option<&'static str> {
+    if explored.stopped.is_abort() {
+        return Some(explored.stopped.why());
+    }
+    (explored.pruned == explored.runs).then_some("every run reached the limit of steps")
+}
+
+/// Prints how often each pattern has matched. Returns the runs that were cut short: a search follows no run beyond its failure.
+fn report_known(known: &KnownFailures, explored: &Explored<CoreConfig, Plan>, out: &mut Out) -> u64 {
     let runs = |holds: &dyn Fn(&Finding) -> bool| -> u64 {
         explored.findings.iter().filter(|finding| holds(finding)).map(|finding| finding.times).sum()
     };
-    for pattern in known.patterns() {
+    for pattern in known.of_failures() {
         let matched = runs(&|finding| known::matches(pattern, &finding.failure));
         if matched > 0 || explored.stopped != explore::Stopped::Finding {
             say!(out, "{}", known::count_line(pattern, matched));
@@ -208,8 +231,7 @@ fn report_known(known: &KnownFailures, explored: &Explored<CoreConfig, Plan>, ou
         known::several_kinds(pattern, kinds.map(|it| it.failure.fingerprint()))
             .inspect(|line| say!(out, "{line}"));
     }
-    let cut_short = runs(&|finding| known.contains(&finding.failure));
-    known::too_little_tested(cut_short, explored.runs).inspect(|why| say!(out, "{why}")).is_some()
+    runs(&|finding| known.contains(&finding.failure))
 }
 
 /// Saves the timeline of a finding and prints a summary.

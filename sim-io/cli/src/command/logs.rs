@@ -5,10 +5,11 @@
 use clap::builder::PossibleValuesParser;
 use clap::{Args, ValueEnum};
 use sim_io::story::{LineKind, LogBound, LogFilter};
+use sim_runner::conclusion::{Ending, Evidence};
 use sim_runtime::words::{counted, millis};
 
 use super::options::{Waiting, heading};
-use super::replay::{status_of, virtual_time_ns};
+use super::replay::virtual_time_ns;
 use crate::configured::Configured;
 use crate::files::Outputs;
 use crate::out::{Out, print_error};
@@ -90,9 +91,11 @@ impl LogsOptions {
         let timeline = saved.timeline();
         let filter = self.filter(simulation.nodes_named(&timeline, &self.hosts).map_err(Error::Other)?);
         let calls_of = filter.kinds.iter().any(|kind| kind == LineKind::Call.name()) || self.has_calls;
-        let (verdict, log) = watch::during("logs", || {
+        let (ending, log) = watch::during("logs", || {
             let calls_of = calls_of.then_some(&filter.nodes[..]);
-            simulation.record_log(&timeline, calls_of, |run, log| (run.report.findings.category(), log))
+            simulation.record_log(&timeline, calls_of, |run, log| {
+                (Evidence::of_run(&run.report).conclude().ending, log)
+            })
         });
 
         let (lines, later) = filter.apply(&log);
@@ -113,12 +116,12 @@ impl LogsOptions {
             let place = format!("{}ms, record #{}", millis(last.time_ns), last.record);
             print_error(&format!("note: `--from` is after the last line of the run, which is at {place}"));
         }
-        if saved.is_failure() && !verdict.is_failure() && !out.is_closed() {
+        if saved.is_failure() && ending != Ending::Failed && !out.is_closed() {
             print_error(
                 "warning: the file records a failure, but this run has none; `replay` says what has changed",
             );
         }
-        Ok(status_of(verdict))
+        Ok(Status::of(ending))
     }
 
     fn check_bounds(&self) -> Result<(), Error> {

@@ -169,17 +169,13 @@ impl SweepOptions {
                 say!(out, "note: `--no-planned-faults` has also removed `{}`", fault.name);
             }
         }
+        let conclusion = report.conclusion(true);
+        conclusion.explanation(program.conventions.marking).iter().for_each(|line| say!(out, "{line}"));
         report.summary().iter().for_each(|line| say!(out, "{line}"));
         if report.pilot_failure.is_some() {
             self.reproduce_pilot(&simulation, &origin, &program.words, saved.timeline(), out)?;
         }
-        Ok(if report.has_failure() {
-            Status::Failed
-        } else if report.is_clean() && !report.is_interrupted {
-            Status::Clean
-        } else {
-            Status::NotAPass
-        })
+        Ok(Status::of(conclusion.ending))
     }
 
     fn setup(&self, origin: &Origin) -> Setup {

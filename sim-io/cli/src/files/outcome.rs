@@ -18,10 +18,12 @@ use serde::{Deserialize, Serialize};
 
 use sim_io::simulation::Core;
 use sim_runner::campaign::{FailedRun, Summary};
+use sim_runner::conclusion::{Conclusion, Evidence};
 use sim_runner::exercised::unreached;
 use sim_runner::known;
 use sim_runner::scenario::Scenario;
 use sim_runner::traffic::Traffic;
+use sim_runtime::check::CheckTable;
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
 use sim_runtime::verdict::{Category, Failure, Findings};
@@ -220,6 +222,9 @@ pub struct Outcome {
     /// System calls that failed because they are not simulated: how often, by name.
     #[serde(default)]
     pub refused_calls: BTreeMap<String, u64>,
+    /// The checks of the runs. Releases up to 29202fd did not write them.
+    #[serde(default, skip_serializing_if = "CheckTable::is_empty")]
+    pub(crate) checks: CheckTable,
     /// What the runs checked without being told to, in words.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) checked: Vec<String>,
@@ -313,6 +318,7 @@ impl Outcome {
             verdicts: Category::ALL.iter().map(|c| (*c, summary.count(*c))).collect(),
             coverage: summary.coverage.clone(),
             refused_calls: refused_calls(&summary.coverage),
+            checks: summary.checks().clone(),
             checked: checked(&summary.coverage),
             not_checked: not_checked(&summary.coverage),
             distributions: distributions
@@ -362,6 +368,7 @@ impl Outcome {
         add(&mut self.verdicts, other.verdicts);
         self.coverage.merge(&other.coverage);
         self.refused_calls = refused_calls(&self.coverage);
+        self.checks.merge(&other.checks);
         self.checked = checked(&self.coverage);
         self.not_checked = not_checked(&self.coverage);
         for (name, theirs) in other.distributions {
@@ -477,19 +484,19 @@ impl Outcome {
     /// [`Outcome::status`], which it also records for readers of the JSON.
     pub(crate) fn conclude(&mut self, idle_allowed_per_million: u32) -> (Status, String) {
         let (status, verdict) = self.status(idle_allowed_per_million);
-        self.not_a_pass =
-            if status == Status::NotAPass { self.gaps(idle_allowed_per_million) } else { Vec::new() };
+        self.not_a_pass = if status == Status::NotAPass {
+            self.conclusion(idle_allowed_per_million).gaps
+        } else {
+            Vec::new()
+        };
         (status, verdict)
     }
 
     /// The exit status, and the verdict in one line.
     pub fn status(&self, idle_allowed_per_million: u32) -> (Status, String) {
-        let (mut reasons, gaps) = (self.failure_counts(), self.gaps(idle_allowed_per_million));
-        let status = match (reasons.is_empty(), gaps.is_empty()) {
-            (false, _) => Status::Failed,
-            (true, false) => Status::NotAPass,
-            (true, true) => Status::Clean,
-        };
+        let Conclusion { ending, gaps, .. } = self.conclusion(idle_allowed_per_million);
+        let status = Status::of(ending);
+        let mut reasons = self.failure_counts();
         reasons.extend(gaps);
         if status == Status::Clean {
             let idle = match self.count(Category::Idle) {
@@ -547,24 +554,24 @@ impl Outcome {
         counts
     }
 
-    /// What keeps a campaign without failures from being a pass.
-    fn gaps(&self, idle_allowed_per_million: u32) -> Vec<String> {
+    /// The result of the campaign, with its reasons.
+    pub(crate) fn conclusion(&self, idle_allowed_per_million: u32) -> Conclusion {
+        let evidence = Evidence {
+            has_failure: !self.failure_counts().is_empty(),
+            idle_allowed_per_million,
+            unfinished: self.unfinished_work(),
+            ..Evidence::of_counts(&self.verdicts, &self.coverage, &self.checks)
+        };
+        evidence.conclude()
+    }
+
+    /// What the campaign should have done, and has not.
+    fn unfinished_work(&self) -> Vec<String> {
         let mut gaps = Vec::new();
-        let (undecided, idle) = (self.count(Category::Undecided), self.count(Category::Idle));
         let runs = counted(self.runs, "run");
-        if undecided > 0 {
-            gaps.push(format!("{} of {runs} undecided", grouped(undecided)));
-        }
-        if u128::from(idle) * 1_000_000 > u128::from(self.runs) * u128::from(idle_allowed_per_million) {
-            let (idle, allowed) = (grouped(idle), grouped(idle_allowed_per_million.into()));
-            gaps.push(format!("{idle} of {runs} idle, more than {allowed} per million"));
-        }
-        gaps.extend(known::too_little_tested(known::cut_short(&self.coverage), self.runs));
         if self.interrupted {
             let share = self.share();
             gaps.push(format!("interrupted: {} of {} run", grouped(self.runs), counted(share, "seed")));
-        } else if self.runs == 0 {
-            gaps.push("no seeds run".to_owned());
         } else if self.lacks_faults() {
             gaps.push(format!("faults were enabled, but none struck in {runs}"));
         }

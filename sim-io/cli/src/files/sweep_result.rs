@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use sim_io::sweep::StrikeCounts;
 use sim_runner::known;
+use sim_runtime::check::CheckTable;
 use sim_runtime::verdict::Category;
 
 use super::input::read_text;
@@ -48,6 +49,9 @@ pub(crate) struct SweepResult {
     total: StrikeCounts,
     interrupted: bool,
     classes: Vec<Class>,
+    /// Releases up to 29202fd did not write them.
+    #[serde(default)]
+    pub(crate) checks: CheckTable,
     findings: Vec<Finding>,
     /// The patterns of known failures that have matched in no run.
     #[serde(default)]
@@ -137,23 +141,17 @@ impl SweepResult {
     /// The exit status, and the verdict in one line.
     pub(crate) fn status(&self) -> (Status, String) {
         let Self { total, interrupted, .. } = self;
+        let mut evidence = total.evidence(&self.checks);
         if let Some(pilot) = &self.pilot_failure {
-            let status = if pilot.verdict.is_failure() && pilot.known.is_none() {
-                Status::Failed
-            } else {
-                Status::NotAPass
-            };
-            return (status, "nothing was tried: the run does not pass without a strike".to_owned());
+            evidence.has_failure = pilot.verdict.is_failure() && pilot.known.is_none();
+            let verdict = "nothing was tried: the run does not pass without a strike".to_owned();
+            return (Status::of(evidence.conclude().ending), verdict);
         }
-        let too_little = total.too_little_tested().map(|why| format!("; {why}")).unwrap_or_default();
-        let status = if total.failed > 0 {
-            Status::Failed
-        } else if total.undecided > 0 || total.tried == 0 || *interrupted || !too_little.is_empty() {
-            Status::NotAPass
-        } else {
-            Status::Clean
-        };
-        (status, format!("{total}{}{too_little}", if *interrupted { " (interrupted)" } else { "" }))
+
+        evidence.unfinished.extend(interrupted.then(|| "interrupted".to_owned()));
+        let conclusion = evidence.conclude();
+        let parts: Vec<String> = [total.to_string()].into_iter().chain(conclusion.gaps).collect();
+        (Status::of(conclusion.ending), parts.join("; "))
     }
 
     fn moments(&self) -> impl Iterator<Item = (&Value, u64)> {
@@ -234,6 +232,7 @@ impl Part for SweepResult {
             _ => self.known_unmatched.retain(|pattern| other.known_unmatched.contains(pattern)),
         }
         self.total += other.total;
+        self.checks.merge(&other.checks);
         self.interrupted |= other.interrupted;
         for (ours, theirs) in self.classes.iter_mut().zip(other.classes) {
             for (fault, counts) in theirs.faults {

@@ -36,6 +36,7 @@ use sim_runner::campaign::{self, Event, Found, MOST_JOBS, Observed, Settings};
 use sim_runner::known;
 use sim_runner::scenario::Scenario;
 use sim_runtime::World;
+use sim_runtime::check::CheckTable;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
@@ -255,7 +256,7 @@ impl CoreSweep {
         let mut pilot = None;
         watch_pilot(&mut || pilot = Some(Pilot::run(&self.simulation, &self.timeline, from_ns)));
         let mut pilot = pilot.expect("the function was called");
-        if pilot.report.findings.category() != Category::Pass {
+        if pilot.report.findings.category() != Category::Pass && !pilot.report.findings.is_accepted() {
             // Every strike would be blamed for that.
             (pilot.moments, pilot.classes) = Default::default();
         }
@@ -278,6 +279,8 @@ impl CoreSweep {
         let missed = Arc::new(Mutex::new(OrderedSet::new()));
         let run_one = runner(self.simulation.clone(), strikes.clone(), missed.clone());
         let (mut known_runs, mut cut_short) = (0, OrderedSet::new());
+        let mut accepted = OrderedSet::new();
+        let mut checks_by_run = Vec::new();
         let observed = campaign::run_observed(run_one, queue, &self.settings, &mut |event| {
             if let Event::Found(index, found) = event {
                 on_found(&strikes.timeline(strikes.order[index as usize]).0, found);
@@ -287,6 +290,12 @@ impl CoreSweep {
                 known_runs += 1;
                 cut_short.extend((known::cut_short(&report.coverage) > 0).then_some(report.seed));
             }
+            if let Some(report) = report {
+                accepted.extend(report.findings.is_accepted().then_some(report.seed));
+                checks_by_run.extend(
+                    is_fail_fast.then(|| (report.seed, CheckTable::of(report.seed, &report.findings))),
+                );
+            }
             let failed = summary.failed() - known_runs;
             on_run(SweepProgress { runs: summary.runs, planned: planned as u64, failed });
         });
@@ -294,7 +303,15 @@ impl CoreSweep {
         let is_last = |failure: &Failure| is_fail_fast && !self.simulation.known.contains(failure);
         let (made, is_interrupted) = counted_runs(&own[..planned], &observed, &is_last);
         let missed = missed.lock().unwrap_or_else(PoisonError::into_inner);
+
+        // Runs after the first failure depend on the workers, and do not count.
+        let mut checks_of_made = CheckTable::default();
+        checks_by_run.retain(|(index, _)| own[..made].binary_search(index).is_ok());
+        checks_by_run.iter().for_each(|(_, checks)| checks_of_made.merge(checks));
+
         let runs = report::Runs {
+            accepted: &accepted,
+            checks: if is_fail_fast { &checks_of_made } else { observed.summary.checks() },
             own: &own,
             made,
             missed: &missed,

@@ -12,10 +12,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sim_ordered::{CompactSort, OrderedSet};
 use sim_runner::campaign::Summary;
+use sim_runner::conclusion::{Conclusion, Ending, Evidence};
 use sim_runner::isolation::as_repeat;
 use sim_runner::known;
 use sim_runner::scenario::Scenario;
 use sim_runtime::NodeId;
+use sim_runtime::check::CheckTable;
 use sim_runtime::verdict::{Category, Failure};
 
 use super::MomentClass;
@@ -53,10 +55,19 @@ fn is_zero(count: &u64) -> bool {
 }
 
 impl StrikeCounts {
-    /// Says why the runs are no pass, if known failures have cut most of them short.
+    /// The evidence of a sweep, or of its merged shards, with these totals and `checks`.
     #[doc(hidden)]
-    pub fn too_little_tested(&self) -> Option<String> {
-        known::too_little_tested(self.cut_short, self.tried + self.missed)
+    pub fn evidence(&self, checks: &CheckTable) -> Evidence {
+        Evidence {
+            runs: self.tried + self.missed,
+            has_failure: self.failed > 0,
+            undecided: self.undecided,
+            cut_short: self.cut_short,
+            checks: checks.clone(),
+            is_one_timeline: true,
+            unfinished: Vec::from_iter((self.tried == 0).then(|| "no fault struck".to_owned())),
+            ..Evidence::default()
+        }
     }
 }
 
@@ -134,6 +145,9 @@ pub struct SweepReport<P = ()> {
     pub is_interrupted: bool,
     /// The patterns of known failures that have matched in no run.
     pub(super) unmatched: Vec<String>,
+    /// The checks of the runs with a strike.
+    #[doc(hidden)]
+    pub checks: CheckTable,
     /// In any shard.
     pub(super) has_strikes: bool,
     pub(super) simulation: Arc<Core>,
@@ -161,6 +175,10 @@ pub(super) struct Runs<'a> {
     pub missed: &'a OrderedSet<u64>,
     /// Those that a known failure has kept from making all their checks.
     pub cut_short: &'a OrderedSet<u64>,
+    /// Those that are undecided only in checks that the user accepts.
+    pub accepted: &'a OrderedSet<u64>,
+    /// The checks of those that were `made`.
+    pub checks: &'a CheckTable,
     pub summary: &'a Summary,
     pub is_interrupted: bool,
 }
@@ -178,7 +196,12 @@ impl SweepReport<AnyParameters> {
         let mut report = Self {
             seed: strikes.base.seed,
             pilot_digest: pilot.report.digest(),
-            pilot_failure: pilot.report.findings.first().cloned(),
+            pilot_failure: pilot
+                .report
+                .findings
+                .first()
+                .filter(|_| !pilot.report.findings.is_accepted())
+                .cloned(),
             faults: choice.faults.iter().copied().collect(),
             disabled: SweepFault::ALL.iter().copied().filter(is_disabled).collect(),
             classes: pilot.classes.iter().zip(&strikes.sizes).map(row).collect(),
@@ -189,6 +212,7 @@ impl SweepReport<AnyParameters> {
                 .filter(|(_, runs)| *runs == 0)
                 .map(|(pattern, _)| pattern.to_owned())
                 .collect(),
+            checks: runs.checks.clone(),
             has_strikes: !strikes.order.is_empty(),
             simulation,
             parts: PhantomData,
@@ -206,7 +230,7 @@ impl SweepReport<AnyParameters> {
                         counts.cut_short = runs.cut_short.contains(index).into();
                         report.add_failure(strikes, *index, failure, is_known);
                     }
-                    Some(_) => counts.undecided = 1,
+                    Some(_) => counts.undecided = (!runs.accepted.contains(index)).into(),
                     None => {}
                 }
             }
@@ -270,6 +294,7 @@ impl SweepReport<AnyParameters> {
             findings: self.findings.into_iter().map(finding).collect(),
             is_interrupted: self.is_interrupted,
             unmatched: self.unmatched,
+            checks: self.checks,
             has_strikes: self.has_strikes,
             simulation: self.simulation,
             parts: PhantomData,
@@ -284,14 +309,27 @@ impl<P: Parameters> SweepReport<P> {
         self.total.failed > 0 || self.pilot_failure.as_ref().is_some_and(is_new)
     }
 
-    /// Whether every run has passed, and there is a fault that struck. Only a shard without any strike needs none. A known
+    /// Whether every run has passed, the checks could judge, and a fault has struck. Only a shard without any strike needs none. A known
     /// failure counts as a pass, unless such failures have cut most runs short.
     pub fn is_clean(&self) -> bool {
+        self.conclusion(false).ending == Ending::Passed
+    }
+
+    /// The result, with its reasons. A command counts an interruption, and [`SweepReport::is_clean`] does not.
+    #[doc(hidden)]
+    pub fn conclusion(&self, counts_interruption: bool) -> Conclusion {
+        let mut evidence = Evidence { has_failure: self.has_failure(), ..self.total.evidence(&self.checks) };
+
+        // The other shards have the strikes, so this one stands on its pilot run.
         let is_empty_shard = self.total.possible == 0 && self.has_strikes;
-        self.pilot_failure.is_none()
-            && self.total.failed + self.total.undecided == 0
-            && self.total.too_little_tested().is_none()
-            && (self.total.tried > 0 || is_empty_shard)
+        if is_empty_shard {
+            evidence.runs = 1;
+            evidence.unfinished.clear();
+        }
+        if counts_interruption && self.is_interrupted {
+            evidence.unfinished.push("interrupted".to_owned());
+        }
+        evidence.conclude()
     }
 
     /// Ends a test unless the sweep [is clean](SweepReport::is_clean).
@@ -307,7 +345,8 @@ impl<P: Parameters> SweepReport<P> {
         let first = self.findings.iter().find(|finding| finding.failure.category != Category::Hung);
         let story =
             first.map(|finding| as_repeat(|| self.simulation.explain(&erase_timeline(&finding.timeline)).1));
-        panic!("the sweep is not clean\n{}\n\n{self}", story.unwrap_or_default().join("\n"));
+        let why = story.unwrap_or_else(|| self.conclusion(false).explanation(Some(known::advice_for_rust)));
+        panic!("the sweep is not clean\n{}\n\n{self}", why.join("\n"));
     }
 
     /// The report as data, without the timelines of findings.
@@ -346,6 +385,7 @@ impl<P: Parameters> SweepReport<P> {
             "total": self.total,
             "interrupted": self.is_interrupted,
             "classes": self.classes,
+            "checks": self.checks,
             "known_unmatched": self.unmatched,
             "findings": self.findings.iter().map(finding).collect::<Vec<_>>(),
         })

@@ -77,7 +77,7 @@ impl<P: Parameters> SweepReport<P> {
             lines.push(format!("never tried: {never} of {} pairs of class and fault", cells().count()));
         }
         lines.extend(self.unmatched.iter().map(|pattern| known::count_line(pattern, 0)));
-        lines.extend(self.total.too_little_tested());
+        lines.extend(known::too_little_tested(self.total.cut_short, self.total.tried + self.total.missed));
         lines.push(format!("{}{}", self.total, if self.is_interrupted { " (interrupted)" } else { "" }));
         lines
     }

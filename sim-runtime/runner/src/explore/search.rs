@@ -23,7 +23,7 @@ use super::coverage::{CoverageKind, NewCoverage, VIOLATION};
 use super::edit_script::{Change, Edit, EditScript, changed};
 use super::frontier::{Entry, Frontier};
 use super::report::{Explored, Finding, FirstHit, RootReport, Stopped};
-use crate::campaign::Found;
+use crate::campaign::{Found, Summary};
 use crate::determinism::agree_despite_addresses;
 use crate::fork_gate::Running;
 use crate::known::HARNESS_PANIC;
@@ -121,6 +121,8 @@ struct Search<S: Scenario> {
     stream: Stream,
     frontier: Frontier<TimelineOf<S>>,
     known: Explored<S::Config, S::Plan>,
+    /// The runs that no limit has ended.
+    whole_runs: Summary,
     /// Which findings there are, by fingerprint and by whether they are marked as known.
     kinds: OrderedMap<(u64, bool), usize>,
     /// Sites that some run has reached.
@@ -142,13 +144,13 @@ where
     S::Config: Send + Sync,
     S::Plan: Send + Sync,
 {
-    explore_observed(scenario, settings, &mut on_round, &mut |_, _| {})
+    explore_observed(scenario, settings, &mut on_round, &mut |_, _| {}).0
 }
 
 type OnRound<'a, S> = dyn FnMut(&Explored<<S as Scenario>::Config, <S as Scenario>::Plan>) + 'a;
 type OnFound<'a, S> = dyn FnMut(&TimelineOf<S>, Found<'_>) + 'a;
 
-/// [`explore`] for a command. `on_found` gets each failure at once.
+/// [`explore`] for a command. `on_found` gets each failure at once. The summary has the runs that no limit has ended.
 #[doc(hidden)]
 #[expect(
     clippy::disallowed_methods,
@@ -159,7 +161,7 @@ pub fn explore_observed<S: Scenario + Send + 'static>(
     settings: &Settings,
     on_round: &mut OnRound<'_, S>,
     on_found: &mut OnFound<'_, S>,
-) -> Explored<S::Config, S::Plan> {
+) -> (Explored<S::Config, S::Plan>, Summary) {
     let limits = Limits {
         workers: settings.exploration.workers,
         most_steps: settings.most_steps,
@@ -173,6 +175,7 @@ pub fn explore_observed<S: Scenario + Send + 'static>(
         stream: Stream::derive(settings.seed, "exploration"),
         frontier: Frontier::new(settings.exploration.max_frontier.max(1)),
         known: Explored::default(),
+        whole_runs: Summary::default(),
         kinds: OrderedMap::new(),
         hit: OrderedMap::new(),
         flat_roots: 0,
@@ -185,7 +188,7 @@ pub fn explore_observed<S: Scenario + Send + 'static>(
             Some(stopped) => {
                 search.known.stopped = stopped;
                 on_round(&search.known);
-                return search.known;
+                return (search.known, search.whole_runs);
             }
         }
     }
@@ -280,6 +283,9 @@ impl<S: Scenario + Send + 'static> Search<S> {
                 self.known.virtual_ns += u128::from(report.virtual_ns);
                 self.known.steps += report.steps;
                 self.note_assertions(report, job.root);
+                if !coverage.pruned {
+                    self.whole_runs.add(report, &[]);
+                }
                 is_found.then(|| report.findings.first().map_or(0, |failure| failure.time_ns))
             }
             Err(_) => Some(0),

@@ -11,10 +11,11 @@ use std::sync::Arc;
 
 use sim_io::simulation::Core;
 use sim_runner::campaign::{self, Event, Observed, Settings};
+use sim_runner::conclusion::{Ending, Evidence, why_open};
 use sim_runner::scenario::run_in;
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::hash_bytes;
-use sim_runtime::verdict::{Category, RunReport};
+use sim_runtime::verdict::{Category, Failure, RunReport};
 
 use crate::command::finds;
 use crate::configured::Configured;
@@ -73,8 +74,9 @@ impl Corpus {
             let mut report = run_in(simulation, &timeline, context);
             if saved.is_failure() && timeline.config.operations == 0 {
                 // Shrinking has shown that this failure needs no operation, so the run tests it without any.
-                report.findings.failures.retain(|failure| failure.category != Category::Idle);
+                report.findings.excuse_idleness();
             }
+            settle_verdict(&mut report);
             RunReport { seed: place, ..report }
         };
         let Observed { summary, .. } = campaign::run_observed(run_one, 0..count, settings, &mut |event| {
@@ -118,5 +120,24 @@ impl Corpus {
             not_reproduced,
             unreadable: files.unreadable.clone(),
         }
+    }
+}
+
+/// Each timeline of a corpus must pass alone, so its verdict is made to agree with the result of its replay.
+fn settle_verdict(report: &mut RunReport) {
+    let conclusion = Evidence::of_run(report).conclude();
+    let failures = &mut report.findings.failures;
+
+    if conclusion.ending == Ending::Passed {
+        failures.clear();
+    } else if failures.is_empty() {
+        failures.extend(conclusion.open_checks.iter().map(|check| Failure {
+            category: Category::Undecided,
+            property: check.name.clone(),
+            shape: String::new(),
+            evidence: why_open(check),
+            time_ns: report.virtual_ns,
+            record: report.records,
+        }));
     }
 }

@@ -14,6 +14,7 @@ use std::sync::Arc;
 use serde_json::json;
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_io::story::Limit;
+use sim_runner::conclusion::Evidence;
 use sim_runner::determinism::confirm;
 use sim_runner::known;
 use sim_runner::scenario::Scenario;
@@ -79,6 +80,8 @@ pub(crate) fn run(
     let mut quiet = Out::none();
     let out = if options.trace && options.format == StoryFormat::Json { &mut quiet } else { out };
     report::run::print(what, &report, out);
+    let conclusion = Evidence::of_run(&report).conclude();
+    conclusion.explanation(program.conventions.marking).iter().for_each(|line| say!(out, "  {line}"));
     print_next_commands(options, verdict, &program.words, out);
     let pattern = report.findings.first().and_then(|first| simulation.known().matching(first));
     if let Some(pattern) = pattern {
@@ -106,7 +109,7 @@ pub(crate) fn run(
     if let Some(exported) = watch::during("export", || export.write(&simulation, &timeline, what, out))? {
         value["export"] = exported;
     }
-    let mut status = comparison.status.unwrap_or(status_of(verdict));
+    let mut status = comparison.status.unwrap_or(Status::of(conclusion.ending));
     let kind = failure_in_question(&saved, &report);
     if let Some((of_nearby, tried)) = nearby.run(&simulation, &timeline, kind, &origin, what, out)? {
         let is_in_question =
@@ -171,14 +174,6 @@ fn reproduction(what: &SeedOrFile, flags: &[String]) -> String {
     match what {
         SeedOrFile::Seed(seed) => reproduce(*seed, flags),
         SeedOrFile::File(path) => reproduce_file_with(path, flags),
-    }
-}
-
-pub(super) fn status_of(verdict: Category) -> Status {
-    match verdict {
-        Category::Pass => Status::Clean,
-        category if category.is_failure() => Status::Failed,
-        _ => Status::NotAPass,
     }
 }
 

@@ -10,7 +10,7 @@ use clap::Args;
 use serde_json::{Value, json};
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_runner::campaign::{self, FailedRun, Settings, Summary};
-use sim_runner::known;
+use sim_runner::conclusion::Evidence;
 use sim_runner::scenario::{Scenario, run_in};
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, RunReport};
@@ -72,18 +72,22 @@ impl NearbyArgs {
         let known = summary.failures.iter().filter(is_excused).count() as u64;
         let (runs, failed) = (summary.runs, summary.failed() - known);
         let inconclusive = runs - summary.failed() - summary.count(Category::Pass);
-        let too_little =
-            known::too_little_tested(known::cut_short(&summary.coverage), runs).filter(|_| failed == 0);
+        let evidence = Evidence {
+            has_failure: failed > 0,
+            is_one_timeline: true,
+            unfinished: Vec::from_iter(summary.interrupted.then(|| "interrupted".to_owned())),
+            ..Evidence::of(&summary)
+        };
+        let conclusion = evidence.conclude();
         let alike = summary.failures.iter().filter(is_alike).count() as u64;
         let remarks = [
             (kind.is_some() && failed > 0).then(|| format!(", {} in the same way", grouped(alike))),
-            (inconclusive > 0).then(|| format!("; {} idle or undecided", grouped(inconclusive))),
             (known > 0).then(|| format!("; {} with a known failure", grouped(known))),
-            too_little.as_ref().map(|why| format!("; {why}")),
-            summary.interrupted.then(|| " (interrupted)".to_owned()),
         ];
-        let remarks: String = remarks.into_iter().flatten().collect();
+        let gaps = conclusion.gaps.iter().map(|gap| format!("; {gap}"));
+        let remarks: String = remarks.into_iter().flatten().chain(gaps).collect();
         say!(out, "nearby timelines: {} of {} fail{remarks}", grouped(failed), grouped(runs));
+        conclusion.explanation(None).iter().for_each(|line| say!(out, "  {line}"));
         let mut file = None;
         let counted =
             || summary.failures.iter().filter(|run| run.first.category.is_failure() && !is_excused(run));
@@ -105,11 +109,6 @@ impl NearbyArgs {
                 "  this is evidence of a fix only if the same command finds failures in the program without it"
             );
         }
-        let status = match failed {
-            1.. => Status::Failed,
-            0 if inconclusive > 0 || summary.interrupted || too_little.is_some() => Status::NotAPass,
-            0 => Status::Clean,
-        };
         let value = json!({
             "runs": runs,
             "failed": failed,
@@ -117,9 +116,10 @@ impl NearbyArgs {
             "known": known,
             "inconclusive": inconclusive,
             "interrupted": summary.interrupted,
+            "checks": summary.checks(),
             "file": file,
         });
-        Ok(Some((status, value)))
+        Ok(Some((Status::of(conclusion.ending), value)))
     }
 }
 
@@ -136,7 +136,7 @@ fn run_all(
         let mut report = run_in(&*simulation, &simulation.nearby(&timeline, number), context);
         if lacks_operations {
             // Shrinking has shown that the failure needs no operation.
-            report.findings.failures.retain(|failure| failure.category != Category::Idle);
+            report.findings.excuse_idleness();
         }
         if report.findings.are_all_known() {
             // Another known failure must not hide the one in question.

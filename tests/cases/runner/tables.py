@@ -100,10 +100,11 @@ def table(name: str, cases: list[Case]) -> str:
     listed = [case for case in cases if case.table == name or (measured.of(case, name) and case.table not in of_this_job)]
     builds = {f"{figures['commit']}, {figures['processor']}" for case in listed if (figures := measured.of(case, job))}
     if len(builds) > 1:
-        columns = columns | {"commit": "{commit}, {processor}"}
+        columns = columns | {"commit": "{build}"}
     rows = [["case", *columns], ["---"] * (len(columns) + 1)]
     for case in listed:
         values = defaultdict(str, vars(case) | measured.of(case, job), control=control_in_words(case))
+        values["build"] = "{commit}, {processor}".format_map(values) if values["commit"] else "no search was measured"
         link = f"[`{case.name}`](../{case.folder.relative_to(ROOT)}/case.toml)"
         rows.append([link, *(cell.format_map(values).replace("\n", " ") for cell in columns.values())])
     text = "".join(f"| {' | '.join(row)} |\n" for row in rows)

@@ -58,19 +58,6 @@ pub(super) fn have_all_failed(lines: &[&str], failed: usize) -> bool {
         || is_tap && !lines.iter().any(|line| plain(line).starts_with("ok "))
 }
 
-/// Whether the runner says so, and yet succeeds.
-pub(super) fn has_run_no_test(lines: &[&str]) -> bool {
-    const TOTALS: [&str; 6] = [
-        "running 0 tests",
-        "testing: warning: no tests to run",
-        "# tests 0",
-        "ℹ tests 0",
-        "Ran 0 tests",
-        "0 tests found",
-    ];
-    lines.iter().any(|line| TOTALS.iter().any(|total| line.trim_start_matches(['[', ' ']).starts_with(total)))
-}
-
 /// The error with which Go has ended a program outside a test, and its goroutines.
 pub(super) fn go_dump<'a>(lines: &'a [&'a str]) -> Option<&'a [&'a str]> {
     let is_error = |line: &&str| {

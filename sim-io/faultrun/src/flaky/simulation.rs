@@ -2,7 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -21,9 +21,11 @@ use sim_runtime::details::Details;
 use sim_runtime::rng::hash_name;
 use sim_runtime::secrets::Secrets;
 
-use super::runners::{FailedTest, failed_tests, go_dump, has_run_no_test, have_all_failed};
+use super::runners::{FailedTest, failed_tests, go_dump, have_all_failed};
 use super::view;
+use crate::load::tests::{CHECK, report_success, totals};
 use crate::model::cluster::{Environment, Words};
+use crate::model::prepared::TestTotals;
 use crate::services::devices::{usual_disk, usual_network};
 use crate::services::launch::explained;
 use crate::services::status;
@@ -73,7 +75,10 @@ impl TestCommand {
         Simulation::new("test")
             .workloads(1, move |me| command.clone().run(me))
             .node_names(|_, _| "test".to_owned())
-            .observe(|run, world| world.attach(OutputKeeper(run.shared(), Cursor::default())))
+            .observe(|run, world| {
+                world.handle().check(CHECK).covers(&[TEST, Repetition::START, "exit", "end"]);
+                world.attach(OutputKeeper(run.shared(), Cursor::default()));
+            })
             .custom_fault(sim_process::hold_threads().weight(0))
             .draw_any_faults(move |draws, timeline| {
                 if has_holds && draws.seed() % SEEDS_PER_UNDISTURBED_RUN != 1 {
@@ -123,7 +128,12 @@ impl TestCommand {
                 // Its last lines are kept when this step ends.
                 sim_runtime::yield_now().await;
                 let lines = output.lines.take();
-                break of_exit(ended, &Vec::from_iter(lines.iter().map(String::as_str)));
+                let lines = Vec::from_iter(lines.iter().map(String::as_str));
+                if let Err(error) = ended {
+                    break of_error(&error, &lines);
+                }
+                self.judge_success(totals::of_output(&lines));
+                break Vec::new();
             }
             if let Some(verdict) = of_endless_run(&output) {
                 break vec![verdict];
@@ -141,18 +151,31 @@ impl TestCommand {
         // A debugger still finds the processes of a command that does not end.
         std::future::pending().await
     }
+
+    fn judge_success(&self, totals: Option<TestTotals>) {
+        let world = Handle::current();
+        // Cargo also starts the targets without tests, and would stop at the first one that is no pass.
+        if totals == Some(TestTotals { ran: 0, skipped: 0 }) && self.is_started_by_cargo() {
+            world.count(Counter::Note("the command has run no test").interned(), 1);
+            return world.check(CHECK).not_applicable("this target of cargo has no selected test");
+        }
+
+        if totals.is_some_and(|totals| totals.ran == 0) {
+            world.count(Repetition::NOTHING_PASSED, 1);
+        }
+        report_success(&world.check(CHECK), totals);
+    }
+
+    fn is_started_by_cargo(&self) -> bool {
+        let folder = Path::new(&self.words[0]).parent();
+        let is_target = folder.is_some_and(|folder| folder.ends_with("deps") || folder.ends_with("examples"));
+        is_target && self.environment.contains_key("CARGO_MANIFEST_DIR")
+    }
 }
 
-fn of_exit(ended: Result<(), ProcessError>, lines: &[&str]) -> Vec<Verdict> {
+fn of_error(error: &ProcessError, lines: &[&str]) -> Vec<Verdict> {
     let world = Handle::current();
-    let Err(error) = ended else {
-        // It is no error, since cargo also starts the targets that have no tests.
-        if has_run_no_test(lines) {
-            world.count(Counter::Note("the command has run no test").interned(), 1);
-        }
-        return Vec::new();
-    };
-    let mut exit = explained(&error, "add `--reads PATH`");
+    let mut exit = explained(error, "add `--reads PATH`");
     // This is the error of `execve`.
     if let Some((_, why)) = exit.summary.strip_prefix("cannot start ").and_then(|text| text.rsplit_once(": "))
     {

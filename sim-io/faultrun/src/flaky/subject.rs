@@ -133,6 +133,12 @@ fn flags(words: &[String], settings: &Settings, recording: &Recording) -> Result
 fn record(matches: &ArgMatches) -> Result<Words, String> {
     let TestArgs { settings, mut words } = TestArgs::from_arg_matches(matches).expect("they were parsed");
     let recording = Recording::new(&mut words)?;
+
+    // Only then does a test program of Go tell skipped tests from passed ones. A later flag of the user overrides it.
+    let is_go_test = recording.go_build.is_some() && words[0].ends_with(".test");
+    if is_go_test {
+        words.insert(1, "-test.v=true".to_owned());
+    }
     flags(&words, &settings, &recording)
 }
 

@@ -90,6 +90,9 @@ async fn watch_recovery(context: Context) {
             (obstacle, of_services, pace::source_of_limit(services.outage_allowance()).to_owned(), None)
         },
         obstacle = overdue_load(&context, || context.state.read(|state| state.waits_from_ns), of_load) => {
+            if let Some(check) = scope::waiting_check(&context) {
+                Handle::current().check(check).reports("recovery");
+            }
             let source = match allowance.as_secs() {
                 0 => context.source_of_patience().to_owned(),
                 seconds => format!("{}, and {seconds} s for the client", context.source_of_patience()),

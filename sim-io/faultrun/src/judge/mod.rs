@@ -9,7 +9,7 @@
 
 pub(crate) mod services;
 pub(crate) mod deadlines;
-mod scope;
+pub(crate) mod scope;
 
 use std::time::Duration;
 
@@ -33,12 +33,9 @@ pub(crate) async fn run(context: Context, me: Node) {
     match &context.cluster.test.load {
         Load::None => follow(&context, &me, NoLoad).await,
         Load::Http(http) => follow(&context, &me, http::Client::new(&context, http)).await,
-        Load::Tests(command) => {
-            follow(&context, &me, Tests { context: &context, node: me.id, command, were_interrupted: false })
-                .await
-        }
+        Load::Tests(command) => follow(&context, &me, Tests::new(&context, me.id, command)).await,
         Load::Templates(_) => follow(&context, &me, Composer::new(&context)).await,
-        Load::Program(_) => follow(&context, &me, Program).await,
+        Load::Program(_) => follow(&context, &me, Program(&context)).await,
         Load::Workload(_, workload) => follow(&context, &me, *workload).await,
     }
 }
@@ -66,6 +63,7 @@ async fn follow(context: &Context, me: &Node, mut load: impl Steps) {
         me.until(Phase::Recovery).await;
         context.until_all_reach(Stage::Finished).await;
         services::until_stable(services).await;
+        scope::report_recovery(services);
         context.allow(Duration::ZERO);
         load.finish().await;
         final_check(context, me).await;
@@ -83,17 +81,19 @@ async fn try_check(context: &Context, me: &Node) {
 }
 
 async fn final_check(context: &Context, me: &Node) {
-    if let Some(check) = &context.cluster.test.check
-        && let Err(error) = on_client(&context.cluster, me.id, check).await
-    {
-        let (former, error) = (format!("{:?}", error.status()), error_text(&error));
-        let details = error.to_details("the final check ends with".to_owned()).formerly(
-            Category::Invariant,
-            "check",
-            &former,
-        );
-        Handle::current().fail_with(Category::Invariant, "check", &error.kind(), details);
-    }
+    let Some(check) = &context.cluster.test.check else { return };
+    let Err(error) = on_client(&context.cluster, me.id, check).await else {
+        return Handle::current().check(scope::FINAL_CHECK).held(1, "run");
+    };
+
+    let former = format!("{:?}", error.status());
+    let error = error_text(&error);
+    let details = error.to_details("the final check ends with".to_owned()).formerly(
+        Category::Invariant,
+        "check",
+        &former,
+    );
+    Handle::current().fail_with(Category::Invariant, "check", &error.kind(), details);
 }
 
 async fn set_up(context: &Context, me: &Node) {

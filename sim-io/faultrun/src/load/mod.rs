@@ -17,6 +17,7 @@ use std::time::Duration;
 use sim_io::nemesis::treat_as_client;
 use sim_io::probe::Moment;
 use sim_io::time::sleep;
+use sim_runtime::check::{Need, Why};
 use sim_runtime::counter::Counter;
 use sim_runtime::export::interned;
 use sim_runtime::{Handle, secrets};
@@ -52,6 +53,11 @@ impl Steps for NoLoad {
         context.advance(me.id, Stage::Working);
         context.services.until_ready().await;
     }
+}
+
+/// Lists something that the run does not check, and that the user has not asked for.
+pub(crate) fn leave_out(world: &Handle, name: &str, why: impl Into<Why>) {
+    world.check(name).need(Need::Optional).not_applicable(why);
 }
 
 /// The pause before another attempt at the start. A cluster that never answers would otherwise cost thousands.

@@ -3,16 +3,24 @@
 //! One exception: tests that a fault has only cut off from a service are treated as those of `tests`.
 
 use sim_io::{Category, Phase};
+use sim_runtime::Handle;
 
-use super::tests::Tests;
+use super::tests::{self, Tests, report, totals};
 use super::{Context, Stage, Steps, note};
 use crate::model::Node;
 use crate::services::launch::{error_text, on_client};
 use crate::services::{devices, give_up, peers};
 
-pub(crate) struct Program;
+pub(crate) const CHECK: &str = "client succeeds";
+const PROPERTY: &str = "the client's exit status";
 
-impl Steps for Program {
+pub(crate) fn declare(world: &Handle) {
+    world.check(CHECK).covers(&[PROPERTY, tests::PROPERTY]);
+}
+
+pub(crate) struct Program<'a>(pub(crate) &'a Context);
+
+impl Steps for Program<'_> {
     async fn work(&mut self, context: &Context, me: &Node) {
         if context.change_client(me.id, |client| client.stage == Stage::Finished) {
             return;
@@ -22,13 +30,15 @@ impl Steps for Program {
         context.services.state.change_quietly(|state| state.is_in_use = true);
         let cluster = &context.cluster;
         let command = &cluster.program_of(me.id).command;
-        let Err(error) = on_client(cluster, me.id, command).await else { return };
-        let (property, error) = ("the client's exit status", error_text(&error));
+        let Err(error) = on_client(cluster, me.id, command).await else {
+            return context.state.change_quietly(|state| state.succeeded_clients.push(me.id));
+        };
+        let error = error_text(&error);
         let details = error.to_details(format!("{} ends with", cluster.client_title(me.id))).on(me.id);
         if !context.is_judged {
             return context.study().change(|lessons| lessons.doubt = Some(details.headline()));
         }
-        let mut tests = Tests { context, node: me.id, command, were_interrupted: true };
+        let mut tests = Tests { context, node: me.id, command, check: CHECK, were_interrupted: true };
         let report = tests.report(Some(error.clone())).await;
         if report.is_only_outage()
             && context.clients().count() == 1
@@ -42,7 +52,16 @@ impl Steps for Program {
         let advice = "if these tests do not retry, name their command in `tests` in place of `client`";
         let details = (details.notes(devices::slow_settings(&context.services)))
             .advice(report.failed_test().map(|_| advice.to_owned()))
-            .formerly(Category::Invariant, property, &cluster.with_kind(&error.former_cause(), me.id));
-        give_up(Category::Invariant, property, &cluster.with_kind(&error.kind(), me.id), details);
+            .formerly(Category::Invariant, PROPERTY, &cluster.with_kind(&error.former_cause(), me.id));
+        give_up(Category::Invariant, PROPERTY, &cluster.with_kind(&error.kind(), me.id), details);
+    }
+
+    /// Judges the output here, because the last lines of a program are kept only after the step in which it exits.
+    async fn finish(&mut self) {
+        let Self(context) = self;
+        for client in context.state.read(|state| state.succeeded_clients.clone()) {
+            let totals = totals::of_output(&report::take_kept_lines(context, client));
+            tests::report_success(&Handle::current().check(CHECK), totals);
+        }
     }
 }

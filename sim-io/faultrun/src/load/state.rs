@@ -31,6 +31,8 @@ pub(crate) enum Mode {
 #[derive(Default)]
 pub(crate) struct State {
     pub(crate) clients: BTreeMap<NodeId, ClientState>,
+    /// The clients without a workload that have exited with 0.
+    pub(crate) succeeded_clients: Vec<NodeId>,
     pub(crate) is_set_up: bool,
     pub(crate) setup_error: Option<Explanation>,
     /// The evidence for a run that gets stuck in its current step; see [`Context::awaiting`].

@@ -16,13 +16,14 @@ use std::time::Duration;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{Category, NodeId, Phase};
 use sim_runtime::assert::{Duty, Shape, Site};
+use sim_runtime::check::{Need, Reason, Why};
 use sim_runtime::counter::Counter;
 use sim_runtime::details::Details;
 use sim_runtime::rng::Stream;
 use sim_runtime::{Handle, JoinHandle, Owner};
 
 use super::{Context, NoLoad, Steps};
-use crate::model::template::{Selection, TestCommand, Timing};
+use crate::model::template::{Selection, Template, TestCommand, Timing};
 use crate::model::{Node, pace};
 use crate::services::antithesis::{ORIGIN, is_setup_complete};
 use crate::services::devices::slow_settings;
@@ -41,8 +42,28 @@ const STATUS_OF_SIGKILL: u8 = 137;
 const SUCCEEDED: &str = "test commands that exited with 0";
 const NO_SIGNAL: Counter<'_> =
     Counter::Note("no service sent `setup_complete`, so the test commands started without it");
-const NO_FINALLY: Counter<'_> =
-    Counter::Note("no `finally_` command ran, because another test command had been killed");
+
+pub(crate) const CHECK: &str = "test commands";
+/// The check of the `eventually_` and `finally_` commands.
+const LAST_COMMANDS: &str = "final test commands";
+const PROPERTY: &str = "test command";
+
+pub(crate) fn declare(templates: &[Template], world: &Handle) {
+    world.check(CHECK).scope("they exit with 0");
+    if templates.iter().any(has_last_command) {
+        // Few seeds may select the template that has one.
+        let need = if templates.iter().all(has_last_command) { Need::Expected } else { Need::Required };
+        world.check(LAST_COMMANDS).need(need).scope("`eventually_` or `finally_` exits with 0");
+    }
+}
+
+fn check_of(command: &TestCommand) -> &'static str {
+    if matches!(command.timing, Timing::Eventually | Timing::Finally) { LAST_COMMANDS } else { CHECK }
+}
+
+fn has_last_command(template: &Template) -> bool {
+    template.commands.iter().any(|command| check_of(command) == LAST_COMMANDS)
+}
 
 /// How a command has ended. A failure ends the run.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -88,10 +109,12 @@ impl Steps for Composer<'_> {
     /// Runs the `eventually_` or `finally_` command, which may destroy the system.
     async fn finish(&mut self) {
         self.run_alone(self.last).await;
+        // Drivers may be endless if an `eventually_` command judges their work.
+        Handle::current().check(CHECK).not_applicable("all were killed before their end");
         if !self.has_result {
             let evidence =
                 format!("no command of the template `{}` ran to its end", self.selection.template.name);
-            Handle::current().fail(Category::Idle, "test commands", "none ended", evidence);
+            Handle::current().fail(Category::Idle, CHECK, "none ended", evidence);
         }
     }
 }
@@ -195,14 +218,30 @@ impl<'a> Composer<'a> {
                 for (command, _) in &self.running {
                     let note = format!("{} still ran at `recovery_timeout`, and was killed", command.path);
                     Handle::current().count(Counter::Note(&note).interned(), 1);
+                    if eventually.is_none() {
+                        let help =
+                            "if it does not hang, raise `recovery_timeout`, or add an `eventually_` command";
+                        Handle::current()
+                            .check(CHECK)
+                            .undecided(Reason::Inconclusive, Why::with_help(note, help));
+                    }
                 }
             }
         }
         self.running.iter().for_each(|(_, task)| task.abort());
         self.until_all_ended().await;
         self.last = finally.filter(|_| awaits_commands && !self.has_killed_any).or(eventually);
-        if self.last.is_none() && finally.is_some() {
-            Handle::current().count(NO_FINALLY.interned(), 1);
+
+        if self.last.is_none() && self.context.cluster.test.load.templates().iter().any(has_last_command) {
+            let why = match finally {
+                Some(_) => Why::with_help(
+                    "no `finally_` command ran, because another test command had been killed",
+                    "add an `eventually_` command, which also runs then",
+                ),
+                None if has_last_command(template) => "no other test command had started".into(),
+                None => format!("the template `{}` has none", template.name).into(),
+            };
+            Handle::current().check(LAST_COMMANDS).not_applicable(why);
         }
     }
 
@@ -286,6 +325,9 @@ async fn execute(context: Context, command: TestCommand, node: NodeId) -> End {
         tracing::info!(path, "test command exits with 0");
         success_of(&command).see(true, String::new);
         Handle::current().count(SUCCEEDED, 1);
+        if command.timing != Timing::First {
+            Handle::current().check(check_of(&command)).held(1, "command");
+        }
         return End::Exited;
     };
     if error.status() == Some(STATUS_OF_SIGKILL) {
@@ -299,8 +341,9 @@ async fn execute(context: Context, command: TestCommand, node: NodeId) -> End {
         let error = error_text(&error);
         let details = (error.to_details(format!("{path} on {} ends with", host.name)).on(node))
             .notes(slow_settings(&context.services).filter(|_| command.timing.is_under_faults()))
-            .formerly(Category::Invariant, "test command", path);
-        give_up(Category::Invariant, "test command", &format!("{path}: {}", error.kind()), details);
+            .formerly(Category::Invariant, PROPERTY, path);
+        Handle::current().check(check_of(&command)).reports(PROPERTY);
+        give_up(Category::Invariant, PROPERTY, &format!("{path}: {}", error.kind()), details);
     }
     End::Exited
 }

@@ -24,12 +24,22 @@ pub(crate) struct Prepared {
     pub(crate) why_unsettled: Option<String>,
     pub(crate) plan: Plan,
     pub(crate) suite: Option<Suite>,
+    /// Only the pilot run that follows such a start has it.
+    pub(crate) failed_start: Option<FailedStart>,
 }
 
 impl Prepared {
     pub(crate) fn new(cluster: Cluster) -> Self {
         let (disks, plan) = Default::default();
-        Self { cluster: cluster.into(), disks, installation: None, why_unsettled: None, plan, suite: None }
+        Self {
+            cluster: cluster.into(),
+            disks,
+            installation: None,
+            why_unsettled: None,
+            plan,
+            suite: None,
+            failed_start: None,
+        }
     }
 }
 
@@ -89,6 +99,22 @@ pub(crate) struct Suite {
     /// How often a seed can afford it.
     pub(crate) rounds: u64,
     pub(crate) is_repeatable: bool,
+    /// `None` if the command is no known test runner.
+    pub(crate) totals: Option<TestTotals>,
+}
+
+/// What a test runner reports when it succeeds.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct TestTotals {
+    pub(crate) ran: u64,
+    pub(crate) skipped: u64,
+}
+
+/// The failure that has ended the first start.
+#[derive(Clone)]
+pub(crate) struct FailedStart {
+    pub(crate) shape: String,
+    pub(crate) evidence: String,
 }
 
 #[derive(Clone, Default, Debug)]

@@ -24,6 +24,15 @@ pub(crate) const OBSERVED: Duration = Duration::from_secs(60);
 /// No policy covers these. SIGABRT is not among them, since programs abort on purpose.
 const CRASHES: [&str; 4] = ["ILL", "BUS", "FPE", "SEGV"];
 
+pub(super) const START: &str = "a server cannot start";
+const RESTART: &str = "a server cannot restart";
+const EXITED: &str = "a server exited";
+/// The properties of exits outside a deploy.
+pub(crate) const PROPERTIES: [&str; 3] = [START, RESTART, EXITED];
+
+/// The property of a pilot run in which a service still fails when `start_timeout` is over.
+pub(crate) const KEEPS_FAILING: &str = "a server keeps failing";
+
 pub(super) struct Exit<'a> {
     pub(super) services: &'a Services,
     pub(super) host: &'a Host,
@@ -199,14 +208,12 @@ impl<'a> Exit<'a> {
 
     /// Ends the run, since the cluster cannot become whole again.
     pub(super) fn fail(mut self, advice: Option<String>) {
-        const RESTART: &str = "a server cannot restart";
-        const EXITED: &str = "a server exited";
         let (services, host) = (self.services, self.host);
         let has_started = self.has_come_up || self.has_lost_process;
         let (property, verb) = match (has_started, Handle::current().incarnation(host.node) > 1) {
             _ if services.is_starting_anew(host) => ("a deploy fails", "exits with"),
             (false, true) => (RESTART, "cannot restart:"),
-            (false, false) if services.ready_ns().is_none() => ("a server cannot start", "cannot start:"),
+            (false, false) if services.ready_ns().is_none() => (START, "cannot start:"),
             _ => (EXITED, "exits with"),
         };
         // A program that has served before does not lack a hidden file.

@@ -12,13 +12,14 @@
 use std::future::pending;
 use std::time::Duration;
 
-use sim_io::select;
 use sim_io::time::sleep;
+use sim_io::{Category, select};
 use sim_runtime::Handle;
 
-use super::exits::{Exit, Reason};
+use super::exits::{Exit, KEEPS_FAILING, Reason};
 use super::state::{Services, State};
 use crate::model::cluster::{Host, Restart};
+use crate::model::prepared::FailedStart;
 
 /// Docker's delays between restarts, and the time after which it returns to the first.
 const FIRST_DELAY: Duration = Duration::from_millis(100);
@@ -83,6 +84,12 @@ impl Backoff {
             (self.delay * 2).clamp(FIRST_DELAY, LONGEST_DELAY)
         };
         services.change_host(host.node, |host| host.restarts.add(exit, reason));
+        if let Some(failed) = repeated_failure(exit) {
+            let world = Handle::current();
+            world.fail(Category::Stuck, KEEPS_FAILING, &failed.shape, failed.evidence.clone());
+            world.end_run();
+            return pending().await;
+        }
         if services.read_host(host.node, |host| host.restarts.equal) == LOOP {
             let cause =
                 explanation.cause.as_ref().map(|cause| format!(": {}", cause.line)).unwrap_or_default();
@@ -96,6 +103,22 @@ impl Backoff {
         }
         until_due(services, host, self.delay).await;
     }
+}
+
+/// The failure of the first start, if the pilot run has just met the same exit. Neither the date nor the seed is its cause then,
+/// and the first start has shown that waiting does not cure it.
+fn repeated_failure<'a>(exit: &Exit<'a>) -> Option<&'a FailedStart> {
+    let Exit { services, host, .. } = *exit;
+    let failed = services.cluster.failed_start.as_ref()?;
+    let shape =
+        format!("{} is not healthy: {}", services.cluster.service_of(host).name, exit.explanation.kind());
+    let is_same = failed.shape == shape && Handle::current().incarnation(host.node) == 1;
+
+    let has_other_cause = services.state.read(|state| {
+        let mut others = services.unhealthy_hosts(state).filter(|other| other.service != host.service);
+        state.hosts[&host.node].restarts.is_explained || others.any(|other| is_starting(state, other))
+    });
+    (is_same && !has_other_cause).then_some(failed)
 }
 
 /// A start that is postponed stays so when a fault restarts the host.
@@ -149,8 +172,10 @@ async fn until_due(services: &Services, host: &Host, usual: Duration) {
 
 /// Whether no fault and no starting host can be the cause of a loop.
 fn is_calm(services: &Services, state: &State) -> bool {
-    let is_starting = |other: &Host| {
-        state.hosts.get(&other.node).is_some_and(|other| other.has_started && other.restarts.equal < LOOP)
-    };
-    !state.has_faults && !services.unhealthy_hosts(state).any(is_starting)
+    !state.has_faults && !services.unhealthy_hosts(state).any(|host| is_starting(state, host))
+}
+
+/// Whether a host that is not healthy may still become so.
+fn is_starting(state: &State, host: &Host) -> bool {
+    state.hosts.get(&host.node).is_some_and(|host| host.has_started && host.restarts.equal < LOOP)
 }

@@ -16,7 +16,7 @@ use sim_io::time::{Instant, sleep};
 use sim_io::{Category, NodeId, select};
 use sim_runtime::{Handle, Owner};
 
-use super::exits::{Consequence, Exit};
+use super::exits::{Consequence, Exit, START};
 use super::launch::{self, error_text};
 use super::restarts::{self, Backoff};
 use super::sparing::NoteOfEnd;
@@ -101,7 +101,7 @@ async fn accompany(services: &Services, host: &Host, began: Instant) -> Infallib
     for hook in &service.post_start[finished..] {
         sleep(HOOK_DELAY).await;
         if let Err(error) = launch::hook(&services.cluster, host, hook).await {
-            let (property, error) = ("a server cannot start", error_text(&error));
+            let (property, error) = (START, error_text(&error));
             let details = error.to_details(format!("`post_start` of {} ends with", host.name)).on(host.node);
             let shape = format!("post_start of {}: {}", service.name, error.kind());
             give_up(

@@ -26,7 +26,7 @@ use crate::judge::deadlines;
 use crate::load::study::{Lessons, Study};
 use crate::load::{Context, Mode};
 use crate::model::cluster::Host;
-use crate::model::prepared::{Disks, FirstStartTimes, Installation, Prepared};
+use crate::model::prepared::{Disks, FailedStart, FirstStartTimes, Installation, Prepared};
 use crate::services::state::since;
 use crate::services::{Services, deploy, ports};
 
@@ -41,8 +41,12 @@ pub(super) struct FirstStart {
     pub(super) lessons: Lessons,
 }
 
-/// The error says how it has failed. Unless the disks `are_wanted`, it has the date and the seed of the pilot run.
-pub(super) fn run(cluster: &Arc<Prepared>, are_wanted: bool, runs: &mut Runs) -> Result<FirstStart, String> {
+/// Unless the disks `are_wanted`, it has the date and the seed of the pilot run.
+pub(super) fn run(
+    cluster: &Arc<Prepared>,
+    are_wanted: bool,
+    runs: &mut Runs,
+) -> Result<FirstStart, FailedStart> {
     let (result, mut lessons) =
         Study::until_harmless(&cluster.plan, |study| once(cluster, are_wanted, study, runs));
     let (mut installation, outline) = result?;
@@ -56,7 +60,7 @@ fn once(
     are_wanted: bool,
     study: &Study,
     runs: &mut Runs,
-) -> Result<(Installation, Outline), String> {
+) -> Result<(Installation, Outline), FailedStart> {
     let result = Arc::new(OnceLock::new());
     let of_run = (cluster.clone(), study.clone(), result.clone());
     let mut simulation = simulation::nodes(cluster, Mode::Installation).faults_after(move |run| {
@@ -80,7 +84,10 @@ fn once(
     let snapshot = simulation.snapshot(&simulation.timeline(seed), None, Side::Visible);
     let report = snapshot.report.expect("a snapshot has a report");
     runs.note(&report);
-    let (times, outline) = result.get().cloned().ok_or_else(|| survey::evidence(&report))?;
+    let (times, outline) = result.get().cloned().ok_or_else(|| FailedStart {
+        shape: report.findings.first().map(|failure| failure.shape.clone()).unwrap_or_default(),
+        evidence: survey::evidence(&report),
+    })?;
     let first_client = NodeId(cluster.hosts.len() as u16 + 1);
     let has_setup = cluster.test.setup.is_some() && cluster.test.saves_setup();
     let mut disks = Disks::default();

@@ -32,6 +32,7 @@ use crate::model::pace::{LONGEST_CLIENT, Pace, SHORTEST_RECOVERY, duration};
 use crate::model::prepared::Prepared;
 use crate::model::template::pilot_seeds;
 use crate::services::deploy;
+use crate::services::exits::KEEPS_FAILING;
 use crate::services::state::{effort, effort_of_run, since};
 
 /// The pilot waits this long for a failover, which the system may not have.
@@ -108,8 +109,7 @@ impl Pilot {
                 failure.property
             ));
         }
-        let keeps_failing =
-            report.findings.failures.iter().any(|failure| failure.property == survey::KEEPS_FAILING);
+        let keeps_failing = report.findings.failures.iter().any(|failure| failure.property == KEEPS_FAILING);
         let mut pace = measured.get().filter(|_| !keeps_failing).ok_or_else(|| survey::evidence(&report))?;
         pace.costs.cpu_s = cpu_seconds() - before_s;
         let is_clean = |outline: &&Outline| {

@@ -82,9 +82,10 @@ fn settle(fresh: &Arc<Prepared>, runs: &mut Runs) -> Settled {
             why_unsettled: Some(format!("{AFTER_RESTART}, {}", reason(&why))),
             ..after_exploring(fresh, first, runs)
         }),
-        Some(Err(why)) => {
-            let why = format!("the first start has failed: {}", reason(&why));
-            let mut settled = from_empty_disks(fresh, Plan::default(), runs);
+        Some(Err(failed)) => {
+            let why = format!("the first start has failed: {}", reason(&failed.evidence));
+            let doubtful = Prepared { failed_start: Some(failed), ..Prepared::clone(fresh) };
+            let mut settled = from_empty_disks(&doubtful, Plan::default(), runs);
             // Its date or its seed may be the cause.
             let is_worth_trying =
                 explores && is_wanted && settled.pace.as_ref().is_ok_and(|pace| pace.has_recovered);

@@ -8,7 +8,7 @@ use sim_io::fs::DiskConfig;
 use sim_io::simulation::SimulationTimeline;
 
 use crate::faults;
-use crate::judge::{self, deadlines};
+use crate::judge::{self, deadlines, scope};
 use crate::load::tests::report::OutputKeeper;
 use crate::load::workload::history;
 use crate::load::{Context, Mode, http, status};
@@ -28,7 +28,14 @@ pub(super) fn whole(
 ) -> Simulation {
     let (test, context) = (&cluster.test, contexts(cluster, Mode::Test));
     let [at_start, at_phase, at_end] = [(); 3].map(|()| context.clone());
-    let mut simulation = faults::add(cluster, nodes(cluster, Mode::Test), pace)
+    let of_checks = context.clone();
+    let nodes = nodes(cluster, Mode::Test).observe(move |run, world| {
+        let context = of_checks(run);
+        world.handle().mask(&context.cluster.masked);
+        scope::declare(&context, &world.handle());
+        world.attach(antithesis::report_unheard(world.handle()));
+    });
+    let mut simulation = faults::add(cluster, nodes, pace)
         .faults_after(move |run| deadlines::before_faults(at_start(&run)))
         .at_phase(move |run, phase| deadlines::at_phase(at_phase(run), phase))
         .asserting_in(antithesis::ORIGIN)

@@ -10,14 +10,11 @@ use crate::judge::deadlines::end_as_stuck;
 use crate::judge::services::{SHORTEST_WATCH, WATCH_CALLS, overdue, wait_while_cheap};
 use crate::model::cluster::{Cluster, Host, Load};
 use crate::model::parameters::Lasting;
-use crate::services::exits::OBSERVED;
+use crate::services::exits::{KEEPS_FAILING, OBSERVED};
 use crate::services::state::{effort_of_run, since};
 use crate::services::{Services, ports};
 
 const POLL: Duration = Duration::from_millis(250);
-
-/// The property of a pilot run in which a service still fails when `start_timeout` is over.
-pub(super) const KEEPS_FAILING: &str = "a server keeps failing";
 
 /// Watches a cluster that is ready. `report` gets the time from which runs can begin, where zero means at once, and the lasting hosts.
 /// A crash ends the pilot run, so it reports all the time.

@@ -5,8 +5,11 @@
 //!   so that this can happen; or
 //! - it points to a service that is away or answers 5xx, and a restart of the services that call others cures it. That leaves
 //!   the data in their stores alone.
+//!
+//! Any other lasting failure leaves the check undecided. So does a pass that skips tests which ran without faults.
 
 pub(crate) mod report;
+pub(crate) mod totals;
 
 use std::time::Duration;
 
@@ -14,12 +17,14 @@ use sim_io::probe::point;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{Category, NodeId, Phase};
 use sim_runtime::Handle;
+use sim_runtime::check::{CheckHandle, Reason, Why};
 use sim_runtime::details::Details;
+use sim_runtime::words::counted;
 
-use super::{CALLED, Context, Mode, NoLoad, Steps, checked, not_checked, note};
+use super::{CALLED, Context, Mode, NoLoad, Steps, leave_out, note};
 use crate::model::Node;
 use crate::model::cluster::{Host, Words};
-use crate::model::prepared::Suite;
+use crate::model::prepared::{Prepared, Suite, TestTotals};
 use crate::services::launch::{error_text, on_client};
 use crate::services::state::{since, work};
 use crate::services::{give_up, peers};
@@ -35,10 +40,55 @@ const TRIES_WITH_LEFTOVERS: usize = 4;
 const CALLS_OF_ROUNDS: u64 = 60_000;
 const ROUNDS: (u64, u64) = (2, 12);
 
+pub(crate) const CHECK: &str = "tests pass";
+pub(super) const PROPERTY: &str = "tests";
+
+pub(crate) fn declare(cluster: &Prepared, world: &Handle) {
+    let check = world.check(CHECK);
+    check.covers(&[PROPERTY]);
+    if let Some(why) = cluster.suite.and_then(|suite| why_empty(suite.totals?)) {
+        check.undecided(Reason::NothingToJudge, why);
+    }
+
+    let why = match cluster.suite {
+        Some(suite) if suite.is_repeatable => return,
+        Some(_) => "they do not pass twice in a row without faults",
+        None => "they have not passed in the pilot run",
+    };
+    leave_out(world, "tests during the faults", why);
+}
+
+/// Reports a command that has exited with 0. For a test runner, that is evidence only if a test has run.
+pub(crate) fn report_success(check: &CheckHandle, totals: Option<TestTotals>) {
+    let Some(totals) = totals else { return check.held(1, "run") };
+    match why_empty(totals) {
+        Some(why) => check.undecided(Reason::NothingToJudge, why),
+        None => check.held(totals.ran, "test"),
+    }
+    if totals.ran > 0 && totals.skipped > 0 {
+        note(&format!("the command skipped {}", counted(totals.skipped, "test")));
+    }
+}
+
+fn why_empty(totals: TestTotals) -> Option<Why> {
+    match totals {
+        TestTotals { ran: 1.., .. } => None,
+        TestTotals { skipped: 0, .. } => {
+            Some(Why::with_help("the command has run no test", "check its folder and its selection of tests"))
+        }
+        TestTotals { skipped, .. } => Some(Why::with_help(
+            format!("the command has skipped {}, and run none", counted(skipped, "test")),
+            "check what the tests require: a simulated node has its own files, network and date",
+        )),
+    }
+}
+
 pub(crate) struct Tests<'a> {
     pub(crate) context: &'a Context,
     pub(crate) node: NodeId,
     pub(crate) command: &'a Words,
+    /// The name of the check that they decide.
+    pub(crate) check: &'static str,
     /// Whether a run of them has failed during the faults.
     pub(crate) were_interrupted: bool,
 }
@@ -49,17 +99,17 @@ impl Steps for Tests<'_> {
         let is_repeatable = context.is_judged && suite.is_some_and(|suite| suite.is_repeatable);
         if is_repeatable && requests.is_none() {
             // It opens the connections and writes the data that the faults then strike.
-            self.were_interrupted = self.run_once(self.limit()).await.is_err();
+            self.were_interrupted = self
+                .run_once(self.limit())
+                .await
+                .inspect_err(|_| note("the tests failed before the faults"))
+                .is_err();
         }
         NoLoad.work(context, me).await;
         match context.mode {
             Mode::Installation => return,
             Mode::Pilot => return context.learn(self.learn()).await,
             Mode::Test => {}
-        }
-        if !is_repeatable {
-            let text = "tests during the faults, since they do not pass twice in a row without faults";
-            not_checked(text);
         }
         let rounds = async {
             for (number, requests) in me.operations().filter_map(|number| Some((number, requests?))) {
@@ -91,17 +141,22 @@ impl Steps for Tests<'_> {
 
 const INTERRUPTED: &str = "the tests failed during the faults";
 
-impl Tests<'_> {
+impl<'a> Tests<'a> {
+    /// For the key `tests`.
+    pub(crate) fn new(context: &'a Context, node: NodeId, command: &'a Words) -> Self {
+        Self { context, node, command, check: CHECK, were_interrupted: false }
+    }
+
     fn limit(&self) -> Duration {
         let cluster = &self.context.cluster;
         cluster.suite.map_or(cluster.test.start_timeout, |suite| suite.time * 3 + GRACE)
     }
 
-    async fn run_once(&self, limit: Duration) -> Result<(), Box<Report>> {
+    async fn run_once(&self, limit: Duration) -> Result<Option<TestTotals>, Box<Report>> {
         let ended = timeout(limit, on_client(&self.context.cluster, self.node, self.command)).await;
         let has_passed = matches!(ended, Ok(Ok(())));
         let report = self.report(ended.ok().and_then(Result::err).map(|error| error_text(&error))).await;
-        if has_passed { Ok(()) } else { Err(report.into()) }
+        if has_passed { Ok(totals::of_output(&report.lines)) } else { Err(report.into()) }
     }
 
     pub(crate) async fn report(&self, exit: Option<sim_process::Explanation>) -> Report {
@@ -111,17 +166,33 @@ impl Tests<'_> {
     async fn learn(&self) -> Result<(), Details> {
         let cost = || work(self.context.run.processes().into_iter().chain([self.node]));
         let (began, before) = (Instant::now(), cost());
-        self.run_once(self.limit()).await.map_err(|report| report.details("in the pilot run"))?;
+        let first = self.run_once(self.limit()).await.map_err(|report| report.details("in the pilot run"))?;
         let rounds = (CALLS_OF_ROUNDS / cost().saturating_sub(before).max(1)).clamp(ROUNDS.0, ROUNDS.1);
-        let (time, is_repeatable) = (began.elapsed(), self.run_once(self.limit()).await.is_ok());
-        self.context.study().change(|lessons| lessons.suite = Some(Suite { time, rounds, is_repeatable }));
+        let time = began.elapsed();
+
+        let second = self.run_once(self.limit()).await.ok();
+        // A test may skip itself because it has run before.
+        let is_repeatable = second.is_some_and(|second| newly_skipped(first, second) == 0);
+        self.context
+            .study()
+            .change(|lessons| lessons.suite = Some(Suite { time, rounds, is_repeatable, totals: first }));
         Ok(())
     }
 
     /// Runs the tests until they pass, or `recovery_timeout` is over.
     async fn judge(&self) {
         let (began, mut failures) = (Instant::now(), Vec::<Box<Report>>::new());
-        while let Err(last) = self.run_once(self.limit()).await {
+        loop {
+            let last = match self.run_once(self.limit()).await {
+                Err(last) => last,
+                // Tests often skip themselves while a service is out of reach.
+                Ok(totals) if self.newly_skipped(totals) > 0 && began.elapsed() < self.context.patience() => {
+                    self.pause(began).await;
+                    continue;
+                }
+                Ok(totals) => return self.report_pass(totals),
+            };
+
             // A dead connection of a pool can interrupt a test, too. Without output, all failures look alike.
             let can_compare = !last.lines.is_empty() || self.callers().is_empty();
             let is_certain = !self.were_interrupted
@@ -135,11 +206,35 @@ impl Tests<'_> {
                 return self.conclude(&last, is_certain).await;
             }
             failures.push(last);
-            // Five minutes have about 20 tries. Each dead connection of a pool can fail one.
-            let left = self.context.patience().saturating_sub(began.elapsed());
-            sleep(SHORTEST_PAUSE.max(began.elapsed() / 3).min(left)).await;
+            self.pause(began).await;
         }
-        checked("the tests pass after the faults");
+    }
+
+    /// Five minutes have about 20 tries. Each dead connection of a pool can fail one.
+    async fn pause(&self, began: Instant) {
+        let left = self.context.patience().saturating_sub(began.elapsed());
+        sleep(SHORTEST_PAUSE.max(began.elapsed() / 3).min(left)).await;
+    }
+
+    fn newly_skipped(&self, totals: Option<TestTotals>) -> u64 {
+        newly_skipped(self.context.cluster.suite.and_then(|suite| suite.totals), totals)
+    }
+
+    fn report_pass(&self, totals: Option<TestTotals>) {
+        let check = Handle::current().check(self.check);
+        let skipped = self.newly_skipped(totals);
+        if skipped == 0 {
+            return report_success(&check, totals);
+        }
+
+        let text = format!(
+            "after the faults, the command skips {} that it ran without them",
+            counted(skipped, "test")
+        );
+        check.undecided(
+            Reason::Inconclusive,
+            Why::with_help(text, "let a test fail if a service does not work"),
+        );
     }
 
     async fn conclude(&self, last: &Report, is_certain: bool) {
@@ -150,12 +245,14 @@ impl Tests<'_> {
         } else if self.may_be_outage(last) && self.pass_after_restart().await {
             "the tests pass after a restart of the services that call others"
         } else {
-            let text = "the tests in some runs, where an interrupted test may have left data behind";
-            not_checked(text);
-            return note(&format!("after an interrupted test, `{}` kept failing", last.kind()));
+            let why = Why::with_help(
+                format!("after an interrupted test, `{}` kept failing", last.kind()),
+                "the cause is a bug, or data that the test has left behind; let each test use new names, or clean up first",
+            );
+            return Handle::current().check(self.check).undecided(Reason::Inconclusive, why);
         };
         let details = last.details(&moment).on(self.node).notes([reason.to_owned()]);
-        give_up(Category::Stuck, "tests", &last.kind(), details);
+        give_up(Category::Stuck, PROPERTY, &last.kind(), details);
     }
 
     fn may_be_outage(&self, report: &Report) -> bool {
@@ -186,5 +283,13 @@ impl Tests<'_> {
         };
         _ = timeout(services.cluster.test.health_timeout, restart).await;
         self.run_once(self.limit()).await.is_ok()
+    }
+}
+
+/// The number of tests that ran `earlier`, and are skipped `later`.
+fn newly_skipped(earlier: Option<TestTotals>, later: Option<TestTotals>) -> u64 {
+    match earlier.zip(later) {
+        Some((earlier, later)) if later.skipped > earlier.skipped => earlier.ran.saturating_sub(later.ran),
+        _ => 0,
     }
 }

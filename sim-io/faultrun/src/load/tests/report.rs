@@ -70,6 +70,11 @@ impl Invariant for OutputKeeper {
 pub(super) async fn take_lines(context: &Context, client: NodeId) -> Vec<String> {
     // Its last lines are kept when this step ends.
     sim_runtime::yield_now().await;
+    take_kept_lines(context, client)
+}
+
+/// The same without the lines of the current step.
+pub(crate) fn take_kept_lines(context: &Context, client: NodeId) -> Vec<String> {
     context.run.shared::<Output>().0.borrow_mut().remove(&client).unwrap_or_default().into()
 }
 

@@ -14,16 +14,12 @@ use sim_io::Category;
 use sim_io::checks::histories::Anomaly;
 use sim_io::time::{Instant, sleep};
 use sim_runtime::Handle;
-use sim_runtime::counter::Counter;
 use sim_runtime::details::Details;
 
 use super::driver::{Driver, RETRY};
 use crate::model::pace;
 use crate::model::workload::{Operation, Workload};
 use crate::services::{dead_calls, status};
-
-const NO_CHOICE: Counter<'_> =
-    Counter::Note("the final reads of a run may have missed servers, because `client` has no `{server}`");
 
 /// Reads the server of the client, and then its share of those without a client.
 pub(super) async fn at_each_server(mut driver: Driver<'_>) {
@@ -33,10 +29,6 @@ pub(super) async fn at_each_server(mut driver: Driver<'_>) {
     }
     read_all(&mut driver, began).await;
     if !cluster.gives_server_to(me.id) {
-        let first = driver.context.clients().find(|client| !cluster.gives_server_to(*client));
-        if cluster.test.servers.len() > 1 && first == Some(me.id) {
-            Handle::current().count(NO_CHOICE.interned(), 1);
-        }
         return;
     }
     // Of five servers and two clients, the first client reads 1, 3 and 5.

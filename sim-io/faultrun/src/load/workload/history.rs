@@ -13,11 +13,15 @@ use crate::load::{Context, tally};
 use crate::model::workload::Workload;
 use crate::services::dead_calls;
 
+const HISTORY: &str = "history";
+
 pub(crate) fn watch(context: Context, workload: Workload, world: &mut World) {
     if let Some(limit) = context.cluster.test.max_latency {
         world.watch(checks::clients_return_within(limit, latency::BOUNDED, client_names(&context)));
+        world.handle().check("latency").scope(&format!("calls end within {limit:?} after the recovery"));
     }
     world.watch(check(context, workload));
+    world.handle().check(HISTORY).scope(&workload.promise()).covers(&["durability", "acknowledged writes"]);
 }
 
 fn client_names(context: &Context) -> BTreeMap<NodeId, String> {
@@ -41,6 +45,10 @@ struct Check<I> {
 impl<I: Invariant> Invariant for Check<I> {
     fn name(&self) -> &'static str {
         self.history.name()
+    }
+
+    fn check_name(&self) -> Option<String> {
+        Some(HISTORY.to_owned())
     }
 
     fn observe(&mut self, view: &View<'_>, found: &mut Findings) {

@@ -14,12 +14,31 @@ use std::time::Duration;
 use sim_io::NodeId;
 use sim_runtime::Handle;
 
-use super::{Context, Stage, Steps};
+use super::{Context, Stage, Steps, leave_out};
 use crate::model::Node;
 use crate::model::workload::Workload;
 use crate::services::state::since;
 use driver::{Driver, RETRY};
 use schedule::Schedule;
+
+/// The check that the cluster works again after the faults.
+pub(crate) const ANSWERS: &str = "clients are answered";
+
+/// Declares the checks besides those of the [`history`].
+pub(crate) fn declare(context: &Context, workload: Workload, world: &Handle) {
+    world.check(ANSWERS).covers(&[open_calls::PROPERTY, session::INVALID_ANSWER]);
+
+    let cluster = &context.cluster;
+    let has_final_reads = !workload.final_reads(world.seed(), 0).is_empty();
+    let chooses_server = context.clients().any(|client| !cluster.gives_server_to(client));
+    if has_final_reads && chooses_server && cluster.test.servers.len() > 1 {
+        leave_out(
+            world,
+            "reads at each server",
+            "`client` has no `{server}`, so the final reads may miss servers",
+        );
+    }
+}
 
 impl Steps for Workload {
     async fn work(&mut self, context: &Context, me: &Node) {

@@ -17,10 +17,13 @@ use sim_runtime::counter::Counter;
 use sim_runtime::details::Details;
 use sim_runtime::task::task;
 
+use super::ANSWERS;
 use super::session::Program;
 use crate::load::Context;
 use crate::load::state::State;
 use crate::model::workload::Operation;
+
+pub(super) const PROPERTY: &str = "calls return";
 
 /// Programs that one client keeps at a time. Each takes memory, and in a long outage every call can time out.
 const MOST_KEPT: usize = 3;
@@ -125,7 +128,7 @@ pub(super) async fn judge(context: &Context, client: NodeId) {
         .state
         .read(|state| Some(state.clients[&client].open_calls.first()?.describe(context, client)))
     else {
-        return;
+        return Handle::current().check(ANSWERS).held(1, "client");
     };
     let evidence = format!(
         "a call never returns: {call}, although it had {:?} without faults ({})",
@@ -136,7 +139,7 @@ pub(super) async fn judge(context: &Context, client: NodeId) {
                   set `hanging_calls: allow` in `x-faultrun`";
     Handle::current().fail_with(
         Category::Stuck,
-        "calls return",
+        PROPERTY,
         &context.cluster.with_kind("no answer", client),
         Details::new(evidence).on(client).advice([advice.to_owned()]),
     );

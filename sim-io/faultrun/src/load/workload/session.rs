@@ -19,6 +19,9 @@ use crate::model::workload::{Operation, Workload};
 use crate::services::give_up;
 use crate::services::launch::{client_of, error_text};
 
+/// The property of an answer that does not fit the protocol.
+pub(super) const INVALID_ANSWER: &str = "invalid answer of the client";
+
 /// More output without a line break is taken for a line.
 const MAX_LINE_BYTES: usize = 16 << 20;
 /// Lines of a client that are no answers go to its log, up to this number.
@@ -246,12 +249,7 @@ impl Session {
 
     async fn reject(&self, complaint: String) -> Outcome {
         let evidence = format!("{} {complaint}", self.context.cluster.client_title(self.node));
-        give_up(
-            Category::Crash,
-            "invalid answer of the client",
-            "protocol",
-            Details::new(evidence).on(self.node),
-        );
+        give_up(Category::Crash, INVALID_ANSWER, "protocol", Details::new(evidence).on(self.node));
         pending().await
     }
 }

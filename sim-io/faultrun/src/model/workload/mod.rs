@@ -134,6 +134,27 @@ impl Workload {
         found.ok_or_else(|| choices.iter().map(|(known, _)| *known).collect())
     }
 
+    /// What its model requires, in the words of a report.
+    pub(crate) fn promise(self) -> String {
+        let text = match self {
+            Self::Register => "the registers are linearizable",
+            Self::Set { is_linearizable: true } => "the set is linearizable",
+            Self::Set { is_linearizable: false } => "acknowledged values stay in the set",
+            Self::Counter { is_linearizable: true } => "the counter is linearizable",
+            Self::Counter { is_linearizable: false } => "acknowledged additions count once",
+            Self::Queue { is_exactly_once: true } => "each value is delivered exactly once",
+            Self::Queue { is_exactly_once: false } => "each value is delivered at least once",
+            Self::Bank => "transfers keep the total of the accounts",
+            Self::ListAppend(level) => return format!("transactions keep the level `{}`", level.name()),
+            Self::Jobs { is_exactly_once: true } => "each accepted job runs exactly once",
+            Self::Jobs { is_exactly_once: false } => "each accepted job runs at least once",
+            Self::Lock { is_fenced: true, .. } => "fencing tokens increase",
+            Self::Lock { is_fenced: false, .. } => "one client at a time holds the lock",
+            Self::UniqueIds => "no id is generated twice",
+        };
+        text.to_owned()
+    }
+
     pub(crate) fn model(self) -> (Model, Options) {
         let options = Options::default();
         match self {

@@ -9,9 +9,10 @@ use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
-use sim_io::Category;
+use sim_io::{Category, Findings, Invariant};
 use sim_process::Process;
 use sim_process::tap::{Caller, Channel, Tap};
+use sim_runtime::check::{Reason, Why};
 use sim_runtime::counter::Counter;
 use sim_runtime::device::{Coverage, Device, DeviceId};
 use sim_runtime::verdict::NOTE;
@@ -20,6 +21,7 @@ use sim_runtime::{Handle, Owner};
 use super::assertion::{Assertion, completes_setup};
 use super::stream::{Piece, Stream};
 use super::{ENVIRONMENT, FILE, FILE_IN_FOLDER, LIBRARY, MARK, OUTPUT, OUTPUT_FOLDER};
+use crate::services::at_end::AtEnd;
 
 /// How much of an unreadable text the evidence quotes.
 const QUOTED_CHARS: usize = 200;
@@ -62,6 +64,26 @@ struct AllOutputs {
 /// Whether any program of the run has sent `setup_complete`.
 pub(crate) fn is_setup_complete() -> bool {
     Handle::current().device::<AllOutputs>().is_setup_complete.get()
+}
+
+/// Makes the assertions undecided if a host has shown an SDK, and has had no output in the whole run. One silent process among
+/// others is only a note, since a fault can kill it before it opens its output.
+pub(crate) fn report_unheard(world: Handle) -> impl Invariant {
+    AtEnd("output of assertions", move |_: &mut Findings| {
+        let all = world.device::<AllOutputs>();
+        let nodes = all.nodes.borrow();
+        let mut is_heard = BTreeMap::<&str, bool>::new();
+        for outputs in nodes.values().filter(|outputs| !outputs.is_heard.is_empty()) {
+            *is_heard.entry(&outputs.host).or_default() |=
+                outputs.is_heard.values().any(|is_heard| *is_heard);
+        }
+
+        if let Some((host, _)) = is_heard.into_iter().find(|(_, is_heard)| !is_heard) {
+            let help = format!("keep `{OUTPUT}` in the environment until the SDK has read it");
+            let why = Why::with_help(sdk_note(host, "opened no output"), help);
+            world.check("assertions").undecided(Reason::NothingToJudge, why);
+        }
+    })
 }
 
 impl Device for AllOutputs {

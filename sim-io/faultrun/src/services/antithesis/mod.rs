@@ -20,7 +20,7 @@ mod stream;
 mod assertion;
 mod json;
 
-pub(crate) use listener::{is_setup_complete, listen, listen_passively};
+pub(crate) use listener::{is_setup_complete, listen, listen_passively, report_unheard};
 
 /// Takes the place of a crate in the catalogue of assertions.
 pub(crate) const ORIGIN: &str = "antithesis";

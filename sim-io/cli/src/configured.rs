@@ -95,6 +95,25 @@ impl Configured<'_> {
         self.recipe.build().map_err(Error::Other)
     }
 
+    /// The same for a command that runs many seeds, which mean nothing if their preparation fails.
+    pub(crate) fn build_for_seeds(&self, outputs: &mut Outputs) -> Result<Core, Error> {
+        let simulation = self.build(outputs)?;
+        self.check_preparation()?;
+        Ok(simulation)
+    }
+
+    /// Fails as a campaign would, if `what` is a seed and its preparation fails. A file has all that its run needs.
+    pub(crate) fn check_preparation_of(&self, what: &SeedOrFile) -> Result<(), Error> {
+        match what {
+            SeedOrFile::Seed(_) => self.check_preparation(),
+            SeedOrFile::File(_) => Ok(()),
+        }
+    }
+
+    fn check_preparation(&self) -> Result<(), Error> {
+        self.preparation.map_or(Ok(()), |prepare| prepare(true).map(drop).map_err(Error::Other))
+    }
+
     pub(crate) fn spare_inputs(&self, outputs: &mut Outputs) -> Result<(), Error> {
         self.recipe.inputs().iter().try_for_each(|input| outputs.spare(input))
     }

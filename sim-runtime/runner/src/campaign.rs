@@ -281,7 +281,7 @@ pub struct Found<'a> {
 #[derive(Debug)]
 pub struct Observed {
     pub summary: Summary,
-    /// The seeds that were begun and have no result, because of a signal. Later seeds may have one.
+    /// The seeds that were begun and have no result, because of a signal or the [time limit](crate::overrun). Later seeds may have one.
     pub abandoned: Vec<u64>,
 }
 
@@ -383,6 +383,8 @@ struct Tally<'a> {
     distributions: &'a [&'static str],
     observe: &'a mut dyn FnMut(Event<'_>),
     under_way: Vec<u64>,
+    /// The seeds that have overrun the time limit.
+    overdue: Vec<u64>,
     /// The first reports of the seeds that are in their second run.
     unconfirmed: BTreeMap<u64, RunReport>,
     /// The fingerprints that the observer has seen.
@@ -392,7 +394,7 @@ struct Tally<'a> {
 impl<'a> Tally<'a> {
     fn new(distributions: &'a [&'static str], observe: &'a mut dyn FnMut(Event<'_>)) -> Self {
         let (summary, under_way, unconfirmed, kinds) = Default::default();
-        Self { summary, distributions, observe, under_way, unconfirmed, kinds }
+        Self { summary, distributions, observe, under_way, overdue: Vec::new(), unconfirmed, kinds }
     }
 
     fn take(&mut self, news: News<RunReport>) {
@@ -407,6 +409,13 @@ impl<'a> Tally<'a> {
             News::Hung(seed, evidence) => {
                 self.add_lost(lost(seed, Category::Hung, "a task never yields", evidence))
             }
+            News::Overdue(seed) => match self.unconfirmed.remove(&seed) {
+                Some(first_report) => self.add(seed, &first_report),
+                None => {
+                    self.under_way.retain(|other| *other != seed);
+                    self.overdue.push(seed);
+                }
+            },
             News::Quiet => (self.observe)(Event::Waiting(&self.under_way)),
         }
     }
@@ -455,7 +464,8 @@ impl<'a> Tally<'a> {
             self.add(seed, &report);
         }
         let interrupted = has_more_seeds || !self.under_way.is_empty();
-        Observed { summary: Summary { interrupted, ..self.summary }, abandoned: self.under_way }
+        let abandoned = [self.overdue, self.under_way].concat();
+        Observed { summary: Summary { interrupted, ..self.summary }, abandoned }
     }
 }
 

@@ -27,6 +27,7 @@ use sim_runtime::words::printable;
 
 use crate::fork_gate::{self, Running};
 pub use crate::fork_gate::{exclusively, outside};
+use crate::overrun::{self, Limit};
 use crate::{interruption, variables};
 
 /// The stack of a thread that runs a simulation.
@@ -63,8 +64,9 @@ pub(crate) fn hung_after() -> Duration {
 pub fn isolated<R: Send>(run: impl FnOnce(RunContext) -> R + Send) -> R {
     // Before the run: a process that is forked while another thread reads variables can never set any.
     let hung_after = hung_after();
+    let limit = Limit::of(1);
     let progress = Arc::new(RunMonitor::with_limit(hung_after));
-    on_new_thread(&progress, run, |ended| end_process_if_hung(&progress, hung_after, ended))
+    on_new_thread(&progress, run, |ended| end_process_if_hung(&progress, hung_after, limit, ended))
 }
 
 /// The same, where the caller has a watchdog that looks at `progress`.
@@ -103,13 +105,24 @@ fn on_new_thread<R: Send>(
 }
 
 /// Returns when the run has ended.
-fn end_process_if_hung(progress: &Arc<RunMonitor>, hung_after: Duration, ended: &Receiver<()>) {
+fn end_process_if_hung(
+    progress: &Arc<RunMonitor>,
+    hung_after: Duration,
+    limit: Option<Limit>,
+    ended: &Receiver<()>,
+) {
     // Checks are counted, not seconds: a process that was stopped, as by a debugger, is not hung.
     const EVERY: Duration = Duration::from_millis(500);
     let most = hung_after.as_millis() / EVERY.as_millis();
     let (mut last, mut unchanged) = (0, 0);
+    let mut age = Duration::ZERO;
     while ended.recv_timeout(EVERY) == Err(RecvTimeoutError::Timeout) {
         interruption::act_if_overdue();
+        age += EVERY;
+        if let Some(limit) = &limit {
+            limit.end_process_if_overdue(age);
+        }
+
         let mark = progress.mark();
         unchanged =
             if mark == last && mark != 0 && !fork_gate::is_waiting(progress) { unchanged + 1 } else { 0 };
@@ -119,6 +132,7 @@ fn end_process_if_hung(progress: &Arc<RunMonitor>, hung_after: Duration, ended: 
             std::process::exit(101);
         }
     }
+    overrun::expect(age);
 }
 
 /// Prints past the capture of the test harness, which would lose the text.

@@ -15,6 +15,7 @@
 //! | [`scenario`] | timelines, and the trait for programs that run them |
 //! | `variables` | the environment variables of tests and commands |
 //! | `interruption` | how long runs are awaited after a signal |
+//! | `overrun` | how long runs are awaited after a time limit |
 //! | [`isolation`] | a new thread for each run |
 //! | `fork_gate` | no run is under way while the process forks |
 //! | [`alone`] | tests in processes of their own |
@@ -41,6 +42,8 @@ pub mod scenario;
 pub mod variables;
 #[doc(hidden)]
 pub mod interruption;
+#[doc(hidden)]
+pub mod overrun;
 pub mod isolation;
 mod fork_gate;
 pub mod alone;

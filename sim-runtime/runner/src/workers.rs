@@ -1,4 +1,4 @@
-//! Worker threads that make numbered runs, and the watchdog that gives up those that hang.
+//! Worker threads that make numbered runs, and the watchdog that gives up those that hang or [overrun](crate::overrun).
 //!
 //! ```text
 //!   numbers ──► workers (one run at a time each) ──results──► Workers::next
@@ -21,6 +21,7 @@ use sim_runtime::words::panic_message;
 
 use crate::fork_gate;
 use crate::isolation::STACK_BYTES;
+use crate::overrun::Limit;
 
 /// The most worker threads of a campaign.
 pub const MOST_JOBS: usize = 256;
@@ -50,6 +51,8 @@ pub(crate) enum News<T> {
     Ended(u64, Result<Box<T>, String>),
     /// The run of a number was given up, with a description of the hang.
     Hung(u64, String),
+    /// The run of a number was given up, since it has overrun the time limit by far.
+    Overdue(u64),
     /// No run has ended for a moment.
     Quiet,
 }
@@ -69,6 +72,10 @@ pub(crate) struct Workers<T> {
 struct Shared<T> {
     work: Work<T>,
     places: Mutex<Vec<Option<Place>>>,
+    limit: Option<Limit>,
+    began: Instant,
+    /// The time of the longest run that has ended. It is only kept under a limit.
+    longest: Mutex<Option<Duration>>,
 }
 
 /// The run of one worker.
@@ -77,6 +84,7 @@ struct Place {
     progress: Arc<RunMonitor>,
     last: u64,
     since: Instant,
+    began: Instant,
 }
 
 fn lock<T: ?Sized>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -86,11 +94,14 @@ fn lock<T: ?Sized>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 impl<T: Send + 'static> Workers<T> {
     /// # Panics
     /// If `jobs` is not in 1..=[`MOST_JOBS`].
+    #[expect(clippy::disallowed_methods, reason = "the watchdog is about real time")]
     pub(crate) fn start(jobs: usize, work: Work<T>) -> Self {
         assert!((1..=MOST_JOBS).contains(&jobs), "{jobs} jobs, not 1 to {MOST_JOBS}");
         let places = Mutex::new((0..jobs).map(|_| None).collect());
         let (tell, news) = channel();
-        let workers = Self { shared: Arc::new(Shared { work, places }), tell, news, busy: jobs };
+        let shared =
+            Shared { work, places, limit: Limit::of(jobs), began: Instant::now(), longest: Mutex::default() };
+        let workers = Self { shared: Arc::new(shared), tell, news, busy: jobs };
         (0..jobs).for_each(|place| workers.spawn(place));
         workers
     }
@@ -98,10 +109,12 @@ impl<T: Send + 'static> Workers<T> {
     /// Waits for news; `None` when all workers have ended.
     pub(crate) fn next(&mut self) -> Option<News<T>> {
         while self.busy > 0 {
-            if let Some((place, hung)) = self.shared.give_up_hung_run() {
+            if let Some((place, news)) =
+                self.shared.give_up_hung_run().or_else(|| self.shared.give_up_overdue_run())
+            {
                 // The thread is lost; its place goes to a fresh one.
                 self.spawn(place);
-                return Some(hung);
+                return Some(news);
             }
             match self.news.recv_timeout(QUIET_AFTER) {
                 Ok(None) => self.busy -= 1,
@@ -126,7 +139,7 @@ impl<T: Send + 'static> Workers<T> {
             while let Some(number) = shared.take(place, &progress) {
                 let result = catch_unwind(AssertUnwindSafe(|| (shared.work.run)(number, &progress)));
                 if !shared.done(place, &progress) {
-                    // Given up as hung: another thread has this place now.
+                    // Given up: another thread has this place now.
                     return;
                 }
                 if result.is_err() {
@@ -153,14 +166,39 @@ impl<T> Shared<T> {
         let number = lock(&self.work.numbers).next()?;
         self.show(place, Some(number));
         let (progress, last) = (progress.clone(), progress.mark());
-        lock(&self.places)[place] = Some(Place { number, progress, last, since: Instant::now() });
+        let began = Instant::now();
+        lock(&self.places)[place] = Some(Place { number, progress, last, since: began, began });
         Some(number)
     }
 
     /// The worker has finished its run; false when it had been given up.
     fn done(&self, place: usize, progress: &Arc<RunMonitor>) -> bool {
         let own = lock(&self.places)[place].take_if(|run| Arc::ptr_eq(&run.progress, progress));
-        own.inspect(|_| self.show(place, None)).is_some()
+        let Some(run) = own else { return false };
+        self.show(place, None);
+
+        if self.limit.is_some() {
+            let mut longest = lock(&self.longest);
+            *longest = longest.max(Some(run.began.elapsed()));
+        }
+        true
+    }
+
+    /// Frees the place of a run that has overrun the time limit by far, if there is one.
+    fn give_up_overdue_run(&self) -> Option<(usize, News<T>)> {
+        let patience = self.limit?.patience(self.began.elapsed(), *lock(&self.longest));
+        // A run that waits to fork goes on when the others are given up.
+        let is_overdue =
+            |run: &mut Place| run.began.elapsed() >= patience && !fork_gate::is_waiting(&run.progress);
+
+        let mut places = lock(&self.places);
+        let (place, run) = places
+            .iter_mut()
+            .enumerate()
+            .find_map(|(place, slot)| Some((place, slot.take_if(is_overdue)?)))?;
+        fork_gate::release(&run.progress);
+        self.show(place, None);
+        Some((place, News::Overdue(run.number)))
     }
 
     /// Frees the place of a run that has taken no step for too long, if there is one.

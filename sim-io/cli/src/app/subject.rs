@@ -219,7 +219,8 @@ impl Subject {
             options.stops_by_default = self.stops_at_first_failure && !has_end;
         }
         let prepare = |quiet| match &self.preparation {
-            Some(prepare) => prepare(matches, &words, quiet),
+            Some(prepare) => prepare(matches, &words, quiet)
+                .inspect(|forecast| sim_runner::overrun::expect(forecast.time_of_seed.unwrap_or_default())),
             None => Ok(Forecast::default()),
         };
         let program =

@@ -65,7 +65,7 @@ impl BenchOptions {
     pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
         let mut outputs = Outputs::default();
         let file = outputs.open(self.result.json.as_deref(), Kind::Result)?;
-        let scenario = Arc::new(program.build(&mut outputs)?);
+        let scenario = Arc::new(program.build_for_seeds(&mut outputs)?);
         let settings = Settings { jobs: self.workers.count(), ..Settings::default() };
         signals::install(&settings.stop)?;
         let all = settings.jobs;

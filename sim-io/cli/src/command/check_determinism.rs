@@ -73,8 +73,12 @@ impl CheckDeterminismOptions {
             accept: self.accept.clone(),
             ..Settings::default()
         };
+        if program.recipe.runs_executables() {
+            determinism::keep_variables();
+        }
         signals::install(&settings.stop)?;
-        let (status, value) = check(program.build(&mut outputs)?, self, &program.words, settings, out)?;
+        let (status, value) =
+            check(program.build_for_seeds(&mut outputs)?, self, &program.words, settings, out)?;
         write_json(file, &value)?;
         Ok(status)
     }

@@ -23,7 +23,7 @@ use sim_runtime::words::counted;
 
 use super::finds::Finds;
 use super::options::{ResultFile, heading};
-use super::shrinking;
+use super::{shrinking, time_limit};
 use crate::configured::Configured;
 use crate::files::{Kind, Outputs, write_json};
 use crate::invocation::reproduce_file;
@@ -127,7 +127,9 @@ impl ExploreOptions {
         outputs.folder(&self.out)?;
         let settings = self.settings();
         signals::install(&settings.stop)?;
-        let scenario = Arc::new(program.build(&mut outputs)?);
+        let time_limit = time_limit::begin(self.time);
+        let scenario = Arc::new(program.build_for_seeds(&mut outputs)?);
+        drop(time_limit);
         let origin = program.origin();
         let mut on_round = |known: &Explored<CoreConfig, Plan>| {
             const EVERY_ROUNDS: usize = 50;

@@ -121,6 +121,9 @@ impl LogsOptions {
                 "warning: the file records a failure, but this run has none; `replay` says what has changed",
             );
         }
+        if ending != Ending::Failed {
+            program.check_preparation_of(&self.what)?;
+        }
         Ok(Status::of(ending))
     }
 

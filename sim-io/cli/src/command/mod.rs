@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `options` | options that several commands have |
 //! | `finds` | prints and saves the failures of a search when it finds them |
+//! | `time_limit` | ends the runs that overrun `--time` |
 //! | `shrinking` | shrinks and saves one failure, for every command that does |
 //! | `report_files` | the reports of `campaign` and `merge` |
 //! | the others | the commands of these names, with their options |
@@ -13,6 +14,7 @@
 
 pub(crate) mod options;
 mod finds;
+mod time_limit;
 mod shrinking;
 pub(crate) mod report_files;
 pub(crate) mod campaign;

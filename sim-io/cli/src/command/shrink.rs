@@ -100,6 +100,7 @@ impl ShrinkOptions {
                 print_error("interrupted: no run has failed yet, so nothing is saved");
                 return Ok(Status::NotAPass);
             }
+            program.check_preparation_of(&self.what)?;
             let passes = Error::Passes(self.what.clone());
             if start.is_failure() && start.simulator_changed() {
                 return Err(Error::Other(format!("{passes}, but {SIMULATOR_CHANGED}")));

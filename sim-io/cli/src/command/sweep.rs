@@ -20,7 +20,7 @@ use sim_runtime::verdict::Category;
 
 use super::finds::Finds;
 use super::options::{ResultFile, Workers, heading};
-use super::shrinking;
+use super::{shrinking, time_limit};
 use crate::configured::Configured;
 use crate::files::sweep_result::Setup;
 use crate::files::timeline::{Origin, program_version};
@@ -64,7 +64,7 @@ pub(crate) struct SweepOptions {
     /// Make only the first RUNS runs, of all shards together; they begin with the rarest classes of moments.
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..), help_heading = heading::SEARCH)]
     runs: Option<u64>,
-    /// Start no new run after this time, for example 10m; the exit status is then 3.
+    /// Start no new run after this time, for example 10m, and end one that overruns it by far; the exit status is then 3.
     #[arg(long, value_name = "DURATION", value_parser = duration, help_heading = heading::SEARCH)]
     time: Option<Duration>,
     /// Make part I of N equal parts of the runs, for example 2/3; `auto` takes both numbers from Slurm or Kubernetes.
@@ -115,7 +115,9 @@ impl SweepOptions {
         let file = outputs.open(self.result.json.as_deref(), Kind::Result)?;
         let page = outputs.open(self.html.as_deref(), Kind::Page)?;
         outputs.folder(&self.out)?;
+        let time_limit = time_limit::begin(self.time);
         let (simulation, saved, origin) = program.timeline_of(&self.what, &mut outputs)?;
+        program.check_preparation_of(&self.what)?;
         let (simulation, stop) = (Arc::new(simulation), Arc::default());
         signals::install_stop(&stop)?;
 
@@ -131,6 +133,7 @@ impl SweepOptions {
             sweep.run_observed(&|pilot| watch::before_seeds(pilot), &mut on_run, &mut |timeline, found| {
                 finds.add("the sweep", timeline, found)
             });
+        drop(time_limit);
         progress.finish();
 
         if !self.quiet {

@@ -184,7 +184,7 @@ pub struct Outcome {
     /// Present if the seeds that were not run follow the others in this direction.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) unfinished: Option<Direction>,
-    /// The exceptions to that: seeds that were under way at a signal.
+    /// The exceptions to that: seeds that were under way at a signal, or have overrun the time limit.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) abandoned_seeds: Vec<u64>,
     /// The checksum of the executable. Releases 97254d4 and 0502f30 did not write one.
@@ -572,6 +572,11 @@ impl Outcome {
         if self.interrupted {
             let share = self.share();
             gaps.push(format!("interrupted: {} of {} run", grouped(self.runs), counted(share, "seed")));
+        } else if !self.abandoned_seeds.is_empty() {
+            gaps.push(format!(
+                "{} did not end within `--time`",
+                crate::numbers::seed_list(&self.abandoned_seeds)
+            ));
         } else if self.lacks_faults() {
             gaps.push(format!("faults were enabled, but none struck in {runs}"));
         }

@@ -48,6 +48,9 @@ pub(crate) struct SweepResult {
     faults: Vec<String>,
     total: StrikeCounts,
     interrupted: bool,
+    /// The strikes that were begun and have no result, in words.
+    #[serde(default)]
+    abandoned_strikes: Vec<String>,
     classes: Vec<Class>,
     /// Releases up to 29202fd did not write them.
     #[serde(default)]
@@ -135,6 +138,9 @@ impl SweepResult {
             say!(out, "{mark}{verdict}: {}: {}", escaped(property), escaped_lines(evidence));
             say!(out, "  in {}; reproduce: {}", counted(*times, "run"), escaped(reproduce));
         }
+        self.abandoned_strikes
+            .iter()
+            .for_each(|strike| say!(out, "begun, but not finished: {}", escaped(strike)));
         self.known_unmatched.iter().for_each(|pattern| say!(out, "{}", known::count_line(pattern, 0)));
     }
 
@@ -234,6 +240,7 @@ impl Part for SweepResult {
         self.total += other.total;
         self.checks.merge(&other.checks);
         self.interrupted |= other.interrupted;
+        self.abandoned_strikes.extend(other.abandoned_strikes);
         for (ours, theirs) in self.classes.iter_mut().zip(other.classes) {
             for (fault, counts) in theirs.faults {
                 *ours.faults.entry(fault).or_default() += counts;

@@ -145,6 +145,54 @@ fn a_seed_that_overruns_the_time_is_named() {
     signalled(tempdir().unwrap().path(), line, "1/1", "`--time` is over; still running: seed 1;", "-KILL");
 }
 
+/// Runs a command with `--time` and an `endless` run. Returns its output.
+fn overrun(folder: &Path, line: &str, endless: &str, status: i32) -> String {
+    let mut command = start("at_once", folder, &format!("{line} --jobs 1 --time 2s"));
+    let ended = command.env("ENDLESS", endless).output().unwrap();
+    let text = String::from_utf8([ended.stdout, ended.stderr].concat()).unwrap();
+    assert_eq!(ended.status.code(), Some(status), "{line}: {text}");
+    text
+}
+
+/// The commands wait side by side, and use no processor meanwhile.
+#[test]
+fn a_run_that_overruns_the_time_by_far_is_ended_and_is_no_pass() {
+    const NAMED: &str = "seed 2 did not end within `--time`";
+    thread::scope(|scope| {
+        for (line, endless, status, part) in [
+            ("campaign --seeds 2", "2/1", 3, NAMED),
+            ("campaign --seeds 3", "3/2", 1, "the lock is lost"),
+            ("campaign --seeds 4", "4/1", 1, "seed 4 did not end"),
+            ("sweep 1 --strike kill", "1/1", 3, "a run that prepares the search overran"),
+            ("sweep 1 --strike kill", "1/2", 3, "begun, but not finished: strike 0, kill at "),
+            ("explore --roots 1", "1/1", 3, "time limit reached"),
+        ] {
+            scope.spawn(move || {
+                let text = overrun(tempdir().unwrap().path(), line, endless, status);
+                assert!(text.contains(part), "{line}: {text}");
+            });
+        }
+        scope.spawn(|| {
+            let folder = tempdir().unwrap();
+            output("at_once", folder.path(), "campaign --seeds 3 --corpus saved", 1);
+            let text = overrun(folder.path(), "campaign --seeds 1 --corpus saved", "3/1", 3);
+            assert!(text.contains("-3.json") && text.contains("did not end within"), "{text}");
+        });
+
+        let temporary = tempdir().unwrap();
+        let folder = temporary.path();
+        let second_shard = "campaign --seeds 2 --shard 2/2 --json 2.json --resume-from 2.json";
+        let merge = "merge 1.json 2.json --json all.json";
+        output("at_once", folder, "campaign --seeds 2 --shard 1/2 --json 1.json", 0);
+        overrun(folder, second_shard, "2/1", 3);
+        assert!(output("at_once", folder, merge, 3).contains(NAMED));
+        assert_eq!(result(folder, "all.json")["abandoned_seeds"], json!([2]));
+
+        output("at_once", folder, second_shard, 0);
+        output("at_once", folder, merge, 0);
+    });
+}
+
 #[test]
 fn a_slow_replay_prints_its_failure_before_the_second_run() {
     signalled(tempdir().unwrap().path(), "replay 3", "3/2", "found in seed 3: crash", "-TERM");

@@ -21,7 +21,7 @@ pub(crate) struct Costs {
     pub(crate) idle_minute: Option<u64>,
     /// Of the whole pilot run.
     pub(crate) total: u64,
-    /// Its real CPU time. It is only for the estimate that a campaign prints.
+    /// Its real CPU time. It is only for the estimate of a seed, and decides nothing in a run.
     pub(crate) cpu_s: f64,
 }
 

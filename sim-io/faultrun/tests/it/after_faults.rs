@@ -51,7 +51,7 @@ fn a_silent_server_without_a_client_is_named() {
 fn a_client_that_is_not_given_a_server_cannot_read_each() {
     let run = |project: &Project| replay(project, "set", "eventual", "stays-stale");
     let project = store().edited("client {server}", "client db");
-    run(&project).expect(0, &["may have missed servers, because `client` has no `{server}` 1 time"]);
+    run(&project).expect(0, &["`client` has no `{server}`, so the final reads may miss servers"]);
     let project = project
         .edited("./store client db", "sh -c './store client $$HOST'\n  environment: {HOST: '{server}'}");
     run(&project).expect(1, &["at replica-2"]);

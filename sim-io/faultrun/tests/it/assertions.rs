@@ -117,8 +117,7 @@ fn output_that_cannot_be_read_is_reported() {
     writes("hello").expect(3, &["undecided", "cannot read the assertions of db-1", "`hello`"]);
     writes("{$line\\n").expect(1, &[FAILURE]);
     writes("{").expect(0, &["note: an Antithesis SDK on db-1 left a line unfinished 1 time"]);
-    run("/cluster/sdk clears_variables false")
-        .expect(0, &["note: an Antithesis SDK on db-1 opened no output 1 time"]);
+    run("/cluster/sdk clears_variables false").expect(3, &["an Antithesis SDK on db-1 opened no output"]);
     run("ANTITHESIS_SDK_LOCAL_OUTPUT=/missing/own /cluster/sdk buffered false")
         .expect(3, &["undecided", "db-1 cannot open /missing/own"]);
 }

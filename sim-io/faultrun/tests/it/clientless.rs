@@ -1,9 +1,9 @@
 //! Campaigns of Compose files without a client.
 
-use serde_json::Value;
 use test_needs::needs;
 use test_support::quick_or_full;
 
+use crate::checks::names;
 use crate::project::Project;
 
 /// In the services, `listen` serves port 80 for ever, and `ask db` fails unless `db` does.
@@ -36,21 +36,17 @@ fn a_pass_says_what_it_has_not_checked() {
   worker: {command: sleep 1d}
 ",
     );
-    let gaps = [
-        "`migrate` under faults: a service that exits with status 0 before them counts as a finished job",
-        "answers and stored data, because no client uses the services. To add a workload, set `client` and `workload` under \
-         `x-faultrun`; `faultrun init --workload set` drafts both",
-        "the health of `web`: with no `healthcheck`, listening on the same ports again is enough",
-        "the health of `worker`: with no `healthcheck` and no TCP port, not failing is enough",
-        "web-1:80, web-2:80: a request for `/` gets no answer in HTTP",
-    ];
-    let ended = project.run(&campaign("--json all.json")).expect(0, &["faults: ", "; 5 items not checked"]);
-    assert!(gaps.iter().all(|gap| ended.stdout.contains(&format!("\nnot checked: {gap}\n"))), "{ended:?}");
-    let result: Value = serde_json::from_str(&project.read("all.json")).unwrap();
-    assert_eq!(result["not_checked"], serde_json::json!(gaps));
-    let run = project.run("replay 1 --faults none --json -").expect(0, &[]);
-    let run: Value = serde_json::from_str(&run.stdout).unwrap();
-    assert_eq!(run["not_checked"][2], "recovery, because no fault is enabled");
+    project.run(&campaign("--json result.json")).expect(0, &[]);
+    assert_eq!(names(&project, "held"), ["services recover"]);
+    for gap in [
+        "`migrate` had exited with status 0 before the faults",
+        "no client uses the services",
+        "with no `healthcheck`, `web` need only listen again, and `worker` need only keep running",
+        "a request for `/` gets no answer in HTTP",
+    ] {
+        assert!(project.read("result.json").contains(gap), "{gap}");
+    }
+    project.run("campaign --seeds 1 --faults none --json -").expect(0, &["no fault is enabled"]);
 }
 
 #[needs(socat)]

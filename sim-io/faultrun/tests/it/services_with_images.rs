@@ -123,3 +123,14 @@ x-faultrun:
     let ended = Project::new(cluster).run("campaign --faults upgrade --jobs 1");
     ended.expect(1, &["exit status 7"]);
 }
+
+#[test]
+fn a_check_of_determinism_keeps_the_variables_that_define_the_runs() {
+    let project = Project::new("services: {app: {image: '${IMAGE:?}', environment: [TZ, TMPDIR, HOME]}}");
+    add_image(&project, "app:1", &json!({ "Cmd": ["/bin/sh", "-c", "echo $TZ $TMPDIR $HOME; sleep 1d"] }));
+
+    for subject in ["--faults none", "--command env"] {
+        let mut command = project.command(&format!("check-determinism --seeds 1 {subject}"));
+        crate::project::Ended::from(command.env("IMAGE", "app:1").output().unwrap()).expect(0, &[]);
+    }
+}

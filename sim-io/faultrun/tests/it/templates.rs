@@ -122,8 +122,8 @@ fn a_command_runs_in_its_own_service_and_a_killed_one_rules_out_finally() {
     let ended = project.run("campaign --seeds 3..4 --faults kill").expect(
         0,
         &[
-            "note: no `finally_` command ran, because another test command had been killed 1 time",
-            "not checked: kills and power losses of `tests`",
+            "no `finally_` command ran, because another test command had been killed",
+            "test commands run on `tests`, where no port is open",
             "main/finally_fail:1 (assertion never reached",
             "main/README of `tests` is not run",
             "the test template `unused` is not run",
@@ -160,4 +160,14 @@ fn a_template_that_cannot_check_anything_is_no_pass() {
     project(&[("tests/main/first_fail", "exit 4"), ("tests/main/anytime_a", ":")])
         .run("campaign")
         .expect(2, &["first_fail on tests-1 ends with exit status 4"]);
+}
+
+#[needs(socat)]
+#[test]
+fn a_driver_that_does_not_end_is_no_pass_unless_another_command_judges_its_work() {
+    let endless = ("tests/main/serial_driver_loop", "sleep 1d");
+    let replay = |other| project(&[endless, (other, ":")]).run("replay 1 --faults none");
+
+    replay("tests/main/anytime_look").expect(3, &["serial_driver_loop still ran at `recovery_timeout`"]);
+    replay("tests/main/eventually_look").expect(0, &[]);
 }

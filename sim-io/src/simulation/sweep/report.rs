@@ -148,6 +148,8 @@ pub struct SweepReport<P = ()> {
     /// The checks of the runs with a strike.
     #[doc(hidden)]
     pub checks: CheckTable,
+    /// The strikes that were begun and have no result, in words.
+    pub(super) abandoned: Vec<String>,
     /// In any shard.
     pub(super) has_strikes: bool,
     pub(super) simulation: Arc<Core>,
@@ -170,7 +172,7 @@ pub(super) struct Runs<'a> {
     pub own: &'a [u64],
     /// How many of them, from the first, were begun.
     pub made: usize,
-    /// Those that have no result, because of a signal.
+    /// Those that have no result, because of a signal or the time limit.
     pub abandoned: &'a [u64],
     pub missed: &'a OrderedSet<u64>,
     /// Those that a known failure has kept from making all their checks.
@@ -193,6 +195,14 @@ impl SweepReport<AnyParameters> {
         };
         let is_disabled = |fault: &SweepFault| !choice.is_explicit && !choice.faults.contains(fault);
         let (not_passed, patterns) = (&runs.summary.failures, known::counts(&runs.summary.coverage));
+        let describe = |index: &u64| {
+            let strike = strikes.order[*index as usize];
+            format!(
+                "strike {index}, {} at {}",
+                strike.fault.name(),
+                pilot.classes[strikes.moment(strike).class]
+            )
+        };
         let mut report = Self {
             seed: strikes.base.seed,
             pilot_digest: pilot.report.digest(),
@@ -213,6 +223,7 @@ impl SweepReport<AnyParameters> {
                 .map(|(pattern, _)| pattern.to_owned())
                 .collect(),
             checks: runs.checks.clone(),
+            abandoned: runs.abandoned.iter().map(describe).collect(),
             has_strikes: !strikes.order.is_empty(),
             simulation,
             parts: PhantomData,
@@ -295,6 +306,7 @@ impl SweepReport<AnyParameters> {
             is_interrupted: self.is_interrupted,
             unmatched: self.unmatched,
             checks: self.checks,
+            abandoned: self.abandoned,
             has_strikes: self.has_strikes,
             simulation: self.simulation,
             parts: PhantomData,
@@ -384,6 +396,7 @@ impl<P: Parameters> SweepReport<P> {
             "disabled": self.disabled,
             "total": self.total,
             "interrupted": self.is_interrupted,
+            "abandoned_strikes": self.abandoned,
             "classes": self.classes,
             "checks": self.checks,
             "known_unmatched": self.unmatched,

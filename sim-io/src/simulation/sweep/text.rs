@@ -76,6 +76,9 @@ impl<P: Parameters> SweepReport<P> {
         if never > 0 {
             lines.push(format!("never tried: {never} of {} pairs of class and fault", cells().count()));
         }
+        lines.extend(
+            self.abandoned.iter().map(|strike| format!("begun, but not finished: {}", escaped(strike))),
+        );
         lines.extend(self.unmatched.iter().map(|pattern| known::count_line(pattern, 0)));
         lines.extend(known::too_little_tested(self.total.cut_short, self.total.tried + self.total.missed));
         lines.push(format!("{}{}", self.total, if self.is_interrupted { " (interrupted)" } else { "" }));

@@ -52,7 +52,7 @@ pub(crate) use confirm::{Repeater, agree_despite_addresses, place_of_outside_kil
 pub use divergence::{Divergence, HostCallNote, Side};
 pub use known::KnownCause;
 pub use perturbation::Perturbation;
-pub use process::Fresh;
+pub use process::{Fresh, keep_variables};
 pub use run_log::Line;
 
 use checker::{Checker, OfSeed};

@@ -21,7 +21,7 @@ use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use std::{env, io, process, thread};
 
@@ -33,6 +33,15 @@ use super::perform::Conditions;
 
 /// Where a child finds its request.
 const REQUEST: &str = "SIM_RUNTIME_ONE_RUN";
+
+static KEEPS_VARIABLES: AtomicBool = AtomicBool::new(false);
+
+/// Starts fresh processes with the variables of this one. This is for a command that builds its simulation from them, as from a
+/// Compose file, and whose nodes are executables with variables of their own.
+#[doc(hidden)]
+pub fn keep_variables() {
+    KEEPS_VARIABLES.store(true, Ordering::Relaxed);
+}
 
 /// In what a run is executed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -206,15 +215,17 @@ impl Children<'_> {
         }
         let mut command = Command::new(env::current_exe()?);
         command.args(arguments).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+        let keeps_variables = KEEPS_VARIABLES.load(Ordering::Relaxed);
         match surroundings {
             Surroundings::SameProcess | Surroundings::Process => {}
+            Surroundings::TimeZone | Surroundings::Environment if keeps_variables => {}
             // Both far from everywhere: 14 hours ahead of UTC.
             Surroundings::TimeZone => drop(command.env("TZ", "<XYZ>-14")),
             Surroundings::Environment => change_variables(&mut command),
             Surroundings::Folder if is_command => {}
             Surroundings::Folder => drop(command.current_dir(folder)),
         }
-        if is_command {
+        if is_command && !keeps_variables {
             // A child exits without dropping its temporary files.
             command.env("TMPDIR", folder);
         }
@@ -237,7 +248,7 @@ impl Children<'_> {
 fn change_variables(command: &mut Command) {
     let needed = |name: &str| {
         ["LD_", "DYLD_", "LLVM_", "SystemRoot", "SIM_ALONE"].iter().any(|prefix| name.starts_with(prefix))
-            || ["PATH", "TMPDIR", "TZ"].contains(&name)
+            || ["PATH", "TMPDIR", "TZ", "SIM_HUNG_AFTER"].contains(&name)
     };
     for (name, _) in env::vars_os() {
         if name.to_str().is_none_or(|name| !needed(name)) {

@@ -79,26 +79,27 @@ impl Corpus {
             settle_verdict(&mut report);
             RunReport { seed: place, ..report }
         };
-        let Observed { summary, .. } = campaign::run_observed(run_one, 0..count, settings, &mut |event| {
-            if let Event::Found(place, found) = event {
-                finds::announce(
-                    &files.timelines[place as usize].0.display().to_string(),
-                    found.failure,
-                    None,
-                );
-            }
-            let Event::Ended(Some(report), _) = event else { return };
-            let ((file, _, saved), verdict) =
-                (&files.timelines[report.seed as usize], report.findings.category());
-            if !saved.is_failure() || verdict.is_failure() {
-                return;
-            }
-            if saved.simulator_changed() {
-                not_reproduced.push(file.clone());
-            } else if verdict == Category::Pass {
-                fixed.push(file.clone());
-            }
-        });
+        let Observed { summary, abandoned } =
+            campaign::run_observed(run_one, 0..count, settings, &mut |event| {
+                if let Event::Found(place, found) = event {
+                    finds::announce(
+                        &files.timelines[place as usize].0.display().to_string(),
+                        found.failure,
+                        None,
+                    );
+                }
+                let Event::Ended(Some(report), _) = event else { return };
+                let ((file, _, saved), verdict) =
+                    (&files.timelines[report.seed as usize], report.findings.category());
+                if !saved.is_failure() || verdict.is_failure() {
+                    return;
+                }
+                if saved.simulator_changed() {
+                    not_reproduced.push(file.clone());
+                } else if verdict == Category::Pass {
+                    fixed.push(file.clone());
+                }
+            });
         fixed.sort_unstable();
         not_reproduced.sort_unstable();
         let failed = |run: &campaign::FailedRun| {
@@ -112,15 +113,30 @@ impl Corpus {
                 evidence: run.first.evidence.clone(),
             }
         };
+        let overdue: Vec<_> =
+            abandoned.into_iter().filter(|_| !summary.interrupted).map(overdue_run).collect();
         CorpusOutcome {
-            files: summary.runs,
+            files: summary.runs + overdue.len() as u64,
             faults: faults::counts(&summary.coverage, enabled_faults).iter().map(|(_, count)| count).sum(),
-            failures: summary.failures.iter().map(failed).collect(),
+            failures: summary.failures.iter().chain(&overdue).map(failed).collect(),
             fixed,
             not_reproduced,
             unreadable: files.unreadable.clone(),
         }
     }
+}
+
+/// Stands for the result of the timeline at `place`, which has overrun the time limit.
+fn overdue_run(place: u64) -> campaign::FailedRun {
+    let first = Failure {
+        category: Category::Undecided,
+        property: "time limit".to_owned(),
+        shape: String::new(),
+        evidence: "the run did not end within `--time`".to_owned(),
+        time_ns: 0,
+        record: 0,
+    };
+    campaign::FailedRun { seed: place, first, properties: Vec::new() }
 }
 
 /// Each timeline of a corpus must pass alone, so its verdict is made to agree with the result of its replay.

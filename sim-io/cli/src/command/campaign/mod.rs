@@ -29,7 +29,7 @@ pub(crate) use options::{CampaignOptions, ShrinkTime};
 use super::finds::{self, Finds};
 use super::options::HungAfter;
 use super::report_files::ReportFiles;
-use super::{replay, shrinking};
+use super::{replay, shrinking, time_limit};
 use crate::configured::Configured;
 use crate::conventions::Conventions;
 use crate::files::corpus::{CorpusOutcome, UnreadableFile, file_name};
@@ -73,6 +73,7 @@ pub(crate) fn run(
         outputs.reserve(&failure_folder(options))?;
     }
     report_files.create_unfinished();
+    let time_limit = time_limit::begin(options.time);
     // Each of the two may make whole runs.
     let prepared = watch::before_seeds(|| {
         program.spare_inputs(&mut outputs)?;
@@ -106,6 +107,7 @@ pub(crate) fn run(
         options.corpus.as_ref().map(|folder| Finds::new(&campaign.simulation, &campaign.origin, folder));
     let abandoned = earlier.as_ref().map_or(&[][..], |earlier| &earlier.abandoned_seeds);
     let (summary, outcome, mut elapsed) = campaign.run_seeds(done, abandoned, finds.as_mut(), None);
+    drop(time_limit);
     let mut outcome = Outcome { corpus, ..outcome };
     if let Some(earlier) = earlier {
         outcome = resume::joined(earlier, outcome);
@@ -272,7 +274,8 @@ impl<'a> Campaign<'a> {
         progress.finish();
         let begun = summary.runs as usize + abandoned.len();
         abandoned.extend(left.iter().skip(begun));
-        let stopped = if summary.interrupted { Some(Stopped::Interrupt) } else { condition.reason() };
+        let stopped =
+            if summary.interrupted { Some(Stopped::Interrupt) } else { condition.reason(&abandoned) };
         let outcome = Outcome { abandoned_seeds: abandoned, ..self.outcome(&summary, elapsed, stopped) };
         (summary, per_seed.complete(outcome), elapsed)
     }

@@ -17,11 +17,12 @@ use sim_runtime::verdict::{Category, Failure, RunReport};
 use super::{Campaign, CampaignOptions};
 use crate::command::finds::Finds;
 use crate::command::options::HungAfter;
+use crate::command::time_limit;
 use crate::configured::{Configured, given};
 use crate::files::outcome::{FailedTest, Outcome};
 use crate::files::{Kind, Outputs, write_json};
 use crate::invocation::{self, command_line, reproduce_file};
-use crate::numbers::{counted, grouped};
+use crate::numbers::{counted, grouped, seed_list};
 use crate::out::{Out, escaped, escaped_lines, print_error};
 use crate::report::notes;
 use crate::status::{Error, Status};
@@ -51,7 +52,7 @@ pub struct Repetition {
 impl Repetition {
     /// The counter of runs with a second thread or process.
     pub const CONCURRENT: &str = "runs with several threads";
-    /// The counter of failed runs in which no test is known to have passed.
+    /// The counter of runs in which no test is known to have passed.
     pub const NOTHING_PASSED: &str = "runs in which nothing passed";
     /// The property of a run whose command does not start.
     pub const START: &str = "start";
@@ -95,7 +96,9 @@ impl Repetition {
             tally.add(report);
             tally.failed_start().is_some() || may_give_up && tally.is_hopeless()
         };
+        let time_limit = time_limit::begin(options.time);
         let (summary, mut outcome, _) = campaign.run_seeds(0, &[], None, Some(&mut is_enough));
+        drop(time_limit);
         if let Some(failure) = tally.failed_start() {
             format!("error: {}", failure.evidence).lines().for_each(|line| print_error(&escaped(line)));
             return Ok(Status::Unusable);
@@ -116,6 +119,10 @@ impl Repetition {
         if !options.quiet {
             print_totals(&outcome, out);
         }
+        if !outcome.abandoned_seeds.is_empty() {
+            say!(out, "begun, but not finished: {}", seed_list(&outcome.abandoned_seeds));
+        }
+        outcome.conclusion(0).explanation(None).iter().for_each(|line| say!(out, "{line}"));
         let (status, verdict) = conclude(&mut outcome);
         if !options.quiet || options.time.is_some() || status != Status::Clean {
             say!(out, "{verdict}");
@@ -249,6 +256,7 @@ fn conclude(outcome: &mut Outcome) -> (Status, String) {
         _ => String::new(),
     };
     match failed {
+        0 if status == Status::NotAPass => (status, format!("not a pass: {verdict}")),
         0 => (status, verdict),
         2.. if failed == runs => (status, format!("the command fails in every run{stop}")),
         _ => (status, format!("{} of {} failed{stop}", grouped(failed), counted(runs, "run"))),

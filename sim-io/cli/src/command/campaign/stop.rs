@@ -73,8 +73,9 @@ impl StopCondition {
         self.time.is_some_and(|time| self.started.elapsed().saturating_sub(time) > slack(time))
     }
 
-    /// Why seeds were left out, if any.
-    pub(super) fn reason(&self) -> Option<Stopped> {
-        *self.reason.lock().unwrap_or_else(PoisonError::into_inner)
+    /// Why seeds were left out or `abandoned` without a signal, if any.
+    pub(super) fn reason(&self, abandoned: &[u64]) -> Option<Stopped> {
+        let reason = *self.reason.lock().unwrap_or_else(PoisonError::into_inner);
+        reason.or((!abandoned.is_empty()).then_some(Stopped::Time))
     }
 }

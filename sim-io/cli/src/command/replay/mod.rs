@@ -61,7 +61,7 @@ pub(crate) fn run(
         let has_other_flags = !program.words.is_empty() && origin.arguments != saved.arguments;
         let file = if has_other_flags { origin.file(&simulation, saved.timeline()) } else { saved };
         out.verbatim(file.to_text().trim_end());
-        return Ok(Status::Clean);
+        return program.check_preparation_of(what).map(|()| Status::Clean);
     }
     let (simulation, timeline) = (Arc::new(simulation), saved.timeline());
     let (report, files) = watch::during("replay", || {
@@ -76,6 +76,10 @@ pub(crate) fn run(
         Ok::<_, Error>((confirm(&*simulation, &timeline, report), files))
     })?;
     let verdict = report.findings.category();
+    // A failure shows why the preparation has failed. Any other verdict is that of a run which lacks checks.
+    if !verdict.is_failure() {
+        program.check_preparation_of(what)?;
+    }
 
     let mut quiet = Out::none();
     let out = if options.trace && options.format == StoryFormat::Json { &mut quiet } else { out };

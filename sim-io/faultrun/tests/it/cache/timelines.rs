@@ -19,7 +19,7 @@ fn user() -> User {
 }
 
 fn plan(user: &User) -> Value {
-    serde_json::from_str(&user.run("replay 1 --plan").expect(0, &[]).stdout).unwrap()
+    serde_json::from_str(&user.run("replay 1 --plan").stdout).unwrap()
 }
 
 fn replay(user: &User, timeline: &Value) -> String {

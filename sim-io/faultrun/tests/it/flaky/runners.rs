@@ -44,6 +44,9 @@ fn node() {
     let project = Project::empty().with("coin.test.js", include_str!("coin.js"));
     // Node 18 reports no place.
     assert_names(&project, documented("Node"), "broken", "");
+
+    let project = project.with("coin.test.js", "require('node:test')('a', { skip: true }, () => {})");
+    shell(&project, "faultrun test --seeds 1 node coin.test.js").expect(3, &["has skipped 1 test"]);
 }
 
 #[needs(junit)]
@@ -71,14 +74,21 @@ fn slow_the_variables_of_cargo_are_recorded() {
     let project = Project::empty().with("coin.rs", include_str!("coin.rs.txt")).with("Cargo.toml", manifest);
     assert_finds_flaky(&project, &documented("Rust").replace("test --\"", "test --faults none --\""));
     assert!(!project.path("written").exists());
+
+    // Cargo would not go on to its next target after another status.
+    shell(&project, &format!("{} no_such_test", documented("Rust"))).expect(0, &["has run no test"]);
 }
 
 #[needs(go)]
 #[test]
-fn a_timeout_of_go_shows_its_goroutines_and_an_empty_selection_is_noted() {
+fn a_timeout_of_go_shows_its_goroutines_and_an_empty_selection_is_no_pass() {
     let source = "package stuck\nimport \"testing\"\nfunc TestStuck(*testing.T) { select {} }";
     let project = Project::empty().with("stuck_test.go", source);
     let line = "go test -v -exec 'faultrun test --seeds 1 --' stuck_test.go";
     shell(&project, line).expect(1, &["test timed out", "stuck_test.go:3"]);
-    shell(&project, &format!("{line} -run Other")).expect(0, &["has run no test"]);
+    shell(&project, &format!("{line} -run Other")).expect(1, &["has run no test"]);
+
+    let project =
+        project.with("stuck_test.go", &source.replace("*testing.T) { select {}", "t *testing.T) { t.Skip()"));
+    shell(&project, &line.replace(" -v", "")).expect(1, &["has skipped 1 test"]);
 }

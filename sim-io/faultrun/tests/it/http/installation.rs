@@ -4,7 +4,7 @@ use test_needs::needs;
 
 use super::{TOKEN, WEB, assert_lacks, document, stack, web, with_kill};
 
-const UNSETTLED: &str = "not checked: a settled installation, so each seed has made the first start";
+const UNSETTLED: &str = "each seed makes the first start";
 
 #[test]
 fn only_one_seed_in_eight_migrates_and_sets_up() {

@@ -7,7 +7,6 @@ use test_needs::needs;
 use super::{DB, WEB, assert_lacks, outage, replay, web, web_with_database, with_kill};
 use crate::project::{Ended, Project};
 
-const PASSED: &str = "checked: the tests pass after the faults";
 const FAILED: &str = "the test `suite.py::test_notes` fails";
 
 fn suite(key: &str, arguments: &str) -> String {
@@ -24,24 +23,23 @@ fn interrupted(project: &Project, node: u16, seconds: Range<u64>) -> Ended {
 #[test]
 fn tests_may_fail_during_the_faults() {
     let ended = interrupted(&web("", &suite("tests", "notes 0.5")), WEB, 3..4)
-        .expect(0, &["the tests failed during the faults", PASSED]);
+        .expect(0, &["the tests failed during the faults"]);
     assert_lacks(&ended, &["must answer as before"]);
 }
 
 #[needs(python3)]
 #[test]
-fn the_leftovers_of_an_interrupted_test_are_a_note() {
+fn the_leftovers_of_an_interrupted_test_leave_the_check_undecided() {
     let project = web("", &suite("tests", "unique 4"));
-    let ended = interrupted(&project, WEB, 2..6)
-        .expect(0, &["after an interrupted test, `suite.py::test_notes` kept failing"]);
-    assert_lacks(&ended, &[PASSED]);
+    interrupted(&project, WEB, 2..6)
+        .expect(3, &["after an interrupted test, `suite.py::test_notes` kept failing"]);
 }
 
 #[needs(python3)]
 #[test]
 fn tests_that_pass_only_once_run_after_the_faults() {
     with_kill(&web("", &suite("tests", "unique 0 untidy")), WEB)
-        .expect(0, &["they do not pass twice in a row", PASSED]);
+        .expect(0, &["they do not pass twice in a row"]);
 }
 
 #[needs(python3)]

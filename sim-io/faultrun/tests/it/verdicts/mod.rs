@@ -134,8 +134,7 @@ fn slow_never_opens_a_published_port() {
     row("first || export PORT=81; tool serve", "ports: [80]").expect(1, &["it listened on port 80 before"]);
     row("tool serve", "ports: ['80:8080']")
         .expect(2, &["app-1 does not listen on its published port 8080", "it listens on port 80"]);
-    row("tool serve", "ports: [70-90, 443, 53/udp]")
-        .expect(0, &["not checked: the published port 443 of `app`"]);
+    row("tool serve", "ports: [70-90, 443, 53/udp]").expect(0, &["nothing listened on port 443 of `app`"]);
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Adds the oracles to the simulation of any Raft that reports [facts](crate::facts).
 
+mod checks;
+
 use raft_async::moments::{LEADER_COMMITTED, LEADER_ELECTED, VOTE_GRANTED};
 use sim_io::fs::{Disks, FSYNC_IN_FLIGHT};
 use sim_io::nemesis::Aim;
@@ -8,7 +10,6 @@ use sim_io::simulation::{Parameters, Simulation};
 use sim_io::story::Tape;
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
-use sim_runtime::counter::Counter;
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::trace::{EventCaptured, Kind, Payload};
 use sim_runtime::verdict::{Category, Failure, Findings};
@@ -40,56 +41,31 @@ pub trait RaftOracles {
 
 impl<P: Parameters> RaftOracles for Simulation<P> {
     fn raft_oracles(self) -> Self {
-        self.observe(|run, world| world.attach(FactJudge::new(run.processes())))
-            .also_aiming_at(
-                &[ELECTION_BEGUN, VOTE_GRANTED, LEADER_ELECTED, LEADER_APPENDED, LEADER_COMMITTED]
-                    .map(Aim::Point),
-            )
-            .also_aiming_at(&[Aim::Window(FSYNC_IN_FLIGHT)])
-            .telling_state(servers_in_words)
-            .strict_premises()
+        self.observe(|run, world| {
+            checks::declare(&world.handle(), Names::default());
+            world.attach(FactJudge::new(run.processes()));
+        })
+        .judging_facts(|_| async {})
+        .also_aiming_at(
+            &[ELECTION_BEGUN, VOTE_GRANTED, LEADER_ELECTED, LEADER_APPENDED, LEADER_COMMITTED]
+                .map(Aim::Point),
+        )
+        .also_aiming_at(&[Aim::Window(FSYNC_IN_FLIGHT)])
+        .telling_state(servers_in_words)
+        .strict_premises()
     }
-}
-
-/// Each function of `facts` that a server may leave out, and the checks that need it.
-const NEEDED: [(&str, &str); 9] = [
-    ("recover", "logs, terms and votes after a restart"),
-    ("term", "the rules for the logs and commits of followers"),
-    ("vote", "the rules of elections"),
-    ("role", "election safety, leader append-only, leader completeness and the rule of commits"),
-    ("append", "log matching, leader append-only and leader completeness"),
-    ("persist_vote", "the durability of terms and votes"),
-    ("persist_log", "the durability of entries"),
-    ("commit", "leader completeness and the rule of commits"),
-    ("apply", "state machine safety"),
-];
-
-fn place_in_needed(fact: Fact) -> Option<usize> {
-    Some(match fact {
-        Fact::Recover { .. } => 0,
-        Fact::Term(_) => 1,
-        Fact::Vote { .. } => 2,
-        Fact::Role(..) => 3,
-        Fact::Append { .. } => 4,
-        Fact::PersistVote { .. } => 5,
-        Fact::PersistLog { .. } => 6,
-        Fact::Commit(_) => 7,
-        Fact::Apply { .. } => 8,
-        Fact::Truncate(_) | Fact::Snapshot { .. } | Fact::Members(_) => return None,
-    })
 }
 
 struct FactJudge {
     reported: Reported,
     writes: OrderedMap<NodeId, Writes>,
     events: Cursor,
-    has_had: [bool; NEEDED.len()],
 }
 
 impl FactJudge {
     fn new(servers: Vec<NodeId>) -> Self {
-        let (writes, events, has_had) = Default::default();
-        Self { reported: Reported::new(servers), writes, events, has_had }
+        let (writes, events) = Default::default();
+        Self { reported: Reported::new(servers), writes, events }
     }
 }
 
@@ -110,31 +86,26 @@ impl Invariant for FactJudge {
             if self.reported.cluster().place(record.node).is_none() {
                 continue;
             }
-            fact.and_then(place_in_needed).into_iter().for_each(|place| self.has_had[place] = true);
             let writes = self.writes.entry(record.node).or_default();
             writes.observe(ordinal, record, &disks);
             report.set_record(Some(ordinal));
-            if let Some(change) = self.reported.observe(record, fact, report) {
+            if let Some(change) = self.reported.observe(record, fact, report)
+                && !writes.is_empty()
+            {
+                self.reported.count_sync();
                 writes.check(record.node, change, &disks, report);
             }
         }
     }
 
     fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
-        for ((function, checks), has_had) in NEEDED.into_iter().zip(self.has_had) {
-            let words = format!("{checks}, because no server called `facts::{function}`");
-            view.count(Counter::Needed(&words).interned(), has_had.into());
-        }
+        checks::conclude(&self.reported, Names::default(), view, found);
         let is_of_model = |it: &&mut Failure| {
             (it.category, &*it.property) == (Category::Invariant, Property::Fidelity.name())
         };
         for failure in found.failures.iter_mut().filter(is_of_model) {
             failure.evidence +=
                 "; if that is not so, check that it reports each change of its log before it writes it";
-        }
-        if !self.has_had.contains(&true) {
-            let evidence = "no server called a function of `oracles::facts`, so nothing was checked";
-            found.failure(Category::Idle, "idle", "no fact was reported", evidence.to_owned());
         }
     }
 }

@@ -25,10 +25,10 @@ use crate::cluster::Cluster;
 use crate::event::decode;
 use crate::log_tree::Prefix;
 
-const WRONG_CONFIGURATION: &str = "configuration in force not that of the log";
-const WRONG_SNAPSHOT: &str = "configuration in a snapshot not that of its log";
-const LEASE_NOT_PROMISED: &str = "lease used without promises";
-const PRE_VOTE_EARLY: &str = "pre-vote granted while a leader is heard";
+pub(crate) const WRONG_CONFIGURATION: &str = "configuration in force not that of the log";
+pub(crate) const WRONG_SNAPSHOT: &str = "configuration in a snapshot not that of its log";
+pub(crate) const LEASE_NOT_PROMISED: &str = "lease used without promises";
+pub(crate) const PRE_VOTE_EARLY: &str = "pre-vote granted while a leader is heard";
 
 /// The beliefs of one incarnation of a server. A configuration is a digest, or `None` for that of a new cluster.
 #[derive(Copy, Clone, Debug, Default)]

@@ -4,10 +4,10 @@
 //! does no harm, except one of [`recover`], [`apply`] or [`snapshot`]. The first entry has index 1, and servers are the processes of
 //! the simulation. These functions also work in a node that is a process of its own. Outside a simulation they do nothing.
 //!
-//! A Raft must call [`truncate`], [`snapshot`] and [`members`] if it does those things. Every other fact can be left out: the result
-//! then names the checks that need it.
+//! A Raft must report its leaders with [`role`]. It must call [`truncate`], [`snapshot`] and [`members`] if it does those things, and
+//! [`recover`] if it reports entries and restarts. Every other fact can be left out: the result then names the checks that need it.
 
-use std::fmt::Debug;
+use std::fmt::{self, Debug};
 
 use raft_async::membership::{Configuration, Members};
 use raft_async::types::ServerId;
@@ -117,6 +117,42 @@ pub fn snapshot(last_index: u64, last_term: u64) {
 pub fn members(voters: &[NodeId], joint: &[NodeId]) {
     let [voters, joint] = [voters, joint].map(|nodes| Vec::from_iter(nodes.iter().map(|node| node.0)));
     report(MEMBERS, &[], &[("voters", &voters), ("joint", &joint)]);
+}
+
+macro_rules! functions {
+    ($($variant:ident = $name:literal,)*) => {
+        /// A function of this module.
+        #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+        pub(crate) enum Function { $($variant),* }
+
+        impl fmt::Display for Function {
+            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                write!(f, "`facts::{}`", match self { $(Self::$variant => $name),* })
+            }
+        }
+
+        impl Fact {
+            /// The function that reports it.
+            pub(crate) fn function(self) -> Function {
+                match self { $(Self::$variant { .. } => Function::$variant),* }
+            }
+        }
+    };
+}
+
+functions! {
+    Recover = "recover",
+    Term = "term",
+    Vote = "vote",
+    Role = "role",
+    Append = "append",
+    Truncate = "truncate",
+    PersistVote = "persist_vote",
+    PersistLog = "persist_log",
+    Commit = "commit",
+    Apply = "apply",
+    Snapshot = "snapshot",
+    Members = "members",
 }
 
 /// A reported fact. Commands are digests.

@@ -14,11 +14,11 @@ use crate::log_tree::Prefix;
 use crate::property::Report;
 use crate::replica::HardState;
 
-const TAKEN_BACK: &str = "term or vote taken back";
-const OUTDATED_LOG: &str = "vote for a log that is not up to date";
-const NO_QUORUM: &str = "elected without a quorum";
-const NOT_LEADERS: &str = "entry that is not the leader's";
-const NO_CONFLICT: &str = "entries removed without a conflict";
+pub(crate) const TAKEN_BACK: &str = "term or vote taken back";
+pub(crate) const OUTDATED_LOG: &str = "vote for a log that is not up to date";
+pub(crate) const NO_QUORUM: &str = "elected without a quorum";
+pub(crate) const NOT_LEADERS: &str = "entry that is not the leader's";
+pub(crate) const NO_CONFLICT: &str = "entries removed without a conflict";
 
 /// The facts that servers report. A guard that needs another one is not checked.
 #[derive(Copy, Clone, Debug, Default)]

@@ -22,6 +22,7 @@ use sim_runtime::trace::{Down, Kind, Record};
 use sim_runtime::verdict::{Category, Findings};
 
 use crate::beliefs::Beliefs;
+use crate::checks::{Judged, Topic};
 use crate::clients::Recorder;
 use crate::cluster::{Appended, Cluster};
 use crate::config::JudgeConfig;
@@ -46,6 +47,7 @@ use crate::session_ends::SessionEnds;
 use crate::state_machine_safety::StateMachineSafety;
 use crate::{leader_append_only, log_matching, premises};
 
+mod checks;
 mod rare;
 pub(crate) mod reported;
 
@@ -82,6 +84,8 @@ struct Checkers {
     fidelity: Fidelity,
     guards: Option<Guards>,
     decisions: Option<Decisions>,
+    judged: Judged,
+    has_settled: bool,
     acknowledged: u64,
 }
 
@@ -111,6 +115,8 @@ impl Judge {
             fidelity: Fidelity::new(config.sweeps),
             guards: None,
             decisions: None,
+            judged: Judged::default(),
+            has_settled: false,
             acknowledged: 0,
         };
         Self { dir: config.dir, disk_cache: DiskCache::default(), checkers, beliefs: None, observer: () }
@@ -171,6 +177,10 @@ impl<C: RecordObserver> Invariant for Judge<C> {
         "raft"
     }
 
+    fn check_name(&self) -> Option<String> {
+        None
+    }
+
     fn concerns(&self, kind: Kind) -> bool {
         Event::of(kind).is_some()
             || self.beliefs.is_some() && Beliefs::concerns(kind)
@@ -194,6 +204,7 @@ impl<C: RecordObserver> Invariant for Judge<C> {
 
     fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
         self.checkers.end(&SimulatedDisks::new(view, &self.dir, &self.disk_cache), found);
+        self.checkers.conclude_checks(view, found);
         self.observer.finish(view);
     }
 }
@@ -214,8 +225,16 @@ impl Checkers {
                 && let (Some(decisions), Some(at)) = (&mut self.decisions, self.cluster.place(record.node))
             {
                 report.set_record(Some(ordinal));
-                decisions
-                    .observe(record, &mut Step { cluster: &self.cluster, at, clock, report: &mut report });
+                decisions.observe(
+                    record,
+                    &mut Step {
+                        cluster: &self.cluster,
+                        at,
+                        clock,
+                        judged: &mut self.judged,
+                        report: &mut report,
+                    },
+                );
             }
             if let Some(event) = Event::of(record.kind) {
                 report.set_record((record.node != NodeId::HOST).then_some(ordinal));
@@ -233,10 +252,10 @@ impl Checkers {
         self.judge_clients(&mut report);
     }
 
-    fn judge_clients(&self, report: &mut Report<'_>) {
+    fn judge_clients(&mut self, report: &mut Report<'_>) {
         let Some(clients) = &self.clients else { return };
         match clients.judge(&self.options) {
-            Verdict::Linearizable(_) => {}
+            Verdict::Linearizable(_) => self.judged.add(Topic::Linearizability, self.acknowledged),
             Verdict::Violation(violation) => {
                 let evidence = || format!("key {}: {}", violation.key, violation.explanation);
                 let shape = "no order of the operations explains the answers";
@@ -317,6 +336,7 @@ impl Checkers {
     #[inline(never)]
     fn synced(&mut self, at: usize, disks: &impl DiskState, report: &mut Report<'_>) {
         let before = self.cluster.server(at).durable_hard;
+        self.judged.add(Topic::Durability, self.cluster.server(at).last_written.is_some().into());
         if let Some(now) = self.cluster.synced(at, disks) {
             self.monotonicity.syncs(at, now, report.record());
             premises::saves(self.cluster.server(at).node(), before, now, report);
@@ -335,6 +355,7 @@ impl Checkers {
         let moved: CommitAdvanced = decode(record);
         Monotonicity::commits(&self.cluster, at, &moved, report);
         self.cluster.server_mut(at).committed(&moved);
+        self.judged.add(Topic::Commits, 1);
         self.liveness.commits(moved.index);
         // An entry that is committed before it is in the log is claimed when it is appended.
         let server = self.cluster.server(at);
@@ -369,6 +390,7 @@ impl Checkers {
         if self.cluster.server(at).log_unknown {
             return;
         }
+        self.judged.add(Topic::Logs, 1);
         self.cluster.tree.record = report.record();
         leader_append_only::appends(&self.cluster, at, &entry, report);
         match self.cluster.entry_appended(at, &entry) {
@@ -417,6 +439,7 @@ impl Checkers {
     fn append_answered(&mut self, at: usize, record: &Record, report: &mut Report<'_>) {
         let answer: AppendReplySent = decode(record);
         self.monotonicity.sends(at, HardState { term: answer.term, vote: 0 }, report.record());
+        self.judged.add(Topic::Acknowledgements, (answer.match_index > 0).into());
         premises::answers_append(self.cluster.server(at), &answer, report);
         premises::sends(self.cluster.server(at), answer.term, report);
     }
@@ -424,6 +447,7 @@ impl Checkers {
     #[inline(never)]
     fn applied(&mut self, at: usize, record: &Record, report: &mut Report<'_>) {
         let applied: Applied = decode(record);
+        self.judged.add(Topic::StateMachines, 1);
         Monotonicity::applies(&self.cluster, at, &applied, report);
         let server = self.cluster.server_mut(at);
         server.applied = applied.index;
@@ -441,6 +465,7 @@ impl Checkers {
     #[inline(never)]
     fn executed(&mut self, at: usize, record: &Record, report: &mut Report<'_>) {
         let executed: Executed = decode(record);
+        self.judged.add(Topic::Sessions, 1);
         ExactlyOnce::executes(&mut self.executions[at], record.node, &executed, report);
         self.executed.entry(executed.session, executed.sequence).index = executed.index;
     }
@@ -464,6 +489,10 @@ impl Checkers {
     }
 
     fn settled(&mut self, record: &Record, report: &mut Report<'_>) {
+        let running = self.cluster.servers().iter().filter(|server| server.up);
+        self.judged.add(Topic::Progress, running.count() as u64);
+        self.has_settled = true;
+
         self.liveness.settled(&self.cluster, record.time_ns, report);
         self.durability.settled(&self.cluster, &self.executions, report);
     }

@@ -48,6 +48,7 @@
 //! | [`executions`] | operations executed by each server |
 //! | `dense` | list with integer keys |
 //! | [`property`] | names of the properties |
+//! | `checks` | the rows in the table of checks |
 
 pub mod facts;
 mod any_raft;
@@ -83,6 +84,7 @@ mod decisions;
 mod writes;
 mod session_ends;
 pub mod property;
+mod checks;
 mod deprecated;
 
 pub use any_raft::RaftOracles;

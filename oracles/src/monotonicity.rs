@@ -9,11 +9,21 @@
 
 use raft_async::trace::{CommitAdvanced, Recovered};
 use sim_runtime::NodeId;
+use sim_runtime::verdict::Failure;
 
 use crate::cluster::Cluster;
 use crate::property::{Property, Report};
 use crate::records::{Applied, Restored};
 use crate::replica::HardState;
+
+/// The shapes for a term and for a vote.
+const DURABLE_LOST: [&str; 2] = ["a durable term is forgotten", "a durable vote is forgotten"];
+const SENT_LOST: [&str; 2] = ["a term that was sent is forgotten", "a vote that was sent is forgotten"];
+
+/// Whether `failure` is the loss of a term or a vote in a restart.
+pub(crate) fn is_loss(failure: &Failure) -> bool {
+    DURABLE_LOST.iter().chain(&SENT_LOST).any(|shape| failure.shape == *shape)
+}
 
 /// Why a server must not go back behind a term and vote.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
@@ -70,11 +80,9 @@ impl Monotonicity {
     pub fn recovers(&self, at: usize, node: NodeId, found: &Recovered, report: &mut Report<'_>) {
         let Floor { hard: floor, reason, record } = self.floors[at];
         let found = HardState { term: found.term, vote: found.vote };
-        let (term_shape, vote_shape) = match reason {
-            Reason::Synced => ("a durable term is forgotten", "a durable vote is forgotten"),
-            Reason::None | Reason::Sent => {
-                ("a term that was sent is forgotten", "a vote that was sent is forgotten")
-            }
+        let [term_shape, vote_shape] = match reason {
+            Reason::Synced => DURABLE_LOST,
+            Reason::None | Reason::Sent => SENT_LOST,
         };
         let shape = if found.term < floor.term { term_shape } else { vote_shape };
         if found.falls_short_of(floor) {

@@ -12,6 +12,8 @@ use std::collections::BTreeSet;
 
 use sim_runtime::verdict::{Category, Findings};
 
+use crate::checks::all_rules;
+
 macro_rules! names {
     ($(#[$doc:meta])* $enum:ident { $($(#[$each:meta])* $variant:ident = $name:literal),* $(,)? }) => {
         $(#[$doc])*
@@ -24,7 +26,7 @@ macro_rules! names {
             pub const ALL: &'static [Self] = &[$(Self::$variant),*];
 
             /// The name in reports and files.
-            pub fn name(self) -> &'static str {
+            pub const fn name(self) -> &'static str {
                 match self { $(Self::$variant => $name),* }
             }
         }
@@ -106,7 +108,7 @@ names! {
 
 /// A set of properties and premises.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct Names(u32);
+pub struct Names(u64);
 
 impl Names {
     /// The properties and premises with these names.
@@ -116,24 +118,18 @@ impl Names {
     pub fn of(names: &BTreeSet<&str>) -> Self {
         let mut set = Self::default();
         for name in names {
-            let property = Property::ALL.iter().find(|p| p.name() == *name).map(|p| p.bit());
-            let premise = || Premise::ALL.iter().find(|p| p.name() == *name).map(|p| p.bit());
-            set.0 |= property.or_else(premise).unwrap_or_else(|| panic!("no oracle is named {name:?}"));
+            set.0 |= bit(name).unwrap_or_else(|| panic!("no oracle is named {name:?}"));
         }
         set
     }
-}
 
-impl Property {
-    fn bit(self) -> u32 {
-        1 << self as u8
+    pub(crate) fn contains(self, name: &str) -> bool {
+        self.0 != 0 && bit(name).is_some_and(|bit| self.0 & bit != 0)
     }
 }
 
-impl Premise {
-    fn bit(self) -> u32 {
-        1 << (16 + self as u8)
-    }
+fn bit(name: &str) -> Option<u64> {
+    all_rules().position(|rule| rule == name).map(|place| 1 << place)
 }
 
 /// Collects the findings of oracles.
@@ -198,22 +194,26 @@ impl<'a> Report<'a> {
     #[cold]
     pub fn is_new(&self, property: Property, shape: &str) -> bool {
         let known = |f: &sim_runtime::verdict::Failure| f.property == property.name() && f.shape == shape;
-        self.disabled.0 & property.bit() == 0 && !self.found.failures.iter().any(known)
+        !self.disabled.contains(property.name()) && !self.found.failures.iter().any(known)
     }
 
     /// A premise is violated.
     #[cold]
     pub fn premise(&mut self, premise: Premise, evidence: impl FnOnce() -> String) {
-        if self.disabled.0 & premise.bit() == 0 {
-            self.found.because(self.record).premise(premise.name(), evidence);
-        }
+        self.premise_named(premise.name(), evidence);
     }
 
     /// A premise that [`Premise`] does not list is violated.
     #[cold]
     pub(crate) fn broken(&mut self, premise: &'static str, evidence: impl std::fmt::Display) {
+        self.premise_named(premise, || evidence.to_string());
+    }
+
+    fn premise_named(&mut self, premise: &'static str, evidence: impl FnOnce() -> String) {
         let records = std::mem::take(&mut self.earlier).into_iter().chain(self.record);
-        self.found.because(records).premise(premise, || evidence.to_string());
+        if !self.disabled.contains(premise) {
+            self.found.because(records).premise(premise, evidence);
+        }
     }
 
     /// No operation completed, so the run proves nothing.
@@ -232,6 +232,7 @@ mod tests {
             Property::ALL.iter().map(|p| p.name()).chain(Premise::ALL.iter().map(|p| p.name())).collect();
         assert_eq!(names.len(), Property::ALL.len() + Premise::ALL.len());
         assert_eq!(Names::of(&names).0.count_ones() as usize, names.len());
+        assert_eq!(Names::of(&all_rules().collect()).0.count_ones() as usize, all_rules().count());
     }
 
     #[test]

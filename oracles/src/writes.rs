@@ -10,7 +10,7 @@ use sim_runtime::trace::{Payload, Record};
 
 use crate::property::Report;
 
-const NOT_DURABLE: &str = "persisted but not durable";
+pub(crate) const NOT_DURABLE: &str = "persisted but not durable";
 
 /// The writes of one server. Numbers are ordinals of records.
 #[derive(Debug, Default)]
@@ -38,11 +38,15 @@ impl Writes {
         }
     }
 
+    /// Whether the server has written nothing. It may keep its state in the memory of the test.
+    pub fn is_empty(&self) -> bool {
+        self.latest_durable == 0 && self.pending.is_empty()
+    }
+
     /// The server believes that the fact of the record `change` is durable.
     pub fn check(&mut self, node: NodeId, change: u64, disks: &Disks, report: &mut Report<'_>) {
         self.look(node, disks);
-        // A server without any file may keep its state in the memory of the test.
-        if self.latest_durable > change || self.latest_durable == 0 && self.pending.is_empty() {
+        if self.latest_durable > change {
             return;
         }
         let first = std::mem::take(&mut self.pending).into_iter().find(|(at, _)| *at > change);

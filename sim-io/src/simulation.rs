@@ -34,6 +34,7 @@
 //! | `operator` | restarts processes that a failing disk has stopped |
 //! | `workload_watch` | whether workloads make progress after the faults, and so how long a run goes on |
 //! | `progress` | [`Obligation`]: work that must advance whenever its nodes are sound |
+//! | `facts` | hooks for a judge of the facts that a program reports |
 //! | `idle` | runs in which nothing was tested |
 //! | `known` | failures that fail no campaign |
 //! | `swarm` | the settings from which seeds draw |
@@ -66,6 +67,7 @@ mod play;
 mod operator;
 mod workload_watch;
 mod progress;
+mod facts;
 mod idle;
 mod known;
 mod swarm;

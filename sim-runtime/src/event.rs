@@ -216,6 +216,7 @@ pub(crate) struct Events {
     base: u64,
     /// How many there were, without those of libraries.
     own: u64,
+    has_facts: bool,
     coverage: EventCoverage,
 }
 
@@ -225,6 +226,7 @@ impl Events {
     fn push(&mut self, event: Event) {
         self.coverage.count(&event.name);
         self.own += u64::from(!event.is_of_library);
+        self.has_facts |= event.target == FACT;
         self.events.push(event);
     }
 
@@ -388,6 +390,12 @@ fn read(event: &tracing_core::Event<'_>) -> (String, Fields<'static>) {
 }
 
 impl Handle {
+    /// Whether a node has called [`report_fact`].
+    #[doc(hidden)]
+    pub fn has_facts(&self) -> bool {
+        self.core.events.borrow().has_facts
+    }
+
     fn add_event(
         &self,
         name: String,

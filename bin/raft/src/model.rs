@@ -59,10 +59,11 @@ impl Activity {
 impl Model {
     /// Makes `judge` an invariant of the run.
     pub(super) fn install(run: &Run<Parameters>, world: &mut World, judge: Judge<ClusterStats>) {
+        judge.declare_checks(&world.handle());
         let model = run.shared::<Self>();
         assert!(model.judge.set(RefCell::new(judge)).is_ok(), "a run has one judge");
         model.activities.replace(vec![Activity::default(); usize::from(run.config().processes) + 1]);
-        world.watch(SharedJudge(model, Renames(run.clone())));
+        world.attach(SharedJudge(model, Renames(run.clone())));
     }
 
     pub(super) fn cluster(&self) -> Ref<'_, Cluster> {

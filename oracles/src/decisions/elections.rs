@@ -7,13 +7,13 @@ use raft_async::types::ServerId;
 
 use super::{Decisions, Leadership, Reply, Step};
 
-const TERM_UNFOUNDED: &str = "term taken without a reason";
-const OWN_VOTE: &str = "term begun without a vote for itself";
-const CANDIDACY: &str = "candidacy not permitted";
-const UNTRUE_REQUEST: &str = "vote request not true";
-const UNFOUNDED_VOTE: &str = "vote or pre-vote not permitted";
-const VOTE_NOT_READ: &str = "vote counted but not received";
-const TIMER: &str = "election timer reset without a reason";
+pub(crate) const TERM_UNFOUNDED: &str = "term taken without a reason";
+pub(crate) const OWN_VOTE: &str = "term begun without a vote for itself";
+pub(crate) const CANDIDACY: &str = "candidacy not permitted";
+pub(crate) const UNTRUE_REQUEST: &str = "vote request not true";
+pub(crate) const UNFOUNDED_VOTE: &str = "vote or pre-vote not permitted";
+pub(crate) const VOTE_NOT_READ: &str = "vote counted but not received";
+pub(crate) const TIMER: &str = "election timer reset without a reason";
 
 impl Decisions {
     fn is_recent(&self, time_ns: Option<u64>, step: &Step<'_, '_>) -> bool {

@@ -6,10 +6,10 @@ use raft_async::trace::{AppendReplySent, CommitAdvanced, RoleKind, SnapshotInsta
 
 use super::{Decisions, Reply, Server, Step};
 
-const NOT_VERIFIED: &str = "entries acknowledged that the leader has not verified";
-const COMMIT: &str = "follower commits more than its leader has shown";
-const LOG_CHANGED: &str = "log changed by a request that must be refused";
-const SNAPSHOT: &str = "snapshot replaces more than it may";
+pub(crate) const NOT_VERIFIED: &str = "entries acknowledged that the leader has not verified";
+pub(crate) const COMMIT: &str = "follower commits more than its leader has shown";
+pub(crate) const LOG_CHANGED: &str = "log changed by a request that must be refused";
+pub(crate) const SNAPSHOT: &str = "snapshot replaces more than it may";
 
 impl Server {
     #[inline]

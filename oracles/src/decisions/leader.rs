@@ -8,15 +8,16 @@ use raft_async::types::ServerId;
 use sim_runtime::NodeId;
 
 use super::{Decisions, Step};
+use crate::checks::Topic;
 use crate::cluster::Cluster;
 
-const UNTRUE_REQUEST: &str = "AppendEntries not true";
-const UNTRUE_ROUND: &str = "round answered but not received";
-const COMMIT: &str = "commit without the acknowledgements of a quorum";
-const READ_INDEX: &str = "read index too low";
-const UNCONFIRMED: &str = "read without a confirmation of the leadership";
-const MEMBERS: &str = "change of members not permitted";
-const SUCCESSOR: &str = "successor asked before it has the log";
+pub(crate) const UNTRUE_REQUEST: &str = "AppendEntries not true";
+pub(crate) const UNTRUE_ROUND: &str = "round answered but not received";
+pub(crate) const COMMIT: &str = "commit without the acknowledgements of a quorum";
+pub(crate) const READ_INDEX: &str = "read index too low";
+pub(crate) const UNCONFIRMED: &str = "read without a confirmation of the leadership";
+pub(crate) const MEMBERS: &str = "change of members not permitted";
+pub(crate) const SUCCESSOR: &str = "successor asked before it has the log";
 
 #[derive(Copy, Clone, Debug, Default)]
 struct Follower {
@@ -163,6 +164,7 @@ impl Decisions {
 
     /// The last entry of a leader's log is a new configuration (thesis, §4.1 to §4.3).
     pub(super) fn has_configured(&mut self, step: &mut Step<'_, '_>) {
+        step.judged.add(Topic::Members, 1);
         let (leadership, model, tree) =
             (&mut self.servers[step.at].leadership, step.server(), &step.cluster.tree);
         let (new, old) = (tree.configuration(model.log()), tree.configuration(tree.parent(model.log())));

@@ -11,9 +11,9 @@
 //!
 //! Invariant: the model does not have the current record yet.
 
-mod elections;
-mod follower;
-mod leader;
+pub(crate) mod elections;
+pub(crate) mod follower;
+pub(crate) mod leader;
 
 use raft_async::inputs::{
     AppendRead, AppendReplyRead, MessageRead, ReadConfirmed, RoundSent, Subject, TimerReset,
@@ -26,14 +26,15 @@ use sim_ordered::OrderedSet;
 use sim_runtime::NodeId;
 use sim_runtime::trace::{Kind, Payload, Record};
 
+use crate::checks::Judged;
 use crate::cluster::Cluster;
 use crate::event::decode;
 use crate::property::Report;
 use crate::replica::Replica;
 use leader::Leadership;
 
-const TERM_IGNORED: &str = "newer term or leader ignored";
-const UNANSWERED: &str = "request not answered as specified";
+pub(crate) const TERM_IGNORED: &str = "newer term or leader ignored";
+pub(crate) const UNANSWERED: &str = "request not answered as specified";
 
 /// The monotonic clock of a node.
 pub(crate) type Clock<'a> = &'a dyn Fn(NodeId) -> u64;
@@ -102,6 +103,7 @@ pub(crate) struct Step<'a, 'r> {
     pub cluster: &'a Cluster,
     pub at: usize,
     pub clock: Clock<'a>,
+    pub judged: &'a mut Judged,
     pub report: &'a mut Report<'r>,
 }
 

@@ -5,6 +5,7 @@ use sim_io::records::NameChanged;
 use sim_runtime::trace::{NodeDown, Record};
 
 use super::Checkers;
+use crate::checks::Topic;
 use crate::cluster::Source;
 use crate::disk_state::DiskState;
 use crate::election_safety::Evidence;
@@ -60,6 +61,7 @@ impl Checkers {
                 self.cluster.server_mut(at).became(&became);
                 self.liveness.leadership_changed(&self.cluster, record.time_ns);
                 if became.role == RoleKind::Leader {
+                    self.judged.add(Topic::Leaders, 1);
                     self.liveness.elected_in(report.record(), record.time_ns);
                     let owner = record.owner();
                     self.election_safety.leads(owner, became.term, Evidence::Elected, report);
@@ -70,6 +72,7 @@ impl Checkers {
             Event::HardStateWritten => {
                 let written @ HardStateWritten { term, vote, .. } = decode(record);
                 if let Some(guards) = self.guards.as_mut().filter(|_| !self.cluster.server(at).recovering()) {
+                    self.judged.add(Topic::Votes, (vote != 0).into());
                     guards.votes(&self.cluster, at, HardState { term, vote }, report);
                 }
                 self.cluster.server_mut(at).hard_state_written(&written);

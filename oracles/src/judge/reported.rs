@@ -18,10 +18,11 @@ use sim_runtime::trace::{Payload, Record};
 use sim_runtime::verdict::Category;
 
 use super::{Checkers, Judge};
+use crate::checks::{Judged, Topic};
 use crate::cluster::Cluster;
 use crate::config::JudgeConfig;
 use crate::event::Event;
-use crate::facts::{Fact, Role};
+use crate::facts::{Fact, Function, Role};
 use crate::fidelity::Sweeps;
 use crate::guards::Known;
 use crate::log_tree::Prefix;
@@ -44,6 +45,8 @@ struct Unpersisted {
 
 pub(crate) struct Reported {
     checkers: Checkers,
+    /// The functions that any server has called.
+    pub called: OrderedSet<Function>,
     unpersisted: Vec<Unpersisted>,
     /// The indexes that any server has applied.
     applied: OrderedSet<u64>,
@@ -56,7 +59,7 @@ pub(crate) struct Reported {
     has_entries: bool,
     has_durable_entries: bool,
     /// A server has restarted without a report of its log, so that no log is followed any more.
-    has_lost_track: bool,
+    pub has_lost_track: bool,
     /// The server and the time of the current fact.
     at: usize,
     time_ns: u64,
@@ -72,6 +75,7 @@ impl Reported {
         let (applied, has_entries, has_durable_entries, has_lost_track, at, time_ns) = Default::default();
         Self {
             checkers,
+            called: OrderedSet::new(),
             unpersisted,
             applied,
             skipped,
@@ -89,6 +93,15 @@ impl Reported {
         &self.checkers.cluster
     }
 
+    pub fn judged(&self) -> &Judged {
+        &self.checkers.judged
+    }
+
+    /// Counts a change that was compared with a disk.
+    pub fn count_sync(&mut self) {
+        self.checkers.judged.add(Topic::Durability, 1);
+    }
+
     /// Takes a record, with its fact if it has one. Returns the record of the latest change that the fact calls durable.
     pub fn observe(&mut self, record: &Record, fact: Option<Fact>, report: &mut Report<'_>) -> Option<u64> {
         (self.at, self.time_ns) = (self.cluster().place(record.node)?, record.time_ns);
@@ -97,6 +110,7 @@ impl Reported {
             self.server().configuration = Some(Configuration::of(self.all()));
         }
         let fact = fact?;
+        self.called.insert(fact.function());
         if let Some(mistake) = self.mistake(fact) {
             report.failure(Category::Crash, Property::Fidelity, mistake, || {
                 format!("{} reports {mistake}", record.node)

@@ -6,6 +6,7 @@ use oracles::RaftOracles;
 use oracles::facts::{self, Role};
 use sim_io::nemesis::faults::Kill;
 use sim_io::nemesis::{PlannedFault, Target, When};
+use sim_io::runner::conclusion::{Ending, Evidence};
 use sim_io::time::sleep;
 use sim_io::{Category, Node, NodeId, Scenario, Simulation, fs};
 use sim_runtime::Handle;
@@ -95,7 +96,7 @@ fn missing_facts_are_named_and_raise_no_alarm() {
         let without: Vec<&str> =
             (0..).zip(OPTIONAL).filter(|(bit, _)| subset >> bit & 1 == 1).map(|(_, name)| name).collect();
         let report = run(SCENE, &without);
-        let has_none = OPTIONAL[..9].iter().all(|name| without.contains(name));
+        let has_none = OPTIONAL.iter().all(|name| without.contains(name));
         let expected = if has_none { Category::Idle } else { Category::Pass };
         assert_eq!(
             report.findings.category(),
@@ -103,14 +104,34 @@ fn missing_facts_are_named_and_raise_no_alarm() {
             "without {without:?}: {:?}",
             report.findings.failures
         );
-        for name in &OPTIONAL[..9] {
-            let is_named = report
-                .coverage
-                .iter()
-                .any(|(words, runs)| runs == 0 && words.ends_with(&format!("`facts::{name}`")));
-            assert_eq!(is_named, without.contains(name), "{name}");
+        let checks = format!("{:?}", report.findings.checks());
+        for name in OPTIONAL[..9].iter().filter(|name| **name != "role") {
+            assert_eq!(
+                checks.contains(&format!("`facts::{name}`")),
+                without.contains(name),
+                "{name}: {checks}"
+            );
         }
     }
+}
+
+fn ending(report: &RunReport) -> Ending {
+    Evidence::of_run(report).conclude().ending
+}
+
+#[test]
+fn a_pass_needs_the_leaders_and_the_logs_after_restarts_but_no_disk() {
+    assert_eq!(ending(&run(SCENE, &[])), Ending::Passed);
+    assert_eq!(ending(&run(SCENE, &["write", "persist_vote", "persist_log"])), Ending::Passed);
+    assert_eq!(ending(&run(SCENE, &["role"])), Ending::NotAPass);
+    assert_eq!(ending(&run(SCENE, &["recover"])), Ending::NotAPass);
+}
+
+#[test]
+fn facts_without_the_oracles_are_no_pass() {
+    let raft = Simulation::new("unchecked").processes(1, |_| async { facts::role(1, Role::Leader) });
+    assert_eq!(ending(&raft.run_seed(1)), Ending::NotAPass);
+    assert_eq!(ending(&raft.raft_oracles().run_seed(1)), Ending::Passed);
 }
 
 #[test]
@@ -168,6 +189,7 @@ fn each_wrong_step_is_reported() {
             "{steps}: {:?}",
             found.failures
         );
+        assert!(found.checks().iter().all(|check| check.name.starts_with("Raft ")), "{steps}");
     }
 }
 

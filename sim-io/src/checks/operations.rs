@@ -19,7 +19,7 @@ use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::verdict::{Category, Findings};
 use sim_runtime::{Handle, NodeId};
 
-use crate::simulation::Run;
+use crate::simulation::{Parameters, Run, Simulation};
 use crate::story::operations::TimedOperation;
 
 /// Counts operations that completed.
@@ -120,7 +120,7 @@ pub(super) fn report_valid(view: &View<'_>, succeeded: u64, is_empty: bool) {
 ///
 /// ```
 /// use sim_io::checks::linearizability::models::kv::{Input, Kv, Output, Value};
-/// use sim_io::checks::{Linearizable, Operations};
+/// use sim_io::checks::Operations;
 /// use sim_io::simulation::{Node, Simulation};
 ///
 /// async fn client(me: Node) {
@@ -132,7 +132,7 @@ pub(super) fn report_valid(view: &View<'_>, succeeded: u64, is_empty: bool) {
 ///
 /// let simulation = Simulation::new("store")
 ///     .workloads(2, client)
-///     .observe(|run, world| world.watch(Linearizable::<Kv>::of(run)));
+///     .linearizable::<Kv>();
 /// ```
 pub struct Operations<S: Spec>(Rc<RefCell<Log<S>>>);
 
@@ -222,7 +222,15 @@ impl KeptOperations {
     }
 }
 
-/// Checks the recorded [`Operations`] of a run at its end.
+impl<P: Parameters> Simulation<P> {
+    /// Checks that the [`Operations`] which the workloads record are linearizable for the specification `S`.
+    #[must_use]
+    pub fn linearizable<S: Spec + Default + 'static>(self) -> Self {
+        self.observe(|run, world| world.watch(Linearizable::<S>::of(run)))
+    }
+}
+
+/// Checks the recorded [`Operations`] of a run at its end. [`Simulation::linearizable`] adds it.
 pub struct Linearizable<S: Spec> {
     operations: Rc<Operations<S>>,
     spec: S,

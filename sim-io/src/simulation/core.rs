@@ -61,6 +61,7 @@ pub struct Core {
     pub(super) phase_hook: Option<PhaseHook>,
     pub(super) distance: Option<Distance>,
     pub(super) readiness: Option<Readiness>,
+    pub(super) last_check_of_facts: Option<Readiness>,
     pub(super) pacing: Option<Pacer>,
     pub(super) quorum: Quorum,
     /// Crates whose assertions are the program's.
@@ -109,6 +110,7 @@ impl Core {
             phase_hook: None,
             distance: None,
             readiness: None,
+            last_check_of_facts: None,
             pacing: None,
             quorum: Arc::new(lasting::majority),
             asserting: OrderedSet::new(),

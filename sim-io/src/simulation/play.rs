@@ -204,6 +204,7 @@ impl Core {
             phase_hook: self.phase_hook.clone(),
             distance: self.distance.clone(),
             readiness: self.readiness.clone(),
+            last_check_of_facts: self.last_check_of_facts.clone(),
             pacing: self.pacing.clone(),
             quorum: self.quorum.clone(),
         };
@@ -213,6 +214,7 @@ impl Core {
             // The program may have ended the run itself. Any other early end is a failure.
             check.held((has_ended || !world.handle().has_failures()).into(), "run");
         }
+        self.note_unjudged_facts(&world.handle());
         let sample = world.handle().device::<Net>().take_sample();
         let traffic = (sample.count, self.in_words().frequent(sample.messages.into()));
         let mut report = world.finish();
@@ -354,6 +356,7 @@ struct Director {
     phase_hook: Option<PhaseHook>,
     distance: Option<Distance>,
     readiness: Option<Readiness>,
+    last_check_of_facts: Option<Readiness>,
     pacing: Option<Pacer>,
     quorum: Quorum,
 }
@@ -386,6 +389,9 @@ impl Director {
         }
         if let Some(distance) = &self.distance {
             self.settle(distance).await;
+        }
+        if let Some(check) = &self.last_check_of_facts {
+            check(self.run.clone()).await;
         }
         self.begin(Phase::End);
     }

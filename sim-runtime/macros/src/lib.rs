@@ -20,7 +20,8 @@ pub fn test(arguments: TokenStream, item: TokenStream) -> TokenStream {
 /// The same for programs that depend on `sim-io` only.
 #[proc_macro_attribute]
 pub fn sim_io_test(arguments: TokenStream, item: TokenStream) -> TokenStream {
-    expand_or_complain("::sim_io::runner", arguments, item)
+    // The path is relative, so that `sim_io` can also be imported from a crate that exports it.
+    expand_or_complain("sim_io::runner", arguments, item)
 }
 
 /// Replaced by `sim_io::test`. The program must depend on `sim-io`.

@@ -18,6 +18,7 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use sim_io::byzantine::{Adversary, Key, Leaders, Signer, Socket, Traitors, tolerated};
+use sim_io::checks::linearizability::models::kv::Kv;
 use sim_io::fs::FSYNC_IN_FLIGHT;
 use sim_io::nemesis::Aim;
 use sim_io::simulation::{self, Draws, ENDLESS_OPERATIONS, SimulationConfig, SimulationTimeline};
@@ -103,7 +104,10 @@ impl HotStuff {
             .workloads(2, move |me| nodes.client(me))
             .operations(ENDLESS_OPERATIONS)
             .configure(|config| config.timeout_ms = VIEW_TIMEOUT_MS)
-            .observe(|run, world| world.watch(Oracles::new(run, run.parameters().leaders.clone())))
+            .linearizable::<Kv>()
+            .observe(|run, world| {
+                world.attach(Oracles::new(run, &world.handle(), run.parameters().leaders.clone()))
+            })
             .settling(Progress::replicas_behind)
             .story(story::read)
             .checking(check)

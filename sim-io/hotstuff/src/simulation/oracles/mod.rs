@@ -13,16 +13,17 @@ mod uniqueness;
 mod validity;
 mod durability;
 mod progress;
+mod checks;
 
 use std::rc::Rc;
 
 use sim_io::byzantine::{Adversary, Leaders};
-use sim_io::checks::Linearizable;
-use sim_io::checks::linearizability::models::kv::Kv;
+use sim_io::runtime::Handle;
 use sim_io::runtime::trace::{Kind, OPEN_KINDS};
 use sim_io::simulation::Run;
 use sim_io::{Findings, Invariant, View};
 
+use checks::Checks;
 use durability::Durability;
 pub use progress::Progress;
 pub use property::Property;
@@ -35,18 +36,18 @@ pub struct Oracles {
     validity: Validity,
     durability: Durability,
     progress: Rc<Progress>,
-    linearizable: Linearizable<Kv>,
+    checks: Checks,
 }
 
 impl Oracles {
-    pub fn new<P>(run: &Run<P>, leaders: Leaders) -> Self {
+    pub fn new<P>(run: &Run<P>, world: &Handle, leaders: Leaders) -> Self {
         Self {
             adversary: Adversary::of(run),
             uniqueness: Uniqueness::default(),
             validity: Validity::new(leaders, run.config().processes),
             durability: Durability::default(),
             progress: run.shared(),
-            linearizable: Linearizable::of(run),
+            checks: Checks::declare(world),
         }
     }
 }
@@ -67,12 +68,13 @@ impl Invariant for Oracles {
                 self.validity.observe(at, record, found);
                 self.durability.observe(at, record, view, found);
                 self.progress.observe(record, &self.adversary);
+                self.checks.observe(record);
             }
         }
     }
 
     fn finish(&mut self, view: &View<'_>, found: &mut Findings) {
-        self.linearizable.finish(view, found);
+        self.checks.conclude(view);
         self.progress.count(view);
         // A fork is the verdict, and is what shrinking keeps, although the votes that led to it were reported first.
         found.failures.sort_by_key(|failure| failure.property != Property::Agreement.name());

@@ -9,6 +9,7 @@ use sim_io::runtime::trace::Record;
 use sim_io::simulation::Run;
 use sim_io::{NodeId, View};
 
+use super::checks::PROGRESS;
 use crate::block;
 use crate::records::Committed;
 
@@ -39,7 +40,12 @@ impl Progress {
         let (goal, views) = (progress.goal.get_or_init(|| progress.highest.get()), progress.views.borrow());
         let honest =
             run.processes().into_iter().filter(|node| adversary.is_honest(*node) && world.is_up(*node));
-        honest.filter(|node| views.get(node).is_none_or(|view| view <= goal)).count() as u64
+        let behind = honest.clone().filter(|node| views.get(node).is_none_or(|view| view <= goal)).count();
+
+        if behind == 0 {
+            world.check(PROGRESS).held(honest.count() as u64, "replica");
+        }
+        behind as u64
     }
 
     /// Adds to the coverage. A run in which traitors only stop the protocol tests little.

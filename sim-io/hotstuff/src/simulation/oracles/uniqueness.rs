@@ -9,6 +9,8 @@ use super::property::Property;
 use crate::block::{BlockId, View};
 use crate::records::{Certified, Committed, Signers, TimedOut, Voted};
 
+pub const VOTE_AFTER_TIMEOUT: &str = "no vote after a timeout";
+
 /// The first of each, after the ordinal of its record.
 #[derive(Default)]
 pub struct Uniqueness {
@@ -49,7 +51,7 @@ impl Uniqueness {
             self.timeouts.insert(node, view);
         } else if let Some(Voted { view, block, .. }) = record.get() {
             if self.timeouts.get(&node) >= Some(&view) {
-                found.premise("no vote after a timeout", || format!("{node} votes in view {view}"));
+                found.premise(VOTE_AFTER_TIMEOUT, || format!("{node} votes in view {view}"));
             }
             let (first_at, first) = *self.votes.entry((view, node)).or_insert((at, block));
             if first != block {

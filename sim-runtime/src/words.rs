@@ -31,6 +31,12 @@ pub fn millis(ns: u64) -> String {
     format!("{}.{:03}", ns / 1_000_000, ns / 1_000 % 1_000)
 }
 
+/// A moment of virtual time, as reports and evidence write it: `0.012100 s`.
+#[doc(hidden)]
+pub fn seconds(ns: u64) -> String {
+    format!("{}.{:06} s", ns / 1_000_000_000, ns / 1_000 % 1_000_000)
+}
+
 /// The first `chars` characters of `text`, and `...` if it has more.
 #[doc(hidden)]
 pub fn shortened(text: &str, chars: usize) -> String {

@@ -64,16 +64,24 @@ pub trait Recipe {
     fn recall_images(&mut self, images: Digests);
 }
 
-/// What a program knows of the costs of its campaign.
+/// What a program knows of its campaign before the first seed.
 #[derive(Default)]
 pub struct Forecast {
+    /// The name of the user's project, where the simulation is a general one.
+    pub project: Option<String>,
+    /// What is tested: `web, worker, db (ready after 4.1 s)`.
+    pub parts: Option<String>,
+    /// Lines that the user should read before the first seed.
+    pub warnings: Vec<String>,
+    /// Further lines, for `--verbose`.
+    pub details: Vec<String>,
     /// Roughly, on this machine.
     pub time_of_seed: Option<std::time::Duration>,
-    /// Says afterwards where the time has gone.
+    /// Says afterwards where the time has gone, for `--verbose`.
     pub account: Option<Box<dyn FnOnce() -> Vec<String>>>,
 }
 
-type Prepare<'a> = dyn Fn(bool) -> Result<Forecast, String> + 'a;
+type Prepare<'a> = dyn Fn() -> Result<Forecast, String> + 'a;
 
 /// A program with the flags of the command line.
 pub(crate) struct Configured<'a> {
@@ -83,7 +91,7 @@ pub(crate) struct Configured<'a> {
     pub(crate) recipe: Box<dyn Recipe + 'a>,
     /// The flags that were given and differ from their defaults.
     pub(crate) words: Vec<String>,
-    /// Called with `--quiet` before a campaign, once its files are checked. Its error ends the command.
+    /// Called before a campaign, once its files are checked. Its error ends the command.
     pub(crate) preparation: Option<&'a Prepare<'a>>,
     pub(crate) conventions: Conventions,
 }
@@ -111,7 +119,7 @@ impl Configured<'_> {
     }
 
     fn check_preparation(&self) -> Result<(), Error> {
-        self.preparation.map_or(Ok(()), |prepare| prepare(true).map(drop).map_err(Error::Other))
+        self.preparation.map_or(Ok(()), |prepare| prepare().map(drop).map_err(Error::Other))
     }
 
     pub(crate) fn spare_inputs(&self, outputs: &mut Outputs) -> Result<(), Error> {

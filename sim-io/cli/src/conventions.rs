@@ -15,12 +15,14 @@ pub struct Conventions {
     pub combine_flags: Option<CombineFlags>,
     /// The commands that reports propose for a failing seed or timeline file, besides `replay`.
     pub inspect_with: &'static [&'static str],
+    /// Names the kind of a failure in plain words, if its property does not.
+    pub title: Option<fn(&Failure) -> Option<String>>,
 }
 
 impl Conventions {
     /// For a program whose user builds its simulation.
     pub(crate) const RUST: Self =
-        Self { marking: Some(known::advice_for_rust), combine_flags: None, inspect_with: &[] };
+        Self { marking: Some(known::advice_for_rust), combine_flags: None, inspect_with: &[], title: None };
 
     /// Says how to mark `failure` as known, if that is possible.
     pub(crate) fn advice(self, failure: &Failure) -> Option<String> {

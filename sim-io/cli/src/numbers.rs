@@ -15,6 +15,16 @@ pub(crate) fn per_second(runs: u64, elapsed: Duration) -> u64 {
     u64::try_from(per_second).unwrap_or(u64::MAX)
 }
 
+/// A length of real time, roughly: `4.1 s`, `75 s`, `2 min`, `3 h`.
+pub(crate) fn rounded(time: Duration) -> String {
+    match time.as_secs_f64() {
+        seconds @ ..10.0 => format!("{seconds:.1} s"),
+        seconds @ ..90.0 => format!("{seconds:.0} s"),
+        seconds @ ..7_200.0 => format!("{:.0} min", seconds / 60.0),
+        seconds => format!("{:.0} h", seconds / 3_600.0),
+    }
+}
+
 /// "seed 3, seed 7".
 pub(crate) fn seed_list(seeds: &[u64]) -> String {
     seeds.iter().map(|seed| format!("seed {seed}")).collect::<Vec<_>>().join(", ")

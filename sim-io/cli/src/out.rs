@@ -59,6 +59,15 @@ impl Out {
         self.write(&fitted(&text.to_string(), self.columns));
     }
 
+    /// The same for a line that begins with `label`, which stands out on a terminal.
+    pub(crate) fn labelled(&mut self, label: &str, colour: Colour, text: &str) {
+        let line = fitted(&format!("{label}{text}"), self.columns);
+        match line.strip_prefix(label).filter(|_| self.style().colour) {
+            Some(rest) => self.write(&format!("\x1b[1;{}m{label}\x1b[0m{rest}", colour as u8)),
+            None => self.write(&line),
+        }
+    }
+
     /// Writes data, or text that has its line breaks. Control characters are escaped as in JSON, except for tabs, and for
     /// colours where [`Out::style`] has them.
     pub fn verbatim(&mut self, text: impl Display) {
@@ -87,6 +96,13 @@ impl Out {
     pub fn finish(self) -> io::Result<()> {
         self.failure.map_or(Ok(()), Err)
     }
+}
+
+/// The colours of labels, by their codes for a terminal.
+#[derive(Copy, Clone, Debug)]
+pub(crate) enum Colour {
+    Red = 31,
+    Yellow = 33,
 }
 
 /// The width of lines where no terminal sets it.
@@ -142,7 +158,7 @@ fn wrapped(text: &str, columns: usize) -> String {
 
 fn wrapped_line(line: &str, columns: usize) -> String {
     let content = line.trim_start();
-    let is_command = ["reproduce: ", "logs: "].iter().any(|start| content.starts_with(start));
+    let is_command = ["reproduce: ", "logs: ", "explain: "].iter().any(|start| content.starts_with(start));
     // Within quotes, a backslash would be part of the argument.
     if line.chars().count() <= columns || is_command && line.contains('\'') {
         return line.to_owned();
@@ -181,6 +197,14 @@ pub fn print_error(text: &str) {
     let mut stderr = io::stderr();
     let text = fitted(text, columns(&stderr));
     let _ = writeln!(stderr, "{text}");
+}
+
+/// The same for text that stands to the right of `label`, and continues in its column.
+pub(crate) fn print_labelled(label: &str, text: &str) {
+    let mut stderr = io::stderr();
+    let room = columns(&stderr).map(|columns| columns.saturating_sub(label.len()).max(1));
+    let text = fitted(text, room).replace('\n', &format!("\n{}", " ".repeat(label.len())));
+    let _ = writeln!(stderr, "{label}{text}");
 }
 
 /// The same while runs are under way, in place of the live line of a terminal.

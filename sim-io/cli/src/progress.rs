@@ -8,7 +8,10 @@ use sim_runner::variables;
 
 use crate::out::{escaped, print_error};
 
-const PLAIN_EVERY: Duration = Duration::from_secs(10);
+/// The pause between two lines of progress, where there is no live line.
+pub(crate) fn plain_every() -> Duration {
+    variables::progress_after().ok().flatten().unwrap_or(Duration::from_secs(10))
+}
 
 pub(crate) enum Progress {
     Silent,
@@ -36,10 +39,7 @@ impl Progress {
             bar.enable_steady_tick(Duration::from_millis(100));
             Self::Live(bar)
         } else {
-            Self::Plain {
-                last: Instant::now(),
-                every: variables::progress_after().ok().flatten().unwrap_or(PLAIN_EVERY),
-            }
+            Self::Plain { last: Instant::now(), every: plain_every() }
         }
     }
 

@@ -1,4 +1,4 @@
-//! Shows the state of the nodes of a run that takes long, and when a signal interrupts it. Prints the announcements of runs.
+//! Says how far a slow run has come, and shows its nodes if it is stuck or a signal interrupts it. Prints the announcements of runs.
 //!
 //! ```text
 //!   during("the pilot run", ..) ──► runs of node processes ──each system call──► view ──► standard error
@@ -16,7 +16,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use sim_runner::{interruption, isolation, variables};
-use sim_runtime::words::{escaped, millis, printable};
+use sim_runtime::words::{escaped, printable, seconds};
 use sim_runtime::{Handle, status};
 
 use crate::out::print_news;
@@ -43,15 +43,47 @@ struct Activity {
     /// The earliest time of the next status, and the pause after that.
     next: (Instant, Duration),
     has_shown_signal: bool,
+    /// Whether the user has asked for the nodes of every slow run, and not only of a stuck one.
+    shows_nodes: bool,
 }
 
 /// The innermost one is the last. While one thread prepares runs, the others wait for it.
 static ACTIVITIES: Mutex<Vec<Activity>> = Mutex::new(Vec::new());
 static IS_QUIET: AtomicBool = AtomicBool::new(false);
+static IS_VERBOSE: AtomicBool = AtomicBool::new(false);
+
+/// A run is stuck if its clock advances by less than the first of these within the second, which is real time. Even the boot of
+/// a JVM on a busy machine is faster.
+const STUCK: (Duration, Duration) = (Duration::from_millis(10), Duration::from_secs(60));
+
+#[derive(Copy, Clone)]
+struct WatchedRun {
+    /// When it was first seen.
+    began: Instant,
+    /// When it is looked at again.
+    due: Instant,
+    /// When it was last seen to have advanced, and its virtual time then.
+    advanced: (Instant, u64),
+}
+
+impl WatchedRun {
+    fn new(now: Instant) -> Self {
+        Self { began: now, due: now, advanced: (now, 0) }
+    }
+
+    fn seen_at(self, now: Instant, virtual_ns: u64) -> Self {
+        let has_advanced = Duration::from_nanos(virtual_ns.saturating_sub(self.advanced.1)) >= STUCK.0;
+        if has_advanced { Self { advanced: (now, virtual_ns), ..self } } else { self }
+    }
+
+    fn is_stuck(&self, now: Instant) -> bool {
+        now - self.advanced.0 >= STUCK.1
+    }
+}
 
 thread_local! {
-    /// When the run on this thread was first seen, and when it is looked at again. Each run has a thread of its own.
-    static TIMES: Cell<Option<(Instant, Instant)>> = const { Cell::new(None) };
+    /// Each run has a thread of its own.
+    static WATCHED: Cell<Option<WatchedRun>> = const { Cell::new(None) };
 }
 
 fn activities() -> MutexGuard<'static, Vec<Activity>> {
@@ -61,6 +93,11 @@ fn activities() -> MutexGuard<'static, Vec<Activity>> {
 /// With `--quiet`, nothing is announced, and only a signal shows a status.
 pub(crate) fn set_quiet(quiet: bool) {
     IS_QUIET.store(quiet, Ordering::Relaxed);
+}
+
+/// With `--verbose`, each status has the nodes.
+pub(crate) fn set_verbose(verbose: bool) {
+    IS_VERBOSE.store(verbose, Ordering::Relaxed);
 }
 
 /// Calls `work`, and shows its runs under this `name`. A signal ends the process, after the status.
@@ -95,7 +132,8 @@ struct Watch {
 
 impl Watch {
     fn begin(name: &str, on_signal: OnSignal) -> Self {
-        let first_after = variables::progress_after().ok().flatten().unwrap_or(FIRST_AFTER);
+        let chosen_time = variables::progress_after().ok().flatten();
+        let first_after = chosen_time.unwrap_or(FIRST_AFTER);
         let next = (Instant::now(), first_after.max(PAUSES.0) * 2);
         activities().push(Activity {
             name: name.to_owned(),
@@ -104,6 +142,7 @@ impl Watch {
             first_after,
             next,
             has_shown_signal: false,
+            shows_nodes: chosen_time.is_some() || IS_VERBOSE.load(Ordering::Relaxed),
         });
         status::begin_viewing(view);
         // A run may make no system call for a long time.
@@ -143,35 +182,49 @@ pub(crate) fn announce(seed: u64, key: &str, line: &dyn Fn() -> String) {
 }
 
 fn view(world: &Handle, describe: &dyn Fn() -> String) {
-    let (now, is_interrupted) = (Instant::now(), status::is_interrupted());
-    let (began, due) = TIMES.get().unwrap_or((now, now));
-    if now < due && !is_interrupted {
+    let now = Instant::now();
+    let is_interrupted = status::is_interrupted();
+    let run = WATCHED.get().unwrap_or(WatchedRun::new(now));
+    if now < run.due && !is_interrupted {
         return;
     }
+
     let mut activities = activities();
     let Some(activity) = activities.last_mut() else { return };
-    let show = |name: &str, what: &str| {
-        let (seed, real_s) = (world.seed(), (now - began).as_secs());
-        let moment = format!("seed {seed} is at {}ms of virtual time", millis(world.now_ns()));
-        print(&format!("{name}: {what} after {real_s} s; {moment}\n{}", describe()));
+    let headline = |name: &str, what: &str| {
+        let real_s = (now - run.began).as_secs();
+        let moment = seconds(world.now_ns());
+        format!("{name}: {what} after {real_s} s; seed {} is at {moment} of virtual time", world.seed())
     };
     if is_interrupted {
         if !std::mem::replace(&mut activity.has_shown_signal, true) {
-            show(&activity.name, "interrupted");
+            print(&format!("{}\n{}", headline(&activity.name, "interrupted"), describe()));
         }
         if activity.on_signal == OnSignal::EndProcess {
             signals::end_by_intercepted();
         }
         return;
     }
+
+    let run = run.seen_at(now, world.now_ns());
     let (next, pause) = activity.next;
-    if now >= next.max(began + activity.first_after) {
+    let first_due = run.began + activity.first_after;
+    if now >= next.max(first_due) {
         activity.next = (now + pause, (pause * 2).min(PAUSES.1).max(pause));
-        if !IS_QUIET.load(Ordering::Relaxed) {
-            show(&activity.name, "still running");
+        let headline = headline(&activity.name, "still running");
+        if activity.shows_nodes || run.is_stuck(now) {
+            print_unless_quiet(&format!("{headline}\n{}", describe()));
+        } else {
+            print_unless_quiet(&headline);
         }
     }
-    TIMES.set(Some((began, activity.next.0.max(began + activity.first_after))));
+    WATCHED.set(Some(WatchedRun { due: activity.next.0.max(first_due), ..run }));
+}
+
+fn print_unless_quiet(text: &str) {
+    if !IS_QUIET.load(Ordering::Relaxed) {
+        print(text);
+    }
 }
 
 /// Lines of logs are not wrapped.
@@ -180,4 +233,20 @@ fn print(text: &str) {
     // A terminal may have a live line, or the echo of Ctrl-C.
     let clear = if stderr.is_terminal() { "\r\x1b[2K" } else { "" };
     let _ = stderr.write_all(format!("{clear}{}\n", printable(text.trim_end())).as_bytes());
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_is_stuck_only_if_its_clock_stands_still() {
+        let began = Instant::now();
+        let later = began + STUCK.1;
+        let run = WatchedRun::new(began).seen_at(began, 5_000_000_000);
+
+        assert!(!run.seen_at(later, 6_000_000_000).is_stuck(later));
+        assert!(run.seen_at(later, 5_000_001_000).is_stuck(later));
+        assert!(!run.is_stuck(began + STUCK.1 / 2));
+    }
 }

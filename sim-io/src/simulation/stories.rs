@@ -6,10 +6,12 @@
 //!
 //! Not here: what is told, and in which words (`crate::story`).
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use sim_runner::isolation::as_repeat;
 use sim_runtime::NodeId;
+use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Failure, RunReport};
 
 use super::core::TellState;
@@ -22,7 +24,9 @@ use crate::plan::{self, FaultKind};
 use crate::story::diagnosis::{Case, Reruns, Subject, note_answers};
 use crate::story::necessity::explain_with;
 use crate::story::traffic::decode_sessions;
-use crate::story::{Framing, Plain, Proof, Reads, Removable, Rerun, Story, Tape, TimelineEntries, removable};
+use crate::story::{
+    Framing, Outline, Plain, Proof, Reads, Removable, Rerun, Story, Tape, TimelineEntries, removable,
+};
 
 /// A run of node processes with at least so many steps or records can take a second or more.
 const COSTLY_STEPS: u64 = 2_000;
@@ -154,14 +158,40 @@ impl Core {
         })
     }
 
+    /// Runs a timeline in `context`, and outlines its failure if it has one. This makes no further run.
+    pub fn run_outlined(
+        &self,
+        timeline: &CoreTimeline,
+        context: &RunContext,
+    ) -> (RunReport, Option<Outline>) {
+        let recorded = self.play(timeline, context, true, Box::new(|_| {}));
+        let report = recorded.report.clone();
+        let Some(failure) = report.findings.first() else { return (report, None) };
+
+        let outline = || {
+            let subject = self.subject(timeline, false);
+            let (recorded, story) = self.read(recorded, subject);
+            let details = report.findings.details(failure);
+            let case = Case::new(&story.entries, &story.proof, &recorded.tape, failure, details, subject);
+            case.outline(&case.diagnose(&report.findings, &Reruns::default(), false))
+        };
+        // A program's own words for stories may panic. That must not change the verdict of its run.
+        let outline = catch_unwind(AssertUnwindSafe(outline)).ok();
+        (report, outline)
+    }
+
+    fn subject(&self, timeline: &CoreTimeline, is_shrunk: bool) -> Subject {
+        Subject {
+            last_server: NodeId(timeline.config.processes),
+            reads_messages: self.reads.is_some(),
+            has_own_words: self.story.is_some(),
+            is_shrunk,
+        }
+    }
+
     fn read_run(&self, timeline: &CoreTimeline, is_shrunk: bool) -> Told {
         self.record(timeline, |recorded| {
-            let subject = Subject {
-                last_server: NodeId(timeline.config.processes),
-                reads_messages: self.reads.is_some(),
-                has_own_words: self.story.is_some(),
-                is_shrunk,
-            };
+            let subject = self.subject(timeline, is_shrunk);
             let (recorded, mut story) = self.read(recorded, subject);
             story.operations = recorded.run.shared::<KeptOperations>().timed();
             let Recorded { timeline, report, tape, .. } = recorded;

@@ -27,6 +27,7 @@
 //! | [`perfetto`] | the trace event format of Chrome and Perfetto |
 //! | `log`, `log_filter` | what all nodes printed and what happened to them, one line each |
 //! | `account` | [`Story`]: all of it, ready to be written |
+//! | `outline` | a failure in five lines |
 //!
 //! A program that says nothing of itself gets the story of its `tracing` events, messages, crashes and faults
 //! ([`Plain`]); one that does ([`Program`]) has its messages read and its reasons known.
@@ -68,6 +69,7 @@ pub mod perfetto;
 mod log;
 mod log_filter;
 mod account;
+mod outline;
 mod deprecated;
 
 pub use account::Story;
@@ -83,6 +85,8 @@ pub use log::{LineKind, Log, LogLine};
 pub use log_filter::{LogBound, LogFilter};
 pub use necessity::{Need, Rerun, explain};
 pub use operations::{FAILED_MARK, UNKNOWN_MARK};
+#[doc(hidden)]
+pub use outline::{Outline, OutlineEvent};
 pub use perfetto::as_trace_events;
 pub use plain::{Framing, Plain, Reads};
 pub use proof::Proof;

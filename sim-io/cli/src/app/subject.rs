@@ -10,7 +10,7 @@ use super::execution::finish;
 use super::own_command::OwnCommand;
 use crate::command::Command;
 use crate::command::campaign::repetition::Repetition;
-use crate::command::campaign::{CampaignOptions, ShrinkTime};
+use crate::command::campaign::{CampaignOptions, ShrinkTime, Verbosity};
 use crate::command::debug::{self, DebugOptions};
 use crate::command::report_files::ReportFiles;
 use crate::configured::{AnyProgram, Configured, Forecast, given};
@@ -20,8 +20,8 @@ use crate::status::Error;
 /// The command that only an executable with a debugger has.
 const DEBUG: &str = "debug";
 
-/// Its arguments: those of the command, the program's flags as words, and `--quiet`.
-type Preparation = Box<dyn Fn(&ArgMatches, &[String], bool) -> Result<Forecast, String>>;
+/// Its arguments: those of the command, and the program's flags as words.
+type Preparation = Box<dyn Fn(&ArgMatches, &[String]) -> Result<Forecast, String>>;
 
 /// How a command line chooses a subject.
 pub enum Selector {
@@ -104,14 +104,14 @@ impl Subject {
         Self { stops_at_first_failure: true, ..self }
     }
 
-    /// Calls `prepare` before a campaign, with the program's flags, the same as words, and `--quiet`. Its error ends the command.
+    /// Calls `prepare` before a campaign, with the program's flags, and the same as words. Its error ends the command.
     #[must_use]
     pub fn before_campaign<F: FromArgMatches>(
         self,
-        prepare: impl Fn(&F, &[String], bool) -> Result<Forecast, String> + 'static,
+        prepare: impl Fn(&F, &[String]) -> Result<Forecast, String> + 'static,
     ) -> Self {
-        let preparation: Preparation = Box::new(move |matches, words, quiet| {
-            prepare(&F::from_arg_matches(matches).expect("the program has parsed its flags"), words, quiet)
+        let preparation: Preparation = Box::new(move |matches, words| {
+            prepare(&F::from_arg_matches(matches).expect("the program has parsed its flags"), words)
         });
         Self { preparation: Some(preparation), ..self }
     }
@@ -137,6 +137,7 @@ impl Subject {
             return Some(Repetition::with_options(described.clone()));
         }
         let campaign = ShrinkTime::augment_args(CampaignOptions::augment_args(described.clone()));
+        let campaign = Verbosity::augment_args(campaign);
         let campaign =
             ReportFiles::augment_args(campaign).mut_args(|option| match option.get_id().as_str() {
                 "fail_fast" | "shrink" => option.default_value("true").hide(true),
@@ -183,7 +184,8 @@ impl Subject {
             (CampaignOptions::from_arg_matches(matches)?, ShrinkTime::from_arg_matches(matches)?);
         let words = [self.choice_words(choice), given(&self.flags(None), matches)].concat();
         let reports = ReportFiles::from_arg_matches(matches)?;
-        self.run(Command::Campaign { options, limit, reports }, choice, words, matches)
+        let verbosity = Verbosity::from_arg_matches(matches)?;
+        self.run(Command::Campaign { options, limit, reports, verbosity }, choice, words, matches)
     }
 
     fn repeat(&self, repetition: Repetition, matches: &ArgMatches) -> Result<ExitCode, clap::Error> {
@@ -218,8 +220,8 @@ impl Subject {
             let has_end = has_seeds || options.time.is_some() || options.shard.is_some();
             options.stops_by_default = self.stops_at_first_failure && !has_end;
         }
-        let prepare = |quiet| match &self.preparation {
-            Some(prepare) => prepare(matches, &words, quiet)
+        let prepare = || match &self.preparation {
+            Some(prepare) => prepare(matches, &words)
                 .inspect(|forecast| sim_runner::overrun::expect(forecast.time_of_seed.unwrap_or_default())),
             None => Ok(Forecast::default()),
         };

@@ -28,7 +28,7 @@ use crate::configured::Configured;
 use crate::files::{Kind, Outputs, write_json};
 use crate::invocation::reproduce_file;
 use crate::out::{Out, escaped, print_error};
-use crate::report::summary::known_mark;
+use crate::report::failures::known_mark;
 use crate::seeds::duration;
 use crate::status::{Error, Status};
 use crate::{say, signals, watch};
@@ -195,6 +195,9 @@ impl ExploreOptions {
             ..Evidence::of(&whole_runs)
         };
         let conclusion = evidence.conclude();
+        if !self.quiet {
+            crate::report::checks::print_table(whole_runs.checks(), out);
+        }
         conclusion.explanation(program.conventions.marking).iter().for_each(|line| say!(out, "{line}"));
         match conclusion.ending {
             Ending::Passed if !self.quiet => {

@@ -1,4 +1,4 @@
-//! Prints and saves each kind of failure when a search finds it, and saves its final timeline when the search has ended.
+//! Announces and saves each kind of failure when a search finds it, and saves its final timeline when the search has ended.
 //!
 //! ```text
 //!   first run of a kind ──► standard error, NAME-found.json
@@ -18,23 +18,13 @@ use sim_runtime::verdict::Failure;
 
 use crate::files::timeline::{CoreFile, Origin, free_path};
 use crate::files::{Kind, save};
-use crate::out::{escaped, escaped_lines, print_news};
+use crate::out::{escaped, print_news};
 use crate::status::Error;
 
-/// Enough for a cause. The final report has all of the evidence.
-const EVIDENCE_LINES: usize = 6;
-
-/// Prints a failure of the run with the name `run`, and the file that has its timeline.
+/// Says that the run with the name `run` has failed, and which file has its timeline. The report has the evidence.
 pub(super) fn announce(run: &str, failure: &Failure, file: Option<&Path>) {
-    let evidence: Vec<_> = failure.evidence.lines().take(EVIDENCE_LINES).collect();
-    let (run, property, evidence) =
-        (escaped(run), escaped(&failure.property), escaped_lines(&evidence.join("\n")));
-    let file = file.map(|file| format!("\n  timeline: {}", escaped(&file.display().to_string())));
-    print_news(&format!(
-        "found in {run}: {}: {property}: {evidence}{}",
-        failure.category,
-        file.unwrap_or_default()
-    ));
+    let file = file.map(|file| format!("; timeline: {}", file.display())).unwrap_or_default();
+    print_news(&escaped(&format!("found in {run}: {}: {}{file}", failure.category, failure.property)));
 }
 
 /// The folder for the failures of one search.

@@ -17,8 +17,7 @@ use crate::files::parts::{Builds, Part, Parts};
 use crate::files::sweep_result::SweepResult;
 use crate::files::{Destination, Kind, Outputs, corpus_join, is_stdout, write_json};
 use crate::out::{Out, escaped, print_error};
-use crate::report::notes;
-use crate::report::summary::print_failures;
+use crate::report::{checks, failures, summary};
 use crate::say;
 use crate::status::{Error, Status};
 
@@ -99,7 +98,7 @@ impl MergeArgs {
 
         parts.print_unfinished();
         let mut whole = Outcome { shard: None, scheduler: None, ..parts.sum() };
-        let ending = whole.conclude(self.idle_allowed);
+        let verdict = whole.conclude(self.idle_allowed);
         write(output, &whole.to_json(), out)?;
         if let Some(target) = &self.corpus {
             for file in corpus_join::join(&folders, target, &whole)? {
@@ -113,21 +112,17 @@ impl MergeArgs {
                 }
             }
         }
-        reports.write(&whole, &ending)?;
-        if let Some(warning) = whole.coverage.refused_calls_warning() {
+        reports.write(&whole, &verdict)?;
+        if self.json.is_some() {
+            failures::print(&whole, out);
+            summary::print(&whole, &verdict, &summary::Layout::default(), out);
+        } else if let Some(warning) = whole.coverage.refused_calls_warning() {
             print_error(&escaped(&warning));
         }
-        if self.json.is_some() {
-            print_failures(&whole, out);
-            whole.traffic.storms().iter().for_each(|line| say!(out, "{line}"));
-            for line in notes::event_lines(&whole.coverage, &whole.first_seed_by_note) {
-                say!(out, "{line}");
-            }
+        if verdict.status == Status::Clean && self.json.is_none() && whole.none_struck() {
+            print_error(&verdict.last_line());
         }
-        if ending.0 == Status::Clean && self.json.is_none() && whole.none_struck() {
-            print_error(&ending.1);
-        }
-        Ok(self.announced(ending, out))
+        Ok(self.announced((verdict.status, verdict.last_line()), out))
     }
 
     /// The files for its results.
@@ -159,6 +154,7 @@ impl MergeArgs {
         write(output, &serde_json::to_value(&whole).expect("it was read from JSON"), out)?;
         if self.json.is_some() {
             whole.print_findings(out);
+            checks::print_table(&whole.checks, out);
         }
         Ok(self.announced(whole.status(), out))
     }

@@ -37,7 +37,7 @@ use crate::invocation;
 use crate::out::Out;
 use crate::status::{Error, Status};
 use bench::BenchOptions;
-use campaign::{CampaignOptions, ShrinkTime};
+use campaign::{CampaignOptions, ShrinkTime, Verbosity};
 use check_determinism::CheckDeterminismOptions;
 use explore::ExploreOptions;
 use logs::LogsOptions;
@@ -72,6 +72,8 @@ pub(crate) enum Command {
         limit: ShrinkTime,
         #[command(flatten)]
         reports: ReportFiles,
+        #[command(flatten)]
+        verbosity: Verbosity,
     },
     #[command(about = about::REPLAY)]
     Replay {
@@ -118,8 +120,8 @@ impl Command {
     pub(crate) fn run(&self, program: &Configured<'_>, out: &mut Out) -> Result<Status, Error> {
         invocation::offer_logs();
         match self {
-            Self::Campaign { options, limit, reports } => {
-                campaign::run(options, *limit, reports, program, out)
+            Self::Campaign { options, limit, reports, verbosity } => {
+                campaign::run(options, *limit, reports, *verbosity, program, out)
             }
             Self::Replay { options, extras } => replay::run(options, extras, program, out),
             Self::Logs(options) => options.run(program, out),

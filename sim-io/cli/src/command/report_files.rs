@@ -17,9 +17,10 @@ use clap::{Arg, ArgMatches, Args, FromArgMatches, value_parser};
 
 use super::options::heading;
 use crate::files::outcome::Outcome;
+use crate::files::verdict::Verdict;
 use crate::files::{Destination, Kind, Outputs, write_text};
 use crate::report::{junit, page};
-use crate::status::{Diagnostic, Error, Status};
+use crate::status::{Diagnostic, Error};
 
 /// Ids that no field of a program's flags can have.
 pub(super) const HTML: &str = "report-html";
@@ -78,7 +79,7 @@ impl Args for ReportFiles {
             (
                 HTML,
                 "html",
-                "Write a report as one HTML page: each kind of failure with its seeds and its smallest run, and what was not covered",
+                "Write a report as one HTML page: each kind of failure with its seeds and its cause, the checks, and what was not tested",
             ),
             (JUNIT, "junit", "Write the result as JUnit XML, for the test reports of a CI system"),
         ] {
@@ -147,13 +148,13 @@ pub(crate) struct Reports {
 }
 
 impl Reports {
-    pub(crate) fn write(self, outcome: &Outcome, (status, verdict): &(Status, String)) -> Result<(), Error> {
+    pub(crate) fn write(self, outcome: &Outcome, verdict: &Verdict) -> Result<(), Error> {
         take_expected();
         if self.junit.is_some() {
-            write_text(self.junit, &junit::of(outcome, *status, verdict))?;
+            write_text(self.junit, &junit::of(outcome, verdict))?;
         }
         if self.html.is_some() {
-            write_text(self.html, &page::of(outcome, *status, verdict))?;
+            write_text(self.html, &page::of(outcome, verdict))?;
         }
         Ok(())
     }

@@ -30,7 +30,7 @@ use crate::files::{self, Kind};
 use crate::invocation::{command_line, reproduce_file};
 use crate::out::{Out, escaped, escaped_lines};
 use crate::progress::Progress;
-use crate::report::summary::print_further;
+use crate::report::failures::print_further;
 use crate::say;
 use crate::status::Error;
 

@@ -29,6 +29,7 @@ use crate::invocation::{reproduce, reproduce_file, reproduce_file_with};
 use crate::numbers::grouped;
 use crate::out::Out;
 use crate::progress::Progress;
+use crate::report::checks;
 use crate::report::run::tell_briefly;
 use crate::seed_or_file::SeedOrFile;
 use crate::seeds::duration;
@@ -171,6 +172,9 @@ impl SweepOptions {
             for fault in PlannedCustomFault::all_in(&saved.timeline()) {
                 say!(out, "note: `--no-planned-faults` has also removed `{}`", fault.name);
             }
+        }
+        if !self.quiet {
+            checks::print_table(&report.checks, out);
         }
         let conclusion = report.conclusion(true);
         conclusion.explanation(program.conventions.marking).iter().for_each(|line| say!(out, "{line}"));

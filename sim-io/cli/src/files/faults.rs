@@ -3,6 +3,7 @@
 //! Probes and idle time are in the plan, and are no faults. A fault at an automatic moment counts as the kind that enables it.
 
 use sim_io::FaultKind;
+use sim_io::holds::{self, HOLD_THREADS};
 use sim_io::nemesis::DEPLOY_STOPS;
 use sim_io::simulation::{IDLE, PROBING};
 use sim_runtime::counter::Counter;
@@ -27,6 +28,8 @@ fn named(coverage: &Coverage, name: &str) -> u64 {
     match FaultKind::ALL.into_iter().find(|kind| kind.name() == name) {
         Some(kind) => of_kind(coverage, kind),
         None if name == "rolling_deploy" => coverage.get(DEPLOY_STOPS),
+        // A fault that has held no thread has tested nothing.
+        None if name == HOLD_THREADS.as_str() => custom(name).min(coverage.get(holds::COUNTER)),
         None if name == "long_outage" => custom(IDLE.as_str()),
         None => custom(name),
     }

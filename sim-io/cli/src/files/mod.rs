@@ -28,6 +28,7 @@ pub(crate) mod corpus;
 pub(crate) mod parts;
 pub(crate) mod faults;
 pub(crate) mod outcome;
+pub(crate) mod verdict;
 mod campaign_part;
 pub(crate) mod sweep_result;
 pub(crate) mod resume;

@@ -8,7 +8,7 @@
 //! Invariants: everything but the times is a sum, a union or a histogram over seeds, so that the outcome of a range of
 //! seeds does not depend on the number of processes that ran it; derived values (medians, missing coverage) are
 //! computed again after merging.
-//! Not here: printing (`report/`).
+//! Not here: the exit status (`verdict.rs`), and printing (`report/`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -17,13 +17,14 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use sim_io::simulation::Core;
+use sim_io::story::Outline;
 use sim_runner::campaign::{FailedRun, Summary};
-use sim_runner::conclusion::{Conclusion, Evidence};
+use sim_runner::conclusion::why_open;
 use sim_runner::exercised::unreached;
 use sim_runner::known;
 use sim_runner::scenario::Scenario;
 use sim_runner::traffic::Traffic;
-use sim_runtime::check::CheckTable;
+use sim_runtime::check::{CheckRow, CheckTable, Reason};
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
 use sim_runtime::verdict::{Category, Failure, Findings};
@@ -32,10 +33,9 @@ use super::corpus::CorpusOutcome;
 use super::faults;
 use super::inputs::Inputs;
 use crate::invocation::reproduce;
-use crate::numbers::{counted, grouped, per_second};
+use crate::numbers::per_second;
 use crate::seeds::Seeds;
 use crate::shard::{Scheduler, Shard};
-use crate::status::Status;
 
 /// The order in which a campaign takes its seeds.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -84,6 +84,12 @@ pub struct Failed {
     /// Otherwise, how to mark it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to_mark_as_known: Option<String>,
+    /// Its kind in plain words, where the program has better ones than the property.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) title: Option<String>,
+    /// What led to it. Only the lowest seed of a kind has this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) outline: Option<Outline>,
     /// Absent for a run that hung, and in results of earlier releases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) size: Option<RunSize>,
@@ -174,6 +180,9 @@ pub struct Outcome {
     /// The name of the simulation.
     #[serde(default)]
     pub simulation: String,
+    /// The name of the user's project, where the simulation is a general one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) project: Option<String>,
     /// The seeds of the campaign, of which `shard` selects a part.
     pub seeds: String,
     /// The part that was run; absent for all seeds.
@@ -225,7 +234,7 @@ pub struct Outcome {
     /// The checks of the runs. Releases up to 29202fd did not write them.
     #[serde(default, skip_serializing_if = "CheckTable::is_empty")]
     pub(crate) checks: CheckTable,
-    /// What the runs checked without being told to, in words.
+    /// What the runs checked, in words.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) checked: Vec<String>,
     /// What the runs did not check, in words.
@@ -293,6 +302,8 @@ impl Outcome {
             reproduce: reproduce(run.seed, flags),
             known: scenario.known().matching(&run.first).map(str::to_owned),
             to_mark_as_known: None,
+            title: None,
+            outline: None,
             size: None,
             shrunk: None,
         };
@@ -319,8 +330,8 @@ impl Outcome {
             coverage: summary.coverage.clone(),
             refused_calls: refused_calls(&summary.coverage),
             checks: summary.checks().clone(),
-            checked: checked(&summary.coverage),
-            not_checked: not_checked(&summary.coverage),
+            checked: checked(summary.checks(), &summary.coverage),
+            not_checked: not_checked(summary.checks(), &summary.coverage),
             distributions: distributions
                 .map(|(name, values)| ((*name).to_owned(), distribution(values)))
                 .collect(),
@@ -369,8 +380,8 @@ impl Outcome {
         self.coverage.merge(&other.coverage);
         self.refused_calls = refused_calls(&self.coverage);
         self.checks.merge(&other.checks);
-        self.checked = checked(&self.coverage);
-        self.not_checked = not_checked(&self.coverage);
+        self.checked = checked(&self.checks, &self.coverage);
+        self.not_checked = not_checked(&self.checks, &self.coverage);
         for (name, theirs) in other.distributions {
             let ours = self.distributions.entry(name).or_default();
             let mut runs = std::mem::take(&mut ours.runs);
@@ -387,11 +398,27 @@ impl Outcome {
         self.virtual_ns = self.virtual_ns.saturating_add(other.virtual_ns);
         self.failures.extend(other.failures);
         self.failures.sort_by_key(|failed| failed.seed);
+        self.keep_first_outlines();
         match (&mut self.corpus, other.corpus) {
             (Some(ours), Some(theirs)) => ours.merge(theirs),
             (ours, theirs) => *ours = ours.take().or(theirs),
         }
         Ok(())
+    }
+
+    /// Leaves each kind only the outline of its lowest seed. Which others were repeated depends on the workers and the shards.
+    pub(crate) fn keep_first_outlines(&mut self) {
+        let mut kinds = BTreeSet::new();
+        for failed in &mut self.failures {
+            if !kinds.insert(failed.fingerprint.clone()) {
+                failed.outline = None;
+            }
+        }
+    }
+
+    /// The name of the program for a reader. Results of the first release have none.
+    pub(crate) fn name(&self) -> &str {
+        self.project.as_deref().unwrap_or(&self.simulation)
     }
 
     /// The result as JSON. It repeats `corpus.fixed` under the deprecated key `mended`.
@@ -480,119 +507,6 @@ impl Outcome {
         const MANY_RUNS: u64 = 100;
         self.none_struck() && self.failed() == 0 && (self.enabled_faults.is_some() || self.runs >= MANY_RUNS)
     }
-
-    /// [`Outcome::status`], which it also records for readers of the JSON.
-    pub(crate) fn conclude(&mut self, idle_allowed_per_million: u32) -> (Status, String) {
-        let (status, verdict) = self.status(idle_allowed_per_million);
-        self.not_a_pass = if status == Status::NotAPass {
-            self.conclusion(idle_allowed_per_million).gaps
-        } else {
-            Vec::new()
-        };
-        (status, verdict)
-    }
-
-    /// The exit status, and the verdict in one line.
-    pub fn status(&self, idle_allowed_per_million: u32) -> (Status, String) {
-        let Conclusion { ending, gaps, .. } = self.conclusion(idle_allowed_per_million);
-        let status = Status::of(ending);
-        let mut reasons = self.failure_counts();
-        reasons.extend(gaps);
-        if status == Status::Clean {
-            let idle = match self.count(Category::Idle) {
-                0 => String::new(),
-                idle => format!(", {} of them idle", grouped(idle)),
-            };
-            let has_known = self.known() > 0 || self.corpus.as_ref().is_some_and(|corpus| corpus.known() > 0);
-            let new = if has_known { "new " } else { "" };
-            reasons.push(format!("no {new}failure in {}{idle}", counted(self.runs, "run")));
-            if !self.not_checked.is_empty() {
-                reasons.push(format!("{} not checked", counted(self.not_checked.len() as u64, "item")));
-            }
-        }
-        if let Some(&most) = self.premise.values().max() {
-            let at_least = if self.premise.len() > 1 { "at least " } else { "" };
-            let rules = counted(self.premise.len() as u64, "protocol rule");
-            reasons.push(format!("{rules} broken in {at_least}{}", counted(most, "run")));
-        }
-        if self.known() > 0 {
-            let cut_short = match known::cut_short(&self.coverage) {
-                0 => String::new(),
-                runs => format!(", {} of them cut short", grouped(runs)),
-            };
-            reasons.push(format!("{} with a known failure{cut_short}", counted(self.known(), "run")));
-        }
-        if !self.traffic.storms().is_empty() {
-            reasons.push("a storm of messages occurred".to_owned());
-        }
-        if !self.refused_calls.is_empty() {
-            reasons.push(format!("{} refused", counted(self.refused_calls.values().sum(), "system call")));
-        }
-        if status == Status::Clean && self.none_struck() {
-            reasons.push("faults were enabled, but none struck".to_owned());
-        }
-        (status, reasons.join("; "))
-    }
-
-    fn failure_counts(&self) -> Vec<String> {
-        let mut counts = Vec::new();
-        if self.failed() > 0 {
-            let mut kinds = self.kinds();
-            kinds.retain(|runs| runs[0].verdict.is_failure() && runs[0].known.is_none());
-            let apart = match kinds.iter().filter(|runs| runs[0].is_of_first_start()).count() {
-                0 => String::new(),
-                count if count == kinds.len() => ", only in first starts".to_owned(),
-                count => format!(", {count} of them only in first starts"),
-            };
-            let (failed, runs) = (grouped(self.failed()), counted(self.runs, "run"));
-            counts.push(format!("{failed} of {runs} failed: {}{apart}", counted(kinds.len() as u64, "kind")));
-        }
-        if let Some(corpus) = self.corpus.as_ref().filter(|corpus| corpus.failed() > 0) {
-            let timelines = counted(corpus.files, "corpus timeline");
-            counts.push(format!("{} of {timelines} failed", corpus.failed()));
-        }
-        counts
-    }
-
-    /// The result of the campaign, with its reasons.
-    pub(crate) fn conclusion(&self, idle_allowed_per_million: u32) -> Conclusion {
-        let evidence = Evidence {
-            has_failure: !self.failure_counts().is_empty(),
-            idle_allowed_per_million,
-            unfinished: self.unfinished_work(),
-            ..Evidence::of_counts(&self.verdicts, &self.coverage, &self.checks)
-        };
-        evidence.conclude()
-    }
-
-    /// What the campaign should have done, and has not.
-    fn unfinished_work(&self) -> Vec<String> {
-        let mut gaps = Vec::new();
-        let runs = counted(self.runs, "run");
-        if self.interrupted {
-            let share = self.share();
-            gaps.push(format!("interrupted: {} of {} run", grouped(self.runs), counted(share, "seed")));
-        } else if !self.abandoned_seeds.is_empty() {
-            gaps.push(format!(
-                "{} did not end within `--time`",
-                crate::numbers::seed_list(&self.abandoned_seeds)
-            ));
-        } else if self.lacks_faults() {
-            gaps.push(format!("faults were enabled, but none struck in {runs}"));
-        }
-        if let Some(corpus) = &self.corpus {
-            let undecided = corpus.failures.len() - corpus.failed() - corpus.known();
-            if undecided > 0 {
-                let timelines = counted(corpus.files, "corpus timeline");
-                gaps.push(format!("{undecided} of {timelines} idle or undecided"));
-            }
-            if !corpus.unreadable.is_empty() {
-                let files = counted(corpus.unreadable.len() as u64, "corpus file");
-                gaps.push(format!("{files} skipped: not a valid timeline"));
-            }
-        }
-        gaps
-    }
 }
 
 /// What else went wrong in a run: a lack of progress beside a wrong answer is often the better clue. Further violations of
@@ -616,12 +530,34 @@ pub(crate) fn refused_calls(coverage: &Coverage) -> BTreeMap<String, u64> {
     coverage.refused_calls().map(|(name, count)| (name.to_owned(), count)).collect()
 }
 
-pub(crate) fn checked(coverage: &Coverage) -> Vec<String> {
-    let text = |(counter, _)| if let Counter::Checked(text) = counter { Some(text.to_owned()) } else { None };
-    coverage.counters().filter_map(text).collect()
+/// The checks that have judged something, in words. Results of releases up to 29202fd have them as counters.
+pub(crate) fn checked(checks: &CheckTable, coverage: &Coverage) -> Vec<String> {
+    let in_words = |row: &CheckRow| match &row.scope {
+        Some(scope) => format!("{}: {scope}", row.name),
+        None => row.name.clone(),
+    };
+    let rows = checks.rows().iter().filter(|row| row.judged() > 0).map(in_words);
+    let counted = coverage.counters().filter_map(|(counter, _)| match counter {
+        Counter::Checked(text) => Some(text.to_owned()),
+        _ => None,
+    });
+    rows.chain(counted).collect()
 }
 
-pub(crate) fn not_checked(coverage: &Coverage) -> Vec<String> {
+/// The same for those that have judged nothing.
+pub(crate) fn not_checked(checks: &CheckTable, coverage: &Coverage) -> Vec<String> {
+    let rows = checks.rows().iter().filter(|row| is_unchecked(row));
+    let rows = rows.map(|row| format!("{}: {}", row.name, why_open(row)));
+    rows.chain(not_checked_by_counters(coverage)).collect()
+}
+
+/// Whether a check has judged nothing, for another reason than that failures have ended its runs.
+pub(crate) fn is_unchecked(row: &CheckRow) -> bool {
+    let reason = row.example.as_ref().and_then(|example| example.reason);
+    row.judged() == 0 && reason != Some(Reason::NotReached)
+}
+
+pub(crate) fn not_checked_by_counters(coverage: &Coverage) -> Vec<String> {
     let properties = coverage.counters().filter_map(|counted| match counted {
         (Counter::NotChecked(property), _) | (Counter::Needed(property), 0) => Some(property.to_owned()),
         _ => None,
@@ -660,26 +596,6 @@ mod tests {
         let summary = Summary { runs, verdicts: verdicts.iter().copied().collect(), ..Summary::default() };
         let (seeds, simulation) = ("9".parse().expect("seeds"), sim_io::Simulation::new("any"));
         Outcome::of(&seeds, None, &[], simulation.core(), &summary, Duration::ZERO, None)
-    }
-
-    #[test]
-    fn only_passes_and_a_few_idle_runs_are_clean() {
-        use Category::{Idle, Invariant, Nondeterministic, Pass, Undecided};
-        let of = |verdicts: &[(Category, u64)]| outcome(verdicts).status(10_000).0;
-        assert_eq!(of(&[(Pass, 100)]), Status::Clean);
-        assert_eq!(of(&[(Pass, 99), (Idle, 1)]), Status::Clean);
-        assert_eq!(of(&[(Pass, 98), (Idle, 2)]), Status::NotAPass);
-        assert_eq!(of(&[(Pass, 999), (Undecided, 1)]), Status::NotAPass);
-        assert_eq!(of(&[(Pass, 999), (Undecided, 1), (Invariant, 1)]), Status::Failed);
-        assert_eq!(of(&[(Pass, 999), (Nondeterministic, 1)]), Status::Failed);
-        assert_eq!(of(&[]), Status::NotAPass);
-        let interrupted = Outcome { interrupted: true, ..outcome(&[(Pass, 5)]) };
-        let reason = "interrupted: 5 of 9 seeds run".to_owned();
-        assert_eq!(interrupted.status(10_000), (Status::NotAPass, reason));
-        let out_of_time = Outcome { stopped: Some(Stopped::Time), ..outcome(&[(Pass, 5)]) };
-        assert_eq!(out_of_time.status(10_000), (Status::Clean, "no failure in 5 runs".to_owned()));
-        let idle = outcome(&[(Pass, 1_999), (Idle, 1)]).status(10_000);
-        assert_eq!(idle, (Status::Clean, "no failure in 2,000 runs, 1 of them idle".to_owned()));
     }
 
     #[test]

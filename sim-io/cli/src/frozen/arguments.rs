@@ -115,7 +115,7 @@ arguments!(CampaignArgs: CampaignOptions, pub flags, {
     summary: Option<PathBuf>,
     idle_allowed: u32,
     hung_after_s: u64,
-}, |options, program, out| campaign::run(options, ShrinkTime::default(), &ReportFiles::default(), program, out));
+}, |options, program, out| campaign::run(options, ShrinkTime::default(), &ReportFiles::default(), Default::default(), program, out));
 
 arguments!(ReplayArgs: ReplayOptions, pub flags, {
     what: SeedOrFile,

@@ -95,7 +95,8 @@ impl<F: ProgramFlags> SimulationCommand<F> {
         invocation::offer_logs();
         match self {
             Self::Campaign(CampaignCommand { args, limit, reports }) => {
-                campaign::run(&args.options(), *limit, reports, &program.configured(&args.flags), out)
+                let program = program.configured(&args.flags);
+                campaign::run(&args.options(), *limit, reports, Default::default(), &program, out)
             }
             Self::Replay(ReplayCommand { args, extras }) => {
                 replay::run(&args.options(), extras, &program.configured(&args.flags), out)

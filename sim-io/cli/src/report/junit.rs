@@ -4,14 +4,15 @@
 //! |---|---|
 //! | a kind of failure, or a timeline of the corpus that fails | `failure` |
 //! | the same, marked as known; runs that are idle or undecided | `skipped` |
-//! | `campaign`, which has the verdict | passed for the exit status 0, `failure` for 1, `error` for any other |
+//! | `campaign`, which has the verdict and the table of checks | passed for the exit status 0, `failure` for 1, `error` for any other |
 //!
 //! Invariant: unless the campaign is a pass, one test case is a `failure` or an `error`.
 
 use super::kinds::{self, KindOfFailure, markup};
-use super::summary;
+use super::{checks, failures, summary};
 use crate::files::kind::JUNIT_HEAD;
 use crate::files::outcome::Outcome;
+use crate::files::verdict::Verdict;
 use crate::status::Status;
 
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -30,21 +31,23 @@ struct Case {
     details: String,
 }
 
-pub(crate) fn of(outcome: &Outcome, status: Status, verdict: &str) -> String {
-    let ending = match status {
+pub(crate) fn of(outcome: &Outcome, verdict: &Verdict) -> String {
+    let ending = match verdict.status {
         Status::Clean => Ending::Passed,
         Status::Failed => Ending::Failure,
         Status::NotAPass | Status::Unusable => Ending::Error,
     };
-    let gaps = summary::untested(outcome).into_iter();
-    let details = [verdict.to_owned()]
-        .into_iter()
-        .chain(summary::totals(outcome))
-        .chain(gaps)
-        .collect::<Vec<_>>()
-        .join("\n");
-    let whole = Case { name: "campaign".to_owned(), ending, message: verdict.to_owned(), details };
+    let details = [
+        vec![verdict.line()],
+        checks::table_lines(&outcome.checks),
+        verdict.conclusion.explanation(None),
+        summary::untested(outcome),
+        summary::totals(outcome),
+    ];
+    let details = details.concat().join("\n");
+    let whole = Case { name: "campaign".to_owned(), ending, message: verdict.line(), details };
     let cases: Vec<Case> = kinds::all(outcome).iter().map(case).chain([whole]).collect();
+
     // Results of the first release have no name.
     let name = if outcome.simulation.is_empty() { "campaign" } else { &outcome.simulation };
     document(name, outcome.wall_ms, &cases)
@@ -62,19 +65,21 @@ pub(crate) fn without_result(why: &str) -> String {
 
 fn case(kind: &KindOfFailure<'_>) -> Case {
     const MESSAGE_CHARS: usize = 300;
-    let run = &kind.smallest;
+    let run = kind.clearest();
     let first_line: String =
         run.evidence.lines().next().unwrap_or_default().chars().take(MESSAGE_CHARS).collect();
-    let mut lines = vec![run.evidence.clone(), String::new(), format!("occurred in {}", kind.frequency)];
+    let mut lines = vec![kind.title.clone(), run.all_evidence()];
+    lines.extend(run.outline_lines());
+    lines.extend([String::new(), format!("occurred in {}", kind.frequency)]);
     lines.extend((!kind.seeds.is_empty()).then(|| format!("seeds: {}", kind.seeds)));
-    lines.push(format!("smallest run: {}", run.title));
+    lines.extend(kind.smallest.iter().map(|run| format!("smallest run: {run}")));
     lines.extend(run.commands.iter().map(|(purpose, line)| format!("{purpose}: {line}")));
     lines.push(String::new());
     lines.extend_from_slice(run.explanation);
     Case {
         name: format!("{}: {} ({})", kind.verdict, kind.property, kind.id),
         ending: if kind.is_new_failure() { Ending::Failure } else { Ending::Skipped },
-        message: format!("{}{first_line}", summary::known_mark(kind.known)),
+        message: format!("{}{first_line}", failures::known_mark(kind.known)),
         details: lines.join("\n"),
     }
 }

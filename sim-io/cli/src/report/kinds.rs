@@ -1,8 +1,10 @@
-//! The failures of a campaign by kind, as the page and the JUnit XML describe them.
+//! The failures of a campaign by kind, as all reports describe them.
 
 use std::path::Path;
 
+use sim_io::story::Outline;
 use sim_runtime::verdict::Category;
+use sim_runtime::words::seconds;
 
 use crate::files::corpus::FailedFile;
 use crate::files::outcome::{Failed, Outcome, ShrunkRun};
@@ -19,34 +21,73 @@ const EVIDENCE_CHARS: usize = 20_000;
 pub(super) struct KindOfFailure<'a> {
     pub(super) verdict: Category,
     pub(super) property: &'a str,
+    /// What is wrong, in a few words.
+    pub(super) title: String,
     /// The same in every campaign: the beginning of its fingerprint, or the name of the file.
     pub(super) id: String,
     /// The pattern that marks it as known.
     pub(super) known: Option<&'a str>,
     /// Otherwise, how to mark it.
     pub(super) advice: Option<&'a str>,
+    /// Whether it occurs only in seeds that make the first start of a cluster.
+    pub(super) is_of_first_start: bool,
+    pub(super) runs: u64,
     /// "3 of 200 runs".
     pub(super) frequency: String,
     /// Empty for a file.
     pub(super) seeds: String,
-    pub(super) smallest: Run<'a>,
+    /// The run of its lowest seed, or that of the file.
+    pub(super) first: Run<'a>,
+    shrunk: Option<Run<'a>>,
+    /// The shrunk run or the seed with the fewest faults, and its size.
+    pub(super) smallest: Option<String>,
 }
 
-/// The run that stands for a kind.
+/// A run that stands for a kind.
+#[derive(Default)]
 pub(super) struct Run<'a> {
-    /// Which it is, and its size.
-    pub(super) title: String,
+    /// `seed 7`, or a file.
+    pub(super) name: String,
     pub(super) evidence: String,
+    /// Its other failures.
+    pub(super) also: &'a [String],
+    outline: Option<&'a Outline>,
     pub(super) faults: &'a [String],
     pub(super) explanation: &'a [String],
     /// The purpose of each command, and its line.
     pub(super) commands: Vec<(&'a str, String)>,
 }
 
-impl KindOfFailure<'_> {
+impl<'a> KindOfFailure<'a> {
     /// Whether it fails the campaign.
     pub(super) fn is_new_failure(&self) -> bool {
         self.verdict.is_failure() && self.known.is_none()
+    }
+
+    /// The run that explains it best.
+    pub(super) fn clearest(&self) -> &Run<'a> {
+        self.shrunk.as_ref().unwrap_or(&self.first)
+    }
+}
+
+impl Run<'_> {
+    pub(super) fn command(&self, purpose: &str) -> Option<&str> {
+        self.commands.iter().find(|(other, _)| *other == purpose).map(|(_, line)| line.as_str())
+    }
+
+    /// The evidence with the other failures.
+    pub(super) fn all_evidence(&self) -> String {
+        self.also.iter().fold(self.evidence.clone(), |text, other| text + "\nalso: " + other)
+    }
+
+    /// A line for each event of its outline, and one for the cause.
+    pub(super) fn outline_lines(&self) -> Vec<String> {
+        let Some(outline) = self.outline else { return Vec::new() };
+        let width = outline.events.iter().map(|event| seconds(event.at_ns).len()).max().unwrap_or(0);
+
+        let events =
+            outline.events.iter().map(|event| format!("  {:>width$}  {}", seconds(event.at_ns), event.text));
+        events.chain(outline.cause.iter().map(|cause| format!("likely cause: {cause}"))).collect()
     }
 }
 
@@ -58,24 +99,31 @@ pub(super) fn all(outcome: &Outcome) -> Vec<KindOfFailure<'_>> {
     kinds
 }
 
+/// The title of a failure for which the program has no words of its own.
+fn usual_title(verdict: Category, property: &str) -> String {
+    match verdict {
+        Category::Linearizability => "the history is not linearizable".to_owned(),
+        Category::Invariant => property.to_owned(),
+        _ => format!("{verdict}: {property}"),
+    }
+}
+
 fn of_file<'a>(outcome: &'a Outcome, failed: &'a FailedFile) -> KindOfFailure<'a> {
     let FailedFile { file, verdict, property, evidence, known, .. } = failed;
-    let (title, evidence) = (file.display().to_string(), with_others(evidence, &[]));
     KindOfFailure {
         verdict: *verdict,
         property,
+        title: usual_title(*verdict, property),
         id: file.file_name().unwrap_or_default().display().to_string(),
         known: known.as_deref(),
         advice: None,
+        is_of_first_start: false,
+        runs: 1,
         frequency: "a timeline of the corpus".to_owned(),
         seeds: String::new(),
-        smallest: Run {
-            title,
-            evidence,
-            faults: &[],
-            explanation: &[],
-            commands: commands_for_file(outcome, file),
-        },
+        first: run_of_file(outcome, file, evidence),
+        shrunk: None,
+        smallest: None,
     }
 }
 
@@ -85,71 +133,88 @@ fn of_seeds<'a>(outcome: &'a Outcome, runs: &[&'a Failed]) -> KindOfFailure<'a> 
     if runs.len() > SEEDS {
         seeds.push(format!("and {} more", grouped((runs.len() - SEEDS) as u64)));
     }
-    let shrunk = runs.iter().find_map(|run| Some(shrunk_run(outcome, run, run.shrunk.as_ref()?)));
-    let smallest = runs.iter().min_by_key(|run| (run.size.is_none(), run.size)).unwrap_or(&first);
+
+    let shrunk = runs.iter().find_map(|run| Some((run.seed, run.shrunk.as_ref()?)));
     KindOfFailure {
         verdict: first.verdict,
         property: &first.property,
+        title: first.title.clone().unwrap_or_else(|| usual_title(first.verdict, &first.property)),
         id: first.fingerprint.chars().take(8).collect(),
         known: first.known.as_deref(),
         advice: first.to_mark_as_known.as_deref(),
+        is_of_first_start: first.is_of_first_start(),
+        runs: runs.len() as u64,
         frequency: format!("{} of {}", grouped(runs.len() as u64), counted(outcome.runs, "run")),
         seeds: seeds.join(", "),
-        smallest: shrunk.unwrap_or_else(|| whole_run(outcome, smallest)),
+        first: whole_run(outcome, first),
+        shrunk: shrunk.map(|(_, shrunk)| shrunk_run(outcome, shrunk)),
+        smallest: shrunk.map(|(seed, shrunk)| size_of_shrunk(seed, shrunk)).or_else(|| smallest_seed(runs)),
     }
 }
 
-fn shrunk_run<'a>(outcome: &'a Outcome, failed: &Failed, shrunk: &'a ShrunkRun) -> Run<'a> {
+fn size_of_shrunk(seed: u64, shrunk: &ShrunkRun) -> String {
     let how_far = if shrunk.is_complete { "shrunk" } else { "partly shrunk" };
+    format!("seed {seed}, {how_far} in {}: {}", counted(shrunk.runs, "run"), shrunk.size)
+}
+
+fn smallest_seed(runs: &[&Failed]) -> Option<String> {
+    let (size, seed) = runs.iter().filter_map(|run| Some((run.size?, run.seed))).min()?;
+    let time = seconds(size.virtual_ms.saturating_mul(1_000_000));
+    Some(format!("seed {seed}, not shrunk: {}, {time} of virtual time", counted(size.faults, "fault")))
+}
+
+fn shrunk_run<'a>(outcome: &'a Outcome, shrunk: &'a ShrunkRun) -> Run<'a> {
     Run {
-        title: format!("seed {}, {how_far} in {}: {}", failed.seed, counted(shrunk.runs, "run"), shrunk.size),
-        evidence: with_others(&shrunk.evidence, &shrunk.also),
+        also: &shrunk.also,
         faults: &shrunk.faults,
         explanation: &shrunk.explanation,
-        commands: commands_for_file(outcome, &shrunk.file),
+        ..run_of_file(outcome, &shrunk.file, &shrunk.evidence)
     }
 }
 
-fn whole_run<'a>(outcome: &'a Outcome, failed: &Failed) -> Run<'a> {
-    let size = failed.size.map(|size| {
-        format!(": {}, {} ms of virtual time", counted(size.faults, "fault"), grouped(size.virtual_ms))
-    });
+fn run_of_file<'a>(outcome: &'a Outcome, file: &Path, evidence: &str) -> Run<'a> {
+    let name = file.display().to_string();
+    let line = |command: &str| command_line(&[command, &name], &[]);
+    let commands = commands(outcome, Some(line("replay") + " --trace"), &line);
+    Run { name, evidence: shortened(evidence), commands, ..Run::default() }
+}
+
+fn whole_run<'a>(outcome: &'a Outcome, failed: &'a Failed) -> Run<'a> {
     // The stored command has the flags of the campaign, with their quotes.
     let seed = failed.seed;
     let line = |command: &str| {
         failed.reproduce.replacen(&format!(" replay {seed}"), &format!(" {command} {seed}"), 1)
     };
-    let mut commands = commands(outcome, &line);
-    if failed.verdict.is_failure() && failed.verdict != Category::Hung {
-        commands.push(("shrink", line("shrink")));
-    }
+    let explain = match failed.verdict {
+        Category::Hung => None,
+        Category::Nondeterministic => Some(line("replay") + " --trace"),
+        verdict if verdict.is_failure() => Some(line("shrink")),
+        _ => Some(line("replay") + " --trace"),
+    };
+
     Run {
-        title: format!("seed {seed}, not shrunk{}", size.unwrap_or_default()),
-        evidence: with_others(&failed.evidence, &failed.also),
-        faults: &[],
-        explanation: &[],
-        commands,
+        name: format!("seed {seed}"),
+        evidence: shortened(&failed.evidence),
+        also: &failed.also,
+        outline: failed.outline.as_ref(),
+        commands: commands(outcome, explain, &line),
+        ..Run::default()
     }
 }
 
-fn commands_for_file<'a>(outcome: &'a Outcome, file: &Path) -> Vec<(&'a str, String)> {
-    commands(outcome, &|command| command_line(&[command, &file.display().to_string()], &[]))
+fn commands<'a>(
+    outcome: &'a Outcome,
+    explain: Option<String>,
+    line: &dyn Fn(&str) -> String,
+) -> Vec<(&'a str, String)> {
+    let mut commands = Vec::from_iter(explain.map(|explain| ("explain", explain)));
+    commands.push(("reproduce", line("replay")));
+    commands.extend(outcome.inspect_with.iter().map(|command| (command.as_str(), line(command))));
+    commands
 }
 
-fn commands<'a>(outcome: &'a Outcome, line: &dyn Fn(&str) -> String) -> Vec<(&'a str, String)> {
-    let further = outcome.inspect_with.iter().map(|command| (command.as_str(), line(command)));
-    [("reproduce", line("replay")), ("explain", line("replay") + " --trace")]
-        .into_iter()
-        .chain(further)
-        .collect()
-}
-
-fn with_others(evidence: &str, others: &[String]) -> String {
-    let mut text: String = evidence.chars().take(EVIDENCE_CHARS).collect();
-    if text.len() < evidence.len() {
-        text += " ..";
-    }
-    others.iter().fold(text, |text, other| text + "\nalso: " + other)
+fn shortened(evidence: &str) -> String {
+    sim_runtime::words::shortened(evidence, EVIDENCE_CHARS)
 }
 
 /// `text` as the content of an element or an attribute, in HTML and XML. Characters that XML forbids are escaped as on a terminal.

@@ -1,12 +1,10 @@
-//! What a reader should know of runs even if they pass: how much of their plan they carried out, the counters that are notes, and
-//! what they did not check.
+//! What a reader should know of runs even if they pass: how much of their plan they carried out, and the counters that are notes.
 
 use std::collections::BTreeMap;
 
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
 
-use crate::files::outcome::{checked, not_checked};
 use crate::numbers::{counted, grouped};
 use crate::out::escaped;
 
@@ -20,23 +18,18 @@ pub mod planned {
     pub const ACKNOWLEDGED_AFTER_FAULTS: &str = "planned operations acknowledged after the faults";
 }
 
-/// The lines for the counters of one run or many. A campaign has `first_seeds` for its notes.
-pub(crate) fn lines(coverage: &Coverage, first_seeds: &BTreeMap<String, u64>) -> Vec<String> {
-    [event_lines(coverage, first_seeds), not_checked_lines(coverage)].concat()
+/// A line for each note, and the stacks of crashes. A campaign has `first_seeds` for its notes.
+pub(crate) fn event_lines(coverage: &Coverage, first_seeds: &BTreeMap<String, u64>) -> Vec<String> {
+    [of_counters(coverage, first_seeds), stacks(coverage)].concat()
 }
 
-pub(crate) fn event_lines(coverage: &Coverage, first_seeds: &BTreeMap<String, u64>) -> Vec<String> {
+pub(super) fn of_counters(coverage: &Coverage, first_seeds: &BTreeMap<String, u64>) -> Vec<String> {
     let notes = coverage.counters().filter(|(_, count)| *count > 0).filter_map(|(counter, count)| {
         let Counter::Note(note) = counter else { return None };
         let seed = first_seeds.get(note).map(|seed| format!(", first in seed {seed}")).unwrap_or_default();
         Some(format!("{} {}{seed}", escaped(&counter.shown()), counted(count, "time")))
     });
-    let checked = checked(coverage).into_iter().map(|property| format!("checked: {}", escaped(&property)));
-    acknowledged(coverage).into_iter().chain(notes).chain(stacks(coverage)).chain(checked).collect()
-}
-
-pub(super) fn not_checked_lines(coverage: &Coverage) -> Vec<String> {
-    not_checked(coverage).into_iter().map(|property| format!("not checked: {}", escaped(&property))).collect()
+    notes.collect()
 }
 
 /// A table whose rows can also be read alone: `db: kills 4    outages 1`. A service lacks the faults that it is spared.
@@ -53,7 +46,7 @@ pub(crate) fn faults_by_service(coverage: &Coverage) -> Vec<String> {
 }
 
 /// The most frequent stacks of crashes that no failure shows.
-fn stacks(coverage: &Coverage) -> Vec<String> {
+pub(super) fn stacks(coverage: &Coverage) -> Vec<String> {
     const SHOWN: usize = 3;
     let mut stacks: Vec<_> = coverage.counters().filter(|(it, _)| matches!(it, Counter::Stack(_))).collect();
     stacks.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
@@ -70,7 +63,7 @@ fn stacks(coverage: &Coverage) -> Vec<String> {
     lines
 }
 
-fn acknowledged(coverage: &Coverage) -> Option<String> {
+pub(super) fn acknowledged(coverage: &Coverage) -> Option<String> {
     let all = Some(coverage.get(planned::ALL)).filter(|all| *all > 0)?;
     let after_faults = match coverage.get(planned::ACKNOWLEDGED_AFTER_FAULTS) {
         0 => String::new(),

@@ -1,30 +1,40 @@
-//! The result of a campaign as one HTML page: the verdict, each kind of failure, and what was not tested.
+//! The result of a campaign as one HTML page: the verdict, each kind of failure, the checks, and what was not tested.
 //!
 //! Invariants: everything that comes from a run or a file is escaped; the page has no script, and loads nothing.
 
-use sim_io::checks::linearizability::html::STYLE;
+use std::time::Duration;
 
+use sim_io::checks::linearizability::html::STYLE;
+use sim_runtime::check::CheckRow;
+
+use super::checks::Grid;
 use super::kinds::{self, KindOfFailure, markup};
 use super::summary;
 use crate::files::outcome::Outcome;
-use crate::numbers::{counted, grouped};
+use crate::files::verdict::Verdict;
+use crate::numbers::{counted, rounded};
 use crate::status::Status;
 
-pub(crate) fn of(outcome: &Outcome, status: Status, verdict: &str) -> String {
-    let shard = outcome.shard.map(|shard| format!(", shard {shard}")).unwrap_or_default();
-    let scope = format!(
-        "{} in {:.1} s, {} s of virtual time; --seeds {}{shard} {}",
-        counted(outcome.runs, "run"),
-        outcome.wall_ms as f64 / 1e3,
-        grouped(outcome.virtual_ns / 1_000_000_000),
-        outcome.seeds,
-        outcome.flags,
-    );
+pub(crate) fn of(outcome: &Outcome, verdict: &Verdict) -> String {
+    let mut body = banner(verdict.status, &verdict.headline);
+    let explanation = verdict.conclusion.explanation(None);
+    if !explanation.is_empty() {
+        body += &list("ul", &explanation);
+    }
+
     let kinds = kinds::all(outcome);
-    let mut body = banner(status, verdict) + &format!("<p class=\"muted\">{}</p>\n", markup(&scope));
-    if !kinds.is_empty() {
+    if kinds.len() > 1 {
         body += &overview(&kinds);
     }
+    body.extend(kinds.iter().zip(1..).map(|(kind, number)| section(kind, number)));
+
+    if let Some(grid) = Grid::of(&outcome.checks) {
+        body += &format!("<h2>Checks</h2>\n{}", table_of_checks(&grid));
+        body.extend(
+            summary::overlap_of_checks(outcome).map(|text| format!("<p class=\"muted\">{text}</p>\n")),
+        );
+    }
+
     let mut untested = summary::untested(outcome);
     if untested.is_empty() {
         untested.push(
@@ -33,12 +43,54 @@ pub(crate) fn of(outcome: &Outcome, status: Status, verdict: &str) -> String {
         );
     }
     body += &format!("<h2>Not tested</h2>\n{}", list("ul", &untested));
-    let totals = summary::totals(outcome);
-    if !totals.is_empty() {
-        body += &format!("<h2>Totals</h2>\n{}", list("ul", &totals));
+    body += &format!(
+        "<h2>Totals</h2>\n{}",
+        list("ul", &[vec![extent(outcome)], summary::totals(outcome)].concat())
+    );
+
+    // Results of the first release have no name.
+    let title =
+        if outcome.name().is_empty() { "Campaign".to_owned() } else { format!("Test of {}", outcome.name()) };
+    document(&title, &body)
+}
+
+fn extent(outcome: &Outcome) -> String {
+    let shard = outcome.shard.map(|shard| format!(" --shard {shard}")).unwrap_or_default();
+    let options = format!("--seeds {}{shard} {}", outcome.seeds, outcome.flags);
+    let time = rounded(Duration::from_millis(outcome.wall_ms));
+    format!("{} in {time}, with `{}`", counted(outcome.runs, "run"), options.trim_end())
+}
+
+fn table_of_checks(grid: &Grid<'_>) -> String {
+    let cell = |tag: &str, column: usize, html: &str| {
+        let class = if grid.is_numeric(column) { " class=\"number\"" } else { "" };
+        format!("<{tag}{class}>{html}</{tag}>")
+    };
+    let row = |(check, cells): &(&CheckRow, Vec<String>)| {
+        let scope =
+            check.scope.iter().map(|scope| format!("<br><span class=\"muted\">{}</span>", prose(scope)));
+        let name = markup(&cells[0]) + &scope.collect::<String>();
+        let others = cells.iter().enumerate().skip(1).map(|(column, text)| cell("td", column, &markup(text)));
+        format!("<tr>{}{}</tr>\n", cell("td", 0, &name), others.collect::<String>())
+    };
+
+    let header: String =
+        grid.header.iter().enumerate().map(|(column, title)| cell("th", column, title)).collect();
+    let rows: String = grid.rows.iter().map(row).collect();
+    format!("<table class=\"checks\">\n<tr>{header}</tr>\n{rows}</table>\n")
+}
+
+/// A sentence of the terminal as HTML. Text between two backticks becomes code.
+fn prose(text: &str) -> String {
+    let parts: Vec<&str> = text.split('`').collect();
+    if parts.len().is_multiple_of(2) {
+        return markup(text);
     }
-    body.extend(kinds.iter().zip(1..).map(|(kind, number)| section(kind, number)));
-    document(format!("Campaign: {}", outcome.simulation).trim_end_matches([':', ' ']), &body)
+    let part = |(place, part): (usize, &&str)| match place % 2 {
+        0 => markup(part),
+        _ => format!("<code>{}</code>", markup(part)),
+    };
+    parts.iter().enumerate().map(part).collect()
 }
 
 pub(crate) fn without_result(why: &str) -> String {
@@ -63,7 +115,7 @@ fn banner(status: Status, verdict: &str) -> String {
         Status::Failed => ("failed", "Failed"),
         Status::NotAPass | Status::Unusable => ("open", "Not a pass"),
     };
-    format!("<p class=\"verdict {class}\"><strong>{word}:</strong> {}</p>\n", markup(verdict))
+    format!("<p class=\"verdict {class}\"><strong>{word}:</strong> {}</p>\n", prose(verdict))
 }
 
 fn mark(kind: &KindOfFailure<'_>) -> &'static str {
@@ -74,21 +126,17 @@ fn mark(kind: &KindOfFailure<'_>) -> &'static str {
     }
 }
 
-fn name(kind: &KindOfFailure<'_>) -> String {
-    markup(&format!("{}: {}", kind.verdict, kind.property))
-}
-
 fn overview(kinds: &[KindOfFailure<'_>]) -> String {
     const SUMMARY_CHARS: usize = 140;
     let row = |(kind, number): (&KindOfFailure<'_>, usize)| {
-        let line = kind.smallest.evidence.lines().next().unwrap_or_default();
+        let line = kind.clearest().evidence.lines().next().unwrap_or_default();
         let start: String = line.chars().take(SUMMARY_CHARS).collect();
         let more = if start.len() < line.len() { " .." } else { "" };
         format!(
             "<tr><td>{}</td><td><a href=\"#kind-{number}\">{}</a><br><span class=\"muted\">{}{more}</span></td><td>{}</td></tr>\n",
             mark(kind),
-            name(kind),
-            markup(&start),
+            prose(&kind.title),
+            prose(&start),
             markup(&kind.frequency),
         )
     };
@@ -99,22 +147,30 @@ fn overview(kinds: &[KindOfFailure<'_>]) -> String {
 }
 
 fn section(kind: &KindOfFailure<'_>, number: usize) -> String {
-    let run = &kind.smallest;
-    let mut html =
-        format!("<section class=\"kind\" id=\"kind-{number}\">\n<h2>{} {}</h2>\n", name(kind), mark(kind));
-    html += &format!("<pre class=\"evidence\">{}</pre>\n<dl>\n", markup(&run.evidence));
+    let run = kind.clearest();
+    let heading = format!("<h2>{} {}</h2>", prose(&kind.title), mark(kind));
+    let mut html = format!("<section class=\"kind\" id=\"kind-{number}\">\n{heading}\n");
+    html += &format!("<pre class=\"evidence\">{}</pre>\n", prose(&run.all_evidence()));
+
+    let outline = run.outline_lines();
+    if !outline.is_empty() {
+        let heading = format!("<h3>What happened in {}</h3>", markup(&run.name));
+        html += &format!("{heading}\n<pre class=\"evidence\">{}</pre>\n", prose(&outline.join("\n")));
+    }
+
+    html += "<dl>\n";
+    for (purpose, line) in &run.commands {
+        html += &format!("<dt>{}</dt><dd><code>{}</code></dd>\n", markup(purpose), markup(line));
+    }
     let facts = [
         ("occurred in", Some(kind.frequency.as_str())),
         ("seeds", Some(kind.seeds.as_str()).filter(|seeds| !seeds.is_empty())),
+        ("smallest run", kind.smallest.as_deref()),
         ("known by the pattern", kind.known),
         ("to mark it as known", kind.advice),
-        ("smallest run", Some(run.title.as_str())),
     ];
     for (term, text) in facts {
-        html.extend(text.map(|text| format!("<dt>{term}</dt><dd>{}</dd>\n", markup(text))));
-    }
-    for (purpose, line) in &run.commands {
-        html += &format!("<dt>{}</dt><dd><code>{}</code></dd>\n", markup(purpose), markup(line));
+        html.extend(text.map(|text| format!("<dt>{term}</dt><dd>{}</dd>\n", prose(text))));
     }
     html += "</dl>\n";
     if !run.faults.is_empty() {
@@ -127,6 +183,6 @@ fn section(kind: &KindOfFailure<'_>, number: usize) -> String {
 }
 
 fn list(tag: &str, items: &[String]) -> String {
-    let items: String = items.iter().map(|item| format!("<li>{}</li>\n", markup(item))).collect();
+    let items: String = items.iter().map(|item| format!("<li>{}</li>\n", prose(item))).collect();
     format!("<{tag}>\n{items}</{tag}>\n")
 }

@@ -8,28 +8,56 @@ use sim_runner::Scenario;
 use sim_runner::summary::{FailureSummary, inline};
 use sim_runtime::verdict::Category;
 
-use super::notes;
-use super::summary::known_mark;
+use super::checks::Grid;
+use super::failures::known_mark;
+use super::{notes, summary};
 use crate::background::unless_interrupted;
 use crate::files::outcome::{Failed, Outcome};
+use crate::files::verdict::Verdict;
 use crate::out::escaped;
 
 /// At most this many kinds of failures are explained.
 const KINDS: usize = 5;
 
-/// The verdict, and the first failure of each kind with what happened in it.
-pub(crate) fn summary(simulation: &Core, outcome: &Outcome, verdict: &str) -> String {
-    let mut text = format!("### {}: {verdict}\n\n", inline(simulation.name()));
-    if let Some(warning) = outcome.coverage.refused_calls_warning() {
-        text += &format!("    {}\n\n", escaped(&warning));
-    }
-    for line in
-        outcome.known_lines().into_iter().chain(notes::lines(&outcome.coverage, &outcome.first_seed_by_note))
-    {
-        text += &format!("    {line}\n\n");
-    }
+/// The verdict, the first failure of each kind with what happened in it, the checks, and what was not tested.
+pub(crate) fn summary(simulation: &Core, outcome: &Outcome, verdict: &Verdict) -> String {
+    let mut text = format!("### {}: {}\n\n", inline(outcome.name()), sentence(&verdict.last_line()));
+    text += &failures(simulation, outcome);
+    text.extend(Grid::of(&outcome.checks).map(|grid| table_of_checks(&grid)));
+
+    let remarks = [
+        verdict.conclusion.explanation(None),
+        outcome.known_lines(),
+        summary::untested(outcome),
+        notes::event_lines(&outcome.coverage, &outcome.first_seed_by_note),
+        Vec::from_iter(summary::faults_line(outcome)),
+    ];
+    // Indented lines are code, so none of their text is read as Markdown.
+    text.extend(remarks.concat().iter().map(|line| format!("    {}\n", escaped(line))));
+    text + "\n"
+}
+
+/// Our own words, which can quote the name of a check.
+fn sentence(text: &str) -> String {
+    if text.contains('"') { inline(text) } else { text.to_owned() }
+}
+
+fn table_of_checks(grid: &Grid<'_>) -> String {
+    // A bar would end the cell, even within code.
+    let cell = |text: &String| inline(text).replace('|', "\\|");
+    let row = |cells: Vec<String>| format!("| {} |\n", cells.join(" | "));
+    let alignment = |column| if grid.is_numeric(column) { "--:" } else { "---" }.to_owned();
+
+    let mut table = row(grid.header.iter().map(|title| (*title).to_owned()).collect());
+    table += &row((0..grid.header.len()).map(alignment).collect());
+    table.extend(grid.rows.iter().map(|(_, cells)| row(cells.iter().map(cell).collect())));
+    table + "\n"
+}
+
+fn failures(simulation: &Core, outcome: &Outcome) -> String {
+    let mut text = String::new();
     let mut add = |failure: FailureSummary| write!(text, "{failure}").expect("a string takes it");
-    let program = simulation.name().to_owned();
+    let program = outcome.name().to_owned();
     for failed in outcome.corpus.iter().flat_map(|corpus| &corpus.failures) {
         add(FailureSummary {
             program: program.clone(),

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use sim_io::story::{Limit, Story};
+use sim_runtime::check::CheckTable;
 use sim_runtime::verdict::{Failure, RunReport};
-use sim_runtime::words::counted;
+use sim_runtime::words::{counted, seconds};
 
-use super::notes;
+use super::{checks, notes};
 use crate::files::outcome::{not_checked, refused_calls};
 use crate::invocation::logs_of;
 use crate::out::{Out, escaped, escaped_lines};
@@ -18,9 +19,9 @@ use crate::seed_or_file::SeedOrFile;
 pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
     say!(out, "{}: {}", escaped(&what.to_string()), report.findings.category());
     for failure in &report.findings.failures {
-        let at_ms = failure.time_ns / 1_000_000;
+        let property = escaped(&failure.property);
         let evidence = escaped_lines(&failure.evidence);
-        say!(out, "  {} at {at_ms} ms, record {}: {evidence}", escaped(&failure.property), failure.record);
+        say!(out, "  {property} at {}, record {}: {evidence}", seconds(failure.time_ns), failure.record);
     }
     let has_failed = |rule: &str| report.findings.failures.iter().any(|failure| failure.property == rule);
     for (property, count) in report.findings.premise.iter().filter(|(rule, _)| !has_failed(rule)) {
@@ -31,8 +32,11 @@ pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
     let RunReport { behaviour, draws, .. } = report;
     say!(out, "  digest {:016x} (behaviour {behaviour:016x}, draws {draws:016x})", report.digest());
     let (records, steps) = (counted(report.records, "record"), counted(report.steps, "step"));
-    say!(out, "  {} ms of virtual time, {records}, {steps}", report.virtual_ns / 1_000_000);
-    for line in notes::lines(&report.coverage, &BTreeMap::new()) {
+    say!(out, "  {} of virtual time, {records}, {steps}", seconds(report.virtual_ns));
+
+    let checks = checks::of_one_run(&report.findings.checks(), &report.coverage);
+    let notes = notes::event_lines(&report.coverage, &BTreeMap::new());
+    for line in notes::acknowledged(&report.coverage).into_iter().chain(notes).chain(checks) {
         say!(out, "  {line}");
     }
     if let Some(warning) = report.coverage.refused_calls_warning() {
@@ -59,6 +63,7 @@ pub(crate) fn to_json(seed: u64, report: &RunReport) -> Value {
             "record": failure.record,
         })
     };
+    let checks = CheckTable::of(seed, &report.findings);
     json!({
         "seed": seed,
         "verdict": report.findings.category().name(),
@@ -71,7 +76,8 @@ pub(crate) fn to_json(seed: u64, report: &RunReport) -> Value {
         "failures": report.findings.failures.iter().map(failure).collect::<Vec<_>>(),
         "coverage": report.coverage,
         "refused_calls": refused_calls(&report.coverage),
-        "not_checked": not_checked(&report.coverage),
+        "not_checked": not_checked(&checks, &report.coverage),
+        "checks": checks,
     })
 }
 

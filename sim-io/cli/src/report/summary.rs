@@ -1,160 +1,239 @@
-//! The report of a campaign: the first failure of each kind, a few totals, and the verdict as the last line.
+//! The end of a campaign's report: the table of checks, what was not tested, and a few totals.
 //!
-//! Not here: all counters (`table.rs`), and the verdict itself (`files/outcome.rs`).
+//! Invariant: the usual report has no two counts of the same thing. Counts that overlap are left to `--verbose`, with their meaning.
+//! Not here: the failures (`failures.rs`), all counters (`table.rs`), and the verdict (`files/verdict.rs`).
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
+use sim_io::FaultKind;
 use sim_io::checks::OPERATIONS_OK;
-use sim_runner::known;
+use sim_runner::conclusion::why_open;
+use sim_runtime::check::{CheckRow, Reason};
 use sim_runtime::counter;
 
-use super::{notes, table};
-use crate::files::corpus::FailedFile;
-use crate::files::outcome::{Failed, Outcome, Stopped};
-use crate::numbers::{counted, grouped, per_second, seed_list};
-use crate::out::{Out, escaped, escaped_lines};
+use super::checks::{self, Gap};
+use super::{Detail, notes, table};
+use crate::files::outcome::{Outcome, Stopped};
+use crate::files::verdict::Verdict;
+use crate::numbers::{counted, grouped, per_second, rounded, seed_list};
+use crate::out::{Out, escaped};
 use crate::say;
 use crate::seeds::Seeds;
-use crate::shard::Shard;
+use crate::status::Status;
 
 /// A campaign and a replay print the counters whose names begin with this, unless they are 0. They are for events that a user should
 /// know of, and that are no failure.
 pub const NOTE_COUNTER: &str = counter::NOTE;
 
-/// At most this many kinds of failures are printed.
-const KINDS: usize = 10;
+/// Kinds of faults on one line, unless the user has chosen them by name.
+const FAULTS: usize = 6;
 
-/// Prints the first run of each kind that was not a pass.
-pub(crate) fn print_failures(outcome: &Outcome, out: &mut Out) {
-    for failed in outcome.corpus.iter().flat_map(|corpus| &corpus.failures) {
-        let FailedFile { file, verdict, property, evidence, reproduce, known } = failed;
-        let (file, evidence) = (escaped(&file.display().to_string()), escaped_lines(evidence));
-        say!(out, "{file}: {}{verdict}: {}: {evidence}", known_mark(known.as_deref()), escaped(property));
-        super::run::print_reproduction(reproduce, out);
-    }
-    let kinds = outcome.kinds();
-    let apart = kinds.iter().position(|runs| runs[0].is_of_first_start() && runs[0].known.is_none());
-    for (index, runs) in kinds.iter().enumerate().take(KINDS) {
-        if Some(index) == apart {
-            say!(out, "{}only in seeds that make the first start:", if index > 0 { "\n" } else { "" });
-        }
-        let Failed { seed, verdict, property, evidence, also, reproduce, known, to_mark_as_known, .. } =
-            runs[0];
-        let more = match runs.len() as u64 - 1 {
-            0 => String::new(),
-            more => format!(" (and {} more)", grouped(more)),
-        };
-        let mark = known_mark(known.as_deref());
-        say!(out, "seed {seed}{more}: {mark}{verdict}: {}: {}", escaped(property), escaped_lines(evidence));
-        print_further(also, out);
-        super::run::print_reproduction(reproduce, out);
-        to_mark_as_known.iter().for_each(|advice| say!(out, "{}", known::advice_line(advice)));
-    }
-    let more_kinds = match kinds.len().saturating_sub(KINDS) as u64 {
-        0 => String::new(),
-        more => format!(", among them {}", counted(more, "more kind")),
-    };
-    let more = outcome.failures.len() - kinds.len().min(KINDS);
-    if more > 0 {
-        say!(out, "{} did not pass{more_kinds}; `--json FILE` lists all", counted(more as u64, "more run"));
-    }
-    outcome.known_lines().iter().for_each(|line| say!(out, "{line}"));
-    if !kinds.is_empty() {
+/// More gaps in the coverage than this are only counted.
+const GAPS: usize = 5;
+
+/// The same for notes, and for checks that have judged nothing.
+const NOTES: usize = 3;
+
+/// What the summary depends on besides the result.
+#[derive(Default)]
+pub(crate) struct Layout<'a> {
+    pub(crate) detail: Detail,
+    /// The checks that the announcement has named as impossible.
+    pub(crate) announced: &'a [String],
+    /// Says how the user accepts an undecided check.
+    pub(crate) marking: Option<fn(&str) -> String>,
+    /// Whether the table of counters stands above, which lists what was not covered.
+    pub(crate) has_counters: bool,
+}
+
+/// Prints everything between the failures and the verdict.
+pub(crate) fn print(outcome: &Outcome, verdict: &Verdict, layout: &Layout<'_>, out: &mut Out) {
+    let is_quiet = layout.detail == Detail::Quiet;
+    if !is_quiet {
         say!(out);
+        checks::print_table(&outcome.checks, out);
+        overlap_of_checks(outcome).iter().for_each(|line| say!(out, "  {line}"));
+    }
+    verdict.conclusion.explanation(layout.marking).iter().for_each(|line| say!(out, "{line}"));
+
+    if !is_quiet {
+        print_unjudged(outcome, verdict, layout, out);
+        print_notes(outcome, layout.detail, out);
+    }
+    outcome.traffic.storms().iter().for_each(|line| say!(out, "{line}"));
+    outcome.coverage.refused_calls_warning().iter().for_each(|line| say!(out, "{}", escaped(line)));
+
+    if !is_quiet {
+        print_totals(outcome, verdict, layout, out);
+    }
+    advice_on_faults(outcome).iter().for_each(|line| say!(out, "{line}"));
+}
+
+/// Explains a table whose column `broken` adds up to more than the failed runs.
+pub(super) fn overlap_of_checks(outcome: &Outcome) -> Option<&'static str> {
+    let broken = outcome.checks.rows().iter().fold(0_u64, |sum, row| sum.saturating_add(row.broken));
+    (broken > outcome.failed() + outcome.known()).then_some("(one run can break several checks)")
+}
+
+/// Prints the checks that have not judged in some or all runs, unless the conclusion explains them.
+fn print_unjudged(outcome: &Outcome, verdict: &Verdict, layout: &Layout<'_>, out: &mut Out) {
+    let is_explained = |name: &str| verdict.conclusion.open_checks.iter().any(|row| row.name == name);
+    let partly_undecided = outcome.checks.rows().iter().filter(|row| !is_explained(&row.name));
+    partly_undecided.filter_map(|row| undecided_line(outcome, row)).for_each(|line| say!(out, "{line}"));
+
+    let mut gaps = Gap::all(&outcome.checks, &outcome.coverage);
+    gaps.retain(|gap| !is_explained(&gap.name));
+    let (announced, new): (Vec<_>, Vec<_>) =
+        gaps.iter().partition(|gap| layout.announced.contains(&gap.name));
+
+    let (shown, others) = new.split_at(new.len().min(layout.detail.most(NOTES)));
+    shown.iter().for_each(|gap| gap.print(out));
+    if !others.is_empty() {
+        say!(out, "not checked: {} more, which `--coverage` lists", others.len());
+    }
+    if !announced.is_empty() {
+        let names = sim_runtime::words::listed(announced.iter().map(|gap| escaped(&gap.name)), NOTES);
+        say!(out, "not checked, as announced: {names}");
     }
 }
 
-/// Prints the other failures of a run, below its first.
-pub(crate) fn print_further(others: &[String], out: &mut Out) {
-    others.iter().for_each(|other| say!(out, "  also: {}", escaped(other)));
+/// For a check that has judged in some runs. `None` if a run above already shows why it has not in the others.
+fn undecided_line(outcome: &Outcome, row: &CheckRow) -> Option<String> {
+    let example = row.example.as_ref().filter(|_| row.judged() > 0)?;
+    let has_reason = example.reason.is_some_and(|reason| reason != Reason::NotReached);
+    let is_shown = outcome.failures.iter().any(|failed| failed.seed == example.seed);
+
+    let line = format!("undecided: {}: {}, first in seed {}", row.name, why_open(row), example.seed);
+    (has_reason && !is_shown).then(|| escaped(&line))
 }
 
-/// Precedes the verdict of a failure that has such a pattern.
-pub(crate) fn known_mark(pattern: Option<&str>) -> &'static str {
-    if pattern.is_some() { "known: " } else { "" }
-}
-
-/// Prints totals of the campaign. With `has_table`, the table above lists what was not covered.
-pub(crate) fn print(outcome: &Outcome, elapsed: Duration, jobs: usize, has_table: bool, out: &mut Out) {
-    let rate = match per_second(outcome.runs, elapsed) {
-        0 | 1 => format!("{} per hour", counted(per_second(outcome.runs * 3_600, elapsed), "seed")),
-        rate => format!("{} per second", counted(rate, "seed")),
-    };
-    say!(
-        out,
-        "{} in {:.1} s on {}: {rate}, {} s of virtual time",
-        counted(outcome.runs, "run"),
-        elapsed.as_secs_f64(),
-        counted(jobs as u64, "thread"),
-        grouped(outcome.virtual_ns / 1_000_000_000)
-    );
-    for line in totals(outcome).into_iter().chain(notes::not_checked_lines(&outcome.coverage)) {
-        say!(out, "{line}");
+fn print_notes(outcome: &Outcome, detail: Detail, out: &mut Out) {
+    let notes = notes::of_counters(&outcome.coverage, &outcome.first_seed_by_note);
+    // One more note takes no more room than the line that counts it.
+    let shown = if notes.len() == NOTES + 1 { notes.len() } else { detail.most(NOTES) };
+    notes.iter().take(shown).for_each(|line| say!(out, "{line}"));
+    if notes.len() > shown {
+        say!(out, "note: `--coverage` lists {}", counted((notes.len() - shown) as u64, "more note"));
     }
-    if !has_table {
+
+    notes::stacks(&outcome.coverage).iter().for_each(|line| say!(out, "{line}"));
+    broken_rules(outcome).iter().for_each(|line| say!(out, "{line}"));
+}
+
+fn print_totals(outcome: &Outcome, verdict: &Verdict, layout: &Layout<'_>, out: &mut Out) {
+    let is_verbose = layout.detail == Detail::Verbose;
+    faults_line(outcome).iter().for_each(|line| say!(out, "{line}"));
+    if is_verbose {
+        further_totals(outcome).iter().for_each(|line| say!(out, "{line}"));
+    }
+
+    // A campaign that has stopped at a failure has covered little, and nobody relies on it.
+    let is_cut_short = verdict.status == Status::Failed && outcome.stopped == Some(Stopped::Failure);
+    if !layout.has_counters && (is_verbose || !is_cut_short) {
         print_not_covered(outcome, out);
     }
-    if let Some(corpus) = &outcome.corpus {
-        let timelines = counted(corpus.files, "timeline");
-        let not_reproduced = match corpus.not_reproduced.len() {
-            0 => String::new(),
-            files => format!(", {files} not reproduced after a change of the simulator"),
-        };
-        let known = match corpus.known() {
-            0 => String::new(),
-            files => format!(", {files} with a known failure"),
-        };
-        say!(
-            out,
-            "corpus: {timelines}, {} failed{known}, {} fixed{not_reproduced}",
-            corpus.failed(),
-            corpus.fixed.len()
-        );
+    corpus_line(outcome).iter().for_each(|line| say!(out, "{line}"));
+    if !outcome.abandoned_seeds.is_empty() {
+        say!(out, "begun, but not finished: {}", seed_list(&outcome.abandoned_seeds));
     }
-    print_digest(outcome, out);
+    say!(out, "{}", extent_line(outcome));
+}
+
+/// `12 runs in 2 min; digest 7e422259727186ce (seeds 1 to 12)`
+fn extent_line(outcome: &Outcome) -> String {
+    let time = rounded(Duration::from_millis(outcome.wall_ms));
+    let part = format!("{} of {} run in {time}", grouped(outcome.runs), counted(outcome.share(), "seed"));
+    match outcome.stopped {
+        Some(Stopped::Time) => format!("time limit reached: {part}"),
+        Some(Stopped::Failure) => format!("stopped at the first failure: {part}"),
+        Some(Stopped::Interrupt) => part,
+        None => {
+            let seeds = outcome.seeds.parse().map_or_else(|_| String::new(), |seeds: Seeds| seeds.in_words());
+            let shard = outcome.shard.map(|shard| format!(", shard {shard}")).unwrap_or_default();
+            format!("{} in {time}; digest {} ({seeds}{shard})", counted(outcome.runs, "run"), outcome.digest)
+        }
+    }
+}
+
+fn corpus_line(outcome: &Outcome) -> Option<String> {
+    let corpus = outcome.corpus.as_ref()?;
+    let timelines = counted(corpus.files, "timeline");
+    let not_reproduced = match corpus.not_reproduced.len() {
+        0 => String::new(),
+        files => format!(", {files} not reproduced after a change of the simulator"),
+    };
+    let known = match corpus.known() {
+        0 => String::new(),
+        files => format!(", {files} with a known failure"),
+    };
+    Some(format!(
+        "corpus: {timelines}, {} failed{known}, {} fixed{not_reproduced}",
+        corpus.failed(),
+        corpus.fixed.len()
+    ))
 }
 
 /// What the runs did, a line each.
 pub(super) fn totals(outcome: &Outcome) -> Vec<String> {
     let mut lines: Vec<String> = faults_line(outcome).into_iter().collect();
-    lines.extend(notes::faults_by_service(&outcome.coverage));
-    let operations = outcome.coverage.get(OPERATIONS_OK);
-    if let Some(completed) = outcome.distributions.get(OPERATIONS_OK)
-        && operations > 0
-    {
-        let (fewest, median) = (grouped(completed.fewest), grouped(completed.median));
-        let operations = counted(operations, "operation");
-        lines.push(format!("{operations} completed; per run: minimum {fewest}, median {median}"));
-    }
+    lines.extend(further_totals(outcome));
     lines.extend(notes::event_lines(&outcome.coverage, &outcome.first_seed_by_note));
     lines.extend(outcome.traffic.storms());
-    if !outcome.premise.is_empty() {
-        let rules: Vec<_> = outcome
-            .premise
-            .iter()
-            .map(|(rule, runs)| format!("{rule} ({})", counted(*runs, "run")))
-            .collect();
-        lines.push(format!("protocol rules broken: {}", rules.join(", ")));
-    }
+    lines.extend(broken_rules(outcome));
     lines
+}
+
+fn further_totals(outcome: &Outcome) -> Vec<String> {
+    let mut lines = notes::faults_by_service(&outcome.coverage);
+    if !lines.is_empty() {
+        lines.insert(0, "hosts struck, by service (one fault can strike several):".to_owned());
+    }
+
+    let operations = outcome.coverage.get(OPERATIONS_OK);
+    if let Some(completed) = outcome.distributions.get(OPERATIONS_OK).filter(|_| operations > 0) {
+        let per_run = format!("minimum {}, median {}", grouped(completed.fewest), grouped(completed.median));
+        lines.push(format!("{} completed; per run: {per_run}", counted(operations, "operation")));
+    }
+    if let Some(planned) = notes::acknowledged(&outcome.coverage) {
+        lines.push(format!("{planned}; checks and retries make further operations"));
+    }
+
+    let elapsed = Duration::from_millis(outcome.wall_ms);
+    let rate = match per_second(outcome.runs, elapsed) {
+        0 | 1 => format!("{} per hour", counted(per_second(outcome.runs * 3_600, elapsed), "seed")),
+        rate => format!("{} per second", counted(rate, "seed")),
+    };
+    lines.push(format!("{rate}, {} of virtual time", rounded(Duration::from_nanos(outcome.virtual_ns))));
+    lines
+}
+
+/// The broken rules of a protocol that are not reported as failures.
+fn broken_rules(outcome: &Outcome) -> Option<String> {
+    let is_failure = |rule: &String| outcome.failures.iter().any(|failed| failed.properties.contains(rule));
+    let rules = outcome.premise.iter().filter(|(rule, _)| !is_failure(rule));
+    let rules: Vec<_> = rules.map(|(rule, runs)| format!("{rule} ({})", counted(*runs, "run"))).collect();
+    (!rules.is_empty()).then(|| format!("protocol rules broken: {}", rules.join(", ")))
 }
 
 /// All that the campaign says nothing about, a line each.
 pub(super) fn untested(outcome: &Outcome) -> Vec<String> {
-    let gaps = table::not_covered(outcome).into_iter().map(|gap| format!("not covered: {gap}"));
-    let files = outcome
-        .corpus
-        .iter()
-        .flat_map(|corpus| &corpus.unreadable)
-        .map(|file| format!("skipped: {}", file.error));
-    let others = notes::not_checked_lines(&outcome.coverage)
-        .into_iter()
-        .chain(outcome.coverage.refused_calls_warning());
-    gaps.chain(others).chain(files).collect()
+    let with_help = |gap: &Gap| match gap.help() {
+        Some(help) => format!("not checked: {}; help: {help}", gap.line()),
+        None => format!("not checked: {}", gap.line()),
+    };
+    let mut lines: Vec<String> = Gap::all(&outcome.checks, &outcome.coverage).iter().map(with_help).collect();
+    lines.extend(outcome.checks.rows().iter().filter_map(|row| undecided_line(outcome, row)));
+    lines.extend(table::not_covered(outcome).into_iter().map(|gap| format!("not covered: {gap}")));
+    lines.extend(outcome.coverage.refused_calls_warning());
+
+    let unreadable = outcome.corpus.iter().flat_map(|corpus| &corpus.unreadable);
+    lines.extend(unreadable.map(|file| format!("skipped: {}", file.error)));
+    lines
 }
 
 /// For a campaign in which no fault struck.
-pub(crate) fn advice_on_faults(outcome: &Outcome) -> Option<String> {
+fn advice_on_faults(outcome: &Outcome) -> Option<String> {
     let need = match outcome.fault_counts()[..] {
         [("bridge", _)] => "`bridge` needs three nodes",
         [("kill_process", _)] => "`kill_process` needs a server with child processes",
@@ -165,12 +244,15 @@ pub(crate) fn advice_on_faults(outcome: &Outcome) -> Option<String> {
     })
 }
 
-/// Kinds of faults on one line, unless the user has chosen them by name.
-const FAULTS: usize = 6;
-
-fn faults_line(outcome: &Outcome) -> Option<String> {
+/// The most frequent faults come first, after those that every reader looks for.
+pub(super) fn faults_line(outcome: &Outcome) -> Option<String> {
     let mut totals = outcome.fault_counts();
     totals.retain(|(_, total)| *total > 0);
+    let main_kinds = [FaultKind::Kill, FaultKind::PowerOff, FaultKind::Partition];
+    let place_of =
+        |name: &str| main_kinds.iter().position(|kind| [kind.name(), kind.total_name()].contains(&name));
+    totals.sort_by_key(|(name, total)| (place_of(name).unwrap_or(main_kinds.len()), Reverse(*total)));
+
     let most = if outcome.enabled_faults.is_some() { totals.len() } else { FAULTS };
     let mut faults: Vec<_> = totals
         .iter()
@@ -182,9 +264,6 @@ fn faults_line(outcome: &Outcome) -> Option<String> {
     }
     (!faults.is_empty()).then(|| format!("faults: {}", faults.join(", ")))
 }
-
-/// More gaps than this are only counted.
-const GAPS: usize = 5;
 
 fn print_not_covered(outcome: &Outcome, out: &mut Out) {
     let gaps = table::not_covered(outcome);
@@ -206,26 +285,4 @@ fn print_not_covered(outcome: &Outcome, out: &mut Out) {
     } else if outcome.runs > 0 {
         say!(out, "all enabled faults and events occurred");
     }
-}
-
-fn print_digest(outcome: &Outcome, out: &mut Out) {
-    let seeds: Option<Seeds> = outcome.seeds.parse().ok();
-    let total = seeds.as_ref().map_or(0, Seeds::count);
-    let share = counted(outcome.shard.unwrap_or(Shard::WHOLE).share(total), "seed");
-    let runs = grouped(outcome.runs);
-    match outcome.stopped {
-        Some(Stopped::Time) => say!(out, "time limit reached: {runs} of {share} run"),
-        Some(Stopped::Failure) => say!(out, "stopped at the first failure: {runs} of {share} run"),
-        // The verdict says so.
-        Some(Stopped::Interrupt) | None => {}
-    }
-    if !outcome.abandoned_seeds.is_empty() {
-        say!(out, "begun, but not finished: {}", seed_list(&outcome.abandoned_seeds));
-    }
-    let shard = outcome.shard.map(|shard| format!(", shard {shard}")).unwrap_or_default();
-    let seeds = match outcome.stopped {
-        Some(_) => "the seeds that were run".to_owned(),
-        None => seeds.map_or_else(String::new, |seeds| seeds.in_words()),
-    };
-    say!(out, "digest {} ({seeds}{shard})", outcome.digest);
 }

@@ -77,6 +77,8 @@ pub(crate) fn not_covered(outcome: &Outcome) -> Vec<String> {
     if is_by_name {
         counters.retain(|name| !FaultKind::ALL.iter().any(|kind| kind.counters().contains(name)));
         counters.retain(|name| matches!(Counter::of_stored_name(name), Counter::Other(_) | Counter::Note(_)));
+        // The fault `hold_threads` stands for it.
+        counters.retain(|name| *name != sim_io::holds::COUNTER);
         let unstruck = outcome.fault_counts().into_iter().filter(|(_, count)| *count == 0);
         let names: Vec<_> = unstruck.map(|(name, _)| name).collect();
         faults =

@@ -29,6 +29,7 @@ pub(super) fn forecast(cluster: &Prepared, pace: &Pace) -> Forecast {
     Forecast {
         time_of_seed: pace.costs.time_of_seed(operations, pace.duration),
         account: Some(Box::new(account)),
+        ..Forecast::default()
     }
 }
 

@@ -4,6 +4,7 @@ mod scaffold;
 mod init;
 mod exec;
 mod account;
+mod titles;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
@@ -17,6 +18,7 @@ use sim_cli::app::{self, App, Conventions, Examples, Forecast, OwnCommand, Selec
 use sim_cli::files::{Digests, Tracer};
 use sim_cli::out::{escaped, print_error};
 use sim_engines::EngineFlags;
+use sim_runtime::words::listed;
 
 use crate::file::{self, ClusterFlags};
 use crate::images::{ListArgs, LoadArgs, PruneArgs, PullArgs};
@@ -34,6 +36,9 @@ const DETAILS: &str = "\
 A Compose file names the servers, as images or as programs of this machine. faultrun runs them, unmodified, on a simulated \
 network, disk and clock. It crashes servers, cuts links and turns the power off, and checks that they recover. It sends \
 requests to those that speak HTTP, or runs your client or tests, and checks the answers. A run is determined by its seed, so every failure can be repeated.";
+
+/// The first line of a campaign only counts further services.
+const NAMED_SERVICES: usize = 6;
 
 const ENGINE: &str = "Test a storage engine with power losses, up to the first failure, and explain that";
 
@@ -185,9 +190,10 @@ fn cluster() -> app::Subject {
             marking: Some(file::known_advice),
             combine_flags: Some(file::combine_flags),
             inspect_with: &["logs", "debug"],
+            title: Some(titles::of),
         })
         .stopping_at_first_failure()
-        .before_campaign(move |flags, words, quiet| subjects.measure_pace(flags, words, quiet))
+        .before_campaign(move |flags, words| subjects.measure_pace(flags, words))
 }
 
 fn engine() -> app::Subject {
@@ -329,20 +335,28 @@ impl Subjects {
     }
 
     /// Runs the cluster without faults. A campaign ends if it does not serve then.
-    fn measure_pace(&self, flags: &ClusterFlags, words: &[String], quiet: bool) -> Result<Forecast, String> {
+    fn measure_pace(&self, flags: &ClusterFlags, words: &[String]) -> Result<Forecast, String> {
         let words = shlex::try_join(words.iter().map(String::as_str)).unwrap_or_default();
         let with_help = |error| format!("{error}\nhelp: for all logs: faultrun logs 1 {words}");
         let subject = self.get(flags)?;
-        let (pace, plan) = (subject.pace().map_err(with_help)?, &subject.cluster.plan);
-        if !quiet {
-            print_error(&pace.describe(&subject.cluster.test));
-            if matches!(subject.cluster.test.load, Load::Program(_)) && pace.duration.as_secs() == 0 {
-                print_error(
-                    "help: few faults can meet so quick a `client`; under `tests`, its command is repeated",
-                );
-            }
-            http::scope::summary(plan).iter().for_each(|line| print_error(&escaped(line)));
+        let pace = subject.pace().map_err(with_help)?;
+        let cluster = &subject.cluster;
+
+        let mut warnings = Vec::from_iter(pace.warning());
+        if matches!(cluster.test.load, Load::Program(_)) && pace.duration.as_secs() == 0 {
+            let help =
+                "help: few faults can meet so quick a `client`; under `tests`, its command is repeated";
+            warnings.push(help.to_owned());
         }
-        Ok(account::forecast(&subject.cluster, &pace))
+        warnings.extend(http::scope::summary(&cluster.plan));
+
+        let services = listed(cluster.services.iter().map(|service| service.name.clone()), NAMED_SERVICES);
+        Ok(Forecast {
+            project: Some(cluster.project.clone()).filter(|name| !name.is_empty()),
+            parts: Some(format!("{services} (ready after {:.2} s)", pace.ready.as_secs_f64())),
+            warnings,
+            details: vec![pace.describe(&cluster.test)],
+            ..account::forecast(cluster, &pace)
+        })
     }
 }

@@ -150,6 +150,7 @@ impl Reader<'_> {
         Ok(Cluster {
             file,
             folder,
+            project: self.variables.project_name().text,
             services,
             hosts,
             attachments,

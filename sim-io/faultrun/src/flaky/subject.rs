@@ -77,6 +77,7 @@ pub(crate) fn subject() -> Subject {
     let command = TestArgs::augment_args(Command::new("test")).about(ABOUT).long_about(None);
     Subject::new("Tests", Selector::Flag("command"), Box::new(program))
         .with_conventions(Conventions {
+            title: None,
             marking: None,
             combine_flags: Some(combine),
             inspect_with: &["logs", "debug"],

@@ -31,6 +31,8 @@ pub(crate) struct Cluster {
     pub(crate) file: PathBuf,
     /// The real folder of that file.
     pub(crate) folder: PathBuf,
+    /// The name of the Compose project, for reports.
+    pub(crate) project: String,
     pub(crate) services: Vec<Service>,
     /// Nodes 1 to n.
     pub(crate) hosts: Vec<Host>,

@@ -162,6 +162,13 @@ impl Pace {
         self.longest_outage(test).min(test.faults.longest_outage.unwrap_or(affordable))
     }
 
+    /// What the pilot run has shown, if the user should know that before the first seed.
+    pub(crate) fn warning(&self) -> Option<String> {
+        self.has_stalled.then(|| {
+            "warning: in the pilot run, no write was acknowledged after a kill of all hosts".to_owned()
+        })
+    }
+
     /// One line for the user.
     pub(crate) fn describe(&self, test: &Test) -> String {
         let [ready, recovery] = [self.ready, self.recovery].map(|time| time.as_secs_f64());

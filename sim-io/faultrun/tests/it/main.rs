@@ -37,6 +37,7 @@ mod templates;
 mod terminal;
 mod programs;
 mod released;
+mod report_layout;
 mod reports;
 mod released_digests;
 mod rounds;

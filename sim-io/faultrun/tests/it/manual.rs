@@ -84,7 +84,7 @@ fn slow_the_tutorial_leads_from_init_to_a_checked_fix() {
                 let mut command = replace_all(command, &BUDGETS);
                 if command == "campaign" && quick_or_full(true, false) {
                     // The search begins at the seed that the page shows.
-                    let seed = shown.trim_start_matches("seed ").split(':').next().unwrap();
+                    let seed = shown.split("FAIL  seed ").nth(1).unwrap().split(' ').next().unwrap();
                     command += &format!(" --seeds {seed}..200 --fail-fast --jobs 1");
                 }
                 if let ["shrink", seed, ..] = command.split(' ').collect::<Vec<_>>()[..] {

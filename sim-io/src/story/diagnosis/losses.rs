@@ -22,6 +22,9 @@ use crate::story::files::{ChangeKind, FileChange, Loss};
 use crate::story::frames;
 use crate::story::output::{Severity, line_of, severity_of};
 
+/// Begins an observation that is about the table of a story, and not about the failure.
+pub(super) const NOT_SHOWN: &str = "Not shown:";
+
 const MOST_SHOWN: usize = 4;
 const MOST_PATHS: usize = 3;
 
@@ -98,7 +101,7 @@ pub(super) fn tell(case: &Case<'_>, reruns: &Reruns, diagnosis: &mut Diagnosis) 
         let first: Vec<&str> = paths.iter().copied().take(MOST_PATHS).collect();
         let more = if paths.len() > MOST_PATHS { ", .." } else { "" };
         diagnosis.observe(format!(
-            "Not shown: losses in {}: {}{more}",
+            "{NOT_SHOWN} losses in {}: {}{more}",
             counted(paths.len() as u64, "file"),
             first.join(", ")
         ));

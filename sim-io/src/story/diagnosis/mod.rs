@@ -22,6 +22,7 @@
 //! | `threads` | threads that overwrote each other's file, and whether to look for a race |
 //! | `errors` | the errors and last lines of workers and clients, and exits |
 //! | `output` | printed lines that are alarming, or that runs without the failure lack |
+//! | `outline` | the few lines of all that for the report of a campaign |
 //!
 //! Invariants: an observation states what the records show, and no guess; nothing is known of any one program.
 
@@ -41,6 +42,7 @@ mod connections;
 mod threads;
 mod errors;
 mod output;
+mod outline;
 
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! `campaign`: runs many seeds and reports failures and coverage.
 //!
 //! ```text
-//!   earlier result ──► corpus ──► remaining seeds ──► save and shrink failures ──► report
+//!   earlier result ──► announcement ──► corpus ──► remaining seeds ──► save and shrink failures ──► report
 //! ```
 
 mod options;
@@ -9,6 +9,8 @@ mod corpus;
 mod stop;
 mod per_seed;
 mod estimate;
+mod news;
+mod outlines;
 pub(crate) mod repetition;
 
 use std::collections::BTreeSet;
@@ -19,34 +21,35 @@ use std::time::{Duration, Instant};
 
 use sim_io::checks::OPERATIONS_OK;
 use sim_io::simulation::Core;
-use sim_runner::campaign::{self, Event, FailedRun, Observed, Settings, Summary, by_seed};
+use sim_runner::campaign::{self, Event, FailedRun, Observed, Settings, Summary};
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::{Category, RunReport};
 use sim_runtime::waiting_loops;
 
-pub(crate) use options::{CampaignOptions, ShrinkTime};
+pub(crate) use options::{CampaignOptions, ShrinkTime, Verbosity};
 
-use super::finds::{self, Finds};
+use super::finds::Finds;
 use super::options::HungAfter;
 use super::report_files::ReportFiles;
 use super::{replay, shrinking, time_limit};
-use crate::configured::Configured;
+use crate::configured::{Configured, Forecast};
 use crate::conventions::Conventions;
 use crate::files::corpus::{CorpusOutcome, UnreadableFile, file_name};
 use crate::files::outcome::{Direction, Outcome, Stopped};
 use crate::files::timeline::{Origin, program_version};
 use crate::files::{Kind, Outputs, check_folder, resume, write_json, write_text};
 use crate::invocation::reproduce_file;
-use crate::numbers::{counted, grouped, seed_list};
+use crate::numbers::{counted, seed_list};
 use crate::out::{Out, escaped, print_error, print_news};
-use crate::progress::Progress;
 use crate::report::comparison::SIMULATOR_CHANGED;
 use crate::report::run::tell_briefly;
-use crate::report::{pull_request, summary, table};
+use crate::report::{Detail, announcement, failures, pull_request, summary, table};
 use crate::shard::Shard;
 use crate::status::{Error, Status};
 use crate::{say, signals, watch};
 use corpus::Corpus;
+use news::News;
+use outlines::Outlines;
 use per_seed::PerSeed;
 use stop::StopCondition;
 
@@ -58,12 +61,14 @@ pub(crate) fn run(
     options: &CampaignOptions,
     ShrinkTime { shrink_time }: ShrinkTime,
     report_files: &ReportFiles,
+    verbosity: Verbosity,
     program: &Configured<'_>,
     out: &mut Out,
 ) -> Result<Status, Error> {
     // For the runs that prepare the simulation. The default leaves the limit to `SIM_HUNG_AFTER`.
     HungAfter { seconds: Some(options.hung_after_s).filter(|seconds| *seconds != 20) }.apply();
     watch::set_quiet(options.quiet);
+    watch::set_verbose(verbosity.is_verbose);
     let mut outputs = Outputs::default();
     // It may be the file of `--resume-from`, since the new result contains the earlier one.
     let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
@@ -77,7 +82,7 @@ pub(crate) fn run(
     // Each of the two may make whole runs.
     let prepared = watch::before_seeds(|| {
         program.spare_inputs(&mut outputs)?;
-        Ok::<_, Error>(program.preparation.map(|prepare| prepare(options.quiet)))
+        Ok::<_, Error>(program.preparation.map(|prepare| prepare()))
     })?;
     if let Some(Err(error)) = &prepared {
         // It can quote lines of a program's output.
@@ -85,8 +90,9 @@ pub(crate) fn run(
         let why = format!("the campaign could not start: {error}");
         return reports.write_without_result(&why).map(|()| Status::Unusable);
     }
-    let forecast = prepared.and_then(Result::ok).filter(|_| !options.quiet).unwrap_or_default();
+    let mut forecast = prepared.and_then(Result::ok).unwrap_or_default();
     let campaign = Campaign::new(options, program.build(&mut outputs)?, program);
+    let campaign = Campaign { project: forecast.project.clone(), ..campaign };
     let earlier = campaign.earlier()?;
     let done = earlier.as_ref().map_or(0, |earlier| earlier.runs);
     // The corpus comes before the first seed, so an earlier part with runs has all of it.
@@ -94,11 +100,12 @@ pub(crate) fn run(
     if options.shrink {
         check_folder(&failure_folder(options))?;
     }
+    let detail = Detail::new(options.quiet, verbosity.is_verbose || options.coverage);
+    let announced = match detail {
+        Detail::Quiet => Vec::new(),
+        _ => watch::before_seeds(|| campaign.announce(&forecast, done, detail)),
+    };
     signals::install(&campaign.settings.stop)?;
-    if let Some(each) = forecast.time_of_seed {
-        let seeds = campaign.shard().share(options.seeds.count()) - done;
-        print_error(&estimate::line(each, seeds, options.time, campaign.settings.jobs));
-    }
 
     let corpus = corpus
         .map(|corpus| corpus.run(&campaign.settings, campaign.simulation.enabled_faults()))
@@ -106,30 +113,41 @@ pub(crate) fn run(
     let mut finds =
         options.corpus.as_ref().map(|folder| Finds::new(&campaign.simulation, &campaign.origin, folder));
     let abandoned = earlier.as_ref().map_or(&[][..], |earlier| &earlier.abandoned_seeds);
-    let (summary, outcome, mut elapsed) = campaign.run_seeds(done, abandoned, finds.as_mut(), None);
+    let (summary, outcome) = campaign.run_seeds(done, abandoned, finds.as_mut(), None);
     drop(time_limit);
     let mut outcome = Outcome { corpus, ..outcome };
     if let Some(earlier) = earlier {
         outcome = resume::joined(earlier, outcome);
-        elapsed = Duration::from_millis(outcome.wall_ms);
     }
     outcome.unfinished = (!outcome.is_finished()).then_some(campaign.direction());
 
-    summary::print_failures(&outcome, out);
+    failures::print(&outcome, out);
     if let Some(finds) = finds {
         campaign.keep_failures(&summary, finds, out)?;
     }
     if options.shrink {
         campaign.shrink_failures(&summary, &mut outcome, shrink_time, out)?;
     }
-    forecast.account.into_iter().flat_map(|account| account()).for_each(|line| print_error(&escaped(&line)));
-    campaign.print_totals(&outcome, elapsed, out);
-    let ending = outcome.conclude(options.idle_allowed);
-    // Before the summary, which repeats runs.
-    reports.write(&outcome, &ending)?;
-    let (status, verdict) = ending;
+    if let Some(account) = forecast.account.take().filter(|_| verbosity.is_verbose) {
+        account().iter().for_each(|line| print_error(&escaped(line)));
+    }
+    if options.coverage {
+        table::print_coverage(&*campaign.simulation, &outcome, out);
+    }
+
+    let verdict = outcome.conclude(options.idle_allowed);
+    let layout = summary::Layout {
+        detail,
+        announced: &announced,
+        marking: program.conventions.marking,
+        has_counters: options.coverage,
+    };
+    summary::print(&outcome, &verdict, &layout, out);
+    // Before the Markdown, which repeats runs.
+    reports.write(&outcome, &verdict)?;
+    let status = verdict.status;
     if !options.quiet || options.time.is_some() || status != Status::Clean || outcome.none_struck() {
-        say!(out, "{verdict}");
+        say!(out, "{}", verdict.last_line());
     }
     write_json(file, &outcome.to_json())?;
     if summary_file.is_some() {
@@ -152,6 +170,7 @@ struct Campaign<'a> {
     settings: Settings,
     /// The checksum of the executable. Reading that takes time, and only results in files need it.
     build: Option<String>,
+    project: Option<String>,
 }
 
 impl<'a> Campaign<'a> {
@@ -169,6 +188,7 @@ impl<'a> Campaign<'a> {
                 ..Settings::default()
             },
             build: has_result_file.then(|| program_version().to_owned()),
+            project: None,
         }
     }
 
@@ -184,12 +204,14 @@ impl<'a> Campaign<'a> {
         let (CampaignOptions { seeds, shard, .. }, flags) = (self.options, &self.origin.arguments);
         let mut outcome = Outcome {
             program: self.build.clone(),
+            project: self.project.clone(),
             inputs: self.origin.inputs.clone(),
             inspect_with: self.conventions.inspect_with.iter().map(|command| (*command).to_owned()).collect(),
             ..Outcome::of(seeds, *shard, flags, &self.simulation, summary, elapsed, stopped)
         };
         for (failed, run) in outcome.failures.iter_mut().zip(&summary.failures) {
             failed.to_mark_as_known = self.conventions.advice(&run.first).filter(|_| failed.known.is_none());
+            failed.title = self.conventions.title.and_then(|title| title(&run.first));
         }
         outcome
     }
@@ -213,7 +235,17 @@ impl<'a> Campaign<'a> {
         Ok(Some(corpus))
     }
 
-    /// Runs the seeds that an earlier part with `done` runs has `left` unfinished, and those after them. Returns their results, and the time that they took.
+    /// Says what the campaign is about to do. Returns the checks that it has named as impossible.
+    fn announce(&self, forecast: &Forecast, done: u64, detail: Detail) -> Vec<String> {
+        let seeds = self.shard().share(self.options.seeds.count()) - done;
+        let extent = match forecast.time_of_seed {
+            Some(each) => estimate::line(each, seeds, self.options.time, self.settings.jobs),
+            None => counted(seeds, "seed"),
+        };
+        announcement::print(&self.simulation, forecast, &extent, detail)
+    }
+
+    /// Runs the seeds that an earlier part with `done` runs has `left` unfinished, and those after them.
     /// `is_enough` sees each run, and can end the campaign. Its caller reports the failures.
     #[expect(clippy::disallowed_methods, reason = "seeds per second are about real time")]
     fn run_seeds(
@@ -222,23 +254,25 @@ impl<'a> Campaign<'a> {
         left: &[u64],
         mut finds: Option<&mut Finds<'_>>,
         mut is_enough: Option<&mut dyn FnMut(&RunReport) -> bool>,
-    ) -> (Summary, Outcome, Duration) {
+    ) -> (Summary, Outcome) {
         let Self { options, settings, .. } = self;
         let total = options.seeds.count();
         let share = self.shard().share(total) - done;
-        let mut progress = Progress::of_seeds(share, options.quiet);
+        let mut news = News::new(share, options.quiet);
         let started = Instant::now();
         let condition = StopCondition::new(options, started, settings);
-        let (mut per_seed, mut known, mut has_named_overrun) = (PerSeed::new(total), 0, false);
+        let mut per_seed = PerSeed::new(total);
+        let mut has_named_overrun = false;
         let later = options.seeds.of_shard(self.shard(), options.reverse, done + left.len() as u64);
         let seeds = condition.limit(Vec::from(left).into_iter().chain(later));
         let mut observe = |event: Event<'_>| match event {
             Event::Found(seed, found) => {
                 condition.note(found.failure);
+                news.note_failure();
                 match &mut finds {
                     Some(finds) => finds.add(&format!("seed {seed}"), &self.simulation.timeline(seed), found),
                     None if is_enough.is_some() => {}
-                    None => finds::announce(&format!("seed {seed}"), found.failure, None),
+                    None => news.postpone(seed, found.failure),
                 }
             }
             Event::Ended(report, summary) => {
@@ -247,9 +281,8 @@ impl<'a> Campaign<'a> {
                     if is_enough.as_mut().is_some_and(|is_enough| is_enough(report)) {
                         condition.give_up();
                     }
-                    known += u64::from(report.findings.are_all_known());
                 }
-                show_progress(&mut progress, summary, known, share);
+                news.show(report, summary);
             }
             Event::Waiting(seeds) if !has_named_overrun && !seeds.is_empty() && condition.is_overrun() => {
                 has_named_overrun = true;
@@ -258,9 +291,11 @@ impl<'a> Campaign<'a> {
                     seed_list(seeds)
                 ));
             }
-            Event::Waiting(_) => {}
+            Event::Waiting(_) => news.announce_due(),
         };
-        let (run, of_worker) = (by_seed(self.simulation.clone()), condition.clone());
+        let outlines = Outlines::default();
+        let run = outlines.run_by_seed(self.simulation.clone());
+        let of_worker = condition.clone();
         // The worker must know before it takes another seed.
         let run = move |seed, context: &_| {
             let report = run(seed, context);
@@ -271,13 +306,13 @@ impl<'a> Campaign<'a> {
         };
         let Observed { summary, mut abandoned } = campaign::run_observed(run, seeds, settings, &mut observe);
         let elapsed = started.elapsed();
-        progress.finish();
+        news.finish();
         let begun = summary.runs as usize + abandoned.len();
         abandoned.extend(left.iter().skip(begun));
         let stopped =
             if summary.interrupted { Some(Stopped::Interrupt) } else { condition.reason(&abandoned) };
         let outcome = Outcome { abandoned_seeds: abandoned, ..self.outcome(&summary, elapsed, stopped) };
-        (summary, per_seed.complete(outcome), elapsed)
+        (summary, outlines.complete(per_seed.complete(outcome)))
     }
 
     /// Adds the lowest seed of each kind of failure to the corpus. Known failures are left out.
@@ -343,32 +378,6 @@ impl<'a> Campaign<'a> {
         }
         Ok(())
     }
-
-    fn print_totals(&self, outcome: &Outcome, elapsed: Duration, out: &mut Out) {
-        if self.options.coverage {
-            table::print_coverage(&*self.simulation, outcome, out);
-        }
-        if !self.options.quiet {
-            summary::print(outcome, elapsed, self.settings.jobs, self.options.coverage, out);
-        } else {
-            outcome.traffic.storms().iter().for_each(|line| say!(out, "{line}"));
-        }
-        summary::advice_on_faults(outcome).iter().for_each(|line| say!(out, "{line}"));
-        if let Some(warning) = outcome.coverage.refused_calls_warning() {
-            say!(out, "{}", escaped(&warning));
-        }
-    }
-}
-
-/// `known` of the runs have only known failures.
-fn show_progress(progress: &mut Progress, summary: &Summary, known: u64, seeds: u64) {
-    let failures = || match summary.failed() - known {
-        0 if known > 0 => "no new failures".to_owned(),
-        0 => "no failures".to_owned(),
-        failed => counted(failed, "failure"),
-    };
-    let line = || format!("{} of {} run, {}", grouped(summary.runs), counted(seeds, "seed"), failures());
-    progress.show(summary.runs, failures, line);
 }
 
 /// A stored failure that does not occur is no proof of a fix.

@@ -85,3 +85,12 @@ pub(crate) struct ShrinkTime {
     #[arg(long, value_name = "DURATION", value_parser = duration, default_value = USUAL_TIME, requires = "shrink", help_heading = heading::FAILURES)]
     pub(super) shrink_time: Option<Duration>,
 }
+
+/// An option of our own commands only, since many programs have a `--verbose` of their own.
+#[derive(Args, Copy, Clone, Default, Debug)]
+#[group(skip)]
+pub(crate) struct Verbosity {
+    /// Also print what each check requires, the totals of faults and operations, where the CPU time went, and the processes of a slow run.
+    #[arg(long = "verbose", conflicts_with = "quiet", help_heading = heading::OUTPUT)]
+    pub(super) is_verbose: bool,
+}

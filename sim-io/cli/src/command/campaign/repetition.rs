@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, FromArgMatches};
@@ -22,9 +23,9 @@ use crate::configured::{Configured, given};
 use crate::files::outcome::{FailedTest, Outcome};
 use crate::files::{Kind, Outputs, write_json};
 use crate::invocation::{self, command_line, reproduce_file};
-use crate::numbers::{counted, grouped, seed_list};
+use crate::numbers::{counted, grouped, rounded, seed_list};
 use crate::out::{Out, escaped, escaped_lines, print_error};
-use crate::report::notes;
+use crate::report::{checks, notes};
 use crate::status::{Error, Status};
 use crate::{say, signals, watch};
 
@@ -97,7 +98,7 @@ impl Repetition {
             tally.failed_start().is_some() || may_give_up && tally.is_hopeless()
         };
         let time_limit = time_limit::begin(options.time);
-        let (summary, mut outcome, _) = campaign.run_seeds(0, &[], None, Some(&mut is_enough));
+        let (summary, mut outcome) = campaign.run_seeds(0, &[], None, Some(&mut is_enough));
         drop(time_limit);
         if let Some(failure) = tally.failed_start() {
             format!("error: {}", failure.evidence).lines().for_each(|line| print_error(&escaped(line)));
@@ -238,9 +239,11 @@ impl Tallied {
 }
 
 fn print_totals(outcome: &Outcome, out: &mut Out) {
-    let (coverage, seconds) = (&outcome.coverage, outcome.wall_ms as f64 / 1e3);
+    let coverage = &outcome.coverage;
+    let time = rounded(Duration::from_millis(outcome.wall_ms));
+    checks::print_table(&outcome.checks, out);
     let holds = counted(coverage.get(holds::COUNTER), "hold");
-    say!(out, "{} in {seconds:.1} s, with {holds} of threads", counted(outcome.runs, "run"));
+    say!(out, "{} in {time}, with {holds} of threads", counted(outcome.runs, "run"));
     if outcome.count(Category::Pass) > 0 && coverage.get(Repetition::CONCURRENT) == 0 {
         say!(out, "note: the command never had a second thread or process, so no race was tested");
     }
@@ -249,15 +252,15 @@ fn print_totals(outcome: &Outcome, out: &mut Out) {
 }
 
 fn conclude(outcome: &mut Outcome) -> (Status, String) {
-    let (status, verdict) = outcome.conclude(0);
+    let verdict = outcome.conclude(0);
+    let status = verdict.status;
     let (failed, runs) = (outcome.failed(), outcome.runs);
     let stop = match outcome.share() {
         all if runs < all => format!("; stopped after {} of {}", grouped(runs), counted(all, "seed")),
         _ => String::new(),
     };
     match failed {
-        0 if status == Status::NotAPass => (status, format!("not a pass: {verdict}")),
-        0 => (status, verdict),
+        0 => (status, verdict.last_line()),
         2.. if failed == runs => (status, format!("the command fails in every run{stop}")),
         _ => (status, format!("{} of {} failed{stop}", grouped(failed), counted(runs, "run"))),
     }

@@ -41,9 +41,10 @@ pub(crate) struct OpenCall {
 
 impl OpenCall {
     fn describe(&self, context: &Context, client: NodeId) -> String {
-        let (cluster, sent) = (&context.cluster, Duration::from_nanos(self.sent_ns).as_secs_f64());
+        let cluster = &context.cluster;
+        let sent = sim_runtime::words::seconds(self.sent_ns);
         let (name, server) = (cluster.client_title(client), cluster.name_of(self.server));
-        format!("{name}, which was given {server}, has not answered `{}` of {sent:.3} s", self.request)
+        format!("{name}, which was given {server}, has not answered `{}` of {sent}", self.request)
     }
 }
 

@@ -1,0 +1,201 @@
+//! The exit status of a campaign, and the line that states it.
+//!
+//! Not here: the rules for a pass (`conclusion` in crate `sim-runner`), which get their evidence from here.
+
+use sim_runner::conclusion::{Conclusion, Evidence};
+use sim_runner::known;
+use sim_runtime::verdict::Category;
+
+use super::outcome::Outcome;
+use crate::numbers::{counted, grouped, seed_list};
+use crate::status::Status;
+
+/// The result of a campaign in words.
+pub(crate) struct Verdict {
+    pub(crate) status: Status,
+    /// The reasons for the status: `1 of 12 runs failed: 1 kind`.
+    pub(crate) headline: String,
+    /// What else a reader of only this line should know.
+    pub(crate) remarks: Vec<String>,
+    pub(crate) conclusion: Conclusion,
+}
+
+impl Verdict {
+    /// The headline with its remarks.
+    pub(crate) fn line(&self) -> String {
+        self.remarks.iter().fold(self.headline.clone(), |line, remark| line + "; " + remark)
+    }
+
+    /// The same for a report that does not show the status otherwise.
+    pub(crate) fn last_line(&self) -> String {
+        match self.status {
+            Status::NotAPass => format!("not a pass: {}", self.line()),
+            _ => self.line(),
+        }
+    }
+}
+
+impl Outcome {
+    /// The verdict. The reasons for the status 3 are also recorded for readers of the JSON.
+    pub(crate) fn conclude(&mut self, idle_allowed_per_million: u32) -> Verdict {
+        let verdict = self.verdict(idle_allowed_per_million);
+        self.not_a_pass = match verdict.status {
+            Status::NotAPass => verdict.conclusion.gaps.clone(),
+            _ => Vec::new(),
+        };
+        verdict
+    }
+
+    fn verdict(&self, idle_allowed_per_million: u32) -> Verdict {
+        let conclusion = self.conclusion(idle_allowed_per_million);
+        let status = Status::of(conclusion.ending);
+        let headline = match status {
+            Status::Clean => self.words_for_pass(),
+            _ => [self.failure_counts(), conclusion.gaps.clone()].concat().join("; "),
+        };
+        Verdict { status, headline, remarks: self.remarks(status), conclusion }
+    }
+
+    fn words_for_pass(&self) -> String {
+        let idle = match self.count(Category::Idle) {
+            0 => String::new(),
+            idle => format!(", {} of them idle", grouped(idle)),
+        };
+        let has_known = self.known() > 0 || self.corpus.as_ref().is_some_and(|corpus| corpus.known() > 0);
+        let new = if has_known { "new " } else { "" };
+        format!("no {new}failure in {}{idle}", counted(self.runs, "run"))
+    }
+
+    fn remarks(&self, status: Status) -> Vec<String> {
+        let mut remarks = Vec::new();
+        if status == Status::Clean && !self.not_checked.is_empty() {
+            remarks.push(format!("{} not checked", counted(self.not_checked.len() as u64, "item")));
+        }
+        if self.known() > 0 {
+            let cut_short = match known::cut_short(&self.coverage) {
+                0 => String::new(),
+                runs => format!(", {} of them cut short", grouped(runs)),
+            };
+            remarks.push(format!("{} with a known failure{cut_short}", counted(self.known(), "run")));
+        }
+
+        // The others cast doubt on a pass. Beside a failure, they would only distract from it.
+        if status == Status::Failed {
+            return remarks;
+        }
+        if let Some(&most) = self.premise.values().max() {
+            let at_least = if self.premise.len() > 1 { "at least " } else { "" };
+            let rules = counted(self.premise.len() as u64, "protocol rule");
+            remarks.push(format!("{rules} broken in {at_least}{}", counted(most, "run")));
+        }
+        if !self.traffic.storms().is_empty() {
+            remarks.push("a storm of messages occurred".to_owned());
+        }
+        if !self.refused_calls.is_empty() {
+            remarks.push(format!("{} refused", counted(self.refused_calls.values().sum(), "system call")));
+        }
+        if status == Status::Clean && self.none_struck() {
+            remarks.push("faults were enabled, but none struck".to_owned());
+        }
+        remarks
+    }
+
+    fn failure_counts(&self) -> Vec<String> {
+        let mut counts = Vec::new();
+        if self.failed() > 0 {
+            let mut kinds = self.kinds();
+            kinds.retain(|runs| runs[0].verdict.is_failure() && runs[0].known.is_none());
+            let apart = match kinds.iter().filter(|runs| runs[0].is_of_first_start()).count() {
+                0 => String::new(),
+                count if count == kinds.len() => ", only in first starts".to_owned(),
+                count => format!(", {count} of them only in first starts"),
+            };
+            let (failed, runs) = (grouped(self.failed()), counted(self.runs, "run"));
+            counts.push(format!("{failed} of {runs} failed: {}{apart}", counted(kinds.len() as u64, "kind")));
+        }
+        if let Some(corpus) = self.corpus.as_ref().filter(|corpus| corpus.failed() > 0) {
+            let timelines = counted(corpus.files, "corpus timeline");
+            counts.push(format!("{} of {timelines} failed", corpus.failed()));
+        }
+        counts
+    }
+
+    /// The result of the campaign, with its reasons.
+    pub(crate) fn conclusion(&self, idle_allowed_per_million: u32) -> Conclusion {
+        let evidence = Evidence {
+            has_failure: !self.failure_counts().is_empty(),
+            idle_allowed_per_million,
+            unfinished: self.unfinished_work(),
+            ..Evidence::of_counts(&self.verdicts, &self.coverage, &self.checks)
+        };
+        evidence.conclude()
+    }
+
+    /// What the campaign should have done, and has not.
+    fn unfinished_work(&self) -> Vec<String> {
+        let mut gaps = Vec::new();
+        let runs = counted(self.runs, "run");
+        if self.interrupted {
+            let share = self.share();
+            gaps.push(format!("interrupted: {} of {} run", grouped(self.runs), counted(share, "seed")));
+        } else if !self.abandoned_seeds.is_empty() {
+            gaps.push(format!("{} did not end within `--time`", seed_list(&self.abandoned_seeds)));
+        } else if self.lacks_faults() {
+            gaps.push(format!("faults were enabled, but none struck in {runs}"));
+        }
+        if let Some(corpus) = &self.corpus {
+            let undecided = corpus.failures.len() - corpus.failed() - corpus.known();
+            if undecided > 0 {
+                let timelines = counted(corpus.files, "corpus timeline");
+                gaps.push(format!("{undecided} of {timelines} idle or undecided"));
+            }
+            if !corpus.unreadable.is_empty() {
+                let files = counted(corpus.unreadable.len() as u64, "corpus file");
+                gaps.push(format!("{files} skipped: not a valid timeline"));
+            }
+        }
+        gaps
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use sim_runner::campaign::Summary;
+
+    use super::*;
+    use crate::files::outcome::Stopped;
+
+    fn outcome(verdicts: &[(Category, u64)]) -> Outcome {
+        let runs = verdicts.iter().map(|(_, n)| n).sum();
+        let summary = Summary { runs, verdicts: verdicts.iter().copied().collect(), ..Summary::default() };
+        let (seeds, simulation) = ("9".parse().expect("seeds"), sim_io::Simulation::new("any"));
+        Outcome::of(&seeds, None, &[], simulation.core(), &summary, Duration::ZERO, None)
+    }
+
+    fn status(outcome: &Outcome) -> (Status, String) {
+        let verdict = outcome.verdict(10_000);
+        (verdict.status, verdict.line())
+    }
+
+    #[test]
+    fn only_passes_and_a_few_idle_runs_are_clean() {
+        use Category::{Idle, Invariant, Nondeterministic, Pass, Undecided};
+        let of = |verdicts: &[(Category, u64)]| status(&outcome(verdicts)).0;
+        assert_eq!(of(&[(Pass, 100)]), Status::Clean);
+        assert_eq!(of(&[(Pass, 99), (Idle, 1)]), Status::Clean);
+        assert_eq!(of(&[(Pass, 98), (Idle, 2)]), Status::NotAPass);
+        assert_eq!(of(&[(Pass, 999), (Undecided, 1)]), Status::NotAPass);
+        assert_eq!(of(&[(Pass, 999), (Undecided, 1), (Invariant, 1)]), Status::Failed);
+        assert_eq!(of(&[(Pass, 999), (Nondeterministic, 1)]), Status::Failed);
+        assert_eq!(of(&[]), Status::NotAPass);
+        let interrupted = Outcome { interrupted: true, ..outcome(&[(Pass, 5)]) };
+        let reason = "interrupted: 5 of 9 seeds run".to_owned();
+        assert_eq!(status(&interrupted), (Status::NotAPass, reason));
+        let out_of_time = Outcome { stopped: Some(Stopped::Time), ..outcome(&[(Pass, 5)]) };
+        assert_eq!(status(&out_of_time), (Status::Clean, "no failure in 5 runs".to_owned()));
+        let idle = status(&outcome(&[(Pass, 1_999), (Idle, 1)]));
+        assert_eq!(idle, (Status::Clean, "no failure in 2,000 runs, 1 of them idle".to_owned()));
+    }
+}

@@ -1,0 +1,147 @@
+//! The table of checks, which every form of a report shows, and the checks that have judged nothing.
+//!
+//! ```text
+//!     check            held  broken  undecided  judged
+//!     data of /orders    11       1             412 items
+//!     pages              12                     72 answers
+//! ```
+
+use sim_runner::conclusion::why_open;
+use sim_runtime::check::{Check, CheckRow, CheckTable, Need, Reason, State, Why};
+use sim_runtime::device::Coverage;
+use sim_runtime::words::escaped;
+
+use crate::files::outcome::{is_unchecked, not_checked_by_counters};
+use crate::numbers::{counted, grouped};
+use crate::out::Out;
+use crate::say;
+
+/// The texts of the table. The first and the last column have words, and the others numbers of runs.
+pub(super) struct Grid<'a> {
+    pub(super) header: Vec<&'static str>,
+    pub(super) rows: Vec<(&'a CheckRow, Vec<String>)>,
+}
+
+impl<'a> Grid<'a> {
+    /// `None` if no check has a row.
+    pub(super) fn of(checks: &'a CheckTable) -> Option<Self> {
+        let shown: Vec<&CheckRow> = checks.rows().iter().filter(|row| has_row(row)).collect();
+        let has_inapplicable = shown.iter().any(|row| row.not_applicable > 0);
+
+        let mut header = vec!["check", "held", "broken", "undecided"];
+        header.extend(has_inapplicable.then_some("not applicable"));
+        header.push("judged");
+
+        let cells = |row: &CheckRow| {
+            let mut runs = vec![row.held, row.broken, row.undecided];
+            runs.extend(has_inapplicable.then_some(row.not_applicable));
+
+            let mut cells = vec![escaped(&row.name)];
+            cells.extend(runs.into_iter().map(|runs| if runs > 0 { grouped(runs) } else { String::new() }));
+            cells.push(row.unit.as_ref().map(|unit| escaped(&counted(row.amount, unit))).unwrap_or_default());
+            cells
+        };
+        let rows: Vec<_> = shown.into_iter().map(|row| (row, cells(row))).collect();
+        (!rows.is_empty()).then_some(Self { header, rows })
+    }
+
+    /// Whether `column` has numbers.
+    pub(super) fn is_numeric(&self, column: usize) -> bool {
+        (1..self.header.len() - 1).contains(&column)
+    }
+
+    /// For a font of fixed width.
+    fn lines(&self) -> Vec<String> {
+        let header: Vec<String> = self.header.iter().map(|title| (*title).to_owned()).collect();
+        let rows = || [&header].into_iter().chain(self.rows.iter().map(|(_, cells)| cells));
+
+        let padded = |(column, cell): (usize, &String)| {
+            let width = rows().map(|cells| cells[column].chars().count()).max().unwrap_or(0);
+            if self.is_numeric(column) { format!("  {cell:>width$}") } else { format!("  {cell:<width$}") }
+        };
+        let line = |cells: &Vec<String>| cells.iter().enumerate().map(padded).collect::<String>();
+        rows().map(|cells| line(cells).trim_end().to_owned()).collect()
+    }
+}
+
+/// A check that never applied, or that was only a guess, has nothing to count.
+fn has_row(row: &CheckRow) -> bool {
+    row.judged() > 0 || (row.undecided > 0 && row.need > Need::Optional)
+}
+
+pub(super) fn table_lines(checks: &CheckTable) -> Vec<String> {
+    Grid::of(checks).map(|grid| grid.lines()).unwrap_or_default()
+}
+
+pub(crate) fn print_table(checks: &CheckTable, out: &mut Out) {
+    table_lines(checks).iter().for_each(|line| out.verbatim(line));
+}
+
+/// A check that has judged nothing.
+pub(super) struct Gap {
+    pub(super) name: String,
+    /// Results of releases up to 29202fd have it in the name.
+    pub(super) why: Option<Why>,
+}
+
+impl Gap {
+    /// Those of a campaign.
+    pub(super) fn all(checks: &CheckTable, coverage: &Coverage) -> Vec<Self> {
+        let of_row = |row: &CheckRow| {
+            let help = row.example.as_ref().and_then(|example| example.why.help.clone());
+            Self { name: row.name.clone(), why: Some(Why { text: why_open(row), help }) }
+        };
+        let rows = checks.rows().iter().filter(|row| is_unchecked(row)).map(of_row);
+        rows.chain(not_checked_by_counters(coverage).into_iter().map(|name| Self { name, why: None }))
+            .collect()
+    }
+
+    /// That of a check which is known to judge nothing when its run begins.
+    pub(super) fn of_declared(check: &Check) -> Option<Self> {
+        match &check.state {
+            State::Undecided(Reason::NotReached, _) | State::Held { .. } | State::Broken => None,
+            State::Undecided(_, why) | State::NotApplicable(why) => {
+                Some(Self { name: check.name.clone(), why: Some(why.clone()) })
+            }
+        }
+    }
+
+    /// `/invoices: POST gets 422`
+    pub(super) fn line(&self) -> String {
+        match &self.why {
+            Some(why) => escaped(&format!("{}: {}", self.name, why.text)),
+            None => escaped(&self.name),
+        }
+    }
+
+    pub(super) fn help(&self) -> Option<String> {
+        self.why.as_ref()?.help.as_deref().map(escaped)
+    }
+
+    pub(super) fn print(&self, out: &mut Out) {
+        say!(out, "not checked: {}", self.line());
+        self.help().iter().for_each(|help| say!(out, "  help: {help}"));
+    }
+}
+
+/// The checks of one run in a few lines. Those that keep it from being a pass are explained elsewhere.
+pub(super) fn of_one_run(checks: &[Check], coverage: &Coverage) -> Vec<String> {
+    let mut held = Vec::new();
+    let mut broken = Vec::new();
+    let mut gaps = Vec::new();
+    for check in checks {
+        match &check.state {
+            State::Held { amount, unit } => held.push(format!("{} ({})", check.name, counted(*amount, unit))),
+            State::Broken => broken.push(check.name.clone()),
+            State::Undecided(..) if check.need > Need::Optional && !check.is_accepted => {}
+            State::Undecided(_, why) | State::NotApplicable(why) => {
+                gaps.push(format!("{}: {}", check.name, why.text));
+            }
+        }
+    }
+    gaps.extend(not_checked_by_counters(coverage));
+
+    let lists = [("held", held), ("broken", broken)].into_iter().filter(|(_, names)| !names.is_empty());
+    let lists = lists.map(|(state, names)| format!("{state}: {}", names.join("; ")));
+    lists.chain(gaps.iter().map(|gap| format!("not checked: {gap}"))).map(|line| escaped(&line)).collect()
+}

@@ -1,0 +1,51 @@
+//! The headings of failures in reports. Properties and shapes are keys, which users' `known` patterns match, so they stay as they are.
+
+use sim_io::Category;
+use sim_runtime::verdict::Failure;
+
+/// By property.
+const PROPERTIES: [(&str, &str); 10] = [
+    ("start", "the cluster does not start"),
+    ("recovery", "the cluster does not recover"),
+    ("check", "the final check fails"),
+    ("tests", "the tests keep failing"),
+    ("test command", "a test command fails"),
+    ("the client's exit status", "the client fails"),
+    ("calls return", "a call never returns"),
+    ("durability", "an acknowledged write is lost"),
+    ("latency", "a call takes too long"),
+    ("progress", "the cluster makes no progress"),
+];
+
+/// By the name of an anomaly in the history of a workload. The others, such as `G1c`, are terms of the field.
+const ANOMALIES: [(&str, &str); 11] = [
+    ("lost", "an acknowledged write is lost"),
+    ("duplicated", "a value is duplicated"),
+    ("stale", "a read misses an acknowledged write"),
+    ("unexpected", "a read returns a value that was never written"),
+    ("aborted-read", "a read returns a write that has failed"),
+    ("not-linearizable", "the history is not linearizable"),
+    ("wrong-total", "the total of the accounts is wrong"),
+    ("negative-value", "a balance is negative"),
+    ("two-holders", "two clients hold the lock"),
+    ("stale-token", "a fencing token goes back"),
+    ("duplicate-token", "a fencing token is given twice"),
+];
+
+pub(super) fn of(failure: &Failure) -> Option<String> {
+    let Failure { category, property, shape, evidence, .. } = failure;
+    let look_up = |table: &[(&str, &str)], key: &str| {
+        table.iter().find(|(other, _)| *other == key).map(|(_, title)| (*title).to_owned())
+    };
+    let anomaly = evidence.split_once(": ").map(|(name, _)| name).filter(|name| shape.starts_with(name));
+
+    match category {
+        Category::Invariant if property == "stored data" => Some(shape.clone()),
+        Category::Invariant | Category::Linearizability | Category::Stuck => {
+            look_up(&PROPERTIES, property).or_else(|| look_up(&ANOMALIES, anomaly?))
+        }
+        // Such a property is a sentence: "a server cannot restart".
+        Category::Crash if property.contains(' ') => Some(property.clone()),
+        _ => None,
+    }
+}

@@ -20,7 +20,6 @@ use sim_engines::EngineFlags;
 
 use crate::file::{self, ClusterFlags};
 use crate::images::{ListArgs, LoadArgs, PruneArgs, PullArgs};
-use crate::load::http;
 use crate::model::cluster::{Cluster, Load};
 use crate::model::{Parameters, Simulation};
 use crate::setup::Subject;
@@ -333,7 +332,7 @@ impl Subjects {
         let words = shlex::try_join(words.iter().map(String::as_str)).unwrap_or_default();
         let with_help = |error| format!("{error}\nhelp: for all logs: faultrun logs 1 {words}");
         let subject = self.get(flags)?;
-        let (pace, plan) = (subject.pace().map_err(with_help)?, &subject.cluster.plan);
+        let pace = subject.pace().map_err(with_help)?;
         if !quiet {
             print_error(&pace.describe(&subject.cluster.test));
             if matches!(subject.cluster.test.load, Load::Program(_)) && pace.duration.as_secs() == 0 {
@@ -341,7 +340,6 @@ impl Subjects {
                     "help: few faults can meet so quick a `client`; under `tests`, its command is repeated",
                 );
             }
-            http::scope::summary(plan).iter().for_each(|line| print_error(&escaped(line)));
         }
         Ok(account::forecast(&subject.cluster, &pace))
     }

@@ -10,7 +10,7 @@ mod focus;
 mod rounds;
 mod table;
 mod first_start;
-mod upgrade;
+pub(crate) mod upgrade;
 mod seed;
 #[cfg(test)]
 mod manual;

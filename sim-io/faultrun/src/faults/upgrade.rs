@@ -8,6 +8,9 @@
 //!
 //! With the fault `rollback`, even seeds return to the old version.
 //!
+//! The checks `upgrade` and `rollback` hold if their deploy has ended and the services have stayed healthy. A failure belongs to the
+//! deploy that precedes it.
+//!
 //! Not here: replacing containers (`services::deploy`).
 
 use std::sync::Arc;
@@ -18,8 +21,9 @@ use sim_io::moments::{MomentKind, limit_sweep};
 use sim_io::nemesis::{PlannedCustomFault, PlannedFault, Target, When};
 use sim_io::probe::{Moment, point};
 use sim_io::simulation::{Draws, SimulationTimeline};
-use sim_io::{FaultKind, FaultName, NodeId};
-use sim_runtime::counter::Counter;
+use sim_io::{FaultKind, FaultName, Findings, NodeId};
+use sim_runtime::check::Need;
+use sim_runtime::export::interned;
 use sim_runtime::{Handle, Owner};
 
 use super::rounds::built_in;
@@ -29,6 +33,7 @@ use crate::model::pace::{self, Pace};
 use crate::model::prepared::Prepared;
 use crate::model::{CustomFault, Parameters};
 use crate::services::deploy::{self, Stage};
+use crate::services::state::Watch;
 use crate::services::{Services, devices};
 
 /// The parameter of a deploy: the number of the sync at which it passes [`CHOSEN_SYNC`], or 0.
@@ -65,7 +70,54 @@ async fn conduct(services: Services, version: Version, fault: u64, chosen: u64) 
         }
     };
     deploy::run(&services, version, fault, on_sync).await;
-    Handle::current().count(Counter::Checked(&format!("the {}", version.deploy())).interned(), 1);
+}
+
+fn has_rollbacks(cluster: &Cluster) -> bool {
+    cluster.test.faults.has(&Fault::Own(ROLLBACK.to_owned()))
+}
+
+/// Declares the checks of the deploys that seeds can have.
+pub(crate) fn declare(cluster: &Cluster, world: &Handle) {
+    if !cluster.has_deploys() {
+        return;
+    }
+
+    let upgraded = cluster.services.iter().filter(|service| service.upgraded.is_some());
+    let names = Vec::from_iter(upgraded.map(|service| format!("`{}`", service.name))).join(", ");
+    let need = if cluster.test.is_upgrade_requested { Need::Requested } else { Need::Expected };
+    world.check(Version::New.deploy()).need(need).scope(&format!("the new version of {names} takes over"));
+
+    // Only even seeds have one.
+    if has_rollbacks(cluster) {
+        world.check(Version::Old.deploy()).scope("the old version works again");
+    }
+}
+
+/// Reports to those checks, when the run has ended with these findings.
+pub(crate) fn conclude(services: &Services, world: &Handle, found: &Findings) {
+    if !services.cluster.has_deploys() {
+        return;
+    }
+
+    services.state.read(|state| {
+        for (turn, version) in state.deploys.iter().enumerate().take(state.finished_deploys) {
+            let is_superseded = turn + 1 < state.deploys.len();
+            if is_superseded || state.watch == Watch::Passed {
+                world.check(version.deploy()).held(1, "deploy");
+            }
+        }
+
+        let declared =
+            [Version::New].into_iter().chain(has_rollbacks(&services.cluster).then_some(Version::Old));
+        for version in declared.filter(|version| !state.deploys.contains(version)) {
+            world.check(version.deploy()).not_applicable(format!("the run has no {}", version.deploy()));
+        }
+
+        let Some((version, from_ns)) = state.latest_deploy().zip(state.first_deploy_ns) else { return };
+        for failure in found.failures.iter().filter(|it| it.category.is_failure() && it.time_ns >= from_ns) {
+            world.check(version.deploy()).covers(&[interned(&failure.property)]);
+        }
+    });
 }
 
 /// A sweep strikes while new containers start: at their messages to other hosts, and at the syncs of any host.
@@ -89,7 +141,7 @@ pub(super) fn draw(
 ) {
     let Some(first) = cluster.upgraded_hosts().next().filter(|_| cluster.has_deploys()) else { return };
     let (seed, mut stream) = (draws.seed(), draws.stream("upgrade"));
-    let rolls_back = cluster.test.faults.has(&Fault::Own(ROLLBACK.to_owned())) && seed.is_multiple_of(2);
+    let rolls_back = has_rollbacks(cluster) && seed.is_multiple_of(2);
     let is_undisturbed = seed == 1 || seed == 2 && rolls_back;
     let choices = if is_undisturbed { Vec::new() } else { interruptions(cluster) };
     if is_undisturbed || seed % 4 != 3 && !choices.is_empty() {

@@ -91,7 +91,7 @@ async fn watch_recovery(context: Context) {
         },
         obstacle = overdue_load(&context, || context.state.read(|state| state.waits_from_ns), of_load) => {
             if let Some(check) = scope::waiting_check(&context) {
-                Handle::current().check(check).reports("recovery");
+                load::blame(&context, &check, "recovery");
             }
             let source = match allowance.as_secs() {
                 0 => context.source_of_patience().to_owned(),

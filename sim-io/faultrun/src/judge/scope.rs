@@ -8,7 +8,7 @@ use sim_io::{Category, NodeId};
 use sim_runtime::Handle;
 use sim_runtime::check::{CheckHandle, Why};
 
-use crate::load::{Context, Stage, leave_out, program, templates, tests, workload};
+use crate::load::{Context, Stage, http, leave_out, program, templates, tests, workload};
 use crate::model::cluster::{Cluster, Host, Load};
 use crate::services::state::{HostState, Services};
 use crate::services::{deploy, exits, ports};
@@ -36,6 +36,9 @@ pub(crate) fn declare(context: &Context, world: &Handle) {
             let name = if cluster.test.check.is_some() { "answers" } else { "answers and stored data" };
             leave_out(world, name, Why::with_help("no client uses the services", ADD_A_WORKLOAD));
         }
+    }
+    if let Load::Http(_) = cluster.test.load {
+        http::scope::declare(context, world);
     }
     if cluster.test.check.is_some() {
         world.check(FINAL_CHECK).scope("`check` exits with 0").covers(&["check"]);
@@ -151,16 +154,18 @@ pub(super) fn report_recovery(services: &Services) {
 }
 
 /// The check that is broken if the load runs out of time while the services are healthy.
-pub(super) fn waiting_check(context: &Context) -> Option<&'static str> {
+pub(super) fn waiting_check(context: &Context) -> Option<String> {
     let has_load_ended = context
         .state
         .read(|state| state.awaited.is_none() && context.client_before(Stage::Finished, state).is_none());
-    match context.cluster.test.load {
-        _ if has_load_ended && context.cluster.test.check.is_some() => Some(FINAL_CHECK),
-        Load::None | Load::Http(_) => None,
-        Load::Tests(_) => Some(tests::CHECK),
-        Load::Templates(_) => Some(templates::CHECK),
-        Load::Program(_) => Some(program::CHECK),
-        Load::Workload(..) => Some(workload::ANSWERS),
-    }
+    let name = match context.cluster.test.load {
+        _ if has_load_ended && context.cluster.test.check.is_some() => FINAL_CHECK,
+        Load::None => return None,
+        Load::Http(_) => return http::scope::awaited_check(context).filter(|_| !has_load_ended),
+        Load::Tests(_) => tests::CHECK,
+        Load::Templates(_) => templates::CHECK,
+        Load::Program(_) => program::CHECK,
+        Load::Workload(..) => workload::ANSWERS,
+    };
+    Some(name.to_owned())
 }

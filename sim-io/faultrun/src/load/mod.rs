@@ -60,23 +60,20 @@ pub(crate) fn leave_out(world: &Handle, name: &str, why: impl Into<Why>) {
     world.check(name).need(Need::Optional).not_applicable(why);
 }
 
+/// Assigns the failures with `property` to `check`, and to the deploy that precedes them.
+pub(crate) fn blame(context: &Context, check: &str, property: &str) {
+    let world = Handle::current();
+    world.check(check).reports(property);
+    if let Some(version) = context.services.state.read(|state| state.latest_deploy()) {
+        world.check(version.deploy()).reports(property);
+    }
+}
+
 /// The pause before another attempt at the start. A cluster that never answers would otherwise cost thousands.
 pub(crate) fn retry_pause(usual: Duration, waited: Duration) -> Duration {
     usual.max(waited.saturating_sub(Duration::from_secs(30)) / 16)
 }
 
-fn count(counter: Counter<'_>) {
-    Handle::current().count(interned(&secrets::current().masked(&counter.stored_name())), 1);
-}
-
 fn note(event: &str) {
-    count(Counter::Note(event));
-}
-
-fn checked(property: &str) {
-    count(Counter::Checked(property));
-}
-
-fn not_checked(property: &str) {
-    count(Counter::NotChecked(property));
+    Handle::current().count(interned(&secrets::current().masked(&Counter::Note(event).stored_name())), 1);
 }

@@ -12,6 +12,8 @@ use crate::load::Context;
 use crate::model::workload::Workload;
 use crate::services::devices;
 
+/// Of a run that is idle.
+pub(super) const PROPERTY: &str = "acknowledged writes";
 /// A run is idle if fewer than one in so many writes were acknowledged.
 const IDLE_BELOW_ONE_IN: u64 = 20;
 
@@ -69,7 +71,7 @@ pub(crate) fn judge(context: &Context) {
             format!("only {acknowledged} of {sent} writes were acknowledged before the faults ended");
         Handle::current().fail_with(
             Category::Idle,
-            "acknowledged writes",
+            PROPERTY,
             "too few",
             Details::new(evidence).notes(devices::slow_settings(&context.services)),
         );

@@ -260,6 +260,8 @@ pub(crate) struct Test {
     pub(crate) first_starts: Option<FirstStarts>,
     /// The plain commands under `upgrade`.
     pub(crate) upgrades: Vec<(ServiceId, Words)>,
+    /// Whether the command line has `--upgrade`.
+    pub(crate) is_upgrade_requested: bool,
     pub(crate) is_journalled: bool,
     pub(crate) is_fast: bool,
     /// Whether placeholders are replaced on hosts. On clients, they always are.
@@ -368,6 +370,12 @@ impl Cluster {
     /// Whether seeds deploy those versions.
     pub(crate) fn has_deploys(&self) -> bool {
         self.upgraded_hosts().next().is_some() && self.test.faults.has(&Fault::Own(UPGRADE.to_owned()))
+    }
+
+    /// Whether seeds may run another version: by a deploy, or by a plain command under `upgrade`.
+    pub(crate) fn has_upgrades(&self) -> bool {
+        let has_commands = !self.test.upgrades.is_empty();
+        self.has_deploys() || has_commands && self.test.faults.has(&Fault::Own(UPGRADE.to_owned()))
     }
 
     /// Whether any service waits for this `condition` of `service`.

@@ -26,6 +26,8 @@ pub(crate) struct Prepared {
     pub(crate) suite: Option<Suite>,
     /// Only the pilot run that follows such a start has it.
     pub(crate) failed_start: Option<FailedStart>,
+    /// Whether the hosts have their new versions from the first start on.
+    pub(crate) starts_upgraded: bool,
 }
 
 impl Prepared {
@@ -39,6 +41,7 @@ impl Prepared {
             plan,
             suite: None,
             failed_start: None,
+            starts_upgraded: false,
         }
     }
 }

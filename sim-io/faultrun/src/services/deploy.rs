@@ -18,7 +18,7 @@ use sim_runtime::device::DeviceApi;
 use sim_runtime::{Handle, Owner};
 
 use super::at_end::amend_failures;
-use super::state::{HostState, Services, since};
+use super::state::{HostState, Services, State, since};
 use super::{peers, status};
 use crate::model::cluster::{Condition, Host, Version};
 
@@ -141,11 +141,12 @@ pub(crate) enum Stage {
 
 /// Tells with each failure how far the deploys had come, and whether it needs another fault.
 pub(crate) fn mark_failures(services: &Services, found: &mut Findings) {
-    let (deploys, finished, from_ns) =
-        services.state.read(|state| (state.deploys.clone(), state.finished_deploys, state.first_deploy_ns));
-    let Some((version, from_ns)) = deploys.get(finished).or(deploys.last()).zip(from_ns) else { return };
+    let latest = services.state.read(|state| state.latest_deploy().zip(state.first_deploy_ns));
+    let Some((version, from_ns)) = latest else { return };
+
     let deploy = version.deploy();
-    let progress = if finished < deploys.len() { "was under way" } else { "had been completed" };
+    let progress =
+        if services.state.read(State::is_deploying) { "was under way" } else { "had been completed" };
     amend_failures(found, from_ns, |mut details| {
         if peers::end_of_faults(services).is_some() {
             return details.notes([format!("the {deploy} {progress}")]);

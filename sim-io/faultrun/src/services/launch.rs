@@ -59,7 +59,7 @@ struct Launch<'a> {
 
 impl<'a> Launch<'a> {
     fn on_host(cluster: &'a Cluster, host: &Host, words: &[String]) -> Self {
-        let service = cluster.service_of(host).in_version(version(host));
+        let service = current_service(cluster, host);
         Self {
             node: host.node,
             image: service.image.as_ref(),
@@ -128,7 +128,7 @@ impl<'a> Launch<'a> {
 
     /// With the processors, groups and volumes of the host.
     fn process_of(self, cluster: &Prepared, host: &Host) -> Process {
-        let (service, working_dir) = (cluster.service_of(host).in_version(version(host)), self.working_dir);
+        let (service, working_dir) = (current_service(cluster, host), self.working_dir);
         let mut process =
             service.groups.iter().fold(self.process(cluster), Process::group).crashes_between_calls();
         if cluster.test.is_fast {
@@ -150,6 +150,12 @@ impl<'a> Launch<'a> {
 /// `None` for the first container of a host. Only that begins with saved disks.
 fn version(host: &Host) -> Option<Version> {
     Engine::current().services()?.read_host(host.node, |host| host.version)
+}
+
+/// The version of its service that `host` runs now.
+fn current_service<'a>(cluster: &'a Cluster, host: &Host) -> &'a Service {
+    let version = Engine::current().services().and_then(|services| services.program_version(host));
+    cluster.service_of(host).in_version(version)
 }
 
 fn filled(cluster: &Cluster, node: NodeId, words: &[String]) -> Words {
@@ -208,7 +214,7 @@ pub(crate) async fn server(
     upgrade: Option<&Words>,
     saved: Option<&Disks>,
 ) -> Result<(), ProcessError> {
-    let service = cluster.service_of(host).in_version(version(host));
+    let service = current_service(cluster, host);
     let mut launch =
         Launch { is_main: true, ..Launch::on_host(cluster, host, upgrade.unwrap_or(&service.command)) };
     if upgrade.is_none() {

@@ -81,6 +81,11 @@ impl State {
         self.finished_deploys < self.deploys.len()
     }
 
+    /// The deploy that is under way, or else the last one.
+    pub(crate) fn latest_deploy(&self) -> Option<Version> {
+        self.deploys.get(self.finished_deploys).or(self.deploys.last()).copied()
+    }
+
     /// Whether any host runs another version than in the pilot run.
     pub(crate) fn is_upgraded(&self) -> bool {
         self.hosts.values().any(|host| host.upgraded_from.is_some() || host.version == Some(Version::New))
@@ -161,7 +166,13 @@ impl Services {
 
     /// The version of its service that `host` runs now.
     pub(crate) fn version_of(&self, host: &Host) -> &Service {
-        self.cluster.service_of(host).in_version(self.read_host(host.node, |host| host.version))
+        self.cluster.service_of(host).in_version(self.program_version(host))
+    }
+
+    /// `None` if `host` has the program of the cluster file, and no deploy has replaced it.
+    pub(super) fn program_version(&self, host: &Host) -> Option<Version> {
+        let first = self.cluster.starts_upgraded.then_some(Version::New);
+        self.read_host(host.node, |host| host.version).or(first)
     }
 
     pub(crate) fn is_starting_anew(&self, host: &Host) -> bool {

@@ -77,7 +77,7 @@ async fn run_program<'a>(services: &'a Services, host: &'a Host) -> Exit<'a> {
         (state.has_started, state.has_come_up) = (true, false);
         (state.healthy, state.printed_lines) = (None, 0);
         state.running = Some((Owner { node, incarnation: world.incarnation(node) }, world.now_ns()));
-        state.upgraded_from.is_some()
+        state.upgraded_from.is_some() || cluster.starts_upgraded
     });
     let upgrade = cluster.test.upgrades.iter().find(|(upgraded, _)| is_upgraded && *upgraded == host.service);
     let (upgrade, began) = (upgrade.map(|(_, command)| command), Instant::now());

@@ -5,6 +5,8 @@
 //!                                              └─► otherwise: a pilot run from empty disks, and so do all seeds
 //! ```
 //!
+//! With an upgrade, a first start of the new version follows. It shows which requests that version has.
+//!
 //! Invariant: what a restart breaks never becomes the state that seeds are compared with.
 
 use std::sync::Arc;
@@ -13,17 +15,20 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use sim_cli::watch;
 use sim_images::{Cache, Tree};
+use sim_runtime::check::Reason;
 
 use super::installation::{self, FirstStart};
 use super::pilot::Pilot;
 use super::saved::{Outcome, Runs, Steps};
 use crate::load::study::Lessons;
 use crate::model::cluster::{Cluster, FirstStarts, Load};
+use crate::model::http::gaps::{Gap, Topic};
 use crate::model::http::plan::Plan;
 use crate::model::pace::Pace;
 use crate::model::prepared::{Disks, FirstStartTimes, Installation, Prepared, Suite};
 
 const UNSAVED_SETUP: &str = "`setup` may leave its state in the memory of a service that no fault restarts";
+const NO_REQUESTS: &str = "HTTP requests";
 const AFTER_RESTART: &str = "after a stop and a start";
 
 struct Settled {
@@ -59,7 +64,10 @@ pub(super) fn run(cluster: &mut Prepared, steps: &Steps) -> Result<Option<Result
     }
     let fresh = Arc::new(cluster.clone());
     let Settled { installation, why_unsettled, plan, suite, pace } =
-        steps.result(&fresh, "first start", |runs| Ok(settle(&fresh, runs)))?;
+        steps.result(&fresh, "first start", |runs| {
+            let settled = settle(&fresh, runs);
+            Ok(with_new_version(&fresh, settled, runs))
+        })?;
     let is_refused =
         cluster.test.first_starts.is_some_and(|it| it != FirstStarts::Fresh) && !cluster.wants_installation();
     // What fails from empty disks too says nothing about the saved ones.
@@ -91,11 +99,29 @@ fn settle(fresh: &Arc<Prepared>, runs: &mut Runs) -> Settled {
                 explores && is_wanted && settled.pace.as_ref().is_ok_and(|pace| pace.has_recovered);
             match is_worth_trying.then(|| installation::run(fresh, false, runs)) {
                 Some(Ok(first)) => settled = after_exploring(fresh, first, runs),
-                _ => settled.plan.leave_out("HTTP requests", &why),
+                _ => {
+                    let is_declared = matches!(&fresh.test.load, Load::Http(http) if http.is_declared);
+                    let gap = Gap::new(Topic::Other, NO_REQUESTS, &why);
+                    settled.plan.gaps.push(gap.required_if(is_declared, Reason::NothingToJudge));
+                }
             }
             Settled { why_unsettled: is_wanted.then_some(why), ..settled }
         }
     }
+}
+
+/// Adds to the plan how a fresh installation of the new version answers. If that does not work, the answers stay unknown.
+fn with_new_version(fresh: &Prepared, mut settled: Settled, runs: &mut Runs) -> Settled {
+    if !fresh.has_upgrades() || !settled.plan.has_requests() {
+        return settled;
+    }
+
+    let cluster = Arc::new(Prepared { plan: settled.plan.clone(), starts_upgraded: true, ..fresh.clone() });
+    let first = watch::during("first start of the new version", || installation::run(&cluster, false, runs));
+    if let Ok(FirstStart { lessons, .. }) = first {
+        settled.plan.sites = lessons.plan.sites;
+    }
+    settled
 }
 
 fn pilot(cluster: Prepared, runs: &mut Runs) -> Result<Pilot, String> {
@@ -147,7 +173,8 @@ impl Settled {
     fn of(pilot: Result<Pilot, String>) -> Self {
         let mut lessons = pilot.as_ref().map(|pilot| pilot.lessons.clone()).unwrap_or_default();
         if !lessons.has_ended && !std::mem::take(&mut lessons.plan.sites).is_empty() {
-            lessons.plan.leave_out("HTTP requests", "a service has failed in the pilot run");
+            let gap = Gap::new(Topic::Other, NO_REQUESTS, "a service has failed in the pilot run");
+            lessons.plan.gaps.push(gap.required_if(true, Reason::NothingToJudge));
         }
         let has_requests = lessons.suite.is_some() || lessons.plan.has_requests();
         let pace = pilot.map(|pilot| Pace { has_requests, ..pilot.pace });

@@ -33,6 +33,7 @@ pub(super) fn whole(
         let context = of_checks(run);
         world.handle().mask(&context.cluster.masked);
         scope::declare(&context, &world.handle());
+        faults::upgrade::declare(&context.cluster, &world.handle());
         world.attach(antithesis::report_unheard(world.handle()));
     });
     let mut simulation = faults::add(cluster, nodes, pace)
@@ -50,7 +51,9 @@ pub(super) fn whole(
     }
     simulation = simulation.observe(move |run, world| {
         let services = at_end(run).services;
+        let handle = world.handle();
         world.attach(AtEnd("first start", move |found: &mut Findings| {
+            faults::upgrade::conclude(&services, &handle, found);
             deploy::mark_failures(&services, found);
             first_start::mark_failures(&services, found);
         }));

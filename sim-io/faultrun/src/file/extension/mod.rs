@@ -165,6 +165,7 @@ impl Reader<'_> {
             first_starts: fields.read("first_start", |choice| choice.choice(&FIRST_STARTS))?,
             upgrades: self
                 .commands_by_service(fields.get(UPGRADE).filter(|_| !has_new_versions(services)), services)?,
+            is_upgrade_requested: !self.flags.upgrade.is_empty(),
             is_journalled: fields
                 .read("disk", |disk| disk.choice(&[("ext4", true), ("posix", false)]))?
                 .unwrap_or(true),

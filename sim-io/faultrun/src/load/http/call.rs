@@ -59,6 +59,11 @@ impl Call {
         self.status() == Some(TOO_MANY_REQUESTS)
     }
 
+    /// Whether the server says that it has no such path or method.
+    pub(super) fn is_unknown_to_server(&self) -> bool {
+        matches!(self.status(), Some(404 | 405 | 410))
+    }
+
     pub(super) fn has_no_effect(&self) -> bool {
         self.is_preliminary || matches!(self.outcome, Err(Silence::Refused | Silence::Invalid(_)))
     }
@@ -82,12 +87,17 @@ impl Call {
         without_secrets(&self.shown).to_string()
     }
 
-    /// Its time, its command and its answer, for the evidence of a failure.
-    pub(super) fn note(&self) -> String {
-        let excerpt = self.outcome.as_ref().map_or(String::new(), |answer| match answer.json() {
+    /// The text of its answer on one line, without secrets.
+    pub(super) fn body(&self) -> String {
+        self.outcome.as_ref().map_or(String::new(), |answer| match answer.json() {
             json @ (Value::Object(_) | Value::Array(_)) => masked_json("", json).to_string(),
             _ => answer.plain_text(),
-        });
+        })
+    }
+
+    /// Its time, its command and its answer, for the evidence of a failure.
+    pub(super) fn note(&self) -> String {
+        let excerpt = self.body();
         let is_empty = self.status() == Some(200) && self.outcome.as_ref().is_ok_and(|it| it.text.is_empty());
         let excerpt = match excerpt.char_indices().nth(EXCERPT_CHARS) {
             Some((end, _)) => format!("{}…", &excerpt[..end]),

@@ -9,13 +9,13 @@ use sim_io::time::Instant;
 use sim_runtime::details::Details;
 
 use super::call::Call;
-use super::scope::APPLICATION;
 use super::session::Session;
 use super::waiting::Waiting;
-use super::{NEEDS_LOGIN, document, ports, refusal, setup};
+use super::{ADD_A_LOGIN, document, needing_login, ports, refusal, setup};
 use crate::load::Context;
 use crate::model::cluster::Cluster;
-use crate::model::http::plan::{Page, Plan, Site};
+use crate::model::http::gaps::{Gap, Topic};
+use crate::model::http::plan::{NewPage, Page, Plan, Site};
 use crate::model::http::request::Request;
 use crate::model::http::{Api, Http, Server, has_word, may_harm};
 use crate::services::peers;
@@ -26,6 +26,11 @@ const MOST_PAGES: usize = 24;
 const MAX_PAGE_BYTES: usize = 1 << 20;
 /// A server can answer 5xx while it starts. It has this time, and `start_timeout` while waiting is cheap.
 const WARM_UP: Duration = Duration::from_secs(30);
+
+/// Begins the name of a gap that concerns a whole server.
+const APPLICATION: &str = "application at ";
+/// The advice for a server that has only errors.
+pub(super) const ONLY_ERRORS: &str = "it may lack its tables or its set-up. Otherwise name a page that works in `pages` under `http`, or `skip` this one";
 
 /// The error says which request of the file does not work.
 pub(super) async fn run(context: &Context, http: &Http, plan: &mut Plan) -> Result<(), Details> {
@@ -72,11 +77,9 @@ pub(super) async fn run(context: &Context, http: &Http, plan: &mut Plan) -> Resu
     plan.failing = grave.first().map(|(server, call)| {
         let sentence =
             format!("{} answers only with errors (5xx), even without faults", server.name(cluster));
-        let advice =
-            "it may lack its tables or its set-up. Otherwise name a page that works in `pages` under `http`, or `skip` this one";
         let details =
             Details::new(sentence).notes([call.note()]).notes(context.services.last_lines(server.node));
-        details.advice([advice.to_owned()]).to_string()
+        details.advice([ONLY_ERRORS.to_owned()]).to_string()
     });
     let broken = Vec::from_iter(failing.iter().map(|(server, _)| (*server).clone()));
     keep_pages_of_all_replicas(cluster, &broken, plan);
@@ -151,10 +154,12 @@ fn add_candidates(session: &Session<'_>, http: &Http, api: &Api, site: &mut Site
     let is_wanted = |name: &String| {
         !is_replaced && !known.contains(name) && !session.skips(name.split_once(' ').unwrap_or_default().1)
     };
-    api.unused.iter().filter(|(name, _)| is_wanted(name)).for_each(|(name, why)| plan.leave_out(name, why));
+    let unused = api.unused.iter().filter(|(name, _)| is_wanted(name));
+    plan.gaps.extend(unused.map(|(name, why)| Gap::new(Topic::Collection, name, why)));
     for candidate in api.candidates.iter().filter(|it| is_wanted(&it.name)) {
         if cluster.test.check.is_some() && !http.is_declared {
-            plan.leave_out(&candidate.name, "further items could fail `check`; `http: true` allows them");
+            let gap = Gap::new(Topic::Collection, &candidate.name, "further items could fail `check`");
+            plan.gaps.push(gap.help("`http: true` allows them"));
         } else {
             site.candidates.push(candidate.clone());
         }
@@ -178,7 +183,7 @@ async fn check_credentials(
         .advice(["if it is not meant for this path, add that to `skip`".to_owned()]))
 }
 
-async fn when_started(session: &Session<'_>, path: &str) -> Call {
+pub(super) async fn when_started(session: &Session<'_>, path: &str) -> Call {
     let waiting = Waiting::new(session.context, WARM_UP, session.context.cluster.test.start_timeout);
     loop {
         let call = session.get(path).await;
@@ -205,7 +210,12 @@ async fn declared_pages(session: &Session<'_>, http: &Http) -> Result<Vec<Page>,
 }
 
 fn page_of(path: &str, call: &Call) -> Option<Page> {
-    Some(Page { path: path.to_owned(), usual: call.answer()?.appearance(), reached: call.reached.clone() })
+    Some(Page {
+        path: path.to_owned(),
+        usual: call.answer()?.appearance(),
+        reached: call.reached.clone(),
+        new_answer: NewPage::Unknown,
+    })
 }
 
 /// Of those that differ only in numbers, the first.
@@ -222,6 +232,7 @@ fn choose_pages(session: &Session<'_>, calls: &[(String, Call)], site: &mut Site
     let (name, mut found) = (session.name(), Vec::<Page>::new());
     for (path, call) in calls {
         let lacks_login = session.lacks_login(call);
+        let gap = |cause: &str| Gap::new(Topic::Page, path, cause);
         match page_of(path, call).filter(|_| call.success().is_some_and(|it| it.text.len() <= MAX_PAGE_BYTES))
         {
             // Many links lead to the login, or to the installer.
@@ -229,37 +240,35 @@ fn choose_pages(session: &Session<'_>, calls: &[(String, Call)], site: &mut Site
                 if !path.starts_with(&page.usual.landing)
                     && found.iter().any(|it| it.usual == page.usual) => {}
             Some(page) => found.push(page),
-            None if lacks_login => plan.leave_out(format!("GET {path}"), NEEDS_LOGIN),
-            None if call.success().is_some() => {
-                plan.leave_out(format!("GET {path}"), "they are larger than 1 MiB")
-            }
+            None if lacks_login => plan.gaps.push(needing_login(gap(""))),
+            None if call.success().is_some() => plan.gaps.push(gap("it is larger than 1 MiB")),
             None if path == "/" && !call.is_outage() => {}
-            None => plan.leave_out(
-                format!("GET {path}"),
-                format!("at {name}, they get {} without faults", call.result()),
-            ),
+            None => {
+                plan.gaps.push(gap(&format!("{name} gives {}", call.result())).answer(session.quote(call)))
+            }
         }
     }
     found.sort_by_key(|page| (page.path != "/", page.reached.is_empty()));
     site.pages.extend(found.into_iter().take(MOST_PAGES));
     let Some((_, root)) = calls.first().filter(|(path, _)| path == "/") else { return };
     let (application, has_data) = (format!("{APPLICATION}{name}"), !site.candidates.is_empty());
+    let gap = |cause: &str| Gap::new(Topic::Other, &application, cause);
     if is_installer(root) {
-        plan.leave_out(application, "it shows only its installer; add `setup` under `http`");
+        plan.gaps.push(gap("it shows only its installer").help("add `setup` under `http`"));
     } else if session.lacks_login(root) {
-        plan.leave_out(application, "it shows only its login; add `login` under `http`");
+        plan.gaps.push(gap("it shows only its login").help(ADD_A_LOGIN));
     } else if site.is_main
         && site.pages.is_empty()
         && !has_data
         && root.status().is_some_and(|it| it < 500 || it == 501)
     {
-        plan.leave_out(application, format!("`/` gets {}; name other `pages` under `http`", root.result()));
+        plan.gaps.push(gap(&format!("`/` gets {}", root.result())).help("name other `pages` under `http`"));
     }
     // It must at least answer again.
     site.pages.extend(page_of("/", root).filter(|_| site.pages.is_empty() && !root.is_outage()));
 }
 
-fn is_installer(root: &Call) -> bool {
+pub(super) fn is_installer(root: &Call) -> bool {
     const WORDS: &str = "install installer installation setup wizard onboarding";
     root.success().is_some_and(|page| {
         let forms = &page.html().forms;
@@ -287,7 +296,6 @@ fn keep_pages_of_all_replicas(cluster: &Cluster, broken: &[Server], plan: &mut P
         dropped
             .extend(pages.extract_if(.., |page| !all.iter().filter(is_rival).all(|other| has(other, page))));
     }
-    dropped
-        .iter()
-        .for_each(|page| plan.leave_out(format!("GET {}", page.path), "replicas answer them differently"));
+    plan.gaps
+        .extend(dropped.iter().map(|page| Gap::new(Topic::Page, &page.path, "replicas answer differently")));
 }

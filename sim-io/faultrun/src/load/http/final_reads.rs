@@ -1,31 +1,45 @@
 //! The checks of the data while no faults occur: a collection accepts an item, and has all that was acknowledged.
+//!
+//! Invariant: a collection is excused only by the pilot run (`expiry`), or by a fresh installation (`new_version`).
 
+use std::rc::Rc;
 use std::time::Duration;
 
 use futures::future::join_all;
 use sim_io::Category;
 use sim_io::time::sleep;
+use sim_runtime::check::{Reason, Why};
 use sim_runtime::details::Details;
 
-use super::item::{Anomaly, Item, State};
+use super::call::Call;
+use super::expiry::{Absence, Control, is_missing};
+use super::item::{Item, State};
 use super::store::{Reading, Store, Suspect};
 use super::waiting::Waiting;
-use super::{RATE_LIMIT, await_as, checked, history, not_checked, note, scope};
+use super::{NO_FRESH_INSTALLATION, await_as, history, note, scope};
 use crate::load::Context;
+use crate::model::http::plan::NewCreate;
 use crate::services::give_up;
-use crate::services::state::since;
 
 /// An item that breaks a rule is read for at least this long. A cache may be stale, or a replica behind.
-const SETTLE: Duration = Duration::from_secs(60);
+pub(super) const SETTLE: Duration = Duration::from_secs(60);
 /// A create that is refused with 4xx for this long may exceed a quota.
 const REFUSAL: Duration = Duration::from_secs(10);
 /// An item that was accepted is looked for so many times before another is created.
 const LOOKS: usize = 8;
 
-/// Returns when a new item is visible; until then, the time limits of the run apply. `None` if the server refuses it.
-pub(super) async fn until_accepted(store: &Store<'_>) -> Option<Item> {
+/// Why a collection has accepted no new item.
+pub(super) enum NoItem {
+    ServerGone,
+    /// The create, or the read that follows it.
+    Refused(Rc<Call>),
+}
+
+/// Returns when a new item is visible; until then, the time limits of the run apply.
+pub(super) async fn until_accepted(store: &Store<'_>) -> Result<Item, NoItem> {
     let (waiting, session, name) =
         (Waiting::endless(store.session.context), &store.session, &store.collection.name);
+    let check = scope::name_of_data(name);
     let mut accepted = Vec::new();
     while !session.is_gone() {
         let item = store.create(0).await;
@@ -33,14 +47,14 @@ pub(super) async fn until_accepted(store: &Store<'_>) -> Option<Item> {
         let request = if call.is_preliminary { format!("a request before {name}") } else { name.clone() };
         let is_refused = !call.is_accepted() && !call.is_outage() && !call.is_preliminary;
         // Another version may want other fields, or lack the collection.
-        let is_upgraded = session.context.services.state.read(|state| state.is_upgraded());
+        let is_upgraded = session.is_upgraded();
+        let may_differ = is_upgraded && store.collection.new_create != NewCreate::Accepted;
         let limit = if is_upgraded { REFUSAL.min(session.context.patience() / 2) } else { REFUSAL };
         if call.is_throttled()
-            || is_refused && waiting.elapsed() > limit && (is_upgraded || may_refuse(store).await)
+            || is_refused && waiting.elapsed() > limit && (may_differ || may_refuse(store).await)
         {
-            store.is_dropped.set(is_upgraded && matches!(call.status(), Some(404 | 405 | 410)));
             note(&format!("{name} was refused with {} while no fault occurred", call.result()));
-            return None;
+            return Err(NoItem::Refused(call));
         }
         let result = if call.is_accepted() {
             "is accepted, but the item does not appear".to_owned()
@@ -48,20 +62,21 @@ pub(super) async fn until_accepted(store: &Store<'_>) -> Option<Item> {
             format!("gets {}", call.result())
         };
         let details = Details::new(format!("{request} at {} {result}", session.name())).notes([call.note()]);
-        await_as(session, format!("{request} {result}"), details.clone());
+        await_as(session, &check, format!("{request} {result}"), details.clone());
         accepted.extend(call.is_accepted().then_some(item));
         for _ in 0..if call.is_accepted() { LOOKS } else { 1 } {
             // A cache may show an earlier item first.
             for item in accepted.iter().take(1).chain(accepted.iter().skip(1).next_back()) {
                 let read = match store.look_at(item).await {
                     Ok(Some(sighting)) if sighting.state == Some(State::Created) => {
-                        return Some(item.clone());
+                        return Ok(item.clone());
                     }
-                    Err(call) if call.is_throttled() => return None,
+                    Err(call) if call.is_throttled() => return Err(NoItem::Refused(call)),
                     other => other.map_or_else(Some, |sighting| sighting.map(|it| it.call)),
                 };
                 await_as(
                     session,
+                    &check,
                     format!("{request} {result}"),
                     details.clone().notes(read.map(|it| it.note())),
                 );
@@ -72,7 +87,7 @@ pub(super) async fn until_accepted(store: &Store<'_>) -> Option<Item> {
             session.log_out();
         }
     }
-    None
+    Err(NoItem::ServerGone)
 }
 
 /// Whether it has accepted no item in this run, may be full, or has lost its items, which the final reads explain better.
@@ -83,44 +98,132 @@ async fn may_refuse(store: &Store<'_>) -> bool {
     }
 }
 
-/// Reads all items, and gives the result to the history.
+/// Lets the collection accept an item after the faults, and keeps the refusal if it does not.
+pub(super) async fn recover(store: &Store<'_>) {
+    let mut result = until_accepted(store).await;
+    if matches!(&result, Err(NoItem::Refused(call)) if call.is_throttled()) && !store.collection.has_quota {
+        store.session.outlast_rate_limit().await;
+        result = until_accepted(store).await;
+    }
+    if let Err(NoItem::Refused(call)) = result {
+        store.refusal.replace(Some(call));
+    }
+}
+
+/// The result for a collection.
+#[derive(Clone)]
+enum Review {
+    /// Its items were read, and these keep breaking a rule.
+    Judged(Vec<Suspect>),
+    /// A run without faults explains why its items are gone.
+    Excused(&'static str),
+    Undecided(Reason, Why),
+}
+
+/// Reads all items, reports to the checks, and gives the result to the history.
 pub(super) async fn judge(context: &Context, stores: &[Store<'_>]) {
     let stores = Vec::from_iter(stores.iter().filter(|store| !store.session.is_gone()));
     let results =
         context.without_limit(join_all((0..).zip(&stores).map(|(process, it)| review(it, process)))).await;
-    let (mut suspects, mut expired) = (Vec::new(), Vec::new());
+
+    let mut suspects: Vec<(&Store<'_>, Suspect)> = Vec::new();
+    let mut unjudged: Vec<(&String, Review)> = Vec::new();
     for (store, result) in stores.into_iter().zip(results) {
         let collection = &store.collection;
-        match result {
-            _ if collection.parents.iter().any(|key| expired.contains(&key)) => {}
-            _ if store.is_dropped.get() && !matches!(&result, Ok(Some(found)) if found.is_empty()) => {
-                not_checked(&format!("{}, which the new version lacks", collection.name));
+        let of_parent = unjudged.iter().find(|(key, _)| collection.parents.contains(key));
+        let has_broken_parent =
+            suspects.iter().any(|(other, _)| collection.parents.contains(&other.collection.key));
+
+        let review = match (result, of_parent) {
+            (Ok(Review::Judged(found)), _) if found.is_empty() => Review::Judged(found),
+            (_, Some((_, review))) => review.clone(),
+            (Ok(review), None) => review,
+            (Err(call), None) if call.is_throttled() => {
+                Review::Undecided(Reason::RateLimited, store.session.why_refused(&call))
             }
-            Ok(Some(found)) => {
-                checked(&scope::of_collection(&context.cluster, collection));
-                suspects.extend(found.into_iter().map(|suspect| (store, suspect)));
-            }
-            Ok(None) => {
-                note(&format!("items of {} were missing, but a new one expired as soon", collection.name));
-                not_checked(&format!("{} in the runs in which its items expired", collection.name));
-                expired.push(&collection.key);
-            }
-            Err(call) if call.is_throttled() => not_checked(RATE_LIMIT),
             // The loss of a parent says more.
-            Err(_)
-                if suspects.iter().any(|(other, _)| collection.parents.contains(&other.collection.key)) => {}
-            Err(call) => {
-                let shape = format!("the items of {} cannot be read: {}", collection.name, call.result());
-                let details = Details::new(format!("after the faults, {shape}")).notes([call.note()]);
-                return give_up(Category::Stuck, "recovery", &shape, details.on(store.session.server.node));
+            (Err(_), None) if has_broken_parent => {
+                Review::Undecided(Reason::Inconclusive, "its parents are lost".into())
             }
+            (Err(call), None) => return end_as_unreadable(store, &call),
+        };
+
+        let check = scope::check_of_data(collection);
+        match &review {
+            Review::Judged(found) if found.is_empty() => report_intact(store),
+            Review::Judged(found) => {
+                check.covers(&[history::PROPERTY]);
+                suspects.extend(found.iter().map(|suspect| (store, suspect.clone())));
+            }
+            Review::Excused(why) => check.not_applicable(*why),
+            Review::Undecided(reason, why) => check.undecided(*reason, why.clone()),
+        }
+        if !matches!(review, Review::Judged(_)) {
+            unjudged.push((&collection.key, review));
         }
     }
     history::conclude(context, suspects);
 }
 
-/// The items that keep breaking a rule. `None` if items expire.
-async fn review(store: &Store<'_>, process: u64) -> Reading<Option<Vec<Suspect>>> {
+fn end_as_unreadable(store: &Store<'_>, call: &Call) {
+    let shape = format!("the items of {} cannot be read: {}", store.collection.name, call.result());
+    let details = Details::new(format!("after the faults, {shape}")).notes([call.note()]);
+
+    crate::load::blame(store.session.context, &scope::name_of_data(&store.collection.name), "recovery");
+    give_up(Category::Stuck, "recovery", &shape, details.on(store.session.server.node));
+}
+
+/// All items are right. The check holds if the collection has also accepted a new one, or had a known reason not to.
+fn report_intact(store: &Store<'_>) {
+    let collection = &store.collection;
+    let check = scope::check_of_data(collection);
+
+    let has_other_create = matches!(collection.new_create, NewCreate::Refused | NewCreate::Dropped);
+    let is_explained = |call: &Rc<Call>| {
+        collection.has_quota || store.session.is_upgraded() && has_other_create && !call.is_throttled()
+    };
+    match store.refusal.borrow().as_ref().filter(|call| !is_explained(call)) {
+        Some(call) => check.undecided(scope::reason_of(call.status()), store.session.why_refused(call)),
+        None => check.held(store.items.borrow().len() as u64, "item"),
+    }
+}
+
+async fn review(store: &Store<'_>, process: u64) -> Reading<Review> {
+    let mut result = read_items(store, process).await;
+    if result.as_ref().is_err_and(|call| call.is_throttled()) {
+        store.session.outlast_rate_limit().await;
+        result = read_items(store, process).await;
+    }
+
+    let refusal = store.refusal.borrow().clone();
+    let Some(refusal) = refusal.filter(|call| call.is_unknown_to_server() && store.session.is_upgraded())
+    else {
+        return result;
+    };
+    let is_intact = matches!(&result, Ok(Review::Judged(found)) if found.is_empty());
+    if is_intact || still_has_list(store).await {
+        return result;
+    }
+
+    match store.collection.new_create {
+        NewCreate::Dropped => Ok(Review::Excused("the new version lacks it, also on a fresh installation")),
+        NewCreate::Unknown => {
+            let text = format!("after the upgrade, {}, and the items are gone", refusal.sentence());
+            Ok(Review::Undecided(Reason::Inconclusive, Why::with_help(text, NO_FRESH_INSTALLATION)))
+        }
+        NewCreate::Accepted | NewCreate::Refused => result,
+    }
+}
+
+/// Whether the server has only dropped the create. A page can be its answer to any unknown path.
+async fn still_has_list(store: &Store<'_>) -> bool {
+    let Some(list) = &store.collection.list else { return false };
+    let call = store.session.send(&list.request, &Default::default()).await;
+    call.success().is_some_and(|answer| !answer.json().is_string())
+}
+
+/// Reads the items until none breaks a rule, or the time is over.
+async fn read_items(store: &Store<'_>, process: u64) -> Reading<Review> {
     let context = store.session.context;
     let (least, most) = match context.cluster.test.settle {
         Some(settle) => (settle, settle),
@@ -129,7 +232,7 @@ async fn review(store: &Store<'_>, process: u64) -> Reading<Option<Vec<Suspect>>
     };
     let (waiting, mut items) = (Waiting::new(context, least, most), store.items.borrow().clone());
     let mut control = None;
-    let suspects = loop {
+    let mut suspects = loop {
         let result = store.review(&items).await;
         if let Ok(suspects) = &result {
             items = suspects.iter().map(|suspect| suspect.item.clone()).collect();
@@ -143,37 +246,22 @@ async fn review(store: &Store<'_>, process: u64) -> Reading<Option<Vec<Suspect>>
         // If the session has expired in silence, the control is missing too.
         store.session.renew_login();
     };
-    match control.filter(|_| suspects.iter().any(is_missing)) {
-        Some(control) if control.has_expired(store).await => Ok(None),
-        _ => Ok(Some(suspects)),
-    }
-}
 
-fn is_missing(suspect: &Suspect) -> bool {
-    matches!(suspect.anomaly, Anomaly::Lost | Anomaly::Unreadable) && !suspect.shown_by.is_outage()
-}
+    let Some(control) = control.filter(|_| suspects.iter().any(is_missing)) else {
+        return Ok(Review::Judged(suspects));
+    };
+    let of_missing = match control.explain(store).await {
+        Absence::Lost => return Ok(Review::Judged(suspects)),
+        Absence::Expired => Review::Excused("its items have expired, as they do without faults"),
+        Absence::Unclear => Review::Undecided(
+            Reason::Inconclusive,
+            "items are missing, and a new one disappears too, but none did so at that age without faults"
+                .into(),
+        ),
+    };
+    note(&format!("items of {} were missing, but a new one expired as soon", store.collection.name));
 
-/// A new item that is left alone until it is as old as a missing one. The pilot run is too short to see that items expire.
-struct Control {
-    item: Item,
-    age: Duration,
-}
-
-impl Control {
-    async fn begin(store: &Store<'_>, process: u64, suspects: &[Suspect]) -> Option<Self> {
-        let age = suspects
-            .iter()
-            .filter(|it| is_missing(it))
-            .map(|it| since(it.item.writes[0].call.sent_ns))
-            .min()?;
-        let item = store.create(process).await;
-        item.is_acknowledged(State::Created).then_some(Self { item, age })
-    }
-
-    async fn has_expired(&self, store: &Store<'_>) -> bool {
-        // A job that removes old items runs at intervals.
-        sleep((self.age + SETTLE).saturating_sub(since(self.item.writes[0].call.sent_ns))).await;
-        store.session.renew_login();
-        store.shows(&self.item, State::Absent).await
-    }
+    // Expiry explains no other anomaly.
+    suspects.retain(|suspect| !is_missing(suspect));
+    Ok(if suspects.is_empty() { of_missing } else { Review::Judged(suspects) })
 }

@@ -14,10 +14,12 @@ use sim_runtime::details::Details;
 use sim_runtime::{Handle, World};
 
 use super::item::{Anomaly, State};
+use super::scope;
 use super::store::{Acknowledged, Store, Suspect};
 use crate::load::{Context, tally};
+use crate::model::http::gaps::Defect;
 
-const PROPERTY: &str = "stored data";
+pub(super) const PROPERTY: &str = "stored data";
 const MOST_MARKERS: usize = 5;
 
 /// From the final read on. The first is the one that the checker reports.
@@ -83,6 +85,31 @@ fn describe(store: &Store<'_>, suspects: &[Suspect]) -> Failure {
     Failure { shape, details: details.on(node), items }
 }
 
+/// The failure for the rule that the first of the `suspects` has broken in the pilot run.
+pub(super) fn defect(store: &Store<'_>, suspects: &[Suspect]) -> Defect {
+    let alike = Vec::from_iter(suspects.iter().filter(|it| it.anomaly == suspects[0].anomaly).cloned());
+    let Failure { shape, details, .. } = describe(store, &alike);
+    let masked = |text: &String| store.session.context.cluster.masked.masked(text).into_owned();
+
+    Defect {
+        collection: store.collection.name.clone(),
+        node: store.session.server.node,
+        shape,
+        sentence: masked(&details.sentence),
+        notes: details.notes.iter().map(masked).collect(),
+    }
+}
+
+pub(super) fn report_defect(defect: &Defect) {
+    let world = Handle::current();
+    let details = Details::new(format!("even without faults, {}", defect.sentence))
+        .notes(["these requests are from the pilot run, so no log of a seed has them".to_owned()])
+        .notes(defect.notes.clone());
+
+    world.check(&scope::name_of_data(&defect.collection)).covers(&[PROPERTY]);
+    world.fail_with(Category::Invariant, PROPERTY, &defect.shape, details.on(defect.node));
+}
+
 pub(crate) fn watch(context: Context, world: &mut World) {
     if context.run.parameters().requests.is_none() {
         return;
@@ -105,6 +132,11 @@ impl<I: Invariant> Invariant for Check<I> {
         PROPERTY
     }
 
+    /// Each collection has its own check.
+    fn check_name(&self) -> Option<String> {
+        None
+    }
+
     fn observe(&mut self, view: &View<'_>, found: &mut Findings) {
         self.history.iter_mut().for_each(|history| history.observe(view, found));
     }
@@ -116,8 +148,12 @@ impl<I: Invariant> Invariant for Check<I> {
         else {
             return;
         };
+        if failures.is_empty() {
+            // The final read has exactly the acknowledged elements.
+            return history.observe(view, found);
+        }
         history.finish(view, found);
-        if found.failures.len() == known || failures.is_empty() {
+        if found.failures.len() == known {
             return;
         }
         let of_set = found.failures.split_off(known);

@@ -97,6 +97,14 @@ impl Listing {
         serde_json::from_str(self.elements.iter().find(|element| element.contains(&item.marker))?).ok()
     }
 
+    /// The elements that mention `item`, and no other item.
+    pub(super) fn elements_only_of(&self, item: &Item) -> impl Iterator<Item = Value> {
+        let is_own = |element: &&String| {
+            element.contains(&item.marker) && markers_in(element).all(|marker| marker == item.marker)
+        };
+        self.elements.iter().filter(is_own).filter_map(|element| serde_json::from_str(element).ok())
+    }
+
     pub(super) fn sighting(&self, item: &Item, collection: &Collection, view: &View) -> Sighting {
         let state = self.texts().map(|text| item.state_in(text, view)).max().unwrap_or(State::Absent);
         let mentions = match self.elements.iter().filter(|element| element.contains(&item.marker)).count() {

@@ -6,9 +6,10 @@
 //! | `session`, `setup`, `waiting` | the requests to one server, with its login |
 //! | `item`, `ids`, `listing`, `store` | the items of a collection, and their rules |
 //! | `ports`, `document`, `exploration` | the first start finds what could be requested |
-//! | `trial`, `rehearsal` | the pilot run keeps what works without faults |
+//! | `trial`, `capacity`, `expiry`, `rehearsal` | the pilot run keeps what works without faults |
+//! | `new_version` | a first start of the new version shows what an upgrade may drop |
 //! | `pages`, `operations`, `final_reads`, `history` | a seed |
-//! | `scope` | what the result says was checked |
+//! | `scope` | the checks, and what they leave out |
 //!
 //! Invariant: no answer during the faults is a failure. It can only acknowledge a write.
 
@@ -27,7 +28,10 @@ mod ports;
 mod document;
 mod exploration;
 mod trial;
+mod capacity;
+mod expiry;
 mod rehearsal;
+mod new_version;
 mod pages;
 mod operations;
 mod final_reads;
@@ -40,24 +44,27 @@ use futures::future::join_all;
 use sim_io::time::sleep;
 use sim_io::{Category, Phase};
 use sim_runtime::Handle;
+use sim_runtime::check::Reason;
 use sim_runtime::details::Details;
 use sim_runtime::rng::Stream;
 
-use super::{Context, Mode, NoLoad, Steps, checked, not_checked, note};
+use super::{Context, Mode, NoLoad, Steps, note, tally};
 use crate::model::Node;
 use crate::model::http::Http;
-use crate::model::http::plan::COLLECTIONS_PER_RUN;
+use crate::model::http::gaps::Gap;
+use crate::model::http::plan::{COLLECTIONS_PER_RUN, Collection};
 use crate::services::state::since;
 use crate::services::status::Obstacle;
 use crate::services::{first_start, give_up};
 use call::Call;
+use final_reads::NoItem;
 use pages::Pages;
 use session::Session;
 use store::Store;
 
 const NO_ANSWER: &str = "a request of the HTTP client gets no answer";
-const RATE_LIMIT: &str = "answers and stored data in some runs, since a rate limit lasted for minutes";
-const NEEDS_LOGIN: &str = "they need a login; add `login` under `http`";
+const ADD_A_LOGIN: &str = "add `login` under `http`";
+const NO_FRESH_INSTALLATION: &str = "faultrun excuses what the new version also lacks on empty disks, so let that version start and serve there";
 
 pub(crate) struct Client<'a> {
     context: &'a Context,
@@ -78,7 +85,7 @@ impl Steps for Client<'_> {
         if !context.is_judged {
             return context.learn(self.learn()).await;
         }
-        self.report_gaps();
+        self.report_pilot_run();
         let is_empty = self.stores.is_empty() && self.pages.iter().all(|pages| pages.chosen.is_empty());
         let Some(requests) = requests.filter(|_| !is_empty) else { return };
         let workers =
@@ -90,16 +97,11 @@ impl Steps for Client<'_> {
     }
 
     async fn finish(&mut self) {
-        let cluster = &self.context.cluster;
-        for (site, pages) in cluster.plan.sites.iter().zip(&self.pages) {
-            if pages.session.is_gone() {
-                not_checked(&format!(
-                    "the answers of {} in the runs in which it had left",
-                    pages.session.name()
-                ));
-            } else if self.context.awaiting(NO_ANSWER.to_owned(), pages.until_recovered(0)).await {
-                checked(&scope::of_pages(cluster, site));
-            }
+        for pages in &self.pages {
+            self.context.awaiting(NO_ANSWER.to_owned(), pages.judge()).await;
+        }
+        for store in self.stores.iter().filter(|store| store.session.is_gone()) {
+            store.session.report_absence(&scope::check_of_data(&store.collection));
         }
         if !self.stores.is_empty() {
             final_reads::judge(self.context, &self.stores).await;
@@ -117,6 +119,9 @@ impl<'a> Client<'a> {
     async fn learn(&self) -> Result<(), Details> {
         let mut plan = self.context.cluster.plan.clone();
         match self.context.mode {
+            Mode::Installation if self.context.cluster.starts_upgraded => {
+                new_version::run(self, &mut plan).await?
+            }
             Mode::Installation => exploration::run(self.context, self.http, &mut plan).await?,
             Mode::Pilot | Mode::Test => rehearsal::run(self, &mut plan).await?,
         }
@@ -144,14 +149,9 @@ impl<'a> Client<'a> {
                 let is_used = chosen
                     .iter()
                     .any(|it| it.name == collection.name || it.parents.contains(&collection.key));
-                let has_parents =
-                    collection.parents.iter().all(|key| session.values.borrow().contains_key(key));
-                let mut store = Store::new(session, collection.clone());
-                if is_used
-                    && has_parents
-                    && let Some(item) = final_reads::until_accepted(&store).await
-                {
-                    store.set_witness(item);
+                if !is_used {
+                    scope::check_of_data(collection).not_applicable("other seeds use it");
+                } else if let Some(store) = open(session, collection).await {
                     self.stores.push(store);
                 }
             }
@@ -173,21 +173,51 @@ impl<'a> Client<'a> {
 
     async fn recover(&self) {
         for pages in &self.pages {
-            pages.until_recovered(pages::STREAK).await;
+            _ = pages.until_recovered(pages::STREAK).await;
         }
         for store in &self.stores {
             self.context.allow(store.collection.lag * 2);
-            final_reads::until_accepted(store).await;
+            final_reads::recover(store).await;
         }
     }
 
-    fn report_gaps(&self) {
-        let (cluster, plan) = (&self.context.cluster, &self.context.cluster.plan);
-        scope::gaps(cluster, plan).iter().for_each(|line| not_checked(line));
+    /// Reports what was already wrong without faults.
+    fn report_pilot_run(&self) {
+        let plan = &self.context.cluster.plan;
+        plan.defects.iter().for_each(history::report_defect);
         if let Some(evidence) = &plan.failing {
-            Handle::current().fail(Category::Idle, "requests", "only errors", evidence.clone());
+            Handle::current().fail(Category::Idle, scope::REQUESTS, "only errors", evidence.clone());
         }
     }
+}
+
+/// Gives `collection` its first item. If that fails, its check says why.
+async fn open<'a>(session: &Rc<Session<'a>>, collection: &Collection) -> Option<Store<'a>> {
+    let check = scope::check_of_data(collection);
+    let has_parents = collection.parents.iter().all(|key| session.values.borrow().contains_key(key));
+    if !has_parents && !session.is_gone() {
+        check.undecided(Reason::Refused, "its parents could not be created before the faults");
+        return None;
+    }
+
+    let mut store = Store::new(session, collection.clone());
+    match final_reads::until_accepted(&store).await {
+        Ok(item) => {
+            check.covers(&[tally::PROPERTY]);
+            store.set_witness(item);
+            return Some(store);
+        }
+        Err(NoItem::ServerGone) => session.report_absence(&check),
+        Err(NoItem::Refused(call)) => {
+            check.undecided(scope::reason_of(call.status()), session.why_refused(&call))
+        }
+    }
+    None
+}
+
+/// `gap`, with the missing login as its cause.
+fn needing_login(gap: Gap) -> Gap {
+    Gap { cause: "a login is needed".to_owned(), ..gap }.help(ADD_A_LOGIN)
 }
 
 /// The error for a part of the file that does not work.
@@ -196,7 +226,7 @@ fn refusal(part: &str, call: &Call) -> Details {
 }
 
 /// Keeps the evidence for a run whose time ends before this server answers as it should.
-fn await_as(session: &Session<'_>, cause: String, details: Details) {
+fn await_as(session: &Session<'_>, check: &str, cause: String, details: Details) {
     let (context, node) = (session.context, session.server.node);
     let service = context.cluster.host(node).map(|host| context.cluster.service_of(host).name.as_str());
     let obstacle = Obstacle {
@@ -205,4 +235,5 @@ fn await_as(session: &Session<'_>, cause: String, details: Details) {
         details: details.on(node).notes(context.services.last_lines(node)),
     };
     context.state.change_quietly(|state| state.awaited = Some(obstacle));
+    scope::await_check(context, check);
 }

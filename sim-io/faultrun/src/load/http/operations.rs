@@ -8,8 +8,8 @@ use sim_io::time::sleep;
 use sim_runtime::rng::{Stream, mix};
 use sim_runtime::{Handle, Owner, select};
 
+use super::capacity::FURTHER_ITEMS;
 use super::item::{Item, State, Write};
-use super::rehearsal::FURTHER_ITEMS;
 use super::store::Store;
 use super::{Client, pages};
 use crate::load::timetable::Timetable;

@@ -1,18 +1,23 @@
 //! The pages of one run, which must answer after the faults as they did before.
+//!
+//! After an upgrade, a page may also answer as on a fresh installation of the new version. Some page of each server must still work.
 
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
 
 use sim_io::time::{Instant, sleep};
+use sim_runtime::Handle;
+use sim_runtime::check::{Need, Reason, Why};
 use sim_runtime::details::Details;
 use sim_runtime::rng::Stream;
 
 use super::call::Call;
 use super::session::Session;
 use super::waiting::Waiting;
-use super::{RATE_LIMIT, await_as, not_checked, note};
-use crate::model::http::plan::{Page, Site};
-use crate::services::state::State;
+use super::{NO_FRESH_INSTALLATION, await_as, note, scope};
+use crate::model::cluster::Version;
+use crate::model::http::plan::{NewPage, Page, Site};
 
 /// Of each server, besides those of the file.
 const PAGES_PER_RUN: usize = 6;
@@ -20,12 +25,22 @@ const PAGES_PER_RUN: usize = 6;
 pub(super) const STREAK: usize = 8;
 /// A server that starts can give any answer for this long.
 const START: Duration = Duration::from_secs(60);
-const LONGEST_RATE_LIMIT: Duration = Duration::from_secs(3_600);
+/// Lists the few minor pages that an upgrade has changed, if the new version has no fresh installation.
+const CHANGED_PAGES: &str = "changed pages";
 const START_POLL: Duration = Duration::from_millis(500);
 
 pub(super) struct Pages<'a> {
     pub(super) session: Rc<Session<'a>>,
     pub(super) chosen: Vec<&'a Page>,
+}
+
+/// An answer that is no failure.
+pub(super) enum Reply {
+    Works,
+    /// The new version lacks the page, also on a fresh installation. This and the next have a sentence about the answer.
+    Dropped(String),
+    /// The page differs since the upgrade, and no fresh installation shows whether it should.
+    Changed(String),
 }
 
 /// How the answer to `call` is worse than the usual one.
@@ -50,9 +65,10 @@ impl<'a> Pages<'a> {
     pub(super) async fn until_served(&mut self) {
         let (context, mut answers_since) = (self.session.context, None);
         let waiting = Waiting::endless(context);
+        let mut left_out = Vec::new();
         for page in std::mem::take(&mut self.chosen) {
             while !self.session.is_gone() {
-                let Some(call) = self.failure_of(page).await else {
+                let Err(call) = self.request(page).await else {
                     self.chosen.push(page);
                     break;
                 };
@@ -66,55 +82,143 @@ impl<'a> Pages<'a> {
                     note(
                         "a page was left out, since it answered otherwise than in the pilot run before any fault",
                     );
+                    left_out.push((page, call));
                     break;
                 }
                 sleep(START_POLL.max(answers_since.map_or(Duration::ZERO, |time| time.elapsed() / 4))).await;
             }
         }
+
+        let is_needed = |page: &Page| self.chosen.is_empty() || self.session.declares(&page.path);
+        if let Some((_, call)) = left_out.iter().find(|(page, _)| is_needed(page)) {
+            let why = self.session.why_refused(call);
+            Handle::current().check(scope::PAGES).undecided(scope::reason_of(call.status()), why);
+        }
     }
 
-    /// Returns when all pages, and at least `streak` requests in a row, have answered as before. False if that cannot be told.
-    pub(super) async fn until_recovered(&self, streak: usize) -> bool {
+    /// Returns when all pages, and at least `streak` requests in a row, have had answers that are no failure. They are listed by
+    /// path. The error is a rate limit that does not end.
+    pub(super) async fn until_recovered(&self, streak: usize) -> Result<BTreeMap<&str, Reply>, Box<Call>> {
         let (waiting, mut pages) =
             (Waiting::endless(self.session.context), self.chosen.iter().cycle().peekable());
         let (mut right, mut wrong, mut has_rested) = (0, 0, false);
-        while let Some(page) = pages.peek()
+        let mut replies = BTreeMap::new();
+        while let Some(&&page) = pages.peek()
             && right < streak.max(self.chosen.len())
             && !self.session.is_gone()
         {
-            match self.failure_of(page).await {
-                Some(call) if call.is_throttled() && wrong < STREAK => {
-                    not_checked(RATE_LIMIT);
-                    return false;
+            match self.request(page).await {
+                // Our own requests may have used up the limit.
+                Err(call) if call.is_throttled() && !has_rested => {
+                    has_rested = true;
+                    self.session.outlast_rate_limit().await;
                 }
-                // Our own retries have used up the limit.
-                Some(call) if call.is_throttled() && !std::mem::replace(&mut has_rested, true) => {
-                    self.session.context.without_limit(sleep(LONGEST_RATE_LIMIT)).await;
-                }
-                Some(_) => {
+                Err(call) if call.is_throttled() && wrong < STREAK => return Err(call),
+                Err(_) => {
                     (right, wrong) = (0, wrong + 1);
                     sleep(waiting.short_pause()).await;
                 }
-                None => {
+                Ok(reply) => {
                     (right, wrong) = (right + 1, 0);
+                    replies.insert(page.path.as_str(), reply);
                     pages.next();
                 }
             }
         }
-        right > 0
+        Ok(replies)
+    }
+
+    /// Requests each page a last time, and reports to the check.
+    pub(super) async fn judge(&self) {
+        let plan = &self.session.context.cluster.plan;
+        let has_pages = |site: &Site| site.server == self.session.server && !site.pages.is_empty();
+        if !plan.sites.iter().any(has_pages) {
+            return;
+        }
+
+        let check = Handle::current().check(scope::PAGES);
+        let replies = match self.until_recovered(0).await {
+            _ if self.session.is_gone() => return self.session.report_absence(&check),
+            Err(call) => return check.undecided(Reason::RateLimited, self.session.why_refused(&call)),
+            Ok(replies) => replies,
+        };
+
+        let working = replies.values().filter(|reply| matches!(reply, Reply::Works)).count();
+        let changed = replies.values().filter(|reply| matches!(reply, Reply::Changed(_))).count();
+        check.held(working as u64, "page");
+
+        for (path, reply) in &replies {
+            let is_declared = self.session.declares(path);
+            match reply {
+                Reply::Works => {}
+                Reply::Dropped(sentence) | Reply::Changed(sentence) if working == 0 => {
+                    return self.report_outage(sentence);
+                }
+                Reply::Dropped(sentence) if is_declared => {
+                    let help = "if the new version should lack it, remove it from `pages`";
+                    check.undecided(Reason::Refused, Why::with_help(sentence, help));
+                }
+                Reply::Dropped(_) => {}
+                Reply::Changed(sentence) => {
+                    let why = Why::with_help(sentence, NO_FRESH_INSTALLATION);
+                    let is_minor = !is_declared && *path != "/" && changed < working;
+                    if is_minor && !self.has_fresh_installation() {
+                        Handle::current()
+                            .check(CHANGED_PAGES)
+                            .need(Need::Optional)
+                            .undecided(Reason::Inconclusive, why);
+                    } else {
+                        check.undecided(Reason::Inconclusive, why);
+                    }
+                }
+            }
+        }
+    }
+
+    /// Many new versions have none, since their commands only migrate.
+    fn has_fresh_installation(&self) -> bool {
+        self.chosen.iter().any(|page| page.new_answer != NewPage::Unknown)
+    }
+
+    /// No page works since the upgrade. The new version may have moved them all, but it is far more often broken.
+    fn report_outage(&self, example: &str) {
+        let world = Handle::current();
+        let text = format!("no page of {} works; {example}", self.session.name());
+        let why = Why::with_help(text, "name a page that both versions have in `pages` under `http`");
+
+        world.check(scope::PAGES).undecided(Reason::Refused, why.clone());
+        if self.session.context.cluster.has_deploys() {
+            world.check(Version::New.deploy()).undecided(Reason::Refused, why);
+        }
+    }
+
+    /// The reply for an answer of another version that has this `difference`. `None` if it is a failure.
+    fn excuse(&self, page: &Page, call: &Call, difference: &str) -> Option<Reply> {
+        if !self.session.is_upgraded() || call.is_outage() || call.is_throttled() {
+            return None;
+        }
+
+        let sentence = format!("after the upgrade, {} gets {difference}", call.request());
+        let reply = match &page.new_answer {
+            NewPage::Kept => return None,
+            NewPage::Moved(usual) if usual.difference(&call.answer()?.appearance()).is_some() => return None,
+            NewPage::Moved(_) => Reply::Works,
+            NewPage::Dropped => Reply::Dropped(sentence),
+            NewPage::Unknown => Reply::Changed(sentence),
+        };
+        note(&format!("after the upgrade, {} got {difference}", call.request()));
+        Some(reply)
     }
 
     /// Requests `page`. A wrong answer becomes the evidence of the run, should its time end.
-    async fn failure_of(&self, page: &Page) -> Option<Call> {
+    async fn request(&self, page: &Page) -> Result<Reply, Box<Call>> {
         let (session, call) = (&self.session, self.session.get(&page.path).await);
-        let difference = difference(page, &call)?;
-        // Another version has other pages.
-        if session.context.services.state.read(State::is_upgraded) && !call.is_outage() {
-            note(&format!("after the upgrade, {} got {difference}", call.request()));
-            return None;
+        let Some(difference) = difference(page, &call) else { return Ok(Reply::Works) };
+        if let Some(reply) = self.excuse(page, &call, &difference) {
+            return Ok(reply);
         }
         if call.is_throttled() {
-            return Some(call);
+            return Err(call.into());
         }
         let (name, usual) = (session.name(), page.usual.status);
         let (what, sentence) = match call.is_preliminary {
@@ -129,10 +233,15 @@ impl<'a> Pages<'a> {
         } else {
             difference
         };
-        await_as(session, format!("{what} gets {cause}"), Details::new(sentence).notes([call.note()]));
+        let works_when_fresh =
+            session.is_upgraded() && matches!(page.new_answer, NewPage::Kept | NewPage::Moved(_));
+        let details = Details::new(sentence)
+            .notes([call.note()])
+            .notes(works_when_fresh.then(|| "a fresh installation of the new version serves it".to_owned()));
+        await_as(session, scope::PAGES, format!("{what} gets {cause}"), details);
         if !call.is_outage() {
             session.log_out();
         }
-        Some(call)
+        Err(call.into())
     }
 }

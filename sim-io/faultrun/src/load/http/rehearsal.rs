@@ -1,7 +1,7 @@
 //! The part of the client in the pilot run: it does, without faults, all that a seed may do, and removes from the plan what fails.
 //!
 //! ```text
-//!   pages ──► a trial of each candidate ──► as many items as in a seed ──► pages ──► all items are read
+//!   pages ──► a trial of each candidate ──► as many items as in a seed ──► pages ──► all items are read ──► expiry
 //! ```
 
 use std::rc::Rc;
@@ -9,15 +9,16 @@ use std::time::Duration;
 
 use futures::future::join_all;
 use sim_io::time::sleep;
+use sim_runtime::check::Reason;
 use sim_runtime::details::Details;
 
-use super::item::Anomaly;
+use super::capacity::{self, FURTHER_ITEMS, Flaw};
 use super::session::Session;
 use super::store::Store;
 use super::trial::{Rejection, Trial};
-use super::waiting::Waiting;
-use super::{Client, pages};
+use super::{Client, expiry, needing_login, pages, scope};
 use crate::load::Context;
+use crate::model::http::gaps::{Gap, Topic};
 use crate::model::http::plan::{COLLECTIONS_PER_RUN, Plan, Site};
 use crate::model::http::{Api, Candidate};
 use crate::services::state::work;
@@ -31,17 +32,16 @@ const TRIALS_AT_ONCE: usize = 4;
 /// A run has as many operations as cost so many system calls, which take 2 to 10 s, within these bounds.
 const CALLS_OF_OPERATIONS: u64 = 30_000;
 const OPERATIONS: (u64, u64) = (20, 60);
-/// The items that a run creates before and after the faults.
-pub(super) const FURTHER_ITEMS: usize = 4;
-/// A list or a store must hold at least so many.
-const LEAST_CAPACITY: usize = FURTHER_ITEMS + 1;
 /// So many further system calls in each idle second would cost a seed half a CPU minute.
 const BUSY_CALLS: u64 = 5_000;
 /// About so many requests precede the faults.
 const EARLY_REQUESTS: u32 = 16;
 
+const DECLARE_IT: &str = "declare requests that work under `data` in `http`; `faultrun init` drafts them";
+
 /// The error says which request of the file does not work.
 pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Details> {
+    let offered = Vec::from_iter(plan.sites.iter().map(|site| site.candidates.clone()));
     let (mut sites, mut stores) = (std::mem::take(&mut plan.sites), Vec::new());
     for (site, session) in sites.iter_mut().zip(&client.sessions) {
         if let Some(doubt) = confirm_pages(session, site, plan).await {
@@ -58,15 +58,18 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
     let affordable = (CALLS_OF_OPERATIONS / calls.max(1)).clamp(OPERATIONS.0, OPERATIONS.1);
     plan.operations = client.http.operations.map_or(affordable, u64::from);
     let sharing = stores.iter().flatten().count().clamp(1, COLLECTIONS_PER_RUN);
+    let mut kept = Vec::new();
     for ((site, session), tried) in sites.iter_mut().zip(&client.sessions).zip(stores) {
         let mut stores = Vec::new();
         for mut store in tried {
             let before = idle_calls(client.context).await;
-            fill(&mut store, (plan.operations as usize / 2).div_ceil(sharing) + FURTHER_ITEMS).await;
+            capacity::fill(&mut store, (plan.operations as usize / 2).div_ceil(sharing) + FURTHER_ITEMS)
+                .await;
             // Rules and monitors are items, too.
             let is_busy = async || idle_calls(client.context).await > BUSY_CALLS + 2 * before;
             if client.http.data.is_empty() && is_busy().await && is_busy().await {
-                plan.leave_out(store.collection.name, "their items keep the application busy");
+                let cause = "their items keep the application busy";
+                plan.gaps.push(Gap::new(Topic::Collection, store.collection.name, cause));
             } else {
                 stores.push(store);
             }
@@ -74,20 +77,67 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
         confirm_pages(session, site, plan).await;
         for mut store in stores {
             let is_kept = |key: &String| site.collections.iter().any(|other| other.key == *key);
-            match confirm_items(&mut store).await {
+            match capacity::confirm(&mut store).await {
                 Ok(()) if store.collection.parents.iter().all(is_kept) => {
-                    site.collections.push(store.collection)
+                    site.collections.push(store.collection.clone());
+                    kept.push(store);
                 }
-                Ok(()) => plan.leave_out(store.collection.name, "their parents are not checked"),
-                Err(reason) => plan.leave_out(store.collection.name, reason),
+                Ok(()) => {
+                    let cause = "their parents are not checked";
+                    plan.gaps.push(Gap::new(Topic::Collection, store.collection.name, cause));
+                }
+                Err(Flaw::Gap(gap)) => plan.gaps.push(gap),
+                Err(Flaw::Defect(defect)) => plan.defects.push(defect),
             }
         }
     }
     plan.sites = sites;
+    plan.gaps.extend(unusable_document(plan, &offered));
+
     let request_time = client.context.study().change(|it| it.request_time / it.requests.max(1));
     let lags: Duration = plan.collections().map(|collection| collection.lag * 2).sum();
     plan.warm_up = request_time * EARLY_REQUESTS + lags;
+
+    measure_retention(client.context, &mut kept, plan).await;
     Ok(())
+}
+
+/// `stores` are those of the collections of `plan`.
+async fn measure_retention(context: &Context, stores: &mut [Store<'_>], plan: &mut Plan) {
+    // If a service fails during this long wait, no request is to blame. Its reads do not count for the pace either.
+    let counts = context.study().change(|lessons| {
+        lessons.plan = plan.clone();
+        lessons.has_ended = true;
+        (lessons.requests, lessons.request_calls)
+    });
+    expiry::measure(context, stores).await;
+    context.study().change(|lessons| (lessons.requests, lessons.request_calls) = counts);
+
+    let collections = plan.sites.iter_mut().flat_map(|site| &mut site.collections);
+    for (collection, store) in collections.zip(stores) {
+        collection.retention = store.collection.retention;
+    }
+}
+
+/// The gap for a document none of whose collections works. `offered` has the candidates of each site.
+///
+/// The document of a further server counts only if no data is checked at all, since applications also use their helpers for data.
+fn unusable_document(plan: &Plan, offered: &[Vec<Candidate>]) -> Option<Gap> {
+    let has_data = plan.collections().next().is_some();
+    let mut sites = plan.sites.iter().zip(offered).take(if has_data { 1 } else { usize::MAX });
+    let (_, candidates) =
+        sites.find(|(site, candidates)| site.collections.is_empty() && !candidates.is_empty())?;
+
+    // These have checks of their own.
+    if !plan.defects.is_empty() || candidates.iter().any(|candidate| candidate.is_declared) {
+        return None;
+    }
+
+    let is_offered = |gap: &&Gap| candidates.iter().any(|candidate| candidate.name == gap.name);
+    let example = plan.gaps.iter().filter(is_offered).min_by_key(|gap| gap.answer.is_none())?;
+    let cause = format!("no collection of the document works; {}: {}", example.name, example.cause);
+    let gap = Gap::new(Topic::Other, scope::DATA, cause).answer(example.answer.clone());
+    Some(gap.help(example.help.as_deref().unwrap_or(DECLARE_IT)).required_if(true, Reason::Refused))
 }
 
 /// Removes the pages that answer otherwise than before. Returns such an answer, unless time or chance may explain them all.
@@ -107,10 +157,12 @@ async fn confirm_pages(session: &Session<'_>, site: &mut Site, plan: &mut Plan) 
         if call.is_outage() || !may_vary {
             doubt = Some(format!("GET {} at {} gets {difference}", page.path, session.name()));
         }
-        plan.leave_out(
-            format!("GET {}", page.path),
-            format!("the answers of {} vary without faults", session.name()),
-        );
+
+        // Some pages of a large application fail for items that we have made up. Its first page must not.
+        let is_required = session.declares(&page.path) || call.is_outage() && site.pages.is_empty();
+        let cause = format!("its answers vary without faults, and it gets {difference}");
+        let gap = Gap::new(Topic::Page, &page.path, cause).answer(session.quote(&call));
+        plan.gaps.push(gap.required_if(is_required, Reason::Inconclusive));
     }
     doubt
 }
@@ -128,7 +180,8 @@ async fn trials<'a>(
         };
         let batch = Vec::from_iter(candidates.extract_if(.., is_due).take(room.clamp(1, TRIALS_AT_ONCE)));
         if batch.is_empty() {
-            candidates.iter().for_each(|candidate| plan.leave_out(&candidate.name, Api::TOO_MANY));
+            plan.gaps
+                .extend(candidates.iter().map(|it| Gap::new(Topic::Collection, &it.name, Api::TOO_MANY)));
             return Ok(stores);
         }
         let results = join_all(batch.iter().map(|candidate| Trial::run(session, candidate.clone()))).await;
@@ -136,23 +189,24 @@ async fn trials<'a>(
             tried.push(key);
             match result {
                 Ok(Trial { store, gaps, .. }) => {
-                    gaps.into_iter()
-                        .for_each(|(rule, why)| plan.leave_out(format!("{rule} for {name}"), why));
+                    plan.gaps.extend(gaps);
                     stores.push(store);
                 }
-                Err(Rejection { reason, calls }) if is_declared => {
-                    let details = Details::new(
-                        format!("{name} in `data` does not work: {reason}").replace(" without faults", ""),
-                    );
+                Err(Rejection { defect: Some(defect), .. }) => plan.defects.push(*defect),
+                Err(Rejection { reason, calls, .. }) if is_declared => {
+                    let details = Details::new(format!("{name} in `data` does not work: {reason}"));
                     return Err(details.notes(calls.iter().map(|call| call.note())));
                 }
-                Err(Rejection { reason, calls }) => {
+                Err(Rejection { reason, calls, .. }) => {
                     session
                         .context
                         .study()
                         .change(|it| it.has_failed_creates |= calls.iter().any(|call| call.is_outage()));
                     let needs_login = calls.iter().any(|call| session.lacks_login(call));
-                    plan.leave_out(name, if needs_login { super::NEEDS_LOGIN } else { &reason });
+
+                    let answer = calls.last().and_then(|call| session.quote(call));
+                    let gap = Gap::new(Topic::Collection, name, reason).answer(answer);
+                    plan.gaps.push(if needs_login { needing_login(gap) } else { gap.help(DECLARE_IT) });
                 }
             }
         }
@@ -163,43 +217,4 @@ async fn idle_calls(context: &Context) -> u64 {
     let before = work(context.run.processes());
     sleep(Duration::from_secs(1)).await;
     work(context.run.processes()).saturating_sub(before)
-}
-
-/// Creates items until it has `count`, or one is refused. Without faults, each that is accepted must appear.
-async fn fill(store: &mut Store<'_>, count: usize) {
-    while store.items.borrow().len() < count && store.create(0).await.writes[0].call.is_accepted() {}
-    let items = store.items.get_mut();
-    items.retain(|item| item.writes[0].call.is_accepted());
-    items.iter_mut().for_each(|item| item.writes[0].is_acknowledged = true);
-    (store.collection.capacity, store.collection.has_quota) = (items.len(), items.len() < count);
-}
-
-/// The error says why the collection is of no use.
-async fn confirm_items(store: &mut Store<'_>) -> Result<(), String> {
-    let (items, lag) = (store.items.get_mut().clone(), store.collection.lag);
-    sleep(lag).await;
-    // A queue takes longer for more items.
-    let waiting = Waiting::new(store.session.context, lag, lag * items.len() as u32);
-    let suspects = loop {
-        let suspects = store
-            .review(&items)
-            .await
-            .map_err(|call| format!("a read gets {} without faults", call.result()))?;
-        if suspects.is_empty() || !waiting.pause().await {
-            break suspects;
-        }
-    };
-    let collection = &mut store.collection;
-    collection.mentions.take_if(|_| suspects.iter().any(|it| it.anomaly == Anomaly::Duplicated));
-    let is_missing =
-        |marker| suspects.iter().any(|it| it.item.marker == marker && it.anomaly != Anomaly::Duplicated);
-    let missing = Vec::from_iter(items.into_iter().map(|item| is_missing(item.marker)));
-    collection.capacity = missing.iter().filter(|is_missing| !**is_missing).count();
-    // A limit keeps the oldest items or the newest.
-    let is_limit = missing.chunk_by(|one, other| one == other).count() <= 2;
-    match collection.capacity {
-        LEAST_CAPACITY.. if is_limit => Ok(()),
-        count if count == missing.len() => Err("only a few items can be created".to_owned()),
-        _ => Err("created items go missing without faults".to_owned()),
-    }
 }

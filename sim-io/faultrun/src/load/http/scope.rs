@@ -1,42 +1,121 @@
-//! The lines of a result that say what the requests check, and what was left out.
+//! Declares the checks of the requests, and lists what they leave out.
+//!
+//! | check | it holds if |
+//! |---|---|
+//! | `pages` | the pages of the run answer as before (`pages`) |
+//! | `data of /notes` | the collection accepts an item, and has all that was acknowledged (`final_reads`) |
+//!
+//! Invariant: a gap that keeps a campaign from passing has a row of its own, whose name a user can accept.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-use sim_io::NodeId;
+use sim_runtime::Handle;
+use sim_runtime::check::{CheckHandle, Need, Reason, Why};
 use sim_runtime::words::counted;
 
+use crate::load::{Context, leave_out};
 use crate::model::cluster::{Cluster, Condition};
-use crate::model::http::plan::{Collection, Plan, Site, View};
+use crate::model::http::gaps::{Gap, Topic};
+use crate::model::http::plan::{COLLECTIONS_PER_RUN, Collection, NewCreate, NewPage, Plan, View};
 use crate::model::http::request::ID;
 
-/// Begins the name of a gap that concerns a whole server.
-pub(super) const APPLICATION: &str = "the application at ";
-const MOST_NAMES: usize = 5;
+pub(super) const PAGES: &str = "pages";
+/// Stands for all collections, if none is checked.
+pub(super) const DATA: &str = "data";
+/// The check and the property of a server that has only errors.
+pub(super) const REQUESTS: &str = "requests";
 
-fn some<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> String {
-    let more = names.len().checked_sub(MOST_NAMES + 1).map(|more| format!(" and {} more", more + 1));
-    Vec::from_iter(names.take(MOST_NAMES).map(String::as_str)).join(", ") + &more.unwrap_or_default()
+const MOST_NAMES: usize = 4;
+/// The gaps of one topic take at most so many rows.
+const MOST_ROWS: [(Topic, usize); 4] =
+    [(Topic::Other, 4), (Topic::Collection, 3), (Topic::Rule, 1), (Topic::Page, 1)];
+
+/// The name of the check for which the client waits.
+#[derive(Default)]
+struct Awaited(RefCell<Option<String>>);
+
+pub(super) fn await_check(context: &Context, name: &str) {
+    context.run.shared::<Awaited>().0.replace(Some(name.to_owned()));
 }
 
-fn reach(cluster: &Cluster, nodes: impl IntoIterator<Item = NodeId>) -> String {
-    let names = BTreeSet::from_iter(nodes.into_iter().map(|node| cluster.name_of(node)));
-    if names.is_empty() { String::new() } else { format!("; the requests reach {}", some(names.iter())) }
+/// The check whose request has last had a wrong answer.
+pub(crate) fn awaited_check(context: &Context) -> Option<String> {
+    context.run.shared::<Awaited>().0.borrow().clone()
 }
 
-pub(super) fn of_pages(cluster: &Cluster, Site { server, pages, .. }: &Site) -> String {
-    if !pages.iter().any(|page| page.usual.is_success()) {
-        return format!("{} answers `/` without 5xx", server.name(cluster));
+/// The name of a `collection` without the usual method.
+pub(super) fn short_name(collection: &str) -> &str {
+    collection.strip_prefix("POST ").unwrap_or(collection)
+}
+
+pub(super) fn name_of_data(collection: &str) -> String {
+    format!("data of {}", short_name(collection))
+}
+
+pub(super) fn check_of_data(collection: &Collection) -> CheckHandle {
+    Handle::current().check(&name_of_data(&collection.name))
+}
+
+/// The reason for a check whose request was answered with this `status`.
+pub(super) fn reason_of(status: Option<u16>) -> Reason {
+    if status == Some(super::call::TOO_MANY_REQUESTS) { Reason::RateLimited } else { Reason::Refused }
+}
+
+/// Declares all that the runs without faults have shown.
+pub(crate) fn declare(context: &Context, world: &Handle) {
+    let cluster = &context.cluster;
+    let plan = &cluster.plan;
+
+    if context.run.parameters().requests.is_some() {
+        declare_pages(cluster, plan, world);
+        declare_data(plan, world);
     }
-    format!(
-        "{} of {} must answer as before: {}{}",
-        counted(pages.len() as u64, "page"),
-        server.name(cluster),
-        some(pages.iter().map(|page| &page.path)),
-        reach(cluster, pages.iter().flat_map(|page| page.reached.clone()))
-    )
+    for defect in &plan.defects {
+        world.check(&name_of_data(&defect.collection)).scope("it breaks a rule even without faults");
+    }
+    if let Some(evidence) = &plan.failing {
+        let why =
+            Why::with_help(evidence.lines().next().unwrap_or_default(), super::exploration::ONLY_ERRORS);
+        world.check(REQUESTS).undecided(Reason::NothingToJudge, why);
+    }
+
+    declare_gaps(plan, world);
+    if plan.has_requests() {
+        list_unreached(cluster, plan, world);
+        list_dropped(plan, world);
+    }
 }
 
-pub(super) fn of_collection(cluster: &Cluster, collection: &Collection) -> String {
+fn declare_pages(cluster: &Cluster, plan: &Plan, world: &Handle) {
+    let sites = Vec::from_iter(plan.sites.iter().filter(|site| !site.pages.is_empty()));
+    let servers = some(sites.iter().map(|site| site.server.name(cluster)));
+    let pages = Vec::from_iter(sites.iter().flat_map(|site| &site.pages));
+    let count = counted(pages.len() as u64, "page");
+
+    let scope = match sites.len() {
+        0 => return,
+        _ if !pages.iter().any(|page| page.usual.is_success()) => format!("`/` of {servers} gets no 5xx"),
+        1 => format!("{count} of {servers}: {}", some(pages.iter().map(|page| &page.path))),
+        _ => format!("{count} of {servers}"),
+    };
+    world.check(PAGES).scope(&scope);
+}
+
+fn declare_data(plan: &Plan, world: &Handle) {
+    let is_in_every_run = plan.collections().count() <= COLLECTIONS_PER_RUN;
+    for collection in plan.collections() {
+        let has_excuse = |it: &Collection| it.retention.expires || it.new_create == NewCreate::Dropped;
+        let mut family =
+            plan.collections().filter(|it| it.key == collection.key || collection.parents.contains(&it.key));
+        let must_apply = is_in_every_run && !family.any(has_excuse);
+
+        let need = if must_apply { Need::Expected } else { Need::Required };
+        world.check(&name_of_data(&collection.name)).need(need).scope(&rules_of(collection));
+    }
+}
+
+fn rules_of(collection: &Collection) -> String {
     let can_read = |read: &View| !read.request.has(ID) || !collection.listed_ids.is_empty();
     let rules = [
         (true, if collection.mentions.is_some() { "created items stay, once" } else { "created items stay" }),
@@ -46,42 +125,113 @@ pub(super) fn of_collection(cluster: &Cluster, collection: &Collection) -> Strin
             collection.read.as_ref().is_some_and(can_read) && collection.list.is_some(),
             "listed items can be read",
         ),
+        (collection.retention.expires, "old items may expire"),
     ];
-    let rules = Vec::from_iter(rules.into_iter().filter_map(|(holds, rule)| holds.then_some(rule)));
-    format!("{}: {}{}", collection.name, rules.join("; "), reach(cluster, collection.reached.clone()))
+    Vec::from_iter(rules.into_iter().filter_map(|(holds, rule)| holds.then_some(rule))).join("; ")
 }
 
-/// What is not checked.
-pub(crate) fn gaps(cluster: &Cluster, plan: &Plan) -> Vec<String> {
-    let mut lines =
-        Vec::from_iter(plan.gaps.iter().map(|(why, what)| format!("{}: {why}", some(what.iter()))));
-    if !plan.has_requests() {
-        return lines;
-    }
-    if plan.collections().next().is_none() {
-        lines.push("stored data, since no request writes any. `faultrun init` drafts `openapi` and `data` under `http`".to_owned());
-    }
-    let reached = plan.reached();
-    let servers = plan.sites.iter().filter_map(|site| cluster.host(site.server.node));
-    for service in BTreeSet::from_iter(servers.flat_map(|host| cluster.dependencies_of(host.service))) {
-        let is_job = cluster.awaits(service, Condition::Completed);
-        if !is_job && cluster.hosts_of(service).all(|host| !reached.contains(&host.node)) {
-            lines.push(format!("the use of `{}`, which no request reaches", cluster.services[service].name));
+fn declare_gaps(plan: &Plan, world: &Handle) {
+    // Another server can have a collection of the same name.
+    let is_checked =
+        |gap: &&Gap| gap.topic == Topic::Collection && plan.collections().any(|it| it.name == gap.name);
+    let gaps = Vec::from_iter(plan.gaps.iter().filter(|gap| !is_checked(gap)));
+
+    for gap in &gaps {
+        if let Some(reason) = gap.undecided {
+            world.check(&name_of(gap)).undecided(reason, why_of(gap));
         }
     }
-    lines
+
+    let has_data = plan.collections().next().is_some() || !plan.defects.is_empty();
+    let is_data_explained = gaps.iter().any(|gap| gap.name == DATA);
+    let has_required_data = gaps.iter().any(|gap| gap.topic == Topic::Collection && gap.undecided.is_some());
+    if plan.has_requests() && !has_data && !is_data_explained && !has_required_data {
+        let help = "`faultrun init` drafts `openapi` and `data` under `http`";
+        leave_out(world, DATA, Why::with_help("no request writes any", help));
+    }
+
+    for (topic, most_rows) in MOST_ROWS {
+        let is_repetition = topic == Topic::Collection && is_data_explained && !has_data;
+        if !is_repetition {
+            let optional = gaps.iter().copied().filter(|gap| gap.topic == topic && gap.undecided.is_none());
+            list_by_cause(optional, most_rows, world);
+        }
+    }
 }
 
-/// For the beginning of a campaign.
-pub(crate) fn summary(plan: &Plan) -> Vec<String> {
-    let pages = counted(plan.sites.iter().map(|site| site.pages.len() as u64).sum(), "page");
-    let collections = counted(plan.collections().count() as u64, "collection");
-    let requests = counted(plan.operations, "request");
-    let counts = format!("HTTP: {pages} and {collections} work without faults; each run plans {requests}");
-    let gaps = plan.gaps.iter().flat_map(|(why, all)| all.iter().map(move |what| (what, why)));
-    let unused =
-        gaps.filter(|(what, _)| what.starts_with(APPLICATION)).map(|(what, why)| format!("{what}: {why}"));
-    let failing = plan.failing.iter().filter_map(|evidence| Some(evidence.lines().next()?.to_owned()));
-    let warnings = failing.chain(unused).map(|text| format!("warning: {text}"));
-    plan.has_requests().then_some(counts).into_iter().chain(warnings).collect()
+/// Gives each cause a row. The last row also has the gaps that would need further ones.
+fn list_by_cause<'a>(gaps: impl Iterator<Item = &'a Gap>, most_rows: usize, world: &Handle) {
+    let mut groups: Vec<Vec<&Gap>> = Vec::new();
+    for gap in gaps {
+        match groups.iter_mut().find(|group| group[0].cause == gap.cause) {
+            Some(group) if group.iter().any(|other| other.name == gap.name) => {}
+            Some(group) => group.push(gap),
+            None => groups.push(vec![gap]),
+        }
+    }
+    // A user can do most about a gap with an answer and a cure.
+    groups.sort_by_key(|group| (group[0].help.is_none(), group[0].answer.is_none()));
+    let others: usize = groups.iter().skip(most_rows).map(Vec::len).sum();
+
+    for (row, group) in (1..=most_rows).zip(&groups) {
+        let others = if row == most_rows { others } else { 0 };
+        let name = match group.len() - 1 + others {
+            0 => name_of(group[0]),
+            more => format!("{} and {more} more", name_of(group[0])),
+        };
+
+        let mut why = why_of(group[0]);
+        if others > 0 {
+            why.text += &format!(" ({others} for other reasons)");
+        }
+        leave_out(world, &name, why);
+    }
+}
+
+fn name_of(gap: &Gap) -> String {
+    match gap.topic {
+        Topic::Collection => name_of_data(&gap.name),
+        Topic::Page => format!("page {}", gap.name),
+        Topic::Rule | Topic::Other => gap.name.clone(),
+    }
+}
+
+fn why_of(gap: &Gap) -> Why {
+    let text = match &gap.answer {
+        Some(answer) => format!("{}: {answer}", gap.cause),
+        None => gap.cause.clone(),
+    };
+    Why { text, help: gap.help.clone() }
+}
+
+fn list_unreached(cluster: &Cluster, plan: &Plan, world: &Handle) {
+    let reached = plan.reached();
+    let servers = plan.sites.iter().filter_map(|site| cluster.host(site.server.node));
+    let mut services = BTreeSet::from_iter(servers.flat_map(|host| cluster.dependencies_of(host.service)));
+    services.retain(|service| {
+        let is_job = cluster.awaits(*service, Condition::Completed);
+        !is_job && cluster.hosts_of(*service).all(|host| !reached.contains(&host.node))
+    });
+
+    if !services.is_empty() {
+        let names = some(services.iter().map(|service| format!("`{}`", cluster.services[*service].name)));
+        leave_out(world, "use of dependencies", format!("no request reaches {names}"));
+    }
+}
+
+fn list_dropped(plan: &Plan, world: &Handle) {
+    let pages = plan.sites.iter().flat_map(|site| &site.pages).filter(|it| it.new_answer == NewPage::Dropped);
+    let collections = plan.collections().filter(|it| it.new_create == NewCreate::Dropped);
+    let names = BTreeSet::from_iter(collections.map(|it| &it.name).chain(pages.map(|page| &page.path)));
+
+    if !names.is_empty() {
+        let why = format!("a fresh installation of the new version lacks {}", some(names.into_iter()));
+        leave_out(world, "dropped requests", why);
+    }
+}
+
+fn some(names: impl ExactSizeIterator<Item = impl ToString>) -> String {
+    let more = names.len().saturating_sub(MOST_NAMES);
+    let shown = Vec::from_iter(names.take(MOST_NAMES).map(|name| name.to_string())).join(", ");
+    if more == 0 { shown } else { format!("{shown} and {more} more") }
 }

@@ -11,7 +11,9 @@ use futures::lock::Mutex;
 use percent_encoding::percent_decode_str;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_runtime::Handle;
+use sim_runtime::check::{CheckHandle, Reason, Why};
 use sim_runtime::secrets::Secrets;
+use sim_runtime::words::shortened;
 
 use super::answer::{Answer, Silence};
 use super::call::{Call, MASK, TOO_MANY_REQUESTS};
@@ -29,6 +31,10 @@ use crate::services::{peers, ports};
 const CALM_TIMEOUT: Duration = Duration::from_secs(30);
 /// Rate limits are awaited for this long. Most count per minute.
 const LONGEST_THROTTLE: Duration = Duration::from_secs(130);
+/// A check gives up on a rate limit that outlasts this pause.
+const LONGEST_RATE_LIMIT: Duration = Duration::from_secs(3_600);
+const RAISE_THE_LIMIT: &str = "raise the rate limit, or lower `operations`";
+const QUOTED_CHARS: usize = 80;
 /// nginx has status 503 for its rate limit.
 const UNAVAILABLE: (u16, Duration) = (503, Duration::from_secs(2));
 const MOST_REDIRECTS: usize = 6;
@@ -106,6 +112,42 @@ impl<'a> Session<'a> {
         self.context.services.read_host(node, |host| host.is_lost || host.has_completed)
             || !ports::open(node).contains(&port)
                 && self.context.run.processes().into_iter().any(has_taken_over)
+    }
+
+    /// If the server [is gone](Self::is_gone): tells `check` whether that was to be expected.
+    pub(super) fn report_absence(&self, check: &CheckHandle) {
+        let services = &self.context.services;
+        let has_exited = services.read_host(self.server.node, |host| host.has_completed && !host.is_lost);
+        let may_be_removed = services.state.read(|state| state.has_had_command);
+
+        if has_exited && !may_be_removed {
+            check.undecided(Reason::Refused, format!("{} has exited with status 0", self.name()));
+        } else {
+            check.not_applicable(format!("a fault has removed or replaced {}", self.name()));
+        }
+    }
+
+    /// Whether any host runs another version than in the pilot run.
+    pub(super) fn is_upgraded(&self) -> bool {
+        self.context.services.state.read(|state| state.is_upgraded())
+    }
+
+    /// The beginning of the answer to `call`, unless that is empty.
+    pub(super) fn quote(&self, call: &Call) -> Option<String> {
+        let body = call.body();
+        (!body.is_empty()).then(|| shortened(&self.context.cluster.masked.masked(&body), QUOTED_CHARS))
+    }
+
+    /// For a check that cannot judge, since the server keeps refusing `call`.
+    pub(super) fn why_refused(&self, call: &Call) -> Why {
+        let answer = self.quote(call).map(|text| format!(": {text}")).unwrap_or_default();
+        let text = format!("{} while no fault occurs{answer}", call.sentence());
+        if call.is_throttled() { Why::with_help(text, RAISE_THE_LIMIT) } else { text.into() }
+    }
+
+    /// Sends nothing for so long that our own requests no longer count for a rate limit.
+    pub(super) async fn outlast_rate_limit(&self) {
+        self.context.without_limit(sleep(LONGEST_RATE_LIMIT)).await;
     }
 
     pub(super) async fn get(&self, path: &str) -> Call {

@@ -1,6 +1,6 @@
 //! The items of one collection in one run: writes them, and reads them back.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
 use std::rc::Rc;
 use std::slice;
 
@@ -14,8 +14,8 @@ use super::item::{Anomaly, Item, Sighting, State, Write};
 use super::listing::Listing;
 use super::session::Session;
 use crate::load::CALLED;
-use crate::model::http::plan::{Change, Collection};
-use crate::model::http::request::ID;
+use crate::model::http::plan::{Change, Collection, View};
+use crate::model::http::request::{ID, MARKER};
 
 pub(super) struct Store<'a> {
     pub(super) session: Rc<Session<'a>>,
@@ -24,8 +24,8 @@ pub(super) struct Store<'a> {
     pub(super) items: RefCell<Vec<Item>>,
     /// An item that is never changed. It is the parent in the requests of other collections.
     pub(super) witness: Option<Item>,
-    /// Since an upgrade, the server does not know the request that creates an item.
-    pub(super) is_dropped: Cell<bool>,
+    /// The request that has kept it from accepting an item after the faults.
+    pub(super) refusal: RefCell<Option<Rc<Call>>>,
 }
 
 /// The elements that acknowledged writes have added to the history.
@@ -55,7 +55,7 @@ impl<'a> Store<'a> {
             collection,
             items: RefCell::default(),
             witness: None,
-            is_dropped: false.into(),
+            refusal: RefCell::default(),
         }
     }
 
@@ -127,6 +127,18 @@ impl<'a> Store<'a> {
             }
             _ => self.shows(item, effect).await,
         }
+    }
+
+    /// Whether the answer to its create has promised that `item` exists, and a read asks for just that item.
+    pub(super) fn must_show(&self, item: &Item) -> bool {
+        let receipt = item.writes[0].call.answer().and_then(|answer| answer.receipt(&item.marker));
+        let is_promised = receipt.is_some() && receipt == self.collection.create.receipt;
+
+        let asks_for_it = |read: &View| match read.request.has(ID) {
+            true => !item.ids.is_empty(),
+            false => read.request.has(MARKER),
+        };
+        is_promised && self.collection.read.as_ref().is_some_and(asks_for_it)
     }
 
     /// Whether the read, or else the list, has `item` in this `state`.

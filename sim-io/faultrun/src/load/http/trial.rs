@@ -10,13 +10,17 @@ use std::rc::Rc;
 use std::slice;
 use std::time::Duration;
 
+use sim_runtime::check::Reason;
+
 use super::call::Call;
 use super::ids::Origin;
-use super::item::{Item, State};
+use super::item::{Anomaly, Item, State};
 use super::listing::Listing;
 use super::session::Session;
-use super::store::{Store, origin};
+use super::store::{Store, Suspect, origin};
 use super::waiting::Waiting;
+use super::{history, scope};
+use crate::model::http::gaps::{Defect, Gap, Topic};
 use crate::model::http::plan::{Change, Collection, IdSource, View};
 use crate::model::http::request::{ID, Request, text_of};
 use crate::model::http::{Candidate, IdHint, Paging};
@@ -30,19 +34,31 @@ const USUAL_LAG: Duration = Duration::from_secs(2);
 pub(super) struct Rejection {
     pub(super) reason: String,
     pub(super) calls: Vec<Rc<Call>>,
+    /// Set if the server is plainly at fault.
+    pub(super) defect: Option<Box<Defect>>,
+}
+
+/// Why an update or a delete is not used.
+enum Unusable {
+    /// The client cannot send it, or cannot tell its outcome.
+    Unclear(String),
+    /// It is accepted, and does not do what it should. Either the request or the server is wrong.
+    WrongEffect(&'static str),
 }
 
 pub(super) struct Trial<'a> {
     pub(super) store: Store<'a>,
     candidate: Candidate,
-    /// The rules that are left out, each with the reason.
-    pub(super) gaps: Vec<(&'static str, String)>,
+    /// The rules that are left out.
+    pub(super) gaps: Vec<Gap>,
+    /// An item that the last reads have missed, although they have found an older one.
+    lost: Option<Suspect>,
     /// The first read, list, update or delete that the server has refused.
     refused: Option<Rc<Call>>,
 }
 
 fn rejection(reason: impl ToString, calls: impl IntoIterator<Item = Rc<Call>>) -> Rejection {
-    Rejection { reason: reason.to_string(), calls: calls.into_iter().collect() }
+    Rejection { reason: reason.to_string(), calls: calls.into_iter().collect(), defect: None }
 }
 
 impl<'a> Trial<'a> {
@@ -56,10 +72,16 @@ impl<'a> Trial<'a> {
             read: view(&candidate.read),
             list: view(&candidate.list),
             paging: candidate.paging.clone(),
+            is_declared: candidate.is_declared,
             ..Collection::default()
         };
-        let mut trial =
-            Self { store: Store::new(session, collection), candidate, gaps: Vec::new(), refused: None };
+        let mut trial = Self {
+            store: Store::new(session, collection),
+            candidate,
+            gaps: Vec::new(),
+            refused: None,
+            lost: None,
+        };
         trial.check_placeholders()?;
         _ = trial.store.listing(Some(&[])).await;
         trial.try_creates().await?;
@@ -120,7 +142,7 @@ impl<'a> Trial<'a> {
             return Ok(());
         }
         let result = refused.as_ref().map(|call| call.result()).unwrap_or_default();
-        Err(rejection(format!("a create gets {result} without faults"), refused))
+        Err(rejection(format!("a create gets {result}"), refused))
     }
 
     fn waiting_after(&self, call: &Call, is_needed: bool) -> Waiting<'a> {
@@ -156,16 +178,20 @@ impl<'a> Trial<'a> {
             [&read, &list].into_iter().flatten().flatten().find(|call| !call.is_accepted()).cloned();
         let collection = &mut self.store.collection;
         for (view, failed, rule) in
-            [(&mut collection.read, &read, "the read"), (&mut collection.list, &list, "the list")]
+            [(&mut collection.read, &read, "read"), (&mut collection.list, &list, "list")]
         {
             if view.take_if(|_| failed.is_some()).is_some() {
-                self.gaps
-                    .push((rule, "it does not tell created items from others without faults".to_owned()));
+                let name = format!("{rule} of {}", scope::short_name(&self.candidate.name));
+                self.gaps.push(Gap::new(Topic::Rule, name, "it does not tell created items from others"));
             }
         }
         if collection.read.is_none() && collection.list.is_none() {
             let calls = [Some(create), read.flatten(), list.flatten()].into_iter().flatten();
-            return Err(rejection("no read or list tells created items from others without faults", calls));
+            let defect = self.lost.take().map(|suspect| history::defect(&self.store, &[suspect]).into());
+            return Err(Rejection {
+                defect,
+                ..rejection("no read or list tells created items from others", calls)
+            });
         }
         if collection.read.as_ref().is_none_or(|view| !view.request.has(ID)) {
             self.use_ids(self.id_guesses().into_iter().next().unwrap_or_default());
@@ -207,6 +233,7 @@ impl<'a> Trial<'a> {
     async fn try_read(&mut self) -> Result<(), Option<Rc<Call>>> {
         let needs_id = self.candidate.read.as_ref().is_some_and(|read| read.has(ID));
         let mut failed = None;
+        self.lost = None;
         for sources in if needs_id { self.id_guesses() } else { vec![Vec::new()] } {
             self.use_ids(sources);
             match self.try_read_with_ids().await {
@@ -219,9 +246,13 @@ impl<'a> Trial<'a> {
 
     async fn try_read_with_ids(&mut self) -> Result<(), Option<Rc<Call>>> {
         let mut shows_value = true;
-        for item in self.items() {
+        for (older_items, item) in self.items().into_iter().enumerate() {
             let sighting = self.store.read(&item).await?.ok_or(None)?;
             if sighting.state != Some(State::Created) {
+                if older_items > 0 && sighting.call.status() == Some(404) && self.store.must_show(&item) {
+                    self.lost =
+                        Some(Suspect { item, anomaly: Anomaly::Lost, shown_by: sighting.call.clone() });
+                }
                 return Err(Some(sighting.call));
             }
             shows_value &=
@@ -276,29 +307,37 @@ impl<'a> Trial<'a> {
                 Err(why) => _ = reason.get_or_insert(why),
             }
         }
-        self.gaps.push((if effect == State::Updated { "the update" } else { "the delete" }, reason?));
+
+        let rule = if effect == State::Updated { "update" } else { "delete" };
+        let name = format!("{rule} of {}", scope::short_name(&self.candidate.name));
+        let gap = match reason? {
+            Unusable::Unclear(cause) => Gap::new(Topic::Rule, name, cause),
+            Unusable::WrongEffect(cause) => Gap::new(Topic::Rule, name, cause)
+                .required_if(self.candidate.is_declared, Reason::Inconclusive),
+        };
+        self.gaps.push(gap);
         None
     }
 
-    async fn try_write(&mut self, item: &Item, request: &Request, effect: State) -> Result<Change, String> {
+    async fn try_write(&mut self, item: &Item, request: &Request, effect: State) -> Result<Change, Unusable> {
         if item.ids.is_empty() && request.has(ID) {
-            return Err("the answer to a create has no id".to_owned());
+            return Err(Unusable::Unclear("the answer to a create has no id".to_owned()));
         }
         let call = Rc::new(self.store.session.send(request, &item.values(effect)).await);
         let Some(answer) = call.answer().filter(|_| call.is_accepted()) else {
             self.refused.get_or_insert(call.clone());
-            return Err(format!("it gets {} without faults", call.result()));
+            return Err(Unusable::Unclear(format!("it gets {}", call.result())));
         };
         let states = self.states_after(item, &call, effect).await;
         let (collection, receipt) = (&mut self.store.collection, answer.receipt(&item.marker));
         if !states.contains(&Some(Some(effect))) {
-            return Err("no read or list shows its effect without faults".to_owned());
+            return Err(Unusable::WrongEffect("no read or list shows its effect"));
         } else if effect == State::Updated
             && states.iter().flatten().any(|state| *state <= Some(State::Absent))
         {
-            return Err("the item is not found after it".to_owned());
+            return Err(Unusable::WrongEffect("the item is not found after it"));
         } else if effect == State::Absent && receipt.is_none() && collection.read.is_some() {
-            return Err("its answer does not say whether it has succeeded".to_owned());
+            return Err(Unusable::Unclear("its answer does not say whether it has succeeded".to_owned()));
         }
         for (view, state) in [&mut collection.read, &mut collection.list].into_iter().zip(states) {
             if let Some(View { shows_update, shows_delete, .. }) = view {
@@ -308,7 +347,7 @@ impl<'a> Trial<'a> {
         }
         let witness = self.items().remove(0);
         if !self.store.shows(&witness, State::Created).await {
-            return Err("it changes other items".to_owned());
+            return Err(Unusable::WrongEffect("it changes other items"));
         }
         Ok(Change { request: request.clone(), receipt })
     }

@@ -1,8 +1,9 @@
-//! The HTTP client as data: what the file declares (here), what runs without faults have confirmed (`plan`), and the templates of
-//! both (`request`).
+//! The HTTP client as data: what the file declares (here), what runs without faults have confirmed (`plan`) and what they have not
+//! (`gaps`), and the templates of requests (`request`).
 
 pub(crate) mod request;
 pub(crate) mod plan;
+pub(crate) mod gaps;
 
 use serde::{Deserialize, Serialize};
 use sim_io::NodeId;

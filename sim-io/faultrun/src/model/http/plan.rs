@@ -1,11 +1,12 @@
 //! The requests that seeds make, and what each may expect. All of it has held without faults.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use sim_io::NodeId;
 
+use super::gaps::{Defect, Gap, Topic};
 use super::request::{JsonPath, Request, Values};
 use super::{Candidate, Paging, Server};
 
@@ -24,15 +25,16 @@ pub(crate) struct Plan {
     pub(crate) operations: u64,
     /// About how long the requests before the faults take.
     pub(crate) warm_up: Duration,
-    /// By reason: what is not checked.
-    pub(crate) gaps: BTreeMap<String, BTreeSet<String>>,
+    pub(crate) gaps: Vec<Gap>,
+    pub(crate) defects: Vec<Defect>,
     /// Says which application answers only with errors. No run of it is a pass.
     pub(crate) failing: Option<String>,
 }
 
 impl Plan {
+    /// Lists a port, a document or a server that a pass does not need.
     pub(crate) fn leave_out(&mut self, what: impl ToString, why: impl ToString) {
-        self.gaps.entry(why.to_string()).or_default().insert(what.to_string());
+        self.gaps.push(Gap::new(Topic::Other, what, why));
     }
 
     pub(crate) fn collections(&self) -> impl Iterator<Item = &Collection> {
@@ -73,6 +75,19 @@ pub(crate) struct Page {
     pub(crate) usual: Appearance,
     /// The other hosts that are asked while it is served.
     pub(crate) reached: BTreeSet<NodeId>,
+    pub(crate) new_answer: NewPage,
+}
+
+/// A page on a fresh installation of the new version.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub(crate) enum NewPage {
+    /// There is no such installation, or it does not work.
+    #[default]
+    Unknown,
+    Kept,
+    /// It works, after a redirect.
+    Moved(Appearance),
+    Dropped,
 }
 
 /// What stays the same in the answers of a page.
@@ -137,6 +152,31 @@ pub(crate) struct Collection {
     /// It has refused a further item.
     pub(crate) has_quota: bool,
     pub(crate) reached: BTreeSet<NodeId>,
+    pub(crate) retention: Retention,
+    pub(crate) new_create: NewCreate,
+    /// Whether it comes from `data`.
+    pub(crate) is_declared: bool,
+}
+
+/// How long an item that nobody uses has stayed without faults.
+#[derive(Copy, Clone, Default, Debug, Serialize, Deserialize)]
+pub(crate) struct Retention {
+    /// The longest pause between two reads that have found it. A read can renew its lifetime.
+    pub(crate) kept_for: Duration,
+    /// Whether it was gone after a longer pause.
+    pub(crate) expires: bool,
+}
+
+/// A create on a fresh installation of the new version.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub(crate) enum NewCreate {
+    /// There is no such installation, or it does not work.
+    #[default]
+    Unknown,
+    Accepted,
+    /// The server has the collection, but wants another request.
+    Refused,
+    Dropped,
 }
 
 /// A request that writes.

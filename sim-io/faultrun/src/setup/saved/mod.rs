@@ -110,7 +110,7 @@ fn effect_of_faults(cluster: &Cluster) -> String {
     let of_services =
         (0..cluster.services.len()).map(|it| (faults.may_restart(it), faults.fail_disks_of(it)));
     let saves_setup = cluster.wants_installation().then(|| cluster.test.saves_setup());
-    format!("{saves_setup:?} {} {:?}", cluster.has_deploys(), Vec::from_iter(of_services))
+    format!("{saves_setup:?} {} {:?}", cluster.has_upgrades(), Vec::from_iter(of_services))
 }
 
 /// The seed of the run in which `host` makes a step. Its random bytes stay on the disk, so no other run may draw them again.

@@ -1,0 +1,148 @@
+//! Gives a collection as many items as a seed would, without faults, and tells a limit from a loss.
+//!
+//! | items that are missing | meaning |
+//! |---|---|
+//! | the oldest | a limit, or expiry |
+//! | others, from a list or after an answer that promises nothing | a limit if they are the newest; otherwise nothing can be told |
+//! | others, although they were acknowledged and are read one by one | a defect |
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use sim_io::time::sleep;
+use sim_runtime::check::Reason;
+
+use super::final_reads::SETTLE;
+use super::ids::Origin;
+use super::item::{Anomaly, Item};
+use super::store::{Reading, Store, Suspect};
+use super::waiting::Waiting;
+use super::{history, scope};
+use crate::model::http::gaps::{Defect, Gap, Topic};
+use crate::model::http::request::text_of;
+
+/// The items that a run creates before and after the faults.
+pub(super) const FURTHER_ITEMS: usize = 4;
+/// A list or a store must hold at least so many.
+const LEAST_CAPACITY: usize = FURTHER_ITEMS + 1;
+
+/// Why seeds cannot use a collection.
+pub(super) enum Flaw {
+    Gap(Gap),
+    Defect(Defect),
+}
+
+/// Creates items until it has `count`, or one is refused. Without faults, each that is accepted must appear.
+pub(super) async fn fill(store: &mut Store<'_>, count: usize) {
+    while store.items.borrow().len() < count && store.create(0).await.writes[0].call.is_accepted() {}
+    let items = store.items.get_mut();
+    items.retain(|item| item.writes[0].call.is_accepted());
+    items.iter_mut().for_each(|item| item.writes[0].is_acknowledged = true);
+    (store.collection.capacity, store.collection.has_quota) = (items.len(), items.len() < count);
+}
+
+/// Reads all items back. Afterwards, the store has only those that were found.
+pub(super) async fn confirm(store: &mut Store<'_>) -> Result<(), Flaw> {
+    let items = store.items.get_mut().clone();
+    let gap = |cause: String, reason| {
+        let gap = Gap::new(Topic::Collection, &store.collection.name, cause);
+        gap.required_if(store.collection.is_declared, reason)
+    };
+
+    let suspects = match settled_suspects(store, &items).await {
+        Ok(suspects) => suspects,
+        Err(call) => {
+            let gap = gap(format!("a read gets {}", call.result()), scope::reason_of(call.status()));
+            return Err(Flaw::Gap(gap.answer(store.session.quote(&call))));
+        }
+    };
+    let losses = losses(store, &items, &suspects);
+    let proven = if losses.is_empty() { copies(store, &suspects).await } else { losses };
+    if !proven.is_empty() {
+        return Err(Flaw::Defect(history::defect(store, &proven)));
+    }
+
+    let missing = Vec::from_iter(items.iter().map(|item| is_missing(item, &suspects)));
+    let capacity = missing.iter().filter(|is_missing| !**is_missing).count();
+    // A limit keeps the oldest items or the newest.
+    let is_limit = missing.chunk_by(|one, other| one == other).count() <= 2;
+    if capacity < LEAST_CAPACITY && capacity == items.len() {
+        return Err(Flaw::Gap(gap("only a few items can be created".to_owned(), Reason::Refused)));
+    } else if capacity < LEAST_CAPACITY || !is_limit {
+        let cause = "created items go missing without faults".to_owned();
+        let help = "give it a `read` for single items under `data`, or a `list` that has all";
+        return Err(Flaw::Gap(gap(cause, Reason::Inconclusive).help(help)));
+    }
+
+    store.collection.capacity = capacity;
+    store.collection.mentions.take_if(|_| suspects.iter().any(|it| it.anomaly == Anomaly::Duplicated));
+    store.items.get_mut().retain(|item| !is_missing(item, &suspects));
+    Ok(())
+}
+
+/// The items that break a rule, when caches and queues have had their time.
+async fn settled_suspects(store: &Store<'_>, items: &[Item]) -> Reading<Vec<Suspect>> {
+    let context = store.session.context;
+    let lag = store.collection.lag;
+    sleep(lag).await;
+
+    // A queue takes longer for more items.
+    let usual = Waiting::new(context, lag, lag * items.len() as u32);
+    let before_failure = Waiting::new(context, context.cluster.test.settle.unwrap_or(SETTLE), Duration::ZERO);
+    loop {
+        let suspects = store.review(items).await?;
+        if suspects.is_empty() {
+            return Ok(suspects);
+        }
+        if usual.pause().await {
+            continue;
+        }
+        if losses(store, items, &suspects).is_empty() || !before_failure.pause().await {
+            return Ok(suspects);
+        }
+        store.session.renew_login();
+    }
+}
+
+fn is_missing(item: &Item, suspects: &[Suspect]) -> bool {
+    suspects.iter().any(|it| it.item.marker == item.marker && it.anomaly != Anomaly::Duplicated)
+}
+
+/// The missing items that no limit explains.
+fn losses(store: &Store<'_>, items: &[Item], suspects: &[Suspect]) -> Vec<Suspect> {
+    let is_found = |item: &&Item| !is_missing(item, suspects);
+    let Some(oldest) = items.iter().find(is_found) else { return Vec::new() };
+    let newest = items.iter().rfind(is_found).unwrap_or(oldest);
+
+    let sent_ns = |item: &Item| item.writes[0].call.sent_ns;
+    let is_loss = |suspect: &&Suspect| {
+        let follows_found = sent_ns(&suspect.item) > sent_ns(oldest);
+        let precedes_found = sent_ns(&suspect.item) < sent_ns(newest);
+        let is_unexplained = match suspect.anomaly {
+            Anomaly::Lost => follows_found,
+            // A guess of the id may fit only the first items.
+            Anomaly::Unreadable => follows_found && precedes_found,
+            _ => false,
+        };
+        is_unexplained && store.must_show(&suspect.item)
+    };
+    suspects.iter().filter(is_loss).cloned().collect()
+}
+
+/// The items that the list has under several ids. Further mentions alone can be references.
+async fn copies(store: &Store<'_>, suspects: &[Suspect]) -> Vec<Suspect> {
+    let sources = &store.collection.listed_ids;
+    let mut repeated =
+        Vec::from_iter(suspects.iter().filter(|it| it.anomaly == Anomaly::Duplicated).cloned());
+    if repeated.is_empty() || sources.is_empty() || store.collection.mentions != Some(1) {
+        return Vec::new();
+    }
+
+    let Ok(Some(listing)) = store.listing(None).await else { return Vec::new() };
+    repeated.retain(|Suspect { item, .. }| {
+        let id = |json| Origin { json: &json, location: None, marker: &item.marker }.id(&sources[0]);
+        let ids = BTreeSet::from_iter(listing.elements_only_of(item).filter_map(id).map(|id| text_of(&id)));
+        ids.len() > 1
+    });
+    repeated
+}

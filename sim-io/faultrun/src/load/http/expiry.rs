@@ -1,0 +1,124 @@
+//! Tells items that have expired from items that are lost.
+//!
+//! ```text
+//!   pilot run: one item is left alone ──► Retention ──┐
+//!   a seed misses items: a new one is left alone ─────┴──► lost, expired, or unclear
+//! ```
+//!
+//! Invariant: only the pilot run can excuse a loss. A server that a fault has broken may lose the new item too.
+
+use std::time::Duration;
+
+use sim_io::time::sleep;
+
+use super::item::{Anomaly, Item, State};
+use super::store::{Store, Suspect};
+use super::waiting::Waiting;
+use crate::load::Context;
+use crate::model::http::plan::Retention;
+use crate::services::state::since;
+
+/// The pilot run first reads its items after this time, and then whenever the time has doubled.
+const FIRST_LOOK: Duration = Duration::from_secs(8);
+/// It does so for the first time, and up to the second while that is cheap. Most seeds read their items within five minutes.
+const WATCH: (Duration, Duration) = (Duration::from_secs(64), Duration::from_secs(1_024));
+/// A job that removes old items runs at intervals.
+const CLEANUP: Duration = Duration::from_secs(60);
+
+/// Watches the newest item of each store, without faults.
+pub(super) async fn measure(context: &Context, stores: &mut [Store<'_>]) {
+    let waiting = Waiting::endless(context);
+    let mut watched = Vec::from_iter(stores);
+    let mut pause = FIRST_LOOK;
+
+    while !watched.is_empty() {
+        sleep(pause).await;
+        for store in std::mem::take(&mut watched) {
+            match state_of_newest(store).await {
+                Some(State::Absent) => store.collection.retention.expires = true,
+                Some(_) => {
+                    store.collection.retention.kept_for = pause;
+                    watched.push(store);
+                }
+                None => {}
+            }
+        }
+
+        pause = waiting.elapsed();
+        if pause >= if waiting.is_cheap() { WATCH.1 } else { WATCH.0 } {
+            return;
+        }
+    }
+}
+
+/// `None` if the server does not say.
+async fn state_of_newest(store: &Store<'_>) -> Option<State> {
+    let item = store.items.borrow().last()?.clone();
+    let look = async || store.look_at(&item).await.ok()??.state;
+    match look().await? {
+        State::Absent => {
+            // The session may have expired in place of the item.
+            store.session.renew_login();
+            look().await
+        }
+        present => Some(present),
+    }
+}
+
+pub(super) fn is_missing(suspect: &Suspect) -> bool {
+    matches!(suspect.anomaly, Anomaly::Lost | Anomaly::Unreadable) && !suspect.shown_by.is_outage()
+}
+
+/// Why items are missing.
+pub(super) enum Absence {
+    Lost,
+    Expired,
+    /// New items disappear too, but the pilot run does not explain that.
+    Unclear,
+}
+
+/// A new item that is left alone until it is as old as the youngest missing one.
+pub(super) struct Control {
+    item: Item,
+    age: Duration,
+}
+
+impl Control {
+    pub(super) async fn begin(store: &Store<'_>, process: u64, suspects: &[Suspect]) -> Option<Self> {
+        let missing = suspects.iter().filter(|suspect| is_missing(suspect));
+        let age = missing.map(|suspect| since(suspect.item.writes[0].call.sent_ns)).min()?;
+        let item = store.create(process).await;
+        item.is_acknowledged(State::Created).then_some(Self { item, age })
+    }
+
+    pub(super) async fn explain(&self, store: &Store<'_>) -> Absence {
+        if !self.has_disappeared(store).await {
+            return Absence::Lost;
+        }
+
+        let Retention { kept_for, expires } = store.collection.retention;
+        let is_too_young = self.age < kept_for;
+        match (expires, is_too_young) {
+            (true, false) => Absence::Expired,
+            // A jump of the clock, or a cleanup at each start, can remove young items.
+            (true, true) => Absence::Unclear,
+            (false, true) => Absence::Lost,
+            (false, false) if has_older_item(store).await => Absence::Lost,
+            (false, false) => Absence::Unclear,
+        }
+    }
+
+    async fn has_disappeared(&self, store: &Store<'_>) -> bool {
+        sleep((self.age + CLEANUP).saturating_sub(since(self.item.writes[0].call.sent_ns))).await;
+        store.session.renew_login();
+        store.shows(&self.item, State::Absent).await
+    }
+}
+
+/// Whether the first item of the run is still there. It would have been the first to expire.
+async fn has_older_item(store: &Store<'_>) -> bool {
+    match &store.witness {
+        Some(witness) => store.shows(witness, State::Created).await,
+        None => false,
+    }
+}

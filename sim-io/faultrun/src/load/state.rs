@@ -139,9 +139,10 @@ impl Context {
 
     /// Waits for a `step` to which `recovery_timeout` does not apply.
     pub(crate) async fn without_limit<T>(&self, step: impl Future<Output = T>) -> T {
+        let was_unlimited = self.state.read(|state| state.is_unlimited);
         self.state.change_quietly(|state| state.is_unlimited = true);
         let result = step.await;
-        self.state.change_quietly(|state| state.is_unlimited = false);
+        self.state.change_quietly(|state| state.is_unlimited = was_unlimited);
         self.allow(Duration::ZERO);
         result
     }

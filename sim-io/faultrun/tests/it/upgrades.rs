@@ -5,6 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 use test_needs::needs;
 
+use crate::checks::names;
 use crate::manual::{assert_prints, blocks};
 use crate::project::Project;
 use crate::services_with_images::add_image_with;
@@ -71,9 +72,13 @@ fn volumes_stay_other_files_go_jobs_run_again_and_replicas_go_one_by_one() {
     let both = "with /named/by-1 /named/by-2 /declared/by-1 /declared/by-2 /declared/of-1 /own/file";
     assert_eq!(all[all.len() - 2..], ["web-1 stops 2".to_owned(), format!("web-1 starts 1 {both}")]);
 
-    let notes = ["`migrate` is upgraded to `shop:2`", "checked: the upgrade", "checked: the rollback"];
+    let campaign = "campaign --upgrade web=shop:2 --faults default,rollback --json result.json";
+    project.run(&format!("{campaign} --seeds 1")).expect(0, &[]);
+    assert_eq!(names(&project, "held"), ["services recover", "upgrade"]);
+
     let ended =
-        project.run("campaign --upgrade web=shop:2 --faults default,rollback --seeds 8").expect(0, &notes);
+        project.run(&format!("{campaign} --seeds 8")).expect(0, &["`migrate` is upgraded to `shop:2`"]);
+    assert_eq!(names(&project, "held"), ["rollback", "services recover", "upgrade"]);
     assert!(!ended.stdout.contains("`migrate` under faults"), "{ended:?}");
 }
 

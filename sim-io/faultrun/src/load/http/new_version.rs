@@ -23,11 +23,16 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
     others.iter().for_each(|session| session.values.borrow_mut().clone_from(&main.values.borrow()));
 
     for (site, session) in plan.sites.iter_mut().zip(&client.sessions) {
-        try_pages(session, &mut site.pages).await;
+        if let Some(first) = site.pages.first() {
+            when_started(session, &first.path).await;
+        }
         for index in 0..site.collections.len() {
             let mut store = Store::new(session, site.collections[index].clone());
             site.collections[index].new_create = try_create(&mut store, site).await;
         }
+
+        // An application without items can show other pages, and an upgraded one has some.
+        try_pages(session, &mut site.pages).await;
     }
     Ok(())
 }
@@ -35,12 +40,7 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
 async fn try_pages(session: &Session<'_>, pages: &mut [Page]) {
     let mut calls = Vec::new();
     for page in pages.iter() {
-        let is_first = calls.is_empty();
-        calls.push(if is_first {
-            when_started(session, &page.path).await
-        } else {
-            session.get(&page.path).await
-        });
+        calls.push(session.get(&page.path).await);
     }
 
     let landing = |call: &Call| Some(call.success()?.appearance().landing);

@@ -2,7 +2,7 @@
 
 use test_needs::needs;
 
-use super::{WEB, assert_lacks, checked, declared, document, outage, replay, web, with_kill, with_late_kill};
+use super::{WEB, assert_lacks, campaign, checked, declared, document, outage, replay, web, with_late_kill};
 use crate::project::Project;
 
 /// No configuration: the server has a document.
@@ -17,15 +17,15 @@ fn lists_are_read_to_their_last_page() {
     for names in
         [["listed-link", "listed-next", "listed-offset"], ["listed-page", "listed-cursor", "listed-capped"]]
     {
-        let lines = names.map(|name| format!("checked: POST /api/{name}: created items stay, once\n"));
-        with_kill(&documented("chunked", &names), WEB).expect(0, &lines.each_ref().map(String::as_str));
+        let lines = names.map(|name| format!("[held] data of /api/{name}: created items stay, once\n"));
+        campaign(&documented("chunked", &names), "").expect(0, &lines.each_ref().map(String::as_str));
     }
 }
 
 #[needs(python3)]
 #[test]
 fn soft_deletes_caches_and_reused_ids_pass() {
-    with_kill(&documented("", &["soft", "cached", "reused"]), WEB)
+    campaign(&documented("", &["soft", "cached", "reused"]), "")
         .expect(0, &[&checked("soft"), &checked("cached"), &checked("reused")]);
 }
 
@@ -33,14 +33,17 @@ fn soft_deletes_caches_and_reused_ids_pass() {
 #[test]
 fn status_202_and_an_error_with_status_200_acknowledge_nothing() {
     let project = documented("", &["queued", "busy"]);
-    replay(&project, &outage(&project, 1, WEB, 0..1)).expect(0, &[&checked("queued"), &checked("busy")]);
+    replay(&project, &outage(&project, 1, WEB, 0..1)).expect(0, &[]);
+    campaign(&project, "").expect(0, &[&checked("queued"), &checked("busy")]);
 }
 
 #[needs(python3)]
 #[test]
 fn parents_are_created_first_and_sessions_are_left_out() {
-    let ended = with_kill(&documented("", &["books/{book}/notes", "books", "sessions"]), WEB)
-        .expect(0, &[&checked("books"), &checked("books/{book}/notes"), "not checked: POST /api/sessions"]);
+    let ended = campaign(&documented("", &["books/{book}/notes", "books", "sessions"]), "").expect(
+        0,
+        &[&checked("books"), &checked("books/{book}/notes"), "[not_applicable] data of /api/sessions"],
+    );
     assert_lacks(&ended, &["/api/sessions: created"]);
 }
 
@@ -48,8 +51,8 @@ fn parents_are_created_first_and_sessions_are_left_out() {
 #[test]
 fn rate_limits_are_awaited() {
     for options in ["limit", "limit retry-after"] {
-        let ended = with_kill(&documented(options, &["notes"]), WEB).expect(0, &[&checked("notes")]);
-        assert_lacks(&ended, &["not checked: GET", "rate limit", "refused"]);
+        let ended = campaign(&documented(options, &["notes"]), "").expect(0, &[&checked("notes")]);
+        assert_lacks(&ended, &["[not_applicable] page", "[rate_limited]", "was refused"]);
     }
 }
 
@@ -57,16 +60,6 @@ fn rate_limits_are_awaited() {
 #[test]
 fn a_rate_limit_hides_no_loss() {
     with_late_kill(&documented("limit", &["lost"])).expect(1, &["POST /api/lost: a created item is lost"]);
-}
-
-#[needs(python3)]
-#[test]
-fn items_that_expire_are_a_note() {
-    let project = web("", &format!("operations: 10, settle: 1s, http: {{data: [{}]}}", declared("expiring")));
-    replay(&project, &outage(&project, 1, WEB, 3..30)).expect(
-        0,
-        &["items of POST /api/expiring were missing, but a new one expired as soon", "not checked: "],
-    );
 }
 
 #[needs(python3)]
@@ -99,9 +92,9 @@ fn a_server_that_drops_all_writes_is_stuck() {
 #[needs(python3)]
 #[test]
 fn items_that_keep_the_server_busy_are_left_out() {
-    with_kill(&documented("", &["notes", "polling"]), WEB).expect(
+    campaign(&documented("", &["notes", "polling"]), "").expect(
         0,
-        &[&checked("notes"), "not checked: POST /api/polling: their items keep the application busy"],
+        &[&checked("notes"), "[not_applicable] data of /api/polling: their items keep the application busy"],
     );
 }
 
@@ -120,5 +113,9 @@ fn a_strict_rate_limit_makes_no_run_idle() {
         .expect(0, &[]);
     let result: serde_json::Value = serde_json::from_str(&ended.stdout).unwrap();
     assert_eq!(result["verdicts"]["pass"], 3, "{result}");
-    assert_eq!(format!("checked: {}\n", result["checked"][1].as_str().unwrap()), checked("notes"));
+    assert_eq!(
+        result["checks"].as_array().unwrap().iter().find(|row| row["name"] == "data of /api/notes").unwrap()
+            ["held"],
+        3
+    );
 }

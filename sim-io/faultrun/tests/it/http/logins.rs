@@ -2,7 +2,9 @@
 
 use test_needs::needs;
 
-use super::{PASSWORD, TOKEN, WEB, assert_lacks, checked, declared, web, with_kill, with_late_kill};
+use super::{
+    PASSWORD, TOKEN, WEB, assert_lacks, campaign, checked, declared, web, with_kill, with_late_kill,
+};
 
 const FORM: &str = "{page: /login, form: {user: ann, password: PASSWORD}}";
 
@@ -15,9 +17,10 @@ fn a_token_is_renewed_and_the_setup_saves_values() {
         "token signup",
         &format!("operations: 20, http: {{login: {TOKEN}, setup: {setup}, data: [{}]}}", declared(name)),
     );
-    with_kill(&project, WEB).expect(0, &[&checked(name)]);
+    with_kill(&project, WEB).expect(0, &[]);
     assert_lacks(&project.run("logs timeline.json").expect(0, &["status 401"]), &["/signup"]);
-    project.run("replay 4 --faults none").expect(0, &[&checked(name)]);
+    project.run("replay 4 --faults none").expect(0, &[]);
+    campaign(&project, "").expect(0, &[&checked(name)]);
 }
 
 #[needs(python3)]
@@ -27,17 +30,17 @@ fn forms_are_sent_with_their_cookies_and_hidden_fields() {
     let upload = "{create: {post: /api/files, files: {file: {name: '{marker}.txt', content: '{value}'}}}, list: /api/files}";
     let text =
         "{create: {put: /api/texts, body: '{marker} {number} {uuid}'}, id: $.id, read: '/api/texts/{id}'}";
-    with_kill(
+    campaign(
         &web("form", &format!("operations: 20, http: {{login: {FORM}, data: [{post}, {upload}, {text}]}}")),
-        WEB,
+        "",
     )
     .expect(
         0,
         &[
-            "checked: 3 pages of web-1:8000",
+            "[held] pages: 3 pages of web-1:8000",
             "/new: created items stay\n",
-            "checked: POST /api/files: created items stay, once\n",
-            "checked: PUT /api/texts: created items stay\n",
+            "[held] data of /api/files: created items stay, once\n",
+            "[held] data of PUT /api/texts: created items stay\n",
         ],
     );
 }

@@ -1,9 +1,11 @@
 //! The HTTP client, `tests` and the saved installation, against the small application in `server.py`.
 
 mod data;
+mod excuses;
 mod installation;
 mod logins;
 mod pages;
+pub mod reasons;
 mod settings;
 mod suites;
 mod upgrades;
@@ -61,7 +63,31 @@ fn declared(name: &str) -> String {
 
 /// The line of a collection for which all rules hold.
 fn checked(name: &str) -> String {
-    format!("checked: POST /api/{name}: {ALL_RULES}\n")
+    format!("[held] data of /api/{name}: {ALL_RULES}\n")
+}
+
+/// Runs seed 1, and adds a line to its output for each row of `checks` in the result: `[held] NAME: SCOPE`, `[broken] NAME`,
+/// `[not_applicable] NAME: WHY`, or `[REASON] NAME: WHY`.
+fn campaign(project: &Project, flags: &str) -> Ended {
+    let mut ended = project.run(&format!("campaign --seeds 1 --json result.json {flags}"));
+    let result = std::fs::read_to_string(project.path("result.json")).unwrap_or_default();
+    let result: Value = serde_json::from_str(&result).unwrap_or_default();
+
+    for row in result["checks"].as_array().into_iter().flatten() {
+        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+        let name = text(&row["name"]);
+        let example = &row["example"];
+
+        ended.stdout += &if row["broken"] != 0 {
+            format!("[broken] {name}\n")
+        } else if row["held"] != 0 {
+            format!("[held] {name}: {}\n", text(&row["scope"]))
+        } else {
+            let state = example["reason"].as_str().unwrap_or("not_applicable");
+            format!("[{state}] {name}: {}\n", text(&example["why"]["text"]))
+        };
+    }
+    ended
 }
 
 /// An OpenAPI document. The collections with the word `listed` have only a create and a list.

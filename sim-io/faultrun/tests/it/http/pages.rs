@@ -2,7 +2,7 @@
 
 use test_needs::needs;
 
-use super::{DB, WEB, assert_lacks, stack, web, web_with_database, with_kill};
+use super::{DB, WEB, assert_lacks, campaign, stack, web, web_with_database, with_kill};
 
 #[needs(python3)]
 #[test]
@@ -11,12 +11,12 @@ fn links_are_checked_and_other_protocols_come_to_no_harm() {
   web: {command: SERVER}
   stores: {command: DATABASE 7000 stores, ports: [7000]}
   exits: {command: DATABASE 7001}";
-    let ended = with_kill(&stack(services, ""), DB).expect(
+    let ended = campaign(&stack(services, ""), "").expect(
         0,
         &[
-            "checked: 3 pages of web-1:8000 must answer as before: /, /about, /admin\n",
-            "not checked: exits-1:7001, stores-1:7000: a request for `/` gets no answer in HTTP",
-            "not checked: stored data, since no request writes any",
+            "[held] pages: 3 pages of web-1:8000: /, /about, /admin\n",
+            "[not_applicable] stores-1:7000 and 1 more: a request for `/` gets no answer in HTTP",
+            "[not_applicable] data: no request writes any",
         ],
     );
     assert_lacks(&ended, &["invalid", "first start"]);
@@ -55,12 +55,10 @@ fn slow_a_page_that_fails_with_status_200_is_stuck() {
 
 #[needs(python3)]
 #[test]
-fn a_server_with_only_errors_is_no_pass_unless_requests_are_off() {
-    let warning = "web-1:8000 answers only with errors (5xx), even without faults";
-    web("failing", "").run("campaign --seeds 1 --faults none").expect(3, &[warning, "no database"]);
-    let ended = web("failing", "http: false")
-        .run("campaign --seeds 1 --faults none")
-        .expect(0, &["not checked: answers"]);
+fn the_errors_of_a_server_are_shown_unless_requests_are_off() {
+    web("failing", "").run("replay 1 --faults none").expect(3, &["answers only with errors", "no database"]);
+    let ended =
+        campaign(&web("failing", "http: false"), "--faults none").expect(0, &["[not_applicable] answers"]);
     assert_lacks(&ended, &["web-1:8000"]);
 }
 
@@ -71,15 +69,12 @@ fn an_installer_and_a_login_are_named() {
   new: {command: SERVER installer}
   site: {command: SERVER form}
   api: {command: SERVER token}";
-    stack(services, "operations: 6").run("campaign --seeds 1 --faults none").expect(
+    campaign(&stack(services, "operations: 6"), "--faults none").expect(
         0,
         &[
-            "warning: the application at new-1:8000: it shows only its installer",
-            "warning: the application at site-1:8000: it shows only its login",
-            "warning: the application at api-1:8000: it shows only its login",
-            "checked: 1 page of new-1:8000",
-            "checked: 1 page of site-1:8000",
-            "checked: api-1:8000 answers `/` without 5xx",
+            "[not_applicable] application at new-1:8000: it shows only its installer",
+            "[not_applicable] application at site-1:8000 and 1 more: it shows only its login",
+            "[held] pages: 3 pages of new-1:8000, site-1:8000, api-1:8000",
         ],
     );
 }

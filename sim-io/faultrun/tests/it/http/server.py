@@ -18,7 +18,7 @@ BASIC = "YW5uOlpxN3B3NEt4OXY="
 PAGE_SIZE = 3
 REQUESTS_PER_SESSION = 9
 
-collections, sessions, cache, recent = {}, {}, {}, []
+collections, sessions, cache, creates, recent = {}, {}, {}, {}, []
 
 
 def words_of(name):
@@ -118,7 +118,8 @@ def listing(request, words, items):
 
 def is_visible(words, item):
     age = time.time() - item["time"]
-    return not ("queued" in words and age < 0.3 or "expiring" in words and age > 20)
+    is_doomed = "expiring" in words or "doomed" in item or "fading" in words and has_crashed
+    return not ("queued" in words and age < 0.3 or is_doomed and age > 20)
 
 
 def read(request, name, key):
@@ -137,8 +138,19 @@ def create(request, name):
     words, items = words_of(name), collections.get(name, {})
     if "unique" in words and any(it["title"] == request.fields["title"] for it in items.values()):
         return 409, {"error": "the title is taken"}
+    if "picky" in words:
+        return 400, {"error": "choose a zebra first"}
     key = max(items, default=0) + 1 if "reused" in words else time.time_ns() // 1000
     item = {**request.fields, "id": key, "time": time.time()}
+    creates[name] = creates.get(name, 0) + 1
+    if "leaky" in words and creates[name] % 5 == 0 or "sieve" in words and creates[name] % 3 == 0:
+        return 201, item
+    if "doubling" in words and creates[name] % 5 == 0:
+        store(name, -key, {**item, "id": -key})
+    if "recent" in words and len(items) >= 10:
+        store(name, min(items), None)
+    if "volatile" in words and has_crashed:
+        item["doomed"] = True
     # After a crash, the queue forgets some items, as status 202 allows.
     if not (has_crashed and ("dropped" in words or "queued" in words and count % 3 == 0)):
         store(name, key, item)
@@ -167,7 +179,7 @@ def write(request, name, key):
         return 404, {"error": "no such item"}
     if request.method == "DELETE":
         store(name, key, {**item, "deleted": True} if "soft" in words else None)
-    else:
+    elif "frozen" not in words:
         store(name, key, {**item, **request.fields})
     return 200, {"error": None}
 
@@ -227,9 +239,9 @@ def refusal(request):
     return (401, {"error": "log in first"}) if any(map(missing.get, OPTIONS)) else None
 
 
-def is_throttled():
-    recent[:] = [moment for moment in recent if moment > time.time() - 3]
-    if len(recent) >= 20:
+def is_throttled(requests, seconds):
+    recent[:] = [moment for moment in recent if moment > time.time() - seconds]
+    if len(recent) >= requests:
         return True
     recent.append(time.time())
     return False
@@ -243,12 +255,21 @@ def reaches_database():
         return False
 
 
+def is_below(option, request):
+    """Whether an option such as `drops:/about` concerns this request."""
+    return any(request.path.startswith(it[len(option) :]) for it in OPTIONS if it.startswith(option))
+
+
 def answer(request):
     """Returns the status, the body, and any headers."""
     if "failing" in OPTIONS or "database" in OPTIONS and not reaches_database():
         return 500, "no database"
-    if any(request.path.startswith(it[len("drops:") :]) for it in OPTIONS if it.startswith("drops:")):
+    if is_below("drops:", request) or has_run and is_below("breaks:", request):
         return 404, {"error": "no such path"}
+    if is_below("moves:", request) and request.path != "/app":
+        return 302, "", "Location: /app"
+    if "fatal" in OPTIONS:
+        return 200, "Fatal error: Uncaught exception"
     if "old-schema" in OPTIONS and os.path.exists("/schema/2"):
         return 500, "no such column"
     if "fragile" in OPTIONS and has_run:
@@ -257,8 +278,12 @@ def answer(request):
         if recent and time.time() - recent[-1] < 100:
             return 429, ""
         recent.append(time.time())
-    if "limit" in OPTIONS and is_throttled():
+    if "limit" in OPTIONS and is_throttled(20, 3):
         return (429, "", "Retry-After: 3") if "retry-after" in OPTIONS else (429, "")
+    if "hourly" in OPTIONS and is_throttled(40, 3600):
+        return 429, ""
+    if has_crashed and ("throttles" in OPTIONS or "throttles-writes" in OPTIONS and request.method != "GET"):
+        return 429, ""
     if request.is_form and request.fields.pop("csrf", "") != request.cookies.get("csrf"):
         return 403, "wrong CSRF field"
     if "installer" in OPTIONS:
@@ -286,7 +311,7 @@ def page(request):
             return 302, "", "Location: /new"
         if "media-type" in OPTIONS:
             return 200, {}
-    if request.path in ["/about", "/admin", "/logout", "/unlinked"]:
+    if request.path in ["/about", "/admin", "/logout", "/unlinked", "/app"]:
         return 200, f"<p>request {count}</p>"
     return None
 
@@ -309,6 +334,8 @@ def encoded(status, body, *headers):
 log, started, count = os.open("log", os.O_RDWR | os.O_CREAT | os.O_APPEND), time.time(), 0
 recover()
 has_run, has_crashed = "process" in collections, bool(collections.get("process"))
+if "only-migrates" in OPTIONS and not has_run:
+    sys.exit("no table to migrate")
 store("process", "running", True)
 _signal.signal(_signal.SIGTERM, stop)
 while "database" in OPTIONS and (database := _socket.socket()).connect_ex((b"db", 5432)):

@@ -2,9 +2,10 @@
 
 use test_needs::needs;
 
-use super::{PASSWORD, SERVER, assert_lacks, checked, declared, document, stack, web};
+use super::{PASSWORD, SERVER, assert_lacks, campaign, checked, declared, document, stack, web};
 use crate::project::Project;
 
+const NO_FAULTS: &str = "--faults none";
 const CALM_RUN: &str = "campaign --seeds 1 --faults none";
 
 #[needs(python3)]
@@ -16,12 +17,11 @@ fn the_keys_refer_to_the_server_of_url() {
     let keys = "operations: 10, http: {url: 'http://web:8000', headers: {Host: shop.test}, openapi: spec.json, \
         pages: [/unlinked], skip: [/adm, /api/drafts]}";
     let project = stack(services, keys).with("spec.json", &document(&["notes", "drafts"]));
-    let ended = project.run(CALM_RUN).expect(
+    let ended = campaign(&project, NO_FAULTS).expect(
         0,
         &[
-            "4 pages of web-1:8000 must answer as before: /unlinked, /, /about, /api/notes\n",
-            "2 pages of other-1:8000 must answer as before: /, /about\n",
-            "each run plans 10 requests",
+            "[held] pages: 6 pages of web-1:8000, other-1:8000\n",
+            "of 10 planned operations",
             &checked("notes"),
         ],
     );
@@ -31,11 +31,12 @@ fn the_keys_refer_to_the_server_of_url() {
 #[needs(python3)]
 #[test]
 fn data_replaces_a_document_unless_that_is_named() {
-    for (key, count) in [("", "1 collection "), ("openapi: /openapi.json", "2 collections")] {
-        web("document", &format!("operations: 4, http: {{data: [{}], {key}}}", declared("own")))
-            .with("openapi.json", &document(&["notes"]))
-            .run(CALM_RUN)
-            .expect(0, &[count, &checked("own")]);
+    for (key, uses_document) in [("", false), ("openapi: /openapi.json", true)] {
+        let project =
+            web("document", &format!("operations: 4, http: {{data: [{}], {key}}}", declared("own")))
+                .with("openapi.json", &document(&["notes"]));
+        let ended = campaign(&project, NO_FAULTS).expect(0, &[&checked("own")]);
+        assert_eq!(ended.stdout.contains(&checked("notes")), uses_document, "{ended:?}");
     }
 }
 
@@ -114,12 +115,11 @@ fn uncommented(project: Project, keys: &[&str]) -> Project {
 fn the_draft_runs_as_it_is_and_uncommented() {
     let project = compose("token signup");
     project.run("init").expect(0, &["wrote cluster.yaml"]);
-    project.run(CALM_RUN).expect(0, &["it shows only its login"]);
-    uncommented(project, &["url:", "login: {post", "setup:", "data:"])
+    campaign(&project, NO_FAULTS).expect(0, &["it shows only its login"]);
+    let project = uncommented(project, &["url:", "login: {post", "setup:", "data:"])
         .edited("PASSWORD", PASSWORD)
-        .edited("/notes", "/api/notes")
-        .run(CALM_RUN)
-        .expect(0, &[&checked("notes")]);
+        .edited("/notes", "/api/notes");
+    campaign(&project, NO_FAULTS).expect(0, &[&checked("notes")]);
 }
 
 #[needs(python3)]
@@ -127,6 +127,6 @@ fn the_draft_runs_as_it_is_and_uncommented() {
 fn the_draft_has_the_requests_of_a_document_in_the_project() {
     let project = compose("").with("openapi.json", &document(&["books"]));
     project.run("init").expect(0, &[]);
-    project.run(CALM_RUN).expect(0, &[&checked("books")]);
-    uncommented(project, &["setup:", "data:"]).run(CALM_RUN).expect(0, &["1 collection ", &checked("books")]);
+    campaign(&project, NO_FAULTS).expect(0, &[&checked("books")]);
+    campaign(&uncommented(project, &["setup:", "data:"]), NO_FAULTS).expect(0, &[&checked("books")]);
 }

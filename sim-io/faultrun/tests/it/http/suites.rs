@@ -24,7 +24,7 @@ fn interrupted(project: &Project, node: u16, seconds: Range<u64>) -> Ended {
 fn tests_may_fail_during_the_faults() {
     let ended = interrupted(&web("", &suite("tests", "notes 0.5")), WEB, 3..4)
         .expect(0, &["the tests failed during the faults"]);
-    assert_lacks(&ended, &["must answer as before"]);
+    assert_lacks(&ended, &["pages of web"]);
 }
 
 #[needs(python3)]

@@ -1,27 +1,67 @@
 //! Pages and data after an upgrade.
 
-use super::{checked, declared, stack, web};
+use super::{assert_lacks, campaign, checked, declared, stack, web};
 use crate::project::Ended;
 
-fn after_upgrade(name: &str, option: &str) -> Ended {
-    let keys =
-        format!("http: {{data: [{}]}}, upgrade: {{web: {{command: SERVER {option}}}}}", declared(name));
-    web("", &keys).run("campaign --seeds 1")
+const CAUSE: &str = "the upgrade fails even without a fault";
+
+/// `http` has the keys of that section, and `options` are those of the new version.
+fn upgraded(http: &str, options: &str) -> Ended {
+    let upgrade = format!("upgrade: {{web: {{command: 'SERVER {options}'}}}}");
+    campaign(&web("", &format!("operations: 10, settle: 1s, http: {{{http}}}, {upgrade}")), "")
+}
+
+fn after_upgrade(name: &str, options: &str) -> Ended {
+    upgraded(&format!("data: [{}]", declared(name)), options)
 }
 
 #[test]
 fn a_new_version_may_drop_pages_and_collections() {
-    let parts =
-        ["after the upgrade, GET /about", "got status 404", &checked("notes"), "checked: the upgrade"];
-    after_upgrade("notes", "drops:/about").expect(0, &parts);
-    after_upgrade("notes", "drops:/api/notes").expect(0, &["POST /api/notes, which the new version lacks"]);
+    let dropped = "a fresh installation of the new version lacks /about";
+    after_upgrade("notes", "drops:/about").expect(0, &[dropped, &checked("notes"), "[held] upgrade"]);
+    after_upgrade("notes", "drops:/api/notes")
+        .expect(0, &["[not_applicable] data of /api/notes: the new version lacks it"]);
+}
+
+#[test]
+fn it_may_move_a_page() {
+    let ended = upgraded("", "moves:/about").expect(0, &["[held] pages", "got a redirect to /app"]);
+    assert_lacks(&ended, &["lacks /about"]);
 }
 
 #[test]
 fn it_must_answer_and_keep_the_data() {
-    const CAUSE: &str = "the upgrade fails even without a fault";
-    after_upgrade("notes", "failing").expect(1, &["gets status 500", CAUSE]);
-    after_upgrade("notes", "forgets").expect(1, &["a created item is lost", CAUSE]);
+    after_upgrade("notes", "failing")
+        .expect(1, &["gets status 500", CAUSE, "[broken] pages", "[broken] upgrade"]);
+    after_upgrade("notes", "forgets")
+        .expect(1, &["a created item is lost", CAUSE, "[broken] data of /api/notes", "[broken] upgrade"]);
+}
+
+#[test]
+fn what_a_fresh_installation_has_must_work_after_the_upgrade() {
+    upgraded("", "breaks:/about").expect(1, &[CAUSE, "a fresh installation of the new version serves it"]);
+
+    // Without the book of the set-up, a create gets status 404.
+    let setup = "setup: [{post: /api/books, json: {title: first}, save: {book: $.id}}]";
+    upgraded(&format!("{setup}, data: [{}]", declared("books/{book}/notes")), "forgets")
+        .expect(1, &[CAUSE, "[broken] data of /api/books/{book}/notes"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_a_new_version_without_a_working_page_is_no_pass() {
+    for options in ["drops:/", "moves:/", "fatal", "fatal only-migrates"] {
+        upgraded("", options)
+            .expect(3, &["[refused] pages: no page of web-1:8000 works", "[refused] upgrade"]);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn slow_without_a_fresh_installation_only_a_minor_page_may_change() {
+    let options = "only-migrates drops:/about";
+    upgraded("", options).expect(0, &["[held] pages", "[inconclusive] changed pages: "]);
+    upgraded("pages: [/about]", options).expect(3, &["[inconclusive] pages: "]);
 }
 
 #[test]

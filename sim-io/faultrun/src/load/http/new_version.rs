@@ -32,12 +32,27 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
         }
 
         // An application without items can show other pages, and an upgraded one has some.
-        try_pages(session, &mut site.pages).await;
+        let calls = try_pages(session, &mut site.pages).await;
+        if !serves(&site.pages, &calls) {
+            site.pages.iter_mut().for_each(|page| page.new_answer = NewPage::Unknown);
+            site.collections.iter_mut().for_each(|collection| collection.new_create = NewCreate::Unknown);
+        }
     }
     Ok(())
 }
 
-async fn try_pages(session: &Session<'_>, pages: &mut [Page]) {
+/// Whether the `calls` for these `pages` show a working application. One that waits for its installer lacks everything.
+fn serves(pages: &[Page], calls: &[Call]) -> bool {
+    let is_dropped = |page: &Page| matches!(page.new_answer, NewPage::Dropped | NewPage::Unknown);
+    let has_new_installer =
+        pages.iter().zip(calls).any(|(page, call)| is_dropped(page) && is_installer(call));
+    let lacks_all = !pages.is_empty() && pages.iter().all(is_dropped);
+
+    !has_new_installer && !lacks_all
+}
+
+/// Returns the call for each page.
+async fn try_pages(session: &Session<'_>, pages: &mut [Page]) -> Vec<Call> {
     let mut calls = Vec::new();
     for page in pages.iter() {
         calls.push(session.get(&page.path).await);
@@ -50,6 +65,7 @@ async fn try_pages(session: &Session<'_>, pages: &mut [Page]) {
         let redirects = calls.iter().filter(arrives_there).filter(|other| is_redirected(other)).count();
         page.new_answer = classify(session, page, call, redirects > 1);
     }
+    calls
 }
 
 /// `is_catch_all` says that other pages are redirected to the same target.

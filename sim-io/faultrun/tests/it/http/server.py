@@ -268,6 +268,10 @@ def answer(request):
         return 404, {"error": "no such path"}
     if is_below("moves:", request) and request.path != "/app":
         return 302, "", "Location: /app"
+    if "wizard" in OPTIONS and not has_run and request.path == "/":
+        return 302, "", "Location: /install"
+    if request.path == "/install":
+        return form(request, "/install", '<input name="site">')
     if "fatal" in OPTIONS:
         return 200, "Fatal error: Uncaught exception"
     if "old-schema" in OPTIONS and os.path.exists("/schema/2"):

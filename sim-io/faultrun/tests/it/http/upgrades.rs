@@ -65,6 +65,19 @@ fn slow_without_a_fresh_installation_only_a_minor_page_may_change() {
 }
 
 #[test]
+fn a_fresh_installation_that_waits_for_its_installer_excuses_nothing() {
+    after_upgrade("notes", "wizard drops:/api/notes").expect(3, &["[inconclusive] data of /api/notes: "]);
+}
+
+#[test]
+fn a_plain_command_may_drop_only_what_it_lacks_when_fresh() {
+    for (options, status) in [("drops:/about", 0), ("breaks:/about", 1)] {
+        let project = web("", &format!("operations: 4, upgrade: {{web: 'SERVER {options}'}}"));
+        campaign(&project, "--faults upgrade").expect(status, &["GET /about"]);
+    }
+}
+
+#[test]
 fn errors_of_an_old_replica_during_the_upgrade_are_noted() {
     let services = "
   migrate: {command: 'true', volumes: [schema:/schema]}

@@ -22,7 +22,6 @@ use sim_runtime::words::listed;
 
 use crate::file::{self, ClusterFlags};
 use crate::images::{ListArgs, LoadArgs, PruneArgs, PullArgs};
-use crate::load::http;
 use crate::model::cluster::{Cluster, Load};
 use crate::model::{Parameters, Simulation};
 use crate::setup::Subject;
@@ -348,7 +347,6 @@ impl Subjects {
                 "help: few faults can meet so quick a `client`; under `tests`, its command is repeated";
             warnings.push(help.to_owned());
         }
-        warnings.extend(http::scope::summary(&cluster.plan));
 
         let services = listed(cluster.services.iter().map(|service| service.name.clone()), NAMED_SERVICES);
         Ok(Forecast {

@@ -63,7 +63,18 @@ impl Anomaly {
     }
 }
 
+/// The ends of the reasons for a search that has used up its budget.
+pub(crate) const SEARCH_STEPS: &str = "search steps";
+pub(crate) const USED_UP: &str = "has used up its budget";
+
 impl Verdict {
+    /// Whether the verdict is undecided because a search was too long.
+    #[doc(hidden)]
+    pub fn is_over_budget(&self) -> bool {
+        let Verdict::Undecided(reason) = self else { return false };
+        reason.ends_with(SEARCH_STEPS) || reason.ends_with(USED_UP)
+    }
+
     /// The worse of this verdict and that of a further check, which an invalid history does not need.
     pub(crate) fn and_then(self, check: impl FnOnce() -> Verdict) -> Verdict {
         match self {

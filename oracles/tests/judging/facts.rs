@@ -134,6 +134,30 @@ fn facts_without_the_oracles_are_no_pass() {
     assert_eq!(ending(&raft.raft_oracles().run_seed(1)), Ending::Passed);
 }
 
+/// A Raft that reports its terms, and no role. `commits` says whether it also reports an entry.
+fn without_leaders(commits: bool) -> Simulation {
+    let server = move |_| async move {
+        facts::term(1);
+        if commits {
+            facts::append(1, 1, &"x");
+            facts::commit(1);
+        }
+    };
+    Simulation::new("no leader").processes(1, server).raft_oracles()
+}
+
+#[sim_io::test(seeds = 1)]
+#[should_panic(expected = "entries were committed, but no server has reported that it leads")]
+fn commits_without_a_leader_are_no_pass() -> Simulation {
+    without_leaders(true)
+}
+
+#[sim_io::test(seeds = 10)]
+#[should_panic(expected = "undecided: Raft leaders: the run has no election")]
+fn many_runs_without_a_leader_are_no_pass() -> Simulation {
+    without_leaders(false)
+}
+
 #[test]
 fn each_wrong_step_is_reported() {
     for (steps, property) in [

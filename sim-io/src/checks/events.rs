@@ -124,7 +124,7 @@ fn report(found: &mut Findings, property: &'static str, field: &str, before: &Ev
 /// Between the event `begins` of a node and its next event `ends`, no other node reports `begins`. With the events "takes the
 /// lock" and "releases the lock": the lock has one holder at a time. A node that dies holds nothing.
 pub fn exclusive(begins: &'static str, ends: &'static str) -> impl Invariant {
-    Exclusive { begins, ends, seen: [Cursor::default(); 2], holder: None }
+    Exclusive { begins, ends, seen: [Cursor::default(); 2], holder: None, begun: 0 }
 }
 
 struct Exclusive {
@@ -134,6 +134,8 @@ struct Exclusive {
     seen: [Cursor; 2],
     /// The latest event that began and has not ended.
     holder: Option<Event>,
+    /// The number of events `begins`.
+    begun: u64,
 }
 
 impl Invariant for Exclusive {
@@ -163,9 +165,19 @@ impl Invariant for Exclusive {
                     found.because([other.record, event.record]).violation("exclusive", self.begins, evidence);
                 }
                 self.holder = Some(event.clone());
+                self.begun += 1;
             } else if other.is_none() {
                 self.holder = None;
             }
+        }
+    }
+
+    /// The events `ends` are no evidence, since they cannot break the rule.
+    fn finish(&mut self, view: &View<'_>, _found: &mut Findings) {
+        let check = view.own_check();
+        match self.begun {
+            0 => check.not_applicable(format!("the program has left no events named {:?}", self.begins)),
+            events => check.held(events, "event"),
         }
     }
 }

@@ -13,7 +13,7 @@ use sim_runtime::event::{Event, FieldError, Value};
 use sim_runtime::invariant::{Cursor, Invariant, View};
 use sim_runtime::verdict::{Category, Findings};
 
-use super::operations::report_valid;
+use super::operations::{report_over_budget, report_valid};
 use super::{OPERATIONS_FAILED, OPERATIONS_OK, OPERATIONS_UNKNOWN};
 use crate::story::Tape;
 
@@ -280,6 +280,8 @@ impl Invariant for HistoryCheck {
                 view.count(Counter::Note(event).interned(), note.count as u64);
             }
         }
+        let is_over_budget = report.as_ref().is_ok_and(|report| report.verdict.is_over_budget());
+
         // The last read of a run that was cut short may be stale.
         let is_certain = |anomaly: &&Anomaly| view.has_finished() || !Anomaly::is_loss(&anomaly.name);
         match report.map(|report| report.verdict) {
@@ -310,6 +312,9 @@ impl Invariant for HistoryCheck {
                 found.failure(Category::Idle, property, "no operation succeeded", reason);
             }
             Ok(Verdict::Undecided(reason)) => {
+                if is_over_budget {
+                    report_over_budget(view, &reason);
+                }
                 found.failure(Category::Undecided, property, "undecided", reason)
             }
             Err(error) => {

@@ -94,14 +94,18 @@ impl<S: Spec> Log<S> {
             }
             Verdict::Undecided(_) => {
                 let evidence = format!("{} operations are too many to decide", self.history.len());
-                view.own_check().undecided(Reason::OverBudget, Why::with_help(&evidence, FEWER_OPERATIONS));
+                report_over_budget(view, &evidence);
                 found.failure(Category::Undecided, "linearizability", "", evidence);
             }
         }
     }
 }
 
-const FEWER_OPERATIONS: &str = "use more keys, or fewer operations that overlap or have an unknown outcome";
+/// Reports a history whose search has ended without a verdict.
+pub(super) fn report_over_budget(view: &View<'_>, text: &str) {
+    let help = "use fewer operations that overlap or have an unknown outcome";
+    view.own_check().undecided(Reason::OverBudget, Why::with_help(text, help));
+}
 
 /// Reports a history without a violation. That is evidence only if some of its operations have `succeeded`.
 pub(super) fn report_valid(view: &View<'_>, succeeded: u64, is_empty: bool) {

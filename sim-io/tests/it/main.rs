@@ -43,4 +43,5 @@ mod story_reasons;
 mod sweep;
 mod third_party;
 mod time_conformance;
+mod undecided;
 mod vacuous;

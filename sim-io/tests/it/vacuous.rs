@@ -78,7 +78,7 @@ fn an_event_that_must_not_occur_is_not_missed() -> Simulation {
 }
 
 #[sim_io::test(seeds = 20)]
-#[should_panic(expected = "none of 20 runs passed: undecided 20: ")]
+#[should_panic(expected = "not a pass: 20 of 20 runs undecided")]
 fn a_test_without_a_pass_fails() -> Simulation {
     let endless = |_| async {
         for done in 0_u64.. {
@@ -121,9 +121,7 @@ fn a_test_says_on_request_what_it_exercised() {
 
 /// The server listens on another port than the clients use.
 #[sim_io::test(seeds = 20)]
-#[should_panic(
-    expected = "none of 20 runs passed: idle 20: no connection and no datagram reached its destination"
-)]
+#[should_panic(expected = "no connection and no datagram reached its destination")]
 fn clients_that_reach_nobody_test_nothing() -> Simulation {
     Simulation::new("wrong port")
         .processes(1, |_| async {

@@ -61,7 +61,7 @@ impl KnownFailures {
 
     /// The first pattern that does.
     pub fn matching(&self, failure: &Failure) -> Option<&str> {
-        self.0.iter().map(String::as_str).find(|pattern| matches(pattern, failure))
+        self.of_failures().map(String::as_str).find(|pattern| matches(pattern, failure))
     }
 
     /// Marks and counts the known failures of a run. `is_complete` says whether it has reached its last checks.

@@ -53,7 +53,7 @@ pub(crate) fn warn(test: &str, coverage: &Coverage, traffic: &Traffic) {
 /// Names the checks of a passing test that have judged nothing, although its reader might expect that.
 pub(crate) fn warn_of_unjudged(test: &str, checks: &CheckTable) {
     for row in checks.rows().iter().filter(|row| row.judged() == 0 && !row.is_accepted) {
-        if row.undecided > 0 || row.need >= Need::Expected {
+        if row.undecided > 0 || row.need > Need::Optional {
             print_uncaptured(&format!("{test}: warning: not checked: {}: {}\n", row.name, why_open(row)));
         }
     }

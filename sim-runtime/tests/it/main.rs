@@ -2,6 +2,7 @@
 
 mod ambient;
 mod blocking;
+mod checks;
 mod dropping;
 mod executor;
 mod invariants;

@@ -11,6 +11,7 @@ use super::transfers::{Transfer, Transfers};
 use crate::note::{NoteKind, Notes};
 use crate::operation::Operation;
 use crate::value::brief;
+use crate::verdict::SEARCH_STEPS;
 use crate::{Anomaly, Options, Verdict};
 
 /// Enough for one flow problem of ten accounts: about 20 paths, each after a few passes over 45 edges.
@@ -46,7 +47,7 @@ impl Ledger<'_> {
                     Verdict::Invalid(self.lost(read, &expected).affecting(self.least_lost(&changes)))
                 }
                 Err(OutOfBudget) => Verdict::Undecided(format!(
-                    "no result on the final {read} after {} search steps",
+                    "no result on the final {read} after {} {SEARCH_STEPS}",
                     options.budget_nodes
                 )),
             }

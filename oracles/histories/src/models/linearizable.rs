@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use crate::operation::Operation;
 use crate::value::{brief, datum, is_miscoded_number, key_name, pair};
+use crate::verdict::SEARCH_STEPS;
 use crate::{Anomaly, Event, Kind, Malformed, Model, Options, Verdict};
 
 /// Maximum number of operations whose processes an explanation names.
@@ -32,7 +33,10 @@ pub fn check(
     let violation = match found {
         Found::Linearizable(_) => return Ok(Verdict::Valid),
         Found::Undecided(_) => {
-            return Ok(Verdict::Undecided(format!("no result after {} search steps", options.budget_nodes)));
+            return Ok(Verdict::Undecided(format!(
+                "no result after {} {SEARCH_STEPS}",
+                options.budget_nodes
+            )));
         }
         Found::Violation(violation) => violation,
     };

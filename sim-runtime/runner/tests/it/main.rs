@@ -2,6 +2,7 @@
 
 mod attribute;
 mod campaign;
+mod conclusion;
 mod confirm;
 mod context;
 mod isolation;

@@ -18,7 +18,6 @@ use std::rc::Rc;
 
 use serde::{Deserialize, Serialize};
 use sim_io::byzantine::{Adversary, Key, Leaders, Signer, Socket, Traitors, tolerated};
-use sim_io::checks::linearizability::models::kv::Kv;
 use sim_io::fs::FSYNC_IN_FLIGHT;
 use sim_io::nemesis::Aim;
 use sim_io::simulation::{self, Draws, ENDLESS_OPERATIONS, SimulationConfig, SimulationTimeline};
@@ -31,7 +30,7 @@ use crate::mutant::{Mutant, Planted};
 use crate::replica;
 use lies::Liar;
 pub use oracles::Property;
-use oracles::{Oracles, Progress};
+use oracles::{Answers, Oracles, Progress};
 
 /// The largest number of replicas: a record has one word for the signers of a certificate.
 pub const MOST_REPLICAS: u16 = 63;
@@ -104,7 +103,7 @@ impl HotStuff {
             .workloads(2, move |me| nodes.client(me))
             .operations(ENDLESS_OPERATIONS)
             .configure(|config| config.timeout_ms = VIEW_TIMEOUT_MS)
-            .linearizable::<Kv>()
+            .observe(|run, world| world.watch(Answers::of(run)))
             .observe(|run, world| {
                 world.attach(Oracles::new(run, &world.handle(), run.parameters().leaders.clone()))
             })

@@ -6,13 +6,14 @@
 //! | validity | `validity.rs` |
 //! | durable before sent | `durability.rs` |
 //! | progress | `progress.rs` |
-//! | linearizability | `sim_io::checks` |
+//! | linearizability | `answers.rs` |
 
 mod property;
 mod uniqueness;
 mod validity;
 mod durability;
 mod progress;
+mod answers;
 mod checks;
 
 use std::rc::Rc;
@@ -23,6 +24,7 @@ use sim_io::runtime::trace::{Kind, OPEN_KINDS};
 use sim_io::simulation::Run;
 use sim_io::{Findings, Invariant, View};
 
+pub use answers::Answers;
 use checks::Checks;
 use durability::Durability;
 pub use progress::Progress;

@@ -19,7 +19,8 @@ const ACCEPTED: &str = "undecided: cas-register";
 async fn use_broken_register() {
     let write = |process: u64| Invocation::begin(process, "write", process % 2);
     if Handle::current().seed() == 1 {
-        return write(0).ok(0);
+        write(1).ok(1);
+        return Invocation::begin(6, "read", ()).ok(1);
     }
 
     let writes: Vec<_> = (0..6).map(write).collect();

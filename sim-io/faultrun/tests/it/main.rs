@@ -36,6 +36,7 @@ mod real_machine;
 mod templates;
 mod terminal;
 mod programs;
+mod reasons;
 mod released;
 mod reports;
 mod released_digests;

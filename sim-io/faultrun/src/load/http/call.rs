@@ -104,10 +104,11 @@ impl Call {
             None if is_empty => "(empty)".to_owned(),
             None => excerpt,
         };
-        let (seconds, colon) = (self.sent_ns as f64 / 1e9, if excerpt.is_empty() { "" } else { ": " });
+        let sent = sim_runtime::words::seconds(self.sent_ns);
+        let colon = if excerpt.is_empty() { "" } else { ": " };
         let is_redirected = self.outcome.as_ref().is_ok_and(|answer| answer.path != self.shown.path);
         let follow = if is_redirected { " -L" } else { "" };
-        format!("at {seconds:.3} s: {}{follow}\n    {}{colon}{excerpt}", curl(&self.shown), self.result())
+        format!("at {sent}: {}{follow}\n    {}{colon}{excerpt}", curl(&self.shown), self.result())
     }
 }
 

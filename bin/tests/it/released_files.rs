@@ -131,8 +131,13 @@ fn format_2_keeps_every_value() {
 /// They have custom faults, rare moments, probes and a strike of a sweep.
 #[test]
 fn timelines_since_48ba09c_keep_their_bytes() {
-    for name in TIMELINES_OF_48BA09C.into_iter().chain(["bafe595/raft-shrunk.json", "bafe595/raft-plan.json"])
-    {
+    let later = [
+        "bafe595/raft-shrunk.json",
+        "bafe595/raft-plan.json",
+        "29202fd/raft-shrunk.json",
+        "29202fd/raft-plan.json",
+    ];
+    for name in TIMELINES_OF_48BA09C.into_iter().chain(later) {
         assert_eq!(RAFT_SIM.stdout(&released(""), &format!("replay {name} --plan")), stored(name), "{name}");
     }
 }
@@ -229,6 +234,27 @@ fn shards_of_each_release_merge() {
     let mixed =
         bin(&["merge", text(&released("97254d4/shard-1.json")), text(&released("0502f30/shard-2.json"))]);
     assert!(stderr(&mixed).contains("different releases"), "{}", stderr(&mixed));
+}
+
+#[test]
+fn shards_without_a_table_of_checks_are_judged_by_their_verdicts() {
+    let output = RAFT_SIM.run(&released("29202fd"), "merge shard-1.json shard-2.json");
+    assert_eq!(output.status.code(), Some(0), "{}", stderr(&output));
+    assert_eq!(parse(&stdout(&output))["checks"], Value::Null);
+}
+
+/// Its runs would be missing from the table of the whole campaign.
+#[test]
+fn a_shard_without_a_table_of_checks_is_not_continued_by_a_later_release() {
+    let folder = folder("shard without checks");
+    fs::copy(released("29202fd/shard-1.json"), folder.join("old.json")).expect("copied");
+    RAFT_SIM.stdout(&folder, "campaign --seeds 1..21 --shard 2/2 --json new.json");
+
+    for line in ["merge old.json new.json", "campaign --seeds 1..21 --shard 1/2 --resume-from old.json"] {
+        let output = RAFT_SIM.run(&folder, line);
+        assert_eq!(output.status.code(), Some(2), "{line}");
+        assert!(stderr(&output).contains("another executable"), "{line}: {}", stderr(&output));
+    }
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use serde_json::{Value, json};
 use test_needs::needs;
@@ -15,7 +16,9 @@ pub const FAULTRUN: Executable = Executable {
     releases: concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released"),
 };
 
-const RELEASES: [&str; 2] = ["48ba09c", "bafe595"];
+const RELEASES: [&str; 3] = ["48ba09c", "bafe595", "29202fd"];
+
+const CORPUS_FILE: &str = "corpus/2cfc7ab9a4f8eb1b-2.json";
 
 pub fn released(name: &str) -> PathBuf {
     Path::new(FAULTRUN.releases).join(name)
@@ -64,7 +67,7 @@ fn timelines_of_python_servers_keep_their_bytes() {
 /// They have operator commands, an upgrade, a rolling deploy, rare moments, probes, and the faults of applications.
 #[test]
 fn clusters_with_every_key_run_their_timelines() {
-    for (release, property) in RELEASES.into_iter().zip(["set", "fenced-lock"]) {
+    for (release, property) in [("48ba09c", "set"), ("bafe595", "fenced-lock")] {
         let folder = assert_keeps_its_bytes(&format!("{release}/every-key/timeline.json"));
         let run = FAULTRUN.json(&folder, "replay timeline.json --json -");
         assert_eq!(run["property"], property, "the client stores nothing: {run}");
@@ -72,11 +75,71 @@ fn clusters_with_every_key_run_their_timelines() {
     assert_keeps_its_bytes("bafe595/every-key/long-outage.json");
 }
 
+/// They have an upgrade to a new version, runs of `tests`, and HTTP requests.
+#[needs(python3)]
 #[test]
-fn a_cluster_with_every_key_of_images_runs() {
-    let project = Project::new(&stored("bafe595/every-key/images.yaml"));
-    add_image(&project, "shop-web", &json!({}));
-    project.run("replay 1 --faults kill").expect(0, &[]);
+fn clusters_with_tests_and_requests_pass_their_timelines() {
+    for name in ["timeline.json", "http.json"] {
+        let folder = assert_keeps_its_bytes(&format!("29202fd/every-key/{name}"));
+        let run = FAULTRUN.json(&folder, &format!("replay {name} --json -"));
+        assert_eq!(run["verdict"], "pass", "{name}: {run}");
+    }
+}
+
+/// Only a cluster with a server has the key `checked`, so `keys.txt` lacks it.
+#[needs(python3)]
+#[test]
+fn a_campaign_with_every_key_of_requests_says_what_it_has_checked() {
+    let result = FAULTRUN.json(&released("29202fd/every-key"), "campaign -f http.yaml --seeds 1 --json -");
+    assert_eq!(result["verdicts"]["pass"], 1, "{result}");
+    assert!(result["checked"][0].is_string(), "{result}");
+}
+
+#[test]
+fn clusters_with_every_key_of_images_run() {
+    for release in ["bafe595", "29202fd"] {
+        let project = Project::new(&stored(&format!("{release}/every-key/images.yaml")));
+        add_image(&project, "shop-web", &json!({}));
+        add_image(&project, "shop-new", &json!({}));
+        project.run("replay 1 --faults kill").expect(0, &[]);
+    }
+}
+
+/// With another Python or compiler than the recorded one, a run can take another course. It is then no pass either.
+#[track_caller]
+fn assert_replays(project: &Project, file: &str) {
+    assert_eq!(project.run(&format!("replay {file} --plan")).stdout, project.read(file));
+
+    let ended = project.run(&format!("replay {file} --json -"));
+    let run: Value = serde_json::from_str(&ended.stdout).expect(&ended.stderr);
+
+    let is_reproduced = ended.status == 1 && run["recorded_failure_occurs"] == true;
+    let is_explained = ended.status == 3 && run["changed_inputs"] != json!([]);
+    assert!(is_reproduced || is_explained, "{}", ended.stderr);
+}
+
+#[needs(python3)]
+#[test]
+fn a_timeline_of_a_corpus_replays() {
+    let project = Project::empty();
+    fs::create_dir(project.path("corpus")).unwrap();
+    for name in ["cluster.yaml", "client.py", "server.py", CORPUS_FILE] {
+        fs::copy(released("29202fd/store").join(name), project.path(name)).unwrap();
+    }
+    assert_replays(&project, CORPUS_FILE);
+}
+
+#[test]
+fn a_timeline_of_a_test_command_replays() {
+    let project = Project::empty()
+        .with("counter.c", &stored("29202fd/test/counter.c"))
+        .with("timeline.json", &stored("29202fd/test/timeline.json"));
+
+    let mut compiler = Command::new("cc");
+    compiler.args(["-g", "-O1", "-pthread", "counter.c", "-o", "counter"]).current_dir(project.path("."));
+    assert!(compiler.status().unwrap().success());
+
+    assert_replays(&project, "timeline.json");
 }
 
 #[test]
@@ -94,9 +157,14 @@ fn shrunk_failures_still_fail() {
 
 #[test]
 fn results_of_campaigns_keep_their_contents() {
-    for name in ["48ba09c/store/campaign.json", "bafe595/store/campaign.json", "bafe595/known.json"] {
+    for name in [
+        "48ba09c/store/campaign.json",
+        "bafe595/store/campaign.json",
+        "bafe595/known.json",
+        "29202fd/store/campaign.json",
+    ] {
         let merged = FAULTRUN.json(&released(""), &format!("merge {name}"));
-        for key in ["failures", "inputs", "coverage", "run_digests", "not_checked"] {
+        for key in ["failures", "inputs", "coverage", "run_digests", "not_checked", "traffic"] {
             assert_eq!(merged[key], parse(&stored(name))[key], "{name}: {key}");
         }
     }

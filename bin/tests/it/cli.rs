@@ -23,26 +23,47 @@ fn a_campaign_ends_with_its_verdict() {
         (Some(0), Some("no failure in 20 runs")),
         "{text}"
     );
-    assert!(text.contains("\ndigest ") && text.contains("(seeds 1 to 20)"), "{text}");
+    assert!(text.contains("; digest ") && text.contains("(seeds 1 to 20)"), "{text}");
     let failed = bin(&["campaign", "--profile", "reference", "--seeds", "20", "--mutant", "canary"]);
     let text = stdout(&failed);
-    let verdict = "20 of 20 runs failed: 1 kind; 3 protocol rules broken in at least 20 runs";
+    let verdict = "20 of 20 runs failed: 1 kind";
     assert_eq!((failed.status.code(), text.lines().last()), (Some(1), Some(verdict)), "{text}");
     assert_eq!(text.matches("reproduce: ").count(), 1, "the first of each kind: {text}");
     assert!(
-        text.contains("seed 1 (and 19 more): ") && text.contains("\n19 more runs did not pass"),
+        text.contains("FAIL  seed 1 (and 19 more): election safety\n") && text.contains("\n  likely cause: "),
         "{text}"
     );
-    assert!(text.lines().count() <= 15, "{text}");
+    assert!(text.lines().count() <= 30, "{text}");
+}
+
+/// `report.txt` has the whole report but for its real time. To renew it, run this test with `UPDATE_SNAPSHOTS=1`.
+#[test]
+fn the_report_of_a_failure_is_as_in_its_snapshot() {
+    let output = bin(&["campaign", "--profile", "reference", "--seeds", "2", "--mutant", "canary"]);
+    let announcement = String::from_utf8_lossy(&output.stderr);
+    let announcement =
+        announcement.lines().filter(|line| !line.contains(" run, ") && !line.starts_with("found in"));
+
+    let printed = stdout(&output);
+    let steady = |line: &str| match line.split_once(" runs in ").zip(line.split_once("; digest")) {
+        Some(((runs, _), (_, digest))) => format!("{runs} runs in ..; digest{digest}\n"),
+        None => format!("{}\n", line.rsplit_once(" -- ").map_or(line, |(_, arguments)| arguments)),
+    };
+    let text: String = announcement.chain(printed.lines()).map(steady).collect();
+
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/report.txt");
+    if std::env::var_os("UPDATE_SNAPSHOTS").is_some() {
+        fs::write(file, &text).expect("written");
+    }
+    assert_eq!(text, fs::read_to_string(file).expect("it is there"));
 }
 
 #[test]
 fn a_campaign_is_summarised_for_a_pull_request() {
     let file = folder("summary").join("summary.md");
-    for (mutant, verdict) in [
-        ("canary", "3 of 3 runs failed: 1 kind; 3 protocol rules broken in at least 3 runs"),
-        ("control_late_reply", "no failure in 3 runs"),
-    ] {
+    for (mutant, verdict) in
+        [("canary", "3 of 3 runs failed: 1 kind"), ("control_late_reply", "no failure in 3 runs")]
+    {
         bin(&["campaign", "--seeds", "3", "--mutant", mutant, "--summary", text(&file)]);
         let summary = fs::read_to_string(&file).expect("written");
         assert!(summary.starts_with(&format!("### raft: {verdict}\n")), "{summary}");
@@ -298,7 +319,7 @@ fn a_corpus_file_that_cannot_be_read_is_reported_and_the_campaign_goes_on() {
         "{error}"
     );
     assert!(error.contains("warning: cannot read ") && error.contains("folder.json: "), "{error}");
-    assert_eq!(told, "2 corpus files skipped: not a valid timeline\n");
+    assert_eq!(told, "not a pass: 2 corpus files skipped: not a valid timeline\n");
     let result: serde_json::Value =
         serde_json::from_slice(&fs::read(&part).expect("it was written")).expect("it is JSON");
     assert_eq!(

@@ -59,7 +59,7 @@ fn a_failure_is_found_stored_shrunk_and_replayed() {
     let read = |file: &str| fs::read_to_string(folder.join(file)).expect(file);
     let data = |file: &str| serde_json::from_str::<Value>(&read(file)).expect(file);
 
-    run("campaign --seeds 5 --corpus corpus --json campaign.json", 1, &["faults: stale reads"]);
+    run("campaign --seeds 5 --corpus corpus --json campaign.json", 1, &["faults: unused", ", stale reads"]);
     let campaign = data("campaign.json");
     assert!(campaign["coverage"]["custom fault: stale reads"].as_u64() > Some(0), "{campaign}");
     assert!(campaign["unreached"].to_string().contains("custom fault seen by the program: unused"));

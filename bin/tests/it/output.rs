@@ -239,7 +239,6 @@ fn one_of_anything_is_told_as_one() {
         (&args[..], " servers, 1 client, "),
         (&campaign, "corpus: 1 timeline, 1 failed"),
         (&campaign, "1 run in "),
-        (&campaign, " s on 1 thread: "),
         (&["check-determinism", "--seeds", "1", "--profile", "reference"], "1 seed, "),
         (&["explore", "--runs", "1", "--jobs", "1"], "1 root, 1 run, "),
         (

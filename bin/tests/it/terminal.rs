@@ -39,7 +39,10 @@ fn without_escapes(line: &str) -> String {
 fn words<'a>(text: &'a str, start: &str) -> Vec<&'a str> {
     let text = &text[text.find(start).unwrap_or_else(|| panic!("{start} is missing: {text}"))..];
     let (before, after) = text.split_once(" runs in ").unwrap_or((text, ""));
-    let after = after.split_once("virtual time").map_or(after, |(_, after)| after);
+    // With `--coverage`, the rate of seeds precedes that line.
+    let before =
+        before.split_once(" per second").map_or(before, |(before, _)| before.rsplit_once('\n').unwrap().0);
+    let after = after.split_once("digest").map_or(after, |(_, after)| after);
     before.split_whitespace().chain(after.split_whitespace()).filter(|word| *word != "\\").collect()
 }
 
@@ -50,8 +53,7 @@ fn lines_fit_the_terminal_and_words_stay_whole() {
         ("--help", "Tests Raft"),
         ("mutants --help", "Measure"),
         ("campaign --seeds 2", ""),
-        // Before the report, the seed that fails first is announced. That can be either.
-        ("campaign --seeds 2 --mutant canary", "seed 1 (and 1 more)"),
+        ("campaign --seeds 2 --mutant canary", ""),
         ("campaign --seeds 2 --coverage", "verdicts"),
         // Between the events, a wider terminal has room for more.
         ("replay 1 --mutant kv_no_dedup --trace", "seed 1: invariant"),

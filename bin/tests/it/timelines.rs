@@ -201,8 +201,8 @@ fn a_campaign_groups_its_failures_and_shrinks_one_of_each_kind() {
     let text = stdout(&output);
     assert_eq!(output.status.code(), Some(1), "{text}");
     assert!(
-        text.contains("seed 1 (and 2 more): invariant: election safety: ")
-            && text.ends_with("\n3 of 3 runs failed: 1 kind; 3 protocol rules broken in at least 3 runs\n"),
+        text.contains("FAIL  seed 1 (and 2 more): election safety\n")
+            && text.ends_with("\n3 of 3 runs failed: 1 kind\n"),
         "{text}"
     );
     let lines: Vec<&str> = text.lines().filter(|line| line.contains("-shrunk.json")).collect();

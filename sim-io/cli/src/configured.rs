@@ -22,6 +22,7 @@ use crate::files::input::read_text;
 use crate::files::inputs::{Digests, Inputs};
 use crate::files::processor::Processor;
 use crate::files::timeline::{CoreFile, Origin, arguments_of};
+use crate::forecast::Forecast;
 use crate::out::{escaped, print_error};
 use crate::seed_or_file::SeedOrFile;
 use crate::status::{Error, Unreadable};
@@ -62,23 +63,6 @@ pub trait Recipe {
 
     /// Takes the images that a timeline file records. It is called before `build`.
     fn recall_images(&mut self, images: Digests);
-}
-
-/// What a program knows of its campaign before the first seed.
-#[derive(Default)]
-pub struct Forecast {
-    /// The name of the user's project, where the simulation is a general one.
-    pub project: Option<String>,
-    /// What is tested: `web, worker, db (ready after 4.1 s)`.
-    pub parts: Option<String>,
-    /// Lines that the user should read before the first seed.
-    pub warnings: Vec<String>,
-    /// Further lines, for `--verbose`.
-    pub details: Vec<String>,
-    /// Roughly, on this machine.
-    pub time_of_seed: Option<std::time::Duration>,
-    /// Says afterwards where the time has gone, for `--verbose`.
-    pub account: Option<Box<dyn FnOnce() -> Vec<String>>>,
 }
 
 type Prepare<'a> = dyn Fn() -> Result<Forecast, String> + 'a;

@@ -52,6 +52,7 @@
 //! | `watch` | the state of the nodes of a slow or interrupted run |
 //! | [`files`] | writing results; the formats of timelines, corpora and results |
 //! | `conventions` | how a program marks failures, and changes the flags of a timeline |
+//! | `forecast` | what a program tells a campaign before the first seed |
 //! | `report` | what is printed of a run or a campaign |
 //! | `configured` | the program under test, without type parameters |
 //! | `searches` | searches that are compiled once, for the commands of other crates |
@@ -77,6 +78,7 @@ mod background;
 pub mod watch;
 pub mod files;
 mod conventions;
+mod forecast;
 mod report;
 mod configured;
 #[doc(hidden)]

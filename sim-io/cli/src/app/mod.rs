@@ -28,9 +28,9 @@ use std::process::ExitCode;
 use clap::{Arg, ArgMatches};
 
 pub use crate::command::campaign::repetition::Repetition;
-pub use crate::configured::Forecast;
 pub use crate::conventions::Conventions;
 pub use crate::files::outcome::FIRST_START;
+pub use crate::forecast::Forecast;
 pub use own_command::OwnCommand;
 pub use subject::{Selector, Subject};
 

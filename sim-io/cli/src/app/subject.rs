@@ -13,8 +13,9 @@ use crate::command::campaign::repetition::Repetition;
 use crate::command::campaign::{CampaignOptions, ShrinkTime, Verbosity};
 use crate::command::debug::{self, DebugOptions};
 use crate::command::report_files::ReportFiles;
-use crate::configured::{AnyProgram, Configured, Forecast, given};
+use crate::configured::{AnyProgram, Configured, given};
 use crate::conventions::Conventions;
+use crate::forecast::Forecast;
 use crate::status::Error;
 
 /// The command that only an executable with a debugger has.

@@ -121,7 +121,7 @@ impl LogsOptions {
                 "warning: the file records a failure, but this run has none; `replay` says what has changed",
             );
         }
-        if ending != Ending::Failed {
+        if ending == Ending::Passed {
             program.check_preparation_of(&self.what)?;
         }
         Ok(Status::of(ending))

@@ -152,9 +152,10 @@ fn json_file(value: &Value) -> Option<(Kind, &'static str)> {
 }
 
 /// Whether `text` is a summary to which nobody has added anything. Released summaries have no mark, only their form: a heading
-/// with the verdict, and failures with their blocks of code.
+/// with the verdict, failures with their blocks of code, and the table of checks.
 fn is_summary(text: &str) -> bool {
-    const VERDICTS: [&str; 8] = [
+    const VERDICTS: [&str; 9] = [
+        "not a pass: ",
         ": faults were enabled, but none struck",
         ": no failure in ",
         ": no new failure in ",
@@ -173,9 +174,12 @@ fn is_summary(text: &str) -> bool {
     if !VERDICTS.iter().any(|verdict| heading.contains(verdict)) && !AFTER_RUNS.into_iter().any(counts_runs) {
         return false;
     }
+    let mut is_in_table = false;
     while let Some(line) = lines.next() {
+        is_in_table = line.starts_with(if is_in_table { "| " } else { "| check | held |" });
         let is_ours = match line.strip_suffix("text").filter(|fence| fence.starts_with("```")) {
             Some(fence) => lines.any(|line| line == fence),
+            None if is_in_table => true,
             None => line.is_empty() || BEGINNINGS.iter().any(|beginning| line.starts_with(beginning)),
         };
         if !is_ours {
@@ -218,11 +222,13 @@ mod tests {
             "1 of 2 runs failed: 1 kind",
             "1 of 1 corpus timeline failed",
             "1 of 1 run undecided",
+            "`not a pass: the check \"pages\" could not judge`",
             "faults were enabled, but none struck in 2 runs",
             "9 of 9 runs idle, more than 0 per million",
             "interrupted: 1 of 9 seeds run",
         ] {
-            let summary = format!("### raft: {verdict}\n\n{failure}");
+            let summary = format!("### raft: {verdict}\n\n{failure}| check | held |\n| --- | --: |\n\n");
+            assert_eq!(Kind::of(&format!("{summary}| my | table |\n")), None, "{verdict}");
             assert_eq!(Kind::of(&summary), Some(Kind::Summary), "{verdict}");
             assert_eq!(Kind::of(&format!("{summary}My analysis\n")), None, "{verdict}");
         }

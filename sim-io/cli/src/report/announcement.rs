@@ -14,7 +14,7 @@ use sim_runtime::check::Check;
 
 use super::Detail;
 use super::checks::Gap;
-use crate::configured::Forecast;
+use crate::forecast::Forecast;
 use crate::out::{escaped, print_labelled};
 
 /// The checks are read from a world that is built and never run. No campaign gets to this seed, so a program that counts

@@ -50,14 +50,15 @@ fn print_failure(kind: &KindOfFailure<'_>, out: &mut Out) {
 
     // Some evidence begins with the words of its title.
     let evidence = run.evidence.strip_prefix(&format!("{}; ", kind.title)).unwrap_or(&run.evidence);
-    let (sentence, notes) = evidence.split_once(NOTE).unwrap_or((evidence, ""));
+    let (sentence, notes) = parts_of(evidence);
     if !sentence.is_empty() {
         say!(out, "  {}", escaped_lines(sentence));
     }
-    for note in notes.split(NOTE).filter(|note| !note.is_empty()) {
-        say!(out, "  note: {}", escaped_lines(&first_lines(note)));
-    }
-    print_further(run.also, out);
+    print_notes(&notes, out);
+    // The evidence of nondeterminism quotes the failure of the first run.
+    let further: Vec<String> =
+        run.also.iter().filter(|other| !run.evidence.contains(*other)).cloned().collect();
+    print_further(&further, out);
     run.outline_lines().iter().for_each(|line| say!(out, "  {}", escaped(line)));
 
     run.command("explain").iter().for_each(|command| say!(out, "  explain: {command}"));
@@ -72,13 +73,21 @@ fn print_briefly(kind: &KindOfFailure<'_>, out: &mut Out) {
         Category::Idle => "IDLE",
         _ => "UNDECIDED",
     };
-    let evidence = match kind.known {
-        Some(_) => kind.first.evidence.lines().next().unwrap_or_default(),
-        None => &kind.first.evidence,
-    };
-    let text = format!("  {}: {}: {}", runs_in_words(kind), escaped(kind.property), escaped_lines(evidence));
+    let (sentence, notes) = parts_of(&kind.first.evidence);
+    let text = format!("  {}: {}: {}", runs_in_words(kind), escaped(kind.property), escaped_lines(sentence));
     out.labelled(label, Colour::Yellow, &text);
+    print_notes(&notes, out);
     kind.first.command("reproduce").iter().for_each(|command| say!(out, "  reproduce: {command}"));
+}
+
+/// The sentence of some evidence with the program's output, and its notes.
+fn parts_of(evidence: &str) -> (&str, Vec<&str>) {
+    let mut parts = evidence.split(NOTE);
+    (parts.next().unwrap_or_default(), parts.collect())
+}
+
+fn print_notes(notes: &[&str], out: &mut Out) {
+    notes.iter().for_each(|note| say!(out, "  note: {}", escaped_lines(&first_lines(note))));
 }
 
 /// `seed 7 (and 2 more)`, or the name of a file.

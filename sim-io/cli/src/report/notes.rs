@@ -23,8 +23,12 @@ pub(crate) fn event_lines(coverage: &Coverage, first_seeds: &BTreeMap<String, u6
     [of_counters(coverage, first_seeds), stacks(coverage)].concat()
 }
 
+/// The most frequent notes come first.
 pub(super) fn of_counters(coverage: &Coverage, first_seeds: &BTreeMap<String, u64>) -> Vec<String> {
-    let notes = coverage.counters().filter(|(_, count)| *count > 0).filter_map(|(counter, count)| {
+    let mut counters: Vec<_> = coverage.counters().filter(|(_, count)| *count > 0).collect();
+    counters.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+
+    let notes = counters.into_iter().filter_map(|(counter, count)| {
         let Counter::Note(note) = counter else { return None };
         let seed = first_seeds.get(note).map(|seed| format!(", first in seed {seed}")).unwrap_or_default();
         Some(format!("{} {}{seed}", escaped(&counter.shown()), counted(count, "time")))

@@ -93,8 +93,8 @@ fn print_unjudged(outcome: &Outcome, verdict: &Verdict, layout: &Layout<'_>, out
         say!(out, "not checked: {} more, which `--coverage` lists", others.len());
     }
     if !announced.is_empty() {
-        let names = sim_runtime::words::listed(announced.iter().map(|gap| escaped(&gap.name)), NOTES);
-        say!(out, "not checked, as announced: {names}");
+        let names: Vec<String> = announced.iter().map(|gap| escaped(&gap.name)).collect();
+        say!(out, "not checked, as announced: {}", names.join("; "));
     }
 }
 
@@ -110,14 +110,19 @@ fn undecided_line(outcome: &Outcome, row: &CheckRow) -> Option<String> {
 
 fn print_notes(outcome: &Outcome, detail: Detail, out: &mut Out) {
     let notes = notes::of_counters(&outcome.coverage, &outcome.first_seed_by_note);
-    // One more note takes no more room than the line that counts it.
-    let shown = if notes.len() == NOTES + 1 { notes.len() } else { detail.most(NOTES) };
-    notes.iter().take(shown).for_each(|line| say!(out, "{line}"));
-    if notes.len() > shown {
-        say!(out, "note: `--coverage` lists {}", counted((notes.len() - shown) as u64, "more note"));
-    }
+    let stacks = notes::stacks(&outcome.coverage);
+    if detail == Detail::Verbose {
+        notes.iter().chain(&stacks).for_each(|line| say!(out, "{line}"));
+    } else {
+        notes.iter().take(NOTES).for_each(|line| say!(out, "{line}"));
 
-    notes::stacks(&outcome.coverage).iter().for_each(|line| say!(out, "{line}"));
+        let more = (notes.len() > NOTES).then(|| counted((notes.len() - NOTES) as u64, "more note"));
+        let stacks = (!stacks.is_empty()).then(|| "the stacks of the crashes".to_owned());
+        let left_out: Vec<String> = more.into_iter().chain(stacks).collect();
+        if !left_out.is_empty() {
+            say!(out, "note: `--coverage` prints {}", left_out.join(" and "));
+        }
+    }
     broken_rules(outcome).iter().for_each(|line| say!(out, "{line}"));
 }
 

@@ -90,7 +90,7 @@ fn a_failure_survives_a_signal_during_its_confirmation() {
         let folder = tempdir().unwrap();
         let (ended, text) =
             signalled(folder.path(), &format!("{line} saved --jobs 1"), endless, "timeline: ", signal);
-        assert!(ended == status && text.contains("the lock is"), "{line}: {ended:?} {text}");
+        assert!(ended == status && text.contains("crash: panic"), "{line}: {ended:?} {text}");
         let [file] = &saved(folder.path())[..] else { panic!("{line}: not one file") };
         let replayed = output("at_once", folder.path(), &format!("replay {file}"), 1);
         assert!(!replayed.contains("differs"), "{replayed}");
@@ -207,6 +207,12 @@ fn a_finished_campaign_keeps_only_the_lowest_seed_of_a_kind() {
 }
 
 #[test]
+fn a_failure_of_a_short_campaign_is_shown_once() {
+    let text = output("at_once", tempdir().unwrap().path(), "campaign --seeds 9", 1);
+    assert!(text.matches("the lock is lost").count() == 1 && !text.contains("found in"), "{text}");
+}
+
+#[test]
 fn a_search_replaces_no_file_of_another() {
     let folder = tempdir().unwrap();
     for (flags, files) in [("", 1), ("", 1), (" --random", 2)] {
@@ -247,7 +253,7 @@ fn with_random_addresses_a_failure_that_repeats_keeps_its_verdict() {
         assert!(text.contains("crash") && !text.contains("nondeterministic"), "{text}");
     }
     let text = run("campaign --seeds 6..7");
-    for part in ["found in seed 6: crash", "found in seed 6: nondeterministic", "seccomp=unconfined"] {
+    for part in ["FAIL  seed 6: nondeterministic", "the first run fails: crash", "seccomp=unconfined"] {
         assert!(text.contains(part) && !text.contains("attribute"), "{text}");
     }
 }

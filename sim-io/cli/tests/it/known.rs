@@ -78,7 +78,7 @@ fn a_known_failure_is_counted_and_shown_but_fails_no_campaign() {
     expect(at, &format!("{campaign} --corpus old"), 1, &["3 of 9 seeds run", ADVICE]);
     fs::write(at.join("known"), "set: lost\nrepaired").unwrap();
     let shown = [
-        "seed 3 (and 2 more): known: invariant: set: value 3 is gone",
+        "KNOWN  seed 3 (and 2 more): set: value 3 is gone",
         "the known failure `set: lost` occurred in 3 runs",
         "the known failure `repaired` did not occur",
         "no new failure in 9 runs; 3 runs with a known failure",

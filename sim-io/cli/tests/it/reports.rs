@@ -85,7 +85,7 @@ fn the_page_has_each_kind_with_its_seeds_and_its_smallest_run_also_after_a_merge
     let folder = temporary.path();
     let run = |line: &str| output("reports", folder, line, 1);
     let kinds = [
-        "invariant: set",
+        "<h2>set <span",
         "3 of 6 runs",
         "<dd>2, 4, 6</dd>",
         ">known<",

@@ -167,7 +167,7 @@ fn a_stopped_shard_is_no_pass_until_it_has_run_again() {
     (stopped["interrupted"], stopped["setup"]["runs"]) = (json!(true), Value::Null);
     fs::write(folder.path().join("stopped.json"), stopped.to_string()).unwrap();
     let text = run("merge 1.json stopped.json", 3);
-    for part in ["shard 2/2 was stopped after 1 of 3 strikes", "4 of 6 tried, 0 fail (interrupted)"] {
+    for part in ["shard 2/2 was stopped after 1 of 3 strikes", "4 of 6 tried, 0 fail; interrupted"] {
         assert!(text.contains(part), "{part} in {text}");
     }
     run("merge 1.json stopped.json 2.json", 0);

@@ -125,9 +125,11 @@ while True:
     assert time.monotonic() - began < 60, 'gave up'""#;
     let project = with_set("worker: {command: sh /cluster/worker.sh}", "faults: [pause, long_outage]")
         .with("worker.sh", worker);
-    project.run("campaign --seeds 16 --fail-fast").expect(1, &["and outages of up to 3600 s", "gave up"]);
+    project
+        .run("campaign --seeds 16 --fail-fast --verbose")
+        .expect(1, &["and outages of up to 3600 s", "gave up"]);
     let project = project.edited("faults: [pause, long_outage]", "faults: pause, longest_outage: 40s");
-    project.run("campaign --seeds 8").expect(0, &["up to 40 s", "80 of 80 planned"]);
+    project.run("campaign --seeds 8 --verbose").expect(0, &["up to 40 s", "80 of 80 planned"]);
 }
 
 #[needs(python3)]

@@ -70,7 +70,9 @@ x-faultrun: {{client: 'socat -T2 -t0 - TCP:{{server}}:7000,connect-timeout=1', o
 #[test]
 fn a_lease_gives_mutual_exclusion_only_if_it_outlasts_the_holds() {
     const RUNS: &str = "campaign --seeds 1 --faults none --jobs 1";
-    lock_server("0.02 clock", "workload: lock").run(RUNS).expect(1, &["lock: two-holders: "]);
+    lock_server("0.02 clock", "workload: lock")
+        .run(RUNS)
+        .expect(1, &["two clients hold the lock\n  two-holders: "]);
     lock_server("0.02 clock", "workload: lock, longest_hold: 1ms").run(RUNS).expect(0, &[]);
     lock_server("5 clock", "workload: lock").run(RUNS).expect(0, &[]);
 }
@@ -84,7 +86,7 @@ fn a_long_pause_of_a_holder_outlasts_its_lease() {
     );
     lock_server("20 clock", "workload: lock, longest_outage: 2m")
         .run(&search)
-        .expect(1, &["lock: two-holders: "]);
+        .expect(1, &["two clients hold the lock\n  two-holders: "]);
 }
 
 #[needs(python3, socat)]

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use crate::project::{Ended, Project};
 
-const FAILURE: &str = r#"it holds: on db-1: assert_always! "it holds""#;
+const FAILURE: &str = r#"on db-1: assert_always! "it holds""#;
 const FALSE_LINE: &str = r#"{"antithesis_assert":{"assert_type":"always","condition":false,"hit":true,"message":"it holds","must_hit":true}}"#;
 
 /// A cluster whose one server is `script`, with the program `sdk` in its folder. `more` continues the service.
@@ -133,7 +133,7 @@ fn assertions_count_in_prepare_and_in_clients() {
         .with("fails.sh", &format!("echo '{FALSE_LINE}' >$ANTITHESIS_SDK_LOCAL_OUTPUT"));
     let file = project.read("cluster.yaml");
     let project = project.with("cluster.yaml", &file.replace("sleep 1", "sh fails.sh"));
-    project.run("campaign --seeds 1").expect(1, &["it holds: on client-1"]);
+    project.run("campaign --seeds 1").expect(1, &["it holds\n  on client-1"]);
     let prepares = file.replace("sleep 1", "sleep 1\n  prepare: {db: sh /cluster/fails.sh}");
     project
         .with("cluster.yaml", &prepares)

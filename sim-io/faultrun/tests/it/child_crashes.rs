@@ -25,10 +25,11 @@ fn each_crash_is_counted_with_its_host_program_and_signal() {
         "SYS 1 time",
     ]
     .map(note);
-    for command in ["campaign --seeds 1", "replay 1"] {
+    for command in ["campaign --seeds 1 --verbose", "replay 1"] {
         project.run(command).expect(0, &notes.each_ref().map(String::as_str));
     }
-    let result = project.run("campaign --seeds 2 --json -").expect(0, &[]);
+    let result =
+        project.run("campaign --seeds 2 --json -").expect(0, &["prints 4 more notes and the stacks"]);
     let result: serde_json::Value = serde_json::from_str(&result.stdout).unwrap();
     assert_eq!(result["coverage"][note("SEGV")], 4);
 }

@@ -142,7 +142,7 @@ fn a_service_that_keeps_failing_without_faults_is_no_pass() {
 fn a_section_of_ours_that_is_not_read_gets_a_note() {
     let project = compose("\n  s: {command: sleep 1d, x-faultrun: {check: 'false'}}")
         .with("cluster.yaml", "x-faultrun: {check: 'false'}");
-    project.run("campaign --seeds 1 --faults none -f compose.yaml").expect(
+    project.run("campaign --seeds 1 --faults none -f compose.yaml --verbose").expect(
         0,
         &[
             "add `-f cluster.yaml`",

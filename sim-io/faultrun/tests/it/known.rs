@@ -14,7 +14,7 @@ fn the_advice_of_a_report_marks_its_failure() {
     let project = project.with("cluster.yaml", &format!("{CLUSTER}  {key}"));
     project
         .run("campaign --seeds 2 --fail-fast --jobs 1")
-        .expect(0, &["seed 1 (and 1 more): known: ", "no new failure"]);
+        .expect(0, &["KNOWN  seed 1 (and 1 more): ", "no new failure"]);
     project.run("replay 1").expect(1, &["marked as known"]);
 }
 

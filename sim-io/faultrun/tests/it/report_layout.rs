@@ -30,7 +30,12 @@ fn report(ended: &Ended) -> Vec<String> {
         ["seeds run, ", "seed run, ", "still running", "found in "].iter().any(|part| line.contains(part))
     };
     let lines = ended.stderr.lines().filter(|line| !is_progress(line)).chain(ended.stdout.lines());
-    lines.map(|line| line.replace(env!("CARGO_BIN_EXE_faultrun"), "faultrun")).collect()
+    lines
+        .map(|line| {
+            line.replace("cargo run --bin faultrun --", "faultrun")
+                .replace(env!("CARGO_BIN_EXE_faultrun"), "faultrun")
+        })
+        .collect()
 }
 
 /// Replaces each word that has a digit, and the padding of tables.

@@ -49,7 +49,8 @@ for line in sys.stdin:
 fn the_first_seeds_strike_each_service_in_every_way_that_is_enabled() {
     let project = Project::new(CLUSTER);
     for (seed, service, families) in [(1, "db", 3), (2, "cache", 2), (5, "app", 3)] {
-        let stdout = project.run(&format!("campaign --seeds {seed}..{}", seed + 1)).expect(0, &[]).stdout;
+        let stdout =
+            project.run(&format!("campaign --seeds {seed}..{} --verbose", seed + 1)).expect(0, &[]).stdout;
         let rows = Vec::from_iter(stdout.lines().filter(|line| line.contains(" kills ")));
         assert_eq!(rows.len(), 3, "{stdout}");
         for row in rows {
@@ -114,7 +115,7 @@ fn an_aim_strikes_at_its_deadline_unless_the_timeline_is_of_an_earlier_release()
 #[test]
 fn seed_1_repeats_the_kill_from_which_the_pilot_run_did_not_recover() {
     let project = jobs("connections == 1 or socket.create_connection(('db', 1))");
-    project.run("campaign --seeds 1").expect(1, &["no write is acknowledged after a kill of all hosts"]);
+    project.run("campaign --seeds 1").expect(1, &["no write was acknowledged after a kill of all hosts"]);
     assert_eq!(json_of(&project, "replay 1 --plan")["config"]["parameters"]["early_faults"], true);
 }
 
@@ -148,9 +149,8 @@ x-faultrun: {http: false, faults: pause, recovery_timeout: 20m, first_start: fre
 
 #[test]
 fn a_campaign_says_how_long_it_takes_and_where_the_time_went() {
-    let lines =
-        ["estimate: about ", "for 2 seeds", "before the seeds", "by phase: ", "boots", "by service: "];
-    jobs("").run("campaign --seeds 2").expect(0, &lines);
+    let lines = ["; about ", "for 2 seeds", "before the seeds", "by phase: ", "boots", "by service: "];
+    jobs("").run("campaign --seeds 2 --verbose").expect(0, &lines);
 }
 
 #[test]

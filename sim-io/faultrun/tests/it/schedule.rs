@@ -23,7 +23,7 @@ fn counter(project: &Project, name: &str) -> u64 {
     result["coverage"][name].as_u64().unwrap_or(0)
 }
 
-const CAMPAIGN: &str = "campaign --seeds 1 --json result.json";
+const CAMPAIGN: &str = "campaign --seeds 1 --verbose --json result.json";
 const AFTER_FAULTS: &str = "planned operations acknowledged after the faults";
 
 #[test]
@@ -54,9 +54,7 @@ fn a_pass_shows_that_few_operations_were_acknowledged() {
     let project = Project::scripted("workload: set", answer);
     let note = "note: fewer than a third of a run's planned operations were acknowledged";
     for line in ["replay 1", CAMPAIGN] {
-        project
-            .run(line)
-            .expect(0, &["7 of 60 planned operations acknowledged\n", &format!("{note} 1 time")]);
+        project.run(line).expect(0, &["7 of 60 planned operations acknowledged", &format!("{note} 1 time")]);
     }
     assert_eq!(counter(&project, note), 1);
 }

@@ -46,9 +46,10 @@ fn with_server(command: &str, more: &str) -> Project {
 fn an_exit_fails_the_run_unless_the_policy_restarts_it() {
     let once = "[ -e ran ] && exec sleep 1000; touch ran; sleep 3; echo fatal, out of ideas >&2; exit 4";
     let campaign = "campaign --seeds 1 --faults none";
-    with_server(once, "")
-        .run(campaign)
-        .expect(1, &["a server exited: s-1 exits with exit status 4", "out of ideas", "restart: on-failure"]);
+    with_server(once, "").run(campaign).expect(
+        1,
+        &["a server exited\n  s-1 exits with exit status 4", "out of ideas", "restart: on-failure"],
+    );
     with_server(once, "    restart: on-failure\n")
         .run(campaign)
         .expect(0, &["note: s exited by itself 1 time"]);
@@ -69,7 +70,7 @@ fn a_killed_server_is_restarted_and_a_failed_restart_ends_the_run() {
     let project = with_server("mkdir lock && sleep 1000", "");
     let ended = project
         .run("campaign --faults kill")
-        .expect(1, &["a server cannot restart: s-1 cannot restart", "File exists"]);
+        .expect(1, &["a server cannot restart\n  s-1 cannot restart", "File exists"]);
     project.run(ended.reproduction()).expect(1, &["cannot restart"]);
     let again = with_server("mkdir lock && sleep 1000", "    restart: always\n");
     again

@@ -55,7 +55,7 @@ fn the_pilot_run_shows_what_each_host_waits_for() {
     assert_has(
         &text[text.find("pilot run: interrupted after ").expect(&text)..],
         &[
-            "ms of virtual time\n  db-1 waits for its health check: its health check ends with exit status 1\n",
+            " s of virtual time\n  db-1 waits for its health check: its health check ends with exit status 1\n",
             "): openat on /tmp/never\n",
             "    refused system calls (not simulated): /proc/zoneinfo\n",
             "    last printed:\n      recovering the log\n",

@@ -96,7 +96,9 @@ services:
     healthcheck: {test: test -e /tmp/is-up, interval: 1s}
 x-faultrun: {client: sh client.sh, clients: 1, workload: unique-ids, recovery_timeout: 9s, duration: 4s, faults: kill}";
     let project = Project::scripted("", "ok $((n += 1))").with("cluster.yaml", cluster);
-    project.run("campaign --seeds 3").expect(1, &["seed 2: crash", "File exists", "1 of 3 runs failed"]);
+    project
+        .run("campaign --seeds 3")
+        .expect(1, &["FAIL  seed 2: a server cannot restart", "File exists", "1 of 3 runs failed"]);
     let timeline = project.run("replay 2 --plan").stdout;
     let project = project.with("early.json", &timeline);
     project.run("replay early.json").expect(1, &["File exists"]);
@@ -165,7 +167,7 @@ fn a_cluster_that_takes_no_write_after_the_faults_is_stuck() {
         format!(r#"case $line in *add*) echo '{{"type":"fail","error":"read only"}}' ;; *) {OK} ;; esac"#);
     scripted(&answer)
         .run("campaign")
-        .expect(1, &["stuck: recovery", "no write is acknowledged", "ends as fail: read only"]);
+        .expect(1, &["the cluster does not recover", "no write is acknowledged", "ends as fail: read only"]);
 }
 
 #[test]

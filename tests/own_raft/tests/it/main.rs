@@ -64,7 +64,9 @@ fn the_commands_of_the_tutorial_print_what_it_shows() {
     for example in blocks("console").iter().flat_map(|block| block.split("$ cargo run -- ").skip(1)) {
         let (command, shown) = example.split_once('\n').unwrap();
         let output = run(command);
-        shown.lines().for_each(|line| assert!(output.contains(line), "{command} lacks {line:?}: {output}"));
+        for line in shown.lines().map(|line| line.replace("  ", " ")) {
+            assert!(output.contains(&line), "{command} lacks {line:?}: {output}");
+        }
     }
 }
 

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use serde_json::json;
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_io::story::Limit;
-use sim_runner::conclusion::Evidence;
+use sim_runner::conclusion::{Ending, Evidence};
 use sim_runner::determinism::confirm;
 use sim_runner::known;
 use sim_runner::scenario::Scenario;
@@ -76,15 +76,15 @@ pub(crate) fn run(
         Ok::<_, Error>((confirm(&*simulation, &timeline, report), files))
     })?;
     let verdict = report.findings.category();
-    // A failure shows why the preparation has failed. Any other verdict is that of a run which lacks checks.
-    if !verdict.is_failure() {
+    let conclusion = Evidence::of_run(&report).conclude();
+    // Any other result shows why the preparation has failed. A pass is that of a run which lacks checks.
+    if conclusion.ending == Ending::Passed {
         program.check_preparation_of(what)?;
     }
 
     let mut quiet = Out::none();
     let out = if options.trace && options.format == StoryFormat::Json { &mut quiet } else { out };
     report::run::print(what, &report, out);
-    let conclusion = Evidence::of_run(&report).conclude();
     conclusion.explanation(program.conventions.marking).iter().for_each(|line| say!(out, "  {line}"));
     print_next_commands(options, verdict, &program.words, out);
     let pattern = report.findings.first().and_then(|first| simulation.known().matching(first));

@@ -17,7 +17,7 @@ fn the_keys_refer_to_the_server_of_url() {
     let keys = "operations: 10, http: {url: 'http://web:8000', headers: {Host: shop.test}, openapi: spec.json, \
         pages: [/unlinked], skip: [/adm, /api/drafts]}";
     let project = stack(services, keys).with("spec.json", &document(&["notes", "drafts"]));
-    let ended = campaign(&project, NO_FAULTS).expect(
+    let ended = campaign(&project, &format!("{NO_FAULTS} --verbose")).expect(
         0,
         &[
             "[held] pages: 6 pages of web-1:8000, other-1:8000\n",

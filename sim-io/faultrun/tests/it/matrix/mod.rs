@@ -179,5 +179,5 @@ fn a_cas_that_never_compares_is_found_without_concurrency() {
     );
     project
         .run(&format!("campaign {}", flags("register", "linearizable", "never-compares")))
-        .expect(1, &["linearizability"]);
+        .expect(1, &["the history is not linearizable"]);
 }

@@ -258,7 +258,7 @@ fn no_fault_of_the_network_makes_a_restart_fail() {
 fn a_loop_costs_few_starts_and_the_last_is_at_the_time_limit() {
     let project = row("echo \"starts at $(date +%M)\"; first || die 'stale lock'; tool serve", ALWAYS)
         .project(LOADS[0]);
-    project.run("campaign --seeds 1").expect(1, &["no recovery from a kill was seen"]);
+    project.run("campaign --seeds 1 --verbose").expect(1, &["no recovery from a kill was seen"]);
     let logs = project.run("logs 1 --grep 'starts at'").stdout;
     let minutes: Vec<_> = logs.lines().filter_map(|line| Some(line.split_once("starts at ")?.1)).collect();
     assert!(minutes.len() <= 8 && minutes.last() == Some(&"05"), "{logs}");
@@ -317,7 +317,7 @@ fn exits_with_0_do_not_make_a_broken_service_a_job() {
     let slow = row("first && tool serve; tool serve 70; echo 'fatal: corrupt index'", ALWAYS);
     campaign(slow).expect(1, &["it exits with exit status 0", "corrupt index"]);
     let silent = row("first && echo 'error: long ago' && sleep 1d; true", "");
-    campaign(silent).expect(1, &["exit status 0\n      note: if this"]);
+    campaign(silent).expect(1, &["exit status 0\n  note: if this"]);
     let early = row("tool ask db || exit 0; first && sleep 1d; echo 'already running'", ALWAYS);
     campaign(Row { db: "sleep 1; tool serve", ..early }).expect(1, &["already running"]);
 }

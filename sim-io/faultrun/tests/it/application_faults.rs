@@ -137,7 +137,8 @@ while True:
 #[ignore = "slow"]
 fn slow_a_busy_cluster_gets_shorter_outages() {
     let busy = "app: {command: \"python3 -Sc 'import os, time\\nwhile True: time.sleep(0.01); [os.listdir() for _ in range(3)]'\"}";
-    let ended = with_set(busy, "faults: [pause, long_outage]").run("campaign --seeds 1").expect(0, &[]);
+    let ended =
+        with_set(busy, "faults: [pause, long_outage]").run("campaign --seeds 1 --verbose").expect(0, &[]);
     let seconds =
         ended.stderr.split("up to ").nth(1).and_then(|rest| rest.split(' ').next()?.parse::<u32>().ok());
     assert!(seconds.is_some_and(|seconds| (5..=55).contains(&seconds)), "{}", ended.stderr);

@@ -96,7 +96,7 @@ fn slow_tokens_and_ids_must_survive_a_restart() {
     let runs = format!("campaign --seeds {} --faults kill --jobs 1", quick_or_full(1, 20));
     for (keys, failure) in [
         ("workload: lock, consistency: fencing", "-token: "),
-        ("workload: unique-ids", "unique-ids: duplicated: "),
+        ("workload: unique-ids", "a value is duplicated\n  duplicated: "),
     ] {
         lock_server("0.02 counter", keys).run(&runs).expect(1, &[failure]);
         lock_server("0.02 clock", keys).run(&runs).expect(0, &[]);

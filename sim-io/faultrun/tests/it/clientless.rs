@@ -84,7 +84,7 @@ x-faultrun: {duration: 10s}",
     let faults = "--faults isolate";
     let failed = project
         .run(&format!("campaign --jobs 1 {faults} --set POLICY=no"))
-        .expect(1, &["a server exited: app-1 exits with exit status 1", "set `restart: on-failure`"]);
+        .expect(1, &["a server exited\n  app-1 exits with exit status 1", "set `restart: on-failure`"]);
     project
         .run(&failed.reproduction().replace("POLICY=no", "POLICY=always"))
         .expect(0, &["note: app exited by itself"]);

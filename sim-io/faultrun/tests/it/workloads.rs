@@ -81,9 +81,9 @@ x-faultrun: {client: sh client.sh, clients: 1, workload: set, recovery_timeout: 
     let project = Project::scripted("", r#"ok "[]""#).with("cluster.yaml", cluster);
     let stalled = "no write is acknowledged after a kill of all hosts";
     let expected = ["ready after 3.00 s", stalled, "each run has 18."];
-    project.run("campaign --seeds 1").expect(1, &expected);
+    project.run("campaign --seeds 1 --verbose").expect(1, &expected);
     let exiting = project.edited("is-up; sleep 1000", "is-up && sleep 1000");
-    exiting.run("campaign --seeds 1").expect(1, &expected);
+    exiting.run("campaign --seeds 1 --verbose").expect(1, &expected);
 }
 
 #[test]

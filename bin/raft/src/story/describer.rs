@@ -228,7 +228,7 @@ impl Describer {
             Event::LogTruncated => self.truncated(record, &decode(record)),
             Event::CommitAdvanced => self.committed(at, record, &decode(record)),
             Event::Applied => self.applied(record, &decode(record)),
-            Event::Executed => self.executed(record, &decode(record)),
+            Event::Executed => self.executed(at, record, &decode(record)),
             Event::ReadServed => self.read_served(at, record, &decode(record)),
             Event::CommandAcknowledged => self.acknowledged(at, record, &decode(record)),
             Event::HardStateWritten => self.hard_state_written(at, record, &decode(record)),

@@ -126,8 +126,8 @@ pub(super) struct Life {
     /// The latest read.
     pub read_served: Option<u64>,
     pub requests: OrderedMap<Call, Request>,
-    /// By operation: the entry for which it was executed.
-    pub executed: OrderedMap<Call, u64>,
+    /// By operation: the entry for which it was executed, and the record of that.
+    pub executed: OrderedMap<Call, (u64, u64)>,
 }
 
 impl History {

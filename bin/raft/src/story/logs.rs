@@ -96,14 +96,16 @@ impl Describer {
             .after(history.stored(index).appended)
     }
 
-    pub(super) fn executed(&mut self, record: &Record, executed: &Executed) -> Description {
+    pub(super) fn executed(&mut self, at: u64, record: &Record, executed: &Executed) -> Description {
         let Executed { session, sequence, index } = *executed;
         let call = (session, sequence);
         let text = format!("executes {} for entry {index}", self.operation(call));
         let history = self.history(record.node.0.into());
-        let again = history.life.executed.insert(call, index);
-        let again = again.map_or_else(String::new, |index| format!("; executed before for entry {index}"));
-        let causes = [history.stored(index).appended, history.commit_of(index)];
+        let earlier = history.life.executed.insert(call, (index, at));
+
+        let again =
+            earlier.map(|(index, _)| format!("; executed before for entry {index}")).unwrap_or_default();
+        let causes = [history.stored(index).appended, history.commit_of(index), earlier.map(|(_, at)| at)];
         Description::new(Weight::Cause, text + &again).after(causes.into_iter().flatten())
     }
 }

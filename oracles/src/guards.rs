@@ -34,11 +34,14 @@ struct Candidacy {
     log: Option<(Prefix, u64)>,
     /// The place of each voter, and the record of its vote.
     votes: Vec<(usize, u64)>,
+    is_won: bool,
 }
 
 #[derive(Debug, Default)]
 pub(crate) struct Guards {
     pub known: Known,
+    /// Some designs record the leader as the vote of a follower that has not voted. Such a vote decides nothing.
+    allows_vote_for_leader: bool,
     /// By term and candidate.
     candidacies: OrderedMap<(u64, u64), Candidacy>,
     /// By term: the log of its leader at the election.
@@ -46,6 +49,10 @@ pub(crate) struct Guards {
 }
 
 impl Guards {
+    pub fn for_any_design() -> Self {
+        Self { allows_vote_for_leader: true, ..Self::default() }
+    }
+
     pub fn has_had_leader(&self) -> bool {
         !self.leaders.is_empty()
     }
@@ -73,6 +80,9 @@ impl Guards {
         }
         let candidacy = self.candidacies.entry((new.term, new.vote)).or_default();
         candidacy.votes.push((at, report.record()));
+        if candidacy.is_won && self.allows_vote_for_leader {
+            return;
+        }
         let Some((log, record)) = candidacy.log.filter(|_| !server.log_unknown) else { return };
         let [own, other] = [server.log(), log].map(|log| (tree.term(log), tree.index(log)));
         if other < own {
@@ -89,7 +99,9 @@ impl Guards {
         let server = cluster.server(at);
         let (node, vote) = (server.node(), HardState { term, vote: server.node().0.into() });
         self.leaders.insert(term, server.log());
-        let votes = &self.candidacies.entry((term, vote.vote)).or_default().votes;
+        let candidacy = self.candidacies.entry((term, vote.vote)).or_default();
+        candidacy.is_won = true;
+        let votes = &candidacy.votes;
         let voters = votes.iter().map(|(voter, _)| cluster.server(*voter)).chain([server]);
         let is_quorum = |voters| cluster.configuration_of(at).has_quorum(voters, Planted::NONE);
         let durable =

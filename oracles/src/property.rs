@@ -118,7 +118,9 @@ impl Names {
     pub fn of(names: &BTreeSet<&str>) -> Self {
         let mut set = Self::default();
         for name in names {
-            set.0 |= bit(name).unwrap_or_else(|| panic!("no oracle is named {name:?}"));
+            set.0 |= bit(name).unwrap_or_else(|| {
+                panic!("no oracle is named {name:?}; the names are {:?}", Vec::from_iter(all_rules()))
+            });
         }
         set
     }

@@ -6,10 +6,11 @@ use sim_runtime::check::{Reason, Why};
 use sim_runtime::invariant::View;
 use sim_runtime::verdict::{Category, Findings};
 
+use super::progress::{Lag, Standing, Step, Waited};
 use crate::checks::{self, Topic};
 use crate::facts::Function;
 use crate::judge::reported::Reported;
-use crate::property::Names;
+use crate::property::{Names, Property};
 
 /// The topics of every Raft, each with the facts that it needs.
 const NEEDS: &[(Topic, &[Function])] = &[
@@ -25,6 +26,7 @@ pub(super) fn declare(world: &Handle, disabled: Names) {
     for (topic, _) in NEEDS {
         topic.declare(&world.check(topic.name()), disabled);
     }
+    Topic::Progress.declare(&world.check(Topic::Progress.name()), disabled);
 }
 
 pub(super) fn conclude(reported: &Reported, disabled: Names, view: &View<'_>, found: &mut Findings) {
@@ -45,6 +47,7 @@ pub(super) fn conclude(reported: &Reported, disabled: Names, view: &View<'_>, fo
             reported.judged().conclude(topic, &check);
         }
     }
+    conclude_members(reported, disabled, view);
     checks::assign_losses(view, found);
 
     if reported.called.is_empty() {
@@ -52,6 +55,59 @@ pub(super) fn conclude(reported: &Reported, disabled: Names, view: &View<'_>, fo
         view.check(Topic::Leaders.name()).reports("idle");
         found.failure(Category::Idle, "idle", "no fact was reported", evidence.to_owned());
     }
+}
+
+/// Only a Raft that reports its members has this check.
+fn conclude_members(reported: &Reported, disabled: Names, view: &View<'_>) {
+    if !reported.called.contains(&Function::Members) {
+        return;
+    }
+    let check = view.check(Topic::Members.name());
+    Topic::Members.declare(&check, disabled);
+
+    match reported.judged().of(Topic::Members) {
+        _ if Topic::Members.is_off(disabled) => {}
+        0 => check.not_applicable("no leader has reported other members directly after it appended an entry"),
+        _ => reported.judged().conclude(Topic::Members, &check),
+    }
+}
+
+pub(super) fn conclude_progress(
+    reported: &Reported,
+    waited: Option<&Waited>,
+    view: &View<'_>,
+    found: &mut Findings,
+) {
+    let check = view.check(Topic::Progress.name());
+    let Some(Waited { standing, time, was_advancing }) = waited else {
+        return check.not_applicable("the run has failed, or has ended before its workloads");
+    };
+
+    let (shape, complaint) = match standing {
+        Standing::CaughtUp(voters) => return check.held(*voters, "voter"),
+        Standing::Exempt(why) => return check.not_applicable(*why),
+        Standing::NoLeader => ("no leader", "no server leads".to_owned()),
+        Standing::Behind(Lag { node, leader, step, reached, target }) => {
+            let (shape, verb) = match step {
+                Step::Commit => ("a voter does not commit", "committed"),
+                Step::Apply => ("a voter does not apply", "applied"),
+            };
+            (
+                shape,
+                format!(
+                    "{node} has {verb} up to entry {reached}, but its leader {leader} has committed entry {target}"
+                ),
+            )
+        }
+    };
+
+    let sentence = format!("{} s after the faults and the workloads have ended, {complaint}", time.as_secs());
+    if *was_advancing {
+        let help = "it was still catching up; give the simulation a longer `grace`";
+        return check.undecided(Reason::Inconclusive, Why::with_help(sentence, help));
+    }
+    let evidence = [vec![sentence], super::server_lines(reported.cluster())].concat().join("\n");
+    found.failure(Category::Stuck, Property::Liveness.name(), shape, evidence);
 }
 
 /// Names the functions among `needs` that no server has called.

@@ -3,7 +3,9 @@
 //! Invariant: a fact that no server reports causes no alarm. A check begins once the run has had the facts that it needs.
 //! Not here: the disks (`writes.rs`), and the connection to a simulation (`any_raft.rs`).
 
+mod advances;
 mod entries;
+mod members;
 
 use std::ops::Range;
 
@@ -24,10 +26,11 @@ use crate::config::JudgeConfig;
 use crate::event::Event;
 use crate::facts::{Fact, Function, Role};
 use crate::fidelity::Sweeps;
-use crate::guards::Known;
+use crate::guards::{Guards, Known};
 use crate::log_tree::Prefix;
 use crate::property::{Property, Report};
 use crate::replica::{HardState, Replica};
+use advances::Advances;
 
 pub(crate) const ELECTION_BEGUN: Moment = Moment::new("election begun");
 pub(crate) const LEADER_APPENDED: Moment = Moment::new("leader appended");
@@ -48,8 +51,15 @@ pub(crate) struct Reported {
     /// The functions that any server has called.
     pub called: OrderedSet<Function>,
     unpersisted: Vec<Unpersisted>,
-    /// The indexes that any server has applied.
-    applied: OrderedSet<u64>,
+    /// The function of the latest fact of each server.
+    latest: Vec<Option<Function>>,
+    pub advances: Advances,
+    /// The entries with which leaders have changed the voters, each with the record of that.
+    changes: Vec<(Prefix, u64)>,
+    /// The length of the log with which the cluster began. The commands of those entries are unknown.
+    first_entries: u64,
+    /// A report was wrong, so that no later one can be trusted.
+    pub has_mistake: bool,
     /// Indexes that a server has left out, with the record of that.
     skipped: Vec<(Range<u64>, NodeId, u64)>,
     /// The longest log that a server has committed.
@@ -68,16 +78,22 @@ pub(crate) struct Reported {
 impl Reported {
     pub fn new(servers: Vec<NodeId>) -> Self {
         let unpersisted = servers.iter().map(|_| Unpersisted::default()).collect();
+        let latest = vec![None; servers.len()];
+        let advances = Advances::new(servers.len());
         let checkers =
             Judge::new(JudgeConfig { sweeps: Sweeps::NONE, ..JudgeConfig::new(servers, "/") }).checkers;
-        let checkers = Checkers { guards: Some(Default::default()), ..checkers };
+        let checkers = Checkers { guards: Some(Guards::for_any_design()), ..checkers };
         let (skipped, committed, known_term) = Default::default();
-        let (applied, has_entries, has_durable_entries, has_lost_track, at, time_ns) = Default::default();
+        let (has_entries, has_durable_entries, has_lost_track, at, time_ns) = Default::default();
         Self {
             checkers,
             called: OrderedSet::new(),
             unpersisted,
-            applied,
+            latest,
+            advances,
+            changes: Vec::new(),
+            first_entries: 0,
+            has_mistake: false,
             skipped,
             committed,
             known_term,
@@ -108,14 +124,17 @@ impl Reported {
         if let Some(event @ (Event::NodeUp | Event::NodeDown)) = Event::of(record.kind) {
             self.checkers.event(event, record, &(), report);
             self.server().configuration = Some(Configuration::of(self.all()));
+            self.advances.servers[self.at].started_ns = record.time_ns;
         }
         let fact = fact?;
         self.called.insert(fact.function());
+        let previous = self.latest[self.at].replace(fact.function());
         if let Some(mistake) = self.mistake(fact) {
             report.failure(Category::Crash, Property::Fidelity, mistake, || {
                 format!("{} reports {mistake}", record.node)
             });
             self.has_lost_track = true;
+            self.has_mistake = true;
             return None;
         }
         let is_of_start = matches!(
@@ -141,11 +160,7 @@ impl Reported {
             Fact::Role(term, role) => self.takes_role(term, role, report),
             Fact::Apply { index, digest } => self.applies(index, digest, report),
             Fact::Snapshot { index, term } => self.restores(index, term, report),
-            Fact::Members(configuration) => {
-                self.server().configuration = Some(configuration);
-                // A majority of all servers no longer chooses an entry.
-                *self.checkers.cluster.tree.founders_mut() = Configuration::default();
-            }
+            Fact::Members(configuration) => self.counts_by(configuration, previous, report),
             Fact::PersistVote { term, vote } => return self.persists_vote(HardState { term, vote }, report),
             _ if self.has_lost_track => {}
             Fact::Append { index, term, digest } => {
@@ -160,7 +175,19 @@ impl Reported {
 
     fn mistake(&self, fact: Fact) -> Option<&'static str> {
         const UNKNOWN: &str = "a server that does not exist; the first is `NodeId(1)`";
+        const FROM_ZERO: &str = "a vote for the server before it as its own; the first server is `NodeId(1)`";
+        let server = self.cluster().server(self.at);
+        let is_one_below = |vote: u64| vote != 0 && vote + 1 == u64::from(server.node().0);
+        let begins_candidacy =
+            |term| server.role == RoleKind::Candidate && server.hard == HardState { term, vote: 0 };
+
         match fact {
+            Fact::Vote { term, vote } if begins_candidacy(term) && is_one_below(vote) => Some(FROM_ZERO),
+            Fact::Role(term, Role::Candidate)
+                if server.hard.term == term && server.role != RoleKind::Candidate =>
+            {
+                is_one_below(server.hard.vote).then_some(FROM_ZERO)
+            }
             Fact::Append { index, .. } | Fact::Apply { index, .. } | Fact::Truncate(index) => {
                 (!(1..MOST_ENTRIES).contains(&index))
                     .then_some("an invalid index; the first entry must have index 1")
@@ -235,6 +262,9 @@ impl Reported {
         let is_new_cluster = !self.has_entries && !self.has_had_leader() && self.server().hard.term == 0;
         let Some(log) = self.cluster().entry(self.at, index, term) else {
             // A cluster can begin with entries.
+            if is_new_cluster {
+                self.first_entries = index;
+            }
             let tree = &mut self.checkers.cluster.tree;
             return (is_new_cluster && index < MOST_ENTRIES)
                 .then(|| (0..index).fold(Prefix::EMPTY, |log, _| tree.grow(log, term, 0).0));

@@ -63,6 +63,11 @@ async fn server(me: Node, steps: Vec<Step>) -> std::io::Result<()> {
             ("apply", &[index, command]) => facts::apply(index, &command),
             ("snapshot", &[index, term]) => facts::snapshot(index, term),
             ("members", ids) => facts::members(&Vec::from_iter(ids.iter().copied().map(node)), &[]),
+            ("joint", ids) => {
+                let mut sets =
+                    ids.split(|id| *id == 0).map(|set| Vec::from_iter(set.iter().copied().map(node)));
+                facts::members(&sets.next().unwrap(), &sets.next().unwrap())
+            }
             ("write", []) => _ = file.append(b"entry").await?,
             ("sync", []) => file.sync_all().await?,
             step => assert_eq!(step.0, "kill"),
@@ -72,6 +77,10 @@ async fn server(me: Node, steps: Vec<Step>) -> std::io::Result<()> {
 }
 
 fn run(scene: &str, without: &[&str]) -> RunReport {
+    run_without_rules(scene, without, &[])
+}
+
+fn run_without_rules(scene: &str, without: &[&str], rules: &[&str]) -> RunReport {
     let step = |(nth, text): (u64, &str)| {
         let words: Vec<&str> = text.split(' ').collect();
         let numbers = words[2..].iter().map(|word| word.parse().unwrap()).collect();
@@ -81,7 +90,7 @@ fn run(scene: &str, without: &[&str]) -> RunReport {
         (1..).zip(scene.split(", ")).map(step).filter(|step: &Step| !without.contains(&&*step.2)).collect();
     let kills: Vec<Step> = steps.iter().filter(|step| step.2 == "kill").cloned().collect();
     let raft = Simulation::new("scene").processes(3, move |me| server(me, steps.clone()));
-    let raft = raft.duration(Duration::from_secs(100)).raft_oracles();
+    let raft = raft.duration(Duration::from_secs(100)).raft_oracles_without(rules);
     let mut timeline = raft.timeline(1);
     for (at_ns, node, ..) in kills {
         let what = Kill { target: Target::Nodes(vec![node]) }.into();
@@ -217,13 +226,108 @@ fn each_wrong_step_is_reported() {
     }
 }
 
+/// The property and the evidence of the first failure of `scene`.
+fn failure_of(scene: &str) -> String {
+    let found = run(scene, &[]).findings;
+    found.first().map(|failure| format!("{}: {}", failure.property, failure.evidence)).unwrap_or_default()
+}
+
+#[track_caller]
+fn assert_ends(steps: &str, expected: &str) {
+    let failure = failure_of(&format!("{SCENE}, {steps}"));
+    assert!(failure.contains(expected) && failure.is_empty() == expected.is_empty(), "{steps}: {failure}");
+}
+
+#[test]
+fn voters_must_reach_what_the_leader_had_committed_at_its_last_append() {
+    const COPIED: &str = "2 append 3 2 13, 3 append 1 1 10, 3 append 2 2 12";
+    const APPLIED: &str = "3 commit 2, 3 apply 1 10, 3 apply 2 12, 1 apply 2 12";
+
+    assert_ends(
+        COPIED,
+        "liveness: 54 s after the faults and the workloads have ended, n3 has committed up to entry 0",
+    );
+    assert_ends(COPIED, "\n  n3: follower, term 2 with a vote for n2, commit 0, applied 0, log 1/1 2/2");
+    assert_ends(&format!("{COPIED}, 1 apply 2 12, 3 commit 2"), "n3 has applied up to entry 0");
+    assert_ends("2 role 2 0", "no server leads");
+
+    assert_ends(&format!("{COPIED}, {APPLIED}"), "");
+    // Followers may learn of the last commit only with a further entry.
+    let committed = "2 persist_log 3 2, 1 append 3 2 13, 1 persist_log 3 2, 2 commit 3, 2 apply 3 13";
+    assert_ends(&format!("{COPIED}, {APPLIED}, {committed}"), "");
+    // The same holds for one that has restarted since, and a server that does not vote need not follow.
+    assert_ends("2 append 3 2 13, 3 kill, 3 recover 2 2 0 0", "");
+    assert_ends("2 append 3 2 13, 2 members 1 2", "");
+}
+
+#[test]
+fn a_leader_changes_the_voters_in_safe_steps() {
+    // n3 is exempt from progress.
+    let ends = |steps: &str, expected| assert_ends(&format!("{steps}, 3 kill, 3 recover 2 2 0 0"), expected);
+    const COMMITTED: &str = "2 persist_log 3 2, 1 append 3 2 13, 1 persist_log 3 2, 2 commit 3, 1 commit 3";
+    const NEW_LEADER: &str =
+        "1 vote 3 1, 1 persist_vote 3 1, 2 vote 3 1, 2 persist_vote 3 1, 1 role 3 2, 2 commit 2";
+
+    ends(
+        "2 append 3 2 13, 2 members 1 2, 2 append 4 2 14, 2 members 2",
+        "has not committed the previous change",
+    );
+    ends(
+        "2 append 3 2 13, 2 joint 1 2 3 0 2, 2 append 4 2 14, 2 members 2",
+        "has not committed the previous",
+    );
+    ends("2 append 3 2 13, 2 members 2", "need not overlap");
+    ends(&format!("{NEW_LEADER}, 1 append 3 3 13, 1 members 1 2"), "has committed no entry of its term");
+
+    ends(&format!("2 append 3 2 13, 2 members 1 2, {COMMITTED}, 2 append 4 2 14, 2 members 2"), "");
+    ends(&format!("2 append 3 2 13, 2 joint 1 2 3 0 2, {COMMITTED}, 2 append 4 2 14, 2 members 2"), "");
+    ends(&format!("{NEW_LEADER}, 1 append 3 3 13, 1 joint 1 2 3 0 1"), "");
+}
+
+#[test]
+fn a_rule_can_be_left_out_by_its_name() {
+    let scene = format!("{SCENE}, 1 truncate 2, 2 role 2 0");
+    let first = |rules| {
+        run_without_rules(&scene, &[], rules).findings.first().map(|failure| failure.property.clone())
+    };
+
+    assert_eq!(first(&["liveness"]).as_deref(), Some("entries removed without a conflict"));
+    assert_eq!(first(&["entries removed without a conflict"]).as_deref(), Some("liveness"));
+    assert_eq!(first(&["entries removed without a conflict", "liveness"]), None);
+}
+
+#[test]
+fn a_vote_for_the_elected_leader_and_a_repeated_first_entry_are_harmless() {
+    let elected =
+        "1 role 1 1, 1 vote 1 1, 2 vote 1 1, 1 role 1 2, 1 append 1 1 10, 3 term 1, 3 append 1 1 10";
+    assert_eq!(failure_of(&format!("{elected}, 3 vote 1 1")), "");
+
+    let preloaded =
+        "1 recover 1 0 1 1, 1 append 1 1 7, 2 recover 1 0 1 1, 2 append 1 1 7, 1 role 2 2, 1 append 2 2 8";
+    assert_eq!(
+        failure_of(&format!(
+            "{preloaded}, 2 term 2, 2 kill, 2 recover 2 0 1 1, 2 append 1 1 7, 2 append 2 2 8"
+        )),
+        ""
+    );
+}
+
+#[test]
+fn servers_that_are_numbered_from_0_are_named_as_the_mistake() {
+    for candidacy in ["3 role 1 1, 3 vote 1 2", "3 vote 1 2, 3 role 1 1"] {
+        let failure = failure_of(&format!("{candidacy}, 2 vote 1 2, 3 role 1 2"));
+        assert!(failure.ends_with("the first server is `NodeId(1)`"), "{failure}");
+    }
+}
+
 #[test]
 fn a_log_may_come_from_a_bootstrap_or_from_a_snapshot_that_was_only_stored() {
     let bootstrap = "1 recover 1 0 2 1, 1 term 1, 1 commit 2, 2 recover 1 0 2 1, 1 role 2 2, 1 append 3 2 7, 2 append 3 2 7, 1 commit 3";
     let (before, _) = SCENE.split_once(", 1 term 2").unwrap();
     let snapshot = "3 append 1 1 10, 3 append 2 2 12, 3 write, 3 sync, 3 persist_log 2 2, 2 commit 2, 1 kill, 1 recover 1 1 2 2";
     for scene in [bootstrap, &format!("{before}, {snapshot}")] {
-        assert_eq!(run(scene, &[]).findings.first(), None);
+        // The scenes end before their servers have caught up.
+        assert_eq!(run_without_rules(scene, &[], &["liveness"]).findings.first(), None);
     }
 }
 

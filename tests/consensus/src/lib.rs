@@ -121,7 +121,7 @@ pub fn simulation(flags: &Flags) -> Simulation<Parameters> {
         .workloads(3, workload::run)
         .operations(ENDLESS_OPERATIONS)
         .observe(|run, world| world.watch(checks::Linearizable::<Kv>::of(run)))
-        .raft_oracles()
+        .raft_oracles_without(&["liveness"])
         .faults(faults)
         .timeout(Duration::from_millis(100))
         .swarm(&[3, 3, 4, 5])

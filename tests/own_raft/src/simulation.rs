@@ -1,7 +1,7 @@
 //! The cluster, its faults and its checks.
 use crate::{client::client, raft::server};
 use oracles::RaftOracles;
-use sim_io::checks::{Linearizable, linearizability::models::kv::Kv};
+use sim_io::checks::linearizability::models::kv::Kv;
 use sim_io::{PlanConfig, Simulation};
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ pub fn simulation(bug: Bug) -> Simulation {
         .processes(3, move |me| server(me, bug))
         .workloads(3, client)
         .operations(30)
-        .observe(|run, world| world.watch(Linearizable::<Kv>::of(run)))
+        .linearizable::<Kv>()
         .raft_oracles()
         .faults(PlanConfig::all())
         .duration(Duration::from_secs(3))

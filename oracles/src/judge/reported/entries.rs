@@ -4,6 +4,7 @@ use raft_async::moments::LEADER_COMMITTED;
 use raft_async::trace::{CommitAdvanced, EntryAppended, LogTruncated, RoleKind, SnapshotInstalled};
 use raft_async::types::ServerId;
 
+use super::advances::LeaderAppend;
 use super::{LEADER_APPENDED, Reported};
 use crate::cluster::Cluster;
 use crate::log_tree::Prefix;
@@ -14,6 +15,9 @@ use crate::replica::{HardState, Replica};
 
 impl Reported {
     pub(super) fn appends(&mut self, entry: EntryAppended, report: &mut Report<'_>) {
+        if self.repeats_first_entry(&entry) {
+            return;
+        }
         self.has_entries = true;
         if let Some(own) = self.server().log_to(entry.index) {
             if (self.cluster().tree.term(own), self.cluster().tree.command(own)) == (entry.term, entry.digest)
@@ -30,7 +34,20 @@ impl Reported {
         }
         if self.server().role == RoleKind::Leader {
             report.found.pass(LEADER_APPENDED, self.server().node());
+            let append = LeaderAppend {
+                term: self.server().hard.term,
+                time_ns: self.time_ns,
+                commit: self.server().commit,
+            };
+            self.advances.servers[self.at].latest_append = Some(append);
         }
+    }
+
+    /// `recover` gives only the term of the last entry of a first log, so the model has that term for all of them.
+    fn repeats_first_entry(&self, entry: &EntryAppended) -> bool {
+        let own = self.cluster().server(self.at).log_to(entry.index);
+        entry.index <= self.first_entries
+            && own.is_some_and(|own| entry.term <= self.cluster().tree.term(own))
     }
 
     pub(super) fn has(&self, at: usize, log: Prefix) -> bool {
@@ -59,6 +76,7 @@ impl Reported {
     }
 
     pub(super) fn commits(&mut self, index: u64, report: &mut Report<'_>) {
+        self.advances.commits(self.at, index);
         let &mut Replica { role, commit, hard: HardState { term, .. }, .. } = self.server();
         // The specification lets an old request lower the commit index.
         if index <= commit || role != RoleKind::Leader && !self.known().terms {
@@ -83,7 +101,7 @@ impl Reported {
     pub(super) fn applies(&mut self, index: u64, digest: u64, report: &mut Report<'_>) {
         // A state machine on a disk continues anywhere after a restart.
         let last = self.server().applied;
-        if index > last && (last == 0 || self.applied.range(last + 1..index).next().is_none()) {
+        if index > last && (last == 0 || self.advances.applied.range(last + 1..index).next().is_none()) {
             self.server().applied = index - 1;
             let node = self.server().node();
             self.skipped.extend((last > 0 && last + 1 < index).then_some((
@@ -92,7 +110,8 @@ impl Reported {
                 report.record(),
             )));
         }
-        if self.applied.insert(index)
+        let is_leader = self.server().role == RoleKind::Leader;
+        if self.advances.applies(self.at, index, is_leader)
             && let Some((_, node, record)) = self.skipped.iter().find(|(gap, ..)| gap.contains(&index))
         {
             let evidence = || format!("{node} has skipped entry {index}, which another server applies");
@@ -112,6 +131,7 @@ impl Reported {
     pub(super) fn restores(&mut self, index: u64, term: u64, report: &mut Report<'_>) {
         Monotonicity::restores(self.cluster(), self.at, &Restored { index, digest: 0 }, report);
         self.server().applied = index;
+        self.advances.restores(self.at, index);
         let log = self.cluster().entry(self.at, index, term);
         let is_followed = self.has_entries && !self.has_lost_track && !self.server().recovering;
         if is_followed && !log.is_some_and(|log| self.has(self.at, log)) {

@@ -18,8 +18,9 @@ const PROPERTIES: [(&str, &str); 10] = [
 ];
 
 /// By the name of an anomaly in the history of a workload. The others, such as `G1c`, are terms of the field.
-const ANOMALIES: [(&str, &str); 11] = [
+const ANOMALIES: [(&str, &str); 12] = [
     ("lost", "an acknowledged write is lost"),
+    ("stopped", "what is acknowledged after the faults never takes effect"),
     ("duplicated", "a value is duplicated"),
     ("stale", "a read misses an acknowledged write"),
     ("unexpected", "a read returns a value that was never written"),

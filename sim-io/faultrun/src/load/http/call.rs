@@ -97,7 +97,7 @@ impl Call {
 
     /// Its time, its command and its answer, for the evidence of a failure.
     pub(super) fn note(&self) -> String {
-        let excerpt = self.body();
+        let excerpt = with_zeros_counted(&self.body());
         let is_empty = self.status() == Some(200) && self.outcome.as_ref().is_ok_and(|it| it.text.is_empty());
         let excerpt = match excerpt.char_indices().nth(EXCERPT_CHARS) {
             Some((end, _)) => format!("{}…", &excerpt[..end]),
@@ -176,4 +176,24 @@ fn curl(request: &Request) -> String {
     options
         .iter()
         .fold(command, |command, (flag, text)| format!("{command}{flag} '{}'", text.replace('\'', r"'\''")))
+}
+
+/// A power loss can leave hundreds of zero bytes in a file, which would fill the excerpt of an answer.
+fn with_zeros_counted(text: &str) -> String {
+    let letters: Vec<char> = text.chars().collect();
+    let in_words = |run: &[char]| match run {
+        ['\0', _, ..] => format!("<{} zero bytes>", run.len()),
+        _ => run.iter().collect(),
+    };
+    letters.chunk_by(|one, next| one == next).map(in_words).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_runs_of_zero_bytes_are_counted() {
+        assert_eq!(with_zeros_counted("aa\0\0\0b\0"), "aa<3 zero bytes>b\0");
+    }
 }

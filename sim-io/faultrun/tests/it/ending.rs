@@ -48,9 +48,14 @@ fn the_pilot_run_starts_a_program_once_if_it_exits_as_in_the_first_start() {
 #[test]
 #[ignore = "slow"]
 fn slow_an_endless_run_ends_with_its_processes() {
+    const NEVER_READY: &str = r#"
+services:
+  app: {command: python3 -S /cluster/endless.py, healthcheck: {test: "false", start_period: 10h}}
+x-faultrun: {start_timeout: 10h}
+"#;
     let check = |line: &str, message: &str| {
-        let project = Project::new("services: {app: {command: python3 -S /cluster/endless.py}}")
-            .with("endless.py", "import time\nwhile True: time.sleep(1e-6)");
+        let project =
+            Project::new(NEVER_READY).with("endless.py", "import time\nwhile True: time.sleep(1e-6)");
         project.run(line).expect(3, &[message]);
 
         // The kernel ends them just after their parent.

@@ -86,8 +86,8 @@ fn a_later_round_does_not_cure_what_an_earlier_one_has_caused() {
 fn slow_an_outage_lasts_an_hour_if_waiting_is_cheap_and_shrinks_to_one_round() {
     let project = jobs("is_stuck = away > 3000");
     project
-        .run("campaign --seeds 1")
-        .expect(1, &["outages of up to 3600 s", "long_outage 1", "jobs: stopped"]);
+        .run("campaign --seeds 1 --verbose")
+        .expect(1, &["outages of up to 3600 s", "long_outage 1", "never takes effect"]);
     assert_eq!(json_of(&project, "shrink 1 --json -")["after"]["faults"], 1);
     project.run("campaign --seeds 1 --faults kill").expect(0, &[]);
     // Each refusal now costs thousands of calls.
@@ -95,7 +95,10 @@ fn slow_an_outage_lasts_an_hour_if_waiting_is_cheap_and_shrinks_to_one_round() {
         "        server = None\n",
         "        server = [socket.gethostname() for _ in range(3000 * (time.time() - last > 9))] and None\n",
     );
-    project.with("client.py", &client).run("campaign --seeds 1").expect(0, &["outages of up to 3600 s"]);
+    project
+        .with("client.py", &client)
+        .run("campaign --seeds 1 --verbose")
+        .expect(0, &["outages of up to 3600 s"]);
 }
 
 #[test]

@@ -31,7 +31,7 @@ fn slow_a_correct_server_passes_each_workload_under_faults() {
         let line = format!("campaign --seeds {seed}..{} --set WORKLOAD={workload}", seed + 1);
         let shown =
             ["faults: ", r#""custom fault: probing": 1"#, "operations completed", "no failure in 1 run"];
-        store().run(&format!("{line} --json -")).expect(0, &shown);
+        store().run(&format!("{line} --verbose --json -")).expect(0, &shown);
     }
 }
 

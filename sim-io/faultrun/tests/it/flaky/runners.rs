@@ -23,7 +23,9 @@ fn assert_names(project: &Project, line: &str, name: &str, place: &str) {
 fn assert_finds_flaky(project: &Project, line: &str) {
     let found = shell(project, line).expect(1, &["100 of 100 runs: the test", "always", "tails"]);
     let replayed = assert_repeats(project, "", timeline(&found)).expect(1, &["flaky` fails"]);
-    assert!(!replayed.stdout.contains("/broken") && !replayed.stderr.contains("warning"), "{replayed:?}");
+    // The table of checks has the word for its own purpose.
+    let names_other_test = replayed.stdout.replace("broken: tests pass", "").contains("broken");
+    assert!(!names_other_test && !replayed.stderr.contains("warning"), "{replayed:?}");
     shell(project, &format!("faultrun shrink {}", timeline(&found))).expect(1, &["flaky` fails"]);
 }
 

@@ -217,7 +217,8 @@ fn slow_is_slow() {
 #[ignore = "slow"]
 fn slow_is_a_job() {
     row("sleep 100", "").expect(0, &[]);
-    Row { faults: "kill", ..row("tool serve 8", "") }.expect(0, &["counts as a finished job"]);
+    Row { faults: "kill", ..row("tool serve 8", "") }
+        .expect(0, &["not checked: jobs under faults: `app` had exited with status 0"]);
     row("sleep 20", ALWAYS).expect(0, &["app exited by itself"]);
 }
 

@@ -69,7 +69,7 @@ impl Outcome {
     fn remarks(&self, status: Status) -> Vec<String> {
         let mut remarks = Vec::new();
         if status == Status::Clean && !self.not_checked.is_empty() {
-            remarks.push(format!("{} not checked", counted(self.not_checked.len() as u64, "item")));
+            remarks.push(format!("{} judged nothing", counted(self.not_checked.len() as u64, "check")));
         }
         if self.known() > 0 {
             let cut_short = match known::cut_short(&self.coverage) {

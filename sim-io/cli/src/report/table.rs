@@ -1,6 +1,7 @@
 //! The table of all counters of a campaign, and what was enabled and never happened.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use comfy_table::Cell;
 use sim_io::FaultKind;
@@ -85,7 +86,25 @@ pub(crate) fn not_covered(outcome: &Outcome) -> Vec<String> {
             (!names.is_empty()).then(|| format!("{} (enabled, never struck in {runs})", names.join(", ")));
     }
     let counters = counters.into_iter().map(|name| in_words(name).into_owned());
-    faults.into_iter().chain(assertions).chain(events).chain(counters).collect()
+    let restarts = services_never_stopped(outcome);
+    faults.into_iter().chain(restarts).chain(assertions).chain(events).chain(counters).collect()
+}
+
+/// A short campaign can have many kills and power losses, but none on the service that has the data.
+fn services_never_stopped(outcome: &Outcome) -> Option<String> {
+    let mut stops = BTreeMap::<_, u64>::new();
+    for (counter, count) in outcome.coverage.counters() {
+        if let Counter::Struck(service, "kills" | "power losses") = counter {
+            let sum = stops.entry(service.to_owned()).or_default();
+            *sum = sum.saturating_add(count);
+        }
+    }
+
+    // If none was stopped, the line about the faults says so.
+    let has_any = stops.values().any(|count| *count > 0);
+    let spared = stops.iter().filter(|(_, count)| has_any && **count == 0);
+    let names: Vec<String> = spared.map(|(service, _)| format!("`{service}`")).collect();
+    (!names.is_empty()).then(|| format!("a kill or a power loss of {}", names.join(", ")))
 }
 
 /// The name of a counter as it is shown.

@@ -5,7 +5,6 @@
 //! | `variables` | the environment of the command, and how a timeline stores it |
 //! | `recording` | all that a timeline needs from the shell that started the command |
 //! | `view` | the real files that the command sees |
-//! | `runners` | the failed tests in the output of a test runner |
 //! | `simulation` | a run, and its verdict |
 //! | `subject` | the flags, and the subject of the command line |
 //!
@@ -15,7 +14,6 @@
 mod variables;
 mod recording;
 mod view;
-mod runners;
 mod simulation;
 mod subject;
 

@@ -21,9 +21,9 @@ use sim_runtime::details::Details;
 use sim_runtime::rng::hash_name;
 use sim_runtime::secrets::Secrets;
 
-use super::runners::{FailedTest, failed_tests, go_dump, have_all_failed};
 use super::view;
-use crate::load::tests::{CHECK, report_success, totals};
+use crate::load::tests::runners::{FailedTest, failed_tests, go_dump, have_all_failed};
+use crate::load::tests::{CHECK, Success};
 use crate::model::cluster::{Environment, Words};
 use crate::model::prepared::TestTotals;
 use crate::services::devices::{usual_disk, usual_network};
@@ -132,7 +132,7 @@ impl TestCommand {
                 if let Err(error) = ended {
                     break of_error(&error, &lines);
                 }
-                self.judge_success(totals::of_output(&lines));
+                self.judge_success(&Success::of_output(&lines));
                 break Vec::new();
             }
             if let Some(verdict) = of_endless_run(&output) {
@@ -152,8 +152,8 @@ impl TestCommand {
         std::future::pending().await
     }
 
-    fn judge_success(&self, totals: Option<TestTotals>) {
-        let world = Handle::current();
+    fn judge_success(&self, success: &Success) {
+        let (world, totals) = (Handle::current(), success.totals);
         // Cargo also starts the targets without tests, and would stop at the first one that is no pass.
         if totals == Some(TestTotals { ran: 0, skipped: 0 }) && self.is_started_by_cargo() {
             world.count(Counter::Note("the command has run no test").interned(), 1);
@@ -163,7 +163,7 @@ impl TestCommand {
         if totals.is_some_and(|totals| totals.ran == 0) {
             world.count(Repetition::NOTHING_PASSED, 1);
         }
-        report_success(&world.check(CHECK), totals);
+        success.report(&world.check(CHECK));
     }
 
     fn is_started_by_cargo(&self) -> bool {

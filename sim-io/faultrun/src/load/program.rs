@@ -5,7 +5,7 @@
 use sim_io::{Category, Phase};
 use sim_runtime::Handle;
 
-use super::tests::{self, Tests, report, totals};
+use super::tests::{self, Success, Tests, report};
 use super::{Context, Stage, Steps, note};
 use crate::model::Node;
 use crate::services::launch::{error_text, on_client};
@@ -60,8 +60,8 @@ impl Steps for Program<'_> {
     async fn finish(&mut self) {
         let Self(context) = self;
         for client in context.state.read(|state| state.succeeded_clients.clone()) {
-            let totals = totals::of_output(&report::take_kept_lines(context, client));
-            tests::report_success(&Handle::current().check(CHECK), totals);
+            let success = Success::of_output(&report::take_kept_lines(context, client));
+            success.report(&Handle::current().check(CHECK));
         }
     }
 }

@@ -85,8 +85,10 @@ pub(crate) fn how_to_spare(services: &Services, host: &Host) -> Option<String> {
     } else {
         spared.map(|fault| format!("no_{}", fault.name())).collect::<Vec<_>>().join(", ")
     };
+    // Without a kill or a power loss, the service may well fail by itself.
+    let alternative = if struck.is_empty() { ", or leave it out with `deploy: {replicas: 0}`" } else { "" };
     Some(format!(
-        "if `{}` is not what you test, give that service `x-faultrun: {{faults: [{list}]}}`; that can also hide a bug of your own",
+        "if `{}` is not what you test, give that service `x-faultrun: {{faults: [{list}]}}`{alternative}; that can also hide a bug of your own",
         services.cluster.service_of(host).name
     ))
 }

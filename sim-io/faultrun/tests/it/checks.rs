@@ -97,5 +97,16 @@ fn a_repeated_command_must_run_a_test_if_it_is_a_runner() {
         .expect(3, &["has skipped 1 test, and run none", "not a pass"]);
     printing("test result: ok. 0 passed; 0 failed").expect(3, &["has run no test"]);
     printing("Ran 2 tests in 0.0s\\nOK (skipped=1)").expect(0, &["the command skipped 1 test"]);
-    printing("nothing to do").expect(0, &[]);
+    printing("nothing to do").expect(0, &["2 exit codes"]);
+}
+
+#[test]
+fn a_command_that_hides_the_exit_status_of_its_runner_is_no_pass() {
+    const SUITE: &str = "(echo '--- FAIL: TestGet (0.00s)'; exit 1) | cat";
+    const WHY: &str = "exits with 0, but prints that the test `TestGet` has failed";
+
+    Project::empty().with("suite.sh", SUITE).run("test --seeds 2 sh suite.sh").expect(3, &[WHY]);
+    for key in ["tests", "client"] {
+        cluster(&format!("{key}: sh suite.sh")).with("suite.sh", SUITE).run("replay 2").expect(3, &[WHY]);
+    }
 }

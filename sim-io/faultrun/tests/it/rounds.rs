@@ -75,6 +75,15 @@ fn a_dear_service_is_restarted_less_often() {
 }
 
 #[test]
+fn a_campaign_names_the_services_that_it_has_never_stopped() {
+    let project = Project::new(CLUSTER);
+    project.run("campaign --seeds 1").expect(0, &["not covered: a kill or a power loss of `app`, `cache`\n"]);
+
+    let longer = project.run("campaign --seeds 6").expect(0, &[]);
+    assert!(!longer.stdout.contains("a kill or a power loss of"), "{}", longer.stdout);
+}
+
+#[test]
 fn a_later_round_does_not_cure_what_an_earlier_one_has_caused() {
     jobs("is_stuck = connections == 4")
         .run("campaign --seeds 1")

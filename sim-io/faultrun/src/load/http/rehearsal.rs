@@ -37,7 +37,7 @@ const BUSY_CALLS: u64 = 5_000;
 /// About so many requests precede the faults.
 const EARLY_REQUESTS: u32 = 16;
 
-const DECLARE_IT: &str = "declare requests that work under `data` in `http`; `faultrun init` drafts them";
+const DECLARE_IT: &str = "declare requests that work under `data` in `http`";
 
 /// The error says which request of the file does not work.
 pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Details> {

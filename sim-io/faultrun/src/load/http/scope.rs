@@ -146,7 +146,7 @@ fn declare_gaps(plan: &Plan, world: &Handle) {
     let is_data_explained = gaps.iter().any(|gap| gap.name == DATA);
     let has_required_data = gaps.iter().any(|gap| gap.topic == Topic::Collection && gap.undecided.is_some());
     if plan.has_requests() && !has_data && !is_data_explained && !has_required_data {
-        let help = "`faultrun init` drafts `openapi` and `data` under `http`";
+        let help = "name an `openapi` document, or declare requests that write under `data` in `http`";
         leave_out(world, DATA, Why::with_help("no request writes any", help));
     }
 

@@ -9,7 +9,9 @@
 //! Any other lasting failure leaves the check undecided. So does a pass that skips tests which ran without faults.
 
 pub(crate) mod report;
-pub(crate) mod totals;
+pub(crate) mod runners;
+mod success;
+mod totals;
 
 use std::time::Duration;
 
@@ -17,10 +19,12 @@ use sim_io::probe::point;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{Category, NodeId, Phase};
 use sim_runtime::Handle;
-use sim_runtime::check::{CheckHandle, Reason, Why};
+use sim_runtime::check::{Reason, Why};
 use sim_runtime::details::Details;
 use sim_runtime::words::counted;
 
+pub(crate) use self::success::Success;
+use self::success::why_empty;
 use super::{CALLED, Context, Mode, NoLoad, Steps, leave_out, note};
 use crate::model::Node;
 use crate::model::cluster::{Host, Words};
@@ -56,31 +60,6 @@ pub(crate) fn declare(cluster: &Prepared, world: &Handle) {
         None => "they have not passed in the pilot run",
     };
     leave_out(world, "tests during the faults", why);
-}
-
-/// Reports a command that has exited with 0. For a test runner, that is evidence only if a test has run.
-pub(crate) fn report_success(check: &CheckHandle, totals: Option<TestTotals>) {
-    let Some(totals) = totals else { return check.held(1, "run") };
-    match why_empty(totals) {
-        Some(why) => check.undecided(Reason::NothingToJudge, why),
-        None => check.held(totals.ran, "test"),
-    }
-    if totals.ran > 0 && totals.skipped > 0 {
-        note(&format!("the command skipped {}", counted(totals.skipped, "test")));
-    }
-}
-
-fn why_empty(totals: TestTotals) -> Option<Why> {
-    match totals {
-        TestTotals { ran: 1.., .. } => None,
-        TestTotals { skipped: 0, .. } => {
-            Some(Why::with_help("the command has run no test", "check its folder and its selection of tests"))
-        }
-        TestTotals { skipped, .. } => Some(Why::with_help(
-            format!("the command has skipped {}, and run none", counted(skipped, "test")),
-            "check what the tests require: a simulated node has its own files, network and date",
-        )),
-    }
 }
 
 pub(crate) struct Tests<'a> {
@@ -152,11 +131,11 @@ impl<'a> Tests<'a> {
         cluster.suite.map_or(cluster.test.start_timeout, |suite| suite.time * 3 + GRACE)
     }
 
-    async fn run_once(&self, limit: Duration) -> Result<Option<TestTotals>, Box<Report>> {
+    async fn run_once(&self, limit: Duration) -> Result<Success, Box<Report>> {
         let ended = timeout(limit, on_client(&self.context.cluster, self.node, self.command)).await;
         let has_passed = matches!(ended, Ok(Ok(())));
         let report = self.report(ended.ok().and_then(Result::err).map(|error| error_text(&error))).await;
-        if has_passed { Ok(totals::of_output(&report.lines)) } else { Err(report.into()) }
+        if has_passed { Ok(Success::of_output(&report.lines)) } else { Err(report.into()) }
     }
 
     pub(crate) async fn report(&self, exit: Option<sim_process::Explanation>) -> Report {
@@ -172,10 +151,10 @@ impl<'a> Tests<'a> {
 
         let second = self.run_once(self.limit()).await.ok();
         // A test may skip itself because it has run before.
-        let is_repeatable = second.is_some_and(|second| newly_skipped(first, second) == 0);
-        self.context
-            .study()
-            .change(|lessons| lessons.suite = Some(Suite { time, rounds, is_repeatable, totals: first }));
+        let is_repeatable = second.is_some_and(|second| newly_skipped(first.totals, second.totals) == 0);
+        self.context.study().change(|lessons| {
+            lessons.suite = Some(Suite { time, rounds, is_repeatable, totals: first.totals })
+        });
         Ok(())
     }
 
@@ -186,11 +165,14 @@ impl<'a> Tests<'a> {
             let last = match self.run_once(self.limit()).await {
                 Err(last) => last,
                 // Tests often skip themselves while a service is out of reach.
-                Ok(totals) if self.newly_skipped(totals) > 0 && began.elapsed() < self.context.patience() => {
+                Ok(success)
+                    if self.newly_skipped(success.totals) > 0
+                        && began.elapsed() < self.context.patience() =>
+                {
                     self.pause(began).await;
                     continue;
                 }
-                Ok(totals) => return self.report_pass(totals),
+                Ok(success) => return self.report_pass(&success),
             };
 
             // A dead connection of a pool can interrupt a test, too. Without output, all failures look alike.
@@ -220,11 +202,11 @@ impl<'a> Tests<'a> {
         newly_skipped(self.context.cluster.suite.and_then(|suite| suite.totals), totals)
     }
 
-    fn report_pass(&self, totals: Option<TestTotals>) {
+    fn report_pass(&self, success: &Success) {
         let check = Handle::current().check(self.check);
-        let skipped = self.newly_skipped(totals);
+        let skipped = self.newly_skipped(success.totals);
         if skipped == 0 {
-            return report_success(&check, totals);
+            return success.report(&check);
         }
 
         let text = format!(

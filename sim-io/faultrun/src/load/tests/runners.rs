@@ -1,6 +1,6 @@
 //! Finds every failed test in the output of a test runner, with the lines that say why it has failed.
 //!
-//! The name of a test is the kind of its failure, so only the exact forms of known runners count. `load::tests::report` guesses
+//! The name of a test is the kind of its failure, so only the exact forms of known runners count. `report` guesses
 //! more freely, and would take `FAIL: lost 3 updates` for a name.
 
 const QUOTED_LINES: usize = 6;
@@ -10,9 +10,9 @@ const REPORT_LINES: usize = 400;
 const MOST_TESTS: usize = 1_000;
 
 #[derive(PartialEq, Debug)]
-pub(super) struct FailedTest<'a> {
-    pub(super) name: String,
-    pub(super) reason: Vec<&'a str>,
+pub(crate) struct FailedTest<'a> {
+    pub(crate) name: String,
+    pub(crate) reason: Vec<&'a str>,
 }
 
 /// A line with its surroundings.
@@ -27,7 +27,7 @@ type Reader = fn(Position<'_>) -> Option<FailedTest<'_>>;
 
 const READERS: [Reader; 8] = [pytest, unittest, tap, node, junit4, junit5, go, libtest];
 
-pub(super) fn failed_tests<'a>(lines: &'a [&'a str]) -> Vec<FailedTest<'a>> {
+pub(crate) fn failed_tests<'a>(lines: &'a [&'a str]) -> Vec<FailedTest<'a>> {
     let read = |(at, line): (usize, &&'a str)| {
         let after = &lines[at + 1..lines.len().min(at + REPORT_LINES)];
         READERS.iter().find_map(|read| read(Position { before: &lines[..at], line, after }))
@@ -42,7 +42,7 @@ pub(super) fn failed_tests<'a>(lines: &'a [&'a str]) -> Vec<FailedTest<'a>> {
 }
 
 /// Whether the runner's totals show that it has run only the `failed` tests.
-pub(super) fn have_all_failed(lines: &[&str], failed: usize) -> bool {
+pub(crate) fn have_all_failed(lines: &[&str], failed: usize) -> bool {
     let of_pytest = [" failed in ", " error in ", " errors in "].map(|end| format!("{failed}{end}"));
     let totals = [
         &format!("Ran {failed} test"),
@@ -59,7 +59,7 @@ pub(super) fn have_all_failed(lines: &[&str], failed: usize) -> bool {
 }
 
 /// The error with which Go has ended a program outside a test, and its goroutines.
-pub(super) fn go_dump<'a>(lines: &'a [&'a str]) -> Option<&'a [&'a str]> {
+pub(crate) fn go_dump<'a>(lines: &'a [&'a str]) -> Option<&'a [&'a str]> {
     let is_error = |line: &&str| {
         line.starts_with("fatal error: ") || line.starts_with("panic: ") && !line.contains("[recovered")
     };

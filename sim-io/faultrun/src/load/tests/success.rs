@@ -1,0 +1,54 @@
+//! What the exit status 0 of a test command proves. For a test runner, it is evidence only if a test has run, and none has failed.
+
+use sim_runtime::check::{CheckHandle, Reason, Why};
+use sim_runtime::words::counted;
+
+use super::{runners, totals};
+use crate::load::note;
+use crate::model::prepared::TestTotals;
+
+/// What a command that has exited with 0 has printed.
+pub(crate) struct Success {
+    /// `None` if its output shows no runner.
+    pub(crate) totals: Option<TestTotals>,
+    /// A shell can hide the exit status of a runner.
+    failed_test: Option<String>,
+}
+
+impl Success {
+    pub(crate) fn of_output(lines: &[impl AsRef<str>]) -> Self {
+        let lines: Vec<&str> = lines.iter().map(AsRef::as_ref).collect();
+        let failed_test = runners::failed_tests(&lines).into_iter().next().map(|test| test.name);
+        Self { totals: totals::of_output(&lines), failed_test }
+    }
+
+    pub(crate) fn report(&self, check: &CheckHandle) {
+        if let Some(name) = &self.failed_test {
+            let text = format!("the command exits with 0, but prints that the test `{name}` has failed");
+            let help = "pass on the exit status of the test runner; a pipe or a later command can hide it";
+            return check.undecided(Reason::Inconclusive, Why::with_help(text, help));
+        }
+
+        let Some(totals) = self.totals else { return check.held(1, "exit code") };
+        match why_empty(totals) {
+            Some(why) => check.undecided(Reason::NothingToJudge, why),
+            None => check.held(totals.ran, "test"),
+        }
+        if totals.ran > 0 && totals.skipped > 0 {
+            note(&format!("the command skipped {}", counted(totals.skipped, "test")));
+        }
+    }
+}
+
+pub(super) fn why_empty(totals: TestTotals) -> Option<Why> {
+    match totals {
+        TestTotals { ran: 1.., .. } => None,
+        TestTotals { skipped: 0, .. } => {
+            Some(Why::with_help("the command has run no test", "check its folder and its selection of tests"))
+        }
+        TestTotals { skipped, .. } => Some(Why::with_help(
+            format!("the command has skipped {}, and run none", counted(skipped, "test")),
+            "check what the tests require: a simulated node has its own files, network and date",
+        )),
+    }
+}

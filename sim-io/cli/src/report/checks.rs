@@ -26,7 +26,12 @@ impl<'a> Grid<'a> {
     /// `None` if no check has a row.
     pub(super) fn of(checks: &'a CheckTable) -> Option<Self> {
         let shown: Vec<&CheckRow> = checks.rows().iter().filter(|row| has_row(row)).collect();
-        let has_inapplicable = shown.iter().any(|row| row.not_applicable > 0);
+
+        // A check that only some runs have does not apply to the others, so all rows add up to the same number.
+        let applied = |row: &CheckRow| row.judged().saturating_add(row.undecided);
+        let all_runs = shown.iter().map(|row| applied(row).saturating_add(row.not_applicable)).max()?;
+        let inapplicable = |row: &CheckRow| all_runs - applied(row);
+        let has_inapplicable = shown.iter().any(|row| inapplicable(row) > 0);
 
         let mut header = vec!["check", "held", "broken", "undecided"];
         header.extend(has_inapplicable.then_some("not applicable"));
@@ -34,15 +39,14 @@ impl<'a> Grid<'a> {
 
         let cells = |row: &CheckRow| {
             let mut runs = vec![row.held, row.broken, row.undecided];
-            runs.extend(has_inapplicable.then_some(row.not_applicable));
+            runs.extend(has_inapplicable.then_some(inapplicable(row)));
 
             let mut cells = vec![escaped(&row.name)];
             cells.extend(runs.into_iter().map(|runs| if runs > 0 { grouped(runs) } else { String::new() }));
             cells.push(row.unit.as_ref().map(|unit| escaped(&counted(row.amount, unit))).unwrap_or_default());
             cells
         };
-        let rows: Vec<_> = shown.into_iter().map(|row| (row, cells(row))).collect();
-        (!rows.is_empty()).then_some(Self { header, rows })
+        Some(Self { header, rows: shown.into_iter().map(|row| (row, cells(row))).collect() })
     }
 
     /// Whether `column` has numbers.
@@ -144,4 +148,24 @@ pub(super) fn of_one_run(checks: &[Check], coverage: &Coverage) -> Vec<String> {
     let lists = [("held", held), ("broken", broken)].into_iter().filter(|(_, names)| !names.is_empty());
     let lists = lists.map(|(state, names)| format!("{state}: {}", names.join("; ")));
     lists.chain(gaps.iter().map(|gap| format!("not checked: {gap}"))).map(|line| escaped(&line)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_check_that_a_run_lacks_is_not_applicable_to_it() {
+        let row = |name: &str, held: u64| {
+            json!({"name": name, "need": "required", "accepted": false, "held": held, "broken": 0,
+                "undecided": 0, "not_applicable": 0, "amount": 0})
+        };
+        let checks: CheckTable = serde_json::from_value(json!([row("logs", 5), row("members", 2)])).unwrap();
+
+        let grid = Grid::of(&checks).unwrap();
+        assert_eq!(grid.header[4], "not applicable");
+        assert_eq!(grid.rows[1].1, ["members", "2", "", "", "3", ""]);
+    }
 }

@@ -27,10 +27,13 @@ impl<'a> Grid<'a> {
     pub(super) fn of(checks: &'a CheckTable) -> Option<Self> {
         let shown: Vec<&CheckRow> = checks.rows().iter().filter(|row| has_row(row)).collect();
 
-        // A check that only some runs have does not apply to the others, so all rows add up to the same number.
+        // A check that only some runs have does not apply to the others, so its row adds up to all runs.
+        // A failure that belongs to no check, such as a panic, has a row that counts only the runs with that failure.
         let applied = |row: &CheckRow| row.judged().saturating_add(row.undecided);
         let all_runs = shown.iter().map(|row| applied(row).saturating_add(row.not_applicable)).max()?;
-        let inapplicable = |row: &CheckRow| all_runs - applied(row);
+        let inapplicable = |row: &CheckRow| {
+            if applied(row) == row.broken { row.not_applicable } else { all_runs - applied(row) }
+        };
         let has_inapplicable = shown.iter().any(|row| inapplicable(row) > 0);
 
         let mut header = vec!["check", "held", "broken", "undecided"];

@@ -209,7 +209,7 @@ fn a_finished_campaign_keeps_only_the_lowest_seed_of_a_kind() {
 #[test]
 fn a_failure_of_a_short_campaign_is_shown_once() {
     let text = output("at_once", tempdir().unwrap().path(), "campaign --seeds 9", 1);
-    assert!(text.matches("the lock is lost").count() == 1 && !text.contains("found in"), "{text}");
+    assert!(text.matches("panicked at").count() == 1 && !text.contains("found in"), "{text}");
 }
 
 #[test]

@@ -59,7 +59,7 @@ fn a_crash_shows_its_stack_with_or_without_a_failure() {
     let project = project.with("db.sh", "/cluster/server; exec sleep 1000");
     project.run("replay 1").expect(0, &STACK).expect(0, &["note: stack of `server` on db-1, at"]);
     project
-        .run("campaign --seeds 2 --jobs 1")
+        .run("campaign --seeds 2 --jobs 1 --verbose")
         .expect(0, &STACK)
         .expect(0, &["0x18) (2 times)\n  #0 append at "]);
 

@@ -50,8 +50,8 @@ fn the_pilot_run_starts_a_program_once_if_it_exits_as_in_the_first_start() {
 fn slow_an_endless_run_ends_with_its_processes() {
     const NEVER_READY: &str = r#"
 services:
-  app: {command: python3 -S /cluster/endless.py, healthcheck: {test: "false", start_period: 10h}}
-x-faultrun: {start_timeout: 10h}
+  app: {command: python3 -S /cluster/endless.py, healthcheck: {test: "false", start_period: 1h}}
+x-faultrun: {start_timeout: 1h}
 "#;
     let check = |line: &str, message: &str| {
         let project =

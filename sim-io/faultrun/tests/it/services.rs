@@ -75,7 +75,7 @@ fn a_killed_server_is_restarted_and_a_failed_restart_ends_the_run() {
     let again = with_server("mkdir lock && sleep 1000", "    restart: always\n");
     again
         .run("campaign --faults kill")
-        .expect(1, &["stuck: recovery", "s-1 is not healthy: it exits with exit status 1"]);
+        .expect(1, &["the cluster does not recover", "s-1 is not healthy: it exits with exit status 1"]);
 }
 
 #[test]

@@ -141,6 +141,18 @@ fn a_timeline_from_another_platform_is_said_to_be_one() {
 }
 
 #[test]
+fn a_flag_with_its_default_value_is_refused_if_the_file_has_another() {
+    let file = folder("defaults").join("plan.json");
+    fs::write(&file, stdout(&bin(&["replay", "1", "--plan", "--mutant", "canary"]))).expect("written");
+
+    let refused = bin(&["replay", text(&file), "--mutant", "none"]);
+    assert_eq!(refused.status.code(), Some(2));
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("`--mutant none` cannot be combined"));
+
+    assert_eq!(bin(&["replay", text(&file), "--profile", "swarm"]).status.code(), Some(1));
+}
+
+#[test]
 fn a_file_that_cannot_be_run_is_refused_in_one_line_with_status_2() {
     let folder = folder("refused");
     let file = folder.join("plan.json");

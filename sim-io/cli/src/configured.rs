@@ -75,6 +75,7 @@ pub(crate) struct Configured<'a> {
     pub(crate) recipe: Box<dyn Recipe + 'a>,
     /// The flags that were given and differ from their defaults.
     pub(crate) words: Vec<String>,
+    pub(crate) defaults: GivenDefaults,
     /// Called before a campaign, once its files are checked. Its error ends the command.
     pub(crate) preparation: Option<&'a Prepare<'a>>,
     pub(crate) conventions: Conventions,
@@ -134,7 +135,12 @@ impl Configured<'_> {
                 Ok((simulation, saved, origin))
             }
             SeedOrFile::File(path) => {
-                let has_other_flags = !self.words.is_empty() && self.words != arguments_of(path);
+                let stored = arguments_of(path);
+                if let Some(flag) = self.defaults.contradicted_by(&stored) {
+                    return Err(Error::FlagsWithFile(flag));
+                }
+
+                let has_other_flags = !self.words.is_empty() && self.words != stored;
                 if has_other_flags && self.conventions.combine_flags.is_none() {
                     return Err(Error::FlagsWithFile(self.words.join(" ")));
                 }
@@ -192,9 +198,37 @@ impl Configured<'_> {
             definition: self.definition.clone(),
             recipe: self.program.recipe(&matches)?,
             words: given(&self.definition, &matches),
+            defaults: GivenDefaults::of(&self.definition, &matches),
             preparation: None,
             conventions: self.conventions,
         })
+    }
+}
+
+/// The flags that were given with their default value, and that value. [`given`] leaves them out.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct GivenDefaults(Vec<(String, String)>);
+
+impl GivenDefaults {
+    pub(crate) fn of(program: &clap::Command, matches: &ArgMatches) -> Self {
+        let of_flag = |flag: &clap::Arg| {
+            let (id, name) = (flag.get_id().as_str(), flag.get_long()?);
+            let values: Vec<_> = matches.get_raw(id)?.collect();
+            let is_given = matches.value_source(id) == Some(ValueSource::CommandLine);
+            let is_default = flag.get_action().takes_values() && values == flag.get_default_values();
+            let value = values.first()?.to_string_lossy().into_owned();
+            (is_given && is_default).then(|| (format!("--{name}"), value))
+        };
+        Self(program.get_arguments().filter_map(of_flag).collect())
+    }
+
+    /// One of them, as it was given, for which the flags of a timeline file have another value.
+    fn contradicted_by(&self, stored: &[String]) -> Option<String> {
+        let has_other_value = |(name, value): &&(String, String)| {
+            let as_pair = stored.windows(2).any(|pair| pair[0] == *name && pair[1] != *value);
+            as_pair || stored.iter().any(|word| word.starts_with(&format!("{name}=")))
+        };
+        self.0.iter().find(has_other_value).map(|(name, value)| format!("{name} {value}"))
     }
 }
 

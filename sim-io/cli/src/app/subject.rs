@@ -13,7 +13,7 @@ use crate::command::campaign::repetition::Repetition;
 use crate::command::campaign::{CampaignOptions, ShrinkTime, Verbosity};
 use crate::command::debug::{self, DebugOptions};
 use crate::command::report_files::ReportFiles;
-use crate::configured::{AnyProgram, Configured, given};
+use crate::configured::{AnyProgram, Configured, GivenDefaults, given};
 use crate::conventions::Conventions;
 use crate::forecast::Forecast;
 use crate::status::Error;
@@ -238,8 +238,16 @@ impl Subject {
         matches: &ArgMatches,
     ) -> Result<Configured<'_>, clap::Error> {
         let (definition, recipe) = (self.flags(choice), self.program.recipe(matches)?);
-        let conventions = self.conventions;
-        Ok(Configured { program: &*self.program, definition, recipe, words, preparation: None, conventions })
+        let (conventions, defaults) = (self.conventions, GivenDefaults::of(&self.flags(None), matches));
+        Ok(Configured {
+            program: &*self.program,
+            definition,
+            recipe,
+            words,
+            defaults,
+            preparation: None,
+            conventions,
+        })
     }
 }
 

@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use clap::{ArgMatches, Args, FromArgMatches};
 use sim_io::simulation::{Core, Parameters, Simulation, erase_timeline};
 
-use crate::configured::{AnyProgram, Configured, Recipe, given};
+use crate::configured::{AnyProgram, Configured, GivenDefaults, Recipe, given};
 use crate::conventions::Conventions;
 use crate::files::files_read::Tracer;
 use crate::files::inputs::Digests;
@@ -175,6 +175,8 @@ impl<F: ProgramFlags, P: Parameters> Program<F, P> {
             definition: definition::<F>(),
             recipe: Box::new(TypedRecipe { program: self, values: flags.values.clone() }),
             words: flags.words.clone(),
+            // `Flags` is released without them.
+            defaults: GivenDefaults::default(),
             preparation: None,
             conventions: Conventions::RUST,
         }

@@ -212,7 +212,8 @@ pub(crate) struct GivenDefaults(Vec<(String, String)>);
 impl GivenDefaults {
     pub(crate) fn of(program: &clap::Command, matches: &ArgMatches) -> Self {
         let of_flag = |flag: &clap::Arg| {
-            let (id, name) = (flag.get_id().as_str(), flag.get_long()?);
+            let id = flag.get_id().as_str();
+            let name = flag.get_long()?;
             let values: Vec<_> = matches.get_raw(id)?.collect();
             let is_given = matches.value_source(id) == Some(ValueSource::CommandLine);
             let is_default = flag.get_action().takes_values() && values == flag.get_default_values();

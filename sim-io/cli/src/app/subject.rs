@@ -238,7 +238,8 @@ impl Subject {
         matches: &ArgMatches,
     ) -> Result<Configured<'_>, clap::Error> {
         let (definition, recipe) = (self.flags(choice), self.program.recipe(matches)?);
-        let (conventions, defaults) = (self.conventions, GivenDefaults::of(&self.flags(None), matches));
+        let conventions = self.conventions;
+        let defaults = GivenDefaults::of(&self.flags(None), matches);
         Ok(Configured {
             program: &*self.program,
             definition,

@@ -588,10 +588,10 @@ fn add<K: Ord>(sums: &mut BTreeMap<K, u64>, more: BTreeMap<K, u64>) {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
 
-    fn outcome(verdicts: &[(Category, u64)]) -> Outcome {
+    pub(in crate::files) fn outcome(verdicts: &[(Category, u64)]) -> Outcome {
         let runs = verdicts.iter().map(|(_, n)| n).sum();
         let summary = Summary { runs, verdicts: verdicts.iter().copied().collect(), ..Summary::default() };
         let (seeds, simulation) = ("9".parse().expect("seeds"), sim_io::Simulation::new("any"));

@@ -110,7 +110,8 @@ impl Outcome {
                 count if count == kinds.len() => ", only in first starts".to_owned(),
                 count => format!(", {count} of them only in first starts"),
             };
-            let (failed, runs) = (grouped(self.failed()), counted(self.runs, "run"));
+            let failed = grouped(self.failed());
+            let runs = counted(self.runs, "run");
             counts.push(format!("{failed} of {runs} failed: {}{apart}", counted(kinds.len() as u64, "kind")));
         }
         if let Some(corpus) = self.corpus.as_ref().filter(|corpus| corpus.failed() > 0) {
@@ -160,19 +161,9 @@ impl Outcome {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
-    use sim_runner::campaign::Summary;
-
     use super::*;
     use crate::files::outcome::Stopped;
-
-    fn outcome(verdicts: &[(Category, u64)]) -> Outcome {
-        let runs = verdicts.iter().map(|(_, n)| n).sum();
-        let summary = Summary { runs, verdicts: verdicts.iter().copied().collect(), ..Summary::default() };
-        let (seeds, simulation) = ("9".parse().expect("seeds"), sim_io::Simulation::new("any"));
-        Outcome::of(&seeds, None, &[], simulation.core(), &summary, Duration::ZERO, None)
-    }
+    use crate::files::outcome::tests::outcome;
 
     fn status(outcome: &Outcome) -> (Status, String) {
         let verdict = outcome.verdict(10_000);

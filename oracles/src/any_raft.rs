@@ -75,6 +75,10 @@ impl<P: Parameters> RaftOracles for Simulation<P> {
             world.attach(FactJudge::new(shared.clone(), disabled));
         })
         .judging_facts(move |run| wait_for_progress(run, disabled))
+        .also_needing(|run, running| {
+            let shared = run.shared::<OnceCell<Rc<Shared>>>();
+            shared.get().is_none_or(|shared| progress::can_go_on(&shared.reported.borrow(), running))
+        })
         .also_aiming_at(
             &[ELECTION_BEGUN, VOTE_GRANTED, LEADER_ELECTED, LEADER_APPENDED, LEADER_COMMITTED]
                 .map(Aim::Point),
@@ -161,6 +165,8 @@ impl Invariant for FactJudge {
             checks::conclude_progress(&reported, self.shared.waited.get(), view, found);
         }
 
+        show_servers_of_stuck_run(reported.cluster(), found);
+
         let is_of_model = |it: &&mut Failure| {
             (it.category, &*it.property) == (Category::Invariant, Property::Fidelity.name())
         };
@@ -171,9 +177,25 @@ impl Invariant for FactJudge {
     }
 }
 
+/// The roles and logs of the servers say more than the list of the tasks that wait, so they take its place.
+fn show_servers_of_stuck_run(cluster: &Cluster, found: &mut Findings) {
+    let Some(place) = found.failures.iter().position(is_over_time) else { return };
+    found.amend(place, |mut details| {
+        // The list begins with the main task of the run.
+        let (why, _) = details.sentence.split_once("; main of ").unwrap_or((&details.sentence, ""));
+        details.sentence = [vec![why.to_owned()], server_lines(cluster)].concat().join("\n");
+        details.abridged = None;
+        details
+    });
+}
+
+fn is_over_time(failure: &Failure) -> bool {
+    failure.category == Category::Stuck && failure.property == "time limit"
+}
+
 /// The state of each server at a failure.
 fn servers_in_words(servers: &[NodeId], tape: &Tape, failure: &Failure) -> Vec<String> {
-    if failure.property == Property::Liveness.name() {
+    if failure.property == Property::Liveness.name() || is_over_time(failure) {
         // Its evidence has them.
         return Vec::new();
     }

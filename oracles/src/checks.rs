@@ -9,7 +9,7 @@ use sim_runtime::verdict::Findings;
 
 use crate::decisions::{self, elections, follower, leader};
 use crate::property::{Names, Premise, Property};
-use crate::{beliefs, guards, monotonicity, writes};
+use crate::{acknowledgements, beliefs, guards, member_changes, monotonicity, writes};
 
 /// A group of rules that share their evidence.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -87,8 +87,9 @@ const ACKNOWLEDGEMENTS: Row = Row {
     scope: "they are true, and count only in their term",
     unit: "acknowledgement",
     rules: &[
-        follower::NOT_VERIFIED,
-        leader::COMMIT,
+        acknowledgements::NOT_VERIFIED,
+        acknowledgements::NOT_SENT,
+        acknowledgements::COMMIT,
         Premise::AppendAcknowledgedEarly.name(),
         decisions::UNANSWERED,
         leader::UNTRUE_ROUND,
@@ -141,7 +142,7 @@ const MEMBERS: Row = Row {
     name: "Raft members",
     scope: "they change in safe steps",
     unit: "change",
-    rules: &[leader::MEMBERS, beliefs::WRONG_CONFIGURATION, beliefs::WRONG_SNAPSHOT],
+    rules: &[member_changes::MEMBERS, beliefs::WRONG_CONFIGURATION, beliefs::WRONG_SNAPSHOT],
     symptoms: &["operator"],
 };
 

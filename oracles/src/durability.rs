@@ -9,6 +9,7 @@ use sim_runtime::NodeId;
 
 use crate::cluster::Cluster;
 use crate::executions::Executions;
+use crate::operation_names::operation;
 use crate::property::{Property, Report};
 use crate::records::Acknowledged;
 
@@ -46,11 +47,10 @@ impl Durability {
             report.because([first.record]).violation(Property::Durability, "an acknowledged write is gone", || {
                 let count = self.writes.iter().filter(is_lost).count();
                 format!(
-                    "{} got a reply at {} ms to operation {} of session {}, which is missing on {} after {furthest} entries (missing in total: {count})",
+                    "{} got a reply at {} ms to {}, which is missing on {} after {furthest} entries (missing in total: {count})",
                     first.client,
                     first.time_ns / 1_000_000,
-                    first.sequence,
-                    first.session,
+                    operation(first.session, first.sequence),
                     server.node(),
                 )
             });

@@ -11,6 +11,7 @@ use sim_runtime::NodeId;
 
 use crate::executions::Executions;
 use crate::instrumented::{FORGOTTEN, NO_REPLY};
+use crate::operation_names::operation;
 use crate::property::{Property, Report};
 use crate::records::{Acknowledged, Applied, Executed, Invoked};
 
@@ -26,10 +27,7 @@ impl ExactlyOnce {
         let Executed { session, sequence, index } = *executed;
         let known = table.entry(session, sequence);
         if known.index != 0 {
-            let first = known.index;
-            report.violation(Property::ExactlyOnce, "one operation takes effect twice", || {
-                format!("{node} executed operation {sequence} of session {session} for entry {first}, and again for entry {index}")
-            });
+            report_repetition(node, executed, known.index, report);
         }
         known.index = index;
     }
@@ -45,7 +43,10 @@ impl ExactlyOnce {
             known.reply = reply;
         } else if known.reply != reply {
             report.violation(Property::ExactlyOnce, "a retry gets another reply", || {
-                format!("at {node}, entry {index} repeats operation {sequence} of session {session} with a different reply")
+                format!(
+                    "at {node}, entry {index} repeats {} with a different reply",
+                    operation(session, sequence)
+                )
             });
         }
     }
@@ -76,8 +77,20 @@ impl ExactlyOnce {
         let asked = self.writes_by_key.get(&key).copied().unwrap_or(0);
         if version > asked {
             report.violation(Property::ExactlyOnce, "a key has seen more writes than were asked for", || {
-                format!("the reply to operation {sequence} of session {session} at {client} says that key {key} has {version} writes; clients requested {asked}")
+                format!("the reply to {} at {client} says that key {key} has {version} writes; clients requested {asked}", operation(session, sequence))
             });
         }
     }
+}
+
+/// An operation takes effect in a state that already has its effect from the entry `first`.
+#[cold]
+pub(crate) fn report_repetition(node: NodeId, executed: &Executed, first: u64, report: &mut Report<'_>) {
+    let Executed { session, sequence, index } = *executed;
+    report.violation(Property::ExactlyOnce, "one operation takes effect twice", || {
+        format!(
+            "{node} executed {} for entry {first}, and again for entry {index}",
+            operation(session, sequence)
+        )
+    });
 }

@@ -39,6 +39,10 @@ const COMMITS: &str = "commits";
 const APPLIES: &str = "applies";
 const SNAPSHOT: &str = "restores a snapshot";
 const MEMBERS: &str = "counts by";
+const ACKNOWLEDGES: &str = "acknowledges";
+const MATCHES: &str = "counts a copy";
+const EXECUTES: &str = "executes";
+const STATE: &str = "has a state";
 
 fn report(name: &str, numbers: &[(&'static str, u64)], texts: &[(&'static str, &dyn Debug)]) {
     report_fact(name, &|| {
@@ -96,6 +100,17 @@ pub fn persist_log(last_index: u64, last_term: u64) {
     report(PERSISTS_LOG, &[("last_index", last_index), ("last_term", last_term)], &[]);
 }
 
+/// The server tells the leader of `term` that it has stored that leader's log up to `index`. Report it when the answer is sent,
+/// also if it answers a snapshot.
+pub fn acknowledge(term: u64, index: u64) {
+    report(ACKNOWLEDGES, &[("term", term), ("index", index)], &[]);
+}
+
+/// The leader's match index for `follower`: it counts a copy there of all entries up to `index`.
+pub fn matched(follower: NodeId, index: u64) {
+    report(MATCHES, &[("at", follower.0.into()), ("index", index)], &[]);
+}
+
 /// The server's commit index. Report it where the server begins to act on it.
 pub fn commit(index: u64) {
     report(COMMITS, &[("index", index)], &[]);
@@ -106,6 +121,24 @@ pub fn apply(index: u64, command: &impl Debug) {
     report(APPLIES, &[("index", index)], &[("command", command)]);
 }
 
+/// The command of the entry that the server has just applied changes the state, and is not dropped as a repetition. `client` and
+/// `sequence` identify it. Leave out commands that may be executed again, such as reads.
+pub fn execute(client: u64, sequence: u64) {
+    report(EXECUTES, &[("client", client), ("sequence", sequence)], &[]);
+}
+
+/// The state of the state machine after the entry at `index`, with its sessions. Report it when the server has taken a snapshot, and
+/// when it has restored one.
+///
+/// States are compared as they print, so equal ones must print alike on all servers.
+pub fn state(index: u64, state: &impl Debug) {
+    // A state can be large, and is only compared.
+    report_fact(STATE, &|| {
+        let digest = hash_name(&format!("{state:?}"));
+        vec![("index", Value::U64(index)), ("digest", Value::U64(digest))]
+    });
+}
+
 /// The server replaces its state by a snapshot that ends with this entry: a leader's, or its own at a start. If its log has that
 /// entry, the later ones stay.
 pub fn snapshot(last_index: u64, last_term: u64) {
@@ -114,9 +147,21 @@ pub fn snapshot(last_index: u64, last_term: u64) {
 
 /// From now until its next start, the server counts majorities of `voters`, in place of all servers. During joint consensus,
 /// `joint` has the other set of voters; otherwise it is empty.
+///
+/// A leader that reports this directly after [`append`] has changed the voters with that entry.
 pub fn members(voters: &[NodeId], joint: &[NodeId]) {
+    report_members(&[], voters, joint);
+}
+
+/// As [`members`], where the entry at `index` makes the change. A Raft that changes its voters only when it applies that entry
+/// reports this after [`apply`].
+pub fn members_of_entry(index: u64, voters: &[NodeId], joint: &[NodeId]) {
+    report_members(&[("entry", index)], voters, joint);
+}
+
+fn report_members(entry: &[(&'static str, u64)], voters: &[NodeId], joint: &[NodeId]) {
     let [voters, joint] = [voters, joint].map(|nodes| Vec::from_iter(nodes.iter().map(|node| node.0)));
-    report(MEMBERS, &[], &[("voters", &voters), ("joint", &joint)]);
+    report(MEMBERS, entry, &[("voters", &voters), ("joint", &joint)]);
 }
 
 macro_rules! functions {
@@ -153,9 +198,13 @@ functions! {
     Apply = "apply",
     Snapshot = "snapshot",
     Members = "members",
+    Acknowledge = "acknowledge",
+    Matched = "matched",
+    Execute = "execute",
+    State = "state",
 }
 
-/// A reported fact. Commands are digests.
+/// A reported fact. Commands and states are digests.
 #[derive(Copy, Clone, PartialEq, Debug)]
 pub(crate) enum Fact {
     Recover { term: u64, vote: u64, last_index: u64, last_term: u64 },
@@ -169,7 +218,11 @@ pub(crate) enum Fact {
     Commit(u64),
     Apply { index: u64, digest: u64 },
     Snapshot { index: u64, term: u64 },
-    Members(Configuration),
+    Members { configuration: Configuration, entry: Option<u64> },
+    Acknowledge { term: u64, index: u64 },
+    Matched { follower: u64, index: u64 },
+    Execute { client: u64, sequence: u64 },
+    State { index: u64, digest: u64 },
 }
 
 impl Fact {
@@ -205,11 +258,18 @@ impl Fact {
             COMMITS => Self::Commit(number("index")?),
             APPLIES => Self::Apply { index: number("index")?, digest: digest()? },
             SNAPSHOT => Self::Snapshot { index: number("last_index")?, term: number("last_term")? },
-            MEMBERS => Self::Members(Configuration {
-                voters: nodes("voters")?,
-                next: nodes("joint")?,
-                learners: Members::NONE,
-            }),
+            MEMBERS => Self::Members {
+                configuration: Configuration {
+                    voters: nodes("voters")?,
+                    next: nodes("joint")?,
+                    learners: Members::NONE,
+                },
+                entry: number("entry"),
+            },
+            ACKNOWLEDGES => Self::Acknowledge { term: number("term")?, index: number("index")? },
+            MATCHES => Self::Matched { follower: number("at")?, index: number("index")? },
+            EXECUTES => Self::Execute { client: number("client")?, sequence: number("sequence")? },
+            STATE => Self::State { index: number("index")?, digest: number("digest")? },
             _ => return None,
         })
     }

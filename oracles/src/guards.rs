@@ -57,6 +57,10 @@ impl Guards {
         !self.leaders.is_empty()
     }
 
+    pub fn knows_leader_of(&self, term: u64) -> bool {
+        self.leaders.contains_key(&term)
+    }
+
     pub fn campaigns(&mut self, cluster: &Cluster, at: usize, term: u64, record: u64) {
         let server = cluster.server(at);
         let candidacy = self.candidacies.entry((term, server.node().0.into())).or_default();

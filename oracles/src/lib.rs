@@ -23,6 +23,8 @@
 //! | premises: rules whose violation has done no harm yet | §5.2, §5.4, Figure 2 | [`premises`] |
 //! | premises: configurations, leases and pre-votes that servers believe in | §6; thesis, §6.4.1, §9.6 | `beliefs` |
 //! | premises: the guards of the specification, on states and on messages | thesis, Appendix B | `guards`, `decisions` |
+//! | premises: a commit has the acknowledgements of a quorum | §5.3 | `acknowledgements` |
+//! | premises: the voters change in safe steps | thesis, §4.1, §4.3 | `member_changes` |
 //! | premise: what any Raft calls persisted is durable | Figure 2 | `writes` |
 //! | a session lasts for its timeout | thesis, §6.3 | `session_ends` |
 //!
@@ -49,6 +51,7 @@
 //! | `dense` | list with integer keys |
 //! | [`property`] | names of the properties |
 //! | `checks` | the rows in the table of checks |
+//! | `operation_names` | names of sessions and operations |
 
 pub mod facts;
 mod any_raft;
@@ -78,6 +81,8 @@ pub mod exactly_once;
 pub mod liveness;
 pub mod fidelity;
 pub mod premises;
+mod acknowledgements;
+mod member_changes;
 mod beliefs;
 mod guards;
 mod decisions;
@@ -85,7 +90,12 @@ mod writes;
 mod session_ends;
 pub mod property;
 mod checks;
+#[doc(hidden)]
+pub mod operation_names;
 mod deprecated;
+
+/// The simulator, so that the tests of a Raft need only this crate.
+pub use sim_io;
 
 pub use any_raft::RaftOracles;
 pub use clients::{Call, Recorder};

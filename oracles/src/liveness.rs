@@ -18,6 +18,7 @@ use sim_runtime::trace::Down;
 
 use crate::cluster::Cluster;
 use crate::config::JudgeConfig;
+use crate::operation_names::operation;
 use crate::property::{Property, Report};
 use crate::records::Invoked;
 use crate::replica::Replica;
@@ -175,7 +176,10 @@ impl Liveness {
             report.because([call.record]).violation(Property::Liveness, shape, || {
                 let waited = (now_ns - call.since_ns) / 1_000_000;
                 let past = (now_ns - healed.at_ns) / 1_000_000;
-                format!("{client} gives up operation {sequence} of session {session} after {waited} ms, {past} ms after faults ended")
+                format!(
+                    "{client} gives up {} after {waited} ms, {past} ms after faults ended",
+                    operation(session, sequence)
+                )
             });
         }
     }
@@ -246,9 +250,7 @@ impl Liveness {
                     || {
                         let Call { session, sequence, since_ns, .. } = *call;
                         let waited = (now_ns - since_ns) / 1_000_000;
-                        format!(
-                            "operation {sequence} of session {session} at {node} has waited for {waited} ms"
-                        )
+                        format!("{} at {node} has waited for {waited} ms", operation(session, sequence))
                     },
                 );
             }

@@ -18,6 +18,7 @@ use sim_runtime::NodeId;
 
 use crate::cluster::Cluster;
 use crate::log_tree::Prefix;
+use crate::operation_names::operation;
 use crate::property::{Premise, Report};
 use crate::records::Acknowledged;
 use crate::replica::{HardState, Replica};
@@ -135,7 +136,7 @@ pub fn acknowledges(client: NodeId, told: &Acknowledged, executed: bool, report:
     if told.write != 0 && !executed {
         report.premise(Premise::AcknowledgedEarly, || {
             let Acknowledged { session, sequence, .. } = *told;
-            format!("{client} gets a reply to operation {sequence} of session {session}, which no server has executed")
+            format!("{client} gets a reply to {}, which no server has executed", operation(session, sequence))
         });
     }
 }

@@ -11,8 +11,11 @@ use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 
 use crate::dense::Dense;
+use crate::operation_names::operation;
 use crate::property::{Property, Report};
 use crate::records::{Applied, Restored};
+
+pub(crate) const STATES_DIFFER: &str = "servers have different states after the same entry";
 
 #[derive(Copy, Clone, Debug)]
 struct First {
@@ -60,7 +63,7 @@ impl StateMachineSafety {
                 }
                 let say = |a: &Applied| match a.session {
                     0 => format!("an entry of no client, of term {}", a.term),
-                    session => format!("operation {} of session {session}, of term {}", a.sequence, a.term),
+                    session => format!("{}, of term {}", operation(session, a.sequence), a.term),
                 };
                 let (one, other) = (say(&first.applied), say(applied));
                 format!("at index {index}, {} applied {one}, and {by} {other}", first.by)
@@ -69,7 +72,11 @@ impl StateMachineSafety {
             let shape = "the same entry has different replies";
             report.because([first.record]).violation(Property::StateMachineSafety, shape, || {
                 let Applied { session, sequence, .. } = *applied;
-                format!("at index {index}, {} and {by} answer operation {sequence} of session {session} differently", first.by)
+                format!(
+                    "at index {index}, {} and {by} answer {} differently",
+                    first.by,
+                    operation(session, sequence)
+                )
             });
         }
     }
@@ -84,11 +91,14 @@ impl StateMachineSafety {
         let record = report.record();
         let first = *self.saved.entry(index).or_insert(SavedState { digest, by, record });
         if first.digest != digest {
-            let shape = "servers have different states after the same entry";
-            report.because([first.record]).violation(Property::StateMachineSafety, shape, || {
+            report.because([first.record]).violation(Property::StateMachineSafety, STATES_DIFFER, || {
                 format!("after entry {index}, the states of {} and {by} differ", first.by)
             });
         }
+    }
+
+    pub(crate) fn has_state_after(&self, index: u64) -> bool {
+        self.saved.contains_key(&index)
     }
 
     /// A server replaced its state.

@@ -6,6 +6,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use oracles::operation_names::FIRST_OF_PROBES;
 use oracles::{Call, Recorder};
 use raft_async::types::{Op, Sequence, ServerId, SessionId};
 use raft_async::{Client, ClientConfig, moments};
@@ -16,12 +17,6 @@ use super::{Node, Parameters, clients};
 
 /// Sessions, processes and values of probes lie above those of the clients' own operations.
 const FIRST_PROCESS: u32 = 1 << 31;
-const FIRST_SESSION: u64 = 1 << 48;
-
-/// The number of the probe that has this session, or has written this value.
-pub(super) fn number_of(session: u64) -> Option<u64> {
-    session.checked_sub(FIRST_SESSION).filter(|number| *number <= u32::MAX.into())
-}
 
 pub(super) fn definition() -> Probes<Parameters> {
     let key = Parameters::register(1);
@@ -40,7 +35,7 @@ struct NoAnswer;
 
 /// Asks one server once, in a new session. `op` gets a unique value.
 async fn call(me: Node, probe: Probe, op: impl FnOnce(u64) -> Op) -> Result<(), NoAnswer> {
-    let (recorder, session) = (me.shared::<Recorder>(), SessionId(FIRST_SESSION + probe.number));
+    let (recorder, session) = (me.shared::<Recorder>(), SessionId(FIRST_OF_PROBES + probe.number));
     let patience_ms = 2 * me.parameters().raft.election_timeout_max_ms;
     let mut config = ClientConfig {
         attempt_timeout_ms: patience_ms,

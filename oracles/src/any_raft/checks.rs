@@ -11,15 +11,18 @@ use crate::checks::{self, Topic};
 use crate::facts::Function;
 use crate::judge::reported::Reported;
 use crate::property::{Names, Property};
+use crate::state_machine_safety::STATES_DIFFER;
 
 /// The topics of every Raft, each with the facts that it needs.
 const NEEDS: &[(Topic, &[Function])] = &[
     (Topic::Leaders, &[]),
     (Topic::Votes, &[Function::Vote]),
     (Topic::Logs, &[Function::Term, Function::Append]),
+    (Topic::Acknowledgements, &[Function::Acknowledge, Function::Matched]),
     (Topic::Commits, &[Function::Append, Function::Commit]),
     (Topic::StateMachines, &[Function::Apply]),
     (Topic::Durability, &[Function::Recover, Function::PersistVote, Function::PersistLog]),
+    (Topic::Sessions, &[Function::Execute]),
 ];
 
 pub(super) fn declare(world: &Handle, disabled: Names) {
@@ -32,7 +35,8 @@ pub(super) fn declare(world: &Handle, disabled: Names) {
 pub(super) fn conclude(reported: &Reported, disabled: Names, view: &View<'_>, found: &mut Findings) {
     for &(topic, needs) in NEEDS.iter().filter(|(topic, _)| !topic.is_off(disabled)) {
         let check = view.check(topic.name());
-        let needs_leader = matches!(topic, Topic::Votes | Topic::Logs | Topic::Commits);
+        let needs_leader =
+            matches!(topic, Topic::Votes | Topic::Logs | Topic::Acknowledgements | Topic::Commits);
         let needs_logs = matches!(topic, Topic::Logs | Topic::Commits);
 
         if let Some(why) = missing(needs, &reported.called) {
@@ -48,6 +52,7 @@ pub(super) fn conclude(reported: &Reported, disabled: Names, view: &View<'_>, fo
         }
     }
     conclude_members(reported, disabled, view);
+    conclude_snapshots(reported, disabled, view, found);
     checks::assign_losses(view, found);
 
     if reported.called.is_empty() {
@@ -67,8 +72,27 @@ fn conclude_members(reported: &Reported, disabled: Names, view: &View<'_>) {
 
     match reported.judged().of(Topic::Members) {
         _ if Topic::Members.is_off(disabled) => {}
-        0 => check.not_applicable("no leader has reported other members directly after it appended an entry"),
+        0 => check.not_applicable("no entry has changed the voters, as `facts::members_of_entry` reports it"),
         _ => reported.judged().conclude(Topic::Members, &check),
+    }
+}
+
+/// Only a Raft that reports snapshots or states has this check.
+fn conclude_snapshots(reported: &Reported, disabled: Names, view: &View<'_>, found: &Findings) {
+    let has_snapshots = [Function::Snapshot, Function::State].iter().any(|it| reported.called.contains(it));
+    if !has_snapshots || Topic::StateMachines.is_off(disabled) {
+        return;
+    }
+    let check = view.check("Raft snapshots");
+    check.scope("they have the whole state, with its sessions");
+    if found.failures.iter().any(|failure| failure.shape == STATES_DIFFER) {
+        check.reports(Property::StateMachineSafety.name());
+    }
+
+    match (missing(&[Function::State], &reported.called), reported.compared_states) {
+        (Some(why), _) => check.not_applicable(why),
+        (None, 0) => check.not_applicable("no two states were reported for the same entry"),
+        (None, states) => check.held(states, "state"),
     }
 }
 

@@ -119,15 +119,18 @@ fn exemption(reported: &Reported, lasting: Option<&LastingFault>) -> Option<&'st
     if !reported.called.contains(&Function::Role) || reported.judged().lacks_leader() {
         return Some("no server has reported that it leads");
     }
-    match lasting {
-        // The leader may not reach one voter, which then ends term after term.
-        Some(LastingFault::Cut(..)) => Some("a link stays cut"),
-        // The servers that stay down were chosen as a minority of all.
-        Some(_) if reported.called.contains(&Function::Members) => {
-            Some("servers stay down, and the members can change")
-        }
-        _ => None,
-    }
+    // The leader may not reach one voter, which then ends term after term.
+    matches!(lasting, Some(LastingFault::Cut(..))).then_some("a link stays cut")
+}
+
+/// Whether each of the `running` servers has a quorum of its voters among them.
+pub(super) fn can_go_on(reported: &Reported, running: &[NodeId]) -> bool {
+    let cluster = reported.cluster();
+    let up: Members = running.iter().map(|node| ServerId(node.0)).collect();
+    let mut places = running.iter().filter_map(|node| cluster.place(*node));
+
+    !reported.called.contains(&Function::Members)
+        || places.all(|at| cluster.configuration_of(at).has_quorum(up, Planted::NONE))
 }
 
 fn lag_of(reported: &Reported, at: usize, leader_at: usize, leader: &Replica) -> Option<Lag> {

@@ -5,8 +5,8 @@ use raft_async::membership::Members;
 use raft_async::trace::{AppendReplySent, CommitAdvanced, RoleKind, SnapshotInstalled};
 
 use super::{Decisions, Reply, Server, Step};
+use crate::acknowledgements::NOT_VERIFIED;
 
-pub(crate) const NOT_VERIFIED: &str = "entries acknowledged that the leader has not verified";
 pub(crate) const COMMIT: &str = "follower commits more than its leader has shown";
 pub(crate) const LOG_CHANGED: &str = "log changed by a request that must be refused";
 pub(crate) const SNAPSHOT: &str = "snapshot replaces more than it may";

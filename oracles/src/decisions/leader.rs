@@ -8,20 +8,19 @@ use raft_async::types::ServerId;
 use sim_runtime::NodeId;
 
 use super::{Decisions, Step};
+use crate::acknowledgements::{COMMIT, MatchIndexes};
 use crate::checks::Topic;
 use crate::cluster::Cluster;
+use crate::member_changes::Change;
 
 pub(crate) const UNTRUE_REQUEST: &str = "AppendEntries not true";
 pub(crate) const UNTRUE_ROUND: &str = "round answered but not received";
-pub(crate) const COMMIT: &str = "commit without the acknowledgements of a quorum";
 pub(crate) const READ_INDEX: &str = "read index too low";
 pub(crate) const UNCONFIRMED: &str = "read without a confirmation of the leadership";
-pub(crate) const MEMBERS: &str = "change of members not permitted";
 pub(crate) const SUCCESSOR: &str = "successor asked before it has the log";
 
 #[derive(Copy, Clone, Debug, Default)]
 struct Follower {
-    matched: u64,
     /// The latest round that it has read in this term, and the latest of which the leader knows that.
     read_round: u64,
     answered_round: u64,
@@ -34,6 +33,7 @@ pub(super) struct Leadership {
     first_index: u64,
     /// By place.
     followers: Vec<Follower>,
+    matched: MatchIndexes,
     pub rounds: Vec<RoundSent>,
     /// For the next read.
     pub uses_lease: bool,
@@ -44,7 +44,13 @@ pub(super) struct Leadership {
 impl Leadership {
     pub(super) fn new(became: &Became, cluster: &Cluster) -> Self {
         let followers = vec![Follower::default(); cluster.servers().len()];
-        Self { term: became.term, first_index: became.last_index + 1, followers, ..Self::default() }
+        Self {
+            term: became.term,
+            first_index: became.last_index + 1,
+            followers,
+            matched: MatchIndexes::new(cluster),
+            ..Self::default()
+        }
     }
 
     #[inline]
@@ -72,8 +78,10 @@ impl Decisions {
         let &AppendReplyRead { from, term, match_index, round } = reply;
         let leadership = &mut self.begin(term, step).leadership;
         let place = step.cluster.place(from).filter(|_| term == leadership.term);
-        let Some(follower) = place.and_then(|at| leadership.followers.get_mut(at)) else { return };
-        follower.matched = follower.matched.max(match_index);
+        let Some(at) = place.filter(|at| *at < leadership.followers.len()) else { return };
+        leadership.matched.raise(at, match_index);
+
+        let follower = &mut leadership.followers[at];
         follower.answered_round = follower.answered_round.max(round);
         if round > follower.read_round {
             step.breaks(
@@ -88,17 +96,15 @@ impl Decisions {
     #[inline]
     pub(super) fn sends_append(&self, sent: &AppendSent, step: &mut Step<'_, '_>) {
         let (&AppendSent { term, to, prev_index, prev_term, commit_count }, model) = (sent, step.server());
-        let follower =
-            || self.servers[step.at].leadership.followers.get(step.cluster.place(NodeId(to as u16))?);
+        let matched =
+            || self.servers[step.at].leadership.matched.of(step.cluster.place(NodeId(to as u16))?);
         let claim = if (model.role, model.hard.term) != (RoleKind::Leader, term) {
             "a term that it does not lead"
         } else if step.term_at(prev_index) != Some(prev_term) {
             "a previous entry that it does not have"
         } else if commit_count >> 16 > step.commit() {
             "a commit index above its own"
-        } else if commit_count & 0xffff == 0
-            && follower().is_some_and(|follower| prev_index > follower.matched)
-        {
+        } else if commit_count & 0xffff == 0 && matched().is_some_and(|matched| prev_index > matched) {
             // The previous entry of a heartbeat is the match index.
             "a match index that this follower has not acknowledged"
         } else {
@@ -112,18 +118,10 @@ impl Decisions {
 
     pub(super) fn leader_commits(&self, moved: &CommitAdvanced, step: &mut Step<'_, '_>) {
         let (leadership, index) = (&self.servers[step.at].leadership, moved.index);
-        // Whether its own copy is durable is for `premises::first_claim`.
-        let others = leadership.those(step, |follower| follower.matched >= index);
         if index < leadership.first_index {
             step.breaks(COMMIT, format_args!("commits up to entry {index}, which is of an earlier term"));
-        } else if !step.is_quorum_with(others) {
-            step.breaks(
-                COMMIT,
-                format_args!(
-                    "commits up to entry {index}, which only {} other servers have acknowledged",
-                    others.len()
-                ),
-            );
+        } else {
+            leadership.matched.commits(step.cluster, step.at, index, step.report);
         }
     }
 
@@ -173,30 +171,44 @@ impl Decisions {
             |at_ns: &u64| old.has_quorum(leadership.following_since(*at_ns, step).or(me), Planted::NONE);
         let mut times_ns = leadership.rounds.iter().map(|sent| sent.at_ns).chain([step.now_ns()]);
         leadership.earlier_lease_ns = leadership.earlier_lease_ns.max(times_ns.rfind(is_confirmed));
-        let have_entries = leadership.those(step, |follower| follower.matched > 0);
-        let skips_step =
-            if old.is_joint() { *new != Configuration::of(old.next) } else { new.voters != old.voters };
-        let reason = if step.commit() < leadership.first_index {
-            "has committed no entry of its term"
-        } else if model.log_to(step.commit()).is_none_or(|log| tree.configuration(log) != old) {
-            "has not committed the previous change"
-        } else if skips_step {
-            "skips a step of joint consensus"
-        } else if !new.next.without(old.voters).without(have_entries).is_empty() {
-            "has sent no entry to a new voter"
-        } else {
-            return;
+
+        let change = Change {
+            leader: model.node(),
+            term: model.hard.term,
+            index: model.last_index(),
+            old: *old,
+            new: *new,
+            is_previous_pending: model.log_to(step.commit()).is_none_or(|log| tree.configuration(log) != old),
+            lacks_own_commit: step.commit() < leadership.first_index,
         };
-        step.breaks(
-            MEMBERS,
-            format_args!("changes the members with entry {}, but {reason}", model.last_index()),
-        );
+        let have_entries = leadership.matched.holders(step.cluster, 1);
+        if let Some(fault) = change.fault().or_else(|| departure_from_design(old, new, have_entries)) {
+            change.report(fault, step.report);
+        }
     }
 
     pub(super) fn asks_successor(&self, step: &mut Step<'_, '_>) {
         let last = step.server().last_index();
-        if self.servers[step.at].leadership.those(step, |follower| follower.matched >= last).is_empty() {
+        if self.servers[step.at].leadership.matched.holders(step.cluster, last).is_empty() {
             step.breaks(SUCCESSOR, format_args!("hands over, but no follower has acknowledged entry {last}"));
         }
+    }
+}
+
+/// The included Raft makes every change through joint consensus, and a new voter is a learner first.
+fn departure_from_design(
+    old: &Configuration,
+    new: &Configuration,
+    have_entries: Members,
+) -> Option<&'static str> {
+    let skips_step =
+        if old.is_joint() { *new != Configuration::of(old.next) } else { new.voters != old.voters };
+
+    if skips_step {
+        Some("skips a step of joint consensus")
+    } else if !new.next.without(old.voters).without(have_entries).is_empty() {
+        Some("has sent no entry to a new voter")
+    } else {
+        None
     }
 }

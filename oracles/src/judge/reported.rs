@@ -3,9 +3,12 @@
 //! Invariant: a fact that no server reports causes no alarm. A check begins once the run has had the facts that it needs.
 //! Not here: the disks (`writes.rs`), and the connection to a simulation (`any_raft.rs`).
 
+mod acknowledgements;
 mod advances;
 mod entries;
 mod members;
+mod mistakes;
+mod sessions;
 
 use std::ops::Range;
 
@@ -30,13 +33,14 @@ use crate::guards::{Guards, Known};
 use crate::log_tree::Prefix;
 use crate::property::{Property, Report};
 use crate::replica::{HardState, Replica};
+use acknowledgements::Acknowledgements;
 use advances::Advances;
+use members::Changes;
+use mistakes::MOST_ENTRIES;
+use sessions::FirstExecutions;
 
 pub(crate) const ELECTION_BEGUN: Moment = Moment::new("election begun");
 pub(crate) const LEADER_APPENDED: Moment = Moment::new("leader appended");
-
-/// The model has room for every lower index.
-const MOST_ENTRIES: u64 = 1 << 22;
 
 /// What a server has changed and not persisted, with the records of those facts. A kill does not end it.
 #[derive(Default)]
@@ -44,6 +48,8 @@ struct Unpersisted {
     votes: Vec<(HardState, u64)>,
     /// With whether the server got the entry during the term of that entry.
     entries: Vec<(Prefix, u64, bool)>,
+    /// The record of the latest start of the server.
+    start_record: u64,
 }
 
 pub(crate) struct Reported {
@@ -54,8 +60,11 @@ pub(crate) struct Reported {
     /// The function of the latest fact of each server.
     latest: Vec<Option<Function>>,
     pub advances: Advances,
-    /// The entries with which leaders have changed the voters, each with the record of that.
-    changes: Vec<(Prefix, u64)>,
+    acknowledgements: Acknowledgements,
+    changes: Changes,
+    executions: FirstExecutions,
+    /// How many reported states were compared with an earlier one.
+    pub compared_states: u64,
     /// The length of the log with which the cluster began. The commands of those entries are unknown.
     first_entries: u64,
     /// A report was wrong, so that no later one can be trusted.
@@ -91,7 +100,10 @@ impl Reported {
             unpersisted,
             latest,
             advances,
-            changes: Vec::new(),
+            acknowledgements: Acknowledgements::default(),
+            changes: Changes::default(),
+            executions: FirstExecutions::default(),
+            compared_states: 0,
             first_entries: 0,
             has_mistake: false,
             skipped,
@@ -125,6 +137,7 @@ impl Reported {
             self.checkers.event(event, record, &(), report);
             self.server().configuration = Some(Configuration::of(self.all()));
             self.advances.servers[self.at].started_ns = record.time_ns;
+            self.unpersisted[self.at].start_record = report.record();
         }
         let fact = fact?;
         self.called.insert(fact.function());
@@ -139,7 +152,12 @@ impl Reported {
         }
         let is_of_start = matches!(
             fact,
-            Fact::Recover { .. } | Fact::Snapshot { .. } | Fact::Members(_) | Fact::Apply { .. }
+            Fact::Recover { .. }
+                | Fact::Snapshot { .. }
+                | Fact::Members { .. }
+                | Fact::Apply { .. }
+                | Fact::Execute { .. }
+                | Fact::State { .. }
         );
         if !is_of_start && std::mem::take(&mut self.server().recovering) {
             self.server().hard = HardState::default();
@@ -160,7 +178,11 @@ impl Reported {
             Fact::Role(term, role) => self.takes_role(term, role, report),
             Fact::Apply { index, digest } => self.applies(index, digest, report),
             Fact::Snapshot { index, term } => self.restores(index, term, report),
-            Fact::Members(configuration) => self.counts_by(configuration, previous, report),
+            Fact::Execute { client, sequence } => self.executes(client, sequence, report),
+            Fact::State { index, digest } => self.has_state(index, digest, report),
+            Fact::Members { configuration, entry } => self.counts_by(configuration, entry, previous, report),
+            Fact::Acknowledge { term, index } => self.acknowledges(term, index, report),
+            Fact::Matched { follower, index } => self.matches(NodeId(follower as u16), index, report),
             Fact::PersistVote { term, vote } => return self.persists_vote(HardState { term, vote }, report),
             _ if self.has_lost_track => {}
             Fact::Append { index, term, digest } => {
@@ -171,36 +193,6 @@ impl Reported {
             Fact::Commit(index) => self.commits(index, report),
         }
         None
-    }
-
-    fn mistake(&self, fact: Fact) -> Option<&'static str> {
-        const UNKNOWN: &str = "a server that does not exist; the first is `NodeId(1)`";
-        const FROM_ZERO: &str = "a vote for the server before it as its own; the first server is `NodeId(1)`";
-        let server = self.cluster().server(self.at);
-        let is_one_below = |vote: u64| vote != 0 && vote + 1 == u64::from(server.node().0);
-        let begins_candidacy =
-            |term| server.role == RoleKind::Candidate && server.hard == HardState { term, vote: 0 };
-
-        match fact {
-            Fact::Vote { term, vote } if begins_candidacy(term) && is_one_below(vote) => Some(FROM_ZERO),
-            Fact::Role(term, Role::Candidate)
-                if server.hard.term == term && server.role != RoleKind::Candidate =>
-            {
-                is_one_below(server.hard.vote).then_some(FROM_ZERO)
-            }
-            Fact::Append { index, .. } | Fact::Apply { index, .. } | Fact::Truncate(index) => {
-                (!(1..MOST_ENTRIES).contains(&index))
-                    .then_some("an invalid index; the first entry must have index 1")
-            }
-            Fact::Vote { vote, .. } => self.cluster().place(NodeId(vote as u16)).is_none().then_some(UNKNOWN),
-            Fact::Members(configuration) => {
-                (!configuration.members().without(self.all()).is_empty()).then_some(UNKNOWN)
-            }
-            Fact::Recover { .. } if !self.cluster().server(self.at).recovering => {
-                Some("`recover` after another fact; it must come first, once at each start")
-            }
-            _ => None,
-        }
     }
 
     fn all(&self) -> Members {

@@ -39,6 +39,19 @@ impl<P: Parameters> Simulation<P> {
         self.core.quorum = Arc::new(move |run, living| can_go_on(&run.typed(), living));
         self
     }
+
+    /// Adds a condition to the present [`Simulation::quorum`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn also_needing(
+        mut self,
+        can_go_on: impl Fn(&Run<P>, &[NodeId]) -> bool + Send + Sync + 'static,
+    ) -> Self {
+        let present = self.core.quorum;
+        self.core.quorum =
+            Arc::new(move |run, living| present(run, living) && can_go_on(&run.typed(), living));
+        self
+    }
 }
 
 /// More than half of the processes.

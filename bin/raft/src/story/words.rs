@@ -3,14 +3,14 @@
 //! `c2#3` is the third operation of client 2 (`c2s4#3` in its fourth session, `s9#3` in the session that entry 9 opened), `v2.7` the value of its seventh write,
 //! `5/2` the entry of term 2 at index 5, `t3` term 3.
 
+use oracles::operation_names;
 use oracles::replica::HardState;
 use raft_async::Halt;
 use raft_async::membership::Configuration;
 use raft_async::trace::RoleKind;
-use raft_async::types::{Command, Entry, Key, LastEntry, Op, OpReply, ServerId, SessionId, Value};
+use raft_async::types::{Command, Entry, Key, LastEntry, Op, OpReply, ServerId, Value};
 use sim_runtime::words::millis;
 
-use crate::probes;
 use raft_async::wire::{
     self, Answer, AppendOutcome, Ballot, ClientReply, Entries, Goal, GoalState, Message, SessionAnswer,
 };
@@ -27,23 +27,15 @@ pub(super) fn nodes(nodes: impl IntoIterator<Item = u64>, separator: &str) -> St
 }
 
 pub(super) fn call((session, sequence): Call) -> String {
-    if let Some(opened_by) = SessionId(session).opened_by() {
-        return format!("s{opened_by}#{sequence}");
-    }
-    if let Some(number) = probes::number_of(session) {
-        return format!("probe#{number}");
-    }
-    let (client, life, number) = (session >> 32, session >> 20 & 0xFFF, session & 0xF_FFFF);
-    match (life, number) {
-        (0, 1) => format!("c{client}#{sequence}"),
-        (0, _) => format!("c{client}s{number}#{sequence}"),
-        (_, _) => format!("c{client}l{}s{number}#{sequence}", life + 1),
+    match operation_names::probe_of(session) {
+        Some(number) => format!("probe#{number}"),
+        None => format!("{}#{sequence}", operation_names::session(session)),
     }
 }
 
 /// Values contain the number of the client, its lane and an ordinal.
 pub(super) fn value(value: u64) -> String {
-    if let Some(number) = probes::number_of(value) {
+    if let Some(number) = operation_names::probe_of(value) {
         return format!("p{number}");
     }
     let (client, lane, ordinal) = (value >> 32, value >> 24 & 0xFF, value & 0xFF_FFFF);

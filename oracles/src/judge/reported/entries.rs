@@ -40,6 +40,7 @@ impl Reported {
                 commit: self.server().commit,
             };
             self.advances.servers[self.at].latest_append = Some(append);
+            self.proposes(report.record());
         }
     }
 
@@ -92,6 +93,9 @@ impl Reported {
         }
         self.committed =
             self.committed.into_iter().chain([log]).max_by_key(|log| self.cluster().tree.index(*log));
+        if role == RoleKind::Leader && self.cluster().tree.term(log) == term {
+            self.commits_by_count(index, report);
+        }
         self.feed(CommitAdvanced { index, term, entry_term: 0 }, report);
         if role == RoleKind::Leader {
             report.found.pass(LEADER_COMMITTED, self.server().node());

@@ -1,33 +1,69 @@
-//! The rules for a leader that changes the voters (thesis, §4.1 and §4.3).
+//! Notices when a leader of any Raft changes the voters.
 //!
-//! They apply to a server that uses a configuration as soon as it has appended it, and so reports `members` directly after `append`.
-//! One that waits until the entry is applied reports the change too late to show when its leader made it.
+//! | a server uses a configuration | it reports | the change is judged |
+//! |---|---|---|
+//! | when it has appended the entry | `members` directly after `append`, or `members_of_entry` | at once |
+//! | when it has applied the entry | `members_of_entry` | at the first such report, by the state of the leader at its `append` |
+//!
+//! Not here: the rules (`member_changes.rs`).
 
-use raft_async::membership::{Configuration, Members};
+use raft_async::membership::Configuration;
 use raft_async::trace::RoleKind;
+use sim_ordered::OrderedMap;
+use sim_runtime::NodeId;
 
 use super::Reported;
 use crate::checks::Topic;
-use crate::decisions::leader::MEMBERS;
 use crate::facts::Function;
+use crate::log_tree::Prefix;
+use crate::member_changes::{Change, has_same_voters};
 use crate::property::Report;
 
+#[derive(Debug, Default)]
+pub(super) struct Changes {
+    /// By index and term of the entry.
+    proposals: OrderedMap<(u64, u64), Proposal>,
+    /// The entries that have changed the voters, each with the record of its proposal.
+    judged: Vec<(Prefix, u64)>,
+}
+
+/// The state of a leader when it appended an entry.
+#[derive(Copy, Clone, Debug)]
+struct Proposal {
+    leader: NodeId,
+    commit: u64,
+    has_own_commit: bool,
+    record: u64,
+}
+
 impl Reported {
-    /// `previous` is the function of the server's previous fact.
+    /// The current server leads, and has appended its last entry.
+    pub(super) fn proposes(&mut self, record: u64) {
+        let server = self.cluster().server(self.at);
+        let term = server.hard.term;
+        let commit = server.commit.max(server.applied);
+        let has_own_commit = server.log_to(commit).is_some_and(|log| self.cluster().tree.term(log) == term);
+
+        let proposal = Proposal { leader: server.node(), commit, has_own_commit, record };
+        self.changes.proposals.insert((server.last_index(), term), proposal);
+    }
+
+    /// The current server uses a new configuration. `previous` is the function of its previous fact.
     pub(super) fn counts_by(
         &mut self,
         new: Configuration,
+        entry: Option<u64>,
         previous: Option<Function>,
         report: &mut Report<'_>,
     ) {
-        let old = *self.cluster().configuration_of(self.at);
-        let is_change_by_entry =
-            previous == Some(Function::Append) && !self.has_lost_track && !has_same_voters(old, new);
+        let server = self.cluster().server(self.at);
+        let is_own_entry = previous == Some(Function::Append) && server.role == RoleKind::Leader;
+        let index = entry.or(is_own_entry.then(|| server.last_index()));
 
-        if is_change_by_entry && self.server().role == RoleKind::Leader {
-            self.judge_change(old, new, report);
-            let entry = self.server().log();
-            self.changes.push((entry, report.record()));
+        let old = *self.cluster().configuration_of(self.at);
+        let log = index.and_then(|index| server.log_to(index));
+        if let Some(log) = log.filter(|_| !self.has_lost_track && !has_same_voters(old, new)) {
+            self.judge_change(log, old, new, report);
         }
 
         self.server().configuration = Some(new);
@@ -35,76 +71,39 @@ impl Reported {
         *self.checkers.cluster.tree.founders_mut() = Configuration::default();
     }
 
-    fn judge_change(&mut self, old: Configuration, new: Configuration, report: &mut Report<'_>) {
-        self.checkers.judged.add(Topic::Members, 1);
-        let server = self.cluster().server(self.at);
+    /// `log` ends with the entry of the change.
+    fn judge_change(&mut self, log: Prefix, old: Configuration, new: Configuration, report: &mut Report<'_>) {
         let tree = &self.cluster().tree;
-        let knows_commits = self.called.contains(&Function::Commit);
-
-        let is_pending = |(entry, _): &&_| self.has(self.at, *entry) && tree.index(*entry) > server.commit;
-        let pending = self.changes.iter().rfind(is_pending).filter(|_| knows_commits);
-        let has_own_commit =
-            server.log_to(server.commit).is_some_and(|log| tree.term(log) == server.hard.term);
-        let is_direct = !old.is_joint() && !new.is_joint();
-
-        let reason = if pending.is_some() {
-            "has not committed the previous change"
-        } else if !is_safe_step(old, new) {
-            "a majority of the old voters and one of the new need not overlap"
-        } else if is_direct && knows_commits && !has_own_commit {
-            "has committed no entry of its term"
-        } else {
+        let index = tree.index(log);
+        let term = tree.term(log);
+        let is_judged = self.changes.judged.iter().any(|(other, _)| *other == log);
+        let Some(&proposal) = self.changes.proposals.get(&(index, term)).filter(|_| !is_judged) else {
             return;
         };
-        let evidence =
-            format!("{} changes the members with entry {}, but {reason}", server.node(), server.last_index());
-        report.because(pending.map(|(_, record)| *record)).broken(MEMBERS, evidence);
-    }
-}
 
-/// The one or two sets of which a quorum needs a majority.
-fn sets(configuration: Configuration) -> impl Iterator<Item = Members> {
-    [configuration.voters, configuration.next].into_iter().filter(|set| !set.is_empty())
-}
+        let knows_commits = self.called.contains(&Function::Commit);
+        let is_pending =
+            |(earlier, _): &&_| tree.begins_with(log, *earlier) && tree.index(*earlier) > proposal.commit;
+        let pending = self.changes.judged.iter().rfind(is_pending).filter(|_| knows_commits);
 
-fn has_same_voters(old: Configuration, new: Configuration) -> bool {
-    let is_within = |one, other| sets(one).all(|set| sets(other).any(|it| it == set));
-    is_within(old, new) && is_within(new, old)
-}
+        // A change that is in force before its commit can compete with that of an earlier leader, unless it is joint.
+        let is_in_force_early = self.cluster().server(self.at).applied < index;
+        let needs_own_commit = is_in_force_early && !old.is_joint() && !new.is_joint();
 
-/// Whether each quorum of `old` overlaps each quorum of `new`, because the majorities of two of their sets do.
-fn is_safe_step(old: Configuration, new: Configuration) -> bool {
-    sets(old).any(|one| sets(new).any(|other| majorities_overlap(one, other)))
-}
-
-fn majorities_overlap(one: Members, other: Members) -> bool {
-    let needed_from_both =
-        |set: Members, rest: Members| (set.len() / 2 + 1).saturating_sub(set.without(rest).len());
-    needed_from_both(one, other) + needed_from_both(other, one) > one.and(other).len()
-        && needed_from_both(one, other).min(needed_from_both(other, one)) > 0
-}
-
-#[cfg(test)]
-mod tests {
-    use raft_async::types::ServerId;
-
-    use super::*;
-
-    #[test]
-    fn majorities_overlap_unless_two_of_them_are_disjoint() {
-        const ALL: u16 = 1 << 5;
-        let set =
-            |bits: u16| -> Members { (1..=5).filter(|id| bits >> (id - 1) & 1 == 1).map(ServerId).collect() };
-        let majorities = |bits: u16| {
-            (0..ALL).filter(move |part| part & !bits == 0 && part.count_ones() > bits.count_ones() / 2)
+        let change = Change {
+            leader: proposal.leader,
+            term,
+            index,
+            old,
+            new,
+            is_previous_pending: pending.is_some(),
+            lacks_own_commit: needs_own_commit && knows_commits && !proposal.has_own_commit,
         };
-
-        for one in 1..ALL {
-            for other in 1..ALL {
-                let expected =
-                    majorities(one).all(|first| majorities(other).all(|second| first & second != 0));
-                assert_eq!(majorities_overlap(set(one), set(other)), expected, "{one:b} and {other:b}");
-            }
+        if let Some(fault) = change.fault() {
+            let records = pending.map(|(_, record)| *record).into_iter().chain([proposal.record]);
+            change.report(fault, report.because(records));
         }
+        self.checkers.judged.add(Topic::Members, 1);
+        self.changes.judged.push((log, proposal.record));
     }
 }

@@ -146,6 +146,9 @@ pub const MEMORY_LIMIT: &str = "a node exceeds the memory limit";
 #[doc(hidden)]
 pub const UNFIT_MACHINE: &str = "node processes cannot start";
 
+/// The shape of a failure that is a broken premise.
+const BROKEN_PREMISE: &str = "a premise is broken";
+
 pub(crate) fn without_notes(evidence: &str) -> &str {
     evidence.split_once(NOTE).map_or(evidence, |(before, _)| before)
 }
@@ -155,6 +158,12 @@ impl Failure {
     #[doc(hidden)]
     pub fn is_from_machine(&self) -> bool {
         [KILLED_FROM_OUTSIDE, MEMORY_LIMIT, UNFIT_MACHINE].contains(&self.property.as_str())
+    }
+
+    /// Whether it is a broken premise, which need not have done harm.
+    #[doc(hidden)]
+    pub fn is_of_premise(&self) -> bool {
+        self.shape == BROKEN_PREMISE
     }
 
     /// A number for (category, property, shape): failures that share it are taken for one kind.
@@ -188,6 +197,8 @@ pub struct Findings {
     pub premise_evidence: BTreeMap<&'static str, String>,
     /// The virtual time and the record at which each broken premise was first noticed.
     premise_noticed: BTreeMap<&'static str, (u64, u64)>,
+    /// The broken premises, in the order in which they were first noticed.
+    premise_order: Vec<&'static str>,
     /// The records that it was about then.
     premise_records: OrderedMap<&'static str, Vec<u64>>,
     /// By fingerprint of the failure.
@@ -353,6 +364,7 @@ impl Findings {
         if *count == 1 {
             self.premise_evidence.insert(property, evidence());
             self.premise_noticed.insert(property, (self.now_ns, self.record));
+            self.premise_order.push(property);
             self.premise_records.insert(property, records);
         }
     }
@@ -384,7 +396,7 @@ impl Findings {
             self.at(time_ns, record);
             let evidence = self.premise_evidence.get(property).cloned().unwrap_or_default();
             self.named = self.premise_records(property).to_vec();
-            self.violation(property, "a premise is broken", evidence);
+            self.violation(property, BROKEN_PREMISE, evidence);
         }
     }
 
@@ -395,6 +407,20 @@ impl Findings {
             (!failure.category.is_failure(), self.is_known(failure), failure.category.rank())
         };
         self.failures.iter().min_by_key(order)
+    }
+
+    /// The first premise that was broken, if that fails the run and came no later than the verdict. The other violations of the run
+    /// are taken for its consequences. It may be [`Findings::first`] itself.
+    #[doc(hidden)]
+    pub fn origin(&self) -> Option<&Failure> {
+        let is_violation = |first: &&Failure| first.category.rank() == Category::Invariant.rank();
+        let first = self.first().filter(is_violation)?;
+
+        let failure_of = |rule: &&str| {
+            let is_new = |failure: &&Failure| failure.is_of_premise() && !self.is_known(failure);
+            self.failures.iter().filter(is_new).find(|failure| failure.property == *rule)
+        };
+        self.premise_order.iter().find_map(failure_of).filter(|origin| origin.record <= first.record)
     }
 
     /// Marks the failures for which `is_known` holds.
@@ -502,6 +528,26 @@ mod tests {
         assert_eq!(fingerprint("", "n1 sold 3 items twice"), fingerprint("", "n2 sold 14 items twice"));
         assert_ne!(fingerprint("", "n1 sold 3 items twice"), fingerprint("", "n1 lost 3 items"));
         assert_eq!(fingerprint("sold twice", "3 items"), fingerprint("sold twice", "all"));
+    }
+
+    #[test]
+    fn the_origin_is_the_first_new_rule_that_was_broken_before_the_harm() {
+        let origin = |harm_record, known: &'static str| {
+            let mut found = Findings::default();
+            found.at(1, 10);
+            found.premise("zero votes", String::new);
+            found.premise("a quorum", String::new);
+            found.at(2, harm_record);
+            found.violation("election safety", "two leaders", String::new());
+            assert_eq!(found.origin(), None, "a premise that fails no run explains none");
+
+            found.fail_for_premises();
+            found.mark_known(&|failure| failure.property == known);
+            found.origin().map(|origin| origin.property.clone())
+        };
+        assert_eq!(origin(20, "").as_deref(), Some("zero votes"));
+        assert_eq!(origin(20, "zero votes").as_deref(), Some("a quorum"));
+        assert_eq!(origin(5, ""), None);
     }
 
     #[test]

@@ -53,7 +53,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, value_parser};
 use oracles::records::{Healed, Quiesced, Settled};
 use oracles::{Instrumented, Judge, JudgeConfig, Recorder, Sweeps};
@@ -125,7 +125,7 @@ pub struct Raft {
     #[arg(long, default_value_t)]
     pub profile: Profile,
     /// Plant this defect in every server.
-    #[arg(long = "mutant", value_name = "MUTANT", value_parser = PossibleValuesParser::new(mutant_names().chain([NO_MUTANT])).try_map(|name| planted(&name)), default_value = NO_MUTANT, hide_default_value = true)]
+    #[arg(long = "mutant", value_name = "MUTANT", value_parser = PossibleValuesParser::new(mutant_values()).try_map(|name| planted(&name)), default_value = NO_MUTANT, hide_default_value = true)]
     pub planted: Planted,
     /// Number of servers (1 to 101) [default: set by the profile]
     #[arg(long = "nodes", value_parser = value_parser!(u16).range(1..=101))]
@@ -156,6 +156,12 @@ pub struct Raft {
 
 /// The value of `--mutant` for a correct Raft.
 const NO_MUTANT: &str = "none";
+
+/// The values of `--mutant`, with their sentences for `--help`.
+fn mutant_values() -> impl Iterator<Item = PossibleValue> {
+    let defects = Mutant::all().map(|mutant| PossibleValue::new(mutant.name()).help(mutant.row().sentence));
+    defects.chain([PossibleValue::new(NO_MUTANT).help("The correct Raft")])
+}
 
 fn planted(text: &str) -> Result<Planted, String> {
     if text == NO_MUTANT { Ok(Planted::NONE) } else { mutant(text).map(Planted::one) }

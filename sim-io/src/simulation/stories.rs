@@ -211,9 +211,15 @@ impl Core {
     }
 
     fn read(&self, recorded: CoreRecorded, subject: Subject) -> (CoreRecorded, Story) {
-        if let Some(read) = &self.story {
-            return read(recorded);
-        }
+        let (recorded, mut story) = match &self.story {
+            Some(read) => read(recorded),
+            None => self.read_plainly(recorded, subject),
+        };
+        story.proof.begin_with_origin(&recorded.report.findings, &story.entries);
+        (recorded, story)
+    }
+
+    fn read_plainly(&self, recorded: CoreRecorded, subject: Subject) -> (CoreRecorded, Story) {
         let mut program = self.in_words().naming(recorded.run.node_names().clone());
         let mut entries = TimelineEntries::read(&recorded.tape, &mut program);
         if self.reads.is_none() && self.framing.is_none() {
@@ -273,7 +279,8 @@ impl Told {
 
     fn fails_like(&self, other: &Self) -> bool {
         let failure = |told: &Self| told.report.findings.first().map(Failure::fingerprint);
-        failure(self) == failure(other)
+        let origin = |told: &Self| told.report.findings.origin().map(Failure::fingerprint);
+        failure(self) == failure(other) && origin(other).is_none_or(|wanted| origin(self) == Some(wanted))
     }
 }
 

@@ -69,9 +69,7 @@ impl Proof {
         let label = |root: &u64| entries[*root].description.known_label();
         let named =
             roots.iter().filter(|root| !matches!(label(root), Some(Label::Operation | Label::LogLine)));
-        sentences.extend(named.map(|root| {
-            format!("  {}, at {} (#{root})", entries.sentence(*root), millis(entries[*root].time_ns))
-        }));
+        sentences.extend(named.map(|root| cited(*root, entries)));
         let operations: Vec<String> = roots
             .iter()
             .filter(|root| label(root) == Some(Label::Operation))
@@ -88,6 +86,27 @@ impl Proof {
         });
         Self { latest: latest.collect(), roots, sentences, noticed: Some(noticed), needs: Vec::new() }
     }
+
+    /// Puts the broken rule that has led to the failure before it, with the records that show the breach.
+    pub(crate) fn begin_with_origin(&mut self, found: &Findings, entries: &TimelineEntries) {
+        let Some(origin) = found.origin().filter(|origin| Some(*origin) != found.first()) else { return };
+        let named = found.compared(origin).into_iter().flat_map(|compared| &compared.records);
+        let end = self.noticed.unwrap_or(entries.len());
+        let records: Vec<u64> = named.copied().filter(|record| *record < end).take(MOST_COMPARED).collect();
+
+        let mut sentences = evidence::sentences(origin, &found.details(origin), entries);
+        sentences.extend(records.iter().map(|record| cited(*record, entries)));
+        sentences.push("This leads to:".to_owned());
+        self.sentences.splice(0..0, sentences);
+
+        self.roots.retain(|root| !records.contains(root));
+        self.roots.splice(0..0, records);
+    }
+}
+
+/// A record as a line of evidence.
+fn cited(record: u64, entries: &TimelineEntries) -> String {
+    format!("  {}, at {} (#{record})", entries.sentence(record), millis(entries[record].time_ns))
 }
 
 /// The record after the last of the operations that are a violation.

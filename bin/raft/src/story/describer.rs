@@ -66,6 +66,8 @@ pub(super) struct Operation {
     text: String,
     pub is_read: bool,
     pub invoked: u64,
+    /// The first sending of its result.
+    pub first_reply: Option<u64>,
     pub answered: Option<u64>,
     pub reply: Option<(String, Receipt)>,
 }

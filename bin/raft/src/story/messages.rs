@@ -73,7 +73,9 @@ impl Describer {
             Message::SnapshotReply(_) => told.after(records(history.life.chunk)),
             Message::ClientRequest(request) => {
                 let call = (request.session.0, request.sequence.0);
-                told.after(self.operations.get(&call).map(|operation| operation.invoked))
+                let operation = self.operations.get(&call);
+                // A client asks again because it has missed that reply.
+                told.after(operation.map(|it| it.invoked)).after(operation.and_then(|it| it.first_reply))
             }
             Message::ClientReply(reply) if matches!(reply.answer, Answer::NotLeader { .. }) => {
                 let call = (reply.session.0, reply.sequence.0);
@@ -89,6 +91,9 @@ impl Describer {
                     request.is_answered = true;
                     request.receipt
                 });
+                if matches!(reply.answer, Answer::Done(_)) {
+                    self.operations.entry(call).or_default().first_reply.get_or_insert(at);
+                }
                 told.after(decided).after(records(request))
             }
         }

@@ -16,6 +16,7 @@ pub(crate) fn answer(error: &clap::Error, commands: &clap::Command, args: &[OsSt
     if !matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion) {
         report_files::expect(commands, args);
         let mut diagnostic = diagnose(error, commands);
+        diagnostic.help.extend(seed_as_option(error, commands, args));
         diagnostic.help.extend(missing_equals(error, commands, args));
         return fail(&diagnostic);
     }
@@ -53,6 +54,18 @@ fn missing_equals(error: &clap::Error, commands: &clap::Command, args: &[OsStrin
         (option.is_require_equals_set() && !value.starts_with('-'))
             .then(|| format!("the value of `--{long}` needs `=`, as in `--{long}={value}`"))
     })
+}
+
+/// Advice for `replay --seed 3`, where the seed is an argument of its own.
+fn seed_as_option(error: &clap::Error, commands: &clap::Command, args: &[OsString]) -> Option<String> {
+    if error.kind() != ErrorKind::UnknownArgument || text(error, ContextKind::InvalidArg) != "--seed" {
+        return None;
+    }
+    let command = commands.find_subcommand(args.get(1)?)?;
+    let mut names = command.get_positionals().filter_map(clap::Arg::get_value_names).flatten();
+
+    let takes_seed = names.any(|name| name.contains("SEED"));
+    takes_seed.then(|| format!("give the seed without an option, as in `{} 3`", command.get_name()))
 }
 
 fn cause(error: &clap::Error) -> String {
@@ -103,7 +116,10 @@ fn advice(error: &clap::Error) -> Vec<String> {
             several => advice.push(format!("some similar {noun}s exist: '{}'", several.join("', '"))),
         }
     }
-    advice.extend(items(error, ContextKind::Suggested));
+    // No value of a command begins with two hyphens, so clap's advice to put `--` before one is wrong.
+    let is_option = text(error, ContextKind::InvalidArg).starts_with("--");
+    let suggested = items(error, ContextKind::Suggested).into_iter();
+    advice.extend(suggested.filter(|line| !(is_option && line.starts_with("to pass "))));
     let values = text(error, ContextKind::ValidValue);
     if advice.is_empty() && !values.is_empty() {
         advice.push(format!("possible values: {values}"));
@@ -190,6 +206,17 @@ mod tests {
         ] {
             assert_eq!(refusal(line).help, [similar], "{line}");
         }
+    }
+
+    #[test]
+    fn a_seed_that_is_given_as_an_option_is_answered_with_the_right_form() {
+        let commands = Command::augment_subcommands(clap::Command::new("service"));
+        let args = ["service", "replay", "--seed", "3"].map(OsString::from);
+        let error = commands.clone().try_get_matches_from(&args).expect_err("it has no such option");
+
+        assert_eq!(diagnose(&error, &commands).help, [""; 0]);
+        let advice = seed_as_option(&error, &commands, &args);
+        assert_eq!(advice.as_deref(), Some("give the seed without an option, as in `replay 3`"));
     }
 
     #[test]

@@ -21,9 +21,11 @@ use sim_io::simulation::{
 use sim_io::story::{Limit, Story, Style};
 use sim_runner::interruption::is_overdue;
 use sim_runner::shrink::{Settings, Shrunk, Watch};
+use sim_runtime::verdict::Failure;
 use sim_runtime::words::counted;
 
 use crate::background::Background;
+use crate::files::failed::FirstRule;
 use crate::files::outcome::{ShrunkRun, further_failures};
 use crate::files::timeline::{CoreFile, Origin, free_path};
 use crate::files::{self, Kind};
@@ -48,6 +50,8 @@ pub(super) struct Explained {
     pub(super) file: PathBuf,
     /// The runs of the search and of the explanation.
     pub(super) runs: u64,
+    /// The evidence of the failure, after that of the rule that was broken first.
+    evidence: String,
     /// The other failures of the shrunk run, or else of the original one.
     also: Vec<String>,
     /// The holds of threads before and after.
@@ -63,7 +67,7 @@ impl Explained {
             runs: self.runs,
             is_complete: !self.shrunk.interrupted,
             size: Size::of(&self.shrunk.timeline).to_string(),
-            evidence: self.shrunk.failure.evidence.clone(),
+            evidence: self.evidence.clone(),
             also: self.also.clone(),
             faults: story.map(Story::faults).unwrap_or_default(),
             explanation: story
@@ -182,6 +186,9 @@ pub(super) fn shrink_to(
     let report = explained.as_ref().map(|(_, report, _)| report.clone()).or_else(|| Some(watch.best()?.1));
     let holds =
         [watch.first_report(), report.as_ref()].map(|it| it.map_or(0, |it| it.coverage.get(holds::COUNTER)));
+    let Failure { property, evidence, .. } = &shrunk.failure;
+    let first_rule = report.as_ref().and_then(|report| FirstRule::of(&report.findings));
+    let evidence = first_rule.map_or_else(|| evidence.clone(), |rule| rule.before(property, evidence));
     let mut also = report.map(|report| further_failures(&report.findings)).unwrap_or_default();
     if let Some(first) = watch.first_report().filter(|_| also.is_empty()) {
         also = further_failures(&first.findings)
@@ -195,6 +202,7 @@ pub(super) fn shrink_to(
         story: explained.map(|(_, _, story)| story),
         file: file.clone(),
         runs,
+        evidence,
         also,
         holds,
     };
@@ -206,9 +214,9 @@ pub(super) fn shrink_to(
 }
 
 fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mut Out) {
-    let Explained { shrunk, story, file, runs, also, holds: [holds_before, holds] } = result;
+    let Explained { shrunk, story, file, runs, evidence, also, holds: [holds_before, holds] } = result;
     say!(out, "seed {}: {}: {}", start.seed, shrunk.failure.category, escaped(&shrunk.failure.property));
-    say!(out, "  {}", escaped_lines(&shrunk.failure.evidence));
+    say!(out, "  {}", escaped_lines(evidence));
     print_further(also, out);
     say!(out, "  {}, {} of them for the explanation{cut_short}", counted(*runs, "run"), runs - shrunk.tried);
     let size = Size::of(&shrunk.timeline);

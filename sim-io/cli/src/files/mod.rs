@@ -27,6 +27,7 @@ pub(crate) mod corpus;
 // Results of searches, and their sum over shards and over stops.
 pub(crate) mod parts;
 pub(crate) mod faults;
+pub(crate) mod failed;
 pub(crate) mod outcome;
 pub(crate) mod verdict;
 mod campaign_part;

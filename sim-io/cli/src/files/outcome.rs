@@ -8,28 +8,30 @@
 //! Invariants: everything but the times is a sum, a union or a histogram over seeds, so that the outcome of a range of
 //! seeds does not depend on the number of processes that ran it; derived values (medians, missing coverage) are
 //! computed again after merging.
-//! Not here: the exit status (`verdict.rs`), and printing (`report/`).
+//! Not here: the failed runs (`failed.rs`), the exit status (`verdict.rs`), and printing (`report/`).
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use sim_io::simulation::Core;
-use sim_io::story::Outline;
 use sim_runner::campaign::{FailedRun, Summary};
 use sim_runner::conclusion::why_open;
 use sim_runner::exercised::unreached;
 use sim_runner::known;
 use sim_runner::scenario::Scenario;
 use sim_runner::traffic::Traffic;
+use sim_runtime::assert::{Assertions, Duty};
 use sim_runtime::check::{CheckRow, CheckTable, Reason};
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
-use sim_runtime::verdict::{Category, Failure, Findings};
+use sim_runtime::verdict::Category;
 
 use super::corpus::CorpusOutcome;
+use super::failed;
+pub use super::failed::{FIRST_START, Failed};
+pub(crate) use super::failed::{FailedTest, RunSize, ShrunkRun, further_failures};
 use super::faults;
 use super::inputs::Inputs;
 use crate::invocation::reproduce;
@@ -55,94 +57,6 @@ pub enum Stopped {
     Failure,
     /// A signal arrived.
     Interrupt,
-}
-
-/// A run that was not a pass.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct Failed {
-    /// Its seed.
-    pub seed: u64,
-    /// The verdict.
-    pub verdict: Category,
-    /// The first violated property.
-    pub property: String,
-    /// All violated properties, in order.
-    pub properties: Vec<String>,
-    /// Equal for failures with the same cause.
-    pub fingerprint: String,
-    /// The evidence.
-    pub evidence: String,
-    /// The other failures of the run, a line each.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub also: Vec<String>,
-    /// The command that reproduces it.
-    pub reproduce: String,
-    /// The pattern that marks the failure as known.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub known: Option<String>,
-    /// Otherwise, how to mark it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub to_mark_as_known: Option<String>,
-    /// Its kind in plain words, where the program has better ones than the property.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) title: Option<String>,
-    /// What led to it. Only the lowest seed of a kind has this.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) outline: Option<Outline>,
-    /// Absent for a run that hung, and in results of earlier releases.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) size: Option<RunSize>,
-    /// What `--shrink` has made of it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) shrunk: Option<ShrunkRun>,
-}
-
-/// Ends the note of a failure in a run that makes the first start of a cluster, which most runs have behind them. Such failures are
-/// listed apart. Stored results have it in their evidence.
-#[doc(hidden)]
-pub const FIRST_START: &str = "; to leave that out, set `first_start: saved` in `x-faultrun`";
-
-impl Failed {
-    pub(crate) fn is_of_first_start(&self) -> bool {
-        self.evidence.contains(FIRST_START)
-    }
-}
-
-/// A test that a repeated command has failed, or another kind of its failures.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct FailedTest {
-    pub(crate) name: String,
-    pub(crate) evidence: String,
-    pub(crate) seeds: Vec<u64>,
-    pub(crate) timeline: Option<PathBuf>,
-}
-
-/// Orders runs by how easy they are to read.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct RunSize {
-    /// Those that struck.
-    pub(crate) faults: u64,
-    pub(crate) virtual_ms: u64,
-}
-
-/// A shrunk failure in words, since `merge` cannot run it.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct ShrunkRun {
-    pub(crate) file: PathBuf,
-    /// The runs that shrinking and explaining took.
-    pub(crate) runs: u64,
-    #[serde(rename = "complete")]
-    pub(crate) is_complete: bool,
-    pub(crate) size: String,
-    pub(crate) evidence: String,
-    pub(crate) also: Vec<String>,
-    /// These two are empty if a signal has left no time for them.
-    pub(crate) faults: Vec<String>,
-    pub(crate) explanation: Vec<String>,
 }
 
 /// The distribution of a counter over runs.
@@ -256,6 +170,9 @@ pub struct Outcome {
     /// Assertions that were never reached or never true.
     #[serde(default)]
     pub assertions_unreached: BTreeSet<String>,
+    /// How often each `assert_sometimes!` was true.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) assertions_true: BTreeMap<String, u64>,
     /// Assertions with more values than are counted separately.
     #[serde(default)]
     pub assertion_limits: BTreeSet<String>,
@@ -303,6 +220,7 @@ impl Outcome {
             known: scenario.known().matching(&run.first).map(str::to_owned),
             to_mark_as_known: None,
             title: None,
+            origin: None,
             outline: None,
             size: None,
             shrunk: None,
@@ -342,6 +260,7 @@ impl Outcome {
                 .into_iter()
                 .map(ToString::to_string)
                 .collect(),
+            assertions_true: times_true(&summary.assertions),
             assertion_limits: summary.assertions.limits_met().into_iter().collect(),
             events_missing: summary
                 .events
@@ -391,6 +310,7 @@ impl Outcome {
         self.unreached = unreached(&self.coverage).map(str::to_owned).collect();
         // What one part has reached is reached.
         self.assertions_unreached.retain(|gap| other.assertions_unreached.contains(gap));
+        add(&mut self.assertions_true, other.assertions_true);
         self.assertion_limits.extend(other.assertion_limits);
         add(&mut self.premise, other.premise);
         self.records += other.records;
@@ -474,19 +394,9 @@ impl Outcome {
         lines
     }
 
-    /// Runs that were not a pass, by kind: the gravest verdicts first, then the most frequent kinds. Known failures come last.
+    /// Runs that were not a pass, by kind: see [`failed::by_kind`].
     pub(crate) fn kinds(&self) -> Vec<Vec<&Failed>> {
-        let mut kinds: BTreeMap<_, Vec<&Failed>> = BTreeMap::new();
-        for failed in &self.failures {
-            kinds.entry((failed.verdict, &failed.fingerprint, &failed.known)).or_default().push(failed);
-        }
-        let mut kinds: Vec<_> = kinds.into_values().collect();
-        kinds.iter_mut().for_each(|runs| runs.sort_by_key(|run| run.is_of_first_start()));
-        kinds.sort_by_key(|runs| {
-            let group = (runs[0].known.is_some(), runs[0].is_of_first_start());
-            (group, runs[0].verdict.rank(), std::cmp::Reverse(runs.len()), runs[0].seed)
-        });
-        kinds
+        failed::by_kind(&self.failures)
     }
 
     /// Each enabled fault, and how often it struck.
@@ -509,21 +419,13 @@ impl Outcome {
     }
 }
 
-/// What else went wrong in a run: a lack of progress beside a wrong answer is often the better clue. Further violations of
-/// safety mostly follow from the first, so they are left out.
-pub(crate) fn further_failures(findings: &Findings) -> Vec<String> {
-    let Some(first) = findings.first() else { return Vec::new() };
-    let is_news =
-        |other: &&Failure| other.category.is_failure() && other.category.rank() > first.category.rank();
-    let line = |other: &Failure| {
-        format!(
-            "{}: {}: {}",
-            other.category,
-            other.property,
-            other.evidence.lines().next().unwrap_or_default()
-        )
-    };
-    findings.failures.iter().filter(is_news).take(2).map(line).collect()
+/// By message, since several sites may have the same one.
+fn times_true(assertions: &Assertions) -> BTreeMap<String, u64> {
+    let mut times = BTreeMap::new();
+    for (site, hits) in assertions.iter().filter(|(site, _)| site.duty == Duty::Sometimes) {
+        *times.entry(site.message.to_owned()).or_default() += hits.so;
+    }
+    times
 }
 
 pub(crate) fn refused_calls(coverage: &Coverage) -> BTreeMap<String, u64> {

@@ -60,6 +60,9 @@ fn print_failure(kind: &KindOfFailure<'_>, out: &mut Out) {
         run.also.iter().filter(|other| !run.evidence.contains(*other)).cloned().collect();
     print_further(&further, out);
     run.outline_lines().iter().for_each(|line| say!(out, "  {}", escaped(line)));
+    kind.other_outcomes
+        .iter()
+        .for_each(|others| say!(out, "  in other runs, it leads to: {}", escaped(others)));
 
     run.command("explain").iter().for_each(|command| say!(out, "  explain: {command}"));
     run.command("reproduce").iter().for_each(|command| super::run::print_reproduction(command, out));

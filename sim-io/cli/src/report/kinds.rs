@@ -1,5 +1,6 @@
 //! The failures of a campaign by kind, as all reports describe them.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use sim_io::story::Outline;
@@ -36,7 +37,9 @@ pub(super) struct KindOfFailure<'a> {
     pub(super) frequency: String,
     /// Empty for a file.
     pub(super) seeds: String,
-    /// The run of its lowest seed, or that of the file.
+    /// The other verdicts of runs that begin with the same broken rule, each with its lowest seed.
+    pub(super) other_outcomes: Option<String>,
+    /// The run that stands for it, or that of the file.
     pub(super) first: Run<'a>,
     shrunk: Option<Run<'a>>,
     /// The shrunk run or the seed with the fewest faults, and its size.
@@ -121,6 +124,7 @@ fn of_file<'a>(outcome: &'a Outcome, failed: &'a FailedFile) -> KindOfFailure<'a
         runs: 1,
         frequency: "a timeline of the corpus".to_owned(),
         seeds: String::new(),
+        other_outcomes: None,
         first: run_of_file(outcome, file, evidence),
         shrunk: None,
         smallest: None,
@@ -129,27 +133,48 @@ fn of_file<'a>(outcome: &'a Outcome, failed: &'a FailedFile) -> KindOfFailure<'a
 
 fn of_seeds<'a>(outcome: &'a Outcome, runs: &[&'a Failed]) -> KindOfFailure<'a> {
     let first = runs[0];
-    let mut seeds: Vec<String> = runs.iter().take(SEEDS).map(|run| run.seed.to_string()).collect();
+    let mut seeds: Vec<u64> = runs.iter().map(|run| run.seed).collect();
+    seeds.sort_unstable();
+    let mut seeds: Vec<String> = seeds.iter().take(SEEDS).map(u64::to_string).collect();
     if runs.len() > SEEDS {
         seeds.push(format!("and {} more", grouped((runs.len() - SEEDS) as u64)));
     }
 
     let shrunk = runs.iter().find_map(|run| Some((run.seed, run.shrunk.as_ref()?)));
+    let fingerprint = first.origin.as_ref().map_or(&first.fingerprint, |origin| &origin.fingerprint);
     KindOfFailure {
         verdict: first.verdict,
         property: &first.property,
-        title: first.title.clone().unwrap_or_else(|| usual_title(first.verdict, &first.property)),
-        id: first.fingerprint.chars().take(8).collect(),
+        title: title_of(first),
+        id: fingerprint.chars().take(8).collect(),
         known: first.known.as_deref(),
         advice: first.to_mark_as_known.as_deref(),
         is_of_first_start: first.is_of_first_start(),
         runs: runs.len() as u64,
         frequency: format!("{} of {}", grouped(runs.len() as u64), counted(outcome.runs, "run")),
         seeds: seeds.join(", "),
+        other_outcomes: other_outcomes(runs),
         first: whole_run(outcome, first),
         shrunk: shrunk.map(|(_, shrunk)| shrunk_run(outcome, shrunk)),
         smallest: shrunk.map(|(seed, shrunk)| size_of_shrunk(seed, shrunk)).or_else(|| smallest_seed(runs)),
     }
+}
+
+fn title_of(run: &Failed) -> String {
+    let title = run.title.clone().unwrap_or_else(|| usual_title(run.verdict, &run.property));
+    match run.origin.as_ref().filter(|origin| origin.rule != run.property) {
+        Some(origin) => format!("{}, then {title}", origin.rule),
+        None => title,
+    }
+}
+
+fn other_outcomes(runs: &[&Failed]) -> Option<String> {
+    let rule = &runs[0].origin.as_ref()?.rule;
+    let mut named = BTreeSet::from([rule, &runs[0].property]);
+    let others = runs.iter().filter(|run| named.insert(&run.property));
+
+    let outcomes: Vec<String> = others.map(|run| format!("{} (seed {})", run.property, run.seed)).collect();
+    (!outcomes.is_empty()).then(|| outcomes.join("; "))
 }
 
 fn size_of_shrunk(seed: u64, shrunk: &ShrunkRun) -> String {
@@ -194,7 +219,7 @@ fn whole_run<'a>(outcome: &'a Outcome, failed: &'a Failed) -> Run<'a> {
 
     Run {
         name: format!("seed {seed}"),
-        evidence: shortened(&failed.evidence),
+        evidence: shortened(&failed.evidence_from_origin()),
         also: &failed.also,
         outline: failed.outline.as_ref(),
         commands: commands(outcome, explain, &line),

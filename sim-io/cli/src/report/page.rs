@@ -165,6 +165,7 @@ fn section(kind: &KindOfFailure<'_>, number: usize) -> String {
     let facts = [
         ("occurred in", Some(kind.frequency.as_str())),
         ("seeds", Some(kind.seeds.as_str()).filter(|seeds| !seeds.is_empty())),
+        ("in other runs, it leads to", kind.other_outcomes.as_deref()),
         ("smallest run", kind.smallest.as_deref()),
         ("known by the pattern", kind.known),
         ("to mark it as known", kind.advice),

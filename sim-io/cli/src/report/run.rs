@@ -1,11 +1,11 @@
 //! The result of one run, as text and as JSON.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 use sim_io::story::{Limit, Story};
 use sim_runtime::check::CheckTable;
-use sim_runtime::verdict::{Failure, RunReport};
+use sim_runtime::verdict::{Failure, Findings, RunReport};
 use sim_runtime::words::{counted, seconds};
 
 use super::{checks, notes};
@@ -18,10 +18,18 @@ use crate::seed_or_file::SeedOrFile;
 /// Prints the verdict, the failures, the digests and the notes.
 pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
     say!(out, "{}: {}", escaped(&what.to_string()), report.findings.category());
-    for failure in &report.findings.failures {
+    let (shown, consequences) = without_consequences(&report.findings);
+    for failure in shown {
         let property = escaped(&failure.property);
         let evidence = escaped_lines(&failure.evidence);
         say!(out, "  {property} at {}, record {}: {evidence}", seconds(failure.time_ns), failure.record);
+    }
+    if !consequences.is_empty() {
+        say!(
+            out,
+            "  also violated after that rule (`--json` has the evidence): {}",
+            escaped(&consequences.join("; "))
+        );
     }
     let has_failed = |rule: &str| report.findings.failures.iter().any(|failure| failure.property == rule);
     for (property, count) in report.findings.premise.iter().filter(|(rule, _)| !has_failed(rule)) {
@@ -42,6 +50,27 @@ pub(crate) fn print(what: &SeedOrFile, report: &RunReport, out: &mut Out) {
     if let Some(warning) = report.coverage.refused_calls_warning() {
         say!(out, "  {}", escaped(&warning));
     }
+}
+
+/// The failures to print, and the names of those that are taken for consequences of the first broken rule.
+fn without_consequences(findings: &Findings) -> (Vec<&Failure>, Vec<&str>) {
+    let (Some(origin), Some(verdict)) = (findings.origin(), findings.first()) else {
+        return (findings.failures.iter().collect(), Vec::new());
+    };
+    let mut shown = vec![origin, verdict];
+    shown.dedup();
+
+    let mut named: BTreeSet<&str> = shown.iter().map(|failure| failure.property.as_str()).collect();
+    let mut consequences = Vec::new();
+    for failure in findings.failures.iter().filter(|failure| ![origin, verdict].contains(failure)) {
+        let follows = failure.category.rank() == origin.category.rank() && failure.record >= origin.record;
+        if !follows {
+            shown.push(failure);
+        } else if named.insert(&failure.property) {
+            consequences.push(failure.property.as_str());
+        }
+    }
+    (shown, consequences)
 }
 
 /// Prints the command that repeats a failure, and for node processes the one that prints its log.

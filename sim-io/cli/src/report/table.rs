@@ -32,6 +32,10 @@ pub(crate) fn print_coverage(scenario: &impl Scenario, outcome: &Outcome, out: &
         counters.sort_unstable();
         sections.push((section, counters));
     }
+    if !outcome.assertions_true.is_empty() {
+        let counts = outcome.assertions_true.iter().map(|(message, times)| (escaped(message).into(), *times));
+        sections.push(("assert_sometimes! was true", counts.collect()));
+    }
     sections.push(("trace", vec![("records".into(), outcome.records), ("steps".into(), outcome.steps)]));
     for (section, counters) in sections {
         rows.add_row([left(section)]);

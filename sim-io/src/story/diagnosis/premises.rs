@@ -10,6 +10,10 @@ use crate::story::devices::millis;
 const LONGEST_EVIDENCE: usize = 250;
 
 pub(super) fn tell(case: &Case<'_>, found: &Findings, diagnosis: &mut Diagnosis) {
+    if found.origin().is_some() {
+        // The proof begins with the first of them, and the others follow from it.
+        return;
+    }
     let mut broken: Vec<_> = found
         .premise_times()
         .filter(|(name, at_ns)| *at_ns <= case.failure.time_ns && *name != case.failure.property)

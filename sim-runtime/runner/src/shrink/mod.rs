@@ -6,7 +6,8 @@
 //!
 //! A candidate may be kept if three things hold.
 //! - It fails in the same way: same category, property and shape ([`Failure::fingerprint`]). Two bugs that violate one
-//!   property in one shape count as one, and shrinking may go from the one to the other.
+//!   property in one shape count as one, and shrinking may go from the one to the other. If a broken premise has led to the
+//!   failure, the same one is broken first.
 //! - It shows no more [harm](sim_runtime::verdict::Findings::with_harm) than the timeline that shrinking began with: one
 //!   lost value does not become fifteen.
 //! - It passes without its faults, if the timeline that it replaces does ([`Scenario::without_faults`]). So the faults that
@@ -170,6 +171,7 @@ fn shrink_in<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
     let Failed { failure, report } = runner.failure_of(&start)?;
     let wanted = Wanted {
         failure: failure.fingerprint(),
+        origin: trial::origin_of(&report),
         most_harm: report.findings.harm(),
         controls: OrderedSet::new(),
         is_controlled: !settings.controls_last,

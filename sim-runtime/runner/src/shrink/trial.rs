@@ -106,12 +106,18 @@ pub(super) struct Failed {
 pub(super) struct Wanted {
     /// How it fails, as [`Failure::fingerprint`] says.
     pub(super) failure: u64,
+    /// The rule whose breach leads to that, if there is one.
+    pub(super) origin: Option<u64>,
     /// That of the timeline that shrinking began with.
     pub(super) most_harm: u64,
     /// How the timeline that it replaces fails without faults: none if that passes.
     pub(super) controls: OrderedSet<u64>,
     /// Whether it is run without its faults.
     pub(super) is_controlled: bool,
+}
+
+pub(super) fn origin_of(report: &RunReport) -> Option<u64> {
+    report.findings.origin().map(Failure::fingerprint)
 }
 
 /// Runs timelines on all threads, and counts the runs.
@@ -182,6 +188,7 @@ impl<'a, S: Scenario> Runner<'a, S> {
     fn accept(&self, candidate: &Timeline<S::Config, S::Plan>, wanted: &Wanted) -> Option<Failed> {
         let is_alike = |failed: &Failed| {
             failed.failure.fingerprint() == wanted.failure
+                && wanted.origin.is_none_or(|origin| origin_of(&failed.report) == Some(origin))
                 && failed.report.findings.harm() <= wanted.most_harm
         };
         let failed = self.failure_of(candidate).filter(is_alike)?;

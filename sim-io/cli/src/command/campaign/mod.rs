@@ -273,7 +273,7 @@ impl<'a> Campaign<'a> {
                 match &mut finds {
                     Some(finds) => finds.add(&format!("seed {seed}"), &self.simulation.timeline(seed), found),
                     None if is_enough.is_some() => {}
-                    None => news.postpone(seed, found.failure),
+                    None => news.postpone(seed, found),
                 }
             }
             Event::Ended(report, summary) => {
@@ -353,6 +353,11 @@ impl<'a> Campaign<'a> {
         let mut shrunk: Vec<&FailedRun> = summary.failures.iter().filter(is_shrunk).collect();
         shrunk.retain(|run| !simulation.known().contains(&run.first));
         shrunk.sort_by_key(|run| run.first.category.rank());
+
+        // The other fingerprints of a kind have the same origin, so they would explain the same bug again.
+        let leading: BTreeSet<_> = outcome.kinds().iter().map(|runs| runs[0].fingerprint.clone()).collect();
+        shrunk.retain(|run| leading.contains(&format!("{:016x}", run.first.fingerprint())));
+
         for run in shrunk {
             let kind = run.first.fingerprint();
             if !kinds.insert(kind) || settings.stop.load(Ordering::Relaxed) {

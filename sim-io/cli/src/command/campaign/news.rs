@@ -3,9 +3,10 @@
 //! The report at the end shows each failure. So a find is announced only if the campaign goes on for a while after it.
 #![expect(clippy::disallowed_methods, reason = "progress is about real time")]
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use sim_runner::campaign::Summary;
+use sim_runner::campaign::{Found, Summary};
 use sim_runtime::verdict::{Failure, RunReport};
 
 use crate::command::finds;
@@ -20,6 +21,7 @@ pub(super) struct News {
     /// Whether a run has failed. It enters the summary only after its second run.
     has_failure: bool,
     delay: Duration,
+    kinds: BTreeSet<u64>,
     postponed: Vec<Find>,
 }
 
@@ -37,6 +39,7 @@ impl News {
             known: 0,
             has_failure: false,
             delay: plain_every(),
+            kinds: BTreeSet::new(),
             postponed: Vec::new(),
         }
     }
@@ -45,8 +48,12 @@ impl News {
         self.has_failure = true;
     }
 
-    /// `seed` is the first with this kind of failure.
-    pub(super) fn postpone(&mut self, seed: u64, failure: &Failure) {
+    /// `seed` is the first with this fingerprint. It is news unless another has begun with the same broken rule.
+    pub(super) fn postpone(&mut self, seed: u64, found: Found<'_>) {
+        let failure = found.report.and_then(|report| report.findings.origin()).unwrap_or(found.failure);
+        if !self.kinds.insert(failure.fingerprint()) {
+            return;
+        }
         self.postponed.push(Find { due: Instant::now() + self.delay, seed, failure: failure.clone() });
         self.announce_due();
     }

@@ -6,6 +6,7 @@ use sim_runner::traffic::Traffic;
 use sim_runtime::counter::NOTE;
 use sim_runtime::verdict::RunReport;
 
+use crate::files::failed::FirstRule;
 use crate::files::faults;
 use crate::files::outcome::{Outcome, RunSize, further_failures, keep_lowest};
 
@@ -16,7 +17,7 @@ const DIGESTS_KEPT: u64 = 10_000;
 pub(super) struct PerSeed {
     keeps_digests: bool,
     digests: BTreeMap<u64, String>,
-    failures: BTreeMap<u64, (Vec<String>, Option<RunSize>)>,
+    failures: BTreeMap<u64, (Vec<String>, Option<RunSize>, Option<FirstRule>)>,
     first_seed_by_note: BTreeMap<String, u64>,
     traffic: Traffic,
 }
@@ -37,7 +38,8 @@ impl PerSeed {
                 faults: faults::total(&report.coverage),
                 virtual_ms: report.virtual_ns / 1_000_000,
             };
-            self.failures.insert(report.seed, (further_failures(&report.findings), Some(size)));
+            let origin = FirstRule::of(&report.findings);
+            self.failures.insert(report.seed, (further_failures(&report.findings), Some(size), origin));
         }
         // `Coverage::counters` is too slow for each run.
         let counted = report.coverage.iter().filter(|(_, count)| *count > 0);
@@ -47,7 +49,8 @@ impl PerSeed {
 
     pub(super) fn complete(mut self, mut outcome: Outcome) -> Outcome {
         for failed in &mut outcome.failures {
-            (failed.also, failed.size) = self.failures.remove(&failed.seed).unwrap_or_default();
+            (failed.also, failed.size, failed.origin) =
+                self.failures.remove(&failed.seed).unwrap_or_default();
         }
         Outcome {
             run_digests: self.digests,

@@ -1,0 +1,250 @@
+//! The runs of a campaign that were not a pass, as its result has them, and their kinds.
+//!
+//! ```text
+//!   runs ──equal fingerprints──► groups ──the same rule was broken first──► kinds
+//! ```
+//!
+//! Invariant: the kinds follow from the runs alone, so a merged result has those of one campaign over all its seeds.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+use sim_io::story::Outline;
+use sim_runtime::verdict::{Category, Failure, Findings};
+
+/// A run that was not a pass.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Failed {
+    /// Its seed.
+    pub seed: u64,
+    /// The verdict.
+    pub verdict: Category,
+    /// The first violated property.
+    pub property: String,
+    /// All violated properties, in order.
+    pub properties: Vec<String>,
+    /// Equal for failures with the same cause.
+    pub fingerprint: String,
+    /// The evidence.
+    pub evidence: String,
+    /// The other failures of the run, a line each.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub also: Vec<String>,
+    /// The command that reproduces it.
+    pub reproduce: String,
+    /// The pattern that marks the failure as known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub known: Option<String>,
+    /// Otherwise, how to mark it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub to_mark_as_known: Option<String>,
+    /// Its kind in plain words, where the program has better ones than the property.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) title: Option<String>,
+    /// The broken rule with which it begins.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) origin: Option<FirstRule>,
+    /// What led to it. Only the lowest seed of a kind has this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) outline: Option<Outline>,
+    /// Absent for a run that hung, and in results of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) size: Option<RunSize>,
+    /// What `--shrink` has made of it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) shrunk: Option<ShrunkRun>,
+}
+
+/// Ends the note of a failure in a run that makes the first start of a cluster, which most runs have behind them. Such failures are
+/// listed apart. Stored results have it in their evidence.
+#[doc(hidden)]
+pub const FIRST_START: &str = "; to leave that out, set `first_start: saved` in `x-faultrun`";
+
+impl Failed {
+    pub(crate) fn is_of_first_start(&self) -> bool {
+        self.evidence.contains(FIRST_START)
+    }
+
+    /// The evidence, after that of the rule that was broken first.
+    pub(crate) fn evidence_from_origin(&self) -> String {
+        let with_origin = |origin: &FirstRule| origin.before(&self.property, &self.evidence);
+        self.origin.as_ref().map_or_else(|| self.evidence.clone(), with_origin)
+    }
+}
+
+/// The [origin](Findings::origin) of a failure.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct FirstRule {
+    pub(crate) rule: String,
+    pub(crate) fingerprint: String,
+    pub(crate) evidence: String,
+    /// Whether the verdict of the run is more than a broken rule.
+    pub(crate) has_harm: bool,
+}
+
+impl FirstRule {
+    pub(crate) fn of(findings: &Findings) -> Option<Self> {
+        let origin = findings.origin()?;
+        Some(Self {
+            rule: origin.property.clone(),
+            fingerprint: format!("{:016x}", origin.fingerprint()),
+            evidence: origin.evidence.clone(),
+            has_harm: !findings.first()?.is_of_premise(),
+        })
+    }
+
+    /// The evidence of this rule, and then that of the violation of `property` to which it has led.
+    pub(crate) fn before(&self, property: &str, evidence: &str) -> String {
+        if self.rule == property {
+            return evidence.to_owned();
+        }
+        format!("{}: {}\nthen {property}: {evidence}", self.rule, self.evidence)
+    }
+}
+
+/// A test that a repeated command has failed, or another kind of its failures.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct FailedTest {
+    pub(crate) name: String,
+    pub(crate) evidence: String,
+    pub(crate) seeds: Vec<u64>,
+    pub(crate) timeline: Option<PathBuf>,
+}
+
+/// Orders runs by how easy they are to read.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct RunSize {
+    /// Those that struck.
+    pub(crate) faults: u64,
+    pub(crate) virtual_ms: u64,
+}
+
+/// A shrunk failure in words, since `merge` cannot run it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct ShrunkRun {
+    pub(crate) file: PathBuf,
+    /// The runs that shrinking and explaining took.
+    pub(crate) runs: u64,
+    #[serde(rename = "complete")]
+    pub(crate) is_complete: bool,
+    pub(crate) size: String,
+    pub(crate) evidence: String,
+    pub(crate) also: Vec<String>,
+    /// These two are empty if a signal has left no time for them.
+    pub(crate) faults: Vec<String>,
+    pub(crate) explanation: Vec<String>,
+}
+
+/// The runs of each kind: the gravest verdicts first, then the most frequent kinds. Known failures come last.
+///
+/// The first run of a kind stands for it. It is the lowest seed of its fingerprint, and shows harm if any run of the kind does.
+pub(super) fn by_kind(failures: &[Failed]) -> Vec<Vec<&Failed>> {
+    let mut groups: BTreeMap<_, Vec<&Failed>> = BTreeMap::new();
+    for failed in failures {
+        groups.entry((failed.verdict, &failed.fingerprint, &failed.known)).or_default().push(failed);
+    }
+    let mut groups: Vec<_> = groups.into_values().collect();
+    groups.iter_mut().for_each(|runs| runs.sort_by_key(|run| run.is_of_first_start()));
+    groups.sort_by_key(|runs| (Role::of(runs[0]), Reverse(runs.len()), runs[0].seed));
+
+    let mut kinds: Vec<Vec<&Failed>> = Vec::new();
+    let mut places_by_rule = BTreeMap::new();
+    for runs in groups {
+        let rule = first_rule(&runs);
+        let place = rule.map_or(kinds.len(), |rule| *places_by_rule.entry(rule).or_insert(kinds.len()));
+        match kinds.get_mut(place) {
+            Some(kind) => kind.extend(runs),
+            None => kinds.push(runs),
+        }
+    }
+
+    kinds.sort_by_key(|runs| {
+        let group = (runs[0].known.is_some(), runs[0].is_of_first_start());
+        (group, runs[0].verdict.rank(), Reverse(runs.len()), runs[0].seed)
+    });
+    kinds
+}
+
+/// The rule with which the first of these runs begins. If another fails alike without a broken rule, it may have another cause.
+fn first_rule<'a>(runs: &[&'a Failed]) -> Option<&'a str> {
+    let origin = runs[0].origin.as_ref()?;
+    runs.iter().all(|run| run.origin.is_some()).then_some(&origin.rule)
+}
+
+/// What the verdict of a run is to the rule that it has broken first. The earlier ones explain a bug better.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Role {
+    Harm,
+    FirstRule,
+    LaterRule,
+}
+
+impl Role {
+    fn of(run: &Failed) -> Self {
+        match &run.origin {
+            Some(origin) if origin.rule == run.property => Self::FirstRule,
+            Some(origin) if !origin.has_harm => Self::LaterRule,
+            _ => Self::Harm,
+        }
+    }
+}
+
+/// What else went wrong in a run: a lack of progress beside a wrong answer is often the better clue. Further violations of
+/// safety mostly follow from the first, so they are left out.
+pub(crate) fn further_failures(findings: &Findings) -> Vec<String> {
+    let Some(first) = findings.first() else { return Vec::new() };
+    let is_news =
+        |other: &&Failure| other.category.is_failure() && other.category.rank() > first.category.rank();
+    let line = |other: &Failure| {
+        format!(
+            "{}: {}: {}",
+            other.category,
+            other.property,
+            other.evidence.lines().next().unwrap_or_default()
+        )
+    };
+    findings.failures.iter().filter(is_news).take(2).map(line).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `rule` is empty for a run that has broken none. Properties of harm are in capitals.
+    fn run(seed: u64, rule: &str, property: &str) -> Failed {
+        let has_harm = property.starts_with(char::is_uppercase);
+        let origin =
+            serde_json::json!({"rule": rule, "fingerprint": rule, "evidence": "", "has_harm": has_harm});
+        let run = serde_json::json!({
+            "seed": seed, "verdict": "invariant", "property": property, "properties": [], "fingerprint": property,
+            "evidence": "", "reproduce": "", "origin": (!rule.is_empty()).then_some(origin),
+        });
+        serde_json::from_value(run).expect("a failed run")
+    }
+
+    fn seeds(runs: &[Failed]) -> Vec<Vec<u64>> {
+        by_kind(runs).iter().map(|kind| kind.iter().map(|run| run.seed).collect()).collect()
+    }
+
+    #[test]
+    fn what_follows_from_one_rule_is_one_kind_which_begins_with_its_harm() {
+        let mut runs = vec![run(1, "vote", "quorum"), run(2, "vote", "vote"), run(3, "sync", "sync")];
+        assert_eq!(seeds(&runs), [vec![2, 1], vec![3]]);
+
+        runs.push(run(4, "vote", "Leaders"));
+        assert_eq!(seeds(&runs), [vec![4, 2, 1], vec![3]]);
+    }
+
+    #[test]
+    fn harm_that_also_occurs_without_a_broken_rule_stays_apart() {
+        let runs = [run(1, "vote", "vote"), run(2, "vote", "Leaders"), run(3, "", "Leaders")];
+        assert_eq!(seeds(&runs), [vec![2, 3], vec![1]]);
+    }
+}

@@ -3,7 +3,6 @@
 import re
 from collections import defaultdict
 from itertools import groupby
-from statistics import geometric_mean
 
 from . import measured
 from .faultrun import matches
@@ -65,29 +64,27 @@ def first_finding(hunts: list[Case], cases: list[Case]) -> str:
 
 def hunt_table(cases: list[Case]) -> str:
     """Each application has a hunt without an upgrade, and then one with."""
-    text = "| application | CPU s to a finding | seeds/CPU s | upgraded | its seeds/CPU s |\n| --- | --- | --- | --- | --- |\n"
+    headings = ["application", "CPU s to a finding", "seeds", "CPU s", "upgraded", "seeds, upgraded", "CPU s, upgraded"]
+    text = f"| {' | '.join(headings)} |\n|{' --- |' * len(headings)}\n"
     builds = set()
     for _, group in groupby((case for case in cases if case.table == "hunt"), key=lambda case: case.folder):
         plain, upgraded = hunts = list(group)
         figures = [measured.of(case, "hunt") for case in hunts]
         builds |= {f"{it['commit']}, {it['processor']}" for it in figures if it}
-        before, after = ("{runs}/{cpu_s}".format(**it) if it else "0" for it in figures)
+        before, after = ("{runs} | {cpu_s}".format(**it) if it else "0 | 0" for it in figures)
         text += f"| {plain.software} | {first_finding(hunts, cases)} | {before} | {upgraded.summary} | {after} |\n"
     return f"{text}\nCommit: {'; '.join(sorted(builds))}.\n"
 
 
 def speed_table(cases: list[Case]) -> str:
-    """A search that has found nothing counts with the time that it had."""
-    text, gains = "| case | baseline, CPU s | CPU s | gain | commit |\n| --- | --- | --- | --- | --- |\n", {}
+    """A search that has found nothing is shown as "over" the time that it had."""
+    text = "| case | CPU s of the three searches | commit |\n| --- | --- | --- |\n"
     for case in sorted(cases, key=lambda case: case.name in SET_ASIDE):
         if figures := measured.of(case, "speed"):
-            sides, build = (figures["baseline"], figures["searches"]), f"{figures['commit']}, {figures['processor']}"
-            before, after = (geometric_mean(search["cpu_s"] for search in side) for side in sides)
-            cells = (", ".join(f"{'' if it['found'] else 'over '}{it['cpu_s']:.0f}" for it in side) for side in sides)
-            gains[case.name] = before / after
-            text += f"| `{case.name}`{' (set aside)' * (case.name in SET_ASIDE)} | {' | '.join(cells)} | {before / after:.1f} | {build} |\n"
-    overall, aside = geometric_mean(gains.values()), geometric_mean(gains[name] for name in SET_ASIDE)
-    return f"{text}\nThe geometric mean of the gains is {overall:.1f}, and {aside:.1f} for those set aside.\n"
+            name = f"`{case.name}`{' (set aside)' * (case.name in SET_ASIDE)}"
+            times = ", ".join(f"{'' if it['found'] else 'over '}{it['cpu_s']:.0f}" for it in figures["searches"])
+            text += f"| {name} | {times} | {figures['commit']}, {figures['processor']} |\n"
+    return text
 
 
 def table(name: str, cases: list[Case]) -> str:

@@ -117,6 +117,7 @@ pub fn commit(index: u64) {
 }
 
 /// The server applies an entry to its state machine, once. Entries that no server applies, such as no-ops, can be left out.
+/// Any other is reported by every server, also by one that has nothing to do for it, such as a follower for a read.
 pub fn apply(index: u64, command: &impl Debug) {
     report(APPLIES, &[("index", index)], &[("command", command)]);
 }

@@ -68,6 +68,13 @@ async fn server(me: Node, steps: Vec<Step>) -> std::io::Result<()> {
                     ids.split(|id| *id == 0).map(|set| Vec::from_iter(set.iter().copied().map(node)));
                 facts::members(&sets.next().unwrap(), &sets.next().unwrap())
             }
+            ("entry", [index, ids @ ..]) => {
+                facts::members_of_entry(*index, &Vec::from_iter(ids.iter().copied().map(node)), &[])
+            }
+            ("acknowledge", &[term, index]) => facts::acknowledge(term, index),
+            ("matched", &[follower, index]) => facts::matched(node(follower), index),
+            ("execute", &[client, sequence]) => facts::execute(client, sequence),
+            ("state", &[index, state]) => facts::state(index, &state),
             ("write", []) => _ = file.append(b"entry").await?,
             ("sync", []) => file.sync_all().await?,
             step => assert_eq!(step.0, "kill"),
@@ -282,6 +289,89 @@ fn a_leader_changes_the_voters_in_safe_steps() {
     ends(&format!("2 append 3 2 13, 2 members 1 2, {COMMITTED}, 2 append 4 2 14, 2 members 2"), "");
     ends(&format!("2 append 3 2 13, 2 joint 1 2 3 0 2, {COMMITTED}, 2 append 4 2 14, 2 members 2"), "");
     ends(&format!("{NEW_LEADER}, 1 append 3 3 13, 1 joint 1 2 3 0 1"), "");
+}
+
+#[test]
+fn a_change_that_counts_when_it_is_applied_is_judged_by_the_state_of_its_leader() {
+    let ends = |steps: &[&str], expected| {
+        assert_ends(&format!("{}, 3 kill, 3 recover 2 2 0 0", steps.join(", ")), expected)
+    };
+    let stored = |index: u64| {
+        let copy = format!("1 append {index} 2 {index}, 1 persist_log {index} 2");
+        format!("2 append {index} 2 {index}, 2 persist_log {index} 2, {copy}")
+    };
+    let applied = |index: u64, voters: &str| {
+        let at = |node| {
+            format!("{node} commit {index}, {node} apply {index} {index}, {node} entry {index} {voters}")
+        };
+        format!("{}, {}", at(2), at(1))
+    };
+    const CAUGHT_UP: &str = "1 apply 2 12";
+
+    ends(&[CAUGHT_UP, &stored(3), &applied(3, "1 2"), &stored(4), &applied(4, "2")], "");
+    ends(
+        &[CAUGHT_UP, &stored(3), &stored(4), &applied(3, "1 2"), &applied(4, "2")],
+        "has not committed the previous change",
+    );
+    ends(&[CAUGHT_UP, &stored(3), &applied(3, "2")], "need not overlap");
+}
+
+#[test]
+fn acknowledgements_are_true_and_count_only_in_their_term() {
+    // n3 is exempt from progress.
+    let ends = |steps: &str, expected| assert_ends(&format!("{steps}, 3 kill, 3 recover 2 2 0 0"), expected);
+    const COPIED: &str = "2 append 3 2 13, 2 persist_log 3 2, 1 append 3 2 13";
+    const STORED: &str = "2 append 3 2 13, 2 persist_log 3 2, 1 append 3 2 13, 1 persist_log 3 2";
+
+    ends(&format!("{STORED}, 1 acknowledge 2 3, 2 matched 1 3, 2 commit 3"), "");
+    ends(&format!("{COPIED}, 1 acknowledge 2 3"), "n1 acknowledges entry 3, but has not persisted entry 3");
+    ends("1 acknowledge 2 3", "acknowledges entry 3, but its log ends with entry 2");
+    ends("1 acknowledge 1 2, 2 matched 1 2", "at n1, which has acknowledged nothing in term 2");
+    ends(
+        &format!("{STORED}, 1 acknowledge 2 2, 2 matched 1 3"),
+        "which has acknowledged only entry 2 in term 2",
+    );
+    ends(&format!("{STORED}, 2 matched 1 2, 2 commit 3"), "commit without the acknowledgements of a quorum");
+
+    let (diverged, _) = SCENE.split_once(", 1 truncate 2").unwrap();
+    assert!(
+        failure_of(&format!("{diverged}, 1 acknowledge 2 2")).ends_with("its leader has another entry there")
+    );
+}
+
+#[test]
+fn a_command_takes_effect_once_and_a_snapshot_has_the_whole_state() {
+    assert_ends("2 execute 7 1, 1 apply 2 12, 1 execute 7 1, 1 state 2 50, 2 state 2 50", "");
+    assert_ends(
+        "1 execute 7 1, 2 execute 7 1",
+        "n2 executed operation 1 of session 7 for entry 1, and again for entry 2",
+    );
+    assert_ends(
+        "2 state 2 50, 3 snapshot 2 2, 3 state 2 51",
+        "after entry 2, the states of n2 and n3 differ",
+    );
+    assert_ends("3 execute 7 1", "it must follow the `apply` of that entry");
+}
+
+#[test]
+fn a_term_in_place_of_an_index_is_named_as_the_mistake() {
+    const SWAPPED: &str = "the index comes first, and then its term";
+    assert_ends("2 append 2 3 13", SWAPPED);
+    assert_ends("2 append 3 2 13, 2 persist_log 2 3", SWAPPED);
+    assert_ends("2 append 3 2 13, 3 snapshot 2 3", SWAPPED);
+    assert_ends("2 append 3 2 13, 2 kill, 2 recover 2 2 2 3", SWAPPED);
+}
+
+#[test]
+fn a_run_whose_workload_does_not_end_shows_the_servers() {
+    let server = |_| async { facts::role(1, Role::Candidate) };
+    let workload = |_| async { sleep(Duration::from_secs(1_000_000)).await };
+    let report =
+        Simulation::new("stuck").processes(1, server).workloads(1, workload).raft_oracles().run_seed(1);
+
+    let evidence = &report.findings.first().unwrap().evidence;
+    assert!(evidence.contains("\n  n1: ") && evidence.ends_with("no entries"), "{evidence}");
+    assert!(!evidence.contains("spawned at"), "{evidence}");
 }
 
 #[test]

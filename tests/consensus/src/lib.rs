@@ -24,7 +24,7 @@ use oracles::RaftOracles;
 use serde::{Deserialize, Serialize};
 use sim_tokio::checks::linearizability::models::Kv;
 use sim_tokio::simulation::{Draws, ENDLESS_OPERATIONS, SimulationConfig};
-use sim_tokio::{FaultKind, PlanConfig, Simulation, checks, on_tokio, process};
+use sim_tokio::{FaultKind, PlanConfig, Simulation, on_tokio, process};
 
 type Node = sim_tokio::Node<Parameters>;
 
@@ -120,8 +120,8 @@ pub fn simulation(flags: &Flags) -> Simulation<Parameters> {
     store
         .workloads(3, workload::run)
         .operations(ENDLESS_OPERATIONS)
-        .observe(|run, world| world.watch(checks::Linearizable::<Kv>::of(run)))
-        .raft_oracles_without(&["liveness"])
+        .linearizable::<Kv>()
+        .raft_oracles()
         .faults(faults)
         .timeout(Duration::from_millis(100))
         .swarm(&[3, 3, 4, 5])

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::protocol::{Command, Reply, decode, encode};
 
 /// All that a snapshot contains.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Default, Debug, Serialize, Deserialize)]
 struct State {
     registers: BTreeMap<u8, u64>,
     /// The latest sequence number of each client, so that a repeated command has no effect.
@@ -44,6 +44,7 @@ impl Store {
             if self.reports {
                 facts::apply(self.state.commands, &command);
             }
+            facts::execute(client, sequence);
             self.state.registers.extend(write.map(|value| (key, value)));
         }
         self.awaited.remove(&command).then(|| self.read(command))
@@ -54,6 +55,7 @@ impl Store {
     }
 
     pub fn snapshot(&self) -> Vec<u8> {
+        self.report_state();
         encode(&self.state)
     }
 
@@ -62,5 +64,11 @@ impl Store {
         if self.reports {
             facts::snapshot(self.state.commands, 0);
         }
+        self.report_state();
+    }
+
+    /// The number of commands stands for the index, which not every adapter sees.
+    fn report_state(&self) {
+        facts::state(self.state.commands, &self.state);
     }
 }

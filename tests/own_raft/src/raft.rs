@@ -3,11 +3,11 @@ use crate::simulation::Bug;
 use crate::storage::{Record, Storage};
 use futures::FutureExt;
 use oracles::facts::{self, Role};
+use oracles::sim_io::net::{UdpSocket, addr_of};
+use oracles::sim_io::time::{Instant, sleep_until};
+use oracles::sim_io::{self, Node, NodeId};
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
-use sim_io::net::{UdpSocket, addr_of};
-use sim_io::time::{Instant, sleep_until};
-use sim_io::{Node, NodeId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::{io, net::SocketAddr, time::Duration};
 
@@ -122,6 +122,9 @@ pub async fn server(me: Node, bug: Bug) -> io::Result<()> {
         facts::commit(raft.commit as u64);
         raft.apply();
         for (to, message) in raft.outbox.drain(..) {
+            if let Message::Appended { term, ok: true, index, .. } = message {
+                facts::acknowledge(term, index as u64);
+            }
             socket.send_to(&serde_json::to_vec(&message)?, to).await?;
         }
     }
@@ -256,6 +259,7 @@ impl Raft {
                 let before = self.next[&from];
                 if ok {
                     let matched = self.matched[&from].max(index);
+                    facts::matched(NodeId(from), matched as u64);
                     self.matched.insert(from, matched);
                     self.next.insert(from, matched + 1);
                     let copies = 1 + self.matched.values().filter(|other| **other >= matched).count();
@@ -272,6 +276,11 @@ impl Raft {
                 if self.next[&from] <= self.last() && (self.next[&from] != before || self.bug == Bug::Storm) {
                     self.replicate(from);
                 }
+            }
+            Request(Command { seq, key, put: None, .. })
+                if self.role == Role::Leader && self.bug == Bug::LocalRead =>
+            {
+                self.outbox.push((sender, Reply { seq, value: self.data.get(&key).copied() }))
             }
             Request(command) if self.role == Role::Leader => {
                 self.waiting.insert(command.client, sender);
@@ -298,6 +307,7 @@ impl Raft {
             let session = self.sessions.entry(client).or_default();
             if seq > session.0 || self.bug == Bug::NoDedup {
                 if let Some(value) = put {
+                    facts::execute(client, seq);
                     self.data.insert(key.clone(), value);
                 }
                 *session = (seq, self.data.get(&key).copied());

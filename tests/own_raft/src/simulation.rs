@@ -1,11 +1,12 @@
 //! The cluster, its faults and its checks.
 use crate::{client::client, raft::server};
 use oracles::RaftOracles;
-use sim_io::checks::linearizability::models::kv::Kv;
-use sim_io::{PlanConfig, Simulation};
+use oracles::sim_io::checks::linearizability::models::kv::Kv;
+use oracles::sim_io::{PlanConfig, Simulation};
 use std::time::Duration;
 
-#[derive(Clone, Copy, Debug, PartialEq, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Bug {
     None,
     /// Every reply, also a duplicate, causes another append.
@@ -24,6 +25,8 @@ pub enum Bug {
     Figure8,
     /// A repeated request takes effect again.
     NoDedup,
+    /// A leader answers reads from its own state, although it may have been replaced.
+    LocalRead,
 }
 
 pub fn simulation(bug: Bug) -> Simulation {

@@ -1,7 +1,7 @@
 //! One append-only file of JSON lines.
 use crate::{raft::Entry, simulation::Bug};
+use oracles::sim_io::fs;
 use serde::{Deserialize, Serialize};
-use sim_io::fs;
 use std::io;
 
 #[derive(Clone, Serialize, Deserialize)]

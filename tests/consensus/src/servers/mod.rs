@@ -34,9 +34,12 @@ fn node(id: u64) -> NodeId {
     NodeId(id as u16)
 }
 
+fn nodes(ids: &[u64]) -> Vec<NodeId> {
+    ids.iter().copied().map(node).collect()
+}
+
 fn report_members(voters: &[u64], joint: &[u64]) {
-    let [voters, joint] = [voters, joint].map(|ids| Vec::from_iter(ids.iter().copied().map(node)));
-    oracles::facts::members(&voters, &joint);
+    oracles::facts::members(&nodes(voters), &nodes(joint));
 }
 
 /// Makes the names of new files durable.

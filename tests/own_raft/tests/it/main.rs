@@ -1,11 +1,12 @@
 //! The tutorial "Test your own Raft" is true, and each bug of its sample is found and explained.
 
 mod raft;
+mod variants;
 
 use std::process::Command;
 
+use oracles::sim_io::Scenario;
 use own_raft::simulation::{Bug, simulation};
-use sim_io::Scenario;
 use test_support::quick_or_full;
 
 const TUTORIAL: &str = include_str!("../../../../sim-io/docs/start/raft.md");
@@ -50,11 +51,12 @@ fn the_tutorial_shows_the_code_of_the_sample() {
     .concat();
     blocks("rust,ignore").iter().for_each(|code| assert!(sources.contains(code), "{code}"));
     let dependencies = |manifest: &'static str| {
-        let lines =
-            manifest.split_once("[dependencies]\n").unwrap().1.lines().take_while(|line| !line.is_empty());
+        let table = manifest.split("[dependencies]\n").last().unwrap();
+        let lines = table.lines().take_while(|line| !line.is_empty()).filter(|line| !line.starts_with('#'));
         Vec::from_iter(lines.map(|line| line.split(['.', ' ']).next()))
     };
-    assert_eq!(dependencies(blocks("toml")[0]), dependencies(include_str!("../../Cargo.toml")));
+    let shown: Vec<_> = blocks("toml").into_iter().flat_map(dependencies).collect();
+    assert_eq!(shown, dependencies(include_str!("../../Cargo.toml")));
     let select = SERVER.lines().position(|line| line.trim() == "futures::select! {").unwrap() + 1;
     assert!(TUTORIAL.contains(&format!("src/raft.rs:{select}\n")));
 }
@@ -76,7 +78,8 @@ fn each_bug_is_found_within_200_seeds_and_its_deciding_message_is_shown() {
         (Bug::ForgetsVote, "monotonicity", "recovers term="),
         (Bug::LongerLogWins, "vote for a log that is not up to date", r#"{"Vote":"#),
         (Bug::Figure8, "claimed before chosen", r#"{"Appended":"#),
-        (Bug::NoDedup, "linearizability", "and it arrived"),
+        (Bug::NoDedup, "exactly once", "executes client="),
+        (Bug::LocalRead, "linearizability", r#"{"Reply":"#),
     ] {
         let raft = simulation(bug);
         let seed =

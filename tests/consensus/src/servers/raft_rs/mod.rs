@@ -15,7 +15,7 @@ use sim_tokio::net::UdpSocket;
 use sim_tokio::runtime::rng::rng_named;
 use sim_tokio::time::{Instant, timeout};
 
-use super::{ELECTION_TICKS, HEARTBEAT_TICKS, all_servers, id, node, report_members, tick};
+use super::{ELECTION_TICKS, HEARTBEAT_TICKS, all_servers, id, node, nodes, report_members, tick};
 use crate::Node;
 use crate::protocol::{Command, Incoming, Reply, Request, address, decode, encode, for_peer};
 use crate::store::Store;
@@ -164,7 +164,7 @@ impl Server {
                 let state = HardState { commit, ..self.raft.store().hard_state().clone() };
                 self.raft.mut_store().write(Record::HardState(state)).await?;
             }
-            facts::commit(self.raft.raft.raft_log.committed);
+            self.report_commit();
             snapshots_to.extend(self.send(light.take_messages())?);
             self.apply(light.take_committed_entries())?;
             self.raft.advance_apply();
@@ -194,12 +194,25 @@ impl Server {
             report_snapshot(ready.snapshot());
         }
         ready.entries().iter().for_each(|entry| facts::append(entry.index, entry.term, &entry.data));
+        self.report_commit();
+    }
+
+    fn report_commit(&self) {
+        let raft = &self.raft.raft;
+        if raft.state == StateRole::Leader {
+            // The library keeps them in a hash map.
+            let all: BTreeMap<_, _> = raft.prs().iter().filter(|(id, _)| **id != raft.id).collect();
+            all.into_iter().for_each(|(id, progress)| facts::matched(node(*id), progress.matched));
+        }
         facts::commit(raft.raft_log.committed);
     }
 
     /// Returns the receivers of snapshots.
     fn send(&self, messages: Vec<Message>) -> Result<Vec<u64>> {
         for message in &messages {
+            if message.msg_type == MessageType::MsgAppendResponse && !message.reject {
+                facts::acknowledge(message.term, message.index);
+            }
             let _ = self.socket.try_send_to(&for_peer(&message.write_to_bytes()?), address(message.to));
         }
         let snapshots = messages.iter().filter(|message| message.msg_type == MessageType::MsgSnapshot);
@@ -219,8 +232,9 @@ impl Server {
             facts::apply(entry.index, &entry.data);
             if entry.entry_type == EntryType::EntryConfChangeV2 {
                 self.members = self.raft.apply_conf_change(&ConfChangeV2::parse_from_bytes(&entry.data)?)?;
-                report_members(&self.members.voters, &self.members.voters_outgoing);
-                facts::commit(self.raft.raft.raft_log.committed);
+                let ConfState { voters, voters_outgoing, .. } = &self.members;
+                facts::members_of_entry(entry.index, &nodes(voters), &nodes(voters_outgoing));
+                self.report_commit();
             } else if !entry.data.is_empty() {
                 let command = decode(&entry.data);
                 if let Some(reply) = self.store.apply(command) {

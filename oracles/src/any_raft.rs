@@ -2,6 +2,7 @@
 
 mod checks;
 mod progress;
+mod servers;
 
 use std::cell::{OnceCell, RefCell};
 use std::rc::Rc;
@@ -20,11 +21,9 @@ use sim_runtime::verdict::{Category, Failure, Findings};
 use sim_runtime::{Handle, NodeId};
 
 use crate::checks::Topic;
-use crate::cluster::Cluster;
 use crate::facts::Fact;
 use crate::judge::reported::{ELECTION_BEGUN, LEADER_APPENDED, Reported};
 use crate::property::{Names, Property, Report};
-use crate::replica::Replica;
 use crate::writes::Writes;
 use progress::Waited;
 
@@ -165,7 +164,7 @@ impl Invariant for FactJudge {
             checks::conclude_progress(&reported, self.shared.waited.get(), view, found);
         }
 
-        show_servers_of_stuck_run(reported.cluster(), found);
+        show_servers_of_stuck_run(&reported, found);
 
         let is_of_model = |it: &&mut Failure| {
             (it.category, &*it.property) == (Category::Invariant, Property::Fidelity.name())
@@ -178,12 +177,12 @@ impl Invariant for FactJudge {
 }
 
 /// The roles and logs of the servers say more than the list of the tasks that wait, so they take its place.
-fn show_servers_of_stuck_run(cluster: &Cluster, found: &mut Findings) {
+fn show_servers_of_stuck_run(reported: &Reported, found: &mut Findings) {
     let Some(place) = found.failures.iter().position(is_over_time) else { return };
     found.amend(place, |mut details| {
         // The list begins with the main task of the run.
         let (why, _) = details.sentence.split_once("; main of ").unwrap_or((&details.sentence, ""));
-        details.sentence = [vec![why.to_owned()], server_lines(cluster)].concat().join("\n");
+        details.sentence = [vec![why.to_owned()], servers::lines(reported)].concat().join("\n");
         details.abridged = None;
         details
     });
@@ -206,36 +205,5 @@ fn servers_in_words(servers: &[NodeId], tape: &Tape, failure: &Failure) -> Vec<S
         reported.observe(record, tape.event(ordinal).and_then(Fact::of), report);
     }
     let title = "Servers at the failure (4-6/2 stands for the entries 4 to 6, of term 2):".to_owned();
-    [title].into_iter().chain(server_lines(reported.cluster())).collect()
-}
-
-/// An indented line for each server.
-fn server_lines(cluster: &Cluster) -> Vec<String> {
-    let line = |server: &Replica| {
-        let role = if server.up { format!("{:?}", server.role).to_lowercase() } else { "down".to_owned() };
-        let (node, log) = (server.node(), log_in_words(cluster, server));
-        format!(
-            "  {node}: {role}, {}, commit {}, applied {}{log}",
-            server.hard, server.commit, server.applied
-        )
-    };
-    cluster.servers().iter().map(line).collect()
-}
-
-fn log_in_words(cluster: &Cluster, server: &Replica) -> String {
-    const MOST_TERMS: usize = 5;
-    let entries = Vec::from_iter(
-        server.log.iter().map(|slot| (cluster.tree.index(slot.prefix), cluster.tree.term(slot.prefix))),
-    );
-    let of_term = |entries: &[(u64, u64)]| match *entries {
-        [(first, term), .., (last, _)] => format!("{first}-{last}/{term}"),
-        _ => format!("{}/{}", entries[0].0, entries[0].1),
-    };
-    let terms: Vec<String> = entries.chunk_by(|one, next| one.1 == next.1).map(of_term).collect();
-    match terms.len() {
-        _ if server.log_unknown => String::new(),
-        0 => ", no entries".to_owned(),
-        1..=MOST_TERMS => format!(", log {}", terms.join(" ")),
-        all => format!(", log .. {}", terms[all - MOST_TERMS..].join(" ")),
-    }
+    [title].into_iter().chain(servers::lines(&reported)).collect()
 }

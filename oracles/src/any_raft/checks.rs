@@ -130,7 +130,7 @@ pub(super) fn conclude_progress(
         let help = "it was still catching up; give the simulation a longer `grace`";
         return check.undecided(Reason::Inconclusive, Why::with_help(sentence, help));
     }
-    let evidence = [vec![sentence], super::server_lines(reported.cluster())].concat().join("\n");
+    let evidence = [vec![sentence], super::servers::lines(reported)].concat().join("\n");
     found.failure(Category::Stuck, Property::Liveness.name(), shape, evidence);
 }
 

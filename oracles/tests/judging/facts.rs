@@ -370,7 +370,7 @@ fn a_run_whose_workload_does_not_end_shows_the_servers() {
         Simulation::new("stuck").processes(1, server).workloads(1, workload).raft_oracles().run_seed(1);
 
     let evidence = &report.findings.first().unwrap().evidence;
-    assert!(evidence.contains("\n  n1: ") && evidence.ends_with("no entries"), "{evidence}");
+    assert!(evidence.contains("\n  n1: ") && evidence.ends_with(", term 1"), "{evidence}");
     assert!(!evidence.contains("spawned at"), "{evidence}");
 }
 

@@ -18,7 +18,7 @@ fn finds(arguments: &str, failure: &str) {
 
 #[test]
 fn raft_rs_has_a_stale_read() {
-    finds("--library raft-rs --seeds 5000 --leave-out restarts", ": linearizability:");
+    finds("--library raft-rs --seeds 5000 --leave-out restarts", "the history is not linearizable");
 }
 
 #[test]
@@ -28,7 +28,12 @@ fn a_sole_voter_of_raft_rs_leads_one_term_twice() {
 
 #[test]
 fn raft_io_has_a_stale_read() {
-    finds("--library raft-io --seeds 30000", ": linearizability:");
+    finds("--library raft-io --seeds 30000 --leave-out restarts", "the history is not linearizable");
+}
+
+#[test]
+fn raft_io_elects_nobody_after_a_leader_has_removed_itself() {
+    finds("--library raft-io --seeds 1000", "no server leads");
 }
 
 #[test]
@@ -38,7 +43,7 @@ fn servers_of_async_raft_diverge() {
 
 #[test]
 fn little_raft_violates_an_invariant_without_restarts() {
-    finds("--library little-raft --seeds 1000 --leave-out snapshots,restarts", ": invariant:");
+    finds("--library little-raft --seeds 1000 --leave-out snapshots,restarts", "state machine safety");
 }
 
 #[test]

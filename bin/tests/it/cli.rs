@@ -30,7 +30,8 @@ fn a_campaign_ends_with_its_verdict() {
     assert_eq!((failed.status.code(), text.lines().last()), (Some(1), Some(verdict)), "{text}");
     assert_eq!(text.matches("reproduce: ").count(), 1, "the first of each kind: {text}");
     assert!(
-        text.contains("FAIL  seed 1 (and 19 more): election safety\n") && text.contains("\n  likely cause: "),
+        text.contains("FAIL  seed 1 (and 19 more): vote counted but not received, then election safety\n")
+            && text.contains("\n  likely cause: "),
         "{text}"
     );
     assert!(text.lines().count() <= 30, "{text}");

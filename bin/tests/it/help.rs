@@ -88,3 +88,16 @@ fn the_manual_lists_the_commands() {
         "{PAGE} is outdated: run this test with UPDATE_MANUAL=1"
     );
 }
+
+#[cfg(feature = "mutants")]
+#[test]
+fn the_long_help_describes_each_defect() {
+    let help = stdout(&bin(&["campaign", "--help"])).split_whitespace().collect::<Vec<_>>().join(" ");
+    for row in raft_async::Mutant::rows() {
+        assert!(
+            help.contains(&format!("{}: {}", row.name, row.sentence.trim_end_matches('.'))),
+            "{}",
+            row.name
+        );
+    }
+}

@@ -9,6 +9,7 @@ mod custom_faults;
 mod documented;
 mod exploring;
 mod help;
+mod origins;
 mod output;
 mod replacing;
 mod progress;

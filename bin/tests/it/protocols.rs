@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use crate::common::{command, folder, stderr, stdout};
+use crate::common::{bin, command, folder, stderr, stdout};
 
 /// Runs a command line in a folder, and returns both outputs.
 fn run_in(folder: &std::path::Path, line: &str, status: i32) -> (String, String) {
@@ -95,4 +95,15 @@ fn mutants_measures_every_protocol() {
         run("mutants --protocol hotstuff --traitors 0 --only first_reply --budget 5 --repeat 1", 3);
     assert!(text.contains("--protocol hotstuff --traitors 0"), "{text}");
     run("mutants --protocol paxos --only early_commit", 2);
+}
+
+#[test]
+fn the_coverage_says_how_often_an_assertion_was_true() {
+    let text = stdout(&bin(&["campaign", "--protocol", "paxos", "--seeds", "5", "--coverage"]));
+    let (_, section) = text.split_once("assert_sometimes! was true").expect(&text);
+
+    let rows = section.lines().skip(1).take_while(|row| !row.trim_start().starts_with("trace"));
+    let totals: Vec<u64> =
+        rows.map(|row| row.split_whitespace().nth_back(1).unwrap().parse().unwrap()).collect();
+    assert!(totals.iter().any(|total| *total > 0), "{section}");
 }

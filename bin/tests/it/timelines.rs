@@ -213,7 +213,7 @@ fn a_campaign_groups_its_failures_and_shrinks_one_of_each_kind() {
     let text = stdout(&output);
     assert_eq!(output.status.code(), Some(1), "{text}");
     assert!(
-        text.contains("FAIL  seed 1 (and 2 more): election safety\n")
+        text.contains("FAIL  seed 1 (and 2 more): vote counted but not received, then election safety\n")
             && text.ends_with("\n3 of 3 runs failed: 1 kind\n"),
         "{text}"
     );

@@ -10,8 +10,12 @@ use crate::story::devices::millis;
 const LONGEST_EVIDENCE: usize = 250;
 
 pub(super) fn tell(case: &Case<'_>, found: &Findings, diagnosis: &mut Diagnosis) {
-    if found.origin().is_some() {
-        // The proof begins with the first of them, and the others follow from it.
+    if let Some(origin) = found.origin() {
+        // The proof has its evidence, and the other premises follow from it.
+        if origin != case.failure {
+            let at = millis(origin.time_ns);
+            diagnosis.observe(format!("The protocol rule \"{}\" was first broken at {at}.", origin.property));
+        }
         return;
     }
     let mut broken: Vec<_> = found

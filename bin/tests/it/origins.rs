@@ -27,7 +27,7 @@ fn the_rules_that_one_defect_breaks_are_one_kind_and_are_shrunk_once() {
 
     let merge =
         command(&["merge", "result.json", "--json", "all.json"]).current_dir(&folder).output().unwrap();
-    assert!(stdout(&merge).ends_with(" runs failed: 1 kind\n"), "{}", stdout(&merge));
+    assert!(stdout(&merge).matches("FAIL ").count() == 1, "{}", stdout(&merge));
 }
 
 #[test]

@@ -90,6 +90,8 @@ pub(crate) struct Service {
     /// The TCP ports in the container that `ports` publishes.
     pub(crate) published: Vec<RangeInclusive<u16>>,
     pub(crate) depends_on: Vec<(ServiceId, Condition)>,
+    /// The dependencies whose upgrade restarts it: those with `restart: true`.
+    pub(crate) restarts_with: Vec<ServiceId>,
     pub(crate) replicas: u16,
     pub(crate) restart: Restart,
     pub(crate) stop_grace: Option<Duration>,

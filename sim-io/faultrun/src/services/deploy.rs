@@ -69,8 +69,16 @@ pub(crate) async fn run(services: &Services, version: Version, fault: u64, mut o
 async fn replace_all(services: &Services, version: Version, fault: u64) {
     let cluster = &services.cluster;
     let hosts = cluster.hosts.iter().filter(|host| takes_part(services, host));
+
+    // A host that is restarted for the sake of replicas must wait until the last of them is replaced.
+    let has_new_replicas =
+        |other: &usize| cluster.services[*other].upgraded.is_some() && cluster.services[*other].replicas > 1;
+    let is_single = |host: &Host| {
+        let service = cluster.service_of(host);
+        service.replicas == 1 && !service.restarts_with.iter().any(has_new_replicas)
+    };
     let (together, mut replicas): (Vec<_>, Vec<_>) =
-        hosts.partition(|host| cluster.service_of(host).replicas == 1 || is_job(services, host));
+        hosts.partition(|host| is_single(host) || is_job(services, host));
     // The first replica gets most requests, which should also meet the old version with the new schema.
     replicas.sort_by_key(|host| (cluster.dependencies_of(host.service).len(), Reverse(host.index)));
     // A single host may need a new replica, and so cannot be waited for before them.
@@ -83,13 +91,17 @@ async fn replace_all(services: &Services, version: Version, fault: u64) {
     settle(services, &together).await;
 }
 
-/// Whether it has a new version, or is a job that such a host depends on.
+/// Whether it has a new version, is a job that such a host depends on, or is restarted with such a host.
 pub(crate) fn takes_part(services: &Services, host: &Host) -> bool {
     let cluster = &services.cluster;
     let is_needed =
         || cluster.upgraded_hosts().any(|it| cluster.dependencies_of(it.service).contains(&host.service));
-    services.read_host(host.node, |state| state.has_started && !state.is_lost)
-        && (cluster.service_of(host).upgraded.is_some() || is_job(services, host) && is_needed())
+    let service = cluster.service_of(host);
+    let is_restarted = service.restarts_with.iter().any(|other| cluster.services[*other].upgraded.is_some());
+    let is_rerun = is_job(services, host) && is_needed();
+
+    let has_started = services.read_host(host.node, |state| state.has_started && !state.is_lost);
+    has_started && (service.upgraded.is_some() || is_restarted || is_rerun)
 }
 
 pub(crate) fn is_job(services: &Services, host: &Host) -> bool {

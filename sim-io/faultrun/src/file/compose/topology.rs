@@ -34,6 +34,8 @@ struct Dependency<'a> {
     value: Value<'a>,
     condition: Condition,
     is_required: bool,
+    /// The dependent service is restarted when the other one is upgraded.
+    restarts: bool,
 }
 
 impl Reader<'_> {
@@ -102,18 +104,18 @@ impl Reader<'_> {
             value,
             condition: Condition::Started,
             is_required: true,
+            restarts: false,
         };
         let (service, mut dependencies) = (Fields(service.entries()?), Vec::new());
         match service.get("depends_on") {
             Some(others) if others.is_map() => {
                 for entry in others.entries()? {
                     let fields = entry.fields(&["condition", "restart", "required"])?;
-                    self.without_effect
-                        .extend(fields.get("restart").map(|_| "depends_on.restart".to_owned()));
                     let condition = fields.read("condition", |condition| condition.choice(&CONDITIONS))?;
                     dependencies.push(Dependency {
                         condition: condition.unwrap_or(Condition::Started),
                         is_required: fields.read("required", Value::flag)?.unwrap_or(true),
+                        restarts: fields.read("restart", Value::flag)?.unwrap_or(false),
                         ..plain(entry.key, entry)
                     });
                 }
@@ -148,7 +150,7 @@ impl Reader<'_> {
         id: ServiceId,
         dependency: Dependency<'_>,
     ) -> Result<()> {
-        let Dependency { name, value, condition, is_required } = dependency;
+        let Dependency { name, value, condition, is_required, restarts } = dependency;
         let (own_name, is_spare) = (services[id].name.clone(), services[id].is_spare);
         let problem = |why, help| {
             Problem::new(value.line, format!("`{own_name}` depends on `{name}`, which {why}"), help)
@@ -176,6 +178,7 @@ impl Reader<'_> {
         if services[id].depends_on.iter().all(|(known, _)| *known != other) {
             services[id].depends_on.push((other, condition));
         }
+        services[id].restarts_with.extend(restarts.then_some(other));
         Ok(())
     }
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use sim_images::Image;
+use sim_images::{Image, ImageName};
 
 use crate::file::compose::project::EXTENSION;
 use crate::file::compose::topology::Role;
@@ -25,7 +25,7 @@ const KEYS: [&str; 5] = ["command", "entrypoint", "environment", "healthcheck", 
 pub(crate) fn entries(root: &Fields<'_>, services: &[Value<'_>], flags: &ClusterFlags) -> Result<Vec<Entry>> {
     let mut changes = changes(root, services, flags)?;
     // A worker or a migration usually has the image of the application.
-    let image_of = |service: &Value<'_>| service.get(IMAGE)?.text().ok();
+    let image_of = |service: &Value<'_>| service.get(IMAGE)?.text().ok().map(normalised);
     for service in services {
         let with_image = |other: &Value<'_>| {
             let is_same = image_of(other).is_some_and(|image| Some(image) == image_of(service));
@@ -42,6 +42,11 @@ pub(crate) fn entries(root: &Fields<'_>, services: &[Value<'_>], flags: &Cluster
         Ok(Entry { key: service.key.into(), line: change.line.clone(), value })
     };
     changed.map(merged).collect()
+}
+
+/// `shop`, `shop:latest` and `docker.io/library/shop` are one image. A text that is no valid name equals only itself.
+fn normalised(image: String) -> std::result::Result<ImageName, String> {
+    image.parse().ok().ok_or(image)
 }
 
 /// By service. The flag takes the place of `image` in the file.

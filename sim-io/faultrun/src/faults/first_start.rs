@@ -1,5 +1,6 @@
 //! The seeds that make the first start themselves, where the others begin with the saved installation.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use sim_io::nemesis::faults::PowerOff;
@@ -7,33 +8,44 @@ use sim_io::nemesis::{PlannedFault, Target, When};
 use sim_io::simulation::{Draws, SimulationTimeline};
 use sim_io::{FaultKind, NodeId};
 
+use crate::model::choices::FirstStart;
 use crate::model::cluster::{Cluster, FirstStarts};
 use crate::model::parameters::Start;
 use crate::model::prepared::Prepared;
 use crate::model::{Parameters, SimulationConfig};
 
-/// Seeds 4, 12, 20 and so on, so a campaign begins with the settled installation. With `initdb` and migrations, each costs several
-/// times as much as another seed.
-const FIRST_SEED: u64 = 4;
-const SEEDS_PER_START: u64 = 8;
-/// Of those, the first and every third is not interrupted.
-const STARTS_PER_WHOLE_ONE: u64 = 3;
+pub(super) fn is_possible(cluster: &Prepared) -> bool {
+    cluster.installation.is_some() && cluster.test.first_starts != Some(FirstStarts::Saved)
+}
 
-/// The other faults of such a seed move behind its start.
-pub(super) fn draw_config(cluster: &Prepared, draws: &Draws, config: &mut SimulationConfig) {
-    let is_mixed = cluster.test.first_starts != Some(FirstStarts::Saved) && !cluster.has_deploys();
-    let is_due = is_mixed && draws.seed() % SEEDS_PER_START == FIRST_SEED;
-    let Some(times) = cluster.installation.as_ref().filter(|_| is_due).map(|it| &it.times) else { return };
-    let outages = [FaultKind::Kill, FaultKind::PowerOff].into_iter().flat_map(|kind| {
+/// The faults that can interrupt a first start, each with its host and the time in which that starts.
+pub(super) fn outages(cluster: &Prepared) -> Vec<(FaultKind, NodeId, &Range<Duration>)> {
+    let Some(installation) = &cluster.installation else { return Vec::new() };
+    let of_kind = |kind| {
         let targets =
             cluster.targets_of(kind).into_iter().filter(|node| can_start_without_others(cluster, *node));
-        targets.filter_map(move |node| Some((kind, node, times.starts.get(&node)?)))
-    });
-    let (outages, mut stream, mut delay) =
-        (Vec::from_iter(outages), draws.stream("first start"), Duration::ZERO);
+        targets.filter_map(move |node| Some((kind, node, installation.times.starts.get(&node)?)))
+    };
+    [FaultKind::Kill, FaultKind::PowerOff].into_iter().flat_map(of_kind).collect()
+}
+
+/// The other faults of such a seed move behind its start.
+pub(super) fn draw_config(
+    cluster: &Prepared,
+    choice: FirstStart,
+    draws: &Draws,
+    config: &mut SimulationConfig,
+) {
+    let Some(installation) = cluster.installation.as_ref().filter(|_| choice != FirstStart::Usual) else {
+        return;
+    };
+    let times = &installation.times;
+
+    let mut delay = Duration::ZERO;
     config.parameters.start = Some(Start::Fresh);
-    if !outages.is_empty() && !(draws.seed() / SEEDS_PER_START).is_multiple_of(STARTS_PER_WHOLE_ONE) {
-        let (kind, node, start) = *stream.pick(&outages);
+    if choice == FirstStart::Interrupted {
+        let mut stream = draws.stream("first start");
+        let (kind, node, start) = *stream.pick(&outages(cluster));
         let at_us = 1 + stream.below((start.end - start.start).as_micros() as u64 + 1);
         config.parameters.start =
             Some(Start::Interrupted { node, at_us, loses_power: kind == FaultKind::PowerOff });

@@ -49,20 +49,16 @@ pub(super) struct Focus {
 }
 
 impl Focus {
-    /// Seeds 1, 2, 5, 6 and so on have one.
-    pub(super) fn of_seed(cluster: &Prepared, pace: &Pace, seed: u64) -> Option<(Self, Turn)> {
-        // Such programs do not wait for a round, and may end during the first.
-        let can_wait = !matches!(cluster.test.load, Load::Program(_) | Load::Templates(_));
-        let turn = (can_wait && !cluster.has_deploys() && matches!(seed % 4, 1 | 2))
-            .then(|| seed / 4 * 2 + seed % 4 - 1)?;
-        let services = Some(services(cluster, pace)).filter(|services| !services.is_empty())?;
+    /// That of the focused seed with this number.
+    pub(super) fn of_turn(cluster: &Prepared, pace: &Pace, turn: u64) -> (Self, Turn) {
+        let services = services(cluster, pace);
         let whole = Self { hosts: pace.lasting.hosts.clone(), is_together: true, is_cheap: false };
         let whole = Some(&whole).filter(|whole| !whole.faults(cluster, RESTARTS).is_empty());
         let mut lap = Vec::from_iter(services.iter().chain(whole));
         // The pilot run may have met a bug with its own kill of all hosts.
         lap.rotate_right((pace.has_stalled && whole.is_some()).into());
         if let Some(focus) = lap.get(turn as usize) {
-            return Some(((*focus).clone(), Turn::FirstLap));
+            return ((*focus).clone(), Turn::FirstLap);
         }
         let has_cheap_turn = (turn + turn / 4).is_multiple_of(2) && services.iter().any(|it| it.is_cheap);
         let choices = Vec::from_iter(services.iter().filter(|focus| focus.is_cheap || !has_cheap_turn));
@@ -70,7 +66,7 @@ impl Focus {
         let (place, count) = (turn / 2, choices.len() as u64);
         let next = choices[((place / count + place % count) % count) as usize];
         let focus = whole.filter(|_| turn.is_multiple_of(TURNS_PER_WHOLE)).unwrap_or(next);
-        Some((focus.clone(), if has_cheap_turn { Turn::Cheap } else { Turn::Any }))
+        (focus.clone(), if has_cheap_turn { Turn::Cheap } else { Turn::Any })
     }
 
     /// Its hosts that `fault` may strike.
@@ -92,6 +88,13 @@ impl Focus {
         };
         family.iter().filter(fits).collect()
     }
+}
+
+/// Whether the cluster can have focused seeds.
+pub(super) fn is_possible(cluster: &Prepared, pace: &Pace) -> bool {
+    // Such programs do not wait for a round, and may end during the first.
+    let can_wait = !matches!(cluster.test.load, Load::Program(_) | Load::Templates(_));
+    can_wait && !services(cluster, pace).is_empty()
 }
 
 /// First come those that requests pass, and among them those that others depend on.

@@ -2,32 +2,34 @@
 
 use std::time::Duration;
 
+use sim_io::NodeId;
 use sim_io::holds::{HOLD_THREADS, LONGEST_US};
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
-use sim_io::simulation::{Draws, SimulationTimeline};
+use sim_io::simulation::SimulationTimeline;
 
 use crate::load::CALLED;
 use crate::model::Parameters;
 use crate::model::cluster::Cluster;
 use crate::model::faults::Fault;
 
-/// Seeds 7, 15, 23 and so on, which are mixed ones. They cost up to half as much again.
-const SEEDS_PER_HOLDS: u64 = 8;
 const WINDOWS: u64 = 8;
 const WINDOW: Duration = Duration::from_millis(250);
 /// Enough for another request to overtake. `pause` has the times that exceed timeouts.
 const LONGEST: Duration = Duration::from_millis(20);
 const MS: u64 = 1_000_000;
 
-/// Where they are the only fault, every seed has them.
-pub(super) fn draw(cluster: &Cluster, draws: &Draws, timeline: &mut SimulationTimeline<Parameters>) {
-    let (test, config) = (&cluster.test, &mut timeline.config);
-    let hosts = cluster.hosts.iter().filter(|host| test.faults.strikes(&Fault::HoldThreads, host.service));
-    let hosts: Vec<_> = hosts.map(|host| host.node).collect();
-    let is_due = draws.seed() % SEEDS_PER_HOLDS == SEEDS_PER_HOLDS - 1 || test.faults.enabled.len() == 1;
-    if hosts.is_empty() || !is_due {
-        return;
-    }
+/// The hosts whose threads may be held.
+pub(super) fn hosts(cluster: &Cluster) -> Vec<NodeId> {
+    let faults = &cluster.test.faults;
+    let hosts = cluster.hosts.iter().filter(|host| faults.strikes(&Fault::HoldThreads, host.service));
+    hosts.map(|host| host.node).collect()
+}
+
+pub(super) fn draw(cluster: &Cluster, timeline: &mut SimulationTimeline<Parameters>) {
+    let test = &cluster.test;
+    let config = &mut timeline.config;
+    let hosts = hosts(cluster);
+
     config.parameters.has_processors = true;
     let has_requests = config.parameters.requests.is_some() || test.load.workload().is_some();
     let first_ns = config.faults.first_ms * MS;

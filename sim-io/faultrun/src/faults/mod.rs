@@ -1,4 +1,4 @@
-//! The faults of a cluster: those that faultrun defines, and the hosts that each may strike. `seed` says what a seed contains.
+//! The faults of a cluster: those that faultrun defines, and the hosts that each may strike. `model::choices` says what a seed contains.
 
 mod operator;
 mod losses;

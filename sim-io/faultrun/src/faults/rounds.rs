@@ -57,10 +57,11 @@ type Round = (&'static Fault, Vec<NodeId>, Duration);
 pub(super) fn draw(
     cluster: &Prepared,
     pace: &Pace,
+    turn: u64,
     draws: &Draws,
     timeline: &mut SimulationTimeline<Parameters>,
 ) {
-    let Some((focus, turn)) = Focus::of_seed(cluster, pace, timeline.seed) else { return };
+    let (focus, turn) = Focus::of_turn(cluster, pace, turn);
     let recovery = Duration::from_millis(timeline.config.timeout_ms);
     let latency = Duration::from_micros(timeline.config.network.latency_max_us);
     let replica = draws.stream("first replica").below(u16::MAX.into()) as usize;

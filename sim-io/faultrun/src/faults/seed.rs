@@ -1,22 +1,20 @@
-//! Every edit that faultrun makes to the seed of a simulation, in their order.
+//! Turns the [choices](crate::model::choices) of a seed into its configuration and its faults.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use sim_io::nemesis::faults::{Kill, PowerOff};
 use sim_io::nemesis::{self, Target};
-use sim_io::simulation::{Draws, SimulationTimeline};
+use sim_io::simulation::SimulationTimeline;
 
-use super::{client_pauses, early_answers, first_start, holds, losses, rounds, upgrade};
+use super::{client_pauses, early_answers, first_start, focus, holds, losses, rounds, upgrade};
+use crate::model::choices::{Possible, SeedChoices, Strategy};
 use crate::model::faults::Fault;
 use crate::model::pace::{self, Pace};
 use crate::model::parameters::Requests;
 use crate::model::prepared::Prepared;
 use crate::model::{Parameters, Simulation, SimulationConfig};
 use crate::services::devices::use_usual_timers;
-
-/// Seeds 1, 4, 7 and so on run no tests during their faults; see `load::tests`.
-const SEEDS_PER_UNDISTURBED_TESTS: u64 = 3;
 
 /// The steps of a deploy and the faults at rare moments have ids from here on.
 const FIRST_OF_INCIDENTS: u32 = 1_000_000_000;
@@ -32,14 +30,16 @@ pub(super) fn draw(
         // Before the plan is drawn.
         .draw(move |draws, config| {
             let (cluster, pace) = &of_config;
+            let choices = SeedChoices::of(draws.seed(), possible(cluster, &pace()));
+            config.parameters.choices = Some(choices);
             config.workloads = cluster.test.clients;
             // Calls that change files take a microsecond each.
             config.faults.behind_point_us = draws.pick("calls behind a point", &[10, 100, 1_000]);
             pace().apply(&cluster.test, draws, config);
             if pace().has_requests {
-                draw_requests(cluster, draws, config);
+                draw_requests(cluster, choices, config);
             }
-            first_start::draw_config(cluster, draws, config);
+            first_start::draw_config(cluster, choices.first_start, draws, config);
         })
         .long_outages_of(Arc::new(move || of_outages.1().longest_mixed_outage(&of_outages.0.test)))
         // After the plan has been fitted to the hosts that may be struck, so each of these checks its own targets.
@@ -51,20 +51,42 @@ pub(super) fn draw(
             }
             losses::draw_absent_peers(cluster, draws, timeline);
             early_answers::draw(cluster, draws, timeline);
-            rounds::draw(cluster, &pace(), draws, timeline);
+
+            let choices = timeline.config.parameters.choices.expect("they are made with the configuration");
+            if let Strategy::Rounds { turn } = choices.strategy {
+                rounds::draw(cluster, &pace(), turn, draws, timeline);
+            }
             first_start::draw_power_loss(cluster, timeline);
-            holds::draw(cluster, draws, timeline);
-            upgrade::draw(cluster, &pace(), draws, timeline);
+            if choices.has_holds {
+                holds::draw(cluster, timeline);
+            }
+            if let Strategy::Deploy(deploy) = choices.strategy {
+                upgrade::draw(cluster, &pace(), deploy, draws, timeline);
+            }
         })
 }
 
+fn possible(cluster: &Prepared, pace: &Pace) -> Possible {
+    Possible {
+        rounds: focus::is_possible(cluster, pace),
+        upgrade: cluster.has_deploys(),
+        rollback: upgrade::has_rollbacks(cluster),
+        interrupted_deploy: !upgrade::interruptions(cluster).is_empty(),
+        first_start: first_start::is_possible(cluster),
+        interrupted_start: !first_start::outages(cluster).is_empty(),
+        holds: !holds::hosts(cluster).is_empty(),
+        only_holds: cluster.test.faults.enabled.len() == 1,
+        repeated_tests: cluster.suite.is_some_and(|suite| suite.is_repeatable),
+    }
+}
+
 /// When the operations of the HTTP client, or the runs of the tests, are due.
-fn draw_requests(cluster: &Prepared, draws: &Draws, config: &mut SimulationConfig) {
+fn draw_requests(cluster: &Prepared, choices: SeedChoices, config: &mut SimulationConfig) {
     let duration = pace::duration(&cluster.test, Duration::from_millis(config.timeout_ms));
     let from_ms = config.faults.heal_at_ms.saturating_sub(duration.as_millis() as u64);
     use_usual_timers(&mut config.network);
     config.operations = match cluster.suite {
-        Some(suite) if suite.is_repeatable && draws.seed() % SEEDS_PER_UNDISTURBED_TESTS != 1 => suite.rounds,
+        Some(suite) if choices.has_tests_during_faults => suite.rounds,
         Some(_) => return,
         None => cluster.plan.operations,
     };

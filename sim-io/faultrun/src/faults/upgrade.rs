@@ -1,17 +1,11 @@
 //! The seeds of a cluster with a new version. Each has the upgrade, after the old version has served for some time.
 //!
-//! | seed | other faults |
-//! |---|---|
-//! | 1; with rollbacks, also 2 | none |
-//! | 3, 7, 11 and so on | those of a mixed seed, and an interruption |
-//! | the others | an interruption: one fault soon after a sync of the deploy, since a migration syncs each of its steps |
-//!
-//! With the fault `rollback`, even seeds return to the old version.
+//! Most have an *interruption*: one fault soon after a sync of the deploy, since a migration syncs each of its steps.
 //!
 //! The checks `upgrade` and `rollback` hold if their deploy has ended and the services have stayed healthy. A failure belongs to the
 //! deploy that precedes it.
 //!
-//! Not here: replacing containers (`services::deploy`).
+//! Not here: which seeds have an interruption or a rollback (`model::choices`), and replacing containers (`services::deploy`).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,6 +21,7 @@ use sim_runtime::export::interned;
 use sim_runtime::{Handle, Owner};
 
 use super::rounds::built_in;
+use crate::model::choices::{Deploy, Step};
 use crate::model::cluster::{Cluster, Condition, Version};
 use crate::model::faults::{Fault, ROLLBACK};
 use crate::model::pace::{self, Pace};
@@ -72,7 +67,7 @@ async fn conduct(services: Services, version: Version, fault: u64, chosen: u64) 
     deploy::run(&services, version, fault, on_sync).await;
 }
 
-fn has_rollbacks(cluster: &Cluster) -> bool {
+pub(super) fn has_rollbacks(cluster: &Cluster) -> bool {
     cluster.test.faults.has(&Fault::Own(ROLLBACK.to_owned()))
 }
 
@@ -87,7 +82,7 @@ pub(crate) fn declare(cluster: &Cluster, world: &Handle) {
     let need = if cluster.test.is_upgrade_requested { Need::Requested } else { Need::Expected };
     world.check(Version::New.deploy()).need(need).scope(&format!("the new version of {names} takes over"));
 
-    // Only even seeds have one.
+    // Only some seeds have one.
     if has_rollbacks(cluster) {
         world.check(Version::Old.deploy()).scope("the old version works again");
     }
@@ -136,15 +131,14 @@ pub(super) fn limit_sweeps(services: Services, world: &Handle) {
 pub(super) fn draw(
     cluster: &Cluster,
     pace: &Pace,
+    deploy: Deploy,
     draws: &Draws,
     timeline: &mut SimulationTimeline<Parameters>,
 ) {
-    let Some(first) = cluster.upgraded_hosts().next().filter(|_| cluster.has_deploys()) else { return };
-    let (seed, mut stream) = (draws.seed(), draws.stream("upgrade"));
-    let rolls_back = has_rollbacks(cluster) && seed.is_multiple_of(2);
-    let is_undisturbed = seed == 1 || seed == 2 && rolls_back;
-    let choices = if is_undisturbed { Vec::new() } else { interruptions(cluster) };
-    if is_undisturbed || seed % 4 != 3 && !choices.is_empty() {
+    let first = cluster.upgraded_hosts().next().expect("a cluster with deploys has a new version");
+    let mut stream = draws.stream("upgrade");
+    let choices = interruptions(cluster);
+    if !deploy.has_mixed_faults {
         timeline.plan.kinds.clear();
         timeline.plan.faults.clear();
         timeline.overrides.clear();
@@ -155,10 +149,11 @@ pub(super) fn draw(
     let lasts_ms = pace::duration(&cluster.test, recovery).as_millis() as u64;
     let (from_ms, lasts_ms) =
         (faults.first_ms, lasts_ms.min(faults.heal_at_ms.saturating_sub(faults.first_ms)));
-    let interrupted = if rolls_back && seed.is_multiple_of(4) { Version::Old } else { Version::New };
-    for (version, fifths) in [(Version::New, 1)].into_iter().chain(rolls_back.then_some((Version::Old, 3))) {
+
+    let rollback = deploy.rolls_back.then_some((Step::Rollback, Version::Old, 3));
+    for (step, version, fifths) in [(Step::Upgrade, Version::New, 1)].into_iter().chain(rollback) {
         let at_ns = (from_ms + lasts_ms * fifths / 5) * MS;
-        let is_struck = version == interrupted && !choices.is_empty();
+        let is_struck = deploy.interrupted == Some(step);
         let sync =
             if is_struck && pace.syncs_of_upgrade > 0 { stream.range(1, pace.syncs_of_upgrade) } else { 0 };
         let name = FaultName::new(version.deploy());
@@ -179,7 +174,7 @@ pub(super) fn draw(
 }
 
 /// The enabled ones, with their hosts.
-fn interruptions(cluster: &Cluster) -> Vec<(FaultKind, Vec<NodeId>)> {
+pub(super) fn interruptions(cluster: &Cluster) -> Vec<(FaultKind, Vec<NodeId>)> {
     let is_deployed = |node: &NodeId| {
         let service = cluster.host(*node).expect("it is a host").service;
         cluster.services[service].upgraded.is_some() || cluster.awaits(service, Condition::Completed)

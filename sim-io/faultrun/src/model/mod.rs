@@ -7,6 +7,7 @@ pub(crate) mod faults;
 pub(crate) mod workload;
 pub(crate) mod template;
 pub(crate) mod http;
+pub(crate) mod choices;
 pub(crate) mod parameters;
 pub(crate) mod costs;
 pub(crate) mod pace;

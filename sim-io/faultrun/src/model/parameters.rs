@@ -6,6 +6,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use sim_io::NodeId;
 
+use super::choices::{CheckChoices, SeedChoices};
+
 /// The rules for clients. A timeline keeps those that it was made with, so that it runs the same in later releases.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -61,6 +63,7 @@ pub(crate) struct Rounds {
     pub(crate) calls: Option<u32>,
 }
 
+const CHOICES: &str = "choices";
 const ROUNDS: &str = "rounds";
 const DEADLINES: &str = "deadlines";
 const PROCESSORS: &str = "several_processors";
@@ -72,6 +75,8 @@ const EARLY_FAULTS: &str = "early_faults";
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(try_from = "Option<Map<String, Value>>", into = "Value")]
 pub(crate) struct Parameters {
+    /// `None` in a pilot run, and in a timeline of release 29202fd or earlier.
+    pub(crate) choices: Option<SeedChoices>,
     pub(crate) start: Option<Start>,
     pub(crate) rules: Rules,
     /// Faults can begin as soon as the cluster is ready, before the workload has stored anything.
@@ -81,8 +86,15 @@ pub(crate) struct Parameters {
     pub(crate) rounds: Option<Rounds>,
     /// An aimed fault begins even if its moment does not come.
     pub(crate) has_deadlines: bool,
-    /// Even with `fast`, hosts have several.
+    /// Whether hosts report several processors, even with `fast: true`.
     pub(crate) has_processors: bool,
+}
+
+impl Parameters {
+    /// The choices that the run of `seed` reads.
+    pub(crate) fn checks(&self, seed: u64) -> CheckChoices {
+        self.choices.map_or_else(|| CheckChoices::of_older_timeline(seed), |choices| choices.checks)
+    }
 }
 
 impl From<Parameters> for Value {
@@ -98,6 +110,9 @@ impl From<Parameters> for Value {
         ];
         for (flag, _) in flags.into_iter().filter(|(_, is_set)| *is_set) {
             written[flag] = true.into();
+        }
+        if let Some(choices) = parameters.choices {
+            written[CHOICES] = serde_json::json!(choices);
         }
         if let Some(rounds) = parameters.rounds {
             written[ROUNDS] = serde_json::json!(rounds);
@@ -121,10 +136,21 @@ impl TryFrom<Option<Map<String, Value>>> for Parameters {
         let mut flag = |name| members.remove(name).map_or(Ok(false), bool::deserialize);
         let (has_early_faults, has_deadlines) = (flag(EARLY_FAULTS)?, flag(DEADLINES)?);
         let has_processors = flag(PROCESSORS)?;
+        let choices = members.remove(CHOICES).map(SeedChoices::deserialize).transpose()?;
         let rounds = members.remove(ROUNDS).map(Rounds::deserialize).transpose()?;
         let lasting = members.remove(LASTING).map(Lasting::deserialize).transpose()?.unwrap_or_default();
         let requests = members.remove(REQUESTS).map(Requests::deserialize).transpose()?;
         let start = (!members.is_empty()).then(|| Start::deserialize(Value::Object(members))).transpose()?;
-        Ok(Self { start, rules, has_early_faults, lasting, requests, rounds, has_deadlines, has_processors })
+        Ok(Self {
+            choices,
+            start,
+            rules,
+            has_early_faults,
+            lasting,
+            requests,
+            rounds,
+            has_deadlines,
+            has_processors,
+        })
     }
 }

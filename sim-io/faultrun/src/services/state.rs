@@ -261,9 +261,9 @@ impl Services {
                 .read_host(host.node, |known| has_check && known.was_healthy || !known.usual_ports.is_empty())
     }
 
-    /// Whether this seed watches the services closely after the faults, whatever that costs. Seed 1 does, and every eighth.
+    /// Whether this seed watches the services closely after the faults, whatever that costs.
     pub(crate) fn is_thorough(&self) -> bool {
-        Handle::current().seed() % 8 == 1
+        self.run.parameters().checks(Handle::current().seed()).has_long_watch
     }
 
     /// What remains of a `limit` of the load that began at `from_ns`. It begins again when the services have recovered, so that they

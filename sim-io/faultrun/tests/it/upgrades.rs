@@ -97,6 +97,50 @@ fn an_upgrade_that_fails_without_a_fault_is_called_so_and_its_fix_is_checked() {
 }
 
 #[test]
+fn a_service_with_another_name_of_the_same_image_is_upgraded_too() {
+    let project = shop(START)
+        .edited("{image: shop:1, command: job,", "{image: 'docker.io/library/shop:1', command: job,");
+    let all = lives(&project, "1 --upgrade web=shop:2");
+    assert!(all.iter().any(|line| line.starts_with("migrate-1 starts 2 ")), "{all:#?}");
+}
+
+#[test]
+fn a_dependent_service_is_restarted_with_an_upgraded_one_only_if_it_asks_for_that() {
+    for (restart, starts) in [(true, 2), (false, 1)] {
+        let other = format!(
+            "other: {{image: other, depends_on: {{web: {{condition: service_started, restart: {restart}}}}},"
+        );
+        let project = shop(START).edited("other: {image: other,", &other);
+
+        let all = lives(&project, "1 --upgrade web=shop:2");
+        assert_eq!(
+            all.iter().filter(|line| line.starts_with("other-1 starts 0 ")).count(),
+            starts,
+            "{all:#?}"
+        );
+        let last = if restart { "other-1 starts 0 " } else { "web-1 starts 2 " };
+        assert!(all.last().unwrap().starts_with(last), "{all:#?}");
+    }
+}
+
+#[test]
+fn a_busy_service_that_exits_long_after_a_rollback_is_found_in_the_second_seed() {
+    let cluster = "
+services:
+  worker:
+    command: sh -c 'while ! test -e /data/new; do sleep 1; done; for i in $$(seq 300); do ls /; sleep 0.1; done >/dev/null; exit 1'
+    volumes: [/data]
+x-faultrun:
+  duration: 6s
+  upgrade: {worker: {command: sh -c 'echo >/data/new; sync; sleep 1d'}}";
+    let project = Project::new(cluster);
+    project.run("campaign --seeds 2 --faults default,rollback --jobs 1").expect(1, &["FAIL  seed 2: "]);
+    project
+        .run("replay 2 --faults default,rollback --plan")
+        .expect(0, &[r#""long_watch": true"#, r#""rolls_back": true"#]);
+}
+
+#[test]
 fn a_failure_before_the_upgrade_is_not_blamed_on_it() {
     let project =
         shop(START).edited("x-faultrun: {http: false}", "x-faultrun: {http: false, duration: 100s}");

@@ -140,9 +140,9 @@ impl<'a> Client<'a> {
             self.pages.push(pages);
         }
         let mut chosen = Vec::from_iter(plan.collections());
-        // Seeds take them in turn. The shift unties that from the turns of the focused seeds.
-        let (turn, count) = (seed.wrapping_sub(1) as u32 as usize, chosen.len().max(1));
-        chosen.rotate_left((turn * COLLECTIONS_PER_RUN + turn / 8) % count);
+        let checks = self.context.services.run.parameters().checks(seed);
+        let first = checks.first_collection(COLLECTIONS_PER_RUN, chosen.len());
+        chosen.rotate_left(first);
         chosen.truncate(COLLECTIONS_PER_RUN);
         for (site, session) in plan.sites.iter().zip(&self.sessions) {
             for collection in &site.collections {

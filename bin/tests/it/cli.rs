@@ -273,7 +273,7 @@ fn the_first_failure_is_the_last_where_that_is_wanted() {
     let output = bin(&args);
     let text = stdout(&output);
     assert_eq!(output.status.code(), Some(1), "{text}");
-    assert!(text.contains("stopped at the first failure: 1 of 1,000,000 seeds"), "{text}");
+    assert!(text.contains("stopped after a failure: 1 of 1,000,000 seeds"), "{text}");
 }
 
 #[test]

@@ -151,7 +151,7 @@ fn extent_line(outcome: &Outcome) -> String {
     let part = format!("{} of {} run in {time}", grouped(outcome.runs), counted(outcome.share(), "seed"));
     match outcome.stopped {
         Some(Stopped::Time) => format!("time limit reached: {part}"),
-        Some(Stopped::Failure) => format!("stopped at the first failure: {part}"),
+        Some(Stopped::Failure) => format!("stopped after a failure: {part}"),
         Some(Stopped::Interrupt) => part,
         None => {
             let seeds = outcome.seeds.parse().map_or_else(|_| String::new(), |seeds: Seeds| seeds.in_words());

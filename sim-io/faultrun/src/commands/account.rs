@@ -6,6 +6,7 @@ use std::time::Duration;
 use sim_cli::app::Forecast;
 use sim_process::time_shares::{self, Share, cpu_seconds};
 
+use crate::faults;
 use crate::model::pace::Pace;
 use crate::model::prepared::Prepared;
 
@@ -13,6 +14,7 @@ use crate::model::prepared::Prepared;
 pub(super) fn forecast(cluster: &Prepared, pace: &Pace) -> Forecast {
     let of_workload = u64::from(cluster.test.clients) * u64::from(cluster.test.operations);
     let operations = cluster.test.load.workload().map_or(cluster.plan.operations, |_| of_workload);
+    let first_lap = faults::seeds_of_first_lap(cluster, pace);
     let (cluster, before_s) = (cluster.cluster.clone(), cpu_seconds());
     time_shares::take();
     let account = move || {
@@ -28,6 +30,7 @@ pub(super) fn forecast(cluster: &Prepared, pace: &Pace) -> Forecast {
     };
     Forecast {
         time_of_seed: pace.costs.time_of_seed(operations, pace.duration),
+        first_lap,
         account: Some(Box::new(account)),
         ..Forecast::default()
     }

@@ -217,7 +217,7 @@ fn with_defaults_for_servers(command: Command) -> Command {
         "seeds" if is_campaign => arg.default_value("200"),
         _ => arg,
     });
-    let stop = "Run many seeds, and report failures.\n\nWithout --seeds, --time and --shard, it stops at the first failure, or after 200 seeds. A failure of a first start does not stop it.";
+    let stop = "Run many seeds, and report failures.\n\nWithout --seeds, --time and --shard, it stops at the first failure, or after 200 seeds. With several services, it first goes on until it has struck each of them. A failure of a first start does not stop it.";
     if is_campaign { command.long_about(stop) } else { command }
 }
 

@@ -11,6 +11,7 @@
 use sim_io::FaultKind::*;
 use sim_io::NodeId;
 
+use crate::model::choices;
 use crate::model::cluster::{Cluster, Host, Load};
 use crate::model::faults::Fault::{self, Kind};
 use crate::model::pace::Pace;
@@ -52,8 +53,8 @@ impl Focus {
     /// That of the focused seed with this number.
     pub(super) fn of_turn(cluster: &Prepared, pace: &Pace, turn: u64) -> (Self, Turn) {
         let services = services(cluster, pace);
-        let whole = Self { hosts: pace.lasting.hosts.clone(), is_together: true, is_cheap: false };
-        let whole = Some(&whole).filter(|whole| !whole.faults(cluster, RESTARTS).is_empty());
+        let whole = whole(cluster, pace);
+        let whole = whole.as_ref();
         let mut lap = Vec::from_iter(services.iter().chain(whole));
         // The pilot run may have met a bug with its own kill of all hosts.
         lap.rotate_right((pace.has_stalled && whole.is_some()).into());
@@ -95,6 +96,21 @@ pub(super) fn is_possible(cluster: &Prepared, pace: &Pace) -> bool {
     // Such programs do not wait for a round, and may end during the first.
     let can_wait = !matches!(cluster.test.load, Load::Program(_) | Load::Templates(_));
     can_wait && !services(cluster, pace).is_empty()
+}
+
+/// How many seeds it takes until each service has been struck alone, and all at once. It is 0 for a single service.
+pub(crate) fn seeds_of_first_lap(cluster: &Prepared, pace: &Pace) -> u64 {
+    let services = services(cluster, pace).len() as u64;
+    if services < 2 || cluster.has_deploys() || !is_possible(cluster, pace) {
+        return 0;
+    }
+    choices::seeds_with_rounds(services + u64::from(whole(cluster, pace).is_some()))
+}
+
+/// All hosts at once, if they may be restarted.
+fn whole(cluster: &Prepared, pace: &Pace) -> Option<Focus> {
+    let whole = Focus { hosts: pace.lasting.hosts.clone(), is_together: true, is_cheap: false };
+    (!whole.faults(cluster, RESTARTS).is_empty()).then_some(whole)
 }
 
 /// First come those that requests pass, and among them those that others depend on.

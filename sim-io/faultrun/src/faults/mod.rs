@@ -32,6 +32,8 @@ use crate::model::pace::Pace;
 use crate::model::prepared::Prepared;
 use crate::services::Services;
 
+pub(crate) use focus::seeds_of_first_lap;
+
 pub(crate) fn add(
     cluster: &Arc<Prepared>,
     simulation: Simulation,

@@ -167,6 +167,13 @@ impl Strategy {
     }
 }
 
+/// The number of seeds, from seed 1, of which `turns` have rounds. `turns` is at least 1.
+pub(crate) fn seeds_with_rounds(turns: u64) -> u64 {
+    let possible = Possible { rounds: true, ..Possible::default() };
+    let last = Strategy::Rounds { turn: turns - 1 };
+    (1..).find(|seed| Strategy::of(*seed, possible) == last).expect("each turn comes")
+}
+
 impl CheckChoices {
     /// For a run without stored choices: a pilot run, or a timeline of release 29202fd or earlier.
     pub(crate) fn of_older_timeline(seed: u64) -> Self {

@@ -46,6 +46,20 @@ for line in sys.stdin:
 }
 
 #[test]
+fn a_failure_ends_a_default_campaign_only_when_each_service_has_been_struck() {
+    // `db` survives no restart, and `app` has its turn in seed 5.
+    let project = Project::new(CLUSTER)
+        .edited("db: {command: sleep 100000}", "db: {command: sh -c 'mkdir /once && sync && sleep 100000'}");
+    for (flag, runs) in [("", 6), (" --fail-fast", 1)] {
+        let result = json_of(&project, &format!("campaign --jobs 1 --json -{flag}"));
+        assert_eq!((&result["runs"], &result["stopped"]), (&json!(runs), &json!("failure")), "{flag}");
+    }
+
+    let alone = Project::new("services: {db: {command: sh -c 'mkdir /once && sync && sleep 100000'}}");
+    assert_eq!(json_of(&alone, "campaign --jobs 1 --json -")["runs"], 1);
+}
+
+#[test]
 fn the_first_seeds_strike_each_service_in_every_way_that_is_enabled() {
     let project = Project::new(CLUSTER);
     for (seed, service, families) in [(1, "db", 3), (2, "cache", 2), (5, "app", 3)] {

@@ -93,7 +93,7 @@ pub(crate) fn run(
     }
     let mut forecast = prepared.and_then(Result::ok).unwrap_or_default();
     let campaign = Campaign::new(options, program.build(&mut outputs)?, program);
-    let campaign = Campaign { project: forecast.project.clone(), ..campaign };
+    let campaign = Campaign { project: forecast.project.clone(), first_lap: forecast.first_lap, ..campaign };
     let earlier = campaign.earlier()?;
     let done = earlier.as_ref().map_or(0, |earlier| earlier.runs);
     // The corpus comes before the first seed, so an earlier part with runs has all of it.
@@ -172,6 +172,7 @@ struct Campaign<'a> {
     /// The checksum of the executable. Reading that takes time, and only results in files need it.
     build: Option<String>,
     project: Option<String>,
+    first_lap: u64,
 }
 
 impl<'a> Campaign<'a> {
@@ -190,6 +191,7 @@ impl<'a> Campaign<'a> {
             },
             build: has_result_file.then(|| program_version().to_owned()),
             project: None,
+            first_lap: 0,
         }
     }
 
@@ -261,7 +263,7 @@ impl<'a> Campaign<'a> {
         let share = self.shard().share(total) - done;
         let mut news = News::new(share, options.quiet);
         let started = Instant::now();
-        let condition = StopCondition::new(options, started, settings);
+        let condition = StopCondition::new(options, self.first_lap.saturating_sub(done), started, settings);
         let mut per_seed = PerSeed::new(total);
         let mut has_named_overrun = false;
         let later = options.seeds.of_shard(self.shard(), options.reverse, done + left.len() as u64);

@@ -17,19 +17,28 @@ pub(super) struct StopCondition {
     started: Instant,
     time: Option<Duration>,
     fail_fast: bool,
+    /// So many seeds run even after a failure.
+    least_seeds: u64,
     failed: Arc<AtomicBool>,
     has_given_up: Arc<AtomicBool>,
     reason: Arc<Mutex<Option<Stopped>>>,
 }
 
 impl StopCondition {
-    pub(super) fn new(options: &CampaignOptions, started: Instant, settings: &Settings) -> Self {
+    /// `rest_of_lap` counts the seeds that are left of the [first lap](crate::forecast::Forecast::first_lap).
+    pub(super) fn new(
+        options: &CampaignOptions,
+        rest_of_lap: u64,
+        started: Instant,
+        settings: &Settings,
+    ) -> Self {
         let failed = if options.fail_fast { settings.failed.clone() } else { Arc::default() };
         let fail_fast = options.fail_fast || options.stops_by_default;
         Self {
             started,
             time: options.time,
             fail_fast,
+            least_seeds: if options.fail_fast { 0 } else { rest_of_lap },
             failed,
             has_given_up: Arc::default(),
             reason: Arc::default(),
@@ -52,16 +61,19 @@ impl StopCondition {
         seeds: impl Iterator<Item = u64> + Send + 'static,
     ) -> impl Iterator<Item = u64> + Send + 'static {
         let condition = self.clone();
+        let mut begun = 0;
         seeds.take_while(move |_| {
-            let reached = condition.reached();
+            let reached = condition.reached(begun);
+            begun += 1;
             *condition.reason.lock().unwrap_or_else(PoisonError::into_inner) = reached;
             reached.is_none()
         })
     }
 
-    fn reached(&self) -> Option<Stopped> {
-        if self.fail_fast && self.failed.load(Ordering::Relaxed) || self.has_given_up.load(Ordering::Relaxed)
-        {
+    fn reached(&self, begun: u64) -> Option<Stopped> {
+        let stops_at_failure = self.fail_fast && begun >= self.least_seeds;
+        let has_failed = stops_at_failure && self.failed.load(Ordering::Relaxed);
+        if has_failed || self.has_given_up.load(Ordering::Relaxed) {
             return Some(Stopped::Failure);
         }
         self.time.is_some_and(|time| self.started.elapsed() >= time).then_some(Stopped::Time)

@@ -5,7 +5,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [cases, consensus, features, raft_kv]
+        suite: [applications, cases, consensus, features, raft_kv]
     runs-on: ubuntu-latest
     container:
       # The cases use the servers and the Python of Debian 12.
@@ -14,7 +14,7 @@ jobs:
       options: --init --security-opt seccomp=unconfined
     steps:
       - uses: actions/checkout@v4
-      - if: matrix.suite == 'cases'
+      - if: matrix.suite == 'cases' || matrix.suite == 'applications'
         uses: actions/setup-node@v4
         with:
           node-version: 20

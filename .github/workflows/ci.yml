@@ -9,6 +9,7 @@ jobs:
         command:
           - .ci/run
           - .ci/long packaged instructions
+          - .ci/long release wheel page limits
           - .ci/long tokio peers schedulers sdks compose
           - .ci/long engines services
           - .ci/long images registries
@@ -25,5 +26,9 @@ jobs:
       options: --init --privileged --volume /dev:/dev
     steps:
       - uses: actions/checkout@v4
+      - if: contains(matrix.command, 'compose') || contains(matrix.command, 'wheel')
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: git config --global --add safe.directory '*' && rustup component add clippy rustfmt
       - run: ${{ matrix.command }}

@@ -1,4 +1,4 @@
-# Builds the wheel and the archive of faultrun, and keeps them as artifacts of the run. It publishes nothing.
+# Builds the wheel and the archive of faultrun and raft-sim, and keeps them as artifacts of the run. It publishes nothing.
 name: release
 on:
   push:

@@ -166,13 +166,22 @@ impl Invariant for FactJudge {
 
         show_servers_of_stuck_run(&reported, found);
 
-        let is_of_model = |it: &&mut Failure| {
-            (it.category, &*it.property) == (Category::Invariant, Property::Fidelity.name())
-        };
-        for failure in found.failures.iter_mut().filter(is_of_model) {
-            failure.evidence +=
-                "; if that is not so, check that it reports each change of its log before it writes it";
+        for failure in &mut found.failures {
+            failure.evidence += doubt_about_report(failure);
         }
+    }
+}
+
+/// Continues the evidence of a violation that a wrong report can cause as well as a bug.
+fn doubt_about_report(failure: &Failure) -> &'static str {
+    match failure.category {
+        Category::Invariant if failure.property == Property::Fidelity.name() => {
+            "; if that is not so, check that it reports each change of its log before it writes it"
+        }
+        Category::Invariant if failure.property == Property::ExactlyOnce.name() => {
+            "; if it has dropped the repetition, it must not report that with `facts::execute`"
+        }
+        _ => "",
     }
 }
 

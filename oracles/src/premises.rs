@@ -12,7 +12,7 @@
 //! state.
 
 use raft_async::trace::{
-    AppendReplySent, LogCompacted, ReadServed, VoteCounted, VoteReplySent, VoteRequestSent,
+    AppendReplySent, LogCompacted, ReadServed, RoleKind, VoteCounted, VoteReplySent, VoteRequestSent,
 };
 use sim_runtime::NodeId;
 
@@ -30,7 +30,11 @@ pub fn first_claim(cluster: &Cluster, at: usize, log: Prefix, report: &mut Repor
             let (node, accepted) = (cluster.server(at).node(), cluster.chosen.acceptors(log));
             let (index, term) = (cluster.tree.index(log), cluster.tree.term(log));
             let now = cluster.server(at).hard.term;
-            format!("{node} commits entry {index} of term {term} in term {now}, but only {accepted} of the servers stored it during term {term}")
+            let hint = match cluster.server(at).role {
+                RoleKind::Leader => "",
+                _ => "; it does not lead, so its entry may be another one than its leader has committed",
+            };
+            format!("{node} commits entry {index} of term {term} in term {now}, but only {accepted} of the servers stored it during term {term}{hint}")
         });
     }
 }

@@ -31,7 +31,7 @@ fn a_campaign_ends_with_its_verdict() {
     assert_eq!(text.matches("reproduce: ").count(), 1, "the first of each kind: {text}");
     assert!(
         text.contains("FAIL  seed 1 (and 19 more): vote counted but not received, then election safety\n")
-            && text.contains("\n  likely cause: "),
+            && text.contains("\n    then election safety: in term 1, "),
         "{text}"
     );
     assert!(text.lines().count() <= 30, "{text}");

@@ -39,7 +39,9 @@ pub(super) fn conclude(reported: &Reported, disabled: Names, view: &View<'_>, fo
             matches!(topic, Topic::Votes | Topic::Logs | Topic::Acknowledgements | Topic::Commits);
         let needs_logs = matches!(topic, Topic::Logs | Topic::Commits);
 
-        if let Some(why) = missing(needs, &reported.called) {
+        if reported.has_mistake {
+            check.not_applicable("a server has made a wrong report");
+        } else if let Some(why) = missing(needs, &reported.called) {
             check.not_applicable(why);
         } else if needs_leader && reported.judged().of(Topic::Leaders) == 0 {
             check.not_applicable("no server has reported that it leads");

@@ -356,6 +356,8 @@ fn a_command_takes_effect_once_and_a_snapshot_has_the_whole_state() {
 #[test]
 fn a_term_in_place_of_an_index_is_named_as_the_mistake() {
     const SWAPPED: &str = "the index comes first, and then its term";
+    let checks = format!("{:?}", run(&format!("{SCENE}, 2 append 2 3 13"), &[]).findings.checks());
+    assert!(checks.contains("a wrong report") && !checks.contains("`facts::recover`"), "{checks}");
     assert_ends("2 append 2 3 13", SWAPPED);
     assert_ends("2 append 3 2 13, 2 persist_log 2 3", SWAPPED);
     assert_ends("2 append 3 2 13, 3 snapshot 2 3", SWAPPED);

@@ -12,6 +12,7 @@ use sim_runtime::trace::{Down, NodeDown};
 use sim_runtime::words::{seconds, shortened};
 
 use super::losses::NOT_SHOWN;
+use super::premises::ORIGIN;
 use super::{Case, Diagnosis};
 use crate::records::FaultBegan;
 use crate::story::description::{Origin, Span};
@@ -44,10 +45,12 @@ impl Case<'_> {
             };
             OutlineEvent { at_ns: row.time_ns, text: shortened(&text, LONGEST_EVENT) + &remark }
         };
+        // The title of the failure names that rule already.
+        let cause = observation.filter(|text| !text.starts_with(ORIGIN));
         let rows = arrange(self.entries, &shown, &Default::default(), false);
         Outline {
             events: rows.into_iter().map(event).collect(),
-            cause: observation.map(|text| shortened(&without_records(text), LONGEST_CAUSE)),
+            cause: cause.map(|text| shortened(&without_records(text), LONGEST_CAUSE)),
         }
     }
 

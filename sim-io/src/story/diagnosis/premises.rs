@@ -9,12 +9,15 @@ use crate::story::devices::millis;
 
 const LONGEST_EVIDENCE: usize = 250;
 
+/// Begins the observation about a rule whose breach fails the run.
+pub(super) const ORIGIN: &str = "The first broken protocol rule is ";
+
 pub(super) fn tell(case: &Case<'_>, found: &Findings, diagnosis: &mut Diagnosis) {
     if let Some(origin) = found.origin() {
         // The proof has its evidence, and the other premises follow from it.
         if origin != case.failure {
             let at = millis(origin.time_ns);
-            diagnosis.observe(format!("The protocol rule \"{}\" was first broken at {at}.", origin.property));
+            diagnosis.observe(format!("{ORIGIN}\"{}\", at {at}.", origin.property));
         }
         return;
     }

@@ -22,32 +22,80 @@ const HASH: [u64; 4] =
     [0xA076_1D64_78BD_642F, 0xE703_7ED1_A0B4_28DB, 0x8EBC_6AF0_9C88_C6E3, 0x5899_65CC_7537_4CC3];
 
 /// A 64-bit hash of `bytes`; every byte and the length matter. Two lanes, so that the multiplications overlap.
+#[inline]
 pub fn hash_bytes(seed: u64, bytes: &[u8]) -> u64 {
-    let mut left = mix(seed, bytes.len() as u64);
-    let mut right = left ^ HASH[2];
-    let (blocks, rest) = bytes.as_chunks::<32>();
-    for block in blocks {
-        let [a, b, c, d] = words(block);
-        left = fold(a ^ HASH[0] ^ left, b ^ HASH[1]).wrapping_add(left.rotate_left(23));
-        right = fold(c ^ HASH[2] ^ right, d ^ HASH[3]).wrapping_add(right.rotate_left(29));
+    match bytes.last_chunk() {
+        Some(last) => hash_long(seed, bytes, last),
+        None => hash_short(seed, bytes),
     }
-    if !rest.is_empty() {
-        // The last 32 bytes, some of them for the second time; the length tells such inputs apart.
-        let [a, b, c, d] = match bytes.last_chunk() {
-            Some(block) => words(block),
-            None => padded(rest),
-        };
-        left = fold(a ^ HASH[0] ^ left, b ^ HASH[1]).wrapping_add(left.rotate_left(23));
-        right = fold(c ^ HASH[2] ^ right, d ^ HASH[3]).wrapping_add(right.rotate_left(29));
-    }
-    mix(left, right)
 }
 
-#[cold]
+/// Apart from [`hash_long`], whose loop needs registers to be saved.
+#[inline(never)]
+fn hash_short(seed: u64, bytes: &[u8]) -> u64 {
+    let lanes = Lanes::new(seed, bytes.len());
+
+    if bytes.is_empty() { lanes } else { lanes.with(padded(bytes)) }.finish()
+}
+
+#[inline(never)]
+fn hash_long(seed: u64, bytes: &[u8], last: &[u8; 32]) -> u64 {
+    let mut lanes = Lanes::new(seed, bytes.len());
+    let (blocks, rest) = bytes.as_chunks::<32>();
+    for block in blocks {
+        lanes = lanes.with(words(block));
+    }
+
+    // The last 32 bytes, some of them for the second time; the length tells such inputs apart.
+    if rest.is_empty() { lanes } else { lanes.with(words(last)) }.finish()
+}
+
+/// The state of [`hash_bytes`].
+struct Lanes {
+    left: u64,
+    right: u64,
+}
+
+impl Lanes {
+    #[inline(always)]
+    fn new(seed: u64, len: usize) -> Self {
+        let left = mix(seed, len as u64);
+
+        Self { left, right: left ^ HASH[2] }
+    }
+
+    #[inline(always)]
+    fn with(self, [a, b, c, d]: [u64; 4]) -> Self {
+        let Self { left, right } = self;
+
+        Self {
+            left: fold(a ^ HASH[0] ^ left, b ^ HASH[1]).wrapping_add(left.rotate_left(23)),
+            right: fold(c ^ HASH[2] ^ right, d ^ HASH[3]).wrapping_add(right.rotate_left(29)),
+        }
+    }
+
+    #[inline(always)]
+    fn finish(self) -> u64 {
+        mix(self.left, self.right)
+    }
+}
+
+/// Fewer than 32 bytes, followed by zeros. A copy to a buffer takes 25 instructions more, and half of all inputs are short.
+#[inline(always)]
 fn padded(bytes: &[u8]) -> [u64; 4] {
-    let mut block = [0; 32];
-    block[..bytes.len()].copy_from_slice(bytes);
-    words(&block)
+    let (whole, rest) = bytes.as_chunks::<8>();
+    let last = match bytes.last_chunk() {
+        Some(word) => u64::from_le_bytes(*word) >> 8 >> (56 - 8 * rest.len()),
+        None => rest.iter().rfold(0, |word, byte| word << 8 | u64::from(*byte)),
+    };
+
+    let word = u64::from_le_bytes;
+    match *whole {
+        [] => [last, 0, 0, 0],
+        [a] => [word(a), last, 0, 0],
+        [a, b] => [word(a), word(b), last, 0],
+        [a, b, c, ..] => [word(a), word(b), word(c), last],
+    }
 }
 
 #[inline]
@@ -66,4 +114,18 @@ pub const fn hash_name(name: &str) -> u64 {
         at += 1;
     }
     hash
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn short_inputs_are_padded_with_zeros() {
+        for len in 0..32 {
+            let block = std::array::from_fn(|at| if at < len { mix(len as u64, at as u64) as u8 } else { 0 });
+
+            assert_eq!(padded(&block[..len]), words(&block), "{len} bytes");
+        }
+    }
 }

@@ -4,25 +4,33 @@
 //! Inside the crates of this repository, code takes a [`Handle`] instead.
 
 use std::cell::RefCell;
+use std::mem::ManuallyDrop;
 use std::rc::Rc;
 
 use crate::handle::Handle;
 use crate::process_exit;
 use crate::world::Core;
 
-struct Slot(RefCell<Option<Handle>>);
+/// Notices that its thread ends while a world is current.
+struct ExitWatch;
 
-impl Drop for Slot {
+impl Drop for ExitWatch {
     /// A thread ends in the middle of a run only when the program calls `exit`, which runs the thread's destructors.
     fn drop(&mut self) {
-        if let Some(handle) = self.0.take().filter(|handle| !handle.is_real()) {
+        if let Some(handle) = replace(None).filter(|handle| !handle.is_real()) {
             process_exit::end_process(&handle.core, "exit", false);
         }
     }
 }
 
 thread_local! {
-    static CURRENT: Slot = const { Slot(RefCell::new(None)) };
+    // A slot with a destructor checks at each access that it is alive: 3 instructions and a cold call, twice a step.
+    static CURRENT: ManuallyDrop<RefCell<Option<Handle>>> = const { ManuallyDrop::new(RefCell::new(None)) };
+    static EXIT_WATCH: ExitWatch = const { ExitWatch };
+}
+
+fn replace(world: Option<Handle>) -> Option<Handle> {
+    CURRENT.with(|slot| slot.replace(world))
 }
 
 /// Makes a world the current one until it is dropped.
@@ -31,19 +39,22 @@ pub(crate) struct Entered {
 }
 
 pub(crate) fn enter(core: &Rc<Core>) -> Entered {
-    Entered { before: CURRENT.with(|slot| slot.0.replace(Some(Handle::of(core.clone())))) }
+    // The first access registers the destructor.
+    EXIT_WATCH.with(|_| {});
+
+    Entered { before: replace(Some(Handle::of(core.clone()))) }
 }
 
 /// Leaves the current world until the result is dropped.
 pub(crate) fn leave() -> Entered {
-    Entered { before: CURRENT.with(|slot| slot.0.replace(None)) }
+    Entered { before: replace(None) }
 }
 
 impl Drop for Entered {
     fn drop(&mut self) {
         let before = self.before.take();
         // The world that leaves is dropped outside the borrow: its drop may ask for the current one.
-        drop(CURRENT.with(|slot| slot.0.replace(before)));
+        drop(replace(before));
     }
 }
 
@@ -51,6 +62,7 @@ impl Drop for Entered {
 ///
 /// # Panics
 /// When there is none.
+#[inline]
 #[track_caller]
 pub(crate) fn current() -> Handle {
     try_current().expect("no simulation runs on this thread: call this from a task of a World")
@@ -58,11 +70,11 @@ pub(crate) fn current() -> Handle {
 
 #[inline]
 pub(crate) fn try_current() -> Option<Handle> {
-    CURRENT.try_with(|slot| slot.0.borrow().clone()).ok().flatten()
+    CURRENT.with(|slot| slot.borrow().clone())
 }
 
 /// Lends the world that runs on this thread, if any. `f` must not enter or leave a world, nor run code that might.
 #[inline]
 pub(crate) fn with<R>(f: impl FnOnce(&Handle) -> R) -> Option<R> {
-    CURRENT.try_with(|slot| slot.0.borrow().as_ref().map(f)).ok().flatten()
+    CURRENT.with(|slot| slot.borrow().as_ref().map(f))
 }

@@ -29,6 +29,7 @@ use crate::device::DeviceApi;
 use crate::wait_reasons::wake;
 
 /// Notes the reason of a wait. Outside a world nothing happens.
+#[inline(always)]
 fn waits_for(waker: &Waker, what: &'static str) {
     context::with(|handle| handle.note_wait(waker, what));
 }

@@ -76,12 +76,17 @@ impl NestedWaits {
     }
 
     /// The future behind `waker` is going to be polled.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn forget(&self, waker: &Waker) {
         if !self.0.borrow().by_waker.is_empty() {
-            let gone = self.0.borrow_mut().remove(waker.data().addr());
-            drop(gone);
+            self.remove(waker.data().addr());
         }
+    }
+
+    #[inline(never)]
+    fn remove(&self, address: usize) {
+        let gone = self.0.borrow_mut().remove(address);
+        drop(gone);
     }
 
     /// Everything that could hold a task.
@@ -116,7 +121,8 @@ impl Core {
     #[cold]
     fn note_unusual_wait(&self, nested_in: Option<u32>, waker: &Waker, reason: &'static str) {
         self.observed(|observer| observer.on_wait(reason));
-        if let Some(id) = nested_in {
+        // `Waker::noop` holds no address and reaches no task. While it is kept, every wake searches the list: 1 % of a Raft seed.
+        if let Some(id) = nested_in.filter(|_| !waker.data().is_null()) {
             self.nested_waits.note(id, waker, reason);
         }
     }

@@ -72,7 +72,7 @@ impl Ranking {
         matches!(self, Self::Shuffled(_) | Self::Fifo)
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn rank(&mut self, task: TaskInfo, now_ns: u64) -> u64 {
         match self {
             Self::Shuffled(seed) => mix(mix(*seed, task.identity), now_ns / BUCKET_NS),

@@ -1,8 +1,8 @@
 //! The tasks that can run now. The choice of the next one is made here.
 //!
 //! ```text
-//!   wake ──► fresh ──rank──► ranked, a heap ──────────┬──highest──► executor
-//!                  └─many at once──► batch, sorted ───┘
+//!   wake ──► fresh ──rank──┬─ few, or many at once ──► batch, sorted ──┬──highest──► executor
+//!                          └─ beside many ───────────► ranked, a heap ─┘
 //! ```
 //!
 //! Invariants: time does not move while any task is ready, so all ranks that compete belong to one bucket; equal ranks
@@ -41,7 +41,7 @@ impl Ord for Entry {
     }
 }
 
-/// So many fresh tasks become a batch.
+/// So many fresh tasks are sorted at once. A shorter batch takes them one by one: a heap of three costs twice as much.
 const BATCH_FROM: usize = 16;
 
 /// The tasks that can run now.
@@ -73,16 +73,28 @@ impl RunQueue {
     }
 
     /// Takes the task of the highest rank.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn pop(&mut self, ranking: &mut Ranking, now_ns: u64) -> Option<Runnable> {
         // Nearly always there is only one. It needs no rank.
         if self.fresh.len() == 1 && self.none_is_ranked() && ranking.is_pure() {
             return self.fresh.pop();
         }
+        if self.fresh.is_empty() && self.ranked.is_empty() {
+            return self.batch.pop().map(|entry| entry.task);
+        }
         self.pop_highest(ranking, now_ns)
     }
 
+    #[inline(never)]
     fn pop_highest(&mut self, ranking: &mut Ranking, now_ns: u64) -> Option<Runnable> {
+        if let [task] = &self.fresh[..]
+            && self.none_is_ranked()
+        {
+            // A scheduler with a state sees every task.
+            ranking.rank(task.metadata().info, now_ns);
+            return self.fresh.pop();
+        }
+
         if self.fresh.len() >= BATCH_FROM && self.batch.is_empty() && ranking.is_pure() {
             self.sort_fresh(ranking, now_ns);
         }
@@ -111,7 +123,25 @@ impl RunQueue {
             let rank = ranking.rank(task.metadata().info, now_ns);
             let order = self.count;
             self.count += 1;
-            self.ranked.extend(self.fresh.pop().map(|task| Entry { rank, order, task }));
+            if let Some(task) = self.fresh.pop() {
+                self.add(Entry { rank, order, task });
+            }
+        }
+    }
+
+    /// Adds the entry that came last.
+    #[inline]
+    fn add(&mut self, entry: Entry) {
+        if self.batch.len() >= BATCH_FROM {
+            return self.ranked.push(entry);
+        }
+
+        let rank = entry.rank;
+        let mut at = self.batch.len();
+        self.batch.push(entry);
+        while at > 0 && self.batch[at - 1].rank >= rank {
+            self.batch.swap(at - 1, at);
+            at -= 1;
         }
     }
 
@@ -124,5 +154,48 @@ impl RunQueue {
         gone.sort_unstable_by_key(|entry| entry.order);
         let fresh = self.fresh.extract_if(.., |task| taken(task));
         gone.into_iter().map(|entry| entry.task).chain(fresh).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cmp::Reverse;
+
+    use super::*;
+    use crate::node::Owner;
+    use crate::rng::Stream;
+    use crate::schedule::{Schedule, TaskInfo};
+    use crate::task::{Metadata, WorldNumber};
+
+    fn task(id: u32, info: TaskInfo) -> Runnable {
+        let builder = async_task::Builder::new().metadata(Metadata { world: WorldNumber::next(), id, info });
+
+        builder.spawn_local(|_| async {}, drop).0
+    }
+
+    /// Bursts of every size reach the short batch, the sorted one and the heap. Few identities make ties.
+    #[test]
+    fn tasks_come_by_rank_and_then_in_order_of_waking() {
+        let schedules = [Schedule::Shuffled, Schedule::Fifo, Schedule::Pct { depth: 1, horizon_ms: 1 }];
+        for (seed, schedule) in (0..30).zip(schedules.into_iter().cycle()) {
+            let mut stream = Stream::derive(seed, "run queue");
+            let mut ranking = Ranking::new(schedule, seed);
+            let mut queue = RunQueue::default();
+            let mut model = BinaryHeap::new();
+            let mut ids = 0..;
+
+            for _ in 0..200 {
+                for id in ids.by_ref().take(stream.below(2 + seed) as usize) {
+                    let info = TaskInfo { identity: stream.below(8), owner: Owner::HOST };
+                    model.push((ranking.rank(info, 0), Reverse(id)));
+                    queue.push(task(id, info));
+                }
+
+                for _ in 0..stream.below(3 + seed) {
+                    let popped = queue.pop(&mut ranking, 0).map(|task| task.metadata().id);
+                    assert_eq!(popped, model.pop().map(|(_, Reverse(id))| id), "seed {seed}");
+                }
+            }
+        }
     }
 }

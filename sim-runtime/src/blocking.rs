@@ -84,7 +84,7 @@ impl Core {
         };
         let has_passed = self.pass_until(until_ns);
         if has_passed && let Ok(mut counters) = self.counters.try_borrow_mut() {
-            *counters.entry(BLOCKED).or_default() += 1;
+            counters.add(BLOCKED, 1);
         }
         has_passed
     }

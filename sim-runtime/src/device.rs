@@ -138,12 +138,12 @@ pub trait DeviceApi {
 }
 
 impl DeviceApi for Handle {
-    #[inline]
     fn at(&self, deadline_ns: u64, device: DeviceId, token: u64) -> TimerKey {
         let deadline_ns = deadline_ns.max(self.now_ns());
         self.core.executor.borrow_mut().timers.insert(deadline_ns, TimerAction::CallDevice(device, token))
     }
 
+    #[inline(never)]
     fn cancel(&self, key: TimerKey) -> bool {
         let action = self.core.executor.borrow_mut().timers.cancel(key);
         action.is_some()
@@ -196,7 +196,7 @@ impl DeviceApi for Handle {
 }
 
 /// The object-safe side of [`Device`].
-pub(crate) trait AnyDevice {
+pub(crate) trait AnyDevice: Any {
     fn fire(&self, world: &Handle, token: u64);
     fn node_up(&self, world: &Handle, node: NodeId);
     fn node_down(&self, world: &Handle, node: NodeId, how: Down, fault: u64);
@@ -204,7 +204,6 @@ pub(crate) trait AnyDevice {
     fn coverage(&self, into: &mut Coverage);
     fn describe(&self, into: &mut String);
     fn clear(&self);
-    fn as_any(self: Rc<Self>) -> Rc<dyn Any>;
 }
 
 impl<D: Device> AnyDevice for D {
@@ -229,9 +228,6 @@ impl<D: Device> AnyDevice for D {
     fn clear(&self) {
         Device::clear(self);
     }
-    fn as_any(self: Rc<Self>) -> Rc<dyn Any> {
-        self
-    }
 }
 
 impl Handle {
@@ -245,7 +241,8 @@ impl Handle {
             self.assert_simulated(std::any::type_name::<D>());
             (TypeId::of::<D>(), Rc::new(D::new(self)))
         });
-        device.clone().as_any().downcast().expect("a device id belongs to one type")
+        let device: Rc<dyn Any> = device.clone();
+        device.downcast().expect("a device id belongs to one type")
     }
 
     pub(crate) fn devices(&self) -> impl Iterator<Item = &Rc<dyn AnyDevice>> {

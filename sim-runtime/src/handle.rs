@@ -90,16 +90,13 @@ impl Handle {
 
     #[inline]
     pub(crate) fn push_record<P: Payload>(&self, owner: Owner, task: Option<u32>, payload: P) {
-        let task = task.map_or(0, |id| id + 1);
+        let task = task.map_or(0, |id| id.wrapping_add(1));
         let (aux, words) = payload.encode();
         let Owner { node, incarnation } = owner;
         let time_ns = self.now_ns();
-        {
-            let mut trace = self.core.trace.borrow_mut();
-            trace.push(Record { time_ns, node, kind: P::KIND, task, incarnation, aux, words });
-            if trace.wants_look() {
-                self.core.attention.set(true);
-            }
+        let record = Record { time_ns, node, kind: P::KIND, task, incarnation, aux, words };
+        if self.core.trace.borrow_mut().push(record) {
+            self.core.attention.set(true);
         }
         // Read back from the trace, so that a record is written to its place at once where nobody observes the run.
         self.core.observed(|observer| {
@@ -115,7 +112,7 @@ impl Handle {
 
     /// Counts something for the coverage table. Not for every message: devices keep their own counters.
     pub fn count(&self, name: &'static str, n: u64) {
-        *self.core.counters.borrow_mut().entry(name).or_default() += n;
+        self.core.counters.borrow_mut().add(name, n);
     }
 
     /// Notes a result of the run beside records and verdict: a history, a returned value. The text is made only when

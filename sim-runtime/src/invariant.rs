@@ -246,6 +246,7 @@ impl<'a> View<'a> {
 }
 
 impl World {
+    #[inline(never)]
     pub(crate) fn observe(&mut self) {
         let upto = self.handle.core.trace.borrow().len();
         self.ask_invariants(|invariant, view, findings| invariant.observe(view, findings));
@@ -263,7 +264,8 @@ impl World {
         &mut self,
         mut ask: impl FnMut(&mut dyn Invariant, &View<'_>, &mut Findings),
     ) {
-        let core = &self.handle.core;
+        let core = &*self.handle.core;
+        let keeps_trace = core.options.keep_trace;
         let mut asked = "";
         let panicked = {
             let trace = core.trace.borrow();
@@ -274,15 +276,15 @@ impl World {
             core.observing.set(true);
             let asking = catch_unwind(AssertUnwindSafe(|| {
                 let count = self.invariants.len() - if trace.has_rare() { 0 } else { self.rare_invariants };
-                for (place, invariant) in self.invariants[..count].iter_mut().enumerate() {
-                    asked = invariant.name();
+                for (place, (name, invariant)) in self.invariants[..count].iter_mut().enumerate() {
+                    asked = name;
                     view.show_to(place, asked);
                     let known = findings.failures.len();
                     ask(&mut **invariant, &view, &mut findings);
                     if findings.failures.len() > known {
                         view.assign(place, &findings.failures[known..]);
                     }
-                    if core.options.keep_trace {
+                    if keeps_trace {
                         view.note_asked(known, &mut findings);
                     }
                 }

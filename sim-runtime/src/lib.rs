@@ -59,6 +59,7 @@
 //! | `details` | a failure in parts |
 //! | `counter` | what the counters of a run mean, and their sections in reports |
 //! | `stacks` | the stacks of processes that crashed, as notes of a report |
+//! | `tally` | the counters of a run while it goes on |
 //! | `refused` | system calls that are not simulated, counted by name |
 //! | `report` | the report of a run |
 //! | `panics` | panics of simulated code as failures |
@@ -120,6 +121,7 @@ pub mod counter;
 pub mod stacks;
 #[doc(hidden)]
 pub mod waiting_loops;
+mod tally;
 mod refused;
 mod report;
 mod panics;

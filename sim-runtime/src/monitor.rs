@@ -91,7 +91,7 @@ impl RunMonitor {
 
     #[inline]
     pub(crate) fn set_steps(&self, steps: u64) {
-        self.mark.store(steps + 1, Ordering::Relaxed);
+        self.mark.store(steps.wrapping_add(1), Ordering::Relaxed);
     }
 }
 

@@ -169,6 +169,10 @@ impl FiredTimer {
                 let task = tasks.iter().find(|(_, task)| task.waker.will_wake(waker));
                 Self::Wake(task.map(|(id, _)| id as u32))
             }
+            TimerAction::WakeTask(key) => {
+                let task = tasks.get(key.id as usize).filter(|task| task.born == key.born);
+                Self::Wake(task.map(|_| key.id))
+            }
             TimerAction::CallDevice(device, token) => Self::Device(*device, *token),
             TimerAction::ReleaseWakes(node) => Self::Release(*node),
         }

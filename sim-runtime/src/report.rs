@@ -34,7 +34,7 @@ impl World {
         self.inspect(Occasion::End);
         let mut coverage = core.refused.borrow().coverage();
         core.holds.coverage(&mut coverage);
-        core.counters.borrow().iter().for_each(|(name, count)| coverage.add(name, *count));
+        core.counters.borrow().coverage(&mut coverage);
         self.handle.devices().for_each(|device| device.coverage(&mut coverage));
         core.windows.borrow().coverage(&mut coverage);
         let trace = core.trace.borrow();

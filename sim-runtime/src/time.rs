@@ -13,14 +13,16 @@
 use std::future::Future;
 use std::ops::{Add, AddAssign, Sub};
 use std::pin::Pin;
-use std::task::{Context, Poll, ready};
+use std::task::{Context, Poll, Waker, ready};
 pub use std::time::Duration;
 
 use pin_project_lite::pin_project;
 
 use crate::context;
+use crate::device::DeviceApi;
 use crate::handle::Handle;
 use crate::node::NodeId;
+use crate::task::{TaskKey, TaskTable};
 use crate::timer::TimerAction;
 use crate::timer::TimerKey;
 use crate::world::Core;
@@ -44,7 +46,7 @@ pub(crate) struct NodeClock {
     stepped_ns: i64,
 }
 
-const MILLION: i128 = 1_000_000;
+const MILLION: u64 = 1_000_000;
 
 impl NodeClock {
     pub(crate) fn boot(&mut self, now_ns: u64) {
@@ -63,15 +65,18 @@ impl NodeClock {
     }
 
     /// Local nanoseconds since boot at global `now_ns`.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn local_ns(&self, now_ns: u64) -> u64 {
         let passed = now_ns - self.global_base_ns;
         if self.drift_ppm == 0 {
             return self.local_base_ns.saturating_add(passed);
         }
-        // The rate is positive, so what does not fit is too large.
-        let scaled = i128::from(passed) * (MILLION + i128::from(self.drift_ppm)) / MILLION;
-        self.local_base_ns.saturating_add(u64::try_from(scaled).unwrap_or(u64::MAX))
+        self.local_base_ns.saturating_add(to_local(passed, self.rate()))
+    }
+
+    /// Local nanoseconds in a million global ones; at least 1.
+    fn rate(&self) -> u64 {
+        MILLION.wrapping_add_signed(self.drift_ppm.into())
     }
 
     /// The first global time at which `duration_ns` have passed on the clock, from global `now_ns` on.
@@ -94,10 +99,28 @@ impl NodeClock {
         if self.drift_ppm == 0 {
             return self.global_base_ns.saturating_add(ahead);
         }
-        let rate = MILLION + i128::from(self.drift_ppm);
-        let passed = (i128::from(ahead) * MILLION + rate - 1) / rate;
-        self.global_base_ns.saturating_add(u64::try_from(passed).unwrap_or(u64::MAX))
+        self.global_base_ns.saturating_add(to_global(ahead, self.rate()))
     }
+}
+
+/// The time that a clock of this rate shows for `global_ns`, rounded down.
+#[inline]
+fn to_local(global_ns: u64, rate: u64) -> u64 {
+    // A division of 128 bits is a call of 40 instructions. Only runs of more than five hours need it.
+    #[cold]
+    fn wide(global_ns: u64, rate: u64) -> u64 {
+        u64::try_from(u128::from(global_ns) * u128::from(rate) / u128::from(MILLION)).unwrap_or(u64::MAX)
+    }
+
+    global_ns.checked_mul(rate).map_or_else(|| wide(global_ns, rate), |scaled| scaled / MILLION)
+}
+
+/// The time in which a clock of this rate advances by `local_ns`, rounded up.
+#[inline(never)]
+fn to_global(local_ns: u64, rate: u64) -> u64 {
+    let scaled = u128::from(local_ns) * u128::from(MILLION);
+
+    u64::try_from(scaled.div_ceil(rate.into())).unwrap_or(u64::MAX)
 }
 
 /// A point on the monotonic clock of a node's incarnation: nanoseconds since its boot.
@@ -206,6 +229,7 @@ impl Handle {
         self.count(DRIFTING, 1);
     }
 
+    #[inline(always)]
     pub(crate) fn local_ns(&self, node: NodeId) -> u64 {
         self.core.executor.borrow().nodes[node.index()].clock.local_ns(self.now_ns())
     }
@@ -276,7 +300,9 @@ pub struct Sleep {
     state: SleepState,
 }
 
+// A tag of its own is read in one instruction, and one in a niche in five.
 #[derive(Debug)]
+#[repr(u8)]
 enum SleepState {
     Yield(Yield),
     After(u64),
@@ -287,6 +313,8 @@ enum SleepState {
         key: TimerKey,
         deadline_ns: u64,
         until: Instant,
+        /// The number of the spawn of the task that the timer names; [`NO_TASK`] if it holds a waker.
+        born: u64,
     },
     Never {
         handle: Handle,
@@ -309,26 +337,30 @@ impl Sleep {
     }
 
     #[inline(never)]
-    fn begin(&mut self, cx: &Context<'_>) -> Poll<()> {
+    fn begin_after(&mut self, duration_ns: u64, cx: &Context<'_>) -> Poll<()> {
+        self.begin(cx, |clock, now_ns| clock.after_ns(now_ns, duration_ns))
+    }
+
+    #[inline(never)]
+    fn begin_until(&mut self, Instant(local_ns): Instant, cx: &Context<'_>) -> Poll<()> {
+        self.begin(cx, |clock, _| clock.global_ns(local_ns))
+    }
+
+    /// Sets the timer. `deadline` gets the clock of the node and the global time, and returns a global time.
+    #[inline(always)]
+    fn begin(&mut self, cx: &Context<'_>, deadline: impl FnOnce(&NodeClock, u64) -> u64) -> Poll<()> {
         let handle = context::current();
         handle.core.follow_real_clock();
         let now_ns = handle.now_ns();
-        let action = TimerAction::Wake(cx.waker().clone());
         let mut executor = handle.core.executor.borrow_mut();
         let clock = &executor.nodes[handle.owner().node.index()].clock;
-        if clock.drift_ppm != 0 {
+        let is_drifting = clock.drift_ppm != 0;
+        let deadline_ns = deadline(clock, now_ns);
+        let until = Instant(clock.local_ns(deadline_ns.max(now_ns)));
+        if is_drifting {
             handle.count_drifting();
         }
-        let deadline_ns = match self.state {
-            SleepState::After(duration_ns) => clock.after_ns(now_ns, duration_ns),
-            SleepState::Until(Instant(local_ns)) => clock.global_ns(local_ns),
-            SleepState::Yield(_)
-            | SleepState::Waiting { .. }
-            | SleepState::Never { .. }
-            | SleepState::Done => {
-                unreachable!("begin is called once")
-            }
-        };
+
         if deadline_ns <= now_ns {
             self.state = SleepState::Done;
             return Poll::Ready(());
@@ -339,69 +371,131 @@ impl Sleep {
             self.state = SleepState::Never { handle };
             return self.poll_never(cx);
         }
-        let until = Instant(clock.local_ns(deadline_ns));
-        let key = executor.timers.insert(deadline_ns, action);
+
+        let task = wait_as_task(&handle.core, &mut executor.tasks, cx.waker());
+        let key = task.map(|task| executor.timers.insert(deadline_ns, TimerAction::WakeTask(task)));
         drop(executor);
-        let task = handle.core.current.get().task;
-        handle.core.observed(|observer| observer.on_sleep(deadline_ns, task));
-        handle.core.note_wait(cx.waker(), "a timer");
-        self.state = SleepState::Waiting { handle, key, deadline_ns, until };
+        let key = key.unwrap_or_else(|| wait_with_waker(&handle.core, deadline_ns, cx.waker()));
+
+        // The state before holds nothing to drop.
+        let born = task.map_or(NO_TASK, |task| task.born);
+        let waiting = SleepState::Waiting { handle, key, deadline_ns, until, born };
+        std::mem::forget(std::mem::replace(&mut self.state, waiting));
         Poll::Pending
+    }
+
+    #[inline(never)]
+    fn poll_yield(&mut self, cx: &Context<'_>) -> Poll<()> {
+        if let SleepState::Yield(turn) = &mut self.state {
+            if turn.is_of_spinning_task() {
+                return self.begin_after(SPIN_NS, cx);
+            }
+            ready!(turn.poll(cx));
+        }
+
+        self.state = SleepState::Done;
+        Poll::Ready(())
+    }
+
+    /// The global deadline has come. Whatever was due by now has fired before any task ran.
+    #[inline(never)]
+    fn end(&mut self, cx: &Context<'_>) -> Poll<()> {
+        if let SleepState::Waiting { handle, until, .. } =
+            std::mem::replace(&mut self.state, SleepState::Done)
+            && handle.core.rates_changed.get()
+        {
+            return self.end_on_own_clock(&handle, until, cx);
+        }
+        Poll::Ready(())
+    }
+
+    /// The clock may have slowed down meanwhile, and a sleep never ends early on its own clock.
+    #[cold]
+    fn end_on_own_clock(&mut self, handle: &Handle, until: Instant, cx: &Context<'_>) -> Poll<()> {
+        if handle.local_ns(handle.owner().node) >= until.0 {
+            return Poll::Ready(());
+        }
+
+        self.begin_until(until, cx)
     }
 }
 
 impl Future for Sleep {
     type Output = ();
 
+    // Each arm is a jump, so that no register is saved here: 12 instructions instead of 32.
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         match &mut self.state {
             SleepState::Done => Poll::Ready(()),
             SleepState::Never { .. } => self.poll_never(cx),
-            SleepState::Yield(turn) => {
-                if turn.is_of_spinning_task() {
-                    self.state = SleepState::After(SPIN_NS);
-                    return self.begin(cx);
-                }
-                ready!(turn.poll(cx));
-                self.state = SleepState::Done;
-                Poll::Ready(())
+            SleepState::Yield(_) => self.poll_yield(cx),
+            &mut SleepState::After(duration_ns) => self.begin_after(duration_ns, cx),
+            &mut SleepState::Until(deadline) => self.begin_until(deadline, cx),
+            SleepState::Waiting { handle, key, deadline_ns, born, .. } if handle.now_ns() < *deadline_ns => {
+                poll_early(&handle.core, *key, born, cx.waker())
             }
-            SleepState::After(_) | SleepState::Until(_) => self.begin(cx),
-            SleepState::Waiting { handle, key, deadline_ns, until } => {
-                if handle.now_ns() < *deadline_ns {
-                    rewake(handle, *key, cx);
-                    return Poll::Pending;
-                }
-                if handle.core.rates_changed.get() && handle.local_ns(handle.owner().node) < until.0 {
-                    // The clock has slowed down meanwhile, and a sleep never ends early on its own clock.
-                    self.state = SleepState::Until(*until);
-                    return self.begin(cx);
-                }
-                // Whatever was due by now has fired before any task ran.
-                self.state = SleepState::Done;
-                Poll::Ready(())
-            }
+            SleepState::Waiting { .. } => self.end(cx),
         }
     }
 }
 
-/// A sleep is polled before its time, perhaps by another task.
+const TIMER: &str = "a timer";
+
+/// No task has this number.
+const NO_TASK: u64 = u64::MAX;
+
+/// Notes that the current task waits for a timer, and names it. `None` if `waker` is not its own, or the run is observed.
+#[inline(always)]
+fn wait_as_task(core: &Core, tasks: &mut TaskTable, waker: &Waker) -> Option<TaskKey> {
+    let id = core.current.get().task.filter(|_| core.observer.is_none())?;
+    let task = tasks.get_mut(id as usize).filter(|task| task.waker.will_wake(waker))?;
+
+    task.waiting = TIMER;
+    Some(TaskKey { id, born: task.born })
+}
+
+/// Sets a timer that holds a copy of `waker`.
 #[inline(never)]
-fn rewake(handle: &Handle, key: TimerKey, cx: &Context<'_>) {
-    let is_known = handle.core.executor.borrow().timers.wakes(key, cx.waker());
+fn wait_with_waker(core: &Core, deadline_ns: u64, waker: &Waker) -> TimerKey {
+    let action = TimerAction::Wake(waker.clone());
+    let key = core.executor.borrow_mut().timers.insert(deadline_ns, action);
+
+    core.observed(|observer| observer.on_sleep(deadline_ns, core.current.get().task));
+    core.note_wait(waker, TIMER);
+    key
+}
+
+/// A sleep is polled before its time, perhaps by another task than the one that its timer names.
+#[inline(never)]
+fn poll_early(core: &Core, key: TimerKey, born: &mut u64, waker: &Waker) -> Poll<()> {
+    let task = wait_as_task(core, &mut core.executor.borrow_mut().tasks, waker);
+    if task.is_some_and(|task| task.born == *born) {
+        return Poll::Pending;
+    }
+
+    *born = NO_TASK;
+    rewake(core, key, waker)
+}
+
+/// Has a timer wake `waker`.
+#[inline(never)]
+fn rewake(core: &Core, key: TimerKey, waker: &Waker) -> Poll<()> {
+    let is_known = core.executor.borrow().timers.wakes(key, waker);
     if !is_known {
-        let waker = cx.waker().clone();
-        let before = handle.core.executor.borrow_mut().timers.rewake(key, waker);
+        let waker = waker.clone();
+        let before = core.executor.borrow_mut().timers.rewake(key, waker);
         drop(before);
     }
-    handle.core.note_wait(cx.waker(), "a timer");
+
+    core.note_wait(waker, TIMER);
+    Poll::Pending
 }
 
 impl Drop for Sleep {
+    #[inline]
     fn drop(&mut self) {
         if let SleepState::Waiting { handle, key, .. } = &self.state {
-            let cancelled = handle.core.executor.borrow_mut().timers.cancel(*key);
-            drop(cancelled);
+            handle.cancel(*key);
         }
     }
 }

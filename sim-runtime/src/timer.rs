@@ -23,6 +23,7 @@ use std::task::Waker;
 
 use crate::device::DeviceId;
 use crate::node::NodeId;
+use crate::task::TaskKey;
 
 /// The action of a timer.
 // With a tag of one byte, copies stall the processor: written by bytes, read by words.
@@ -31,6 +32,8 @@ use crate::node::NodeId;
 pub(crate) enum TimerAction {
     /// Wakes a task, or one of several futures of a task.
     Wake(Waker),
+    /// Wakes a task, unless it has ended. A copy of its waker would cost one more atomic operation, or two if it is cancelled.
+    WakeTask(TaskKey),
     /// Calls a device with a token of its own choosing.
     CallDevice(DeviceId, u64),
     /// Schedules the delayed wakes of a node.
@@ -107,7 +110,7 @@ pub(crate) struct Timers {
     late: BinaryHeap<Reverse<Due>>,
     /// Cancelled ones that are still in `batch` or `late`.
     dead: usize,
-    heads: Box<[u32]>,
+    heads: Box<[u32; LISTS]>,
     occupied: [u64; WORDS],
     /// Which words of the near wheel are not zero.
     near_words: u64,
@@ -115,7 +118,8 @@ pub(crate) struct Timers {
     current_tick: u64,
     /// Nothing in the far wheels has to move before this tick.
     far_tick: u64,
-    pending: usize,
+    /// Narrower than `inserted`. Otherwise one vector instruction counts both, and waits for the last write to either.
+    pending: u32,
     inserted: u64,
 }
 
@@ -127,7 +131,7 @@ impl Default for Timers {
             batch: Vec::new(),
             late: BinaryHeap::new(),
             dead: 0,
-            heads: vec![NIL; LISTS].into(),
+            heads: vec![NIL; LISTS].try_into().expect("the lengths are equal"),
             occupied: [0; WORDS],
             near_words: 0,
             current_tick: 0,
@@ -145,11 +149,40 @@ impl Timers {
     /// How many are pending.
     #[inline]
     pub(crate) fn len(&self) -> usize {
-        self.pending
+        self.pending as usize
     }
 
-    #[inline]
+    /// Adds a timer. Most go to the near wheel and find a free slot: without calls, that takes 45 instructions instead of 80.
+    #[inline(always)]
     pub(crate) fn insert(&mut self, deadline_ns: u64, action: TimerAction) -> TimerKey {
+        let tick = tick_of(deadline_ns);
+        let is_near = tick.wrapping_sub(self.current_tick).wrapping_sub(1) < NEAR as u64 - 1;
+        let slot = self.free;
+        if !is_near || slot == NIL {
+            return self.insert_anywhere(deadline_ns, action);
+        }
+
+        let list = tick as usize % NEAR;
+        self.near_words |= 1 << (list / 64);
+        self.occupied[list / 64] |= 1 << (list % 64);
+        let head = std::mem::replace(&mut self.heads[list], slot);
+        let slots = self.slots.as_mut_slice();
+        slots[head as usize].previous = slot;
+
+        let entry = &mut slots[slot as usize];
+        self.free = entry.next;
+        (entry.deadline_ns, entry.order) = (deadline_ns, self.inserted);
+        (entry.next, entry.previous, entry.list) = (head, NIL, list as u16);
+        // A free slot has no action to drop.
+        std::mem::forget(entry.action.replace(action));
+
+        self.inserted = self.inserted.wrapping_add(1);
+        self.pending = self.pending.wrapping_add(1);
+        TimerKey { slot, generation: entry.generation }
+    }
+
+    #[inline(never)]
+    fn insert_anywhere(&mut self, deadline_ns: u64, action: TimerAction) -> TimerKey {
         let order = self.inserted;
         self.inserted += 1;
         self.pending += 1;
@@ -221,14 +254,14 @@ impl Timers {
     }
 
     /// Takes the earliest timer if it is due at or before `now_ns`, which is the present.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn pop_due(&mut self, now_ns: u64) -> Option<(u64, TimerAction)> {
         // What stands in a wheel is of a later tick than the present.
-        self.pop_within(now_ns, false)
+        if self.batch.is_empty() && self.late.is_empty() { None } else { self.pop_within(now_ns, false) }
     }
 
     /// Takes the earliest timer that is due at or before `limit_ns`, also from the wheels.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn pop(&mut self, limit_ns: u64) -> Option<(u64, TimerAction)> {
         self.pop_within(limit_ns, true)
     }
@@ -274,7 +307,7 @@ impl Timers {
 
     /// Moves the current tick to the next at which something is due, or has to move to a finer wheel. Nothing is due.
     /// A timer that is alone and within the limit is taken out at once: when, and its slot.
-    #[inline]
+    #[inline(always)]
     fn turn(&mut self, limit_ns: u64) -> Option<(u64, u32)> {
         match self.next_near() {
             Some(tick) if tick < self.far_tick => self.current_tick = tick,
@@ -318,6 +351,7 @@ impl Timers {
     }
 
     /// The timers of a list are due.
+    #[inline(never)]
     fn gather(&mut self, first: u32) {
         let mut slot = first;
         while slot != NIL {
@@ -330,9 +364,10 @@ impl Timers {
     }
 
     /// The next tick for which the near wheel has anything.
-    #[inline]
+    #[inline(always)]
     fn next_near(&self) -> Option<u64> {
-        let from = (self.current_tick + 1) as usize % NEAR;
+        let next_tick = self.current_tick.wrapping_add(1);
+        let from = next_tick as usize % NEAR;
         let word = from / 64;
         let here = self.occupied[word] & u64::MAX << (from % 64);
         let list = if here != 0 {
@@ -346,7 +381,7 @@ impl Timers {
             let word = (word + 1 + following.trailing_zeros() as usize) % NEAR_WORDS;
             word * 64 + self.occupied[word].trailing_zeros() as usize
         };
-        Some(self.current_tick + 1 + (list.wrapping_sub(from) % NEAR) as u64)
+        Some(next_tick.wrapping_add((list.wrapping_sub(from) % NEAR) as u64))
     }
 
     /// Empties a list; its first timer.
@@ -411,9 +446,12 @@ impl Timers {
         self.slots.iter().filter(|slot| slot.action.is_some()).map(|slot| slot.deadline_ns).min()
     }
 
-    /// Whether a pending timer wakes the task of `waker`. Looks at all timers.
-    pub(crate) fn any_wakes(&self, waker: &Waker) -> bool {
-        self.slots.iter().any(|slot| slot.wakes(waker))
+    /// Whether a pending timer wakes the task with this waker and this number of its spawn. Looks at all timers.
+    pub(crate) fn any_wakes(&self, waker: &Waker, born: u64) -> bool {
+        let names_task =
+            |slot: &Slot| matches!(slot.action, Some(TimerAction::WakeTask(task)) if task.born == born);
+
+        self.slots.iter().any(|slot| slot.wakes(waker) || names_task(slot))
     }
 
     /// Takes a timer out; `None` when it has fired or was cancelled before.
@@ -469,12 +507,12 @@ impl Timers {
         slot.is_some_and(|slot| slot.wakes(waker))
     }
 
-    /// Has a pending timer wake `waker` instead. Returns the waker that is not needed any more.
-    pub(crate) fn rewake(&mut self, key: TimerKey, waker: Waker) -> Waker {
+    /// Has a pending timer wake `waker` instead. Returns the action that is not needed any more.
+    pub(crate) fn rewake(&mut self, key: TimerKey, waker: Waker) -> TimerAction {
         let slot = self.slots.get_mut(key.slot as usize).filter(|slot| slot.generation == key.generation);
         match slot.and_then(|slot| slot.action.as_mut()) {
-            Some(TimerAction::Wake(known)) => std::mem::replace(known, waker),
-            _ => waker,
+            Some(known) => std::mem::replace(known, TimerAction::Wake(waker)),
+            None => TimerAction::Wake(waker),
         }
     }
 }

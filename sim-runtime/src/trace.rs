@@ -34,19 +34,21 @@ pub(crate) const RARE: u8 = 2;
 const MOST_HELD: usize = 8 * RECENT;
 
 /// A set of kinds, which has all from [`OPEN_KINDS`] on.
-#[derive(Copy, Clone, Debug, Default)]
-pub(crate) struct Kinds([u64; (OPEN_KINDS as usize).div_ceil(64)]);
+// A byte for each kind: to set a bit takes 12 instructions a record.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Kinds([bool; OPEN_KINDS as usize + 1]);
 
 impl Kinds {
+    const NONE: Self = Self([false; OPEN_KINDS as usize + 1]);
+
+    #[inline]
     fn add(&mut self, kind: u16) {
-        if let Some(word) = self.0.get_mut(usize::from(kind) / 64) {
-            *word |= 1 << (kind % 64);
-        }
+        self.0[usize::from(kind.min(OPEN_KINDS))] = true;
     }
 
     #[inline]
     pub(crate) fn has(&self, kind: u16) -> bool {
-        self.0.get(usize::from(kind) / 64).is_none_or(|word| word >> (kind % 64) & 1 == 1)
+        kind >= OPEN_KINDS || self.0[usize::from(kind)]
     }
 }
 
@@ -83,7 +85,7 @@ struct Digests {
 }
 
 impl Digests {
-    #[inline]
+    #[inline(always)]
     fn with(self, record: &Record) -> Self {
         if record.kind == LibraryEvent::KIND {
             let (library_events, of_libraries) = (record.digest(self.library_events), self.of_libraries + 1);
@@ -102,7 +104,7 @@ impl Trace {
             base: 0,
             seen: 0,
             interests: std::array::from_fn(|kind| if kind == OPEN_KINDS.into() { USUAL } else { 0 }),
-            occurred: Kinds::default(),
+            occurred: Kinds::NONE,
             wants_look: 0,
             look_due: MOST_HELD,
             keep,
@@ -112,14 +114,20 @@ impl Trace {
     }
 
     /// Small, since it stands wherever something is recorded: the digest follows later, for many records in a row.
+    /// Returns whether invariants are to look because of this record.
     #[inline]
-    pub(crate) fn push(&mut self, record: Record) {
-        self.wants_look |= self.interests[usize::from(record.kind.0.min(OPEN_KINDS))];
+    pub(crate) fn push(&mut self, record: Record) -> bool {
+        let mut lists = self.interests[usize::from(record.kind.0.min(OPEN_KINDS))];
         self.records.push(record);
         // Not the capacity: a step that goes beyond it doubles it, and then ever more records are held.
         if self.records.len() >= self.look_due {
-            self.wants_look |= USUAL;
+            lists |= USUAL;
         }
+
+        if lists != 0 {
+            self.wants_look |= lists;
+        }
+        lists != 0
     }
 
     /// The kinds of all records so far.
@@ -183,7 +191,13 @@ impl Trace {
     /// Digests all records, and forgets the first `count` of those that are held.
     #[inline(never)]
     fn digest_and_forget(&mut self, count: usize) {
-        (self.digests, self.occurred) = (self.digests(), self.kinds());
+        let mut digests = self.digests;
+        for record in &self.records[self.digested..] {
+            digests = digests.with(record);
+            self.occurred.add(record.kind.0);
+        }
+        self.digests = digests;
+
         self.records.drain(..count);
         self.base += count as u64;
         self.digested = self.records.len();
@@ -258,7 +272,7 @@ mod tests {
         let (a, b) = (record(), Record { aux: 9, ..record() });
         let of = |records: &[Record]| {
             let mut trace = Trace::new(false);
-            records.iter().for_each(|r| trace.push(*r));
+            records.iter().for_each(|r| _ = trace.push(*r));
             trace.digest()
         };
         assert_ne!(of(&[a, b]), of(&[b, a]));
@@ -300,7 +314,7 @@ mod tests {
         for per_step in [2, 80, 100, 500] {
             let mut trace = Trace::new(false);
             for _ in 0..100_000 / per_step {
-                (0..per_step).for_each(|_| trace.push(record()));
+                (0..per_step).for_each(|_| _ = trace.push(record()));
                 if trace.wants_look() {
                     trace.mark_seen(trace.len());
                 }

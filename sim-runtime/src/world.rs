@@ -11,7 +11,6 @@
 
 use std::any::TypeId;
 use std::cell::{Cell, OnceCell, RefCell};
-use std::collections::BTreeMap;
 use std::panic::Location;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -38,6 +37,7 @@ use crate::schedule::{Ranking, Scheduler, TaskInfo};
 use crate::secrets::Secrets;
 use crate::status::Status;
 use crate::subscriptions::Subscriptions;
+use crate::tally::Tally;
 use crate::task::WorldNumber;
 use crate::trace::{RARE, Trace, USUAL};
 use crate::verdict::Findings;
@@ -100,7 +100,7 @@ pub(crate) struct Core {
     pub(crate) subscriptions: RefCell<Subscriptions>,
     pub(crate) checks: RefCell<RunChecks>,
     pub(crate) windows: RefCell<Windows>,
-    pub(crate) counters: RefCell<BTreeMap<&'static str, u64>>,
+    pub(crate) counters: RefCell<Tally>,
     pub(crate) secrets: RefCell<Secrets>,
     pub(crate) refused: RefCell<RefusedCalls>,
     pub(crate) status: Status,
@@ -140,13 +140,14 @@ impl Core {
 /// The owner of one run.
 pub struct World {
     pub(crate) handle: Handle,
-    pub(crate) invariants: Vec<Box<dyn Invariant>>,
+    /// Each with its name, which every look needs.
+    pub(crate) invariants: Vec<(&'static str, Box<dyn Invariant>)>,
     /// So many at the end of that list are asked only about their own records.
     pub(crate) rare_invariants: usize,
     pub(crate) inspector: Option<crate::executor::Inspector>,
     pub(crate) steps: u64,
-    /// The steps at the beginning of a window of virtual time, and its end.
-    pub(crate) window_began: u64,
+    /// The last step that the current window of virtual time allows, and the end of that window.
+    pub(crate) window_last_step: u64,
     pub(crate) window_ends_ns: u64,
     /// How often it has moved, modulo 2^32.
     pub(crate) instants: u32,
@@ -171,6 +172,7 @@ impl World {
             (host.incarnation, host.up) = (1, true);
             host
         };
+        let window_last_step = options.steps_in_window.into();
         let core = Core {
             seed,
             now_ns: Cell::new(0),
@@ -216,7 +218,7 @@ impl World {
             rare_invariants: 0,
             inspector: None,
             steps: 0,
-            window_began: 0,
+            window_last_step,
             window_ends_ns: 0,
             instants: 0,
         }
@@ -242,14 +244,15 @@ impl World {
     /// The same for an observer of the harness, which may look for records in vain, and is not listed among the checks.
     pub fn attach(&mut self, observer: impl Invariant + 'static) {
         self.handle.core.trace.borrow_mut().look_at(USUAL, |kind| observer.concerns(kind));
-        self.invariants.insert(self.invariants.len() - self.rare_invariants, Box::new(observer));
+        self.invariants
+            .insert(self.invariants.len() - self.rare_invariants, (observer.name(), Box::new(observer)));
     }
 
     /// [`World::attach`] for one that is called only with records that concern it, and not at the end.
     #[doc(hidden)]
     pub fn watch_rare(&mut self, observer: impl Invariant + 'static) {
         self.handle.core.trace.borrow_mut().look_at(RARE, |kind| observer.concerns(kind));
-        self.invariants.push(Box::new(observer));
+        self.invariants.push((observer.name(), Box::new(observer)));
         self.rare_invariants += 1;
     }
 

@@ -35,29 +35,37 @@ impl Holds {
     }
 }
 
-/// Whether a wake on the node is held back now. Sets the timer that releases it.
-#[inline]
-pub(super) fn holds_back(core: &Core, timers: &mut Timers, node: &mut Node, id: NodeId, now_ns: u64) -> bool {
+/// Whether a wake on the node is not held back now.
+#[inline(always)]
+pub(super) fn passes_at_once(core: &Core, node: &mut Node, id: NodeId) -> bool {
     if node.paused {
-        return true;
+        return false;
     }
+
+    let now_ns = core.now_ns.get();
     if now_ns >= node.hold_known_until_ns {
         read_hold(core, node, id, now_ns);
     }
+    node.hold_until_ns <= now_ns && node.hold_quantum_ns == 0
+}
+
+/// Sets the timer that releases a wake which did not pass at once. Those of a paused node wait for it to resume.
+pub(super) fn hold(timers: &mut Timers, node: &mut Node, id: NodeId, now_ns: u64) {
+    if node.paused {
+        return;
+    }
+
     if node.hold_until_ns <= now_ns {
-        if node.hold_quantum_ns == 0 {
-            return false;
-        }
         node.hold_until_ns = (now_ns / node.hold_quantum_ns + 1) * node.hold_quantum_ns;
     }
     if !node.release_armed {
         node.release_armed = true;
         timers.insert(node.hold_until_ns, TimerAction::ReleaseWakes(id));
     }
-    true
 }
 
 /// Reads for how long the wakes of this node are held in this bucket.
+#[inline(never)]
 fn read_hold(core: &Core, node: &mut Node, id: NodeId, now_ns: u64) {
     node.hold_known_until_ns = WAKE_HOLD.bucket_end_ns(now_ns);
     node.hold_quantum_ns = 0;

@@ -71,7 +71,7 @@ impl World {
     /// no such step up to `until_ns`.
     pub fn step_only(&mut self, admits: &dyn Fn(NodeId, &str) -> bool, until_ns: u64) -> bool {
         let core = self.handle.core.clone();
-        self.tidy();
+        self.tidy(&self.handle.core.clone());
         let waiting = {
             let executor = &mut *core.executor.borrow_mut();
             executor.ready.extract(|task| {

@@ -101,7 +101,7 @@ pub(super) fn kind_of_stuck(core: &Core) -> String {
 fn state_of(executor: &ExecutorState, task: &TaskEntry) -> (bool, String) {
     let name = &executor.nodes[task.info.owner.node.index()].name;
     // Whoever tries again and again waits for something else each time.
-    if executor.timers.any_wakes(&task.waker) {
+    if executor.timers.any_wakes(&task.waker, task.born) {
         (true, format!("{name} goes on and does not end"))
     } else {
         (false, format!("{name} waits for {}", task.waiting))

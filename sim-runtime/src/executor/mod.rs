@@ -101,55 +101,58 @@ impl World {
 
     /// Goes on until `main` has finished or the run has to end.
     fn drive(&mut self, main: &JoinHandle<()>) {
-        let core = self.handle.core.clone();
+        let core = &*self.handle.core.clone();
+        let progress = core.progress.as_deref();
+
         core.main.set(main.running_task());
         core.attention.set(true);
         loop {
-            if core.attention.replace(false) && self.attend(main) {
+            if core.attention.replace(false) && self.attend(core, main) {
                 return;
             }
-            self.step(&core);
+            self.step(core);
             if let Some(observer) = core.step_observer() {
                 // Invariants first: the observer sees what they found.
                 if core.attention.replace(false) {
-                    core.attention.set(self.attend(main));
+                    core.attention.set(self.attend(core, main));
                 }
                 if observer.on_step(&StepView::new(&self.handle, self.steps)).is_break() {
                     core.end();
                 }
             }
-            if let Some(progress) = &core.progress {
+            if let Some(progress) = progress {
                 progress.set_steps(self.steps);
             }
         }
     }
 
     /// Handles rare events. Returns whether the run is over.
-    fn attend(&mut self, main: &JoinHandle<()>) -> bool {
-        self.tidy();
+    #[inline(always)]
+    fn attend(&mut self, core: &Core, main: &JoinHandle<()>) -> bool {
+        self.tidy(core);
         if self.inspector.is_some() {
             self.inspect(Occasion::BetweenSteps);
         }
-        main.is_finished() || self.handle.core.ended.get()
+        main.is_finished() || core.ended.get()
     }
 
     /// Handles dead tasks, new records, and time that moved in a poll.
-    #[inline]
-    fn tidy(&mut self) {
-        if self.handle.core.blocking.take_moved() {
+    #[inline(always)]
+    fn tidy(&mut self, core: &Core) {
+        if core.blocking.take_moved() {
             self.time_moved_in_a_poll();
         }
-        if !self.handle.core.executor.borrow().dead_tasks.is_empty() {
+        if !core.executor.borrow().dead_tasks.is_empty() {
             self.handle.drop_dead_tasks();
         }
-        if self.handle.core.trace.borrow().wants_look() {
+        if core.trace.borrow().wants_look() {
             self.observe();
         }
     }
 
     #[cold]
     fn time_moved_in_a_poll(&mut self) {
-        self.begin_instant();
+        self.begin_instant(self.handle.now_ns());
         let core = &self.handle.core;
         if core.now_ns.get() > core.limit_ns.get() && !core.ended.get() {
             self.reach_limit();
@@ -158,17 +161,18 @@ impl World {
 
     /// Time has moved: a new instant begins.
     #[inline]
-    fn begin_instant(&mut self) {
+    fn begin_instant(&mut self, now_ns: u64) {
         self.instants = self.instants.wrapping_add(1);
-        let now_ns = self.handle.core.now_ns.get();
         if now_ns >= self.window_ends_ns {
             self.window_ends_ns = now_ns.saturating_add(WINDOW_NS);
-            self.window_began = self.steps + 1;
+            // A window begins one step ahead.
+            self.window_last_step = self.steps + 1 + u64::from(self.handle.core.options.steps_in_window);
         }
     }
 
     /// Fires the next timer that is due, or else polls the next task, or else moves time to the next timer.
-    #[inline]
+    // Saving registers for a call would be a tenth of its instructions.
+    #[inline(always)]
     fn step(&mut self, core: &Core) {
         self.schedule_woken_outside();
         let mut executor = core.executor.borrow_mut();
@@ -181,21 +185,18 @@ impl World {
         };
         if let Some((deadline_ns, action)) = due {
             drop(executor);
-            self.fire(deadline_ns, action);
+            self.fire(core, deadline_ns, action);
         } else if let Some(task) = executor.next_task(now_ns) {
             drop(executor);
-            self.poll(task);
+            self.poll(core, task);
         } else if !executor.yielded.is_empty() {
-            for action in executor.yielded.take() {
-                executor.timers.insert(now_ns, action);
-            }
+            executor.end_yields(now_ns);
         } else {
             let is_dry = executor.timers.len() == 0;
             drop(executor);
             return self.halt(is_dry);
         }
-        // A window can begin one step ahead.
-        if self.steps > self.window_began + u64::from(core.options.steps_in_window) {
+        if self.steps > self.window_last_step {
             self.end_as_livelock();
         }
     }
@@ -226,31 +227,28 @@ impl World {
         core.schedule(task);
     }
 
-    #[inline]
-    fn fire(&mut self, deadline_ns: u64, action: TimerAction) {
-        let core = &self.handle.core;
+    #[inline(always)]
+    fn fire(&mut self, core: &Core, deadline_ns: u64, action: TimerAction) {
         // A timer that came due during a poll is late.
         if deadline_ns > core.now_ns.get() {
             core.now_ns.set(deadline_ns);
-            self.begin_instant();
+            self.begin_instant(deadline_ns);
         }
-        self.steps += 1;
-        let core = &self.handle.core;
-        core.observed(|observer| {
-            observer.on_timer(deadline_ns, FiredTimer::new(&action, &core.executor.borrow().tasks));
-        });
+        self.steps = self.steps.wrapping_add(1);
+        let action = if core.observer.is_some() { show_timer(core, deadline_ns, action) } else { action };
         match action {
             TimerAction::Wake(waker) => wait_reasons::wake(waker),
+            TimerAction::WakeTask(task) => core.wake_task(task),
             TimerAction::ReleaseWakes(node) => core.executor.borrow_mut().release(node),
             TimerAction::CallDevice(device, token) => self.handle.fire_device(device, token),
         }
     }
 
     /// Polls a task, or drops it if it was aborted.
-    #[inline]
-    fn poll(&mut self, task: Runnable) {
-        self.steps += 1;
-        let (handle, core) = (&self.handle, &self.handle.core);
+    #[inline(always)]
+    fn poll(&mut self, core: &Core, task: Runnable) {
+        self.steps = self.steps.wrapping_add(1);
+        let handle = &self.handle;
         let Metadata { id, info, .. } = *task.metadata();
         let polls_at_instant = {
             let entry = &mut core.executor.borrow_mut().tasks[id as usize];
@@ -273,20 +271,36 @@ impl World {
         core.current.set(Current::task(id, info));
         core.alive.set(info.owner.bits());
         core.draws.note_choice(info.identity);
-        core.observed(|observer| observer.on_poll(id));
+        core.observed(move |observer| observer.on_poll(id));
         // A million different tasks at an instant are fine, a million polls of one are not.
         if polls_at_instant > core.options.polls_at_instant {
-            let shape = limits::place_of(core, id);
-            let property = "a task is polled endlessly while time stands still";
-            handle.fail(Category::Livelock, property, &shape, describe(core, id));
-            core.end();
+            self.end_as_spinning(id);
         }
         core.blocking.begin_poll();
-        sim_guard::watched(&**core, || task.run());
+        sim_guard::watched(core, || task.run());
         if core.ambient.has_alarm() {
             handle.end_as_forbidden();
         }
         core.current.set(Current::HOST);
         core.observed(|observer| observer.on_idle());
     }
+
+    #[cold]
+    fn end_as_spinning(&self, id: u32) {
+        let core = &self.handle.core;
+        let shape = limits::place_of(core, id);
+        let property = "a task is polled endlessly while time stands still";
+
+        self.handle.fail(Category::Livelock, property, &shape, describe(core, id));
+        core.end();
+    }
+}
+
+/// Shows a timer to the observer. The action is passed by value, so that it stays in registers in runs without one.
+#[cold]
+fn show_timer(core: &Core, deadline_ns: u64, action: TimerAction) -> TimerAction {
+    core.observed(|observer| {
+        observer.on_timer(deadline_ns, FiredTimer::new(&action, &core.executor.borrow().tasks));
+    });
+    action
 }

@@ -12,11 +12,13 @@
 //! queue.
 //! Not here: the loop (`mod.rs`).
 
-use super::held_wakes::holds_back;
+use std::task::Waker;
+
+use super::held_wakes::{hold, passes_at_once};
 use super::run_queue::RunQueue;
 use crate::node::{Node, NodeId, Owner};
 use crate::schedule::Ranking;
-use crate::task::{Runnable, TaskTable};
+use crate::task::{Runnable, TaskKey, TaskTable};
 use crate::timer::Timers;
 use crate::world::Core;
 use crate::yielding::Yielded;
@@ -51,9 +53,17 @@ impl ExecutorState {
     }
 
     /// Takes the ready task that runs next.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn next_task(&mut self, now_ns: u64) -> Option<Runnable> {
         self.ready.pop(&mut self.ranking, now_ns)
+    }
+
+    /// The tasks that have yielded go on at this instant.
+    #[inline(never)]
+    pub(crate) fn end_yields(&mut self, now_ns: u64) {
+        for action in self.yielded.take() {
+            self.timers.insert(now_ns, action);
+        }
     }
 
     /// Lets the held wakes of a node go.
@@ -72,19 +82,43 @@ impl ExecutorState {
 }
 
 impl Core {
+    /// Wakes a task, unless it has ended.
+    #[inline(always)]
+    pub(crate) fn wake_task(&self, key: TaskKey) {
+        // The waker leaves the table for the wake, which borrows the executor and runs no code of programs.
+        let swap = |waker| {
+            let tasks = &mut self.executor.borrow_mut().tasks;
+            key.entry(tasks).map(|task| std::mem::replace(&mut task.waker, waker))
+        };
+        let Some(waker) = swap(Waker::noop().clone()) else { return };
+
+        waker.wake_by_ref();
+        std::mem::forget(swap(waker));
+    }
+
     /// A task became ready: it is queued, held back with its node, or marked to be dropped.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn schedule(&self, task: Runnable) {
         let executor = &mut *self.executor.borrow_mut();
         let Owner { node: id, incarnation } = task.metadata().info.owner;
         let node = &mut executor.nodes[id.index()];
-        if !node.is_live(incarnation) {
-            executor.dead_tasks.push(task);
-            self.attention.set(true);
-        } else if id != NodeId::HOST && holds_back(self, &mut executor.timers, node, id, self.now_ns.get()) {
+        if node.is_live(incarnation) && (id == NodeId::HOST || passes_at_once(self, node, id)) {
+            executor.ready.push(task);
+        } else {
+            self.hold_or_discard(executor, task);
+        }
+    }
+
+    #[cold]
+    fn hold_or_discard(&self, executor: &mut ExecutorState, task: Runnable) {
+        let Owner { node: id, incarnation } = task.metadata().info.owner;
+        let node = &mut executor.nodes[id.index()];
+        if node.is_live(incarnation) {
+            hold(&mut executor.timers, node, id, self.now_ns.get());
             node.held.push(task);
         } else {
-            executor.ready.push(task);
+            executor.dead_tasks.push(task);
+            self.attention.set(true);
         }
     }
 }

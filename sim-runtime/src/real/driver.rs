@@ -25,7 +25,7 @@ use crate::node::NodeId;
 use crate::task::{JoinHandle, Metadata, Runnable, WorldNumber, take_woken_outside};
 use crate::timer::TimerAction;
 use crate::wait_reasons::wake;
-use crate::world::Current;
+use crate::world::{Core, Current};
 
 /// The most tasks that a round polls.
 const POLLS_PER_ROUND: usize = 64;
@@ -88,7 +88,7 @@ impl Driver {
             }
         }
         let yielded = core.executor.borrow_mut().yielded.take();
-        yielded.into_iter().for_each(fire);
+        yielded.into_iter().for_each(|action| fire(&core, action));
         let is_idle = core.executor.borrow().ready.is_empty();
         if !is_idle || self.poll_alarm(cx).is_ready() {
             cx.waker().wake_by_ref();
@@ -103,7 +103,7 @@ impl Driver {
         core.executor.borrow_mut().timers.advance(now_ns);
         loop {
             let Some((_, action)) = core.executor.borrow_mut().timers.pop_due(now_ns) else { return };
-            fire(action);
+            fire(core, action);
         }
     }
 
@@ -167,10 +167,12 @@ impl Drop for Driver {
     }
 }
 
-fn fire(action: TimerAction) {
-    // A real world has no devices, and holds no wakes back.
-    if let TimerAction::Wake(waker) = action {
-        wake(waker);
+fn fire(core: &Core, action: TimerAction) {
+    match action {
+        TimerAction::Wake(waker) => wake(waker),
+        TimerAction::WakeTask(task) => core.wake_task(task),
+        // A real world has no devices, and holds no wakes back.
+        TimerAction::CallDevice(..) | TimerAction::ReleaseWakes(_) => {}
     }
 }
 

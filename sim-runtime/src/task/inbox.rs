@@ -46,7 +46,8 @@ pub(super) fn schedule(task: Runnable) {
     let mut task = Some(task);
     context::with(|world| {
         if let Some(task) = task.take_if(|task| task.metadata().world == world.core.number) {
-            world.core.observed(|observer| observer.on_wake(task.metadata().id));
+            let id = task.metadata().id;
+            world.core.observed(move |observer| observer.on_wake(id));
             world.core.schedule(task);
         }
     });

@@ -24,7 +24,7 @@ use async_task::FallibleTask;
 
 use self::future::TaskFuture;
 pub(crate) use self::inbox::{OutsideWake, WorldNumber, is_any_woken_outside, take_woken_outside};
-pub(crate) use self::table::{Metadata, Runnable, TaskEntry, TaskTable};
+pub(crate) use self::table::{Metadata, Runnable, TaskEntry, TaskKey, TaskTable};
 use crate::context;
 use crate::handle::Handle;
 use crate::node::Owner;

@@ -29,6 +29,21 @@ pub(crate) struct Metadata {
 /// All tasks of a world, by id.
 pub(crate) type TaskTable = Slab<TaskEntry>;
 
+/// Names one task for the whole run. Its id alone may be given to a later task.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) struct TaskKey {
+    pub(crate) id: u32,
+    pub(crate) born: u64,
+}
+
+impl TaskKey {
+    /// The entry of the task, unless it has ended.
+    #[inline]
+    pub(crate) fn entry(self, tasks: &mut TaskTable) -> Option<&mut TaskEntry> {
+        tasks.get_mut(self.id as usize).filter(|task| task.born == self.born)
+    }
+}
+
 /// A task that has not ended.
 pub(crate) struct TaskEntry {
     /// Without it, `async-task` would drop a detached task that nobody else can wake.

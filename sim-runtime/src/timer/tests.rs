@@ -103,3 +103,27 @@ fn free_slots(timers: &Timers) -> usize {
     let following = |slot: &u32| Some(timers.slots[*slot as usize].next);
     std::iter::successors(Some(timers.free), following).take_while(|slot| *slot != NIL).count()
 }
+
+#[test]
+fn a_sleep_that_outlives_its_task_does_not_wake_the_next_one_with_its_id() {
+    use crate::time::{Duration, sleep};
+
+    let polls = crate::World::new(1, crate::Options::default()).run(async {
+        let begun = crate::spawn(async {
+            let mut sleeping = sleep(Duration::from_secs(1));
+            assert!(futures::poll!(&mut sleeping).is_pending());
+            Some(sleeping)
+        });
+        let _kept = begun.await;
+
+        let mut polls = 0;
+        let mut later = sleep(Duration::from_secs(2));
+        let counted = std::future::poll_fn(move |cx| {
+            polls += 1;
+            std::pin::Pin::new(&mut later).poll(cx).map(|()| polls)
+        });
+        crate::spawn(counted).await
+    });
+
+    assert_eq!(polls, Some(Ok(2)));
+}

@@ -127,7 +127,7 @@ impl Net {
         let Datagrams { archive, packets, .. } = &mut self.network.borrow_mut().datagrams;
         let Some(archive) = archive else { return };
         for (arrives_ns, (header, bytes)) in (world.now_ns() + 1..).zip(archive.choose(to, stream)) {
-            world.at(arrives_ns, Net::ID, u64::from(packets.insert(*header, bytes)));
+            world.at(arrives_ns, Net::ID, u64::from(packets.insert(header, bytes)));
         }
     }
 

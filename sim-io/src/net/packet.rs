@@ -48,7 +48,7 @@ pub(super) const ENVELOPED: u64 = 1 << 60;
 pub(super) const MARKS: u64 = COPY | TO_LOOPBACK | FROM_LOOPBACK | ENVELOPED;
 
 impl Header {
-    const BLANK: Self = Self {
+    pub(super) const BLANK: Self = Self {
         id: 0,
         payload_hash: 0,
         number: 0,

@@ -79,12 +79,17 @@ impl Waiting {
     }
 
     /// Takes all who wait out, to be woken outside borrows.
-    #[inline]
+    #[inline(always)]
     pub(super) fn take(&mut self) -> Woken {
-        if self.others.is_empty() {
-            return Woken { first: self.first.take(), others: None };
-        }
-        Woken { first: self.first.take(), others: Some(std::mem::take(&mut self.others).into()) }
+        let others = (!self.others.is_empty()).then(|| self.take_others());
+
+        Woken { first: self.first.take(), others }
+    }
+
+    /// The list keeps its memory for the next wait.
+    #[inline(never)]
+    fn take_others(&mut self) -> Box<[Waker]> {
+        self.others.drain(..).collect()
     }
 }
 
@@ -119,13 +124,18 @@ impl Woken {
     }
 
     /// Wakes all. Only outside borrows.
-    #[inline]
+    #[inline(always)]
     pub(super) fn wake(self, world: &Handle) {
+        #[inline(never)]
+        fn wake_all(wakers: Box<[Waker]>, world: &Handle) {
+            wakers.into_iter().for_each(|waker| world.wake(waker));
+        }
+
         if let Some(waker) = self.first {
             world.wake(waker);
         }
         if let Some(others) = self.others {
-            others.into_iter().for_each(|waker| world.wake(waker));
+            wake_all(others, world);
         }
     }
 }
@@ -199,7 +209,7 @@ impl Sockets {
     }
 
     /// The socket at a port, for what was sent to 127.0.0.1 or to the node's address.
-    #[inline]
+    #[inline(always)]
     pub(super) fn at(&mut self, node: NodeId, port: u16, is_loopback: bool) -> Option<&mut Socket> {
         let ports = self.nodes.get(node.index())?;
         let mut slot = ports.bound[ports.find(port).ok()?].1;

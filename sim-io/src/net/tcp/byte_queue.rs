@@ -14,11 +14,18 @@ pub(super) struct ByteQueue {
 impl ByteQueue {
     #[inline]
     pub(super) fn append(&mut self, bytes: &[u8]) {
-        if self.bytes.len() + bytes.len() > self.bytes.capacity() && self.consumed >= self.bytes.len() / 2 {
+        if bytes.len() > self.bytes.capacity() - self.bytes.len() {
+            self.give_back();
+        }
+        self.bytes.extend_from_slice(bytes);
+    }
+
+    #[cold]
+    fn give_back(&mut self) {
+        if self.consumed >= self.bytes.len() / 2 {
             self.bytes.drain(..self.consumed);
             self.consumed = 0;
         }
-        self.bytes.extend_from_slice(bytes);
     }
 
     /// Frees a large buffer that is empty. Returns the size of the buffer.

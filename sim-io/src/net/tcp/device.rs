@@ -570,7 +570,7 @@ impl Connection {
             return there;
         }
         let key = self.field_key(side);
-        let count = self.sides[side].half.short_read.shorten(out.world, PARTIAL_READ, key, chance, there);
+        let count = self.sides[side].half.short_read.shorten(out.world, &PARTIAL_READ, key, chance, there);
         out.kernel.counts.partial_reads += u64::from(count < there);
         count
     }
@@ -583,7 +583,7 @@ impl Connection {
             return fits;
         }
         let key = self.field_key(side);
-        let count = self.sides[side].half.short_write.shorten(out.world, PARTIAL_WRITE, key, chance, fits);
+        let count = self.sides[side].half.short_write.shorten(out.world, &PARTIAL_WRITE, key, chance, fits);
         out.kernel.counts.partial_writes += u64::from(count < fits);
         count
     }

@@ -65,22 +65,27 @@ pub(super) struct ShortIo {
 
 impl ShortIo {
     /// How much of `there`, which are two or more, an operation gets now.
-    #[inline(never)]
+    #[inline(always)]
     pub(super) fn shorten(
         &mut self,
         world: &Handle,
-        field: Condition,
+        field: &Condition,
         key: u64,
         chance: u32,
         there: usize,
     ) -> usize {
-        let now_ns = world.now_ns();
-        if now_ns >= self.known_until_ns {
-            self.known_until_ns = field.bucket_end_ns(now_ns);
-            let sample = world.sample(field, key);
-            self.sample = sample.chance(chance).then(|| sample.split(0));
+        if world.now_ns() >= self.known_until_ns {
+            self.read(world, field, key, chance);
         }
         self.sample.map_or(there, |sample| sample.range(1, there as u64) as usize)
+    }
+
+    #[inline(never)]
+    fn read(&mut self, world: &Handle, field: &Condition, key: u64, chance: u32) {
+        let sample = world.sample(*field, key);
+
+        self.known_until_ns = field.bucket_end_ns(world.now_ns());
+        self.sample = sample.chance(chance).then(|| sample.split(0));
     }
 }
 

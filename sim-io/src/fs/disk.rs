@@ -13,6 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::io;
+use std::os::unix::ffi::OsStrExt;
 use std::path::{Component, Path, PathBuf};
 
 use sim_ordered::OrderedMap;
@@ -108,6 +109,14 @@ pub(super) struct Place {
     pub(super) key: u64,
     /// The path ends with a slash: what is there must be a folder.
     pub(super) is_folder: bool,
+}
+
+/// A [`Place`] that borrows its name.
+struct PlainPlace<'p> {
+    dir: FileId,
+    dir_key: u64,
+    name: &'p OsStr,
+    id: Option<FileId>,
 }
 
 /// One node's disk.
@@ -358,6 +367,11 @@ impl Disk {
 
     /// Where `path` leads; the folder before its last name must exist.
     pub(super) fn place(&self, path: &Path) -> io::Result<Place> {
+        if let Some(PlainPlace { dir, dir_key, name, id }) = self.follow_plain(path) {
+            let key = name_key(dir_key, name);
+            return Ok(Place { dir, name: name.to_owned(), id, key, is_folder: false });
+        }
+
         let names = self.names_of(path)?;
         let Some((last, folders)) = names.split_last() else { return Err(errors::root()) };
         let (dir, folder, key) = self.folder_at(folders)?;
@@ -371,10 +385,38 @@ impl Disk {
 
     /// What is at `path`.
     pub(super) fn find(&self, path: &Path) -> io::Result<FileId> {
+        if let Some(place) = self.follow_plain(path) {
+            return place.id.ok_or_else(errors::not_found);
+        }
+
         if self.names_of(path)?.is_empty() {
             return Ok(ROOT);
         }
         self.place(path)?.id.ok_or_else(errors::not_found)
+    }
+
+    /// Follows a short path of ordinary names whose folders exist, in half the instructions of the general way. `None` for any
+    /// other path.
+    fn follow_plain<'p>(&self, path: &'p Path) -> Option<PlainPlace<'p>> {
+        let bytes = checked(path.as_os_str()).ok()?.as_bytes();
+        let mut rest = bytes.strip_prefix(b"/").unwrap_or(bytes);
+        let mut dir = ROOT;
+        let mut dir_key = 0;
+
+        loop {
+            let end = rest.iter().position(|byte| *byte == b'/').unwrap_or(rest.len());
+            if matches!(&rest[..end], b"" | b"." | b"..") {
+                return None;
+            }
+
+            let name = OsStr::from_bytes(&rest[..end]);
+            let id = self.folder(dir)?.visible.get(name).copied();
+            let Some(below) = rest.get(end + 1..) else { return Some(PlainPlace { dir, dir_key, name, id }) };
+
+            dir = id?;
+            dir_key = name_key(dir_key, name);
+            rest = below;
+        }
     }
 
     /// The folder that these names lead to, and the key of its path.

@@ -130,6 +130,11 @@ impl PendingNames {
 
     /// Takes out what is wanted, and the earlier changes that it needs.
     fn take(&mut self, wanted: impl Fn(u64, &NameChange) -> bool) -> Vec<NameChange> {
+        // The usual case, since most programs keep their files in one folder.
+        if self.changes.iter().zip(&self.positions).all(|(change, position)| wanted(*position, change)) {
+            return self.take_all();
+        }
+
         let mut later = Touched::default();
         let mut needed = vec![false; self.changes.len()];
         for (at, change) in self.changes.iter().enumerate().rev() {

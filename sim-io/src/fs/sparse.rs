@@ -110,6 +110,10 @@ impl SparseBytes {
             "a file of {} bytes is too long to be copied as a whole",
             self.len
         );
+        if let Some(all) = self.head.as_slice().filter(|_| self.is_head()) {
+            return all.to_vec();
+        }
+
         // Zeroed by the allocator: a hole stays untouched memory.
         let mut all = vec![0; self.len as usize];
         self.head.read(0, &mut all[..self.head.len() as usize]);

@@ -140,8 +140,7 @@ impl Client {
     /// # Errors
     /// [`Unknown`] after `time_limit`, and if the session has ended. There is no definite failure.
     pub async fn call(&self, op: Op, time_limit: Duration) -> Result<OpReply, Unknown> {
-        let deadline = Instant::now() + time_limit;
-        Call::begin(self, op).run(deadline).await
+        Call::begin(self, op).run(time_limit).await
     }
 
     /// Reads replies until there is one for the call with that number. Replies to other calls are delivered to them,
@@ -161,7 +160,10 @@ impl Client {
             (session == self.config.session).then_some(answer)
         });
         if found.is_pending() {
-            self.call_of(sequence, |call| call.waker.replace(cx.waker().clone()));
+            self.call_of(sequence, |call| {
+                let is_known = call.waker.as_ref().is_some_and(|known| known.will_wake(cx.waker()));
+                if is_known { None } else { call.waker.replace(cx.waker().clone()) }
+            });
         }
         found
     }
@@ -199,12 +201,15 @@ impl<'a> Call<'a> {
         Self { client, sequence, op }
     }
 
-    async fn run(self, deadline: Instant) -> Result<OpReply, Unknown> {
+    async fn run(self, time_limit: Duration) -> Result<OpReply, Unknown> {
         let ClientConfig { attempt_timeout_ms, retry_pause_ms, .. } = self.client.config;
+        let mut now = Instant::now();
+        let deadline = now + time_limit;
         let mut redirects = 0;
+
         loop {
             let asked = self.ask();
-            let silence = (Instant::now() + Duration::from_millis(attempt_timeout_ms)).min(deadline);
+            let silence = (now + Duration::from_millis(attempt_timeout_ms)).min(deadline);
             let answer = poll_fn(|cx| self.client.poll_answer(self.sequence, cx));
             match race(answer, sleep_until(silence)).await {
                 Either::Left(Answer::Done(reply)) => return known(reply),
@@ -223,7 +228,9 @@ impl<'a> Call<'a> {
             if let Some(reply) = self.late_reply() {
                 return known(reply);
             }
-            if Instant::now() >= deadline {
+
+            now = Instant::now();
+            if now >= deadline {
                 return Err(Unknown::TimedOut);
             }
         }

@@ -29,6 +29,7 @@ const CLIENT_BYTES: usize = 3 * 8 + OP_BYTES;
 pub const MAX_ENTRY_BYTES: usize = ENTRY_HEAD_BYTES + CLIENT_BYTES;
 
 /// The CRC-32 of `bytes`. Cloning a hasher avoids the detection of processor features in `Hasher::new`.
+#[inline]
 pub(crate) fn crc32(bytes: &[u8]) -> u32 {
     static BLANK: LazyLock<Hasher> = LazyLock::new(Hasher::new);
     let mut hasher = BLANK.clone();
@@ -96,6 +97,7 @@ impl<'a> Reader<'a> {
         Op::from_words(tag.into(), key, a, b).ok_or(Malformed)
     }
 
+    #[inline]
     pub(crate) fn entry(&mut self) -> Result<Entry, Malformed> {
         let mut head = Reader(self.chunk::<ENTRY_HEAD_BYTES>()?);
         let (term, tag) = (Term(head.u64()?), head.u8()?);
@@ -150,12 +152,8 @@ impl<'a> Reader<'a> {
             2 => {
                 let count = self.u32()? as usize;
                 // Checks the count against the remaining length before the allocation.
-                let mut items = Reader(self.bytes(count.checked_mul(8).ok_or(Malformed)?)?);
-                let mut list = Vec::with_capacity(count);
-                while !items.0.is_empty() {
-                    list.push(items.u64()?);
-                }
-                Some(Value::List(Rc::new(list)))
+                let (items, _) = self.bytes(count.checked_mul(8).ok_or(Malformed)?)?.as_chunks();
+                Some(Value::List(Rc::new(items.iter().copied().map(u64::from_le_bytes).collect())))
             }
             _ => return Err(Malformed),
         })

@@ -65,10 +65,9 @@ impl Connection {
     /// Sends a request to the presumed leader, and returns its position. Lost requests must be repeated.
     pub(crate) fn ask(&self, request: &Message<'_>) -> usize {
         let presumed_leader = self.presumed_leader.get();
-        let mut frame = self.frame.take();
+        let mut frame = self.frame.borrow_mut();
         wire::encode(request, &mut frame);
         self.endpoint.transmit(&frame, self.servers[presumed_leader].1);
-        self.frame.replace(frame);
         presumed_leader
     }
 
@@ -107,13 +106,13 @@ impl Connection {
         None
     }
 
-    /// Reads messages until `read` returns something for one.
+    /// Reads messages until `read` returns something for one. `read` must not use the connection.
     pub(crate) fn poll_reply<T>(
         &self,
         cx: &mut Context<'_>,
         mut read: impl FnMut(Message<'_>) -> Option<T>,
     ) -> Poll<T> {
-        let mut frame = self.frame.take();
+        let mut frame = self.frame.borrow_mut();
         let mut found = None;
         // An endpoint fails only when its incarnation ends, together with this task.
         while found.is_none()
@@ -121,7 +120,6 @@ impl Connection {
         {
             found = wire::decode(&frame).ok().and_then(&mut read);
         }
-        self.frame.replace(frame);
         found.map_or(Poll::Pending, Poll::Ready)
     }
 

@@ -62,7 +62,15 @@ impl Members {
 
     /// Their number.
     pub fn len(self) -> usize {
-        (self.0[0].count_ones() + self.0[1].count_ones()) as usize
+        // Without `popcnt`, `count_ones` takes 34 instructions for both words, and clusters are small.
+        let mut count = 0_usize;
+        for mut word in self.0 {
+            while word != 0 {
+                word &= word - 1;
+                count = count.wrapping_add(1);
+            }
+        }
+        count
     }
 
     /// Whether there are none.

@@ -76,18 +76,17 @@ impl Network {
     /// Sends AppendEntries with entries from the log.
     pub(crate) fn send_append(&self, to: ServerId, head: &AppendRequest<'_>, entries: &[Entry]) {
         let Some(at) = self.address_of(to) else { return };
-        let mut frame = self.frame.take();
+        let mut frame = self.frame.borrow_mut();
         wire::encode_append(head, entries, &mut frame);
         self.endpoint.transmit(&frame, at);
         if self.planted.has(Mutant::ControlDuplicateSend) {
             self.endpoint.transmit(&frame, at);
         }
-        self.frame.replace(frame);
     }
 
     /// Sends to an address, for example of a client.
     pub(crate) fn send_to(&self, at: SocketAddr, message: &Message<'_>) {
-        let mut frame = self.frame.take();
+        let mut frame = self.frame.borrow_mut();
         wire::encode(message, &mut frame);
         if self.planted.has(Mutant::ControlLateReply) && is_reply(message) {
             let (endpoint, frame, late_by) = (self.endpoint.clone(), frame.clone(), self.reply_late_by);
@@ -101,7 +100,6 @@ impl Network {
         if self.planted.has(Mutant::ControlDuplicateSend) {
             self.endpoint.transmit(&frame, at);
         }
-        self.frame.replace(frame);
     }
 
     /// Answers a request for the status.

@@ -18,16 +18,17 @@
 //! slow reader fills the sender's outbox, which then drops frames; all tasks end with the [`Streams`].
 //! Not here: the contents of frames (`wire.rs`).
 
-use crate::wire::{self, FRAME_HEADER_BYTES, MAX_FRAME_BYTES};
+use crate::wire::{self, FRAME_HEADER_BYTES, MAX_FRAME_BYTES, TYPICAL_FRAME_BYTES};
 use futures::io::{AsyncReadExt, AsyncWriteExt};
 use sim_io::net::{TcpListener, TcpStream};
 use sim_runtime::sync::{Notify, race};
 use sim_runtime::time::sleep;
 use sim_runtime::{JoinHandle, task};
 use std::cell::{Cell, RefCell};
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, SocketAddrV4};
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
@@ -50,6 +51,9 @@ const SHORTEST_SILENCE: Duration = Duration::from_secs(2);
 const KEPT_BUFFERS: usize = 16;
 const KEPT_BYTES: usize = 4_096;
 
+/// Room for a frame with at most one entry.
+const SHORT_FRAME_BYTES: usize = 120;
+
 /// Frames that wait to be sent on one connection.
 #[derive(Debug, Default)]
 struct Outbox {
@@ -64,6 +68,9 @@ impl Outbox {
     fn push(&self, frame: &[u8]) {
         let mut bytes = self.bytes.borrow_mut();
         if bytes.len() + frame.len() <= OUTBOX_BYTES {
+            if bytes.capacity() == 0 {
+                bytes.reserve(TYPICAL_FRAME_BYTES);
+            }
             bytes.extend_from_slice(frame);
             drop(bytes);
             self.filled.notify_one();
@@ -149,8 +156,29 @@ impl Drop for Connection {
     }
 }
 
-/// By the peer's address.
-type Connections = Rc<RefCell<BTreeMap<SocketAddr, Connection>>>;
+/// The address of a peer, in the order of `SocketAddr`, whose comparison is a call of 24 instructions.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+struct Peer(SocketAddr);
+
+impl Ord for Peer {
+    #[inline(always)]
+    fn cmp(&self, other: &Self) -> Ordering {
+        let number = |at: &SocketAddrV4| u64::from(at.ip().to_bits()) << 16 | u64::from(at.port());
+
+        match (&self.0, &other.0) {
+            (SocketAddr::V4(one), SocketAddr::V4(other)) => number(one).cmp(&number(other)),
+            (one, other) => one.cmp(other),
+        }
+    }
+}
+
+impl PartialOrd for Peer {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+type Connections = Rc<RefCell<BTreeMap<Peer, Connection>>>;
 
 /// All connections of a server or a client.
 #[derive(Debug)]
@@ -192,27 +220,31 @@ impl Streams {
         Ok(streams)
     }
 
+    #[inline(never)]
     pub(crate) fn transmit(&self, frame: &[u8], to: SocketAddr) {
-        if let Some(connection) = self.incoming.borrow().get(&to) {
+        if let Some(connection) = self.incoming.borrow().get(&Peer(to)) {
             return connection.outbox.push(frame);
         }
-        if !self.servers.contains(&to) {
-            // The connection of this client has ended. It will retry on a new one.
-            return;
+        if let Some(connection) = self.outgoing.borrow().get(&Peer(to)) {
+            return connection.outbox.push(frame);
         }
-        let mut outgoing = self.outgoing.borrow_mut();
-        let connection = outgoing.entry(to).or_insert_with(|| {
-            let outbox = Rc::new(Outbox::default());
-            let key = u64::from(to.port()) << 32 | u64::from(ip_bits(to));
-            let task = task("connection to").key(key).spawn(keep_connected(
-                to,
-                self.connect_timeout,
-                outbox.clone(),
-                self.arrivals.clone(),
-            ));
-            Connection { outbox, task }
-        });
-        connection.outbox.push(frame);
+
+        // Otherwise the connection of a client has ended. It will retry on a new one.
+        if self.servers.contains(&to) {
+            self.connect(to).push(frame);
+        }
+    }
+
+    /// Starts the task of the connection to a server.
+    #[cold]
+    fn connect(&self, to: SocketAddr) -> Rc<Outbox> {
+        let outbox = Rc::new(Outbox::default());
+        let key = u64::from(to.port()) << 32 | u64::from(ip_bits(to));
+        let connecting = keep_connected(to, self.connect_timeout, outbox.clone(), self.arrivals.clone());
+        let task = task("connection to").key(key).spawn(connecting);
+
+        self.outgoing.borrow_mut().insert(Peer(to), Connection { outbox: outbox.clone(), task });
+        outbox
     }
 
     pub(crate) fn poll_receive(&self, cx: &mut Context<'_>, frame: &mut Vec<u8>) -> Poll<SocketAddr> {
@@ -266,7 +298,7 @@ async fn accept(
         };
         let key = u64::from(from.port()) << 32 | u64::from(ip_bits(from));
         let task = task("connection from").key(key).spawn(exchanging);
-        let before = incoming.borrow_mut().insert(from, Connection { outbox, task });
+        let before = incoming.borrow_mut().insert(Peer(from), Connection { outbox, task });
         drop(before);
     }
 }
@@ -289,8 +321,8 @@ fn take_surplus(connections: &Connections, most: usize) -> Option<Connection> {
 fn remove(connections: &Connections, peer: SocketAddr, outbox: &Rc<Outbox>) {
     let removed = {
         let mut connections = connections.borrow_mut();
-        let is_same = connections.get(&peer).is_some_and(|known| Rc::ptr_eq(&known.outbox, outbox));
-        if is_same { connections.remove(&peer) } else { None }
+        let is_same = connections.get(&Peer(peer)).is_some_and(|known| Rc::ptr_eq(&known.outbox, outbox));
+        if is_same { connections.remove(&Peer(peer)) } else { None }
     };
     drop(removed);
 }
@@ -351,6 +383,8 @@ async fn read(
         stream.read_exact(&mut header).await?;
         let body = wire::body_bytes(header).map_err(|wire::Malformed| io::ErrorKind::InvalidData)?;
         frame.clear();
+        // A new buffer would grow twice otherwise, and again for a longer frame.
+        frame.reserve(SHORT_FRAME_BYTES.max(FRAME_HEADER_BYTES + body));
         frame.extend_from_slice(&header);
         frame.resize(FRAME_HEADER_BYTES + body, 0);
         stream.read_exact(&mut frame[FRAME_HEADER_BYTES..]).await?;

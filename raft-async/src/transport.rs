@@ -102,6 +102,7 @@ impl Endpoint {
     ///
     /// # Errors
     /// If the incarnation that opened the endpoint has ended.
+    #[inline(always)]
     pub(crate) fn poll_receive(
         &self,
         cx: &mut Context<'_>,

@@ -145,6 +145,7 @@ pub enum Command {
 
 impl Command {
     /// A fingerprint of the command, the same in the log, on the disk and in the trace.
+    #[inline]
     pub fn digest(&self) -> u64 {
         match *self {
             Self::Noop => fold(1, 0),

@@ -10,6 +10,7 @@
 
 use crate::config::Config;
 use crate::disk::image::Corrupt;
+use crate::disk::path_in;
 use crate::disk::snapshot::SNAPSHOT_FILE;
 use crate::disk::storage::sync_dir;
 use crate::disk::wal::{self, SegmentHeader};
@@ -82,10 +83,10 @@ impl EndMarker {
 
     /// Moves it. The new name is durable after the next sync of the folder.
     pub(super) async fn rename(&mut self, end: End) -> Result<(), Halt> {
-        let path = self.dir.join(end.name());
+        let path = path_in(&self.dir, &end.name());
         let moved = match self.end.replace(end) {
             Some(before) if before == end => Ok(()),
-            Some(before) => fs::rename(self.dir.join(before.name()), path).await,
+            Some(before) => fs::rename(path_in(&self.dir, &before.name()), path).await,
             None => File::create(path).await.map(drop),
         };
         moved.map_err(Halt::DiskFailed)

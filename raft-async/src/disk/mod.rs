@@ -19,3 +19,14 @@ pub mod hard_state;
 pub mod snapshot;
 pub mod wal;
 pub mod image;
+
+use std::path::{Path, PathBuf};
+
+/// The path of the file `name` in `dir`. `Path::join` would allocate three times.
+fn path_in(dir: &Path, name: &str) -> PathBuf {
+    let mut path = PathBuf::with_capacity(dir.as_os_str().len() + 1 + name.len());
+
+    path.push(dir);
+    path.push(name);
+    path
+}

@@ -6,6 +6,7 @@
 //! Not here: which segments are no longer needed (`segments.rs`).
 
 use crate::config::Config;
+use crate::disk::path_in;
 use crate::disk::storage::sync_dir;
 use crate::disk::wal;
 use crate::halt::Halt;
@@ -43,7 +44,7 @@ impl Remover {
 
     /// Removes a segment durably.
     pub(super) async fn remove(&self, number: u64) -> Result<(), Halt> {
-        fs::remove_file(self.dir.join(wal::segment_name(number))).await.map_err(Halt::DiskFailed)?;
+        fs::remove_file(path_in(&self.dir, &wal::segment_name(number))).await.map_err(Halt::DiskFailed)?;
         sync_dir(&self.dir, self.planted).await?;
         self.world.count("log segment removed", 1);
         Ok(())

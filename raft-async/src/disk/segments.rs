@@ -12,6 +12,7 @@
 use crate::config::Config;
 use crate::disk::end_marker::{End, EndMarker};
 use crate::disk::image::Corrupt;
+use crate::disk::path_in;
 use crate::disk::remover::Remover;
 use crate::disk::storage::{open, sync, sync_dir};
 use crate::disk::wal::{self, Place, SegmentBytes, SegmentHeader};
@@ -90,7 +91,7 @@ impl Segments {
         let recovering = Some(probe::window(moments::LOG_RECOVERED, None));
         let mut contents = Vec::new();
         for &number in numbers {
-            let path = config.dir.join(wal::segment_name(number));
+            let path = path_in(&config.dir, &wal::segment_name(number));
             contents.push((number, fs::read(&path).await.map_err(Halt::DiskFailed)?));
         }
         let bytes: Vec<_> =
@@ -167,7 +168,7 @@ impl Segments {
     }
 
     fn path(&self, number: u64) -> PathBuf {
-        self.dir.join(wal::segment_name(number))
+        path_in(&self.dir, &wal::segment_name(number))
     }
 
     /// The file of the last segment, which must exist.

@@ -17,6 +17,7 @@ use crate::config::Config;
 use crate::disk::end_marker::End;
 use crate::disk::hard_state::{FILE_BYTES, HardState, SavedState};
 use crate::disk::image::{Corrupt, HARD_STATE_FILE, recover_hard_state};
+use crate::disk::path_in;
 use crate::disk::segments::Segments;
 use crate::disk::snapshot::{SNAPSHOT_FILE, Snapshot};
 use crate::disk::wal;
@@ -73,7 +74,7 @@ pub(crate) async fn recover(config: &Config, world: &Handle) -> Result<Recovered
 /// Reads the snapshot. Its contents were durable before it got its name. The name may be in the cache only, and it must be
 /// durable before covered parts of the log are removed.
 async fn read_snapshot(config: &Config, world: &Handle) -> Result<Snapshot, Halt> {
-    let path = config.dir.join(SNAPSHOT_FILE);
+    let path = path_in(&config.dir, SNAPSHOT_FILE);
     let bytes = fs::read(&path).await.map_err(Halt::DiskFailed)?;
     let snapshot = Snapshot::decode(bytes).map_err(|Malformed| Corrupt::Snapshot)?;
     report_snapshot(config, &snapshot, &open(&path).await?, world);
@@ -102,7 +103,7 @@ fn report_snapshot(config: &Config, snapshot: &Snapshot, file: &File, world: &Ha
 
 /// Creates the directory, with durable names, before its first file. If there is a hard state, that has been done.
 async fn create_dir(dir: &Path, planted: Planted) -> Result<(), Halt> {
-    if fs::exists(dir.join(HARD_STATE_FILE)).await.map_err(Halt::DiskFailed)? {
+    if fs::exists(path_in(dir, HARD_STATE_FILE)).await.map_err(Halt::DiskFailed)? {
         return Ok(());
     }
     fs::create_dir_all(dir).await.map_err(Halt::DiskFailed)?;
@@ -161,7 +162,7 @@ impl HardStateFile {
         log_exists: bool,
         has_marker: bool,
     ) -> Result<Self, Halt> {
-        let path = config.dir.join(HARD_STATE_FILE);
+        let path = path_in(&config.dir, HARD_STATE_FILE);
         let bytes = match read_if_exists(&path).await {
             Err(_) if config.planted.has(Mutant::MetaMissingIsFresh) => None,
             read => read?,
@@ -268,7 +269,7 @@ async fn create_atomically(dir: &Path, first: SavedState, planted: Planted) -> R
 
 /// Creates or replaces a file atomically: after a crash it has the old contents or the new. Its name is not durable yet.
 async fn replace_file(dir: &Path, name: &str, bytes: &[u8], planted: Planted) -> Result<File, Halt> {
-    let draft = dir.join(format!("{name}.draft"));
+    let draft = path_in(dir, &[name, ".draft"].concat());
     let mut options = OpenOptions::new();
     options.write(true).create(true).truncate(true);
     let file = options.open(&draft).await.map_err(Halt::DiskFailed)?;
@@ -276,7 +277,7 @@ async fn replace_file(dir: &Path, name: &str, bytes: &[u8], planted: Planted) ->
     if name != SNAPSHOT_FILE || !planted.has(Mutant::SnapshotRenameUnsynced) {
         sync(&file, planted).await?;
     }
-    fs::rename(&draft, dir.join(name)).await.map_err(Halt::DiskFailed)?;
+    fs::rename(&draft, path_in(dir, name)).await.map_err(Halt::DiskFailed)?;
     Ok(file)
 }
 

@@ -48,7 +48,11 @@ const TYPICAL_FRAME_BYTES: usize = 72;
 
 /// The name of segment number `number`.
 pub fn segment_name(number: u64) -> String {
-    format!("log-{number:08}")
+    // Padding by `format!` takes three times the instructions.
+    let digits = number.to_string();
+    let zeros = "00000000".get(digits.len()..).unwrap_or_default();
+
+    ["log-", zeros, &digits].concat()
 }
 
 /// The inverse of [`segment_name`].

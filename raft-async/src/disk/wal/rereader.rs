@@ -43,9 +43,7 @@ impl Rereader {
         let after = self.log.after(base).unwrap_or_default();
         let known = unchanged.min(entries.last().index).0.saturating_sub(base.last.index.0) as usize;
         entries.truncate(base.last.index.plus(known as u64).next());
-        for entry in &after[known.min(after.len())..] {
-            entries.append(*entry);
-        }
+        entries.extend(after[known.min(after.len())..].iter().copied());
         outcome
     }
 

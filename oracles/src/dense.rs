@@ -10,6 +10,9 @@ pub(crate) struct Dense<T> {
 /// Initial capacity. Most runs stay below it, so that nothing is reallocated.
 pub(crate) const FIRST_ROOM: usize = 256;
 
+/// Initial length of a [`Dense`]. Each server has one for each session, and most sessions are short.
+const FIRST_LEN: usize = 32;
+
 impl<T: Copy> Dense<T> {
     /// A list whose elements all are `blank`.
     pub(crate) fn of(blank: T) -> Self {
@@ -33,13 +36,13 @@ impl<T: Copy> Dense<T> {
 
     #[cold]
     fn make_room(&mut self, at: usize) {
-        let room = (at + 1).next_power_of_two().max(FIRST_ROOM);
+        let room = (at + 1).next_power_of_two().max(FIRST_LEN);
         self.items.resize(room, self.blank);
     }
 
     /// Resets all elements and keeps the capacity.
     pub(crate) fn clear(&mut self) {
-        self.items.fill(self.blank);
+        self.items.clear();
     }
 }
 

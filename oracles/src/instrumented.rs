@@ -104,8 +104,11 @@ impl<M: Store> Store for Instrumented<M> {
 }
 
 fn state_digest(state: &[u8]) -> u64 {
-    let word = |bytes: &[u8]| bytes.iter().fold(0, |word, byte| word << 8 | u64::from(*byte));
-    state.chunks(8).fold(state.len() as u64, |digest, bytes| mix(digest, word(bytes)))
+    let (words, rest) = state.as_chunks();
+    let digest = words.iter().copied().map(u64::from_be_bytes).fold(state.len() as u64, mix);
+    let last = rest.iter().fold(0, |word, byte| word << 8 | u64::from(*byte));
+
+    if rest.is_empty() { digest } else { mix(digest, last) }
 }
 
 /// A digest of a reply. Of a list, it covers the length and the last items: lists grow only at their end, and the cost

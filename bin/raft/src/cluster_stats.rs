@@ -67,6 +67,12 @@ impl ReplicationLag {
         configurations.iter().all(|configuration| configuration.has_quorum(servers, Planted::NONE))
     }
 
+    #[inline(never)]
+    fn follow_configurations(&self, cluster: &Cluster) {
+        self.configurations.replace(cluster.configurations());
+        self.set_members(cluster.members());
+    }
+
     fn set_commit(&self, index: u64) {
         self.commit.set(self.commit.get().max(index));
     }
@@ -141,10 +147,10 @@ impl RecordObserver for ClusterStats {
         }
     }
 
+    #[inline]
     fn step_ends(&mut self, cluster: &Cluster) {
         if self.follows_configurations {
-            self.lag.configurations.replace(cluster.configurations());
-            self.lag.set_members(cluster.members());
+            self.lag.follow_configurations(cluster);
         }
     }
 

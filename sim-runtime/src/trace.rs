@@ -137,6 +137,7 @@ impl Trace {
         kinds
     }
 
+    #[inline(never)]
     fn digests(&self) -> Digests {
         self.records[self.digested..].iter().fold(self.digests, Digests::with)
     }
@@ -191,12 +192,9 @@ impl Trace {
     /// Digests all records, and forgets the first `count` of those that are held.
     #[inline(never)]
     fn digest_and_forget(&mut self, count: usize) {
-        let mut digests = self.digests;
-        for record in &self.records[self.digested..] {
-            digests = digests.with(record);
-            self.occurred.add(record.kind.0);
-        }
-        self.digests = digests;
+        // Two loops: one has too few registers, and takes 62 instructions a record instead of 51.
+        self.digests = self.digests();
+        self.records[self.digested..].iter().for_each(|record| self.occurred.add(record.kind.0));
 
         self.records.drain(..count);
         self.base += count as u64;

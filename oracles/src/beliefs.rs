@@ -22,6 +22,7 @@ use sim_runtime::trace::{Kind, Payload, Record};
 use sim_runtime::verdict::Findings;
 
 use crate::cluster::Cluster;
+use crate::event::KINDS_OF_SERVERS;
 use crate::event::decode;
 use crate::log_tree::Prefix;
 
@@ -68,7 +69,8 @@ impl Beliefs {
         found: &mut Findings,
     ) {
         let mut reconfigured = None;
-        for record in records {
+        // Most records are of the network, and the match below takes 26 instructions to ignore one.
+        for record in records.iter().filter(|record| KINDS_OF_SERVERS.contains(&record.kind.0)) {
             let Some(at) = cluster.place(record.node) else { continue };
             let server = &mut self.servers[at];
             match record.kind {

@@ -40,6 +40,9 @@ events! {
     Applied, Executed, Invoked, Acknowledged, Unknown, Healed, Quiesced, Settled,
 }
 
+/// The kinds of the records of `raft-async`.
+pub(crate) const KINDS_OF_SERVERS: std::ops::Range<u16> = 200..300;
+
 impl Event {
     /// The event of a record kind; `None` if no oracle uses it.
     #[inline]

@@ -30,7 +30,7 @@ use crate::decisions::{Clock, Decisions, Step};
 use crate::disk_state::{DiskCache, DiskState, SimulatedDisks};
 use crate::durability::Durability;
 use crate::election_safety::{ElectionSafety, Evidence};
-use crate::event::{Event, decode};
+use crate::event::{Event, KINDS_OF_SERVERS, decode};
 use crate::exactly_once::ExactlyOnce;
 use crate::executions::Executions;
 use crate::fidelity::Fidelity;
@@ -50,8 +50,6 @@ use crate::{leader_append_only, log_matching, premises};
 mod checks;
 mod rare;
 pub(crate) mod reported;
-
-const KINDS_OF_SERVERS: std::ops::Range<u16> = 200..300;
 
 /// The judge of a run.
 #[derive(Debug)]

@@ -24,6 +24,8 @@ struct Trigger {
 #[derive(Default)]
 pub(super) struct Triggers {
     waiting: Vec<Trigger>,
+    /// The earliest `after_ns` of those.
+    earliest_ns: Option<u64>,
     instant_ns: u64,
     /// The calls at that instant, while an aim waits for a class.
     calls: Vec<(NodeId, MomentKind, String)>,
@@ -32,16 +34,22 @@ pub(super) struct Triggers {
 impl Triggers {
     pub fn add(&mut self, fault: u32, aim: AutomaticAim, node: Option<NodeId>, after_ns: u64) {
         self.waiting.push(Trigger { fault, aim, node, after_ns, seen: OrderedSet::new() });
+        self.earliest_ns = Some(self.earliest_ns.map_or(after_ns, |known_ns| known_ns.min(after_ns)));
     }
 
     pub fn is_empty(&self) -> bool {
         self.waiting.is_empty()
     }
 
+    /// Whether the time of any aim has come.
+    pub fn is_armed(&self, now_ns: u64) -> bool {
+        self.earliest_ns.is_some_and(|earliest_ns| earliest_ns <= now_ns)
+    }
+
     /// Returns the faults whose moment this is.
     pub fn take_due(&mut self, world: &Handle, moment: &Passed<'_>, striker: &dyn Striker) -> Vec<u32> {
         let (call, node, now_ns) = (moment.call, moment.call.owner.node, world.now_ns());
-        if self.waiting.iter().all(|trigger| now_ns < trigger.after_ns) {
+        if !self.is_armed(now_ns) {
             return Vec::new();
         }
         let (object, class) = (OnceCell::new(), OnceCell::new());
@@ -64,6 +72,9 @@ impl Triggers {
             }
         };
         let due: Vec<_> = self.waiting.extract_if(.., is_due).collect();
+        if !due.is_empty() {
+            self.earliest_ns = self.waiting.iter().map(|trigger| trigger.after_ns).min();
+        }
         if awaits_class {
             let nth = self.count(now_ns, (node, call.kind, object().to_owned()));
             for trigger in due.iter().filter(|trigger| !trigger.seen.is_empty()) {

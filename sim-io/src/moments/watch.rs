@@ -146,6 +146,19 @@ impl Moments {
             };
         }
         let ordinal = self.passed.replace(self.passed.get() + 1);
+        if self.is_recording() || self.triggers.borrow().is_armed(now_ns) {
+            return self.match_aims(world, call, ordinal);
+        }
+
+        self.exposed.set(None);
+        Fate::Usual
+    }
+
+    /// Shows a moment to the recorder, and begins the faults that are aimed at it. Most moments need neither.
+    #[inline(never)]
+    fn match_aims(&self, world: &Handle, call: &Call<'_>, ordinal: u64) -> Fate {
+        let node = call.owner.node;
+        let now_ns = world.now_ns();
         let callers = self.callers.borrow().iter().filter(|(owner, _)| *owner == call.owner).count();
         let moment = Passed { ordinal, call, callers };
         if let Some(recorder) = &mut *self.recorder.borrow_mut() {

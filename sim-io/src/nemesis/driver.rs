@@ -25,7 +25,7 @@ use sim_runtime::time::{sleep, timeout};
 use sim_runtime::{Handle, JoinHandle, NodeId, Owner, probe, task};
 
 use super::active_custom::quiet;
-use super::cluster::{Cluster, Effect, End, is_spared};
+use super::cluster::{Active, Cluster, Effect, is_spared};
 use super::deploy::Deploy;
 use super::pacing::{Conductor, Pacing, Round};
 use super::quiet::{EndsFaults, Quiet};
@@ -115,7 +115,7 @@ pub(crate) async fn run_full(
         reach: Rc::new(table.reach.clone()),
         table,
         deploy,
-        active: RefCell::default(),
+        active: Rc::default(),
         unfired: RefCell::default(),
         taken: RefCell::default(),
         found: RefCell::default(),
@@ -161,14 +161,6 @@ fn faults_at_classes(plan: &FullPlan) -> Vec<(u32, MomentFault)> {
     pairs
 }
 
-/// A fault that has begun.
-struct Active {
-    /// The name of its kind.
-    kind: &'static str,
-    nodes: Vec<NodeId>,
-    end: End,
-}
-
 struct Nemesis {
     world: Handle,
     net: Rc<Net>,
@@ -182,7 +174,7 @@ struct Nemesis {
     reach: Rc<Reach>,
     deploy: Rc<Deploy>,
     /// By id of the fault.
-    active: RefCell<OrderedMap<u32, Active>>,
+    active: Rc<RefCell<OrderedMap<u32, Active>>>,
     /// Aimed faults that have not fired yet.
     unfired: RefCell<OrderedSet<u32>>,
     /// By moment: when a fault last began at it.
@@ -527,7 +519,6 @@ impl Nemesis {
     }
 
     fn cluster(&self, fault: &Entry, hit: Option<NodeId>) -> Cluster {
-        let active = self.active.borrow();
         Cluster {
             world: self.world.clone(),
             net: self.net.clone(),
@@ -545,7 +536,7 @@ impl Nemesis {
                 Some((_, Trigger::Call { aim, .. })) => Some(aim),
                 _ => None,
             },
-            active: active.values().map(|fault| (fault.kind, fault.nodes.clone())).collect(),
+            active: Rc::downgrade(&self.active),
         }
     }
 

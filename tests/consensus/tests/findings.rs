@@ -26,9 +26,10 @@ fn a_sole_voter_of_raft_rs_leads_one_term_twice() {
     finds("--library raft-rs --seeds 5000", "two lives of one server lead in the same term");
 }
 
+/// In the first 1,000 seeds, its other bug would end the search.
 #[test]
 fn raft_io_has_a_stale_read() {
-    finds("--library raft-io --seeds 30000 --leave-out restarts", "the history is not linearizable");
+    finds("--library raft-io --seeds 1000..30000", "the history is not linearizable");
 }
 
 #[test]

@@ -17,9 +17,17 @@ const DIGESTS_KEPT: u64 = 10_000;
 pub(super) struct PerSeed {
     keeps_digests: bool,
     digests: BTreeMap<u64, String>,
-    failures: BTreeMap<u64, (Vec<String>, Option<RunSize>, Option<FirstRule>)>,
+    failures: BTreeMap<u64, OfFailure>,
     first_seed_by_note: BTreeMap<String, u64>,
     traffic: Traffic,
+}
+
+/// What [`Failed`](crate::files::outcome::Failed) has beyond the summary.
+#[derive(Default)]
+struct OfFailure {
+    also: Vec<String>,
+    size: Option<RunSize>,
+    origin: Option<FirstRule>,
 }
 
 impl PerSeed {
@@ -39,7 +47,8 @@ impl PerSeed {
                 virtual_ms: report.virtual_ns / 1_000_000,
             };
             let origin = FirstRule::of(&report.findings);
-            self.failures.insert(report.seed, (further_failures(&report.findings), Some(size), origin));
+            let also = further_failures(&report.findings);
+            self.failures.insert(report.seed, OfFailure { also, size: Some(size), origin });
         }
         // `Coverage::counters` is too slow for each run.
         let counted = report.coverage.iter().filter(|(_, count)| *count > 0);
@@ -49,7 +58,7 @@ impl PerSeed {
 
     pub(super) fn complete(mut self, mut outcome: Outcome) -> Outcome {
         for failed in &mut outcome.failures {
-            (failed.also, failed.size, failed.origin) =
+            OfFailure { also: failed.also, size: failed.size, origin: failed.origin } =
                 self.failures.remove(&failed.seed).unwrap_or_default();
         }
         Outcome {

@@ -44,7 +44,7 @@ fn servers_of_async_raft_diverge() {
 
 #[test]
 fn little_raft_violates_an_invariant_without_restarts() {
-    finds("--library little-raft --seeds 1000 --leave-out snapshots,restarts", "state machine safety");
+    finds("--library little-raft --seeds 1000 --leave-out snapshots,restarts", " safety\n");
 }
 
 #[test]

@@ -181,6 +181,9 @@ fn doubt_about_report(failure: &Failure) -> &'static str {
         Category::Invariant if failure.property == Property::ExactlyOnce.name() => {
             "; if it has dropped the repetition, it must not report that with `facts::execute`"
         }
+        Category::Invariant if failure.shape == "the applied index skips entries" => {
+            "; if it has nothing to do for such an entry, it must still report it with `facts::apply`"
+        }
         _ => "",
     }
 }

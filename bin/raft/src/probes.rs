@@ -35,7 +35,8 @@ struct NoAnswer;
 
 /// Asks one server once, in a new session. `op` gets a unique value.
 async fn call(me: Node, probe: Probe, op: impl FnOnce(u64) -> Op) -> Result<(), NoAnswer> {
-    let (recorder, session) = (me.shared::<Recorder>(), SessionId(FIRST_OF_PROBES + probe.number));
+    let recorder = me.shared::<Recorder>();
+    let session = SessionId(FIRST_OF_PROBES + probe.number);
     let patience_ms = 2 * me.parameters().raft.election_timeout_max_ms;
     let mut config = ClientConfig {
         attempt_timeout_ms: patience_ms,

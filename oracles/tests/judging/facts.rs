@@ -354,6 +354,11 @@ fn a_command_takes_effect_once_and_a_snapshot_has_the_whole_state() {
 }
 
 #[test]
+fn a_skipped_entry_names_the_report_that_may_be_missing() {
+    assert_ends("1 apply 3 13", "it must still report it with `facts::apply`");
+}
+
+#[test]
 fn a_term_in_place_of_an_index_is_named_as_the_mistake() {
     const SWAPPED: &str = "the index comes first, and then its term";
     let checks = format!("{:?}", run(&format!("{SCENE}, 2 append 2 3 13"), &[]).findings.checks());

@@ -124,7 +124,7 @@ pub use snapshot::Snapshot;
 #[doc(hidden)]
 pub use crate::config::{AnyParameters, CoreConfig, CoreTimeline, erase_timeline, typed_timeline};
 pub use crate::config::{Clock, LastingFault, Parameters, SimulationConfig, SimulationTimeline};
-pub use crate::draw::Draws;
+pub use crate::draw::{Draws, Stages};
 pub use crate::plan::{IDLE, PROBING};
 
 use self::core::{Distance, PhaseHook, Program, Quorum, Readiness};

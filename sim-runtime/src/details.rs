@@ -45,6 +45,9 @@ pub struct Details {
     pub former_kinds: Vec<(Category, String, String)>,
     /// For the story of a stuck run: the sentence without the main task, which always waits.
     pub abridged: Option<String>,
+    /// Whether its run has made the first start of a cluster, which most runs have behind them. Reports list such failures apart.
+    #[doc(hidden)]
+    pub is_of_first_start: bool,
 }
 
 impl Details {

@@ -64,7 +64,7 @@ impl ExternalProgram {
     #[doc(hidden)]
     pub fn end_run_at_loop(&self, found: WaitingLoop) {
         let evidence = format!("{} waits at {:#x} without a system call", self.owner.node, found.address);
-        waiting_loops::add(self.world.seed(), found);
+        self.world.note_waiting_loop(found);
         self.world.fail(Category::Hung, waiting_loops::FOUND, "node process", evidence);
         self.world.core.end();
     }

@@ -8,6 +8,7 @@ use sim_runtime::NodeId;
 
 use super::draws::Draws;
 use super::long_outage::Longest;
+use super::stages::ChooseStages;
 use crate::config::{CoreConfig, CoreTimeline};
 use crate::plan::{Aim, PlanConfig};
 
@@ -44,6 +45,7 @@ pub(crate) struct Choices {
     /// The processes of each service.
     pub services: Vec<Vec<NodeId>>,
     pub longest_outage: Option<Longest>,
+    pub stages: Option<ChooseStages>,
 }
 
 impl Default for Choices {
@@ -67,6 +69,7 @@ impl Default for Choices {
             probing: None,
             services: Vec::new(),
             longest_outage: None,
+            stages: None,
         }
     }
 }

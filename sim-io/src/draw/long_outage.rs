@@ -1,4 +1,4 @@
-//! The long outage or idle time of every fourth seed.
+//! The long outage or idle time with which some seeds end their faults.
 //!
 //! ```text
 //!   other faults ──────────┤
@@ -16,13 +16,10 @@ use sim_runtime::NodeId;
 use super::draws::Draws;
 use super::fault::FaultDraws;
 use super::kind::DrawnKind;
-use super::rare_moments::is_in_share;
 use crate::plan::{Action, Custom, Entry, FaultKind, FullPlan, IDLE, PlanConfig, Target, Trigger, Values};
 
 const MS: u64 = 1_000_000;
-/// Seeds 3, 7, 11 and so on, which have no rare moments by default.
-const PERCENT_OF_SEEDS: u32 = 25;
-/// The others of these seeds are only idle.
+/// The other seeds with this stage are only idle.
 const OUTAGE_PER_MILLION: u32 = 850_000;
 /// A library sees refusals or silence, about equally often. The milder faults of links add nothing to that.
 const KINDS: [FaultKind; 9] = {
@@ -42,11 +39,8 @@ pub(crate) struct LongOutage {
 }
 
 impl LongOutage {
-    /// Draws its times, if the seed has one, and moves the end of the faults by its duration.
+    /// Draws its times, and moves the end of the faults by its duration.
     pub(super) fn draw(draws: &Draws, longest: &Longest, faults: &mut PlanConfig) -> Option<Self> {
-        if !is_in_share(draws.seed.wrapping_add(1), PERCENT_OF_SEEDS) {
-            return None;
-        }
         let (longest_ms, usual_ms) = (longest().as_millis() as u64, faults.lasts_max_us / 1_000);
         if longest_ms <= usual_ms || faults.first_ms >= faults.heal_at_ms {
             return None;

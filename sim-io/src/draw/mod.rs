@@ -20,8 +20,8 @@
 //! | probes | those with rare moments, or the program's choice | nothing: one entry lasts throughout | | `probing` |
 //! | the program's `draw_faults` | those with built-in kinds | any change of the faults | `swarm: NAME` | |
 //!
-//! `faultrun` uses the program's `draw` to fit the times of faults to the measured cluster, and edits the plan afterwards. Its
-//! `faults/seed.rs` lists all these edits.
+//! `faultrun` uses the program's `draw` to fit the times of faults to the measured cluster. It chooses the [`Stages`] of each seed
+//! itself, and adds the faults of its own planners at the end; see its `faults/choices.rs`.
 //!
 //! A stream is derived from the seed and its name, so one more stream changes no other. Within the stream of one fault the order is:
 //! its kind (for outages), its duration, its trigger, then its targets and parameters (`kind`, `fault`).
@@ -34,6 +34,7 @@
 
 mod draws;
 mod choices;
+mod stages;
 mod surroundings;
 mod swarm;
 mod lasting;
@@ -56,6 +57,7 @@ pub use draws::Draws;
 pub(crate) use long_outage::Longest;
 pub(crate) use permitted::{Added, Enabled, Search};
 pub(crate) use probing::probe_from;
+pub use stages::Stages;
 
 use crate::config::{CoreConfig, CoreTimeline};
 use crate::net::TcpConfig;
@@ -68,6 +70,7 @@ pub(crate) struct Configured {
     pub config: CoreConfig,
     /// With the weights and candidates that custom faults have in this seed.
     pub table: Table,
+    pub stages: Stages,
     pub long_outage: Option<LongOutage>,
 }
 
@@ -97,9 +100,12 @@ impl Choices {
                 *horizon_ms = config.faults.heal_at_ms;
             }
         }
+        let usual_stages = || Stages::usual(seed, self.rare_moments_percent);
+        let stages = self.stages.as_ref().map_or_else(usual_stages, |choose| choose(seed));
         let long_outage = self
             .longest_outage
             .as_ref()
+            .filter(|_| stages.has_long_outage())
             .and_then(|longest| LongOutage::draw(&draws, longest, &mut config.faults));
         if long_outage.is_some() {
             // With shorter waits, TCP would give up in an outage that it outlasts on Linux.
@@ -111,24 +117,27 @@ impl Choices {
         }
         config.faults = config.faults.for_nodes(config.processes, config.workloads);
         draw_candidates(candidates, &Draws::new(seed), config.processes, &mut table);
-        Configured { draws, config, table, long_outage }
+        Configured { draws, config, table, stages, long_outage }
     }
 
     /// Draws the faults of a seed.
-    pub fn timeline(&self, Configured { draws, config, table, long_outage }: Configured) -> CoreTimeline {
+    pub fn timeline(&self, configured: Configured) -> CoreTimeline {
+        let Configured { draws, config, mut table, stages, long_outage } = configured;
         let seed = draws.seed;
-        let until_outage =
-            long_outage.map(|long| PlanConfig { heal_at_ms: long.from_ms, ..config.faults.clone() });
-        let usual = until_outage.as_ref().unwrap_or(&config.faults);
+        let heal_at_ms = long_outage.map_or(config.faults.heal_at_ms, |long| long.from_ms);
+        let mut usual = PlanConfig { heal_at_ms, ..config.faults.clone() };
+        stages.limit(&mut usual, &mut table);
+        let usual = &usual;
+
         let mut plan = sequences::plain_plan(seed, usual, &table);
-        let has_rare_moments = rare_moments::is_in_share(seed, self.rare_moments_percent);
+        let has_rare_moments = stages.has_rare_moments();
         if has_rare_moments {
             rare_moments::aim_at_classes(&mut plan, seed, usual);
         }
         if has_rare_moments && self.has_premises {
             rare_moments::aim_at_premises(&mut plan, seed, usual);
         }
-        if self.rare_moments_percent > 0 {
+        if self.rare_moments_percent > 0 && matches!(stages, Stages::All { .. }) {
             rare_moments::aim_at_failing_disks(&mut plan, seed, usual, &config);
         }
         if let Some(long_outage) = long_outage {

@@ -20,6 +20,7 @@ use sim_ordered::OrderedSet;
 use sim_runner::explore::{General, Signature};
 use sim_runner::known::KnownFailures;
 use sim_runtime::verdict::Failure;
+use sim_runtime::waiting_loops::FoundLoops;
 use sim_runtime::{NodeId, World};
 
 use super::custom_fault::Definitions;
@@ -88,6 +89,7 @@ pub struct Core {
     /// Since the Unix epoch.
     pub(super) start_time: Option<Duration>,
     pub(super) shutdown_grace: Option<Duration>,
+    found_loops: FoundLoops,
 }
 
 /// Where processes and workloads were given, for reports.
@@ -134,7 +136,13 @@ impl Core {
             enabled_faults: None,
             start_time: None,
             shutdown_grace: None,
+            found_loops: FoundLoops::default(),
         }
+    }
+
+    /// Returns the loops without a system call that its runs have found, or have been given by a timeline file.
+    pub fn found_loops(&self) -> &FoundLoops {
+        &self.found_loops
     }
 
     /// Its name in reports.

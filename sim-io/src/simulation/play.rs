@@ -154,6 +154,7 @@ impl Core {
         if let Some(time) = self.start_time {
             world.handle().set_start_time(time);
         }
+        world.handle().use_waiting_loops(self.found_loops());
         self.publish_settings(&world.handle(), timeline);
         self.custom_faults.install(&world.handle(), &run);
         self.allow_twins(&run);

@@ -13,7 +13,6 @@ use sim_runtime::counter::{Counter, Section};
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, Failure, RunReport};
-use sim_runtime::waiting_loops::until_known;
 
 use super::{Core, CoreConfig, CoreTimeline, reduce};
 use crate::draw::Configured;
@@ -56,7 +55,13 @@ impl Scenario for Core {
         let long_outage =
             drawn.long_outage.filter(|_| config.faults.heal_at_ms == drawn.config.faults.heal_at_ms);
         self.choices
-            .timeline(Configured { draws: drawn.draws, config: config.clone(), table, long_outage })
+            .timeline(Configured {
+                draws: drawn.draws,
+                config: config.clone(),
+                table,
+                stages: drawn.stages,
+                long_outage,
+            })
             .plan
     }
 
@@ -70,11 +75,12 @@ impl Scenario for Core {
 
     // The trait has such bodies too, but those are compiled again in each crate that calls them.
     fn replay(&self, timeline: &CoreTimeline) -> RunReport {
-        until_known(timeline.seed, || isolated(|context| run_in(self, timeline, &context)))
+        self.found_loops().until_known(timeline.seed, || isolated(|context| run_in(self, timeline, &context)))
     }
 
     fn run_seed(&self, seed: u64) -> RunReport {
-        until_known(seed, || isolated(|context| run_in(self, &self.timeline(seed), &context)))
+        self.found_loops()
+            .until_known(seed, || isolated(|context| run_in(self, &self.timeline(seed), &context)))
     }
 
     fn known_failures(&self) -> Option<&KnownFailures> {

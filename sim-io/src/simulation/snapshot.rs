@@ -14,7 +14,6 @@ use std::rc::Rc;
 use sim_runner::isolation::{as_repeat, isolated};
 use sim_runtime::observer::{RunObserver, StepView};
 use sim_runtime::verdict::RunReport;
-use sim_runtime::waiting_loops::until_known;
 use sim_runtime::{NodeId, Occasion, World};
 
 use super::{Core, CoreTimeline, Parameters, Simulation, SimulationTimeline, erase_timeline};
@@ -46,7 +45,7 @@ impl Core {
     pub fn snapshot(&self, timeline: &CoreTimeline, at_ns: Option<u64>, side: Side) -> Snapshot {
         let run = |until_ns, last_step| {
             as_repeat(|| {
-                until_known(timeline.seed, || {
+                self.found_loops().until_known(timeline.seed, || {
                     isolated(|context| {
                         let limit = Rc::new(Limit { until_ns, last_step, steps: Cell::new(0) });
                         let snapshot = Rc::<RefCell<Snapshot>>::default();

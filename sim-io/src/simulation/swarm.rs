@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{
-    Draws, Parameters, Simulation, SimulationConfig, SimulationTimeline, erase_timeline, millis,
+    Draws, Parameters, Simulation, SimulationConfig, SimulationTimeline, Stages, erase_timeline, millis,
     typed_timeline,
 };
 use crate::plan::{Aim, PlanConfig};
@@ -81,6 +81,14 @@ impl<P: Parameters> Simulation<P> {
     ) -> Self {
         self.core.choices.always_draws_faults = true;
         self.draw_faults(draw)
+    }
+
+    /// Lets the program choose what the simulator draws for each seed, in place of the usual shares of seeds.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn choose_stages(mut self, choose: Arc<dyn Fn(u64) -> Stages + Send + Sync>) -> Self {
+        self.core.choices.stages = Some(choose);
+        self
     }
 
     /// How long the program waits before it takes silence for a failure: an election timeout, a lease. Programs read it from

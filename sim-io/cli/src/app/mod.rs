@@ -29,7 +29,6 @@ use clap::{Arg, ArgMatches};
 
 pub use crate::command::campaign::repetition::Repetition;
 pub use crate::conventions::Conventions;
-pub use crate::files::outcome::FIRST_START;
 pub use crate::forecast::Forecast;
 pub use own_command::OwnCommand;
 pub use subject::{Selector, Subject};

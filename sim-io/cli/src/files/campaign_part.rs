@@ -15,7 +15,7 @@ impl Part for Outcome {
 
     fn read(file: &Path) -> Result<Self, Error> {
         let text = read_text(file).map_err(|error| Error::Read(file.to_owned(), error))?;
-        let outcome: Outcome =
+        let mut outcome: Outcome =
             serde_json::from_str(&text).map_err(|error| match other_kind(&text, CAMPAIGN) {
                 Some(kind) => Error::NotAResult(file.to_owned(), kind),
                 None => Error::Outcome(file.to_owned(), error),
@@ -29,6 +29,7 @@ impl Part for Outcome {
         if outcome.abandoned_seeds.len() as u64 > outcome.share() - outcome.runs {
             return Err(invalid("it has more abandoned seeds than seeds without a run".to_owned()));
         }
+        outcome.failures.iter_mut().for_each(super::outcome::Failed::migrate);
         Ok(outcome)
     }
 

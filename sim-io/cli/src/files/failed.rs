@@ -44,6 +44,9 @@ pub struct Failed {
     /// Its kind in plain words, where the program has better ones than the property.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) title: Option<String>,
+    /// Whether the run has made the first start of a cluster, which most runs have behind them. Such failures are listed apart.
+    #[serde(rename = "first_start", default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_of_first_start: bool,
     /// The broken rule with which it begins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) origin: Option<FirstRule>,
@@ -58,14 +61,13 @@ pub struct Failed {
     pub(crate) shrunk: Option<ShrunkRun>,
 }
 
-/// Ends the note of a failure in a run that makes the first start of a cluster, which most runs have behind them. Such failures are
-/// listed apart. Stored results have it in their evidence.
-#[doc(hidden)]
-pub const FIRST_START: &str = "; to leave that out, set `first_start: saved` in `x-faultrun`";
+/// Releases up to 29202fd did not store `first_start`. They ended a note of the evidence with these words.
+const FORMER_MARK_OF_FIRST_START: &str = "; to leave that out, set `first_start: saved` in `x-faultrun`";
 
 impl Failed {
-    pub(crate) fn is_of_first_start(&self) -> bool {
-        self.evidence.contains(FIRST_START)
+    /// Adds what the result of an earlier release says only in words.
+    pub(crate) fn migrate(&mut self) {
+        self.is_of_first_start |= self.evidence.contains(FORMER_MARK_OF_FIRST_START);
     }
 
     /// The evidence, after that of the rule that was broken first.
@@ -151,7 +153,7 @@ pub(super) fn by_kind(failures: &[Failed]) -> Vec<Vec<&Failed>> {
         groups.entry((failed.verdict, &failed.fingerprint, &failed.known)).or_default().push(failed);
     }
     let mut groups: Vec<_> = groups.into_values().collect();
-    groups.iter_mut().for_each(|runs| runs.sort_by_key(|run| run.is_of_first_start()));
+    groups.iter_mut().for_each(|runs| runs.sort_by_key(|run| run.is_of_first_start));
     groups.sort_by_key(|runs| (Role::of(runs[0]), Reverse(runs.len()), runs[0].seed));
 
     let mut kinds: Vec<Vec<&Failed>> = Vec::new();
@@ -166,7 +168,7 @@ pub(super) fn by_kind(failures: &[Failed]) -> Vec<Vec<&Failed>> {
     }
 
     kinds.sort_by_key(|runs| {
-        let group = (runs[0].known.is_some(), runs[0].is_of_first_start());
+        let group = (runs[0].known.is_some(), runs[0].is_of_first_start);
         (group, runs[0].verdict.rank(), Reverse(runs.len()), runs[0].seed)
     });
     kinds
@@ -231,6 +233,16 @@ mod tests {
 
     fn seeds(runs: &[Failed]) -> Vec<Vec<u64>> {
         by_kind(runs).iter().map(|kind| kind.iter().map(|run| run.seed).collect()).collect()
+    }
+
+    #[test]
+    fn a_failure_of_a_first_start_comes_last_also_in_the_result_of_an_earlier_release() {
+        let mut runs = [run(1, "", "A"), run(2, "", "B")];
+        runs[0].evidence = format!("db was killed during its first start{FORMER_MARK_OF_FIRST_START}");
+        assert_eq!(seeds(&runs), [[1], [2]]);
+
+        runs.iter_mut().for_each(Failed::migrate);
+        assert_eq!(seeds(&runs), [[2], [1]]);
     }
 
     #[test]

@@ -30,7 +30,7 @@ use sim_runtime::verdict::Category;
 
 use super::corpus::CorpusOutcome;
 use super::failed;
-pub use super::failed::{FIRST_START, Failed};
+pub use super::failed::Failed;
 pub(crate) use super::failed::{FailedTest, RunSize, ShrunkRun, further_failures};
 use super::faults;
 use super::inputs::Inputs;
@@ -220,6 +220,7 @@ impl Outcome {
             known: scenario.known().matching(&run.first).map(str::to_owned),
             to_mark_as_known: None,
             title: None,
+            is_of_first_start: false,
             origin: None,
             outline: None,
             size: None,

@@ -22,7 +22,7 @@ use sim_io::simulation::{
 use sim_runner::scenario::Timeline;
 use sim_runtime::condition::Override;
 use sim_runtime::verdict::{Category, Failure, RunReport};
-use sim_runtime::waiting_loops::{self, WaitingLoop, until_known};
+use sim_runtime::waiting_loops::WaitingLoop;
 
 use super::files_read::{FilesRead, Watch};
 use super::input::read_text;
@@ -34,7 +34,7 @@ use crate::background::unless_interrupted;
 use crate::status::{Error, TIMELINE_FORMAT, Unreadable};
 
 /// The version of the simulator. Increase the last number with every change that makes a stored timeline run differently.
-const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+9");
+const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+10");
 
 /// Stands in place of the evidence.
 const WITHHELD: &str = "not recorded, since it may quote a secret";
@@ -160,7 +160,7 @@ impl<P: Parameters> TimelineFile<P> {
             plan,
             custom_faults,
             overrides,
-            waiting_loops: waiting_loops::of_seed(seed),
+            waiting_loops: Vec::new(),
         }
     }
 
@@ -206,10 +206,9 @@ impl<P: Parameters> TimelineFile<P> {
         self.expected.as_ref().is_some_and(|expected| expected.verdict.is_failure())
     }
 
-    /// The timeline. From now on, runs of its seed know the loops in which its threads wait.
+    /// The timeline.
     pub fn timeline(&self) -> SimulationTimeline<P> {
-        let Self { seed, config, plan, custom_faults, overrides, waiting_loops, .. } = self.clone();
-        waiting_loops.into_iter().for_each(|found| waiting_loops::add(seed, found));
+        let Self { seed, config, plan, custom_faults, overrides, .. } = self.clone();
         let mut timeline = Timeline { seed, config, plan, overrides };
         custom_faults.into_iter().for_each(|fault| fault.add_to(&mut timeline));
         timeline
@@ -240,10 +239,11 @@ impl<P: Parameters> TimelineFile<P> {
 }
 
 impl CoreFile {
-    /// The same with the parameters in the type that `simulation` has for them.
+    /// The same with the parameters in the type that `simulation` has for them. The simulation learns the loops of the file.
     pub(crate) fn decoded(self, simulation: &Core) -> Result<Self, Unreadable> {
         let mut timeline = self.timeline();
         simulation.decode(&mut timeline)?;
+        self.waiting_loops.iter().for_each(|found| simulation.found_loops().add(self.seed, found.clone()));
         Ok(Self { config: timeline.config, ..self })
     }
 
@@ -251,11 +251,11 @@ impl CoreFile {
     pub(crate) fn surveyed(self, simulation: &Core, watch: &Watch) -> Self {
         let mut surveyed = None;
         let timeline = self.timeline();
-        let mut run = || surveyed = Some(until_known(self.seed, || survey(simulation, &timeline)));
+        let loops = simulation.found_loops();
+        let mut run = || surveyed = Some(loops.until_known(self.seed, || survey(simulation, &timeline)));
         let files_read = watch.during(&mut run).summary();
         let (report, milestones) = surveyed.expect("the function was called");
-        Self { files_read, waiting_loops: waiting_loops::of_seed(self.seed), ..self }
-            .with_report(&report, milestones)
+        Self { files_read, waiting_loops: loops.of_seed(self.seed), ..self }.with_report(&report, milestones)
     }
 }
 
@@ -275,6 +275,7 @@ impl Origin {
         CoreFile {
             inputs: self.inputs.clone(),
             processor: self.processor.clone(),
+            waiting_loops: simulation.found_loops().of_seed(timeline.seed),
             ..CoreFile::of(simulation.name(), &self.arguments, timeline)
         }
     }

@@ -105,7 +105,7 @@ impl Outcome {
         if self.failed() > 0 {
             let mut kinds = self.kinds();
             kinds.retain(|runs| runs[0].verdict.is_failure() && runs[0].known.is_none());
-            let apart = match kinds.iter().filter(|runs| runs[0].is_of_first_start()).count() {
+            let apart = match kinds.iter().filter(|runs| runs[0].is_of_first_start).count() {
                 0 => String::new(),
                 count if count == kinds.len() => ", only in first starts".to_owned(),
                 count => format!(", {count} of them only in first starts"),

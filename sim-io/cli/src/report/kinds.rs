@@ -149,7 +149,7 @@ fn of_seeds<'a>(outcome: &'a Outcome, runs: &[&'a Failed]) -> KindOfFailure<'a> 
         id: fingerprint.chars().take(8).collect(),
         known: first.known.as_deref(),
         advice: first.to_mark_as_known.as_deref(),
-        is_of_first_start: first.is_of_first_start(),
+        is_of_first_start: first.is_of_first_start,
         runs: runs.len() as u64,
         frequency: format!("{} of {}", grouped(runs.len() as u64), counted(outcome.runs, "run")),
         seeds: seeds.join(", "),

@@ -6,7 +6,6 @@ use sim_process::inspect::Ending;
 use sim_runtime::NodeId;
 use sim_runtime::details::Details;
 use sim_runtime::verdict::Category;
-use sim_runtime::waiting_loops::until_known;
 use sim_runtime::words::escaped;
 
 use super::say;
@@ -28,7 +27,7 @@ impl Moment {
         let nodes: Vec<_> = core.names_of_nodes(timeline).into_iter().collect();
         let named = request.host.as_deref().map(|name| find_host(core, timeline, name)).transpose()?;
         let only_between_steps = matches!(request.action, Action::Shell | Action::Command(_));
-        let (mut replay, mut stop) = until_known(timeline.seed, || {
+        let (mut replay, mut stop) = core.found_loops().until_known(timeline.seed, || {
             let mut replay =
                 Replay::start(core, timeline, Order::Reach { at: request.at, only_between_steps });
             let stop = replay.stop(&mut || false);

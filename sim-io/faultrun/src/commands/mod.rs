@@ -353,7 +353,7 @@ impl Subjects {
             project: Some(cluster.project.clone()).filter(|name| !name.is_empty()),
             parts: Some(format!("{services} (ready after {:.2} s)", pace.ready.as_secs_f64())),
             warnings,
-            details: vec![pace.describe(&cluster.test)],
+            details: vec![pace.describe(cluster)],
             ..account::forecast(cluster, &pace)
         })
     }

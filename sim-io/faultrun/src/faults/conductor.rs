@@ -23,7 +23,7 @@ use crate::services::state::{State, effort_of_run, since};
 
 /// A wait may take this long, even beyond its budget. Many timeouts are shorter.
 pub(super) const SHORTEST_WAIT: Duration = Duration::from_secs(12);
-/// The budgets that about two boots cost.
+/// A fault ends early after this many budgets of system calls (about two boots), since a service is probably restarting in a loop.
 const CRASH_LOOP: u64 = 8;
 const PORT_POLL: Duration = Duration::from_millis(10);
 const MS: u64 = 1_000_000;
@@ -146,7 +146,7 @@ impl Conductor {
     fn is_back(&self, host: &Host) -> bool {
         let services = &self.context.services;
         let (is_gone, has_ports) =
-            services.read_host(host.node, |it| (it.has_completed, !it.usual_ports.is_empty()));
+            services.read_host(host.node, |it| (it.is_gone(), !it.usual_ports.is_empty()));
         let has_started = |since_ns| has_ports || since(since_ns) >= services.recovery();
         let runs = services.state.read(|state| state.running_since(host.node)).is_some_and(has_started);
         is_gone

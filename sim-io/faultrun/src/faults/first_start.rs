@@ -3,16 +3,15 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use sim_io::nemesis::faults::PowerOff;
-use sim_io::nemesis::{PlannedFault, Target, When};
-use sim_io::simulation::{Draws, SimulationTimeline};
+use sim_io::nemesis::When;
 use sim_io::{FaultKind, NodeId};
 
-use crate::model::choices::FirstStart;
+use super::planner::{Plan, Seed, Strike};
+use crate::model::SimulationConfig;
+use crate::model::choices::Part;
 use crate::model::cluster::{Cluster, FirstStarts};
 use crate::model::parameters::Start;
 use crate::model::prepared::Prepared;
-use crate::model::{Parameters, SimulationConfig};
 
 pub(super) fn is_possible(cluster: &Prepared) -> bool {
     cluster.installation.is_some() && cluster.test.first_starts != Some(FirstStarts::Saved)
@@ -30,27 +29,23 @@ pub(super) fn outages(cluster: &Prepared) -> Vec<(FaultKind, NodeId, &Range<Dura
 }
 
 /// The other faults of such a seed move behind its start.
-pub(super) fn draw_config(
-    cluster: &Prepared,
-    choice: FirstStart,
-    draws: &Draws,
-    config: &mut SimulationConfig,
-) {
-    let Some(installation) = cluster.installation.as_ref().filter(|_| choice != FirstStart::Usual) else {
+pub(super) fn configure(seed: &Seed<'_>, config: &mut SimulationConfig) {
+    let Some(installation) = seed.cluster.installation.as_ref().filter(|_| seed.has(Part::FirstStart)) else {
         return;
     };
     let times = &installation.times;
 
     let mut delay = Duration::ZERO;
     config.parameters.start = Some(Start::Fresh);
-    if choice == FirstStart::Interrupted {
-        let mut stream = draws.stream("first start");
-        let (kind, node, start) = *stream.pick(&outages(cluster));
+    if seed.has(Part::InterruptedStart) {
+        let mut stream = seed.draws.stream("first start");
+        let (kind, node, start) = *stream.pick(&outages(seed.cluster));
         let at_us = 1 + stream.below((start.end - start.start).as_micros() as u64 + 1);
         config.parameters.start =
             Some(Start::Interrupted { node, at_us, loses_power: kind == FaultKind::PowerOff });
         delay = start.start + Duration::from_micros(at_us);
     }
+
     let millis = |time: Duration| (time + delay).as_millis() as u64;
     config.work_from_ms = if times.settled.is_zero() { 0 } else { millis(times.settled) };
     config.faults.first_ms += millis(times.ready);
@@ -68,12 +63,14 @@ fn can_start_without_others(cluster: &Cluster, node: NodeId) -> bool {
 }
 
 /// A first start that is not interrupted is followed by a power loss, which takes the files that it has not synced.
-pub(super) fn draw_power_loss(cluster: &Cluster, timeline: &mut SimulationTimeline<Parameters>) {
-    let hosts = cluster.targets_of(FaultKind::PowerOff);
-    if timeline.config.parameters.start == Some(Start::Fresh) && !hosts.is_empty() {
-        let (what, lasts_us) =
-            (PowerOff { target: Target::Nodes(hosts) }.into(), timeline.config.faults.lasts_min_us);
-        // It waits until the cluster is ready.
-        PlannedFault { id: 0, when: When::At { at_ns: 0 }, what, lasts_us }.add_to(timeline);
+pub(super) fn add_power_loss(seed: &Seed<'_>, plan: &mut Plan) {
+    let hosts = seed.cluster.targets_of(FaultKind::PowerOff);
+    if plan.config.parameters.start != Some(Start::Fresh) || hosts.is_empty() {
+        return;
     }
+
+    // It waits until the cluster is ready.
+    let when = When::At { at_ns: 0 };
+    let lasts = Duration::from_micros(plan.config.faults.lasts_min_us);
+    plan.faults.push(Strike { kind: FaultKind::PowerOff, hosts, when, lasts }.planned(seed.cluster, 0));
 }

@@ -1,8 +1,8 @@
 //! The *focused* seeds, and the service that each strikes again and again.
 //!
 //! ```text
-//!   seed    1     2      5     6      9     10     13 ..
-//!   focus   db    cache  web   all    db    cache  cache ..     after the first lap, every other one is a cheap dependency
+//!   turn    0     1      2      3      later
+//!   focus   db    cache  web    all    drawn; about every other one is a cheap dependency
 //! ```
 //!
 //! Under mixed faults, few requests succeed, hardly any is in flight at a fault, and most of the time goes into restarts of the dearest
@@ -11,9 +11,11 @@
 use sim_io::FaultKind::*;
 use sim_io::NodeId;
 
-use crate::model::choices;
-use crate::model::cluster::{Cluster, Host, Load};
+use super::deck::Deck;
+use super::{choices, weights};
+use crate::model::cluster::{Cluster, Host};
 use crate::model::faults::Fault::{self, Kind};
+use crate::model::needs::Needs;
 use crate::model::pace::Pace;
 use crate::model::prepared::Prepared;
 
@@ -27,8 +29,6 @@ pub(super) const RESETS: Family = &[Kind(ResetConnections)];
 pub(super) const PROCESS_KILLS: Family = &[Fault::KillProcess];
 pub(super) const CLIENT_PAUSES: Family = &[Fault::PauseClient];
 
-/// It has no factor in common with the other periods of seeds.
-const TURNS_PER_WHOLE: u64 = 9;
 /// A service is cheap if the budget of a seed has room for so many of its restarts.
 const RESTARTS_OF_CHEAP: u64 = 2;
 
@@ -50,7 +50,7 @@ pub(super) struct Focus {
 }
 
 impl Focus {
-    /// That of the focused seed with this number.
+    /// Returns the focus of the seed that comes after `turn` other focused seeds.
     pub(super) fn of_turn(cluster: &Prepared, pace: &Pace, turn: u64) -> (Self, Turn) {
         let services = services(cluster, pace);
         let whole = whole(cluster, pace);
@@ -61,13 +61,22 @@ impl Focus {
         if let Some(focus) = lap.get(turn as usize) {
             return ((*focus).clone(), Turn::FirstLap);
         }
-        let has_cheap_turn = (turn + turn / 4).is_multiple_of(2) && services.iter().any(|it| it.is_cheap);
-        let choices = Vec::from_iter(services.iter().filter(|focus| focus.is_cheap || !has_cheap_turn));
-        // Each lap begins with another one, so that none is tied to the other choices that go by the number of a seed.
-        let (place, count) = (turn / 2, choices.len() as u64);
-        let next = choices[((place / count + place % count) % count) as usize];
-        let focus = whole.filter(|_| turn.is_multiple_of(TURNS_PER_WHOLE)).unwrap_or(next);
-        (focus.clone(), if has_cheap_turn { Turn::Cheap } else { Turn::Any })
+
+        let kinds = [
+            (Some(Turn::Cheap), weights::TURNS_OF_CHEAP_SERVICES),
+            (Some(Turn::Any), weights::TURNS_OF_ANY_SERVICE),
+            (None, if whole.is_some() { weights::TURNS_OF_ALL_HOSTS } else { 0 }),
+        ];
+        let dealt = Deck { name: "kind of focus", cards: &kinds }.deal(turn - lap.len() as u64, 0);
+
+        let cheap = Vec::from_iter(services.iter().filter(|focus| focus.is_cheap));
+        let (candidates, kind) = match dealt.card {
+            None => (Vec::from_iter(whole), Turn::Any),
+            Some(Turn::Cheap) if !cheap.is_empty() => (cheap, Turn::Cheap),
+            Some(_) => (Vec::from_iter(&services), Turn::Any),
+        };
+        let cards = Vec::from_iter(candidates.into_iter().map(|focus| (focus, 1)));
+        (Deck { name: "focus", cards: &cards }.deal(dealt.turn, 0).card.clone(), kind)
     }
 
     /// Its hosts that `fault` may strike.
@@ -93,9 +102,7 @@ impl Focus {
 
 /// Whether the cluster can have focused seeds.
 pub(super) fn is_possible(cluster: &Prepared, pace: &Pace) -> bool {
-    // Such programs do not wait for a round, and may end during the first.
-    let can_wait = !matches!(cluster.test.load, Load::Program(_) | Load::Templates(_));
-    can_wait && !services(cluster, pace).is_empty()
+    Needs::of(cluster).can_wait && !services(cluster, pace).is_empty()
 }
 
 /// How many seeds it takes until each service has been struck alone, and all at once. It is 0 for a single service.

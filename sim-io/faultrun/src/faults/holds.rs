@@ -5,10 +5,9 @@ use std::time::Duration;
 use sim_io::NodeId;
 use sim_io::holds::{HOLD_THREADS, LONGEST_US};
 use sim_io::nemesis::{PlannedCustomFault, Target, When};
-use sim_io::simulation::SimulationTimeline;
 
+use super::planner::{Plan, Planned, Seed};
 use crate::load::CALLED;
-use crate::model::Parameters;
 use crate::model::cluster::Cluster;
 use crate::model::faults::Fault;
 
@@ -25,23 +24,19 @@ pub(super) fn hosts(cluster: &Cluster) -> Vec<NodeId> {
     hosts.map(|host| host.node).collect()
 }
 
-pub(super) fn draw(cluster: &Cluster, timeline: &mut SimulationTimeline<Parameters>) {
-    let test = &cluster.test;
-    let config = &mut timeline.config;
-    let hosts = hosts(cluster);
+pub(super) fn add(seed: &Seed<'_>, plan: &mut Plan) {
+    plan.config.parameters.has_processors = true;
 
-    config.parameters.has_processors = true;
-    let has_requests = config.parameters.requests.is_some() || test.load.workload().is_some();
-    let first_ns = config.faults.first_ms * MS;
-    let gap_ns = (config.faults.heal_at_ms * MS).saturating_sub(first_ns) / WINDOWS;
+    let first_ns = plan.config.faults.first_ms * MS;
+    let gap_ns = (plan.config.faults.heal_at_ms * MS).saturating_sub(first_ns) / WINDOWS;
     // The first window has the first requests, for which programs initialise much.
     for after_ns in (0..WINDOWS).map(|nth| if nth == 0 { 0 } else { first_ns + nth * gap_ns }) {
-        let when = match has_requests {
-            true => When::Point { name: CALLED, after_ns, delay_us: 0 },
-            false => When::At { at_ns: after_ns },
+        let when = if seed.has_calls() {
+            When::Point { name: CALLED, after_ns, delay_us: 0 }
+        } else {
+            When::At { at_ns: after_ns }
         };
-        PlannedCustomFault::new(HOLD_THREADS, when, Target::Nodes(hosts.clone()), WINDOW)
-            .with(LONGEST_US, LONGEST.as_micros() as u64)
-            .add_to(timeline);
+        let window = PlannedCustomFault::new(HOLD_THREADS, when, Target::Nodes(hosts(seed.cluster)), WINDOW);
+        plan.faults.push(Planned::Custom(window.with(LONGEST_US, LONGEST.as_micros() as u64)));
     }
 }

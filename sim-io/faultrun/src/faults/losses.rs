@@ -17,6 +17,7 @@ use crate::model::cluster::{Cluster, Host};
 use crate::model::faults::Fault;
 use crate::model::prepared::Prepared;
 use crate::model::{CustomFault, Parameters};
+use crate::services::host::Duty;
 use crate::services::sparing::note_strike;
 use crate::services::state::State;
 use crate::services::{Services, Shared};
@@ -119,8 +120,7 @@ fn lost_host(cluster: Arc<Prepared>) -> CustomFault {
         move |run, fault| {
             Handle::current().power_off(&[fault.node], fault.id);
             // Nothing waits for its health any more.
-            Services::new(&cluster, run)
-                .change_host(fault.node, |host| (host.has_completed, host.is_lost) = (true, true));
+            Services::new(&cluster, run).change_host(fault.node, |host| host.duty = Duty::Lost);
         },
     )
 }

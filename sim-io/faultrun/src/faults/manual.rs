@@ -163,10 +163,10 @@ fn incident_text(incident: Incident) -> (&'static str, &'static str) {
     match incident {
         Incident::RollingDeploy => (
             "The servers are restarted one after the other. This is the only built-in fault that warns its target: the \
-             first process of a node gets `SIGTERM`, so a start script must `exec` its server. A server that has not \
-             ended after the grace period (10 s by default) is killed. Neither that kill nor an exit status fails the run; \
-             a panic, an `Err` or another fatal signal does. The next server waits for its turn, and is skipped if the \
-             faults are over by then.",
+             first process of a node gets `SIGTERM`, so a start script must `exec` its server.\n\n\
+             A server that has not ended after the grace period (10 s by default) is killed. Neither that kill nor the server's exit \
+             status fails the run. A panic, an `Err` or a fatal signal other than `SIGTERM` does. Servers whose turn would come \
+             after the end of the faults are not restarted.",
             "a server exits on `SIGTERM` without storing the requests that it has acknowledged.",
         ),
         Incident::ZoneOutage => (
@@ -233,25 +233,28 @@ fn application_entry(fault: &Fault) -> Option<String> {
     let (effect, bug, in_file, in_rust) = match fault {
         Fault::Kind(_) | Fault::RollingDeploy | Fault::Own(_) => return None,
         Fault::KillProcess => (
-            "One child process of a server gets `SIGKILL`, as from the OOM killer, and the others go on. It spares daemons and the \
-             commands of shell scripts, which no parent would replace. If the server then \
-             exits, its `restart` policy applies. One without a policy is restarted, as after a `kill`. With `on-failure`, an \
-             exit with status 0 fails the run.",
+            "One child process of a server gets `SIGKILL`, as from the OOM killer, and the other processes go on. The fault spares \
+             daemons and the commands of shell scripts, because no parent would replace them.\n\n\
+             If the server exits as a result, its `restart` policy applies. A server without a policy is restarted, as after the \
+             fault `kill`. With `restart: on-failure`, an exit with status 0 fails the run, because Docker would leave the server down.",
             "a pool of workers exits with status 0 when one of them dies, so `restart: on-failure` leaves it down.",
             "in `default`; `no_kill` removes it, too",
             "`.custom_fault(sim_process::kill_process())`",
         ),
         Fault::HoldThreads => (
-            "For 250 ms from a request, threads of the servers are [held](../design/node_processes.md#holds) between instructions, each \
-             time for up to 20 ms. One seed in eight has such windows, and several processors. As the only fault, it is in every seed.",
+            "Threads of the servers are paused between two instructions, for up to 20 ms each, so that other threads can overtake \
+             them. Such a pause is called a [hold](../design/node_processes.md#holds). Holds occur in windows of 250 ms, which begin \
+             with a request.\n\n\
+             One seed in eight has these windows, and its hosts report several processors. If this is the only enabled fault, every \
+             seed has them.",
             "two requests update a counter without a lock, and both get the same id.",
             "in `default`",
             "`.custom_fault(sim_process::hold_threads())`",
         ),
         Fault::PauseClient => (
-            "A client stands still in the middle of an operation, as in a long garbage collection, and then goes on. That \
-             time does not count towards `operation_timeout`. It is at most four recovery times, but in a seed with a \
-             `long_outage`, a pause can last for all of that.",
+            "A client stands still in the middle of an operation, as in a long garbage collection, and then goes on. The pause does \
+             not count towards `operation_timeout`. It usually lasts at most four times as long as the cluster needs to recover \
+             from a kill. In a seed with a `long_outage`, it can last as long as that outage.",
             "a client takes a lock, is paused until the lock has expired, and then writes.",
             "in `default`, with a workload",
             "`.faults(PlanConfig::all().strike_clients())`",
@@ -264,9 +267,10 @@ fn application_entry(fault: &Fault) -> Option<String> {
             "`.long_outages(Duration::from_secs(600))`",
         ),
         Fault::LostDisk => (
-            "A host loses power, and returns with the disk that it had at the beginning of the run. A run has at most one lost disk or host. \
-             Most losses end a kill or an isolation of another replica, which is then behind. \
-             Without the name of a service, it strikes only services with several hosts.",
+            "A host loses power, and returns with the disk that it had at the beginning of the run. A run loses at most one disk or \
+             host, so a system with two copies of its data can keep them.\n\n\
+             Before most losses, another replica is killed or isolated for a while, so that its copy is behind. Unless you enable \
+             the fault for a certain service, it strikes only services with several hosts.",
             "a primary returns empty, and its replicas copy that state.",
             "`faults: [default, lost_disk]`, or `[default, lost_disk:db]`",
             "`.lost_disks(50)`",

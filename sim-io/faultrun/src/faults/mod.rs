@@ -1,9 +1,25 @@
-//! The faults of a cluster: those that faultrun defines, and the hosts that each may strike. `model::choices` says what a seed contains.
+//! The faults of a cluster: those that faultrun defines, the hosts that each may strike, and those of each seed.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `choices`, `deck` | what a seed contains: its strategy and its parts |
+//! | `seed` | the steps from those choices to a timeline |
+//! | `planner`, `weights` | what the planners of all strategies share |
+//! | `mixed`, `client_pauses`, `early_answers` | mixed faults |
+//! | `rounds`, `focus`, `conductor` | the strategy that strikes one service in rounds |
+//! | `deploy`, `upgrade` | the strategy with an upgrade, and perhaps a rollback |
+//! | `first_start`, `holds` | parts that seeds of several strategies have |
+//! | `operator`, `losses` | further faults |
+//! | `table` | the count of the faults of each service |
 
+mod deck;
+mod planner;
+mod weights;
 mod operator;
 mod losses;
 mod client_pauses;
 mod early_answers;
+mod mixed;
 mod holds;
 mod conductor;
 mod focus;
@@ -11,6 +27,8 @@ mod rounds;
 mod table;
 mod first_start;
 pub(crate) mod upgrade;
+mod deploy;
+mod choices;
 mod seed;
 #[cfg(test)]
 mod manual;
@@ -28,6 +46,7 @@ use crate::load::{ACKNOWLEDGED, Context, Mode};
 use crate::model::Simulation;
 use crate::model::cluster::{Cluster, Condition, ServiceId};
 use crate::model::faults::Fault;
+use crate::model::needs::Needs;
 use crate::model::pace::Pace;
 use crate::model::prepared::Prepared;
 use crate::services::Services;
@@ -105,7 +124,6 @@ fn aimed(cluster: &Cluster, mut simulation: Simulation) -> Simulation {
 
 fn plan(cluster: &Prepared) -> PlanConfig {
     let mut aims = vec![Aim::Window(FSYNC_IN_FLIGHT), Aim::Point(METADATA_CHANGED)];
-    let has_writes = cluster.test.load.workload().is_some() || cluster.plan.collections().next().is_some();
-    aims.extend(has_writes.then_some(Aim::Point(ACKNOWLEDGED)));
+    aims.extend(Needs::of(cluster).has_writes.then_some(Aim::Point(ACKNOWLEDGED)));
     PlanConfig { aims, take_turns: true, ..cluster.test.faults.plan() }
 }

@@ -34,7 +34,7 @@ fn on_running_hosts(
     CustomFault::new(FaultName::new(name)).only_on(move |run, node| {
         cluster.host(node).is_some_and(|host| fits(&cluster, host.service))
             && Handle::current().is_up(node)
-            && Services::new(&cluster, run).read_host(node, |host| host.has_started)
+            && Services::new(&cluster, run).read_host(node, |host| host.has_started())
     })
 }
 

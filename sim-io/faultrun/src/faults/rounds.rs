@@ -1,295 +1,344 @@
-//! Draws the rounds of a focused seed. Each family of faults has a share of its budget, so cheap faults strike more often.
+//! Plans the rounds of a focused seed. Each family of faults has a share of its budget, so cheap faults strike more often.
 //!
-//! Not here: carrying the rounds out (`conductor`).
+//! Not here: the service that it strikes (`focus`), the weights (`weights`), and carrying the rounds out (`conductor`).
 
 use std::time::Duration;
 
-use sim_io::FaultKind::{self, *};
-use sim_io::NodeId;
+use sim_io::FaultKind::*;
 use sim_io::fs::FSYNC_IN_FLIGHT;
-use sim_io::nemesis::{self, Links, PlannedCustomFault, PlannedFault, Target, When, faults};
-use sim_io::simulation::{Draws, SimulationTimeline};
+use sim_io::nemesis::{PlannedCustomFault, Target, When};
+use sim_io::{FaultName, NodeId};
 use sim_runtime::rng::Stream;
 
 use super::conductor::{LAST_ROUND_ENDS, SHORTEST_WAIT};
 use super::focus::{
-    CLIENT_PAUSES, Family, Focus, KILLS, OUTAGES, POWER_LOSSES, PROCESS_KILLS, RESETS, RESTARTS, Turn,
+    self, CLIENT_PAUSES, Family, Focus, KILLS, OUTAGES, POWER_LOSSES, PROCESS_KILLS, RESETS, RESTARTS, Turn,
 };
+use super::planner::{Plan, Planned, Planner, Seed, Strike, Timeline};
+use super::weights;
 use crate::load::{ACKNOWLEDGED, CALLED};
-use crate::model::Parameters;
-use crate::model::cluster::Cluster;
+use crate::model::SimulationConfig;
 use crate::model::faults::Fault::{self, Kind};
-use crate::model::pace::{self, Pace, USUAL_FAULT};
-use crate::model::parameters::Rounds;
+use crate::model::needs::Calls;
+use crate::model::pace::{Pace, USUAL_FAULT};
+use crate::model::parameters;
 use crate::model::prepared::Prepared;
 use crate::services::devices::use_usual_timers;
 
 /// More would make shrinking slow.
-const MOST_ROUNDS: usize = 32;
-/// The durations of faults, in percent of the recovery time.
-const LADDER: [u32; 6] = [1, 5, 25, 100, 200, 100 * USUAL_FAULT];
-/// About the operations of one round: those of the plan, and the attempts.
+const MOST_ROUNDS: u64 = 32;
+/// Each replica gets an outage, since one may be the leader. Few clusters have more than so many.
+const MOST_REPLICAS: usize = 5;
+/// A round has about so many operations: those of the plan, and the attempts.
 const OPERATIONS_OF_ROUND: u64 = 8;
-/// Of all clients together, however dear they are.
+/// The clients together keep so many planned operations for each round, and so many in all, however dear they are.
+const LEAST_OPERATIONS_PER_ROUND: u64 = 3;
 const LEAST_OPERATIONS: u64 = 24;
-/// About the time of a request for a page.
+/// A request for a page takes about this time.
 const REQUEST_TIME: Duration = Duration::from_millis(5);
+/// The parameter of `kill_process` is taken modulo the number of processes. This has many divisors, so the choice is even.
+const PROCESS_NUMBERS: u64 = 60;
 /// A user who writes faults into the timeline numbers them from 1.
 const IDS_AFTER: u32 = 500_000;
 /// No timeline may be longer.
 const LATEST_END: Duration = Duration::from_secs(12 * 3_600);
-const MS: u64 = 1_000_000;
 
-struct Planner<'a> {
-    cluster: &'a Prepared,
-    pace: &'a Pace,
-    recovery: Duration,
-    /// The longest usual one of a link.
+/// The strategy that strikes one service again and again, with one fault at a time.
+pub(super) struct Rounds;
+
+impl Planner for Rounds {
+    fn is_possible(&self, cluster: &Prepared, pace: &Pace) -> bool {
+        focus::is_possible(cluster, pace)
+    }
+
+    /// The user has written these commands, and a checkpoint or an upgrade changes what a restart meets.
+    fn drawn_faults(&self, cluster: &Prepared) -> Vec<FaultName> {
+        let own = cluster.test.faults.enabled.iter().filter(|fault| matches!(fault, Fault::Own(_)));
+        own.map(name_of).collect()
+    }
+
+    fn plan(&self, seed: &Seed<'_>, drawn: &Timeline) -> Plan {
+        let (focus, turn) = Focus::of_turn(seed.cluster, &seed.pace, seed.choices.turn);
+        let mut draft = Draft {
+            seed,
+            focus,
+            turn,
+            latency: Duration::from_micros(drawn.config.network.latency_max_us),
+            stream: seed.draws.stream("rounds"),
+            replica: seed.draws.stream("first replica").below(u16::MAX.into()) as usize,
+        };
+
+        let rounds = draft.rounds();
+        let loss = rounds.last().and_then(|last| draft.loss(&last.hosts));
+
+        let mut plan = draft.schedule(rounds, drawn);
+        plan.faults.extend(loss);
+        plan
+    }
+}
+
+/// One fault, before it has its time.
+struct Round {
+    fault: &'static Fault,
+    hosts: Vec<NodeId>,
+    lasts: Duration,
+}
+
+/// The state of the planner for one seed.
+struct Draft<'a> {
+    seed: &'a Seed<'a>,
+    focus: Focus,
+    turn: Turn,
+    /// The longest usual latency of a link.
     latency: Duration,
     stream: Stream,
-    /// Replicas take turns.
+    /// Replicas take turns. This is the last that was struck.
     replica: usize,
 }
 
-type Round = (&'static Fault, Vec<NodeId>, Duration);
-
-/// Replaces the faults of a focused seed.
-pub(super) fn draw(
-    cluster: &Prepared,
-    pace: &Pace,
-    turn: u64,
-    draws: &Draws,
-    timeline: &mut SimulationTimeline<Parameters>,
-) {
-    let (focus, turn) = Focus::of_turn(cluster, pace, turn);
-    let recovery = Duration::from_millis(timeline.config.timeout_ms);
-    let latency = Duration::from_micros(timeline.config.network.latency_max_us);
-    let replica = draws.stream("first replica").below(u16::MAX.into()) as usize;
-    let mut planner = Planner { cluster, pace, recovery, latency, stream: draws.stream("rounds"), replica };
-    let rounds = planner.rounds(&focus, turn);
-    timeline.config.parameters.has_early_faults = focus.is_together;
-    let loss = rounds.last().and_then(|(_, away, _)| planner.loss(&focus, away));
-    planner.put_in(rounds, timeline);
-    loss.into_iter().for_each(|loss| loss.add_to(timeline));
-}
-
-impl Planner<'_> {
-    /// The families with their shares. Some seeds lack some, since the failure that one causes can hide those of the others.
-    fn shares(&mut self, focus: &Focus, turn: Turn) -> Vec<(Family, u64)> {
-        let [restarts, outages, resets] = match (focus.is_cheap, focus.hosts.len()) {
-            (_, 2..) => [4, 8, 1],
-            (true, _) => [9, 4, 2],
-            (false, _) => [2, 2, 4],
-        };
-        let mut shares = vec![
-            (RESTARTS, restarts),
-            (PROCESS_KILLS, 1),
-            (CLIENT_PAUSES, 3),
-            (RESETS, resets),
-            (OUTAGES, outages),
-        ];
-        shares.retain(|(family, _)| !focus.faults(self.cluster, family).is_empty());
-        let kept = self.stream.pick(&shares).0;
-        shares.retain(|(family, _)| turn != Turn::Any || *family == kept || self.stream.chance(500_000));
-        shares
-    }
-
-    /// One family after the other, and perhaps a long outage. The first lap begins with the faults of the campaign's table.
-    fn rounds(&mut self, focus: &Focus, turn: Turn) -> Vec<Round> {
-        let first: &[_] = match (focus.is_together, turn) {
+/// The choice of the faults.
+impl Draft<'_> {
+    /// Draws one family after the other, and perhaps a long outage.
+    fn rounds(&mut self) -> Vec<Round> {
+        // The first lap begins with the faults that the table of a campaign counts.
+        let first: &[_] = match (self.focus.is_together, self.turn) {
             (true, _) => &[KILLS, POWER_LOSSES],
             (false, Turn::FirstLap) => &[POWER_LOSSES, KILLS, OUTAGES],
             (false, _) => &[],
         };
-        let mut rounds = Vec::from_iter(first.iter().filter_map(|family| self.round(focus, family)));
-        let budget = self.pace.costs.budget_of_rounds() / if focus.is_cheap { 1 } else { 2 };
-        let (shares, least_cost) = (self.shares(focus, turn), budget / self.most_rounds() as u64);
+        let mut rounds = Vec::from_iter(first.iter().filter_map(|family| self.round(family)));
+
+        // The budget of a dear service is used up by a restart or two, which it would mostly exceed.
+        let budget = self.seed.pace.costs.budget_of_rounds() / if self.focus.is_cheap { 1 } else { 2 };
+        let least_cost = budget / self.most_rounds();
+
+        let shares = self.shares();
         let total: u64 = shares.iter().map(|(_, share)| share).sum();
         for &(family, share) in &shares {
-            // One of the replicas may be the leader.
-            let least = if family == OUTAGES { focus.hosts.len().min(5) } else { 1 };
-            while let own = rounds.iter().filter(|round| family.contains(round.0))
-                && let spent = own.clone().map(|round| self.cost(round).max(least_cost)).sum::<u64>()
-                && (own.count() < least || spent + least_cost <= budget * share / total)
-            {
-                rounds.extend(self.round(focus, family));
+            while self.has_room(&rounds, family, budget * share / total, least_cost) {
+                rounds.extend(self.round(family));
             }
         }
+
         // It comes last, since retries may then back off for as long.
-        let longest = self.pace.longest_outage(&self.cluster.test);
-        let absences = shares.iter().filter(|(family, _)| [RESTARTS, OUTAGES].contains(family));
-        if let Some((family, _)) = absences.max_by_key(|(_, share)| share)
-            && longest > self.recovery * USUAL_FAULT
-            && !focus.is_together
-        {
-            let halvings = if turn == Turn::Any { *self.stream.pick(&[0, 0, 1, 2, 4]) } else { 0 };
-            let lasts = (longest / (1 << halvings)).max(longest.min(SHORTEST_WAIT));
-            rounds.extend(self.round(focus, family).map(|(fault, hosts, _)| (fault, hosts, lasts)));
-        }
+        rounds.extend(self.long_outage(&shares));
         rounds
     }
 
-    /// Each round needs operations, and takes about the recovery time of a `duration`.
-    fn most_rounds(&self) -> usize {
-        let (cluster, test) = (self.cluster, &self.cluster.test);
-        let limits = [
-            cluster.suite.map(|suite| suite.rounds as usize),
-            cluster.plan.has_requests().then_some(cluster.plan.operations as usize / 3),
-            test.load.workload().map(|_| usize::from(test.operations) * usize::from(test.clients) / 2),
-            test.duration.map(|time| (time.as_millis() / self.recovery.as_millis()) as usize),
-        ];
-        limits.into_iter().flatten().fold(MOST_ROUNDS, usize::min).max(1)
-    }
-
-    fn round(&mut self, focus: &Focus, family: Family) -> Option<Round> {
-        let faults = Some(focus.faults(self.cluster, family)).filter(|faults| !faults.is_empty())?;
-        let kind = *self.stream.pick(&faults);
-        let mut hosts = focus.targets(self.cluster, kind);
-        if hosts.len() > 1 && !(focus.is_together || RESTARTS.contains(kind) && self.stream.chance(250_000)) {
-            self.replica += 1;
-            hosts = vec![hosts[self.replica % hosts.len()]];
-        }
-        // Nothing notices a short silence, and a failover takes the recovery time.
-        let steps = match kind {
-            Kind(ResetConnections) | Fault::KillProcess => &LADDER[..2],
-            Kind(Kill | PowerOff) => &LADDER[..],
-            _ if focus.hosts.len() > 1 => &LADDER[3..],
-            _ => &LADDER[2..],
+    /// Returns the families of this seed with their shares of the budget.
+    fn shares(&mut self) -> Vec<(Family, u64)> {
+        let of_service = match (self.focus.is_cheap, self.focus.hosts.len()) {
+            (_, 2..) => weights::SHARES_OF_REPLICAS,
+            (true, _) => weights::SHARES_OF_CHEAP_SERVICE,
+            (false, _) => weights::SHARES_OF_DEAR_SERVICE,
         };
-        // The recovery time of such a seed is doubled.
-        let lasts = self.recovery * *self.stream.pick(steps) / if self.pace.has_requests { 200 } else { 100 };
-        Some((kind, hosts, lasts.min(self.cluster.test.duration.unwrap_or(lasts))))
+        let mut shares = vec![
+            (RESTARTS, of_service.restarts),
+            (PROCESS_KILLS, weights::SHARE_OF_PROCESS_KILLS),
+            (CLIENT_PAUSES, weights::SHARE_OF_CLIENT_PAUSES),
+            (RESETS, of_service.resets),
+            (OUTAGES, of_service.outages),
+        ];
+        shares.retain(|(family, _)| !self.focus.faults(self.seed.cluster, family).is_empty());
+
+        let always_kept = self.stream.pick(&shares).0;
+        if self.turn == Turn::Any {
+            shares.retain(|(family, _)| {
+                *family == always_kept || self.stream.chance(weights::FAMILY_IS_KEPT_PER_MILLION)
+            });
+        }
+        shares
     }
 
-    /// The loss of a disk or a host does most harm when another replica has been `away`.
-    fn loss(&mut self, focus: &Focus, away: &[NodeId]) -> Option<PlannedCustomFault> {
-        let on_hosts = |loss| focus.targets(self.cluster, loss).into_iter().map(move |node| (loss, node));
-        let all = [&Fault::LostDisk, &Fault::LostHost].into_iter().flat_map(on_hosts);
-        let losses = Vec::from_iter(all.filter(|(_, node)| !focus.is_together && !away.contains(node)));
-        let (loss, node) = (!losses.is_empty()).then(|| self.stream.pick(&losses))?;
-        let when = When::Point { name: LAST_ROUND_ENDS, after_ns: 0, delay_us: 0 };
-        Some(PlannedCustomFault::new(
-            loss.name().to_owned().into(),
-            when,
-            Target::Nodes(vec![*node]),
-            self.recovery,
-        ))
+    /// Whether `family` gets a further round. A round counts as costing at least `least_cost`, which limits their number.
+    fn has_room(&self, rounds: &[Round], family: Family, budget: u64, least_cost: u64) -> bool {
+        let own = rounds.iter().filter(|round| family.contains(round.fault));
+        let least_rounds = if family == OUTAGES { self.focus.hosts.len().min(MOST_REPLICAS) } else { 1 };
+        let spent: u64 = own.clone().map(|round| self.cost(round).max(least_cost)).sum();
+
+        own.count() < least_rounds || spent + least_cost <= budget
     }
 
-    fn cost(&self, (kind, hosts, lasts): &Round) -> u64 {
-        let costs = &self.pace.costs;
-        let restarts = hosts
-            .iter()
-            .filter(|_| RESTARTS.contains(kind) || PROCESS_KILLS.contains(kind))
-            .map(|host| costs.of_restart(*host));
-        restarts.sum::<u64>()
-            + costs.of_waiting(*lasts + self.recovery / 2)
+    /// Each round needs calls of the load, and takes about one recovery time of the user's `duration`.
+    fn most_rounds(&self) -> u64 {
+        let recoveries = |time: Duration| (time.as_millis() / self.seed.pace.recovery.as_millis()) as u64;
+        let limits = [self.seed.needs.most_rounds, self.seed.cluster.test.duration.map(recoveries)];
+        limits.into_iter().flatten().fold(MOST_ROUNDS, u64::min).max(1)
+    }
+
+    /// Returns the cost of a round in system calls.
+    fn cost(&self, round: &Round) -> u64 {
+        let Pace { costs, recovery, .. } = &self.seed.pace;
+        let is_restart = RESTARTS.contains(round.fault) || PROCESS_KILLS.contains(round.fault);
+        let of_restarts = round.hosts.iter().filter(|_| is_restart).map(|host| costs.of_restart(*host));
+
+        of_restarts.sum::<u64>()
+            + costs.of_waiting(round.lasts + *recovery / 2)
             + OPERATIONS_OF_ROUND * costs.operation
     }
 
-    fn put_in(&mut self, rounds: Vec<Round>, timeline: &mut SimulationTimeline<Parameters>) {
-        // The user has written these, and a checkpoint or an upgrade changes what a restart meets. They are spread over the usual time.
-        let mut commands = PlannedCustomFault::all_in(timeline);
-        commands.retain(|it| self.cluster.test.faults.has(&Fault::Own(it.name.as_str().to_owned())));
-        let parts = if commands.is_empty() { 2 } else { 1 };
-        let (test, costs, config) = (&self.cluster.test, &self.pace.costs, &mut timeline.config);
-        let (count, lasts) =
-            (rounds.len() as u32, test.duration.unwrap_or(pace::duration(test, self.recovery) / parts));
-        use_usual_timers(&mut config.network);
-        if test.load.workload().is_some() && !test.has_fixed_operations {
-            let affordable = costs.budget() / 4 / (costs.operation * u64::from(test.clients)).max(1);
-            config.operations = config.operations.min(
-                affordable.max((3 * u64::from(count)).max(LEAST_OPERATIONS).div_ceil(test.clients.into())),
-            );
+    /// Draws a round of `family`, unless none of its faults may strike the focus.
+    fn round(&mut self, family: Family) -> Option<Round> {
+        let cluster = self.seed.cluster;
+        let faults = self.focus.faults(cluster, family);
+        if faults.is_empty() {
+            return None;
         }
-        let calls = test.faults.longest_outage.is_none().then(|| costs.budget() as u32);
-        let [from_ms, lasts_ms] = [self.pace.ready, lasts].map(|time| time.as_millis() as u32);
-        let has_requests = config.parameters.requests.is_some() || test.load.workload().is_some();
-        let is_early = config.parameters.has_early_faults;
-        let waits = rounds.iter().map(|(_, _, lasts)| *lasts + self.recovery * 2 + test.recovery_timeout);
-        timeline.plan.heal_at_ns =
-            (self.pace.ready + lasts + waits.sum::<Duration>()).min(LATEST_END).as_nanos() as u64;
-        timeline.plan.kinds.clear();
-        timeline.plan.faults.clear();
-        timeline.overrides.clear();
-        commands.into_iter().for_each(|command| command.add_to(timeline));
-        for (number, (kind, hosts, time)) in (1..).zip(rounds) {
-            let after_ns = u64::from(from_ms) * MS + (lasts * number / (count + 1)).as_nanos() as u64;
-            let when = match (number, kind) {
-                // Programs are most fragile when they have just become ready.
-                (1, Kind(Kill)) if is_early => When::At { at_ns: 0 },
-                _ if has_requests => self.aim(kind, after_ns),
-                _ => When::At { at_ns: after_ns },
-            };
-            self.add(IDS_AFTER + number, when, (kind, hosts, time), timeline);
-        }
-        let ids = [IDS_AFTER + 1, IDS_AFTER + count];
-        timeline.config.parameters.rounds = Some(Rounds { from_ms, lasts_ms, ids, calls });
-    }
+        let fault = *self.stream.pick(&faults);
 
-    fn add(
-        &mut self,
-        id: u32,
-        when: When,
-        (fault, hosts, lasts): Round,
-        timeline: &mut SimulationTimeline<Parameters>,
-    ) {
-        let custom =
-            |target| PlannedCustomFault::new(fault.name().to_owned().into(), when.clone(), target, lasts);
-        let mut planned = match fault {
-            Kind(kind) => {
-                if !timeline.plan.kinds.contains(kind) {
-                    timeline.plan.kinds.push(*kind);
-                }
-                let (what, lasts_us) = (built_in(self.cluster, *kind, hosts), lasts.as_micros() as u64);
-                return PlannedFault { id, when, what, lasts_us }.add_to(timeline);
+        let mut hosts = self.focus.targets(cluster, fault);
+        if hosts.len() > 1 && !self.focus.is_together {
+            let strikes_all =
+                RESTARTS.contains(fault) && self.stream.chance(weights::ALL_REPLICAS_PER_MILLION);
+            if !strikes_all {
+                self.replica += 1;
+                hosts = vec![hosts[self.replica % hosts.len()]];
             }
-            Fault::KillProcess => custom(Target::Nodes(hosts)).with("process", self.stream.below(60)),
-            _ => custom(Target::Hit),
+        }
+
+        let percents = match fault {
+            Kind(ResetConnections) | Fault::KillProcess => weights::PERCENTS_OF_INSTANT,
+            Kind(Kill | PowerOff) => weights::PERCENTS_OF_RESTART,
+            _ if self.focus.hosts.len() > 1 => weights::PERCENTS_OF_OUTAGE_OF_REPLICA,
+            _ => weights::PERCENTS_OF_OUTAGE,
         };
-        planned.id = id;
-        planned.add_to(timeline);
+        let lasts = self.seed.pace.recovery * *self.stream.pick(percents) / 100;
+        Some(Round { fault, hosts, lasts: lasts.min(cluster.test.duration.unwrap_or(lasts)) })
     }
 
-    fn aim(&mut self, kind: &Fault, after_ns: u64) -> When {
-        let Self { cluster, stream, latency, .. } = self;
-        let of_writes = cluster.plan.collections().map(|collection| collection.latency).max();
-        // An operation takes a few round trips.
-        let of_writes =
-            of_writes.or(cluster.test.load.workload().map(|_| *latency * *stream.pick(&[4, 8, 12])));
-        let time = of_writes.or(cluster.suite.map(|suite| suite.time)).unwrap_or(REQUEST_TIME);
-        match (kind, of_writes.map(|_| stream.below(4))) {
-            (Kind(PowerOff), Some(1..)) | (Kind(Kill), Some(0 | 1)) => {
-                When::Point { name: ACKNOWLEDGED, after_ns, delay_us: 0 }
-            }
-            // While a write is synced, it has taken effect, and has not been answered.
-            (Kind(ResetConnections), Some(0 | 1)) => {
-                When::Window { name: FSYNC_IN_FLIGHT, node: None, after_ns, fraction_per_mille: 500 }
-            }
-            _ => When::Point { name: CALLED, after_ns, delay_us: stream.range(0, time.as_micros() as u64) },
+    /// Draws a restart or an outage that lasts far longer than the others, if the cluster can afford one.
+    fn long_outage(&mut self, shares: &[(Family, u64)]) -> Option<Round> {
+        let absences = shares.iter().filter(|(family, _)| [RESTARTS, OUTAGES].contains(family));
+        let (family, _) = absences.max_by_key(|(_, share)| share)?;
+
+        let longest = self.seed.pace.longest_outage(&self.seed.cluster.test);
+        if self.focus.is_together || longest <= self.seed.pace.recovery * USUAL_FAULT {
+            return None;
         }
+
+        let halvings =
+            if self.turn == Turn::Any { *self.stream.pick(weights::HALVINGS_OF_LONG_OUTAGE) } else { 0 };
+        let lasts = (longest / (1 << halvings)).max(longest.min(SHORTEST_WAIT));
+        self.round(family).map(|round| Round { lasts, ..round })
+    }
+
+    /// Draws the loss of a disk or a host. It does most harm when another replica has been `away`.
+    fn loss(&mut self, away: &[NodeId]) -> Option<Planned> {
+        let on_hosts = |loss| {
+            let hosts = self.focus.targets(self.seed.cluster, loss).into_iter();
+            hosts.filter(|host| !away.contains(host)).map(move |host| (loss, host))
+        };
+        let losses = Vec::from_iter([&Fault::LostDisk, &Fault::LostHost].into_iter().flat_map(on_hosts));
+        if self.focus.is_together || losses.is_empty() {
+            return None;
+        }
+
+        let (loss, host) = *self.stream.pick(&losses);
+        let when = When::Point { name: LAST_ROUND_ENDS, after_ns: 0, delay_us: 0 };
+        let target = Target::Nodes(vec![host]);
+        Some(Planned::Custom(PlannedCustomFault::new(name_of(loss), when, target, self.seed.pace.recovery)))
     }
 }
 
-pub(super) fn built_in(cluster: &Cluster, kind: FaultKind, hosts: Vec<NodeId>) -> nemesis::Fault {
-    let target = Target::Nodes(hosts.clone());
-    match kind {
-        PowerOff => faults::PowerOff { target }.into(),
-        Kill => faults::Kill { target }.into(),
-        Isolate => faults::Isolate { target }.into(),
-        Freeze => faults::Freeze { target }.into(),
-        Pause => faults::Pause { target }.into(),
-        Partition => {
-            // A replica keeps its own clients, so that it can give them wrong answers.
-            let is_own = |node: NodeId| {
-                cluster.host(node).is_none()
-                    && cluster.test.servers.len() > 1
-                    && hosts.contains(&cluster.server_of(node))
-            };
-            let nodes = (1..=cluster.hosts.len() as u16 + cluster.test.clients).map(NodeId);
-            let (side, rest) = nodes.partition(|node| hosts.contains(node) || is_own(*node));
-            faults::Partition { sides: vec![side, rest] }.into()
+/// The times of the faults.
+impl Draft<'_> {
+    /// Spreads the rounds evenly. The clock of the plan stands still during each.
+    fn schedule(&mut self, rounds: Vec<Round>, drawn: &Timeline) -> Plan {
+        let Seed { cluster, pace, .. } = self.seed;
+        let count = rounds.len() as u32;
+
+        // The rounds begin when the cluster is ready. If the plan expected that later, shrinking would try many times in between.
+        let end_of_faults = Duration::from_millis(drawn.config.faults.heal_at_ms);
+        let delay_by_first_start = end_of_faults.saturating_sub(pace.ready + pace.duration);
+        let ready = self.seed.measured_ready + delay_by_first_start;
+
+        // The plan has no outage to wait for, so half the usual time suffices. Commands are spread over all of it.
+        let has_commands = !PlannedCustomFault::all_in(drawn).is_empty();
+        let keeps_duration = has_commands || cluster.test.duration.is_some();
+        let lasts = if keeps_duration { pace.duration } else { pace.duration / 2 };
+
+        let mut plan = Plan::after(drawn);
+        let longest_time = |round: &Round| round.lasts + pace.recovery * 2 + cluster.test.recovery_timeout;
+        let end = ready + lasts + rounds.iter().map(longest_time).sum::<Duration>();
+        plan.heal_at_ns = end.min(LATEST_END).as_nanos() as u64;
+
+        use_usual_timers(&mut plan.config.network);
+        self.limit_operations(count, &mut plan.config);
+        plan.config.parameters.has_early_faults = self.focus.is_together;
+        plan.config.parameters.rounds = Some(parameters::Rounds {
+            from_ms: ready.as_millis() as u32,
+            lasts_ms: lasts.as_millis() as u32,
+            ids: [IDS_AFTER + 1, IDS_AFTER + count],
+            calls: cluster.test.faults.longest_outage.is_none().then(|| pace.costs.budget() as u32),
+        });
+
+        for (number, round) in (1..).zip(rounds) {
+            let after_ns = (ready + lasts * number / (count + 1)).as_nanos() as u64;
+            // Programs are most fragile when they have just become ready.
+            let is_early_kill = number == 1 && self.focus.is_together && *round.fault == Kind(Kill);
+            let when = if is_early_kill { When::At { at_ns: 0 } } else { self.aim(round.fault, after_ns) };
+            plan.faults.push(self.planned(IDS_AFTER + number, when, round));
         }
-        _ => faults::ResetConnections { links: Links::Of(target) }.into(),
+        plan
     }
+
+    /// Lowers the number of a workload's operations until they cost a quarter of the budget of a long outage.
+    fn limit_operations(&self, rounds: u32, config: &mut SimulationConfig) {
+        let test = &self.seed.cluster.test;
+        if self.seed.needs.calls != Calls::OfClients || test.has_fixed_operations {
+            return;
+        }
+
+        let costs = &self.seed.pace.costs;
+        let clients = u64::from(test.clients);
+        let affordable = costs.budget() / 4 / (costs.operation * clients).max(1);
+        let least = (LEAST_OPERATIONS_PER_ROUND * u64::from(rounds)).max(LEAST_OPERATIONS).div_ceil(clients);
+        config.operations = config.operations.min(affordable.max(least));
+    }
+
+    /// Draws the moment of a call, after `after_ns`, at which `fault` strikes.
+    fn aim(&mut self, fault: &Fault, after_ns: u64) -> When {
+        if !self.seed.has_calls() {
+            return When::At { at_ns: after_ns };
+        }
+
+        let needs = self.seed.needs;
+        let time_of_call = match needs.calls {
+            Calls::OfClients => self.latency * *self.stream.pick(weights::LATENCIES_OF_OPERATION),
+            _ => needs.time_of_call.unwrap_or(REQUEST_TIME),
+        };
+        let after_write = When::Point { name: ACKNOWLEDGED, after_ns, delay_us: 0 };
+
+        match (fault, needs.has_writes.then(|| self.stream.below(4))) {
+            (Kind(PowerOff), Some(quarter))
+                if 4 - quarter <= weights::QUARTERS_OF_POWER_LOSSES_AFTER_WRITE =>
+            {
+                after_write
+            }
+            (Kind(Kill), Some(quarter)) if quarter < weights::QUARTERS_OF_KILLS_AFTER_WRITE => after_write,
+            (Kind(ResetConnections), Some(quarter)) if quarter < weights::QUARTERS_OF_RESETS_DURING_SYNC => {
+                When::Window { name: FSYNC_IN_FLIGHT, node: None, after_ns, fraction_per_mille: 500 }
+            }
+            _ => {
+                let delay_us = self.stream.range(0, time_of_call.as_micros() as u64);
+                When::Point { name: CALLED, after_ns, delay_us }
+            }
+        }
+    }
+
+    fn planned(&mut self, id: u32, when: When, Round { fault, hosts, lasts }: Round) -> Planned {
+        let mut custom = match fault {
+            Kind(kind) => return Strike { kind: *kind, hosts, when, lasts }.planned(self.seed.cluster, id),
+            Fault::KillProcess => PlannedCustomFault::new(name_of(fault), when, Target::Nodes(hosts), lasts)
+                .with("process", self.stream.below(PROCESS_NUMBERS)),
+            // A client is paused in the call that the fault has waited for.
+            _ => PlannedCustomFault::new(name_of(fault), when, Target::Hit, lasts),
+        };
+        custom.id = id;
+        Planned::Custom(custom)
+    }
+}
+
+fn name_of(fault: &Fault) -> FaultName {
+    fault.name().to_owned().into()
 }

@@ -1,116 +1,137 @@
-//! Turns the [choices](crate::model::choices) of a seed into its configuration and its faults.
+//! Turns the [choices](super::choices) of a seed into its configuration and its faults.
+//!
+//! ```text
+//!   choices ──► configuration ──► the simulator draws ──► the planner of the strategy ──► the faults of a first start, holds
+//!               and times         mixed faults, if any
+//! ```
 
-use std::sync::Arc;
-use std::time::Duration;
+use std::sync::{Arc, OnceLock};
 
-use sim_io::nemesis::faults::{Kill, PowerOff};
-use sim_io::nemesis::{self, Target};
-use sim_io::simulation::SimulationTimeline;
+use sim_io::simulation::{Draws, Stages};
 
-use super::{client_pauses, early_answers, first_start, focus, holds, losses, rounds, upgrade};
-use crate::model::choices::{Possible, SeedChoices, Strategy};
-use crate::model::faults::Fault;
-use crate::model::pace::{self, Pace};
+use super::choices::{Chooser, Possible, STRATEGIES, Strategy};
+use super::planner::{Seed, Timeline};
+use super::{deploy, first_start, holds, mixed, upgrade};
+use crate::model::choices::{Part, SeedChoices};
+use crate::model::needs::{Calls, Needs};
+use crate::model::pace::Pace;
 use crate::model::parameters::Requests;
 use crate::model::prepared::Prepared;
-use crate::model::{Parameters, Simulation, SimulationConfig};
+use crate::model::{Simulation, SimulationConfig};
 use crate::services::devices::use_usual_timers;
 
-/// The steps of a deploy and the faults at rare moments have ids from here on.
-const FIRST_OF_INCIDENTS: u32 = 1_000_000_000;
+/// The delays from a marked moment to its fault. Calls that change files take a microsecond each.
+const DELAYS_BEHIND_POINT_US: [u64; 3] = [10, 100, 1_000];
+
+/// The source of a cluster's seeds. `pace` may make the pilot run, so it is called only when a seed is needed.
+struct Seeds<F> {
+    cluster: Arc<Prepared>,
+    pace: F,
+    chooser: OnceLock<Chooser>,
+}
 
 pub(super) fn draw(
     cluster: &Arc<Prepared>,
     simulation: Simulation,
-    pace: impl Fn() -> Pace + Clone + Send + Sync + 'static,
+    pace: impl Fn() -> Pace + Send + Sync + 'static,
 ) -> Simulation {
-    let [of_config, of_outages, of_plan] = [(); 3].map(|()| (cluster.clone(), pace.clone()));
+    let seeds = Arc::new(Seeds { cluster: cluster.clone(), pace, chooser: OnceLock::new() });
+    let [of_config, of_stages, of_outages, of_plan] = [(); 4].map(|()| seeds.clone());
+
     simulation
         .swarm(&[cluster.hosts.len() as u16])
-        // Before the plan is drawn.
-        .draw(move |draws, config| {
-            let (cluster, pace) = &of_config;
-            let choices = SeedChoices::of(draws.seed(), possible(cluster, &pace()));
-            config.parameters.choices = Some(choices);
-            config.workloads = cluster.test.clients;
-            // Calls that change files take a microsecond each.
-            config.faults.behind_point_us = draws.pick("calls behind a point", &[10, 100, 1_000]);
-            pace().apply(&cluster.test, draws, config);
-            if pace().has_requests {
-                draw_requests(cluster, choices, config);
-            }
-            first_start::draw_config(cluster, choices.first_start, draws, config);
-        })
-        .long_outages_of(Arc::new(move || of_outages.1().longest_mixed_outage(&of_outages.0.test)))
-        // After the plan has been fitted to the hosts that may be struck, so each of these checks its own targets.
-        .draw_any_faults(move |draws, timeline| {
-            let (cluster, pace) = &of_plan;
-            limit_restarts(&pace(), timeline);
-            if cluster.test.faults.has(&Fault::PauseClient) {
-                client_pauses::draw(draws, timeline);
-            }
-            losses::draw_absent_peers(cluster, draws, timeline);
-            early_answers::draw(cluster, draws, timeline);
-
-            let choices = timeline.config.parameters.choices.expect("they are made with the configuration");
-            if let Strategy::Rounds { turn } = choices.strategy {
-                rounds::draw(cluster, &pace(), turn, draws, timeline);
-            }
-            first_start::draw_power_loss(cluster, timeline);
-            if choices.has_holds {
-                holds::draw(cluster, timeline);
-            }
-            if let Strategy::Deploy(deploy) = choices.strategy {
-                upgrade::draw(cluster, &pace(), deploy, draws, timeline);
-            }
-        })
+        .draw(move |draws, config| configure(&of_config.seed(draws), config))
+        .choose_stages(Arc::new(move |seed| of_stages.stages(seed)))
+        .long_outages_of(Arc::new(move || (of_outages.pace)().longest_mixed_outage(&of_outages.cluster.test)))
+        .draw_any_faults(move |draws, timeline| plan(&of_plan.seed(draws), timeline))
 }
 
-fn possible(cluster: &Prepared, pace: &Pace) -> Possible {
-    Possible {
-        rounds: focus::is_possible(cluster, pace),
-        upgrade: cluster.has_deploys(),
-        rollback: upgrade::has_rollbacks(cluster),
-        interrupted_deploy: !upgrade::interruptions(cluster).is_empty(),
-        first_start: first_start::is_possible(cluster),
-        interrupted_start: !first_start::outages(cluster).is_empty(),
-        holds: !holds::hosts(cluster).is_empty(),
-        only_holds: cluster.test.faults.enabled.len() == 1,
-        repeated_tests: cluster.suite.is_some_and(|suite| suite.is_repeatable),
+impl<F: Fn() -> Pace> Seeds<F> {
+    fn choices(&self, seed: u64) -> SeedChoices {
+        self.chooser.get_or_init(|| Chooser::new(possible(&self.cluster, &(self.pace)()))).of_seed(seed)
+    }
+
+    fn seed<'a>(&'a self, draws: &'a Draws) -> Seed<'a> {
+        let measured = (self.pace)();
+        Seed {
+            cluster: &self.cluster,
+            measured_ready: measured.ready,
+            pace: measured.of_seed(&self.cluster, draws),
+            needs: Needs::of(&self.cluster),
+            choices: self.choices(draws.seed()),
+            draws,
+        }
+    }
+
+    fn stages(&self, seed: u64) -> Stages {
+        let choices = self.choices(seed);
+        if !choices.has(Part::MixedFaults) {
+            return Stages::Only(Strategy::named(&choices.strategy).planner.drawn_faults(&self.cluster));
+        }
+        Stages::All {
+            has_long_outage: choices.has(Part::LongOutage),
+            has_rare_moments: choices.has(Part::RareMoments),
+        }
     }
 }
 
-/// When the operations of the HTTP client, or the runs of the tests, are due.
-fn draw_requests(cluster: &Prepared, choices: SeedChoices, config: &mut SimulationConfig) {
-    let duration = pace::duration(&cluster.test, Duration::from_millis(config.timeout_ms));
-    let from_ms = config.faults.heal_at_ms.saturating_sub(duration.as_millis() as u64);
-    use_usual_timers(&mut config.network);
-    config.operations = match cluster.suite {
-        Some(suite) if choices.has_tests_during_faults => suite.rounds,
-        Some(_) => return,
-        None => cluster.plan.operations,
-    };
-    let gap_us = (duration.as_micros() as u64 / config.operations).max(1);
-    config.parameters.requests = Some(Requests { from_ms, gap_us });
+fn possible(cluster: &Prepared, pace: &Pace) -> Possible {
+    let has_rollbacks = upgrade::has_rollbacks(cluster);
+    let has_interruptions = !deploy::interruptions(cluster).is_empty();
+    let has_first_starts = first_start::is_possible(cluster);
+    let parts = [
+        (Part::MixedFaults, true),
+        (Part::LongOutage, true),
+        (Part::RareMoments, true),
+        (Part::FirstStart, has_first_starts),
+        (Part::InterruptedStart, has_first_starts && !first_start::outages(cluster).is_empty()),
+        (Part::Rollback, has_rollbacks),
+        (Part::InterruptedUpgrade, has_interruptions),
+        (Part::InterruptedRollback, has_rollbacks && has_interruptions),
+        (Part::Holds, !holds::hosts(cluster).is_empty()),
+        (Part::TestsDuringFaults, matches!(Needs::of(cluster).calls, Calls::RepeatedTests(_))),
+        (Part::LongWatch, true),
+    ];
+
+    let strategies = STRATEGIES.iter().filter(|strategy| strategy.planner.is_possible(cluster, pace));
+    Possible {
+        has_new_version: cluster.has_deploys(),
+        strategies: strategies.map(|strategy| strategy.name).collect(),
+        parts: parts.into_iter().filter(|(_, is_possible)| *is_possible).map(|(part, _)| part).collect(),
+        has_only_holds: cluster.test.faults.enabled.len() == 1,
+    }
 }
 
-/// Leaves out the restarts of a mixed seed that exceed twice the budget of rounds. The last ones stay.
-fn limit_restarts(Pace { costs, .. }: &Pace, timeline: &mut SimulationTimeline<Parameters>) {
-    let (all, hosts): (u64, _) = (costs.restarts.values().sum(), u64::from(timeline.config.processes));
-    let cost = |target: &Target| match target {
-        Target::Nodes(nodes) => nodes.iter().filter_map(|node| costs.restarts.get(node)).sum(),
-        Target::AllServers => all,
-        Target::Hit | Target::Role(_) => all / hosts.max(1),
-    };
-    let mut left = 2 * costs.budget_of_rounds();
-    timeline.plan.faults.reverse();
-    timeline.plan.faults.retain(|fault| match &fault.what {
-        nemesis::Fault::Kill(Kill { target }) | nemesis::Fault::PowerOff(PowerOff { target })
-            if fault.id < FIRST_OF_INCIDENTS =>
-        {
-            left.checked_sub(cost(target)).map(|rest| left = rest).is_some()
-        }
-        _ => true,
-    });
-    timeline.plan.faults.reverse();
+/// Sets the times of the seed, before any fault is drawn.
+fn configure(seed: &Seed<'_>, config: &mut SimulationConfig) {
+    config.parameters.choices = Some(seed.choices.clone());
+    config.workloads = seed.cluster.test.clients;
+    config.faults.behind_point_us = seed.draws.pick("calls behind a point", &DELAYS_BEHIND_POINT_US);
+    seed.pace.configure(&seed.cluster.test, seed.draws, config);
+
+    if seed.needs.needs_room() {
+        use_usual_timers(&mut config.network);
+    }
+    if let Some(count) = seed.spread_calls() {
+        let from_ms = seed.pace.ready.as_millis() as u64;
+        let gap_us = (seed.pace.duration.as_micros() as u64 / count).max(1);
+        config.operations = count;
+        config.parameters.requests = Some(Requests { from_ms, gap_us });
+    }
+
+    first_start::configure(seed, config);
+}
+
+/// Completes a timeline that the simulator has drawn, and has fitted to the hosts that may be struck.
+fn plan(seed: &Seed<'_>, timeline: &mut Timeline) {
+    if seed.has(Part::MixedFaults) {
+        mixed::complete(seed, timeline);
+    }
+
+    let mut plan = Strategy::named(&seed.choices.strategy).planner.plan(seed, timeline);
+    first_start::add_power_loss(seed, &mut plan);
+    if seed.has(Part::Holds) {
+        holds::add(seed, &mut plan);
+    }
+    plan.add_to(timeline);
 }

@@ -10,7 +10,8 @@ use sim_runtime::check::{CheckHandle, Why};
 
 use crate::load::{Context, Stage, http, leave_out, program, templates, tests, workload};
 use crate::model::cluster::{Cluster, Host, Load};
-use crate::services::state::{HostState, Services};
+use crate::services::host::{Duty, HostState};
+use crate::services::state::Services;
 use crate::services::{deploy, exits, ports};
 
 const SERVICES_RECOVER: &str = "services recover";
@@ -72,7 +73,7 @@ pub(super) fn report(services: &Services, spared: &[NodeId]) {
     report_health(services, spared, &world);
 
     let is_finished_job = |host: &Host, state: &HostState| {
-        state.has_completed && !(cluster.has_deploys() && deploy::takes_part(services, host))
+        state.is_gone() && !(cluster.has_deploys() && deploy::takes_part(services, host))
     };
     if let Some(names) = names_of(services, is_finished_job) {
         leave_out(&world, "jobs under faults", format!("{names} had exited with status 0 before the faults"));
@@ -113,7 +114,7 @@ fn report_health(services: &Services, spared: &[NodeId], world: &Handle) {
         // The answers to a client say more.
         let is_used =
             has_client(cluster) || has_requests(services) && cluster.plan.reached().contains(&host.node);
-        let is_running = state.has_started && !state.has_completed && !spared.contains(&host.node);
+        let is_running = state.has_started() && !state.is_gone() && !spared.contains(&host.node);
         is_running && !is_used && cluster.service_of(host).health.is_none()
     };
     let demand = |(has_ports, verb): (bool, &str)| {
@@ -141,8 +142,9 @@ fn names_of(services: &Services, fits: impl Fn(&Host, &HostState) -> bool) -> Op
 
 /// The services have passed their watch after the faults. A job that had ended before the faults is no evidence.
 pub(super) fn report_recovery(services: &Services) {
-    let was_watched =
-        |state: &HostState| state.has_started && !state.is_lost && (state.has_left || !state.has_completed);
+    let was_watched = |state: &HostState| {
+        state.has_started() && !matches!(state.duty, Duty::Lost | Duty::Completed { has_left: false })
+    };
     let hosts = services.cluster.hosts.iter().filter(|host| services.read_host(host.node, was_watched));
     let watched: BTreeSet<_> = hosts.map(|host| host.service).collect();
 

@@ -10,8 +10,9 @@ use sim_runtime::details::Details;
 
 use crate::model::cluster::{Condition, Host};
 use crate::services::exits::OBSERVED;
+use crate::services::host::{HostState, Trouble};
 use crate::services::sparing::how_to_spare;
-use crate::services::state::{HostState, State, Trouble, Watch, since, work};
+use crate::services::state::{State, Watch, since, work};
 use crate::services::status::{Obstacle, awaited_dependencies};
 use crate::services::{Services, deploy, peers, ports};
 
@@ -37,7 +38,7 @@ pub(crate) async fn overdue(services: &Services, limit: Duration) -> Obstacle {
         .change_quietly(|state| state.hosts.values_mut().for_each(|host| host.restarts.last_start = None));
     sleep(limit).await;
     let needs_last_start =
-        |host: &HostState| host.restarts.is_due && host.restarts.last_start.is_none() && !host.is_lost;
+        |host: &HostState| host.restarts.is_due && host.restarts.last_start.is_none() && !host.is_lost();
     let mut last_start_ns = None;
     loop {
         services
@@ -86,7 +87,7 @@ fn obstacle(services: &Services, state: &State) -> Obstacle {
             .unhealthy_hosts(state)
             .any(|other| dependencies.iter().any(|(on, _)| *on == other.service));
         let calls = services.unhealthy_hosts(state).any(|other| called.contains(&other.node));
-        (!known(host).has_started, depends, calls, known(host).restarts.is_explained)
+        (!known(host).has_started(), depends, calls, known(host).restarts.is_explained)
     };
     let host = services.unhealthy_hosts(state).min_by_key(excuses).expect("a host is unhealthy");
     let (known, sentence) = (known(host), format!("{} is not healthy", host.name));
@@ -126,7 +127,7 @@ pub(super) fn unreachable(services: &Services) -> Option<Obstacle> {
             return None;
         }
         let (ports, others) = (ports::listed(&unopened), ports::open(host.node));
-        let has_exited = services.read_host(host.node, |host| host.has_completed);
+        let has_exited = services.read_host(host.node, |host| host.is_gone());
         let advice = "a server must listen on 0.0.0.0, not on 127.0.0.1. If it needs no port, give it `ports: !reset []` in an override file";
         let details = (Details::new(format!("{} does not listen on its published {ports}", host.name)).on(host.node))
             .notes(others.first().map(|port| format!("it listens on port {port}")))
@@ -170,8 +171,9 @@ async fn watch(services: &Services) {
         let asked_ns = Handle::current().now_ns();
         services.state.change(|state| state.watch = Watch::LastCheck(asked_ns));
         let has_passed = |(node, host): (&NodeId, &HostState)| {
-            let is_between_jobs = host.is_periodic && !services.run.parameters().lasting.hosts.contains(node);
-            !host.has_started || host.has_completed || is_between_jobs || host.checked_ns >= asked_ns
+            let is_between_jobs =
+                host.is_periodic() && !services.run.parameters().lasting.hosts.contains(node);
+            !host.has_started() || host.is_gone() || is_between_jobs || host.checked_ns >= asked_ns
         };
         services.state.until(|state| state.hosts.iter().all(has_passed)).await;
         if services.state.read(time_left).is_zero() {

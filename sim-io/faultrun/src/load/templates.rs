@@ -150,7 +150,7 @@ impl<'a> Composer<'a> {
     async fn run_first(&mut self) {
         let cluster = &self.context.cluster;
         for command in &self.selection.template.commands {
-            let has_exited = |node| self.context.services.change_host(node, |host| host.has_completed);
+            let has_exited = |node| self.context.services.change_host(node, |host| host.is_gone());
             if cluster.hosts_of(command.service).all(|host| has_exited(host.node)) {
                 let service = &cluster.services[command.service].name;
                 let details = Details::new(format!("`{service}` has exited, so {} cannot run", command.path))

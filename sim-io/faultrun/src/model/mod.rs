@@ -8,6 +8,7 @@ pub(crate) mod workload;
 pub(crate) mod template;
 pub(crate) mod http;
 pub(crate) mod choices;
+pub(crate) mod needs;
 pub(crate) mod parameters;
 pub(crate) mod costs;
 pub(crate) mod pace;

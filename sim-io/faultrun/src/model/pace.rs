@@ -9,11 +9,15 @@ use super::SimulationConfig;
 use super::cluster::Test;
 use super::costs::Costs;
 use super::faults::Fault;
+use super::needs::Needs;
 use super::parameters::Lasting;
+use super::prepared::Prepared;
 use super::template::have_only_singletons;
 
 /// Faults last for so many recovery times, with about as many outages.
 const RECOVERIES_PER_RUN: u32 = 6;
+/// With requests or tests, faults are spread over so many times that time. Otherwise few requests would succeed.
+const ROOM_FOR_REQUESTS: u32 = 2;
 /// Only a long outage lasts for more recovery times.
 pub(crate) const USUAL_FAULT: u32 = 4;
 /// Quicker systems still have timeouts of this order.
@@ -42,8 +46,6 @@ pub(crate) struct Pace {
     /// The services were healthy again after that kill, and a workload was served.
     pub(crate) has_recovered: bool,
     pub(crate) lasting: Lasting,
-    /// The HTTP client or tests use the services. Runs then have their faults in twice the time, to leave room for requests.
-    pub(crate) has_requests: bool,
     /// Of all hosts, during an upgrade without faults.
     pub(crate) syncs_of_upgrade: u64,
 }
@@ -73,9 +75,9 @@ pub(crate) fn client_allowance(test: &Test, healed: Duration) -> Duration {
     }
 }
 
-/// The time by which a long outage has extended faults that have `lasted` so long. Retries may have backed off for as long.
-pub(crate) fn outage_allowance(test: &Test, recovery: Duration, lasted: Duration) -> Duration {
-    let excess = lasted.saturating_sub(duration(test, recovery));
+/// The time that a long outage adds to later limits, if the faults have lasted longer than usual by `excess`. Retries may have backed
+/// off for as long.
+pub(crate) fn outage_allowance(test: &Test, recovery: Duration, excess: Duration) -> Duration {
     if test.faults.has(&Fault::LongOutage) && excess > recovery {
         Duration::from_secs(excess.as_secs())
     } else {
@@ -98,55 +100,60 @@ impl Pace {
         Self { recovery: SHORTEST_RECOVERY, duration: duration(test, SHORTEST_RECOVERY), ..Self::default() }
     }
 
-    /// Sets the times of a seed.
-    pub(crate) fn apply(mut self, test: &Test, draws: &Draws, config: &mut SimulationConfig) {
-        if !test.load.has_client() {
-            self = self.without_client(test, draws);
+    /// Returns the times of one seed. Only those of a cluster without a client differ from the measured ones.
+    pub(crate) fn of_seed(mut self, cluster: &Prepared, draws: &Draws) -> Self {
+        let test = &cluster.test;
+        if !test.load.has_client() && test.load.templates().is_empty() {
+            // A health check or a restart that comes too early delays the start of another seed by seconds.
+            self.ready = self.ready * 3 / 2;
         }
+        // No write shows how long a failover takes, so seeds try several scales. Time in which services only wait is cheap.
+        if has_time_scales(test) {
+            self = self.scaled(cluster, draws.pick("time scale", &TIME_SCALES));
+        }
+
+        // A timeline stores whole milliseconds.
+        self.recovery = Duration::from_millis(millis(self.recovery));
+        self
+    }
+
+    /// Takes the recovery time to be at least so many `seconds`.
+    fn scaled(mut self, cluster: &Prepared, seconds: u64) -> Self {
+        let needs_room = Needs::of(cluster).needs_room();
+        // With requests, focused seeds have the longer outages.
+        let least = Duration::from_secs(if needs_room { 1 } else { seconds });
+        self.recovery = self.recovery.max(least).max(self.duration / RECOVERIES_PER_RUN);
+
+        self.duration = self.recovery * RECOVERIES_PER_RUN;
+        if needs_room {
+            self.duration *= ROOM_FOR_REQUESTS;
+        }
+        self
+    }
+
+    /// Writes the times of a seed into its configuration.
+    pub(crate) fn configure(&self, test: &Test, draws: &Draws, config: &mut SimulationConfig) {
         config.work_from_ms = self.settled.as_millis() as u64;
-        (config.parameters.lasting, config.parameters.has_deadlines) = (self.lasting, true);
-        let millis = |time: Duration| (time.as_millis() as u64).max(1);
         config.timeout_ms = millis(self.recovery);
-        // A short run still has several faults.
-        let unit_ms = millis(self.recovery.min(self.duration / 3));
+        config.parameters.lasting = self.lasting.clone();
+        config.parameters.has_deadlines = true;
+        config.parameters.duration_ms = Some(millis(self.duration));
+
+        // Faults keep their number where they are spread over more time, and a short run still has several.
+        let spread = if has_time_scales(test) { self.duration / RECOVERIES_PER_RUN } else { self.recovery };
+        let unit_ms = millis(spread.min(self.duration / 3));
         let gap_ms = draws.percent_of(unit_ms, "gap between faults", &[25, 50, 100, 100]).max(4);
+
         let faults = &mut config.faults;
         let first = self.ready + calm(test, self.recovery);
         faults.first_ms = millis(first) + draws.stream("first fault").below(gap_ms);
         faults.heal_at_ms = millis(self.ready + self.duration);
-        (faults.every_min_ms, faults.every_max_ms) = (gap_ms / 4, gap_ms * 7 / 4);
-        faults.lasts_min_us = config.timeout_ms * 1_000 / 200;
-        faults.lasts_max_us =
-            config.timeout_ms * 1_000 * draws.pick("longest fault", &[1, 2, USUAL_FAULT.into()]);
-        if self.has_requests {
-            faults.lasts_max_us /= 2;
-        }
-    }
+        faults.every_min_ms = gap_ms / 4;
+        faults.every_max_ms = gap_ms * 7 / 4;
 
-    /// No write shows how long a failover takes, so seeds try several scales. Time in which services only wait is cheap.
-    fn without_client(mut self, test: &Test, draws: &Draws) -> Self {
-        if test.load.templates().is_empty() {
-            // A health check or a restart that comes too early delays the start of another seed by seconds.
-            self.ready = self.ready * 3 / 2;
-        }
-        if has_time_scales(test) {
-            self = self.scaled(test, draws.pick("time scale", &TIME_SCALES));
-        }
-        self
-    }
-
-    fn scaled(mut self, test: &Test, mut seconds: u64) -> Self {
-        if self.has_requests {
-            // Focused seeds have the longer outages.
-            seconds = 1;
-        }
-        self.recovery =
-            self.recovery.max(Duration::from_secs(seconds)).max(self.duration / RECOVERIES_PER_RUN);
-        if self.has_requests {
-            self.recovery *= 2;
-        }
-        self.duration = duration(test, self.recovery);
-        self
+        let recovery_us = config.timeout_ms * 1_000;
+        faults.lasts_min_us = recovery_us / 200;
+        faults.lasts_max_us = recovery_us * draws.pick("longest fault", &[1, 2, USUAL_FAULT.into()]);
     }
 
     /// Zero if seeds have no long outages.
@@ -170,10 +177,11 @@ impl Pace {
     }
 
     /// One line for the user.
-    pub(crate) fn describe(&self, test: &Test) -> String {
+    pub(crate) fn describe(&self, cluster: &Prepared) -> String {
+        let test = &cluster.test;
         let [ready, recovery] = [self.ready, self.recovery].map(|time| time.as_secs_f64());
         let [shortest, .., longest] = TIME_SCALES.map(|seconds| {
-            let pace = if has_time_scales(test) { &self.clone().scaled(test, seconds) } else { self };
+            let pace = if has_time_scales(test) { &self.clone().scaled(cluster, seconds) } else { self };
             format!("{:.2}", pace.duration.as_secs_f64())
         });
         let duration = if shortest == longest { longest } else { format!("{shortest} to {longest}") };
@@ -192,6 +200,10 @@ impl Pace {
         };
         format!("ready after {ready:.2} s, {recovery}; each run has {duration} s of faults{outage}")
     }
+}
+
+fn millis(time: Duration) -> u64 {
+    (time.as_millis() as u64).max(1)
 }
 
 fn has_time_scales(test: &Test) -> bool {

@@ -64,6 +64,7 @@ pub(crate) struct Rounds {
 }
 
 const CHOICES: &str = "choices";
+const DURATION: &str = "duration_ms";
 const ROUNDS: &str = "rounds";
 const DEADLINES: &str = "deadlines";
 const PROCESSORS: &str = "several_processors";
@@ -77,6 +78,8 @@ const EARLY_FAULTS: &str = "early_faults";
 pub(crate) struct Parameters {
     /// `None` in a pilot run, and in a timeline of release 29202fd or earlier.
     pub(crate) choices: Option<SeedChoices>,
+    /// How long the faults go on without a long outage. Where `choices` is `None`, that follows from the recovery time.
+    pub(crate) duration_ms: Option<u64>,
     pub(crate) start: Option<Start>,
     pub(crate) rules: Rules,
     /// Faults can begin as soon as the cluster is ready, before the workload has stored anything.
@@ -93,7 +96,7 @@ pub(crate) struct Parameters {
 impl Parameters {
     /// The choices that the run of `seed` reads.
     pub(crate) fn checks(&self, seed: u64) -> CheckChoices {
-        self.choices.map_or_else(|| CheckChoices::of_older_timeline(seed), |choices| choices.checks)
+        self.choices.as_ref().map_or_else(|| CheckChoices::of_older_timeline(seed), SeedChoices::checks)
     }
 }
 
@@ -113,6 +116,9 @@ impl From<Parameters> for Value {
         }
         if let Some(choices) = parameters.choices {
             written[CHOICES] = serde_json::json!(choices);
+        }
+        if let Some(duration_ms) = parameters.duration_ms {
+            written[DURATION] = duration_ms.into();
         }
         if let Some(rounds) = parameters.rounds {
             written[ROUNDS] = serde_json::json!(rounds);
@@ -137,12 +143,14 @@ impl TryFrom<Option<Map<String, Value>>> for Parameters {
         let (has_early_faults, has_deadlines) = (flag(EARLY_FAULTS)?, flag(DEADLINES)?);
         let has_processors = flag(PROCESSORS)?;
         let choices = members.remove(CHOICES).map(SeedChoices::deserialize).transpose()?;
+        let duration_ms = members.remove(DURATION).map(u64::deserialize).transpose()?;
         let rounds = members.remove(ROUNDS).map(Rounds::deserialize).transpose()?;
         let lasting = members.remove(LASTING).map(Lasting::deserialize).transpose()?.unwrap_or_default();
         let requests = members.remove(REQUESTS).map(Requests::deserialize).transpose()?;
         let start = (!members.is_empty()).then(|| Start::deserialize(Value::Object(members))).transpose()?;
         Ok(Self {
             choices,
+            duration_ms,
             start,
             rules,
             has_early_faults,

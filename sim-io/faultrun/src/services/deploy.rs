@@ -18,7 +18,8 @@ use sim_runtime::device::DeviceApi;
 use sim_runtime::{Handle, Owner};
 
 use super::at_end::amend_failures;
-use super::state::{HostState, Services, State, since};
+use super::host::HostState;
+use super::state::{Services, State, since};
 use super::{peers, status};
 use crate::model::cluster::{Condition, Host, Version};
 
@@ -100,19 +101,19 @@ pub(crate) fn takes_part(services: &Services, host: &Host) -> bool {
     let is_restarted = service.restarts_with.iter().any(|other| cluster.services[*other].upgraded.is_some());
     let is_rerun = is_job(services, host) && is_needed();
 
-    let has_started = services.read_host(host.node, |state| state.has_started && !state.is_lost);
+    let has_started = services.read_host(host.node, |state| state.has_started() && !state.is_lost());
     has_started && (service.upgraded.is_some() || is_restarted || is_rerun)
 }
 
 pub(crate) fn is_job(services: &Services, host: &Host) -> bool {
-    services.read_host(host.node, |state| state.is_job && !state.is_periodic)
+    services.read_host(host.node, |state| state.is_job && !state.is_periodic())
         || services.cluster.awaits(host.service, Condition::Completed)
 }
 
 /// The supervisors of the new containers wait for their dependencies.
 async fn replace(services: &Services, hosts: &[&Host], version: Version, fault: u64) {
     let world = Handle::current();
-    let is_lost = |host: &Host| services.read_host(host.node, |state| state.is_lost);
+    let is_lost = |host: &Host| services.read_host(host.node, |state| state.is_lost());
     hosts.iter().for_each(|host| services.change_host(host.node, |state| state.stage = Stage::Stopping));
     stop(services, hosts, fault).await;
     for host in hosts.iter().filter(|host| !is_lost(host)) {
@@ -135,7 +136,7 @@ async fn replace(services: &Services, hosts: &[&Host], version: Version, fault: 
 async fn settle(services: &Services, hosts: &[&Host]) {
     for host in hosts {
         let may_run = !is_job(services, host);
-        let is_done = |it: &HostState| it.has_completed || it.is_periodic || it.was_healthy && may_run;
+        let is_done = |it: &HostState| it.is_gone() || it.is_periodic() || it.was_healthy && may_run;
         services.state.until(|state| is_done(&state.hosts[&host.node])).await;
     }
     sleep(PAUSE).await;

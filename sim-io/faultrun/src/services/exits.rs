@@ -1,6 +1,7 @@
-//! What the exit of a server means: a failure, the end of a job, or a restart.
+//! Collects the facts of a server's exit, and acts on its verdict.
 //!
 //! Invariant: an unexpected exit is a failure, or a note with its cause.
+//! Not here: the verdict (`exit_rules`).
 
 use std::time::Duration;
 
@@ -10,11 +11,12 @@ use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 
 use super::child_crashes::{count_restart, crash_signal, signal_of};
+use super::exit_rules::{Check, Ending, Facts, FaultFacts, Peers, Phase, Reason, ServiceFacts, Verdict};
+use super::host::{Duty, Program, Trouble};
 use super::launch::error_text;
 use super::peers::{self, Miss};
-use super::restarts::STABLE_AFTER;
 use super::sparing::how_to_spare;
-use super::state::{Services, Trouble, since};
+use super::state::{Services, since};
 use super::{give_up, output};
 use crate::model::cluster::{Host, Restart, Service};
 
@@ -38,33 +40,13 @@ pub(super) struct Exit<'a> {
     pub(super) host: &'a Host,
     pub(super) explanation: Explanation,
     pub(super) lifetime: Duration,
-    /// As a shell reports it.
+    /// The exit status, as a shell reports it.
     status: Option<u8>,
     has_come_up: bool,
     /// A fault had killed one of its processes.
     has_lost_process: bool,
     /// It was failing to reach another host.
     miss: Option<Miss>,
-    /// It has ended with 0, and is not known to keep running otherwise.
-    is_end_of_job: bool,
-}
-
-pub(super) enum Consequence {
-    Failure { advice: Option<String> },
-    Completion,
-    Restart(Reason),
-}
-
-/// Why a program that is restarted has ended.
-#[derive(Copy, Clone, PartialEq, Eq)]
-pub(super) enum Reason {
-    EndOfJob,
-    /// A fault or the absence of a peer explains it.
-    Fault,
-    /// We have restarted it while a peer was away, and no policy tries again. An operator would, and `docker compose up` would have
-    /// waited for `depends_on`.
-    RestartedEarly,
-    Unknown,
 }
 
 impl<'a> Exit<'a> {
@@ -75,29 +57,18 @@ impl<'a> Exit<'a> {
         error: Option<&ProcessError>,
         lifetime: Duration,
     ) -> Self {
-        let (world, node, miss) = (Handle::current(), host.node, peers::miss(services, host.node));
-        // A program that has outlived its observation may be a long job.
-        let is_premature = lifetime.as_secs() < services.run.parameters().lasting.seconds
-            || miss.is_some()
-            || services.ready_ns().is_none();
-        let is_end_of_job =
-            error.is_none() && !(is_premature && services.run.parameters().lasting.hosts.contains(&node));
+        let node = host.node;
+        let miss = peers::miss(services, node);
         let explanation =
             error.map_or_else(|| Explanation::of_success(&output::last_lines(services, node)), error_text);
+        let status = error.map_or(Some(0), ProcessError::status);
+
         services.change_host(node, |state| {
-            (state.running, state.healthy, state.trouble) =
-                (None, None, Some(Trouble::Exit(explanation.clone())));
-            Self {
-                services,
-                host,
-                explanation,
-                lifetime,
-                status: error.map_or(Some(0), ProcessError::status),
-                has_come_up: state.has_come_up,
-                has_lost_process: state.lost_process.take() == Some(world.incarnation(node)),
-                miss,
-                is_end_of_job,
-            }
+            let has_come_up = state.has_come_up();
+            let has_lost_process = state.lost_process.take() == Some(Handle::current().incarnation(node));
+            state.program = Program::Exited;
+            state.trouble = Some(Trouble::Exit(explanation.clone()));
+            Self { services, host, explanation, lifetime, status, has_come_up, has_lost_process, miss }
         })
     }
 
@@ -105,83 +76,87 @@ impl<'a> Exit<'a> {
         self.services.cluster.service_of(self.host)
     }
 
-    /// The program has been restarted so many times since the boot of its host.
-    pub(super) async fn consequence(&self, restarts: u32) -> Consequence {
-        let (services, policy, has_failed) = (self.services, self.service().restart, self.status != Some(0));
-        if signal_of(self.status, &CRASHES).is_some() {
-            return Consequence::Failure { advice: None };
+    /// Judges the exit of a program that has been restarted so many times since the boot of its host.
+    pub(super) async fn verdict(&self, restarts: u32) -> Verdict {
+        let facts = self.facts(restarts);
+        let usual = facts.verdict();
+
+        // The health checks of its peers start processes, so they run only if they can change the verdict.
+        let with_unhealthy_peer = Facts { peers: Peers::Unhealthy, ..facts }.verdict();
+        let depends_on_checks = facts.peers == Peers::Reached && with_unhealthy_peer != usual;
+        if depends_on_checks && peers::has_called_unhealthy(self.services, self.host.node).await {
+            return with_unhealthy_peer;
         }
-        let is_covered = match policy {
-            Restart::Always => true,
-            Restart::OnFailure(most) => has_failed && most.is_none_or(|most| restarts < u32::from(most)),
-            // As after the fault `kill`.
-            Restart::Never => self.has_lost_process,
+        usual
+    }
+
+    fn facts(&self, restarts: u32) -> Facts {
+        let ending = match self.status {
+            Some(0) => Ending::Success,
+            status if signal_of(status, &CRASHES).is_some() => Ending::Crash,
+            _ => Ending::Error,
         };
-        // A correct server stops when its disk fails.
-        let may_lack_disk = has_failed && services.cluster.test.faults.fail_disks_of(self.host.service);
-        if is_covered || may_lack_disk {
-            let is_struck = self.has_lost_process || may_lack_disk && services.healed_ns().is_none();
-            let is_unproven = self.service().health.is_some()
-                && !services.read_host(self.host.node, |host| host.was_healthy);
-            return Consequence::Restart(if self.is_end_of_job && !is_struck && !is_unproven {
-                Reason::EndOfJob
-            } else if is_struck || self.miss.is_some() {
-                Reason::Fault
-            } else {
-                Reason::Unknown
-            });
-        }
-        if !has_failed && !self.has_lost_process && self.may_end() {
-            Consequence::Completion
-        } else if self.was_interrupted()
-            || (has_failed || policy == Restart::Never && self.is_unanswered())
-                && self.was_restarted_early(restarts).await
-        {
-            Consequence::Restart(Reason::RestartedEarly)
-        } else {
-            Consequence::Failure { advice: self.advice() }
+        let peers = match self.miss {
+            None => Peers::Reached,
+            Some(miss) if miss.was_answered => Peers::Lost,
+            Some(_) => Peers::Unanswered,
+        };
+        let phase = self.services.state.read(|state| match (state.ready_ns, state.healed_ns) {
+            (None, _) => Phase::Start,
+            (Some(_), Some(_)) => Phase::Recovery,
+            (Some(_), None) if state.has_faults => Phase::Faults,
+            (Some(_), None) => Phase::Calm,
+        });
+
+        Facts {
+            ending,
+            lifetime: self.lifetime,
+            has_come_up: self.has_come_up,
+            peers,
+            service: self.facts_of_service(),
+            faults: self.facts_of_faults(),
+            phase,
+            restarts,
         }
     }
 
-    /// Whether it may stay down after an exit with 0.
-    fn may_end(&self) -> bool {
-        if !self.services.has_served(self.host) {
-            return self.is_end_of_job;
+    fn facts_of_service(&self) -> ServiceFacts {
+        let node = self.host.node;
+        let lasting = &self.services.run.parameters().lasting;
+        let check = match self.service().health {
+            None => Check::None,
+            Some(_) if self.services.read_host(node, |host| host.was_healthy) => Check::Passed,
+            Some(_) => Check::NeverPassed,
+        };
+
+        ServiceFacts {
+            policy: self.service().restart,
+            lasted_in_pilot_run: lasting.hosts.contains(&node).then(|| Duration::from_secs(lasting.seconds)),
+            check,
+            publishes_ports: !self.service().published.is_empty(),
+            has_ports: self.services.read_host(node, |host| !host.usual_ports.is_empty()),
+            has_served: self.services.has_served(self.host),
         }
-        // A job can have a port, for example for its metrics.
-        let may_be_job =
-            self.is_end_of_job && self.service().published.is_empty() && self.service().health.is_none();
-        self.services.state.read(|state| {
-            state.has_had_command || may_be_job && !state.has_faults && state.healed_ns.is_none()
-        })
     }
 
-    /// Whether a fault has struck during the start of a new container. An operator would repeat the deploy.
-    fn was_interrupted(&self) -> bool {
-        self.services.is_starting_anew(self.host)
-            && peers::end_of_faults(self.services).is_some_and(|end_ns| since(end_ns) <= self.lifetime)
-    }
+    fn facts_of_faults(&self) -> FaultFacts {
+        let services = self.services;
+        let has_met_fault =
+            || peers::end_of_faults(services).is_some_and(|end_ns| since(end_ns) <= self.lifetime);
 
-    fn is_unanswered(&self) -> bool {
-        self.miss.is_some_and(|miss| !miss.was_answered)
-    }
-
-    async fn was_restarted_early(&self, restarts: u32) -> bool {
-        let (services, node) = (self.services, self.host.node);
-        let is_our_restart = Handle::current().incarnation(node) > 1
-            || restarts > 0 && self.service().restart == Restart::Never;
-        // Nothing else shows when a worker has started.
-        let is_connecting =
-            self.is_unanswered() && services.read_host(node, |host| host.usual_ports.is_empty());
-        let is_starting = !self.has_come_up || self.lifetime < STABLE_AFTER || is_connecting;
-        is_our_restart
-            && is_starting
-            && (self.miss.is_some() || peers::has_called_unhealthy(services, node).await)
+        FaultFacts {
+            has_rebooted: Handle::current().incarnation(self.host.node) > 1,
+            has_lost_process: self.has_lost_process,
+            may_fail_disk: services.cluster.test.faults.fail_disks_of(self.host.service),
+            has_disturbed_deploy: services.is_starting_anew(self.host) && has_met_fault(),
+            has_had_command: services.state.read(|state| state.has_had_command),
+        }
     }
 
     fn advice(&self) -> Option<String> {
         let text = match (self.status, self.service().restart) {
             _ if self.services.is_starting_anew(self.host) => return None,
+            _ if signal_of(self.status, &CRASHES).is_some() => return None,
             (Some(0), _) if self.has_lost_process => {
                 "a fault has killed one of its processes, and `restart: on-failure` needs another status"
             }
@@ -207,7 +182,8 @@ impl<'a> Exit<'a> {
     }
 
     /// Ends the run, since the cluster cannot become whole again.
-    pub(super) fn fail(mut self, advice: Option<String>) {
+    pub(super) fn fail(mut self) {
+        let advice = self.advice();
         let (services, host) = (self.services, self.host);
         let has_started = self.has_come_up || self.has_lost_process;
         let (property, verb) = match (has_started, Handle::current().incarnation(host.node) > 1) {
@@ -242,7 +218,8 @@ impl<'a> Exit<'a> {
             self.note("exited by itself");
         }
         self.services.change_host(self.host.node, |host| {
-            (host.has_completed, host.is_job, host.has_left) = (true, true, has_left);
+            host.duty = Duty::Completed { has_left };
+            host.is_job = true;
         });
     }
 
@@ -268,8 +245,8 @@ impl<'a> Exit<'a> {
         let is_typical = self.services.ready_ns().is_some() && self.miss.is_none();
         self.services.state.change(|state| {
             let host = state.host(self.host.node);
-            host.is_periodic = reason == Reason::EndOfJob;
-            host.is_job |= host.is_periodic && is_typical;
+            host.set_periodic(reason == Reason::EndOfJob);
+            host.is_job |= reason == Reason::EndOfJob && is_typical;
             if reason == Reason::Unknown {
                 state.note_relapse(self.lifetime);
             }

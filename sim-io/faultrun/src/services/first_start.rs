@@ -7,7 +7,6 @@
 
 use std::time::Duration;
 
-use sim_cli::app::FIRST_START;
 use sim_io::Findings;
 use sim_io::time::{sleep, timeout};
 use sim_runtime::Handle;
@@ -77,5 +76,8 @@ pub(crate) fn mark_failures(services: &Services, found: &mut Findings) {
             format!("{} {outage} during its first start", services.cluster.name_of(node))
         }
     };
-    amend_failures(found, 0, |details| details.notes([format!("{event}{FIRST_START}")]));
+    amend_failures(found, 0, |mut details| {
+        details.is_of_first_start = true;
+        details.notes([format!("{event}; to leave that out, set `first_start: saved` in `x-faultrun`")])
+    });
 }

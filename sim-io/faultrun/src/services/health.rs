@@ -23,9 +23,10 @@ use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 
 use super::exits::OBSERVED;
+use super::host::{Health, Trouble};
 use super::launch::{error_text, health_check};
 use super::restarts::STABLE_AFTER;
-use super::state::{Services, State, Trouble, Watch, effort};
+use super::state::{Services, State, Watch, effort};
 use super::{give_up, ports, status};
 use crate::model::cluster::{Condition, HealthCheck, Host};
 
@@ -57,7 +58,7 @@ pub(super) async fn monitor(services: &Services, host: &Host, began: Instant) ->
     if services.healed_ns().is_none() {
         services.state.until(|state| state.healed_ns.is_some()).await;
         if !monitor.passes_dear_check().await {
-            services.change_host(host.node, |host| host.healthy = None);
+            services.change_host(host.node, |host| host.set_health(Health::Up));
             monitor.until_healthy().await;
         }
     }
@@ -126,7 +127,7 @@ impl Monitor<'_> {
                 self.fail_dependents(&trouble);
             }
             services.change_host(node, |host| {
-                host.is_periodic &= began.elapsed() < OBSERVED;
+                host.set_periodic(host.is_periodic() && began.elapsed() < OBSERVED);
                 // In a crash loop, the exit says more than the checks between two exits.
                 if host.restarts.equal < 2 || host.trouble.is_none() {
                     host.trouble = Some(trouble);
@@ -136,9 +137,12 @@ impl Monitor<'_> {
         }
         services.state.change(|state| {
             let host = state.host(node);
-            (host.healthy, host.was_healthy, host.trouble) = (Some(world.incarnation(node)), true, None);
-            host.has_come_up = true;
-            if !std::mem::take(&mut host.is_periodic) {
+            let was_periodic = host.is_periodic();
+            host.set_health(Health::Healthy);
+            host.set_periodic(false);
+            host.was_healthy = true;
+            host.trouble = None;
+            if !was_periodic {
                 state.recovered_ns = world.now_ns();
             }
         });
@@ -171,7 +175,7 @@ impl Monitor<'_> {
             sleep(LONGEST_PAUSE).await;
         }
         sleep(STABLE_AFTER.max(check.start_period)).await;
-        self.services.change_host(self.host.node, |host| host.has_come_up = true);
+        self.services.change_host(self.host.node, |host| host.set_health(Health::Up));
         std::future::pending().await
     }
 
@@ -240,7 +244,9 @@ impl Monitor<'_> {
         };
         tracing::warn!("becomes unhealthy");
         services.change_host(node, |host| {
-            (host.healthy, host.trouble, host.flaps) = (None, Some(trouble), host.flaps + 1)
+            host.set_health(Health::Up);
+            host.trouble = Some(trouble);
+            host.flaps += 1;
         });
     }
 

@@ -2,19 +2,20 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `shared`, `state` | what the engine knows of each host |
+//! | `shared`, `host`, `state` | what the engine knows of each host |
 //! | `engine`, `resolver`, `dns`, `stop_faults` | what programs can ask of it: names, and a time without faults |
 //! | `launch` | a command as a process of a node |
 //! | `antithesis`, `child_crashes` | the assertions of programs, and the crashes of their children |
 //! | `devices`, `first_start` | the links and disks that a run begins with |
 //! | `supervisor` | the life of a host: dependencies, start, exit, restart |
 //! | `health`, `ports` | whether a program is healthy |
-//! | `peers`, `output`, `exits` | whether it has reached the others, what it has printed, and what its exit means |
+//! | `peers`, `output`, `exit_rules`, `exits` | whether it has reached the others, what it has printed, and what its exit means |
 //! | `restarts` | when it starts again |
 //! | `deploy` | stopping hosts, and replacing their containers |
 //! | `sparing`, `dead_calls`, `status`, `at_end` | notes and advice for failures |
 
 mod shared;
+pub(crate) mod host;
 pub(crate) mod state;
 pub(crate) mod engine;
 mod dns;
@@ -30,6 +31,7 @@ mod health;
 pub(crate) mod ports;
 pub(crate) mod peers;
 pub(crate) mod output;
+mod exit_rules;
 pub(crate) mod exits;
 mod restarts;
 pub(crate) mod deploy;

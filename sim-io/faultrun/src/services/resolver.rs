@@ -14,7 +14,7 @@ use sim_runtime::counter::Counter;
 
 use super::dns::{self, Zone};
 use super::engine::Engine;
-use super::state::HostState;
+use super::host::HostState;
 use crate::model::names::Names;
 
 const NAME_OF_FOLDER: Counter<'_> = Counter::Note(
@@ -45,7 +45,7 @@ pub(super) fn forget(node: NodeId) {
 
 /// Whether the host should run. It is no outage that a finished job or an unused reserve has no name.
 fn is_expected(node: NodeId) -> bool {
-    let should_run = |host: &HostState| host.has_started && (host.is_lost || !host.has_completed);
+    let should_run = |host: &HostState| host.has_started() && (host.is_lost() || !host.is_gone());
     Engine::current().services().is_some_and(|services| services.read_host(node, should_run))
 }
 
@@ -56,7 +56,7 @@ impl Resolver {
         // Programs start in almost no time here, so they would lose races that they win under an engine.
         let is_starting = services.ready_ns().is_none()
             && !services.cluster.service_of(host).is_spare
-            && !services.read_host(node, |host| host.has_completed);
+            && !services.read_host(node, |host| host.is_gone());
         is_starting || services.state.read(|state| state.running_since(node).is_some())
     }
 }

@@ -16,7 +16,8 @@ use sim_io::time::sleep;
 use sim_io::{Category, select};
 use sim_runtime::Handle;
 
-use super::exits::{Exit, KEEPS_FAILING, Reason};
+use super::exit_rules::Reason;
+use super::exits::{Exit, KEEPS_FAILING};
 use super::state::{Services, State};
 use crate::model::cluster::{Host, Restart};
 use crate::model::prepared::FailedStart;
@@ -177,5 +178,5 @@ fn is_calm(services: &Services, state: &State) -> bool {
 
 /// Whether a host that is not healthy may still become so.
 fn is_starting(state: &State, host: &Host) -> bool {
-    state.hosts.get(&host.node).is_some_and(|host| host.has_started && host.restarts.equal < LOOP)
+    state.hosts.get(&host.node).is_some_and(|host| host.has_started() && host.restarts.equal < LOOP)
 }

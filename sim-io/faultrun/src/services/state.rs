@@ -5,12 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sim_io::NodeId;
-use sim_process::{Activity, Explanation};
-use sim_runtime::device::DeviceApi;
-use sim_runtime::{Handle, Owner};
+use sim_process::Activity;
+use sim_runtime::Handle;
 
 use super::deploy::Stage;
-use super::restarts::Restarts;
+use super::host::HostState;
 use super::{Shared, status};
 use crate::model::cluster::{Host, Service, ServiceId, Version};
 use crate::model::prepared::Prepared;
@@ -63,15 +62,6 @@ pub(crate) enum Watch {
     Passed,
 }
 
-/// Why a host is not healthy.
-#[derive(Clone)]
-pub(crate) enum Trouble {
-    Exit(Explanation),
-    FailedCheck(Explanation),
-    SlowCheck(Duration),
-    ClosedPort(u16),
-}
-
 impl State {
     pub(crate) fn host(&mut self, node: NodeId) -> &mut HostState {
         self.hosts.entry(node).or_default()
@@ -103,52 +93,8 @@ impl State {
 
     /// When the program of a host was started, if it runs.
     pub(crate) fn running_since(&self, node: NodeId) -> Option<u64> {
-        let (owner, since_ns) = self.hosts.get(&node)?.running?;
-        Handle::current().is_live(owner).then_some(since_ns)
+        self.hosts.get(&node)?.running_since()
     }
-}
-
-#[derive(Default)]
-pub(crate) struct HostState {
-    pub(crate) has_started: bool,
-    pub(crate) running: Option<(Owner, u64)>,
-    /// The incarnation whose program is healthy.
-    pub(crate) healthy: Option<u32>,
-    pub(crate) was_healthy: bool,
-    /// Its current program has been healthy, or has listened for some time while no checks ran.
-    pub(super) has_come_up: bool,
-    /// It has exited with 0, and is not restarted.
-    pub(crate) has_completed: bool,
-    /// A fault has taken it for good.
-    pub(crate) is_lost: bool,
-    /// The incarnation in which a fault has killed one of the processes of its program.
-    pub(crate) lost_process: Option<u32>,
-    /// It has completed after the cluster was ready.
-    pub(crate) has_left: bool,
-    /// It has ended as a job does, is restarted, and has not become healthy since.
-    pub(crate) is_periodic: bool,
-    /// Where it listened before the faults.
-    pub(crate) usual_ports: Vec<u16>,
-    /// It has completed, or has ended with 0 for no outside reason while the cluster was ready.
-    pub(crate) is_job: bool,
-    /// Since the start of its current program.
-    pub(super) printed_lines: usize,
-    /// When the last check that it has passed began.
-    pub(crate) checked_ns: u64,
-    /// The least effort of the host during a check that it has passed.
-    pub(super) cost_of_check: Option<u64>,
-    /// How often its checks have made it unhealthy again since the faults.
-    pub(crate) flaps: u32,
-    pub(crate) restarts: Restarts,
-    /// The number of commands of `post_start` that have succeeded.
-    pub(crate) finished_hooks: usize,
-    /// The last incarnation with the old command.
-    pub(crate) upgraded_from: Option<u32>,
-    /// That of its container, if a deploy has replaced the first.
-    pub(crate) version: Option<Version>,
-    pub(crate) stage: Stage,
-    /// Its last exit or failed health check since it was healthy.
-    pub(crate) trouble: Option<Trouble>,
 }
 
 /// The services of a cluster in one run.
@@ -214,13 +160,15 @@ impl Services {
                 0
             });
         }
+
         let from_ns = self.run.parameters().requests.map_or(0, |requests| requests.from_ms * 1_000_000);
         let lasted_ns = self.state.read(|state| state.healed_ns?.checked_sub(state.ready_ns?.max(from_ns)));
-        pace::outage_allowance(
-            &self.cluster.test,
-            self.recovery(),
-            Duration::from_nanos(lasted_ns.unwrap_or(0)),
-        )
+        let lasted = Duration::from_nanos(lasted_ns.unwrap_or(0));
+
+        let test = &self.cluster.test;
+        let stored = self.run.parameters().duration_ms.map(Duration::from_millis);
+        let usual = stored.unwrap_or(pace::duration(test, self.recovery()));
+        pace::outage_allowance(test, self.recovery(), lasted.saturating_sub(usual))
     }
 
     /// The hosts that should run, and are not healthy.
@@ -228,10 +176,9 @@ impl Services {
         self.cluster.hosts.iter().filter(|host| {
             let should_run =
                 !self.cluster.service_of(host).is_spare || state.started_spares.contains(&host.service);
-            let is_live = |incarnation| Handle::current().is_live(Owner { node: host.node, incarnation });
             let is_well = |known: &HostState| {
-                let is_settled = known.stage == Stage::Settled;
-                known.has_completed || is_settled && (known.is_periodic || known.healthy.is_some_and(is_live))
+                let does_its_duty = known.is_periodic() || known.is_healthy();
+                known.is_gone() || (known.stage == Stage::Settled && does_its_duty)
             };
             should_run && !state.hosts.get(&host.node).is_some_and(is_well)
         })
@@ -244,7 +191,7 @@ impl Services {
     /// The hosts that have started, and are up.
     pub(crate) fn running_hosts(&self) -> impl Iterator<Item = &Host> {
         self.cluster.hosts.iter().filter(|host| {
-            let has_started = self.read_host(host.node, |host| host.has_started);
+            let has_started = self.read_host(host.node, |host| host.has_started());
             has_started && Handle::current().is_up(host.node)
         })
     }

@@ -9,7 +9,8 @@ use sim_runtime::details::Details;
 use sim_runtime::device::Coverage;
 use sim_runtime::stacks::as_note;
 
-use super::state::{Services, State, Trouble};
+use super::host::{Duty, Trouble};
+use super::state::{Services, State};
 use crate::model::cluster::{Condition, Host};
 
 /// What a run waits for when its time is up.
@@ -55,18 +56,18 @@ impl Trouble {
 
 pub(crate) fn of_host(services: &Services, host: &Host, state: &State) -> String {
     let service = services.cluster.service_of(host);
-    let Some(known) = state.hosts.get(&host.node).filter(|known| known.has_started) else {
+    let Some(known) = state.hosts.get(&host.node).filter(|known| known.has_started()) else {
         return match awaited_dependencies(services, host, state) {
             Some(awaited) => format!("waits for {awaited}"),
             None => "has not started".to_owned(),
         };
     };
     let last = known.trouble.as_ref().map(|trouble| trouble.details("").headline()).unwrap_or_default();
-    if known.has_completed {
+    if known.is_gone() {
         "has exited with status 0".to_owned()
     } else if state.running_since(host.node).is_none() {
         format!("waits to be restarted{last}")
-    } else if known.healthy.is_some() {
+    } else if known.is_healthy() {
         "is healthy".to_owned()
     } else if known.finished_hooks < service.post_start.len() {
         "waits for `post_start`".to_owned()
@@ -82,9 +83,9 @@ pub(crate) fn awaited_dependencies(services: &Services, host: &Host, state: &Sta
     let awaited = |other: &Host, condition: Condition| {
         let known = state.hosts.get(&other.node);
         let (holds, verb) = match condition {
-            Condition::Started => (known.is_some_and(|known| known.has_started), "start"),
+            Condition::Started => (known.is_some_and(|known| known.has_started()), "start"),
             Condition::Healthy => (known.is_some_and(|known| known.was_healthy), "be healthy"),
-            Condition::Completed => (known.is_some_and(|known| known.has_completed), "complete"),
+            Condition::Completed => (known.is_some_and(|known| known.is_gone()), "complete"),
         };
         (!holds).then(|| format!("{} to {verb}", other.name))
     };
@@ -147,11 +148,12 @@ pub(crate) fn notes_on_start(services: &Services, of_load: Vec<NodeId>) -> Vec<S
 
 /// A note on each host that has gone for good since the cluster was ready.
 pub(crate) fn absent(services: &Services) -> Vec<String> {
-    let note = |host: &Host| match services.read_host(host.node, |host| (host.is_lost, host.has_left)) {
-        (true, _) => Some(format!("{} was lost for good (`lost_host`)", host.name)),
-        (_, has_left) => {
-            has_left.then(|| format!("{} has exited with status 0, and is not restarted", host.name))
+    let note = |host: &Host| match services.read_host(host.node, |host| host.duty) {
+        Duty::Lost => Some(format!("{} was lost for good (`lost_host`)", host.name)),
+        Duty::Completed { has_left: true } => {
+            Some(format!("{} has exited with status 0, and is not restarted", host.name))
         }
+        _ => None,
     };
     services.cluster.hosts.iter().filter_map(note).collect()
 }

@@ -16,7 +16,9 @@ use sim_io::time::{Instant, sleep};
 use sim_io::{Category, NodeId, select};
 use sim_runtime::{Handle, Owner};
 
-use super::exits::{Consequence, Exit, START};
+use super::exit_rules::Verdict;
+use super::exits::{Exit, START};
+use super::host::{Health, Program};
 use super::launch::{self, error_text};
 use super::restarts::{self, Backoff};
 use super::sparing::NoteOfEnd;
@@ -53,10 +55,10 @@ pub(crate) async fn run(services: Services, node: NodeId) {
         if services.state.read(|state| state.is_stopping) {
             return;
         }
-        match exit.consequence(backoff.restarts).await {
-            Consequence::Failure { advice } => return exit.fail(advice),
-            Consequence::Completion => return exit.complete(),
-            Consequence::Restart(reason) => {
+        match exit.verdict(backoff.restarts).await {
+            Verdict::Failure => return exit.fail(),
+            Verdict::Completion => return exit.complete(),
+            Verdict::Restart(reason) => {
                 exit.note_restart(reason);
                 backoff.wait(&exit, reason).await;
             }
@@ -67,16 +69,16 @@ pub(crate) async fn run(services: Services, node: NodeId) {
 /// Dependencies concern only the first start of a container.
 fn may_start(services: &Services, host: &Host, state: &State) -> bool {
     (!services.cluster.service_of(host).is_spare || state.started_spares.contains(&host.service))
-        && (state.hosts.get(&host.node).is_some_and(|known| known.has_started)
+        && (state.hosts.get(&host.node).is_some_and(|known| known.has_started())
             || status::awaited_dependencies(services, host, state).is_none())
 }
 
 async fn run_program<'a>(services: &'a Services, host: &'a Host) -> Exit<'a> {
     let (world, cluster, node) = (Handle::current(), &services.cluster, host.node);
     let is_upgraded = services.change_host(node, |state| {
-        (state.has_started, state.has_come_up) = (true, false);
-        (state.healthy, state.printed_lines) = (None, 0);
-        state.running = Some((Owner { node, incarnation: world.incarnation(node) }, world.now_ns()));
+        let owner = Owner { node, incarnation: world.incarnation(node) };
+        state.program = Program::Running { owner, since_ns: world.now_ns(), health: Health::Starting };
+        state.printed_lines = 0;
         state.upgraded_from.is_some() || cluster.starts_upgraded
     });
     let upgrade = cluster.test.upgrades.iter().find(|(upgraded, _)| is_upgraded && *upgraded == host.service);

@@ -126,7 +126,7 @@ async fn time_starts(
         for &Host { node, .. } in &services.cluster.hosts {
             let (has_started, progress) = services.read_host(node, |host| {
                 let ports = ports::open(node).len();
-                (host.has_started, (ports, host.was_healthy || ports > 0, host.has_completed))
+                (host.has_started(), (ports, host.was_healthy || ports > 0, host.is_gone()))
             });
             if has_started && Some(&progress) > seen.get(&node) {
                 seen.insert(node, progress);

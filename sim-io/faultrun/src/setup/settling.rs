@@ -176,8 +176,7 @@ impl Settled {
             let gap = Gap::new(Topic::Other, NO_REQUESTS, "a service has failed in the pilot run");
             lessons.plan.gaps.push(gap.required_if(true, Reason::NothingToJudge));
         }
-        let has_requests = lessons.suite.is_some() || lessons.plan.has_requests();
-        let pace = pilot.map(|pilot| Pace { has_requests, ..pilot.pace });
+        let pace = pilot.map(|pilot| pilot.pace);
         Self { installation: None, why_unsettled: None, plan: lessons.plan, suite: lessons.suite, pace }
     }
 }

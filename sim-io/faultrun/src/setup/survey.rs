@@ -43,7 +43,7 @@ async fn until_quiet(services: &Services, report: &impl Fn(Duration, Lasting)) -
     let of_host = |host: &Host| {
         (
             (!is_declared(host)).then(|| ports::open(host.node)),
-            services.read_host(host.node, |host| (host.has_completed, host.restarts.failures)),
+            services.read_host(host.node, |host| (host.is_gone(), host.restarts.failures)),
         )
     };
     let look =

@@ -60,6 +60,66 @@ fn a_failure_ends_a_default_campaign_only_when_each_service_has_been_struck() {
 }
 
 #[test]
+fn a_campaign_lists_wrong_data_before_an_exit_that_it_has_found_earlier_and_more_often() {
+    let cache = "services:\n  cache: {command: sh -c 'mkdir /once && sync && sleep 100000'}";
+    let project = jobs("")
+        .edited(
+            "python3 -S /cluster/store.py set correct}",
+            "sh -c 'rm -f log; exec python3 -S /cluster/store.py set correct'}",
+        )
+        .edited("services:", cache)
+        .edited("clients: 1,", "clients: 1, servers: db,")
+        .edited("[kill, long_outage]", "[kill]");
+
+    let stdout = project.run("campaign --jobs 1").expect(1, &[]).stdout;
+    let place = |words| stdout.rfind(words).expect(&stdout);
+    assert!(place("an acknowledged write is lost") < place("cache-1 cannot restart"), "{stdout}");
+}
+
+/// Returns the first seed after the first lap whose strategy and parts include all of `choices`.
+fn seed_with(project: &Project, choices: &[&str]) -> u64 {
+    let has_all = |seed: &u64| {
+        let stored = &json_of(project, &format!("replay {seed} --plan"))["config"]["parameters"]["choices"];
+        let has = |choice: &&str| {
+            stored["strategy"] == *choice || stored["parts"].as_array().unwrap().contains(&json!(choice))
+        };
+        choices.iter().all(has)
+    };
+    (9..=64).find(has_all).expect("each pair occurs within 64 seeds")
+}
+
+#[test]
+fn rounds_take_place_after_an_interrupted_first_start_and_beside_holds() {
+    // The first start takes longer than all faults of a run would.
+    let project = Project::new(
+        "services: {db: {command: sh -c 'test -e /data || (sleep 100 && mkdir /data && sync); sleep 100000', \
+         healthcheck: {test: test -e /data, interval: 5s, retries: 100}}}\n\
+         x-faultrun: {http: false, start_timeout: 10m}",
+    );
+    for (part, sign) in
+        [("interrupted_start", "first start of db-1 was interrupted"), ("holds", "hold_threads")]
+    {
+        let seed = seed_with(&project, &["rounds", part]);
+        let result = json_of(&project, &format!("campaign --seeds {seed}..{} --json -", seed + 1));
+        assert_eq!(result["failures"], json!([]), "{result}");
+        assert!(
+            result["coverage"]
+                .as_object()
+                .unwrap()
+                .iter()
+                .any(|(name, count)| name.contains(sign) && count != 0),
+            "{result}"
+        );
+
+        let plan = json_of(&project, &format!("replay {seed} --plan --faults kill,hold_threads"));
+        let planned = plan["plan"]["faults"].as_array().unwrap().len();
+        let replay = project
+            .run(&format!("campaign --seeds {seed}..{} --faults kill,hold_threads --verbose", seed + 1));
+        replay.expect(0, &[&format!("kill {planned}")]);
+    }
+}
+
+#[test]
 fn the_first_seeds_strike_each_service_in_every_way_that_is_enabled() {
     let project = Project::new(CLUSTER);
     for (seed, service, families) in [(1, "db", 3), (2, "cache", 2), (5, "app", 3)] {

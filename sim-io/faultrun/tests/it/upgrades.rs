@@ -137,7 +137,7 @@ x-faultrun:
     project.run("campaign --seeds 2 --faults default,rollback --jobs 1").expect(1, &["FAIL  seed 2: "]);
     project
         .run("replay 2 --faults default,rollback --plan")
-        .expect(0, &[r#""long_watch": true"#, r#""rolls_back": true"#]);
+        .expect(0, &[r#""long_watch""#, r#""rollback","#]);
 }
 
 #[test]

@@ -34,7 +34,17 @@ fn slow_a_loop_is_found_once_and_is_stored_in_the_timeline() {
         let ended = project.run(&format!("{command} found1/{}", file.display())).expect(1, &["counted "]);
         assert!(!ended.stderr.contains("starts again"), "{}", ended.stderr);
     }
+
+    // Another file with that seed does not profit from the loops of the first.
+    let mut timeline: Value =
+        serde_json::from_str(&project.read(&format!("found1/{}", file.display()))).unwrap();
+    timeline.as_object_mut().unwrap().remove("waiting_loops").unwrap();
+    std::fs::write(project.path("found1/without.json"), timeline.to_string()).unwrap();
     let seed = &alone["failures"][0]["seed"];
+    let ended =
+        project.run("campaign --seeds 100..101 --hung-after-s 1 --jobs 1 --corpus found1").expect(1, &[]);
+    assert!(ended.stderr.contains(&format!("seed {seed} starts again")), "{}", ended.stderr);
+
     project.run(&format!("replay {seed} --hung-after-s 1 --trace")).expect(1, &[count]);
 }
 

@@ -5,7 +5,7 @@
 use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
-use sim_runtime::{Handle, waiting_loops};
+use sim_runtime::Handle;
 
 use super::Process;
 
@@ -35,9 +35,8 @@ impl Process {
 
     /// The addresses in its known loops. They do not change during a run.
     pub(crate) fn loop_places(&self) -> Vec<u64> {
-        let machine = self.machine();
-        let loops =
-            machine.shared.waiting_loops.get_or_init(|| waiting_loops::of_seed(Handle::current().seed()));
+        let world = Handle::current();
+        let loops = world.waiting_loops().unwrap_or_default();
         if loops.is_empty() {
             return Vec::new();
         }

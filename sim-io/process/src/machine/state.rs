@@ -1,6 +1,6 @@
 //! [`Machine`]: the state that all processes of a node share, from its boot until it goes down.
 
-use std::cell::{Cell, OnceCell, RefCell};
+use std::cell::{Cell, RefCell};
 use std::ffi::c_int;
 use std::rc::{Rc, Weak};
 
@@ -8,7 +8,6 @@ use sim_io::net::Tcp;
 use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::trace::Down;
-use sim_runtime::waiting_loops::WaitingLoop;
 use sim_runtime::{Handle, NodeId};
 
 use super::container::Container;
@@ -63,7 +62,6 @@ pub(crate) struct SharedState {
     pub(crate) futexes: Futexes,
     /// The [`Machine::activity`] of the machines that have gone down.
     past_activity: Cell<[u64; 3]>,
-    pub(super) waiting_loops: OnceCell<Vec<WaitingLoop>>,
     /// The id and the longest hold of each active fault `hold_threads`. It outlasts a restart.
     pub(crate) hold_faults: RefCell<OrderedMap<NodeId, (u64, std::time::Duration)>>,
     /// By the node and the number of its power losses. They outlast a machine whose node is killed.

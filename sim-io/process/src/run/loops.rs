@@ -9,11 +9,12 @@
 //! Not here: cycles (`native::spin`), and what a seed has found (`sim_runtime::waiting_loops`).
 
 use std::io::Write;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use rand_core::Rng;
 use sim_runtime::time::sleep;
-use sim_runtime::waiting_loops::{self, WaitingLoop};
+use sim_runtime::waiting_loops::WaitingLoop;
 use sim_runtime::words::escaped;
 use sim_runtime::{Handle, rng};
 
@@ -31,6 +32,12 @@ const LONGEST_WAIT: Duration = Duration::from_secs(2);
 const MOST_STEPS: u32 = 128;
 /// The real time without a call after which a thread is first compared with the loops of other seeds.
 const FIRST_COMPARISON: Duration = Duration::from_millis(250);
+
+/// Returns the loops that any run of this process has found. They only shorten the real time until another run finds its own.
+fn familiar_loops() -> MutexGuard<'static, Vec<WaitingLoop>> {
+    static FAMILIAR: Mutex<Vec<WaitingLoop>> = Mutex::new(Vec::new());
+    FAMILIAR.lock().unwrap_or_else(PoisonError::into_inner)
+}
 
 fn wanted_places(thread: &Thread) -> Vec<u64> {
     if thread.rounds.waited.get() < LONGEST_WAIT { thread.process.loop_places() } else { Vec::new() }
@@ -91,9 +98,11 @@ impl Search {
         self.next_comparison = silent_for * 2;
         let (program, known) = (process.program_name(), process.loop_places());
         let can_hold = cfg!(target_arch = "x86_64")
+            && Handle::current().waiting_loops().is_some()
             && known.len() < BREAKPOINTS
             && *thread.rounds.armed.borrow() == known;
-        if !can_hold || !is_hung && !waiting_loops::any(&|other| other.program == program) {
+        let may_be_familiar = familiar_loops().iter().any(|other| other.program == program);
+        if !can_hold || !(is_hung || may_be_familiar) {
             return Ok(());
         }
         if let Some(fault) = thread.real.stop()? {
@@ -101,13 +110,14 @@ impl Search {
         }
         let address = place_in_loop(&thread.real)?.filter(|address| !known.contains(address));
         let found = address.map(|address| WaitingLoop { program, address });
-        let is_familiar = found.as_ref().is_some_and(|found| waiting_loops::any(&|other| other == found));
+        let is_familiar = found.as_ref().is_some_and(|found| familiar_loops().contains(found));
         let Some(found) = found.filter(|_| is_hung || is_familiar) else {
             thread.real.resume();
             return Ok(());
         };
         if !is_familiar {
             announce(thread, silent_for);
+            familiar_loops().push(found.clone());
         }
         launch.with_program(|program| program.end_run_at_loop(found));
         launch.has_ended_run.set(true);

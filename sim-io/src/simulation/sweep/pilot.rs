@@ -9,7 +9,6 @@ use sim_ordered::{CompactSort, OrderedMap};
 use sim_runner::isolation::isolated;
 use sim_runtime::export::interned;
 use sim_runtime::verdict::RunReport;
-use sim_runtime::waiting_loops::until_known;
 use sim_runtime::{Handle, NodeId};
 
 use super::random_names::folded;
@@ -45,7 +44,7 @@ impl Pilot {
     /// Runs `timeline`, and keeps the moments from `from_ns` to the end of the faults.
     pub fn run(simulation: &Core, timeline: &CoreTimeline, from_ns: u64) -> Self {
         let (processes, workloads) = (timeline.config.processes, timeline.config.workloads);
-        until_known(timeline.seed, || {
+        simulation.found_loops().until_known(timeline.seed, || {
             isolated(|context| {
                 let recorder =
                     Recorder { nodes: Classifier { processes, workloads }, from_ns, ..Recorder::default() };

@@ -17,7 +17,7 @@ use sim_ordered::CompactSort;
 use sim_runtime::ambient::HostVariation;
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
-use sim_runtime::waiting_loops::until_known;
+use sim_runtime::waiting_loops::until_none_is_found;
 use sim_runtime::words::panic_message;
 
 use super::fairness;
@@ -74,9 +74,10 @@ pub(super) fn perform<S: Scenario>(
         for n in 1..=conditions.before {
             run_other(scenario, timeline.seed.wrapping_add(n));
         }
-        let recording = until_known(timeline.seed, || {
-            isolated(|context| record(scenario, timeline, conditions, context))
-        });
+        let recording = until_none_is_found(
+            || isolated(|context| record(scenario, timeline, conditions, context)),
+            |recording| recording.report.as_ref(),
+        );
         over.store(true, Ordering::Relaxed);
         recording
     })

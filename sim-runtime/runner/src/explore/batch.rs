@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use sim_ordered::OrderedSet;
 use sim_runtime::monitor::RunMonitor;
 use sim_runtime::verdict::RunReport;
-use sim_runtime::waiting_loops::until_known;
+use sim_runtime::waiting_loops::until_none_is_found;
 use sim_runtime::words::panic_message;
 
 use super::coverage::{CoverageObserver, RunCoverage};
@@ -58,7 +58,7 @@ pub(super) fn run<S: Scenario + Send + 'static>(
     let (scenario, most_steps, stop) = (scenario.clone(), limits.most_steps, Arc::<AtomicBool>::default());
     let has_last = stop.clone();
     let run = move |place, progress: &Arc<RunMonitor>| {
-        let ran = until_known(batch[place as usize].seed, || {
+        let run_once = || {
             isolated_with(progress, |context| {
                 let observer =
                     Rc::new(CoverageObserver::new(scenario.signature(), most_steps, OrderedSet::new()));
@@ -70,7 +70,8 @@ pub(super) fn run<S: Scenario + Send + 'static>(
                     coverage: observer.take(),
                 }
             })
-        });
+        };
+        let ran = until_none_is_found(run_once, |ran| ran.report.as_ref().ok());
         has_last.fetch_or(is_last(&ran), Ordering::Relaxed);
         ran
     };

@@ -270,7 +270,7 @@ impl<'a> Campaign<'a> {
         let seeds = condition.limit(Vec::from(left).into_iter().chain(later));
         let mut observe = |event: Event<'_>| match event {
             Event::Found(seed, found) => {
-                condition.note(found.failure);
+                condition.note(found.report);
                 news.note_failure();
                 match &mut finds {
                     Some(finds) => finds.add(&format!("seed {seed}"), &self.simulation.timeline(seed), found),
@@ -303,7 +303,7 @@ impl<'a> Campaign<'a> {
         let run = move |seed, context: &_| {
             let report = run(seed, context);
             if report.findings.has_new_failure() && !waiting_loops::has_found(&report) {
-                report.findings.first().inspect(|failure| of_worker.note(failure));
+                of_worker.note(Some(&report));
             }
             report
         };

@@ -28,6 +28,7 @@ struct OfFailure {
     also: Vec<String>,
     size: Option<RunSize>,
     origin: Option<FirstRule>,
+    is_of_first_start: bool,
 }
 
 impl PerSeed {
@@ -48,7 +49,9 @@ impl PerSeed {
             };
             let origin = FirstRule::of(&report.findings);
             let also = further_failures(&report.findings);
-            self.failures.insert(report.seed, OfFailure { also, size: Some(size), origin });
+            let is_of_first_start = super::stop::is_of_first_start(&report.findings);
+            self.failures
+                .insert(report.seed, OfFailure { also, size: Some(size), origin, is_of_first_start });
         }
         // `Coverage::counters` is too slow for each run.
         let counted = report.coverage.iter().filter(|(_, count)| *count > 0);
@@ -58,8 +61,12 @@ impl PerSeed {
 
     pub(super) fn complete(mut self, mut outcome: Outcome) -> Outcome {
         for failed in &mut outcome.failures {
-            OfFailure { also: failed.also, size: failed.size, origin: failed.origin } =
-                self.failures.remove(&failed.seed).unwrap_or_default();
+            OfFailure {
+                also: failed.also,
+                size: failed.size,
+                origin: failed.origin,
+                is_of_first_start: failed.is_of_first_start,
+            } = self.failures.remove(&failed.seed).unwrap_or_default();
         }
         Outcome {
             run_digests: self.digests,

@@ -5,10 +5,15 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use sim_runner::campaign::Settings;
-use sim_runtime::verdict::Failure;
+use sim_runtime::verdict::{Findings, RunReport};
 
 use super::options::CampaignOptions;
-use crate::files::outcome::{FIRST_START, Stopped};
+use crate::files::outcome::Stopped;
+
+/// Whether the failure that gives a run its verdict is marked as one of a first start.
+pub(super) fn is_of_first_start(findings: &Findings) -> bool {
+    findings.first().is_some_and(|failure| findings.details(failure).is_of_first_start)
+}
 
 /// Ends the supply of seeds at the time limit or, with `--fail-fast`, at the first failure. Runs in progress are
 /// finished, so the set of failures may differ between campaigns.
@@ -45,9 +50,10 @@ impl StopCondition {
         }
     }
 
-    /// A run has a failure that is not known.
-    pub(super) fn note(&self, failure: &Failure) {
-        self.failed.fetch_or(!failure.evidence.contains(FIRST_START), Ordering::Relaxed);
+    /// A run has a failure that is not known. It has no report if it has hung.
+    pub(super) fn note(&self, report: Option<&RunReport>) {
+        let goes_on = report.is_some_and(|report| is_of_first_start(&report.findings));
+        self.failed.fetch_or(!goes_on, Ordering::Relaxed);
     }
 
     /// The failures so far make further seeds useless.

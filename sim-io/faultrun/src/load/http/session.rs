@@ -109,7 +109,7 @@ impl<'a> Session<'a> {
                 cluster.plan.sites.iter().any(|site| (site.server.node, site.server.port) == (node, port));
             !is_known && other.may_replace(&self.server, cluster) && ports::open(node).contains(&port)
         };
-        self.context.services.read_host(node, |host| host.is_lost || host.has_completed)
+        self.context.services.read_host(node, |host| host.is_gone())
             || !ports::open(node).contains(&port)
                 && self.context.run.processes().into_iter().any(has_taken_over)
     }
@@ -117,7 +117,7 @@ impl<'a> Session<'a> {
     /// If the server [is gone](Self::is_gone): tells `check` whether that was to be expected.
     pub(super) fn report_absence(&self, check: &CheckHandle) {
         let services = &self.context.services;
-        let has_exited = services.read_host(self.server.node, |host| host.has_completed && !host.is_lost);
+        let has_exited = services.read_host(self.server.node, |host| host.is_gone() && !host.is_lost());
         let may_be_removed = services.state.read(|state| state.has_had_command);
 
         if has_exited && !may_be_removed {

@@ -34,7 +34,7 @@ pub(super) async fn at_each_server(mut driver: Driver<'_>) {
     // Of five servers and two clients, the first client reads 1, 3 and 5.
     let share = cluster.test.servers.iter().zip(1..).skip(usize::from(me.workload()) - 1);
     for (server, process) in share.step_by(me.config().workloads.into()).skip(1) {
-        if driver.context.services.read_host(*server, |host| host.is_lost) {
+        if driver.context.services.read_host(*server, |host| host.is_lost()) {
             continue;
         }
         driver.turn_to(*server, process);

@@ -130,5 +130,8 @@ async fn write_after(healed_ns: u64, driver: &mut Driver<'_>) {
 fn in_place_of(context: &Context, server: NodeId) -> NodeId {
     let servers = &context.cluster.test.servers;
     let from_it = servers.iter().chain(servers).skip_while(|other| **other != server);
-    from_it.copied().find(|other| !context.services.read_host(*other, |host| host.is_lost)).unwrap_or(server)
+    from_it
+        .copied()
+        .find(|other| !context.services.read_host(*other, |host| host.is_lost()))
+        .unwrap_or(server)
 }

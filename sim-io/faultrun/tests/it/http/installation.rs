@@ -16,7 +16,7 @@ fn only_one_seed_in_eight_migrates_and_sets_up() {
     let project =
         stack(services, "setup: sh -c 'echo registering; echo key-of-ann >/tmp/key', tests: cat /tmp/key");
     assert_lacks(&project.run("logs 1").expect(0, &["key-of-ann"]), &["migrating", "registering"]);
-    for seed in [4, 12, 20] {
+    for seed in [4, 14] {
         project.run(&format!("logs {seed}")).expect(0, &["migrating", "registering", "key-of-ann"]);
     }
     let project = project.edited("tests:", "first_start: saved, tests:");

@@ -8,7 +8,7 @@ from tempfile import TemporaryDirectory
 from . import measured, timelines
 from .faultrun import Faultrun
 
-# The kind of a seed follows from its number, so these have different remainders.
+# The first search has the first lap of seeds, and the others have drawn seeds.
 FIRST_SEEDS = (1, 1002, 2003)
 
 

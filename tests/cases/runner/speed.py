@@ -7,9 +7,12 @@ from tempfile import TemporaryDirectory
 
 from . import measured, timelines
 from .faultrun import Faultrun
+from .manifest import CaseError
 
 # The first search has the first lap of seeds, and the others have drawn seeds.
 FIRST_SEEDS = (1, 1002, 2003)
+# Half of the seeds have rounds, and no case has 30 hosts.
+LAST_SEED_OF_LAP = 64
 
 
 def from_empty_cache(faultrun: Faultrun, first_seed: int, limit_cpu_s: int) -> dict:
@@ -32,13 +35,22 @@ def speed(faultrun: Faultrun, options: Namespace) -> dict:
     return {"baseline": measured.of(faultrun.case, "speed").get("baseline", [])} | figures
 
 
+def seed_with_rounds(faultrun: Faultrun, turn: int) -> int:
+    """Returns the seed with rounds that comes after `turn` others."""
+    for seed in range(1, LAST_SEED_OF_LAP):
+        choices = timelines.of_seed(faultrun, seed)["config"]["parameters"]["choices"]
+        if choices["strategy"] == "rounds" and choices["turn"] == turn:
+            return seed
+    raise CaseError("this case has no seeds with rounds")
+
+
 def lap(faultrun: Faultrun, _options: Namespace) -> dict:
     """One worker runs the seeds that give each service its turn."""
     with TemporaryDirectory() as cache:
         os.environ["XDG_CACHE_HOME"] = cache
         pilot = faultrun.run("replay", 1, "--plan")
         turn = len(pilot.data["config"]["parameters"]["lasting"]["hosts"]) - 1
-        seeds = turn // 2 * 4 + turn % 2 + 1
+        seeds = seed_with_rounds(faultrun, turn)
         first = faultrun.campaign(seeds, "--hung-after-s", 120)
     cells = [count for name, count in first.data["coverage"].items() if name.startswith("faults of service ")]
     times = {"pilot_cpu_s": round(pilot.cpu_s), "cpu_s": round(first.cpu_s)}

@@ -3,6 +3,7 @@
 //! | item | purpose |
 //! |---|---|
 //! | [`quick_or_full`] | a test is short in `cargo test`, and has its full size in `.ci/long full` |
+//! | [`seeds_or`] | the variable `SEEDS` shortens a test of a long suite |
 //! | [`layers`] | the modules of a crate import only those below them |
 //! | [`signals`] | a child process does not inherit ignored or blocked signals |
 
@@ -14,4 +15,14 @@ pub mod signals;
 /// The attribute `test_needs::quick` does the same for the arguments of `#[sim_io::test]`.
 pub const fn quick_or_full<T: Copy>(quick: T, full: T) -> T {
     if option_env!("FULL_TESTS").is_some() { full } else { quick }
+}
+
+/// Returns the number in the variable `SEEDS`, or `default` if it is not set.
+///
+/// # Panics
+/// If the variable is not a whole number.
+#[expect(clippy::disallowed_methods, reason = "it says how long to test, not what")]
+pub fn seeds_or(default: u64) -> u64 {
+    let Ok(text) = std::env::var("SEEDS") else { return default };
+    text.parse().unwrap_or_else(|_| panic!("invalid SEEDS `{text}`: expected a whole number"))
 }

@@ -6,7 +6,7 @@
 use crate::common::{Mix, Mixed, Rng, Shape, Subject, generate};
 use linearizability::models::{CasRegister, Mutex, Queue, Register, Set};
 use linearizability::{History, Operation, Options, Outcome, Verdict, Violation, brute, check};
-use test_support::quick_or_full;
+use test_support::{quick_or_full, seeds_or};
 
 #[derive(Default, Debug)]
 struct Tally {
@@ -133,11 +133,9 @@ fn many_small_histories_get_the_verdict_of_brute_force() {
     fuzz_all(quick_or_full(200, 1_000));
 }
 
-/// `cargo test --release -p linearizability --test it fuzz:: -- --ignored --nocapture`. `LIN_FUZZ_EACH` sets how many; 24 times as many are run.
+/// `.ci/long models` runs this. Each seed gives 24 histories.
 #[test]
 #[ignore = "a million histories take some seconds in release, longer in dev"]
-#[expect(clippy::disallowed_methods, reason = "it says how long to test, not what")]
 fn a_million_small_histories_get_the_verdict_of_brute_force() {
-    let each = std::env::var("LIN_FUZZ_EACH").ok().and_then(|each| each.parse().ok());
-    fuzz_all(each.unwrap_or(42_000));
+    fuzz_all(seeds_or(42_000));
 }

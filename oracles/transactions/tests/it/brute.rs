@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use test_support::seeds_or;
 use transactions::{Initial, Level, MicroOp, Order, Outcome, Transaction, Value, check};
 
 use crate::database::{Engine, Random, Workload, run};
@@ -174,7 +175,7 @@ fn verdicts_agree_with_brute_force() {
 #[test]
 #[ignore = "takes minutes"]
 fn many_more_verdicts_agree_with_brute_force() {
-    compare(500_000);
+    compare(seeds_or(500_000));
 }
 
 #[test]

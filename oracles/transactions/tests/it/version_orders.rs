@@ -1,5 +1,6 @@
 //! Initial values, and the search for an order of the writes.
 
+use test_support::seeds_or;
 use transactions::Level::{self, *};
 use transactions::{Initial, MicroOp, Outcome, Settings, Transaction, check, check_with_settings};
 
@@ -125,5 +126,5 @@ fn the_search_agrees_with_trying_all_orders() {
 #[test]
 #[ignore = "takes a minute"]
 fn many_more_searches_agree_with_trying_all_orders() {
-    compare_puzzles(50_000);
+    compare_puzzles(seeds_or(50_000));
 }

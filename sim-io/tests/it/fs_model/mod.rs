@@ -25,7 +25,7 @@ use sim_runtime::verdict::Findings;
 use sim_runtime::{Handle, JoinHandle, NodeId, Options, Owner, World, time};
 
 use spec::{ALL_SEEN, Seen, SpecFile, SpecNames, Tally};
-use test_support::quick_or_full;
+use test_support::{quick_or_full, seeds_or};
 
 const NODE: NodeId = NodeId(1);
 const ROOT: u64 = 1;
@@ -589,7 +589,7 @@ fn every_outcome_of_random_programs_is_permitted_and_every_kind_of_survivor_is_s
 #[test]
 #[ignore = "minutes"]
 fn every_outcome_of_1_000_000_programs_is_permitted() {
-    check(1_000_000..2_000_000);
+    check(1_000_000..1_000_000 + seeds_or(1_000_000));
 }
 
 #[test]

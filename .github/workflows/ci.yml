@@ -5,7 +5,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The suite `histories` needs files that are not in the repository.
+        # The other suites are in cases.yml, histories.yml and weekly.yml.
         command:
           - .ci/run
           - .ci/long packaged instructions

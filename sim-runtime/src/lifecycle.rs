@@ -41,8 +41,10 @@ impl Handle {
             let key = mix(u64::from(id.0), u64::from(node.incarnation));
             let seed = mix(mix(self.core.seed, hash_name("program")), key);
             node.stream = Stream::new(seed, self.core.draws.clone());
-            let name = format_args!("the program's on {id}, incarnation {}", node.incarnation);
-            self.core.observed(|observer| observer.on_stream(seed, name));
+            let incarnation = node.incarnation;
+            self.core.observed(|observer| {
+                observer.on_stream(seed, format_args!("the program's on {id}, incarnation {incarnation}"));
+            });
             let boot = node.boot.clone().expect("every node but the host has a boot function");
             (owner, boot, node.place, unheard)
         };

@@ -5,26 +5,32 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value, json};
 
 use super::document::{Document, Operation, STEP, Schema, items, members};
-use crate::model::http::request::{
-    Body, Field, ID, MARKER, MARKER_BYTES, NUMBER, UUID, VALUE, VALUE_BYTES, text_of,
-};
-use crate::model::http::{has_word, words_of};
+use super::scalars::{self, TEXTS, is_file, is_in};
+use crate::model::http::request::{Body, Field, ID, MARKER, NUMBER, VALUE, text_of};
+use crate::model::http::{has_word, is_secret, words_of};
 
-/// Last words of the properties that may identify an item. An update keeps them, if it has another to change.
-const NAMES: &str = "name title slug key username login id uid code label path sku";
-/// Optional properties that are worth a marker.
-const TEXTS: &str = "name title label description text body content message comment note notes value summary \
-    subject username email";
+/// Optional properties with these words refer to other things, or change how the server treats an item.
+const NO_DETAILS: &str = "id uid uuid parent type kind status state version ttl expire expiry expiration timeout interval \
+    second duration delay retention limit max min retry retries replica port host cron schedule zone timezone path url uri ref";
+/// A larger schema is more often one of settings than one of data.
+const MOST_DETAILS: usize = 10;
+/// The number in a body with details. Unlike 0 and 1, it is seldom a default.
+const DETAIL_NUMBER: f64 = 3.0;
+/// These nouns stand for a user, unless the document has them.
+const ROLES: &str = "author owner creator assignee member reporter reviewer sender recipient";
 /// Optional properties that hold the real ones.
 const WRAPPERS: &str = "data attributes fields metadata";
 
 /// Values in one body. A recursive schema ends at these limits.
 const MOST_VALUES: usize = 200;
 const MOST_LEVELS: usize = 6;
+const MOST_ELEMENTS: u64 = 16;
 
 /// Which optional properties a body has.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum Extent {
+    /// Those of [`Self::Texts`], and plain texts and numbers. The more fields an item has, the more are compared.
+    Details,
     Texts,
     /// Those of the operation's example.
     Example,
@@ -32,23 +38,31 @@ pub(super) enum Extent {
     All,
     /// As few as possible, and no `id`. Markers also replace examples.
     Markers,
+    /// For an item without text: its numbers are unique where they may be.
+    Numbers,
+}
+
+/// The other items to which a body can refer, by their [`noun`].
+#[derive(Clone, Default)]
+pub(super) struct Targets {
+    /// The placeholders of their ids. In an update, the empty noun has [`ID`].
+    pub(super) keys: BTreeMap<String, String>,
+    /// Their addresses, with those placeholders.
+    pub(super) links: BTreeMap<String, String>,
 }
 
 pub(super) struct Filler<'a, 'b> {
     document: &'b Document<'a>,
-    /// The keys of other collections, by the [`noun`] of their items. In an update, the empty noun has [`ID`].
-    keys: &'b BTreeMap<String, String>,
+    targets: &'b Targets,
     extent: Extent,
     left: usize,
+    /// The index of the element of an array that is being filled. Elements may have to differ.
+    element: usize,
 }
 
 impl<'a, 'b> Filler<'a, 'b> {
-    pub(super) fn new(
-        document: &'b Document<'a>,
-        keys: &'b BTreeMap<String, String>,
-        extent: Extent,
-    ) -> Self {
-        Self { document, keys, extent, left: MOST_VALUES }
+    pub(super) fn new(document: &'b Document<'a>, targets: &'b Targets, extent: Extent) -> Self {
+        Self { document, targets, extent, left: MOST_VALUES, element: 0 }
     }
 
     /// With its media type, if that is not the usual one of such a body.
@@ -102,7 +116,9 @@ impl<'a, 'b> Filler<'a, 'b> {
             }
             _ if is_described => self.value("", media, 0),
             // A server without schemas usually ignores the properties that it does not know.
-            (_, Extent::Texts) => TEXTS.split(' ').map(|name| (name, self.text(name, &schema))).collect(),
+            (_, Extent::Details | Extent::Texts) => {
+                TEXTS.split(' ').map(|name| (name, self.text(name, &schema))).collect()
+            }
             (_, Extent::All) if self.document.schema(answer).type_name() == "object" => {
                 self.value("", answer, 0)
             }
@@ -164,13 +180,18 @@ impl<'a, 'b> Filler<'a, 'b> {
                 (Extent::Markers, _) if name == "id" && level == 0 => false,
                 _ if required.contains(name) => true,
                 (Extent::Markers, "string") => required.is_empty() && schema.given().is_some(),
-                (Extent::None | Extent::Markers, _) | (_, "array") => false,
+                (Extent::Numbers, "integer" | "number") => self.is_detail(name, &schema),
+                (Extent::None | Extent::Markers | Extent::Numbers, _) | (_, "array") => false,
                 (_, "object") => level < 2 && (all.len() == 1 || !has_text && is_in(WRAPPERS, name)),
                 (Extent::All, _) => match self.key_for(name, &schema) {
                     Some(key) => key == ID,
                     None => !has_word(name, "id ttl expire expiry expiration") && !is_file(&schema),
                 },
-                (_, kind) => kind == "string" && is_in(TEXTS, name),
+                (_, "string") if is_in(TEXTS, name) => true,
+                (Extent::Details, "string" | "integer" | "number") => {
+                    all.len() <= MOST_DETAILS && self.is_detail(name, &schema)
+                }
+                _ => false,
             };
             if is_wanted && schema.get("readOnly") != true {
                 object.insert(name.to_owned(), self.value(name, property, level + 1));
@@ -179,12 +200,31 @@ impl<'a, 'b> Filler<'a, 'b> {
         object
     }
 
-    /// For a property such as `project_id`.
+    /// Whether an optional property seems to be plain data.
+    fn is_detail(&self, name: &str, schema: &Schema<'_>) -> bool {
+        let is_switch = schema.get("enum").is_array() || schema.get("deprecated") == true;
+        let has_meaning = has_word(name, NO_DETAILS) || is_secret(name) || is_file(schema);
+
+        !is_switch
+            && !has_meaning
+            && self.key_for(name, schema).is_none()
+            && self.link_for(name, schema).is_none()
+    }
+
+    /// For a property such as `project_id`, `main_project` or `author`.
     fn key_for(&self, name: &str, schema: &Schema<'_>) -> Option<&'b String> {
         let mut words = words_of(name);
-        let is_id = words.pop_if(|last| is_in("id uuid uid", last)).is_some();
-        let may_refer = is_id || schema.type_name() == "integer" || schema.get("format") == "uuid";
-        self.keys.get(&noun(&words.concat())).filter(|key| is_id || may_refer && *key != ID)
+        let is_id = words.pop_if(|last| is_in("id ids uuid uid pk", last)).is_some();
+        let is_like_id = schema.type_name() == "integer" || schema.get("format") == "uuid";
+
+        // `max_users` is a count, and `main_user_id` a reference.
+        let key = target(&self.targets.keys, &words, is_id)?;
+        (is_id || is_like_id && key != ID).then_some(key)
+    }
+
+    /// For a property that refers to an item by its address.
+    fn link_for(&self, name: &str, schema: &Schema<'_>) -> Option<&'b String> {
+        target(&self.targets.links, &words_of(name), false).filter(|_| schema.get("format") == "uri")
     }
 
     fn value(&mut self, name: &str, property: &'a Value, level: usize) -> Value {
@@ -194,7 +234,11 @@ impl<'a, 'b> Filler<'a, 'b> {
         let schema = self.document.schema(property);
         let is_fixed = schema.get("enum").is_array() || !schema.get("const").is_null();
         match (schema.type_name(), schema.given(), self.key_for(name, &schema)) {
-            (_, Some(given), _) if is_fixed => self.copy("", given, level),
+            (_, Some(given), _) if is_fixed => {
+                let other = schema.get("enum").get(self.element).filter(|_| self.element > 0);
+                self.copy("", other.unwrap_or(given), level)
+            }
+            ("array", ..) => self.array(name, &schema, level),
             (.., Some(key)) if key != ID || level == 1 => key.as_str().into(),
             ("object", ..) => {
                 let (all, further) = (schema.properties(), schema.get("additionalProperties"));
@@ -203,87 +247,84 @@ impl<'a, 'b> Filler<'a, 'b> {
                 let holds_item = level == 0 || is_in(WRAPPERS, name);
                 if object.is_empty() && is_open && holds_item { free_object() } else { object.into() }
             }
-            ("array", ..) => {
-                let is_needed =
-                    level == 0 || schema.get("minItems").as_u64() > Some(0) || self.extent == Extent::All;
-                let has_item = is_needed && level < MOST_LEVELS;
-                has_item.then(|| self.value(name, schema.get("items"), level + 1)).into_iter().collect()
-            }
             ("string" | "file", ..) => self.text(name, &schema).into(),
-            ("integer", ..) if is_in("id number", name) && level == 1 => NUMBER.into(),
-            (_, Some(given), _) => self.copy("", given, level),
-            ("integer", ..) if is_in("offset skip", name) => 0.into(),
-            ("boolean", ..) => false.into(),
-            _ => {
-                let bound = |key| schema.get(key).as_f64();
-                let least = bound("minimum").or(bound("exclusiveMinimum").map(|it| it + 1.0)).unwrap_or(1.0);
-                let usual = if is_in("limit per_page page_size pagesize", name) { 100.0 } else { 1.0 };
-                (least.max(usual).ceil().min(bound("maximum").unwrap_or(f64::MAX)) as i64).into()
+            ("integer", ..)
+                if is_in("id number", name) && level == 1 && scalars::takes_unique_number(&schema) =>
+            {
+                NUMBER.into()
             }
+            ("integer" | "number", ..)
+                if self.extent == Extent::Numbers && scalars::takes_unique_number(&schema) =>
+            {
+                NUMBER.into()
+            }
+            (_, Some(given), _) if self.element == 0 => self.copy("", given, level),
+            ("boolean", ..) => (self.element % 2 == 1).into(),
+            ("null", ..) => Value::Null,
+            _ => scalars::number(&schema, self.usual_number(name) + self.element as f64),
         }
+    }
+
+    fn usual_number(&self, name: &str) -> f64 {
+        if is_in("offset skip", name) {
+            0.0
+        } else if is_in("limit per_page page_size pagesize", name) {
+            100.0
+        } else if self.extent == Extent::Details && !has_word(name, NO_DETAILS) {
+            DETAIL_NUMBER
+        } else {
+            1.0
+        }
+    }
+
+    fn array(&mut self, name: &str, schema: &Schema<'a>, level: usize) -> Value {
+        let of_element = self.document.schema(schema.get("items"));
+        let has_references = self.key_for(name, &of_element).or(self.link_for(name, &of_element)).is_some();
+        let is_needed = level == 0 || has_references || self.extent == Extent::All;
+
+        let least = schema.get("minItems").as_u64().unwrap_or(0).max(is_needed.into());
+        let count = least.min(schema.get("maxItems").as_u64().unwrap_or(MOST_ELEMENTS)).min(MOST_ELEMENTS);
+        let outer_element = self.element;
+
+        let mut elements = Vec::new();
+        for index in (0..count as usize).filter(|_| level < MOST_LEVELS) {
+            self.element = outer_element + index;
+            let property = schema.get("prefixItems").get(index).unwrap_or(schema.get("items"));
+            elements.push(self.value(name, property, level + 1));
+        }
+        self.element = outer_element;
+        elements.into()
     }
 
     fn text(&self, name: &str, schema: &Schema<'_>) -> String {
-        let (format, length) =
-            (schema.get("format").as_str().unwrap_or_default(), |key| schema.get(key).as_u64());
-        let given = schema.given().and_then(Value::as_str).filter(|given| !given.is_empty());
-        let (least, most) =
-            (length("minLength").unwrap_or(0).min(1_000), length("maxLength").unwrap_or(u64::MAX));
-        self.document.spend(least as usize + given.map_or(0, str::len));
-        let allows_marker = |it: &str| it.contains("\\w") || it.contains("a-z") && it.contains("0-9");
-        let is_free = is_in(TEXTS, name)
-            || (has_word(name, NAMES) || self.extent == Extent::Markers)
-                && schema.get("pattern").as_str().is_none_or(allows_marker);
-        // An item must not expire in a run.
-        let year = || {
-            if has_word(name, "birth birthday dob") { 1990 } else { 2036 + u32::from(has_word(name, "end")) }
-        };
-        match (format, given) {
-            _ if is_file(schema) => VALUE.to_owned(),
-            ("uuid" | "uuid4", _) => UUID.to_owned(),
-            ("date", _) => format!("{}-01-01", year()),
-            _ if format == "date-time" || format.starts_with("timestamp") => {
-                format!("{}-01-01T00:00:00Z", year())
-            }
-            ("time", None) => "12:00:00".to_owned(),
-            ("decimal" | "int64", _) => given.unwrap_or("1").to_owned(),
-            _ if format == "email" || has_word(name, "email mail") => format!("{MARKER}@example.com"),
-            _ if is_in("uri url", format) || has_word(name, "uri url") => {
-                format!("http://example.com/{MARKER}")
-            }
-            _ if has_word(name, "password") => "Only-for-7-tests".to_owned(),
-            (_, Some(given)) if !is_free || most < MARKER_BYTES => given.to_owned(),
-            _ if has_word(name, "color colour") => "#336699".to_owned(),
-            _ if most < MARKER_BYTES => "x".repeat(most as usize),
-            _ => {
-                let word = if most < VALUE_BYTES { MARKER } else { word_for(name) };
-                let bytes = if word == MARKER { MARKER_BYTES } else { VALUE_BYTES };
-                word.to_owned() + &"x".repeat(least.saturating_sub(bytes) as usize)
-            }
+        if let Some(link) = self.link_for(name, schema) {
+            return link.clone();
         }
+
+        let text = scalars::text(self.document, name, schema, self.extent == Extent::Markers);
+        let is_free = ["format", "pattern", "maxLength"].iter().all(|key| schema.get(key).is_null());
+        if self.element > 0 && is_free { format!("{text}x{}", self.element) } else { text }
     }
 }
 
-fn word_for(name: &str) -> &'static str {
-    if words_of(name).last().is_some_and(|last| is_in(NAMES, last)) { MARKER } else { VALUE }
+/// The target for a name with these `words`. If it `may_have_prefix`, its last words suffice.
+fn target<'a>(
+    by_noun: &'a BTreeMap<String, String>,
+    words: &[String],
+    may_have_prefix: bool,
+) -> Option<&'a String> {
+    let starts = if may_have_prefix { 0..words.len().max(1) } else { 0..1 };
+    let named = starts.into_iter().find_map(|start| by_noun.get(&noun(&words[start..].concat())));
+
+    named.or_else(|| by_noun.get(&noun("user")).filter(|_| has_word(&words.concat(), ROLES)))
 }
 
 pub(super) fn free_object() -> Value {
     json!({ "name": MARKER, "text": VALUE })
 }
 
-fn is_file(schema: &Schema<'_>) -> bool {
-    schema.type_name() == "file"
-        || schema.get("format") == "binary"
-        || schema.get("contentMediaType").is_string()
-}
-
 fn required_of<'a>(parameters: &BTreeMap<&'a str, &Value>) -> BTreeSet<&'a str> {
     parameters.iter().filter(|(_, it)| it["required"] == true).map(|(name, _)| *name).collect()
-}
-
-fn is_in(list: &str, name: &str) -> bool {
-    list.split(' ').any(|known| known.eq_ignore_ascii_case(name))
 }
 
 /// What `work_pools` and `workPool`, or `categories` and `category`, have in common.

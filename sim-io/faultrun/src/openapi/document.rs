@@ -183,7 +183,11 @@ impl<'a> Schema<'a> {
     pub(super) fn type_name(&self) -> &'a str {
         let of_list =
             || items(self.get("type")).take(2).filter_map(Value::as_str).find(|name| *name != "null");
-        let guess = if self.get("properties").is_object() { "object" } else { "string" };
+        let guess = match (self.get("properties"), self.get("items")) {
+            (Value::Object(_), _) => "object",
+            (_, Value::Object(_)) => "array",
+            _ => "string",
+        };
         self.get("type").as_str().or_else(of_list).unwrap_or(guess)
     }
 

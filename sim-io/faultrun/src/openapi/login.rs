@@ -1,20 +1,15 @@
 //! A draft of `login` for `faultrun init`, from the security schemes of a document.
 
-use std::collections::BTreeMap;
-
 use serde_json::{Value, json};
 
-use super::bodies::{Extent, Filler};
+use super::access::{is, schemes};
+use super::bodies::{Extent, Filler, Targets};
 use super::document::{Document, Operation, members};
 use crate::model::http::request::{Body, Method};
 use crate::model::http::{has_word, may_harm};
 
 pub(super) fn draft(document: &Document<'_>) -> Option<Value> {
-    let root = document.root;
-    let schemes =
-        members(&root["components"]["securitySchemes"]).chain(members(&root["securityDefinitions"]));
-    let is = |value: &Value, name| value.as_str().is_some_and(|text| text.eq_ignore_ascii_case(name));
-    let of_schemes = schemes.map(|(_, scheme)| document.resolved(scheme)).filter_map(|scheme| {
+    let of_schemes = schemes(document).into_iter().filter_map(|scheme| {
         if is(&scheme["type"], "basic") || is(&scheme["scheme"], "basic") {
             Some(json!({ "basic": "USER:PASSWORD" }))
         } else if is(&scheme["in"], "header") {
@@ -39,7 +34,7 @@ fn token_request(document: &Document<'_>) -> Option<Value> {
         .filter(|it| it.method == Method::Post && is_login(it.path))
         .take(20)
         .find_map(|operation| {
-            let names = |extent| match Filler::new(document, &BTreeMap::new(), extent).body(operation).0 {
+            let names = |extent| match Filler::new(document, &Targets::default(), extent).body(operation).0 {
                 Body::Json(json) => ("json", members(&json).map(|(name, _)| name.to_owned()).collect()),
                 Body::Form { fields, .. } => ("form", fields.into_iter().map(|field| field.name).collect()),
                 Body::None | Body::Text(_) => ("", Vec::new()),

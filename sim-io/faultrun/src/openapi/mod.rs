@@ -2,18 +2,26 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `files` | the documents in the folder of a project |
 //! | `text` | JSON or YAML as a value |
 //! | `document` | its operations and schemas, alike for versions 2 and 3 |
-//! | `bodies` | bodies from schemas and examples |
+//! | `patterns`, `scalars`, `bodies` | bodies from schemas and examples |
+//! | `access` | its sign-ups and logins |
+//! | `lists` | the lists that may have parents |
 //! | `pairing` | which operations belong to one collection |
 //! | `login` | a draft of the login |
 //!
 //! Documents are often invalid or untrue, so they are read leniently, and the result is only a guess that the pilot run tests.
 //! Invariant: any text takes at most a few seconds. `text` limits its size, and `Document::spend` the work on it.
 
+mod files;
 mod text;
 mod document;
+mod patterns;
+mod scalars;
 mod bodies;
+mod access;
+mod lists;
 mod pairing;
 mod login;
 #[cfg(test)]
@@ -23,6 +31,7 @@ use serde_json::Value;
 
 use crate::model::http::Api;
 use document::Document;
+pub(crate) use files::in_project;
 
 /// The largest public documents have about 12 MiB.
 pub(crate) const MAX_BYTES: usize = 16 << 20;

@@ -5,18 +5,21 @@
 //! | `POST /notes`, or `/notes/create` | `/notes/{id}`, or another path that returns the same schema | `GET /notes`, or `POST /notes/search` |
 //! | `PUT /notes/{name}` | that path | the same |
 //!
-//! A path below that of an item, and a property such as `note_id`, make that item a parent.
+//! A path below that of an item, and a property such as `note_id`, make that item a parent. It is created first, or else taken from
+//! its list.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
-use super::bodies::{Extent, Filler, free_object, noun};
+use super::access::access;
+use super::bodies::{Extent, Filler, Targets, free_object, noun};
 use super::document::{Document, Operation, STEP, shape_of, url_part};
+use super::lists::Lists;
 use crate::model::cluster::braced_words;
-use crate::model::http::request::{Body, ID, MARKER, Method, Request, VALUE};
-use crate::model::http::{Api, Candidate, IdHint, Paging, has_word, may_harm, words_of};
+use crate::model::http::request::{Body, ID, MARKER, Method, NUMBER, Request, UUID, VALUE};
+use crate::model::http::{Api, Candidate, IdHint, Lookup, Paging, has_word, may_harm, words_of};
 
 /// The pilot run tries fewer.
 const MOST_COLLECTIONS: usize = 100;
@@ -41,30 +44,43 @@ struct Group<'a> {
 
 struct Pairing<'a, 'b> {
     document: &'b Document<'a>,
-    /// The keys of the collections that can be parents: by the shape of an item's path, and by noun.
+    /// The keys of the items that can be parents, by the shape of their path.
     by_shape: BTreeMap<String, String>,
-    by_noun: BTreeMap<String, String>,
+    targets: Targets,
 }
 
 pub(super) fn api(document: &Document<'_>) -> Result<Api, String> {
     let mut api = Api { base: document.base(), ..Api::default() };
     let groups = groups(document, &mut api.unused);
-    let mut pairing = Pairing { document, by_shape: BTreeMap::new(), by_noun: BTreeMap::new() };
+    let mut pairing = Pairing { document, by_shape: BTreeMap::new(), targets: Targets::default() };
     let mut reads: Vec<_> =
         document.all().filter(|it| it.method == Method::Get && !it.path.contains('{')).collect();
     reads.sort_by_key(|read| read.path.matches('/').count());
-    let pages = reads.into_iter().take(MOST_PAGES).map(|read| pairing.request(read, None, Extent::None));
+    reads.truncate(MOST_PAGES);
+    let pages = Vec::from_iter(reads.iter().map(|read| pairing.request(*read, None, Extent::None)));
     let fixed = |page: Request| {
         braced_words(&page.path).fold(page.path.clone(), |path, (_, it)| path.replace(it, "1"))
     };
-    api.pages = pages.map(fixed).collect();
+    api.pages = pages.into_iter().map(fixed).collect();
     document.check_work()?;
+
+    let mut lists = Lists::default();
+    reads.iter().zip(&api.pages).for_each(|(read, page)| lists.add(document, *read, &Request::get(page)));
+    pairing.by_shape = lists.by_shape;
+    pairing.targets.keys = lists.by_noun;
+    api.lookups = lists.lookups;
+    api.access = access(document);
     for (number, group) in groups.iter().enumerate().rev() {
         if let Some(item) = &group.item {
             pairing.by_shape.insert(item.clone(), key(number));
-            pairing.by_noun.insert(noun(last_name(item)), key(number));
+            pairing.targets.keys.insert(noun(last_name(item)), key(number));
+            pairing
+                .targets
+                .links
+                .extend(link(document, item, &key(number)).map(|it| (noun(last_name(item)), it)));
         }
     }
+
     let all = (0..).zip(&groups).map(|(at, it)| (key(at), pairing.candidate(key(at), it)));
     let all = BTreeMap::from_iter(all.take_while(|_| document.check_work().is_ok()));
     api.unused.extend(groups[all.len()..].iter().map(|group| (name_of(group.create), Api::TOO_MANY)));
@@ -78,7 +94,21 @@ pub(super) fn api(document: &Document<'_>) -> Result<Api, String> {
             api.unused.push((all[&key].name.clone(), "their parents cannot be created first"));
         }
     }
+
+    let of_collection = |it: &Candidate| {
+        Some(Lookup { key: it.key.clone(), list: it.list.clone()?, id: it.id.clone(), fallback: None })
+    };
+    api.lookups.extend(api.candidates.iter().filter_map(of_collection));
+    api.lookups.retain(|lookup| api.candidates.iter().any(|it| it.parents.contains(&lookup.key)));
     Ok(api)
+}
+
+/// The address of the item with this `key`, unless its path has further parameters. Servers look only at its path.
+fn link(document: &Document<'_>, item: &str, key: &str) -> Option<String> {
+    let path = document.operation(Method::Get, item)?.path;
+    let [(_, parameter)] = Vec::from_iter(braced_words(path))[..] else { return None };
+
+    Some(format!("http://localhost{}{}", document.base(), path.replace(parameter, key)))
 }
 
 /// Whether it has a create whose path needs no value from the user.
@@ -144,7 +174,7 @@ fn groups<'a>(document: &Document<'a>, unused: &mut Vec<(String, &'static str)>)
         if list.is_none() && of_item(Method::Get).is_none() {
             unused.push((name_of(create), "the document has no read or list for them"));
         } else if has_word(&shape, VOLATILE)
-            || may_harm(&shape)
+            || may_harm(&shape) && !is_plain_plural(&shape, of_item(Method::Get))
             || of_item(Method::Delete).is_none() && has_word(&shape, SETTINGS)
         {
             unused.push((
@@ -159,6 +189,14 @@ fn groups<'a>(document: &Document<'a>, unused: &mut Vec<(String, &'static str)>)
     let further = groups.split_off(groups.len().min(MOST_COLLECTIONS));
     unused.extend(further.iter().map(|group| (name_of(group.create), Api::TOO_MANY)));
     groups
+}
+
+/// Whether only the last word of `shape` seems harmful, and that is a plural with items to `read`, as in `/bus-stops`.
+fn is_plain_plural(shape: &str, read: Option<Operation<'_>>) -> bool {
+    let mut words = words_of(shape);
+    let is_plural = words.pop().is_some_and(|last| last.ends_with('s'));
+
+    is_plural && read.is_some() && !may_harm(&words.join(" "))
 }
 
 /// Lower is better. An item with many paths below it is central to the application.
@@ -187,6 +225,9 @@ fn add_after_parents(
     children: &mut Vec<String>,
     ordered: &mut Vec<Candidate>,
 ) -> Option<Vec<String>> {
+    if Lists::is_key(key) {
+        return Some(vec![key.to_owned()]);
+    }
     if !ordered.iter().any(|other| other.key == key) {
         if children.len() > MOST_PARENTS || children.iter().any(|child| child == key) {
             return None;
@@ -215,6 +256,11 @@ impl<'a> Pairing<'a, '_> {
         };
         let mut creates = Vec::from_iter(self.writes(*create, item).into_iter().map(named_by_us));
         creates.retain(|create| create.has(MARKER) || create.has(VALUE));
+        if creates.is_empty() {
+            let of_numbers = self.request(*create, item, Extent::Numbers);
+            let is_unique = of_numbers.has(NUMBER) || of_numbers.has(UUID);
+            creates.extend((is_unique && !of_numbers.has(ID)).then_some(of_numbers));
+        }
         let updates =
             [of_item(Method::Patch), of_item(Method::Put).or(of_item(Method::Post))].into_iter().flatten();
         let mut updates =
@@ -243,7 +289,9 @@ impl<'a> Pairing<'a, '_> {
 
     fn writes(&self, operation: Operation<'a>, item: Option<&str>) -> Vec<Request> {
         let mut all = Vec::new();
-        for extent in [Extent::Texts, Extent::Example, Extent::None, Extent::All, Extent::Markers] {
+        for extent in
+            [Extent::Details, Extent::Texts, Extent::Example, Extent::None, Extent::All, Extent::Markers]
+        {
             let request = self.request(operation, item, extent);
             all.extend(Some(request).filter(|request| !all.contains(request)));
         }
@@ -252,12 +300,15 @@ impl<'a> Pairing<'a, '_> {
 
     fn request(&self, operation: Operation<'a>, item: Option<&str>, extent: Extent) -> Request {
         // In the body of a note, `note_id` is no parent.
-        let mut keys = self.by_noun.clone();
-        keys.remove(&noun(last_name(item.unwrap_or_default())));
+        let own_noun = noun(last_name(item.unwrap_or(&shape_of(operation.path))));
+        let mut targets = self.targets.clone();
+        targets.keys.remove(&own_noun);
+        targets.links.remove(&own_noun);
         if item == Some(&shape_of(operation.path)) {
-            keys.insert(String::new(), ID.to_owned());
+            targets.keys.insert(String::new(), ID.to_owned());
         }
-        let mut filler = Filler::new(self.document, &keys, extent);
+
+        let mut filler = Filler::new(self.document, &targets, extent);
         let mut request = Request::new(operation.method, &self.path(operation, item), Body::None);
         for (name, value) in filler.parameters(operation, "query") {
             request.add_to_query(&name, &value);
@@ -285,7 +336,9 @@ impl<'a> Pairing<'a, '_> {
             }
             let shape = shape_of(&path[..end]);
             let own = (Some(shape.as_str()) == item).then_some(ID);
-            if let Some(key) = own.or(self.by_shape.get(&shape).map(String::as_str)) {
+            // A list gives only one of the parameters in `/{owner}/{repo}`.
+            let is_whole = |key: &&String| !Lists::is_key(key) || !path[end..].starts_with("/{");
+            if let Some(key) = own.or(self.by_shape.get(&shape).filter(is_whole).map(String::as_str)) {
                 filled.replace_range(from.., key);
                 run_start = None;
             } else {
@@ -306,9 +359,8 @@ impl<'a> Pairing<'a, '_> {
             "offset" | "first" | "skip" | "start" | "startat" | "startindex" => {
                 Some(Paging::Offset(name.to_owned()))
             }
-            "cursor" | "after" | "pagetoken" | "nexttoken" | "startingafter" => {
-                Some(Paging::Cursor(name.to_owned()))
-            }
+            "cursor" | "after" | "pagetoken" | "nexttoken" | "startingafter" | "nextcursor"
+            | "continuationtoken" => Some(Paging::Cursor(name.to_owned())),
             _ => None,
         };
         let mut names = Vec::from_iter(self.document.parameters(list, "query").into_keys());

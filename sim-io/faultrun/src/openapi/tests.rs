@@ -3,8 +3,11 @@
 use serde_json::{Value, json};
 use sim_runtime::rng::Stream;
 
+use super::patterns::{self, Word};
 use super::{MAX_BYTES, login, read, resembles_document, text};
-use crate::model::http::request::{Body, Request};
+use crate::model::http::request::{
+    Body, MARKER, NUMBER, Request, UUID, VALUE, Values, codes, filled_json, text_of,
+};
 use crate::model::http::{Api, Paging};
 
 const LIBRARY: &str = "
@@ -121,8 +124,15 @@ fn bodies_follow_their_schemas() {
         ("slug", "{pattern: '^[a-z0-9]+$', example: a}", "'{marker}'"),
         ("code", "{pattern: '^[A-Z]+$', example: A}", "A"),
         ("body", "{minLength: 14}", "'{value}xx'"),
-        ("tags", "{type: array, minItems: 1, items: {maxLength: 2}}", "[xx]"),
-        ("state", &format!("{{default: {}}}", "x".repeat(600)), "'{value}'"),
+        ("tags", "{type: array, minItems: 1, items: {maxLength: 2}}", "['{~a2}']"),
+        ("pair", "{type: array, minItems: 2, items: {enum: [a, b, c]}}", "[a, b]"),
+        ("share", "{type: number, exclusiveMinimum: 0, exclusiveMaximum: 1}", "0.5"),
+        ("level", "{type: integer, maximum: 3, exclusiveMaximum: TRUE}", "2"),
+        ("weight", "{type: integer, multipleOf: 5}", "5"),
+        ("address", "{format: ipv4}", "'192.0.2.1{~02}'"),
+        ("sku", "{pattern: '^[A-Z]{3}-\\d{2}$'}", "'{~A3}-{~02}'"),
+        ("login", "{pattern: '^[a-z][a-z0-9_]{2,19}$'}", "'a{marker}'"),
+        ("stance", &format!("{{default: {}}}", "x".repeat(600)), "'{value}'"),
     ] {
         let all = creates(&format!("{{required: [{name}], properties: {{title: {{}}, {name}: {schema}}}}}"));
         assert_eq!(all[0].body, Body::Json(json!({ "title": "{marker}", name: yaml(expected) })));
@@ -132,6 +142,7 @@ fn bodies_follow_their_schemas() {
 #[test]
 fn markers_find_a_place() {
     for (schema, expected) in [
+        ("{properties: {size: {type: integer}, parent_id: {type: integer}}}", "{size: '{number}'}"),
         ("{properties: {city: {example: Rome}}}", "{city: '{value}'}"),
         ("{example: {title: a, size: 2}}", "{title: '{marker}', size: 2}"),
         ("{properties: {name: {readOnly: true}, photo: {format: binary}, task: {}}}", "{task: '{value}'}"),
@@ -248,13 +259,120 @@ fn damaged_documents_cause_no_panic_and_keep_parents_first() {
         damage(&mut json, others.as_array().unwrap(), &mut random);
         for text in [text, json.to_string()] {
             login(&text);
-            let all = read(&text).unwrap_or_default().candidates;
+            let Api { candidates: all, lookups, .. } = read(&text).unwrap_or_default();
             for (at, candidate) in all.iter().enumerate() {
-                assert!(
-                    candidate.parents.iter().all(|key| all[..at].iter().any(|it| it.key == *key)),
-                    "{text}"
-                );
+                let is_created = |key: &String| all[..at].iter().any(|it| it.key == *key);
+                let is_listed =
+                    |key: &String| key.contains("listed") && lookups.iter().any(|it| it.key == *key);
+                assert!(candidate.parents.iter().all(|key| is_created(key) || is_listed(key)), "{text}");
             }
         }
     }
+}
+
+#[test]
+fn parents_come_from_lists_where_they_cannot_be_created() {
+    let schema = "{required: [author_id, tags, shelf], properties: {title: {}, author_id: {type: integer}, \
+        tags: {type: array, items: {type: integer}}, shelf: {format: uri}}}";
+    let others =
+        "  /users: {get: {}}\n  /tags: {get: {}}\n  /shelf: {post: {}}\n  /shelf/{id}/: {get: {}}\nItem:";
+    let api = read(&with_schema("/items", "application/json", schema).replace("Item:", others)).unwrap();
+
+    let items = api.candidates.iter().find(|it| it.name == "POST /items").unwrap();
+    let list_of =
+        |lookup: &crate::model::http::Lookup| (lookup.key.clone(), lookup.list.path.as_str().into());
+    let body = items.creates[0].filled(&api.lookups.iter().map(list_of).collect()).body;
+    let expected =
+        "{title: '{marker}', author_id: /users, tags: [/tags], shelf: 'http://localhost/shelf/{#0}/'}";
+    assert_eq!(body, Body::Json(yaml(expected)));
+}
+
+#[test]
+fn a_plural_is_no_command() {
+    assert_eq!(api_of("post /bus-stops, get /bus-stops/{x}, post /stop, get /stop/{x}").candidates.len(), 1);
+}
+
+fn values_of_item() -> Values {
+    let uuid = "0a1b2c3d-0000-4000-8000-000000010007";
+    let own = [
+        (MARKER, json!("frq10007")),
+        (VALUE, json!("frq10007init")),
+        (NUMBER, json!(10_007)),
+        (UUID, json!(uuid)),
+    ];
+    own.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(codes(10_007)).collect()
+}
+
+const PATTERN_PIECES: [&str; 16] = [
+    "[a-z0-9]", "[A-Z]", "\\d", "\\w", ".", "-", "(ab|c)", "(", ")", "|", "+", "*", "?", "{2}", "{3,12}",
+    "[^a]",
+];
+
+#[test]
+fn any_pattern_gets_a_quick_and_small_answer() {
+    let mut random = Stream::derive(1, "patterns");
+    let pieces =
+        [&PATTERN_PIECES[..], &["{900}", "{4000000000}", "()", "é", "\\b", "(?=a)", "[^\\x00-\\xff]", "^"]]
+            .concat();
+    let words = [Word { placeholder: MARKER, chars: 8 }];
+
+    for _ in 0..5_000 {
+        let pattern = String::from_iter((0..random.below(9)).map(|_| *random.pick(&pieces)));
+        let most = random.range(1, 40) as usize;
+        if let Some(text) = patterns::example(&pattern, &words, random.below(20) as usize, most) {
+            assert!(text_of(&filled_json(&text.into(), &values_of_item())).len() <= most, "{pattern}");
+        }
+    }
+    assert_eq!(patterns::example("((((){900}){900}){900})", &words, 0, 10).unwrap_or_default(), "");
+}
+
+/// A schema that some value satisfies.
+fn random_schema(random: &mut Stream, level: u32) -> Value {
+    let low = random.below(30) as i64 - 10;
+    let high = low + random.range(5, 20) as i64;
+    match random.below(if level < 2 { 9 } else { 7 }) {
+        0 => {
+            json!({ "type": "integer", "exclusiveMinimum": low, "maximum": high, "multipleOf": random.range(1, 5) })
+        }
+        1 => json!({ "type": "number", "exclusiveMinimum": low, "exclusiveMaximum": low as f64 + 0.5 }),
+        2 => json!({ "type": "string", "minLength": low.max(0), "maxLength": high.max(0) }),
+        3 => json!({ "type": "string", "format": random.pick(&["ipv4", "ipv6", "email", "date", "uuid"]) }),
+        4 => json!({ "anyOf": [{ "type": "null" }, { "enum": ["a", "b"] }] }),
+        5 | 6 => {
+            let mut part =
+                || format!("{}{}", random.pick(&PATTERN_PIECES[..7]), random.pick(&PATTERN_PIECES[10..15]));
+            json!({ "type": "string", "pattern": format!("^{}{}{}$", part(), part(), part()) })
+        }
+        7 => {
+            json!({ "type": "array", "minItems": random.below(4), "items": random_schema(random, level + 1) })
+        }
+        _ => {
+            json!({ "type": "object", "required": ["a"], "properties": { "a": random_schema(random, level + 1) } })
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs the Python package jsonschema; the long suite `styles` runs it"]
+fn generated_bodies_satisfy_a_real_validator() {
+    const SCRIPT: &str = "import json, sys, jsonschema
+for schema, body in json.load(sys.stdin): jsonschema.validate(body, schema, format_checker=jsonschema.FormatChecker())";
+
+    let mut random = Stream::derive(1, "schemas");
+    let mut pairs = Vec::new();
+    for _ in 0..300 {
+        let properties = json!({ "title": { "type": "string" }, "size": random_schema(&mut random, 0) });
+        let schema = json!({ "type": "object", "required": ["title", "size"], "properties": properties });
+        for create in creates(&schema.to_string()) {
+            let Body::Json(body) = create.filled(&values_of_item()).body else { panic!("{schema}") };
+            pairs.push(json!([schema, body]));
+        }
+    }
+
+    let mut input = tempfile::tempfile().unwrap();
+    serde_json::to_writer(&input, &pairs).unwrap();
+    std::io::Seek::rewind(&mut input).unwrap();
+    assert!(
+        std::process::Command::new("python3").args(["-c", SCRIPT]).stdin(input).status().unwrap().success()
+    );
 }

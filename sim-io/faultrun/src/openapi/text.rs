@@ -83,9 +83,7 @@ impl Reader<'_> {
             Event::Scalar(text, ScalarStyle::Plain, anchor, _) if text == "~" || text.is_empty() => {
                 (Value::Null, anchor)
             }
-            Event::Scalar(text, ScalarStyle::Plain, anchor, _) => {
-                (serde_json::from_str(&text).unwrap_or_else(|_| text.into()), anchor)
-            }
+            Event::Scalar(text, ScalarStyle::Plain, anchor, _) => (plain_scalar(&text), anchor),
             Event::Scalar(text, _, anchor, _) => (text.into(), anchor),
             Event::SequenceStart(anchor, _) => {
                 (std::iter::from_fn(|| self.value(depth + 1).transpose()).collect::<Result<_, _>>()?, anchor)
@@ -114,6 +112,16 @@ impl Reader<'_> {
             }
         }
         Ok(members)
+    }
+}
+
+/// YAML also writes its three words with capitals.
+fn plain_scalar(text: &str) -> Value {
+    match text {
+        "True" | "TRUE" => true.into(),
+        "False" | "FALSE" => false.into(),
+        "Null" | "NULL" => Value::Null,
+        _ => serde_json::from_str(text).unwrap_or_else(|_| text.into()),
     }
 }
 

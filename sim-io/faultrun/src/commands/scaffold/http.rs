@@ -7,12 +7,9 @@ use sim_cli::out::escaped;
 
 use crate::file::{ServiceOutline, yaml_text};
 use crate::model::http::request::{Body, ID, MARKER, Method, NUMBER, Request, UUID, VALUE};
-use crate::model::http::{Api, Candidate, has_word};
+use crate::model::http::{Api, Candidate, ProjectDocument};
 use crate::openapi;
 
-/// A document is looked for in so many levels of folders.
-const LEVELS: usize = 4;
-const FOREIGN_FOLDERS: [&str; 5] = ["node_modules", "vendor", "target", "venv", "site-packages"];
 const MOST_PAIRS: usize = 3;
 
 const LOGINS: &str = r#"login: {basic: "USER:PASSWORD"}
@@ -54,30 +51,11 @@ pub(super) fn draft(folder: &Path, server: &ServiceOutline) -> String {
 
 /// The outermost usable one, or else a broken one, with its path from `folder` and its text.
 fn document(folder: &Path) -> Option<(PathBuf, String, Result<Api, String>)> {
-    let (mut level, mut broken) = (vec![folder.to_owned()], None);
-    for _ in 0..LEVELS {
-        let mut entries = Vec::from_iter(level.drain(..).flat_map(std::fs::read_dir).flatten().flatten());
-        entries.sort_by_key(|entry| entry.path());
-        for entry in entries {
-            let (name, Ok(kind)) = (entry.file_name().to_string_lossy().into_owned(), entry.metadata())
-            else {
-                continue;
-            };
-            let may_be_document = has_word(&name, "openapi swagger api") && has_word(&name, "json yaml yml");
-            if kind.is_dir() && !name.starts_with('.') && !FOREIGN_FOLDERS.contains(&name.as_str()) {
-                level.push(entry.path());
-            } else if may_be_document
-                && kind.is_file()
-                && kind.len() <= openapi::MAX_BYTES as u64
-                && let Ok(text) = std::fs::read_to_string(entry.path())
-                && openapi::resembles_document(&text)
-            {
-                let file = entry.path().strip_prefix(folder).ok()?.to_owned();
-                match openapi::read(&text) {
-                    api @ Ok(_) => return Some((file, text, api)),
-                    error => broken = broken.or(Some((file, text, error))),
-                }
-            }
+    let mut broken = None;
+    for ProjectDocument { name, text } in openapi::in_project(folder) {
+        match openapi::read(&text) {
+            api @ Ok(_) => return Some((name.into(), text, api)),
+            error => broken = broken.or(Some((name.into(), text, error))),
         }
     }
     broken
@@ -86,7 +64,8 @@ fn document(folder: &Path) -> Option<(PathBuf, String, Result<Api, String>)> {
 /// An item of `data`, unless it needs another item or value first.
 fn pair(candidate: &Candidate, base: &str) -> Option<String> {
     let known = [ID, MARKER, VALUE, NUMBER, UUID];
-    let create = candidate.creates.first().filter(|it| can_be_declared(it, &known[1..]))?;
+    let is_marked = |create: &Request| create.has(MARKER) || create.has(VALUE);
+    let create = candidate.creates.iter().find(|it| is_marked(it) && can_be_declared(it, &known[1..]))?;
     let read = candidate.read.as_ref().filter(|it| can_be_declared(it, &known));
     let list = candidate.list.as_ref().filter(|it| can_be_declared(it, &[]));
     read.or(list)?;

@@ -65,6 +65,18 @@ impl Reader<'_> {
         Ok(Some(http))
     }
 
+    /// Adds the documents in the folder of the project, unless the file says which requests to make.
+    pub(super) fn with_project_documents(&self, mut http: Http) -> Http {
+        if http.document.is_none() && http.data.is_empty() {
+            let folder = &self.programs.folder;
+            http.project_documents = openapi::in_project(folder);
+
+            let files = http.project_documents.iter().map(|document| folder.join(&document.name));
+            self.reading.inputs.borrow_mut().extend(files);
+        }
+        http
+    }
+
     fn server(&self, value: Value<'_>, hosts: &[Host]) -> Result<Server> {
         let help = "expected a service and its port in the container, such as http://web:8000, without TLS or a path";
         let url: Uri = value.text()?.parse().map_err(|_| value.invalid(help))?;
@@ -180,7 +192,18 @@ impl Reader<'_> {
             return Err(value.invalid("`page` needs `form`, with the fields to fill in"));
         }
         let headers = self.headers(fields.get("headers"))?;
-        checked(Request { method, path: path(place)?, headers, body, saves: saves(value)? }, value, known)
+        checked(
+            Request {
+                method,
+                path: path(place)?,
+                headers,
+                body,
+                saves: saves(value)?,
+                escapes_slashes: false,
+            },
+            value,
+            known,
+        )
     }
 
     fn body(&self, request: &Fields<'_>) -> Result<Body> {

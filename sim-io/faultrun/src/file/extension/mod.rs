@@ -210,7 +210,7 @@ impl Reader<'_> {
         let load = match (chosen, http) {
             (Some(load), _) => load,
             _ if !templates.is_empty() => Load::Templates(templates),
-            (None, Some(http)) => Load::Http(Http { operations, ..http }.into()),
+            (None, Some(http)) => Load::Http(self.with_project_documents(Http { operations, ..http }).into()),
             (None, None) => Load::None,
         };
         match OF_OPERATIONS.into_iter().find_map(|key| fields.get(key)) {

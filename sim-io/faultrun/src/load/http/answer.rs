@@ -67,6 +67,16 @@ impl Answer {
         (200..300).contains(&self.status)
     }
 
+    /// Some servers have status 403 for a rate limit, as GitHub does.
+    pub(super) fn is_rate_limit(&self) -> bool {
+        let says_so = || {
+            let has_header =
+                self.header("retry-after").is_some() || self.header("x-ratelimit-remaining") == Some("0");
+            has_header || self.text.to_ascii_lowercase().contains("rate limit")
+        };
+        self.status == 429 || self.status == 403 && says_so()
+    }
+
     pub(super) fn headers(&self, name: &str) -> impl Iterator<Item = &str> + use<'_> {
         self.headers.get_all(name).into_iter().filter_map(|value| str::from_utf8(value.as_bytes()).ok())
     }
@@ -81,7 +91,8 @@ impl Answer {
 
     /// A body that is not JSON is one string.
     pub(super) fn json(&self) -> &Value {
-        self.json.get_or_init(|| serde_json::from_str(&self.text).unwrap_or_else(|_| self.text.trim().into()))
+        let text = self.text.trim_start_matches('\u{feff}');
+        self.json.get_or_init(|| serde_json::from_str(text).unwrap_or_else(|_| text.trim().into()))
     }
 
     pub(super) fn html(&self) -> &Html {
@@ -110,7 +121,7 @@ impl Answer {
     }
 
     fn reports_error(&self) -> bool {
-        let Some(text) = self.json().as_str() else { return is_set(&self.json()["error"]) };
+        let Some(text) = self.json().as_str() else { return has_error_member(self.json()) };
         has_word(&String::from_iter(self.title().unwrap_or(text).chars().take(OPENING_CHARS)), ERROR_WORDS)
     }
 
@@ -125,6 +136,14 @@ impl Answer {
         };
         Some(format!("{} {outline}", self.text.contains(marker)))
     }
+}
+
+/// A number beside other numbers is a counter, as in `{"ok": 9, "error": 1}`.
+fn has_error_member(json: &Value) -> bool {
+    let numbers = json.as_object().into_iter().flatten().filter(|(_, member)| member.is_number());
+    let is_counter = json["error"].is_number() && numbers.count() > 1;
+
+    is_set(&json["error"]) && !is_counter
 }
 
 fn is_set(value: &Value) -> bool {

@@ -14,7 +14,6 @@ use crate::model::http::request::{Body, Field, Method, Request};
 
 const EXCERPT_CHARS: usize = 200;
 pub(super) const MASK: &str = "***";
-pub(super) const TOO_MANY_REQUESTS: u16 = 429;
 
 pub(super) struct Call {
     /// As it was sent, but without the values of the login.
@@ -56,7 +55,12 @@ impl Call {
     }
 
     pub(super) fn is_throttled(&self) -> bool {
-        self.status() == Some(TOO_MANY_REQUESTS)
+        self.outcome.as_ref().is_ok_and(Answer::is_rate_limit)
+    }
+
+    /// Whether the server has failed at the request that was meant. Status 501 only says that it lacks the method.
+    pub(super) fn is_server_error(&self) -> bool {
+        self.answer().is_some_and(|answer| matches!(answer.status, 500 | 502..))
     }
 
     /// Whether the server says that it has no such path or method.
@@ -118,7 +122,7 @@ fn masked(name: &str, text: &str) -> String {
     if is_hidden { MASK.to_owned() } else { secrets::current().masked(text).into_owned() }
 }
 
-fn masked_json(name: &str, json: &Value) -> Value {
+pub(super) fn masked_json(name: &str, json: &Value) -> Value {
     match json {
         Value::String(text) => masked(name, text).into(),
         Value::Number(_) if is_secret(name) => MASK.into(),

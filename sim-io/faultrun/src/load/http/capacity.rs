@@ -7,24 +7,27 @@
 //! | others, although they were acknowledged and are read one by one | a defect |
 
 use std::collections::BTreeSet;
+use std::rc::Rc;
 use std::time::Duration;
 
 use sim_io::time::sleep;
 use sim_runtime::check::Reason;
 
+use super::call::Call;
 use super::final_reads::SETTLE;
 use super::ids::Origin;
-use super::item::{Anomaly, Item};
-use super::store::{Reading, Store, Suspect};
+use super::item::{Anomaly, Item, Suspect};
+use super::store::{Reading, Store};
+use super::trial::rule_gap;
 use super::waiting::Waiting;
-use super::{history, scope};
+use super::{history, scope, stability};
 use crate::model::http::gaps::{Defect, Gap, Topic};
 use crate::model::http::request::text_of;
 
 /// The items that a run creates before and after the faults.
 pub(super) const FURTHER_ITEMS: usize = 4;
 /// A list or a store must hold at least so many.
-const LEAST_CAPACITY: usize = FURTHER_ITEMS + 1;
+pub(super) const LEAST_CAPACITY: usize = FURTHER_ITEMS + 1;
 
 /// Why seeds cannot use a collection.
 pub(super) enum Flaw {
@@ -33,16 +36,29 @@ pub(super) enum Flaw {
 }
 
 /// Creates items until it has `count`, or one is refused. Without faults, each that is accepted must appear.
-pub(super) async fn fill(store: &mut Store<'_>, count: usize) {
-    while store.items.borrow().len() < count && store.create(0).await.writes[0].call.is_accepted() {}
+///
+/// Returns a gap if the server has failed, which no quota explains.
+pub(super) async fn fill(store: &mut Store<'_>, count: usize) -> Option<Gap> {
+    let mut refused: Option<Rc<Call>> = None;
+    while refused.is_none() && store.items.borrow().len() < count {
+        refused = Some(store.create(0).await.writes.remove(0).call).filter(|call| !call.is_accepted());
+    }
+
     let items = store.items.get_mut();
     items.retain(|item| item.writes[0].call.is_accepted());
     items.iter_mut().for_each(|item| item.writes[0].is_acknowledged = true);
     (store.collection.capacity, store.collection.has_quota) = (items.len(), items.len() < count);
+
+    // nginx has status 503 for its rate limit, and status 507 is a quota.
+    let failed =
+        refused.filter(|call| call.is_server_error() && !matches!(call.status(), Some(503 | 507)))?;
+    let cause = format!("after some items, a create gets {} even without faults", failed.result());
+    let gap = rule_gap("create", &store.collection, cause).answer(store.session.quote(&failed));
+    Some(gap.required_if(true, Reason::Refused))
 }
 
-/// Reads all items back. Afterwards, the store has only those that were found.
-pub(super) async fn confirm(store: &mut Store<'_>) -> Result<(), Flaw> {
+/// Reads all items back. Afterwards, the store has only those that were found. Returns the gaps for the rules that have not held.
+pub(super) async fn confirm(store: &mut Store<'_>) -> Result<Vec<Gap>, Flaw> {
     let items = store.items.get_mut().clone();
     let gap = |cause: String, reason| {
         let gap = Gap::new(Topic::Collection, &store.collection.name, cause);
@@ -52,11 +68,11 @@ pub(super) async fn confirm(store: &mut Store<'_>) -> Result<(), Flaw> {
     let suspects = match settled_suspects(store, &items).await {
         Ok(suspects) => suspects,
         Err(call) => {
-            let gap = gap(format!("a read gets {}", call.result()), scope::reason_of(call.status()));
+            let gap = gap(format!("a read gets {}", call.result()), scope::reason_of(&call));
             return Err(Flaw::Gap(gap.answer(store.session.quote(&call))));
         }
     };
-    let losses = losses(store, &items, &suspects);
+    let losses = defects(store, &items, &suspects);
     let proven = if losses.is_empty() { copies(store, &suspects).await } else { losses };
     if !proven.is_empty() {
         return Err(Flaw::Defect(history::defect(store, &proven)));
@@ -64,8 +80,7 @@ pub(super) async fn confirm(store: &mut Store<'_>) -> Result<(), Flaw> {
 
     let missing = Vec::from_iter(items.iter().map(|item| is_missing(item, &suspects)));
     let capacity = missing.iter().filter(|is_missing| !**is_missing).count();
-    // A limit keeps the oldest items or the newest.
-    let is_limit = missing.chunk_by(|one, other| one == other).count() <= 2;
+    let is_limit = stability::depends_on_age(&missing);
     if capacity < LEAST_CAPACITY && capacity == items.len() {
         return Err(Flaw::Gap(gap("only a few items can be created".to_owned(), Reason::Refused)));
     } else if capacity < LEAST_CAPACITY || !is_limit {
@@ -77,7 +92,7 @@ pub(super) async fn confirm(store: &mut Store<'_>) -> Result<(), Flaw> {
     store.collection.capacity = capacity;
     store.collection.mentions.take_if(|_| suspects.iter().any(|it| it.anomaly == Anomaly::Duplicated));
     store.items.get_mut().retain(|item| !is_missing(item, &suspects));
-    Ok(())
+    Ok(stability::forget_unstable(store, &suspects))
 }
 
 /// The items that break a rule, when caches and queues have had their time.
@@ -97,7 +112,8 @@ async fn settled_suspects(store: &Store<'_>, items: &[Item]) -> Reading<Vec<Susp
         if usual.pause().await {
             continue;
         }
-        if losses(store, items, &suspects).is_empty() || !before_failure.pause().await {
+        let is_grave = !defects(store, items, &suspects).is_empty() || stability::has_holes(items, &suspects);
+        if !is_grave || !before_failure.pause().await {
             return Ok(suspects);
         }
         store.session.renew_login();
@@ -105,7 +121,14 @@ async fn settled_suspects(store: &Store<'_>, items: &[Item]) -> Reading<Vec<Susp
 }
 
 fn is_missing(item: &Item, suspects: &[Suspect]) -> bool {
-    suspects.iter().any(|it| it.item.marker == item.marker && it.anomaly != Anomaly::Duplicated)
+    let is_absence = |anomaly| matches!(anomaly, Anomaly::Lost | Anomaly::Unreadable);
+    suspects.iter().any(|it| it.item.marker == item.marker && is_absence(it.anomaly))
+}
+
+/// The items that are lost, or else those that are damaged.
+fn defects(store: &Store<'_>, items: &[Item], suspects: &[Suspect]) -> Vec<Suspect> {
+    let losses = losses(store, items, suspects);
+    if losses.is_empty() { stability::damaged(items, suspects) } else { losses }
 }
 
 /// The missing items that no limit explains.
@@ -140,7 +163,7 @@ async fn copies(store: &Store<'_>, suspects: &[Suspect]) -> Vec<Suspect> {
 
     let Ok(Some(listing)) = store.listing(None).await else { return Vec::new() };
     repeated.retain(|Suspect { item, .. }| {
-        let id = |json| Origin { json: &json, location: None, marker: &item.marker }.id(&sources[0]);
+        let id = |json| Origin { json, location: None, marker: &item.marker }.id(&sources[0]);
         let ids = BTreeSet::from_iter(listing.elements_only_of(item).filter_map(id).map(|id| text_of(&id)));
         ids.len() > 1
     });

@@ -7,24 +7,31 @@ use sim_runtime::details::Details;
 use super::answer::{Answer, Silence};
 use super::html::without_query;
 use super::session::Session;
-use crate::model::http::plan::Plan;
-use crate::model::http::{Api, Document, may_harm};
+use super::waiting::Waiting;
+use crate::model::http::plan::{Plan, Site};
+use crate::model::http::{Api, Document, Http, may_harm};
 use crate::openapi;
 
 /// Where common frameworks serve it, or a page that names it.
 const USUAL_PATHS: &str = "/ /openapi.json /swagger.json /openapi.yaml /api/openapi.json /api/v1/openapi.json \
     /api/swagger.json /v3/api-docs /v2/api-docs /swagger.v1.json /swagger/v1/swagger.json /swagger/doc.json \
-    /swagger.yaml /api/schema/ /api-json /api-docs /q/openapi /openapi /documentation/json /docs /api/docs";
+    /swagger.yaml /api/schema/ /api-json /api-docs /q/openapi /openapi /documentation/json /docs /api/docs \
+    /docs/openapi.json";
+/// These follow, as long as the requests are cheap.
+const RARER_PATHS: &str = "/docs-json /api/docs-json /docs/swagger.json /api/docs/openapi.json /api-docs.json /api/v1/swagger.json \
+    /api/v2/openapi.json /api/openapi.yaml /openapi.yml /schema/ /api/v1/schema/ /swagger/?format=openapi /swagger /swagger-ui/ \
+    /api/swagger /redoc /apispec_1.json";
 /// With the paths that these pages name.
-const MOST_REQUESTS: usize = 32;
+const MOST_REQUESTS: usize = 56;
 
 /// The requests of the document, with their full paths. The error concerns a document that the file has `named`.
 pub(super) async fn find(
     session: &Session<'_>,
-    named: Option<&Document>,
+    http: &Http,
+    site: &Site,
     plan: &mut Plan,
 ) -> Result<Api, Details> {
-    let (api, place) = match named {
+    let (api, place) = match http.document.as_ref().filter(|_| site.is_main) {
         Some(Document::OfFile(api)) => (api.clone(), String::new()),
         Some(Document::Served(path)) => {
             let call = session.get(path).await;
@@ -33,15 +40,41 @@ pub(super) async fn find(
                 |why| Details::new(format!("cannot use the document {path} of {}: {why}", session.name()));
             (openapi::read(&answer.text).map_err(unusable)?, path.clone())
         }
-        None => search(session, plan).await.unwrap_or_default(),
+        None => match search(session, plan).await {
+            Some(found) => found,
+            None => return Ok(of_project(session, http, site, plan).await.unwrap_or_default()),
+        },
     };
-    Ok(with_base(session, api, &place).await)
+    let base = served_base(session, &api, &place).await.unwrap_or_else(|| api.base.clone());
+    Ok(with_base(api, base, &place))
+}
+
+/// The first document in the folder of the project whose paths the server has. The others may describe other systems.
+async fn of_project(session: &Session<'_>, http: &Http, site: &Site, plan: &mut Plan) -> Option<Api> {
+    let mut unused = Vec::new();
+    for file in &http.project_documents {
+        match openapi::read(&file.text) {
+            Ok(api) => match served_base(session, &api, "").await {
+                Some(base) => return Some(with_base(api, base, "")),
+                None => unused.push((file, format!("{} does not seem to have its paths", session.name()))),
+            },
+            Err(why) => unused.push((file, why)),
+        }
+    }
+
+    for (file, why) in unused.into_iter().filter(|_| site.is_main) {
+        plan.leave_out(format!("the document {}", file.name), why);
+    }
+    None
 }
 
 async fn search(session: &Session<'_>, plan: &mut Plan) -> Option<(Api, String)> {
     let (mut paths, mut tried) =
         (VecDeque::from_iter(USUAL_PATHS.split(' ').map(str::to_owned)), BTreeSet::new());
-    while let Some(path) = paths.pop_front().filter(|_| tried.len() < MOST_REQUESTS) {
+    let budget = Waiting::endless(session.context);
+    let mut rarer = RARER_PATHS.split(' ').map(str::to_owned).take_while(|_| budget.is_cheap());
+    while let Some(path) = paths.pop_front().or_else(|| rarer.next()).filter(|_| tried.len() < MOST_REQUESTS)
+    {
         if session.skips(&path) || !tried.insert(path.clone()) {
             continue;
         }
@@ -65,27 +98,33 @@ async fn search(session: &Session<'_>, plan: &mut Plan) -> Option<(Api, String)>
 fn named_in(session: &Session<'_>, page: &Answer) -> impl Iterator<Item = String> {
     let may_be_path = |text: &&str| {
         let is_asset = [".js", ".css", ".png"].iter().any(|end| without_query(text).ends_with(end));
-        let is_named = ["openapi", "swagger", "api-docs"].iter().any(|word| text.contains(word));
-        is_named && !is_asset && text.contains(['/', '.']) && !text.contains([' ', '<', '\n'])
+        let is_named = ["openapi", "swagger", "api-docs", "/schema"].iter().any(|word| text.contains(word));
+        let is_setting = text.ends_with("swagger-initializer.js");
+        is_named && (is_setting || !is_asset) && text.contains(['/', '.']) && !text.contains([' ', '<', '\n'])
     };
     page.text.split(['"', '\'']).filter(may_be_path).filter_map(|link| session.local(page, link)).take(3)
 }
 
-/// Documents often name the server of another installation, or none. So the folder of the document, at `place`, and the usual
-/// bases are tried too.
-async fn with_base(session: &Session<'_>, mut api: Api, place: &str) -> Api {
-    let (folder, declared) = (without_query(place).rsplit_once('/').unwrap_or_default().0, api.base.clone());
-    let mut bases = vec![declared.as_str(), folder, "", "/api"];
+/// The base under which the server answers some pages of `api`. Documents often name the server of another installation, or none.
+/// So the folder of the document, at `place`, and the usual bases are tried too.
+async fn served_base(session: &Session<'_>, api: &Api, place: &str) -> Option<String> {
+    let folder = without_query(place).rsplit_once('/').unwrap_or_default().0;
+    let mut bases = vec![api.base.as_str(), folder, "", "/api"];
     bases.dedup();
-    'bases: for base in &bases {
+
+    for base in bases {
         let samples = api.pages.iter().filter(|page| *page != "/").map(|page| format!("{base}{page}"));
         for path in samples.filter(|path| !may_harm(path) && !session.skips(path)).take(3) {
             if session.get(&path).await.answer().is_some_and(|it| it.status != 404 && !it.is_markup()) {
-                api.base = (*base).to_owned();
-                break 'bases;
+                return Some(base.to_owned());
             }
         }
     }
+    None
+}
+
+fn with_base(mut api: Api, base: String, place: &str) -> Api {
+    api.base = base;
     api.pages.iter_mut().for_each(|path| path.insert_str(0, &api.base));
     api.pages.retain(|path| path != place);
     let with_base = |name: &String| name.replacen(' ', &format!(" {}", api.base), 1);
@@ -94,5 +133,9 @@ async fn with_base(session: &Session<'_>, mut api: Api, place: &str) -> Api {
         candidate.name = with_base(&candidate.name);
         candidate.requests_mut().for_each(|request| request.path.insert_str(0, &api.base));
     }
+
+    let lists = api.lookups.iter_mut().map(|lookup| &mut lookup.list);
+    let others = lists.chain(&mut api.access.signups).chain(&mut api.access.logins);
+    others.for_each(|request| request.path.insert_str(0, &api.base));
     api
 }

@@ -11,10 +11,12 @@ use std::time::Duration;
 
 use sim_io::time::sleep;
 
-use super::item::{Anomaly, Item, State};
-use super::store::{Store, Suspect};
+use super::item::{Anomaly, Item, State, Suspect};
+use super::stability;
+use super::store::Store;
 use super::waiting::Waiting;
 use crate::load::Context;
+use crate::model::http::gaps::Gap;
 use crate::model::http::plan::Retention;
 use crate::services::state::since;
 
@@ -24,9 +26,13 @@ const FIRST_LOOK: Duration = Duration::from_secs(8);
 const WATCH: (Duration, Duration) = (Duration::from_secs(64), Duration::from_secs(1_024));
 /// A job that removes old items runs at intervals.
 const CLEANUP: Duration = Duration::from_secs(60);
+/// Items whose creates were sent so far apart were stored in that order.
+const CLEARLY_OLDER: Duration = Duration::from_secs(1);
+/// A rarer job is awaited for this long, if that is cheap. Many run each hour.
+const RARE_CLEANUP: Duration = Duration::from_secs(3_700);
 
-/// Watches the newest item of each store, without faults.
-pub(super) async fn measure(context: &Context, stores: &mut [Store<'_>]) {
+/// Watches the newest item of each store, without faults. Returns the gaps for the fields that change with its age.
+pub(super) async fn measure(context: &Context, stores: &mut [Store<'_>]) -> Vec<Gap> {
     let waiting = Waiting::endless(context);
     let mut watched = Vec::from_iter(stores);
     let mut pause = FIRST_LOOK;
@@ -46,9 +52,18 @@ pub(super) async fn measure(context: &Context, stores: &mut [Store<'_>]) {
 
         pause = waiting.elapsed();
         if pause >= if waiting.is_cheap() { WATCH.1 } else { WATCH.0 } {
-            return;
+            break;
         }
     }
+
+    let mut gaps = Vec::new();
+    for store in watched {
+        let Some(newest) = store.items.borrow().last().cloned() else { continue };
+        if let Ok(Some(suspect)) = store.review_one(&newest).await {
+            gaps.extend(stability::forget_unstable(store, &[suspect]));
+        }
+    }
+    gaps
 }
 
 /// `None` if the server does not say.
@@ -81,24 +96,40 @@ pub(super) enum Absence {
 pub(super) struct Control {
     item: Item,
     age: Duration,
+    /// Whether an item that is older than a missing one is still there.
+    has_survivor: bool,
 }
 
 impl Control {
     pub(super) async fn begin(store: &Store<'_>, process: u64, suspects: &[Suspect]) -> Option<Self> {
         let missing = suspects.iter().filter(|suspect| is_missing(suspect));
         let age = missing.map(|suspect| since(suspect.item.writes[0].call.sent_ns)).min()?;
+        let is_survivor = |item: &Item| {
+            let must_exist = item.is_acknowledged(State::Created) && item.write(State::Absent).is_none();
+            let is_older = since(item.writes[0].call.sent_ns) > age + CLEARLY_OLDER;
+            must_exist && is_older && suspects.iter().all(|suspect| suspect.item.marker != item.marker)
+        };
+        // An update can renew a lifetime, and so can the children of the first item.
+        let is_untouched = |item: &&Item| item.writes.len() == 1 && !item.is_reserved;
+        let has_survivor = store.items.borrow().iter().filter(is_untouched).any(is_survivor);
+
         let item = store.create(process).await;
-        item.is_acknowledged(State::Created).then_some(Self { item, age })
+        item.is_acknowledged(State::Created).then_some(Self { item, age, has_survivor })
     }
 
     pub(super) async fn explain(&self, store: &Store<'_>) -> Absence {
-        if !self.has_disappeared(store).await {
+        let Retention { kept_for, expires } = store.collection.retention;
+        let is_too_young = self.age < kept_for;
+        let may_be_cleaned = expires || !is_too_young;
+
+        let has_gone = self.has_disappeared(store).await || may_be_cleaned && self.meets_cleanup(store).await;
+        if !has_gone {
             return Absence::Lost;
         }
 
-        let Retention { kept_for, expires } = store.collection.retention;
-        let is_too_young = self.age < kept_for;
         match (expires, is_too_young) {
+            // Only a read that has renewed its lifetime would explain the older item.
+            (true, false) if self.has_survivor => Absence::Unclear,
             (true, false) => Absence::Expired,
             // A jump of the clock, or a cleanup at each start, can remove young items.
             (true, true) => Absence::Unclear,
@@ -112,6 +143,34 @@ impl Control {
         sleep((self.age + CLEANUP).saturating_sub(since(self.item.writes[0].call.sent_ns))).await;
         store.session.renew_login();
         store.shows(&self.item, State::Absent).await
+    }
+
+    /// Whether a rare job removes items that are as young as the missing ones. A lifetime would remove only the oldest.
+    async fn meets_cleanup(&self, store: &Store<'_>) -> bool {
+        let expires = store.collection.retention.expires;
+        let waiting = Waiting::endless(store.session.context);
+        let is_affordable = || waiting.is_cheap() || expires && waiting.elapsed() < WATCH.1;
+        let step = CLEANUP.max(self.age / 4);
+        let age_of = |item: &Item| since(item.writes[0].call.sent_ns);
+
+        let mut younger = vec![self.item.clone()];
+        while waiting.elapsed() < RARE_CLEANUP && is_affordable() && !store.collection.has_quota {
+            let mut item = Item::new(store.session.context);
+            let write = store.send(&mut item, &store.collection.create, State::Created).await;
+            if write.call.is_accepted() {
+                item.writes.push(write);
+                younger.push(item);
+            }
+
+            sleep(step).await;
+            if !store.shows(&self.item, State::Absent).await {
+                continue;
+            }
+            store.session.renew_login();
+            let peer = younger.iter().rfind(|item| age_of(item) >= self.age + step).unwrap_or(&self.item);
+            return store.shows(peer, State::Absent).await;
+        }
+        false
     }
 }
 

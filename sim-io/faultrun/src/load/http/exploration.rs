@@ -1,6 +1,6 @@
 //! The part of the client in the first start: it finds the servers, sets the application up, and collects pages and candidates.
 //!
-//! Invariant: apart from the requests of the file, it only reads, since the disks of this run are saved.
+//! Invariant: apart from the requests of the file and a sign-up, it only reads, since the disks of this run are saved.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,13 +11,14 @@ use sim_runtime::details::Details;
 use super::call::Call;
 use super::session::Session;
 use super::waiting::Waiting;
-use super::{ADD_A_LOGIN, document, needing_login, ports, refusal, setup};
+use super::{ADD_A_LOGIN, account, document, needing_login, ports, refusal, setup};
 use crate::load::Context;
 use crate::model::cluster::Cluster;
+use crate::model::http::access::Account;
 use crate::model::http::gaps::{Gap, Topic};
 use crate::model::http::plan::{NewPage, Page, Plan, Site};
 use crate::model::http::request::Request;
-use crate::model::http::{Api, Http, Server, has_word, may_harm};
+use crate::model::http::{Api, Http, Server, has_word, is_secret, may_harm};
 use crate::services::peers;
 
 /// Of one server: so many links and so many operations are tried, depending on their cost, and so many pages are kept.
@@ -44,13 +45,7 @@ pub(super) async fn run(context: &Context, http: &Http, plan: &mut Plan) -> Resu
     let mut failing = Vec::new();
     for server in &servers {
         let is_main = server.is_replica_of(&servers[0], cluster);
-        let mut site = Site {
-            server: server.clone(),
-            is_main,
-            pages: Vec::new(),
-            candidates: Vec::new(),
-            collections: Vec::new(),
-        };
+        let mut site = Site::new(server.clone(), is_main);
         let session = Session::new(context, http, &site, &plan.saved);
         let further = (servers.len() > 1 && http.server.is_none())
             .then(|| format!("several ports speak HTTP; if {} is the wrong one, set `url`", session.name()));
@@ -103,15 +98,23 @@ async fn explore(
     if site.is_main {
         site.pages = declared_pages(session, http).await?;
     }
-    let root = if session.skips("/") { None } else { Some(when_started(session, "/").await) };
+    let mut root = if session.skips("/") { None } else { Some(when_started(session, "/").await) };
     if let Some(call) =
         root.as_ref().filter(|it| it.status().is_none() && site.pages.is_empty() && http.data.is_empty())
         && http.server.as_ref() == Some(&site.server)
     {
         return Err(refusal("`url`", call));
     }
-    let api = document::find(session, http.document.as_ref().filter(|_| site.is_main), plan).await?;
+    let api = document::find(session, http, site, plan).await?;
     add_candidates(session, http, &api, site, plan);
+
+    site.account = find_account(session, http, site, &api, plan).await;
+    let member = site.account.as_ref().map(|_| Session::new(session.context, http, site, &plan.saved));
+    let session = member.as_ref().unwrap_or(session);
+    if member.is_some() && root.is_some() {
+        root = Some(session.get("/").await);
+    }
+
     let links = root.as_ref().map(|root| links_of(session, root)).unwrap_or_default();
     let mut calls = Vec::from_iter(root.map(|call| ("/".to_owned(), call)));
     for paths in [links, api.pages] {
@@ -135,6 +138,30 @@ async fn explore(
     let serves =
         site.pages.iter().any(|page| page.usual.is_success()) || site.is_main && !http.data.is_empty();
     Ok(error.filter(|_| !serves))
+}
+
+/// Only if the file says nothing about logins, and the client is going to write at this server or at a replica.
+async fn find_account(
+    session: &Session<'_>,
+    http: &Http,
+    site: &Site,
+    api: &Api,
+    plan: &Plan,
+) -> Option<Account> {
+    let cluster = &session.context.cluster;
+    let mut replicas = plan.sites.iter().filter(|other| other.server.is_replica_of(&site.server, cluster));
+    let earlier = replicas.find_map(|other| other.account.as_ref());
+
+    let has_guesses = site.candidates.iter().any(|candidate| !candidate.is_declared);
+    let has_credentials = !http.login.is_empty() || http.headers.iter().any(|(name, _)| is_secret(name));
+    if has_credentials || !has_guesses && earlier.is_none() {
+        return None;
+    }
+
+    let began = Instant::now();
+    let account = account::find(session, http, site, api, earlier).await?;
+    session.context.study().change(|lessons| lessons.setup_time += began.elapsed());
+    Some(account)
 }
 
 fn add_candidates(session: &Session<'_>, http: &Http, api: &Api, site: &mut Site, plan: &mut Plan) {
@@ -164,6 +191,7 @@ fn add_candidates(session: &Session<'_>, http: &Http, api: &Api, site: &mut Site
             site.candidates.push(candidate.clone());
         }
     }
+    site.lookups.clone_from(&api.lookups);
 }
 
 /// Fixed credentials are wrong if a page refuses them, and none needs them.

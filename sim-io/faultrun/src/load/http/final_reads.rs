@@ -13,10 +13,12 @@ use sim_runtime::details::Details;
 
 use super::call::Call;
 use super::expiry::{Absence, Control, is_missing};
-use super::item::{Item, State};
-use super::store::{Reading, Store, Suspect};
+use super::item::{Anomaly, Item, State, Suspect};
+use super::replicas::{self, Mirror};
+use super::session::Session;
+use super::store::{Reading, Store};
 use super::waiting::Waiting;
-use super::{NO_FRESH_INSTALLATION, await_as, history, note, scope};
+use super::{NO_FRESH_INSTALLATION, await_as, fixtures, history, note, retrial, scope};
 use crate::load::Context;
 use crate::model::http::plan::NewCreate;
 use crate::services::give_up;
@@ -25,6 +27,9 @@ use crate::services::give_up;
 pub(super) const SETTLE: Duration = Duration::from_secs(60);
 /// A create that is refused with 4xx for this long may exceed a quota.
 const REFUSAL: Duration = Duration::from_secs(10);
+/// Items that were wrong and are right now must stay so for this many reads. One worker of several may have stale data for good.
+const STEADY_READS: usize = 16;
+const MOST_WAVERING: usize = 3;
 /// An item that was accepted is looked for so many times before another is created.
 const LOOKS: usize = 8;
 
@@ -120,15 +125,18 @@ enum Review {
     Undecided(Reason, Why),
 }
 
-/// Reads all items, reports to the checks, and gives the result to the history.
-pub(super) async fn judge(context: &Context, stores: &[Store<'_>]) {
-    let stores = Vec::from_iter(stores.iter().filter(|store| !store.session.is_gone()));
-    let results =
-        context.without_limit(join_all((0..).zip(&stores).map(|(process, it)| review(it, process)))).await;
+/// Reads all items at all replicas, reports to the checks, and gives the result to the history. Then it repeats the writes.
+pub(super) async fn judge<'a>(context: &Context, stores: &[Store<'a>], sessions: &[Rc<Session<'a>>]) {
+    let present = stores.iter().filter(|store| !store.session.is_gone());
+    let stores = Vec::from_iter(present.map(|store| (store, replicas::mirrors(store, sessions))));
+    let reviews =
+        (0..).zip(&stores).map(|(process, (store, mirrors))| review_everywhere(store, mirrors, process));
+    let results = context.without_limit(join_all(reviews)).await;
 
+    let mut intact = Vec::new();
     let mut suspects: Vec<(&Store<'_>, Suspect)> = Vec::new();
     let mut unjudged: Vec<(&String, Review)> = Vec::new();
-    for (store, result) in stores.into_iter().zip(results) {
+    for ((_, mirrors), (store, result)) in stores.iter().zip(results) {
         let collection = &store.collection;
         let of_parent = unjudged.iter().find(|(key, _)| collection.parents.contains(key));
         let has_broken_parent =
@@ -150,7 +158,10 @@ pub(super) async fn judge(context: &Context, stores: &[Store<'_>]) {
 
         let check = scope::check_of_data(collection);
         match &review {
-            Review::Judged(found) if found.is_empty() => report_intact(store),
+            Review::Judged(found) if found.is_empty() => {
+                report_intact(store);
+                intact.push((store, mirrors));
+            }
             Review::Judged(found) => {
                 check.covers(&[history::PROPERTY]);
                 suspects.extend(found.iter().map(|suspect| (store, suspect.clone())));
@@ -163,6 +174,29 @@ pub(super) async fn judge(context: &Context, stores: &[Store<'_>]) {
         }
     }
     history::conclude(context, suspects);
+
+    let budget = Waiting::endless(context);
+    for (store, mirrors) in intact {
+        match context.without_limit(fixtures::damage(store)).await {
+            Some(damage) => history::report_fixture(store, &damage),
+            None => context.without_limit(retrial::run(store, mirrors, &budget)).await,
+        }
+    }
+}
+
+/// The result at the first server that does not have all items right, or else that of `store`.
+async fn review_everywhere<'a, 'b>(
+    store: &'b Store<'a>,
+    mirrors: &'b [Mirror<'a>],
+    process: u64,
+) -> (&'b Store<'a>, Reading<Review>) {
+    for server in [store].into_iter().chain(mirrors.iter().map(|mirror| &mirror.store)) {
+        let result = review(server, process).await;
+        if !matches!(&result, Ok(Review::Judged(found)) if found.is_empty()) {
+            return (server, result);
+        }
+    }
+    (store, Ok(Review::Judged(Vec::new())))
 }
 
 fn end_as_unreadable(store: &Store<'_>, call: &Call) {
@@ -183,7 +217,7 @@ fn report_intact(store: &Store<'_>) {
         collection.has_quota || store.session.is_upgraded() && has_other_create && !call.is_throttled()
     };
     match store.refusal.borrow().as_ref().filter(|call| !is_explained(call)) {
-        Some(call) => check.undecided(scope::reason_of(call.status()), store.session.why_refused(call)),
+        Some(call) => check.undecided(scope::reason_of(call), store.session.why_refused(call)),
         None => check.held(store.items.borrow().len() as u64, "item"),
     }
 }
@@ -222,18 +256,31 @@ async fn still_has_list(store: &Store<'_>) -> bool {
     call.success().is_some_and(|answer| !answer.json().is_string())
 }
 
-/// Reads the items until none breaks a rule, or the time is over.
-async fn read_items(store: &Store<'_>, process: u64) -> Reading<Review> {
+/// The wait for an item that breaks a rule to become right.
+pub(super) fn settling<'a>(store: &Store<'a>) -> Waiting<'a> {
     let context = store.session.context;
     let (least, most) = match context.cluster.test.settle {
         Some(settle) => (settle, settle),
         None if store.collection.lag.is_zero() => (SETTLE, context.patience()),
         None => (context.patience().max(store.collection.lag * 2), Duration::ZERO),
     };
-    let (waiting, mut items) = (Waiting::new(context, least, most), store.items.borrow().clone());
+    Waiting::new(context, least, most)
+}
+
+/// Reads the items until none breaks a rule, or the time is over.
+async fn read_items(store: &Store<'_>, process: u64) -> Reading<Review> {
+    let waiting = settling(store);
+    let mut items = store.items.borrow().clone();
+    let mut wavering = Vec::new();
     let mut control = None;
     let mut suspects = loop {
-        let result = store.review(&items).await;
+        let result = steady_review(store, &items, &mut wavering).await;
+        let has_error = match &result {
+            Ok(suspects) => suspects.iter().any(|suspect| suspect.shown_by.is_outage()),
+            Err(call) => call.is_outage(),
+        };
+        store.has_relapsed.set(store.has_relapsed.get() || has_error);
+
         if let Ok(suspects) = &result {
             items = suspects.iter().map(|suspect| suspect.item.clone()).collect();
             if control.is_none() {
@@ -246,6 +293,11 @@ async fn read_items(store: &Store<'_>, process: u64) -> Reading<Review> {
         // If the session has expired in silence, the control is missing too.
         store.session.renew_login();
     };
+
+    let doubtful = Vec::from_iter(suspects.extract_if(.., |suspect| suspect.is_doubtful));
+    if let Some(suspect) = doubtful.first().filter(|_| suspects.is_empty()) {
+        return Ok(Review::Undecided(Reason::Inconclusive, history::doubt(suspect)));
+    }
 
     let Some(control) = control.filter(|_| suspects.iter().any(is_missing)) else {
         return Ok(Review::Judged(suspects));
@@ -264,4 +316,28 @@ async fn read_items(store: &Store<'_>, process: u64) -> Reading<Review> {
     // Expiry explains no other anomaly.
     suspects.retain(|suspect| !is_missing(suspect));
     Ok(if suspects.is_empty() { of_missing } else { Review::Judged(suspects) })
+}
+
+/// Reviews `items`. If they are right, it reads the `wavering` ones again and again, which have been wrong before.
+async fn steady_review(store: &Store<'_>, items: &[Item], wavering: &mut Vec<Item>) -> Reading<Vec<Suspect>> {
+    // A list whose order varies can miss an item by chance, and a session can expire in silence.
+    let is_telling = |suspect: &Suspect| match suspect.anomaly {
+        Anomaly::Undone | Anomaly::Returned | Anomaly::Altered => true,
+        Anomaly::Lost | Anomaly::Unreadable => store.collection.read.is_some() && !store.session.has_login(),
+        Anomaly::Duplicated | Anomaly::Unlisted => false,
+    };
+
+    let mut suspects = store.review(items).await?;
+    if wavering.is_empty() {
+        let wrong = suspects.iter().filter(|it| is_telling(it) && !it.shown_by.is_outage());
+        wavering.extend(wrong.take(MOST_WAVERING).map(|suspect| suspect.item.clone()));
+    }
+
+    for _ in 0..STEADY_READS {
+        if suspects.is_empty() && !wavering.is_empty() && !store.session.was_throttled.get() {
+            suspects = store.review(wavering).await?;
+            suspects.retain(is_telling);
+        }
+    }
+    Ok(suspects)
 }

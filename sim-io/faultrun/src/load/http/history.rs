@@ -10,17 +10,24 @@ use sim_io::checks::histories::export::Promise;
 use sim_io::checks::histories::{Model, Options};
 use sim_io::checks::{self, Invocation};
 use sim_io::{Category, Findings, Invariant, View};
+use sim_runtime::check::{Reason, Why};
 use sim_runtime::details::Details;
+use sim_runtime::words::shortened;
 use sim_runtime::{Handle, World};
 
-use super::item::{Anomaly, State};
-use super::scope;
-use super::store::{Acknowledged, Store, Suspect};
+use super::call::masked_json;
+use super::fields::Mismatch;
+use super::fixtures::Damage;
+use super::item::{Anomaly, State, Suspect};
+use super::store::{Acknowledged, Store};
+use super::{NO_FRESH_INSTALLATION, scope};
 use crate::load::{Context, tally};
 use crate::model::http::gaps::Defect;
 
 pub(super) const PROPERTY: &str = "stored data";
 const MOST_MARKERS: usize = 5;
+const MOST_FIELDS: usize = 4;
+const VALUE_CHARS: usize = 60;
 
 /// From the final read on. The first is the one that the checker reports.
 type Failures = RefCell<Option<Vec<Failure>>>;
@@ -36,7 +43,7 @@ fn effect_of(suspect: &Suspect) -> State {
     match suspect.anomaly {
         Anomaly::Undone => State::Updated,
         Anomaly::Returned => State::Absent,
-        Anomaly::Duplicated | Anomaly::Lost | Anomaly::Unreadable => State::Created,
+        _ => State::Created,
     }
 }
 
@@ -49,7 +56,7 @@ pub(super) fn conclude(context: &Context, mut suspects: Vec<(&Store<'_>, Suspect
     let mut failures = Vec::new();
     while let Some((store, first)) = suspects.first().cloned() {
         let is_alike = |(other, it): &mut (&Store<'_>, Suspect)| {
-            std::ptr::eq(*other, store) && it.anomaly == first.anomaly
+            std::ptr::eq(*other, store) && it.words() == first.words()
         };
         let alike = Vec::from_iter(suspects.extract_if(.., is_alike).map(|(_, suspect)| suspect));
         let failure = describe(store, &alike);
@@ -73,21 +80,92 @@ pub(super) fn conclude(context: &Context, mut suspects: Vec<(&Store<'_>, Suspect
 
 /// `suspects` break the same rule.
 fn describe(store: &Store<'_>, suspects: &[Suspect]) -> Failure {
-    let (Suspect { item, anomaly, shown_by }, node) = (&suspects[0], store.session.server.node);
-    let shape = format!("{}: {}", store.collection.name, anomaly.words());
+    let Suspect { item, anomaly, shown_by, mismatches, .. } = &suspects[0];
+    let Store { session, collection, .. } = store;
+    let shape = format!("{}: {}", collection.name, suspects[0].words());
+
     let markers =
         Vec::from_iter(suspects.iter().take(MOST_MARKERS).map(|it| it.item.marker.as_str())).join(", ");
-    let (items, all) = (suspects.len(), store.items.borrow().len());
+    let items = suspects.len();
+    let all = store.items.borrow().len();
+    let server =
+        if collection.replicas.is_empty() { String::new() } else { format!(" at {}", session.name()) };
+
     let calls = item.writes.iter().map(|write| &write.call).chain([shown_by]);
-    let details = Details::new(format!("{shape}; this concerns {items} of {all} items: {markers}"))
-        .notes(calls.map(|call| call.note()))
-        .notes(store.session.context.services.last_lines(node).filter(|_| shown_by.is_outage()));
-    Failure { shape, details: details.on(node), items }
+    let mut details =
+        Details::new(format!("{shape}{server}; this concerns {items} of {all} items: {markers}"))
+            .notes(differences(mismatches))
+            .notes(calls.map(|call| call.note()))
+            .notes(session.context.services.last_lines(session.server.node).filter(|_| shown_by.is_outage()));
+
+    // Earlier releases took an item without its `{value}` for missing.
+    let value = item.value(State::Created);
+    if *anomaly == Anomaly::Altered && mismatches.iter().any(|it| it.expected.to_string().contains(&value)) {
+        let former = format!("{}: {}", collection.name, Anomaly::Lost.words());
+        details = details.formerly(Category::Invariant, PROPERTY, &former);
+    }
+    Failure { shape, details: details.on(session.server.node), items }
+}
+
+/// As in "`price` should be 3, but is null".
+fn differences(mismatches: &[Mismatch]) -> Vec<String> {
+    let mut sentences = Vec::new();
+    for Mismatch { field, expected, shown, .. } in mismatches {
+        let quoted = |value| shortened(&masked_json(&field.name, value).to_string(), VALUE_CHARS);
+        let shown = shown.as_ref().map_or("missing".to_owned(), quoted);
+
+        let sentence = format!("`{}` should be {}, but is {shown}", field.name, quoted(expected));
+        if !sentences.contains(&sentence) && sentences.len() < MOST_FIELDS {
+            sentences.push(sentence);
+        }
+    }
+    sentences
+}
+
+/// Why the check is undecided, if the new version may have caused what `suspect` shows on purpose.
+pub(super) fn doubt(suspect: &Suspect) -> Why {
+    let fact = differences(&suspect.mismatches).into_iter().next().unwrap_or_else(|| suspect.words());
+    let help = match suspect.anomaly {
+        Anomaly::Lost => "the new version has a limit on its list; give the collection a `read` under `data`",
+        _ => NO_FRESH_INSTALLATION,
+    };
+    Why::with_help(format!("after the upgrade, {fact}"), help)
+}
+
+/// Reports a rule that an item has broken after the final read.
+pub(super) fn report_late(store: &Store<'_>, suspect: &Suspect) {
+    let Failure { shape, mut details, .. } = describe(store, std::slice::from_ref(suspect));
+    details.sentence =
+        format!("{shape}, although no fault occurred after its last write: {}", suspect.item.marker);
+
+    fail(store, &shape, details);
+}
+
+pub(super) fn report_fixture(store: &Store<'_>, damage: &Damage) {
+    let Damage { request, mismatches, is_lost, is_doubtful, shown_by } = damage;
+    let fate = if *is_lost { "is lost" } else { "has changed" };
+    if *is_doubtful {
+        let text = format!("after the upgrade, the item of `{request}` in `setup` {fate}");
+        let why = Why::with_help(text, NO_FRESH_INSTALLATION);
+        return scope::check_of_data(&store.collection).undecided(Reason::Inconclusive, why);
+    }
+
+    let shape = format!("{}: an item of `setup` {fate}", store.collection.name);
+    let sent = mismatches.iter().map(|it| (it.field.name.clone(), masked_json(&it.field.name, &it.expected)));
+    let details = Details::new(format!("{shape}; {request} has sent {}", serde_json::Value::from_iter(sent)))
+        .notes(if *is_lost { Vec::new() } else { differences(mismatches) })
+        .notes([shown_by.note()]);
+    fail(store, &shape, details.on(store.session.server.node));
+}
+
+fn fail(store: &Store<'_>, shape: &str, details: Details) {
+    scope::check_of_data(&store.collection).covers(&[PROPERTY]);
+    Handle::current().fail_with(Category::Invariant, PROPERTY, shape, details);
 }
 
 /// The failure for the rule that the first of the `suspects` has broken in the pilot run.
 pub(super) fn defect(store: &Store<'_>, suspects: &[Suspect]) -> Defect {
-    let alike = Vec::from_iter(suspects.iter().filter(|it| it.anomaly == suspects[0].anomaly).cloned());
+    let alike = Vec::from_iter(suspects.iter().filter(|it| it.words() == suspects[0].words()).cloned());
     let Failure { shape, details, .. } = describe(store, &alike);
     let masked = |text: &String| store.session.context.cluster.masked.masked(text).into_owned();
 

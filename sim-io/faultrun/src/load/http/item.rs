@@ -1,7 +1,9 @@
-//! One item of a collection: its marker, its writes, and the rules that they imply.
+//! One item of a collection: its id, its writes, and the rules that they imply.
 //!
-//! Invariant: an item is created, and then updated or deleted at most once. So a write with an unknown outcome, which can take effect
-//! at any later time, never undoes an acknowledged one.
+//! Invariant: during the faults, an item is created, and then updated or deleted at most once. So a write with an unknown outcome,
+//! which can take effect at any later time, never undoes an acknowledged one.
+//!
+//! Not here: the values of its fields (`fields`).
 
 use std::rc::Rc;
 
@@ -10,9 +12,11 @@ use sim_runtime::Handle;
 use sim_runtime::rng::mix;
 
 use super::call::Call;
+use super::fields::Mismatch;
+use super::record::Record;
 use crate::load::Context;
-use crate::model::http::plan::{Collection, View};
-use crate::model::http::request::{ID, MARKER, MARKER_BYTES, NUMBER, UUID, VALUE, Values, text_of};
+use crate::model::http::plan::Collection;
+use crate::model::http::request::{ID, MARKER, MARKER_BYTES, NUMBER, UUID, VALUE, Values, codes, text_of};
 
 /// A marker has this prefix and five digits.
 pub(super) const PREFIX: &str = "frq";
@@ -52,7 +56,48 @@ pub(super) struct Sighting {
     /// Of a list: how often it has the marker, and the ids that it gives the item.
     pub(super) mentions: usize,
     pub(super) ids: Vec<Value>,
+    /// The parts of the answer that have the item.
+    pub(super) records: Vec<Rc<Record>>,
+    pub(super) mismatches: Vec<Mismatch>,
     pub(super) call: Rc<Call>,
+}
+
+impl Sighting {
+    pub(super) fn is_present(&self) -> bool {
+        self.state > Some(State::Absent)
+    }
+}
+
+/// An item that breaks a rule.
+#[derive(Clone)]
+pub(super) struct Suspect {
+    pub(super) item: Item,
+    pub(super) anomaly: Anomaly,
+    pub(super) shown_by: Rc<Call>,
+    /// The fields that are wrong in any view, beginning with one that `shown_by` has.
+    pub(super) mismatches: Vec<Mismatch>,
+    /// Whether the new version may behave so on purpose.
+    pub(super) is_doubtful: bool,
+}
+
+impl Suspect {
+    pub(super) fn new(item: &Item, anomaly: Anomaly, shown_by: &Rc<Call>) -> Self {
+        Self {
+            item: item.clone(),
+            anomaly,
+            shown_by: shown_by.clone(),
+            mismatches: Vec::new(),
+            is_doubtful: false,
+        }
+    }
+
+    /// The rule that it breaks, as reports name it.
+    pub(super) fn words(&self) -> String {
+        match self.mismatches.first().filter(|_| self.anomaly == Anomaly::Altered) {
+            Some(mismatch) => format!("the field `{}` of an item has changed", mismatch.field.name),
+            None => self.anomaly.words().to_owned(),
+        }
+    }
 }
 
 /// A rule that is broken.
@@ -63,6 +108,8 @@ pub(super) enum Anomaly {
     Undone,
     Returned,
     Unreadable,
+    Altered,
+    Unlisted,
 }
 
 impl Anomaly {
@@ -73,6 +120,8 @@ impl Anomaly {
             Self::Undone => "an update is undone",
             Self::Returned => "a deleted item is back",
             Self::Unreadable => "a created or listed item cannot be read",
+            Self::Altered => "a field of an item has changed",
+            Self::Unlisted => "a created item is missing from the list",
         }
     }
 }
@@ -81,6 +130,15 @@ impl Anomaly {
 pub(super) fn is_marker(text: &str) -> bool {
     let digits = text.get(PREFIX.len()..MARKER_BYTES as usize);
     text.starts_with(PREFIX) && digits.is_some_and(|digits| digits.bytes().all(|byte| byte.is_ascii_digit()))
+}
+
+pub(super) fn has_marker(text: &str) -> bool {
+    markers_in(text).next().is_some()
+}
+
+pub(super) fn markers_in(text: &str) -> impl Iterator<Item = &str> {
+    let rests = text.match_indices(PREFIX).map(|(at, _)| &text[at..]);
+    rests.filter(|rest| is_marker(rest)).map(|rest| &rest[..MARKER_BYTES as usize])
 }
 
 impl Item {
@@ -113,7 +171,13 @@ impl Item {
             (UUID, uuid.into()),
         ];
         let id = self.ids.first().map(|id| (ID, id.clone()));
-        own.into_iter().chain(id).map(|(name, value)| (name.to_owned(), value)).collect()
+        let named = own.into_iter().chain(id).map(|(name, value)| (name.to_owned(), value));
+        named.chain(codes(self.number)).collect()
+    }
+
+    /// The same, with the `shared` values of a session.
+    pub(super) fn values_with(&self, state: State, shared: &Values) -> Values {
+        shared.clone().into_iter().chain(self.values(state)).collect()
     }
 
     /// The name of the write with this `effect` in the history.
@@ -122,20 +186,6 @@ impl Item {
             State::Created => self.marker.clone(),
             State::Updated => self.value(effect),
             State::Absent => format!("deletion of {}", self.marker),
-        }
-    }
-
-    pub(super) fn state_in(&self, text: &str, view: &View) -> State {
-        if text.contains(&self.value(State::Updated)) {
-            State::Updated
-        } else if text.contains(&if view.shows_value {
-            self.value(State::Created)
-        } else {
-            self.marker.clone()
-        }) {
-            State::Created
-        } else {
-            State::Absent
         }
     }
 
@@ -152,40 +202,58 @@ impl Item {
         self.write(effect).is_some_and(|write| write.is_acknowledged)
     }
 
-    /// The rule that its read and its list break, if any, with the call that shows it.
+    /// The rule that its read and its list break, if any.
     pub(super) fn judge(
         &self,
         collection: &Collection,
         read: Option<&Sighting>,
         listed: Option<&Sighting>,
-    ) -> Option<(Anomaly, Rc<Call>)> {
+    ) -> Option<Suspect> {
         let may_be_deleted = self.write(State::Absent).is_some();
-        let views = [read.zip(collection.read.as_ref()), listed.zip(collection.list.as_ref())];
-        // A view with soft deletes says nothing about such an item.
-        let views = views.map(|it| it.filter(|(_, view)| view.shows_delete || !may_be_deleted));
-        let [read, listed] = views.map(|it| it.map(|(sighting, _)| sighting));
-        let is_present = |sighting: &&Sighting| sighting.state > Some(State::Absent);
+        let is_deleted = self.is_acknowledged(State::Absent);
         let must_exist = self.is_acknowledged(State::Created) && !may_be_deleted;
-        let is_listed = listed.filter(is_present).is_some();
+
+        // A view with soft deletes says nothing about such an item.
+        let [read, listed] =
+            [(read, &collection.read), (listed, &collection.list)].map(|(sighting, view)| {
+                sighting.filter(|_| view.as_ref().is_some_and(|view| view.shows_delete || !may_be_deleted))
+            });
+        let views = || read.into_iter().chain(listed);
+
+        let is_listed = listed.is_some_and(Sighting::is_present);
         let is_copy = |listed: &&Sighting| {
             let has_other_id = !listed.ids.is_empty() && listed.ids.iter().all(|id| !self.has_id(id));
-            collection.mentions.is_some_and(|usual| listed.mentions >= 2 * usual)
-                || self.is_acknowledged(State::Absent) && has_other_id
+            let is_repeated = collection.mentions.is_some_and(|usual| listed.mentions >= 2 * usual);
+            is_repeated || is_deleted && has_other_id
         };
-        let is_outdated =
-            |(it, view): &(&Sighting, &View)| view.shows_update && it.state == Some(State::Created);
-        let outdated = views.into_iter().flatten().find(is_outdated).map(|(sighting, _)| sighting);
-        let present = read.into_iter().chain(listed).find(is_present);
+        let is_unreadable = |read: &&Sighting| {
+            let has_failed = must_exist && read.state.is_none();
+            !read.is_present() && (is_listed || has_failed)
+        };
+        let is_missing = |sighting: &&Sighting| must_exist && !sighting.is_present();
+        let is_outdated = |sighting: &&Sighting| sighting.mismatches.iter().any(|it| it.is_outdated);
+
         let rules = [
             (Anomaly::Duplicated, listed.filter(is_copy)),
-            (Anomaly::Returned, present.filter(|_| self.is_acknowledged(State::Absent))),
-            (
-                Anomaly::Unreadable,
-                read.filter(|it| !is_present(it) && (is_listed || must_exist && it.state.is_none())),
-            ),
-            (Anomaly::Lost, read.or(listed).filter(|it| must_exist && !is_present(it))),
-            (Anomaly::Undone, outdated.filter(|_| self.is_acknowledged(State::Updated))),
+            (Anomaly::Returned, views().find(|sighting| is_deleted && sighting.is_present())),
+            (Anomaly::Unreadable, read.filter(is_unreadable)),
+            (Anomaly::Lost, read.or(listed).filter(is_missing)),
+            (Anomaly::Undone, views().find(is_outdated)),
+            (Anomaly::Altered, views().find(|sighting| !sighting.mismatches.is_empty())),
+            (Anomaly::Unlisted, listed.filter(is_missing)),
         ];
-        rules.into_iter().find_map(|(anomaly, sighting)| Some((anomaly, sighting?.call.clone())))
+        let (anomaly, sighting) = rules.into_iter().find_map(|(anomaly, it)| Some((anomaly, it?)))?;
+
+        let mut suspect = Suspect::new(self, anomaly, &sighting.call);
+        if anomaly == Anomaly::Altered {
+            let mut all =
+                Vec::from_iter(views().flat_map(|view| view.mismatches.iter().map(move |it| (it, view))));
+            all.sort_by_key(|(mismatch, _)| mismatch.is_doubtful);
+
+            suspect.shown_by = all[0].1.call.clone();
+            suspect.is_doubtful = all[0].0.is_doubtful;
+            suspect.mismatches = all.into_iter().map(|(mismatch, _)| mismatch.clone()).collect();
+        }
+        Some(suspect)
     }
 }

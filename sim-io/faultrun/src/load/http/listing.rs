@@ -3,24 +3,31 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use serde_json::{Map, Value};
+use serde_json::{Value, json};
 
 use super::answer::Answer;
 use super::call::Call;
+use super::fields::Matcher;
+use super::html::resolve;
 use super::ids::Origin;
-use super::item::{Item, PREFIX, Sighting, State};
+use super::item::{Item, Sighting, markers_in};
+use super::record::{Record, may_be_id};
 use super::session::Session;
-use crate::model::http::plan::{Collection, View};
-use crate::model::http::request::{MARKER_BYTES, Request, Values, text_of};
-use crate::model::http::{Paging, has_word};
+use crate::model::http::plan::Collection;
+use crate::model::http::request::{Request, Values, text_of};
+use crate::model::http::{Paging, has_word, words_of};
 
 const MOST_PAGES: usize = 40;
+/// The names of the members that hold the cursor of the next page, besides those with the word `next`.
+const CURSORS: [&str; 6] = ["cursor", "endcursor", "after", "continuation", "continuationtoken", "continue"];
 
+#[derive(Default)]
 pub(super) struct Listing {
     /// Not empty.
-    pages: Vec<Rc<Call>>,
-    /// Of the outermost arrays, as text. One that a later page repeats is left out, since the order of a list need not be stable.
-    elements: Vec<String>,
+    pages: Vec<(Rc<Call>, Rc<Record>)>,
+    /// Of the outermost arrays. One that a later page repeats is left out, since the order of a list need not be stable.
+    pub(super) elements: Vec<Rc<Record>>,
+    markers: BTreeSet<String>,
 }
 
 impl Listing {
@@ -29,9 +36,9 @@ impl Listing {
         session: &Session<'_>,
         first: &Request,
         paging: &Paging,
-        wanted: Option<&[Item]>,
+        wanted: Option<&[Matcher<'_>]>,
     ) -> Result<Self, Rc<Call>> {
-        let (mut listing, mut markers) = (Self { pages: Vec::new(), elements: Vec::new() }, BTreeSet::new());
+        let mut listing = Self::default();
         let mut next = Some(first.clone());
         while let Some(request) = next.take().filter(|_| listing.pages.len() < MOST_PAGES) {
             let call = Rc::new(session.send(&request, &Values::new()).await);
@@ -39,20 +46,31 @@ impl Listing {
                 let is_past_end = matches!(call.answer().map(|it| it.status), Some(400 | 404 | 416 | 422));
                 return if is_past_end && !listing.pages.is_empty() { Ok(listing) } else { Err(call) };
             };
-            let (known, mut elements) = (listing.elements.len() + markers.len(), elements(answer.json()));
-            elements.retain(|element| !listing.elements.iter().any(|other| is_same(element, other)));
-            listing.elements.extend(elements);
-            markers.extend(markers_in(&answer.text).map(str::to_owned));
-            listing.pages.push(call.clone());
+
+            let has_news = listing.add(&call, answer);
             // Numbers of pages begin at 0 or at 1.
             let may_repeat = matches!(paging, Paging::Number(_) | Paging::Guess) && listing.pages.len() == 2;
-            let has_news = listing.elements.len() + markers.len() > known || may_repeat;
-            if has_news && wanted.is_none_or(|items| items.iter().any(|item| !markers.contains(&item.marker)))
-            {
+            let is_unseen = |item: &Matcher<'_>| !listing.pages.iter().any(|(_, page)| item.is_in(page));
+            let is_enough = wanted.is_some_and(|items| !items.iter().any(is_unseen));
+            if (has_news || may_repeat) && !is_enough {
                 next = listing.next_page(session, first, paging, answer);
             }
         }
         Ok(listing)
+    }
+
+    /// Returns whether the page has anything new.
+    fn add(&mut self, call: &Rc<Call>, answer: &Answer) -> bool {
+        let known = self.elements.len() + self.markers.len();
+        let page = Record::new(answer.json().clone());
+
+        let mut elements = Vec::from_iter(elements(&page.json).into_iter().map(Record::new));
+        elements.retain(|element| !self.elements.iter().any(|other| is_same(element, other)));
+        self.elements.extend(elements.into_iter().map(Rc::new));
+        self.markers.extend(markers_in(&page.lowercase).map(str::to_owned));
+        self.pages.push((call.clone(), page.into()));
+
+        self.elements.len() + self.markers.len() > known
     }
 
     fn next_page(
@@ -67,13 +85,16 @@ impl Listing {
             last.headers("link").flat_map(|header| header.split('<')).filter_map(|it| it.split_once('>'));
         let link = (links.find(|(_, relation)| has_word(relation, "next")).map(|(target, _)| target))
             .or(last.header("next-page"))
-            .or(in_body.as_deref().filter(|text| text.contains('?')))
-            .or_else(|| last.html().next.as_deref());
-        if let Some(path) = link.and_then(|link| session.local(last, link)) {
+            .or(in_body.as_deref().filter(|text| text.contains('?') || text.contains("://")));
+        // An application behind a proxy links to its public address, with TLS. The request still goes to this server.
+        let of_api = link.and_then(|link| Some(resolve(&last.path, &link.replacen("https://", "//", 1))?.1));
+        if let Some(path) = of_api.or_else(|| session.local(last, last.html().next.as_deref()?)) {
             return Some(Request { path, ..first.clone() });
         }
-        let last_id = || Some(text_of(serde_json::from_str::<Value>(self.elements.last()?).ok()?.get("id")?));
-        let (number, offset) = (self.pages.len().to_string(), self.elements.len().to_string());
+
+        let last_id = || Some(text_of(self.elements.last()?.json.get("id")?));
+        let number = self.pages.len().to_string();
+        let offset = self.elements.len().to_string();
         let parameters = match paging {
             Paging::None => return None,
             Paging::Number(name) => vec![(name.as_str(), number)],
@@ -89,67 +110,92 @@ impl Listing {
         Some(request)
     }
 
-    pub(super) fn texts(&self) -> impl Iterator<Item = &str> {
-        self.pages.iter().filter_map(|page| Some(page.success()?.text.as_str()))
+    pub(super) fn first_call(&self) -> &Rc<Call> {
+        &self.pages[0].0
     }
 
-    pub(super) fn element_of(&self, item: &Item) -> Option<Value> {
-        serde_json::from_str(self.elements.iter().find(|element| element.contains(&item.marker))?).ok()
+    /// Whether it has as many items as `collection` has held without faults. It may then have reached a limit.
+    pub(super) fn may_be_full(&self, collection: &Collection) -> bool {
+        self.markers.len() >= collection.capacity
     }
 
     /// The elements that mention `item`, and no other item.
-    pub(super) fn elements_only_of(&self, item: &Item) -> impl Iterator<Item = Value> {
-        let is_own = |element: &&String| {
-            element.contains(&item.marker) && markers_in(element).all(|marker| marker == item.marker)
+    pub(super) fn elements_only_of(&self, item: &Item) -> impl Iterator<Item = &Value> {
+        let is_own = |element: &&Rc<Record>| {
+            let text = &element.lowercase;
+            text.contains(&item.marker) && markers_in(text).all(|marker| marker == item.marker)
         };
-        self.elements.iter().filter(is_own).filter_map(|element| serde_json::from_str(element).ok())
+        self.elements.iter().filter(is_own).map(|element| &element.json)
     }
 
-    pub(super) fn sighting(&self, item: &Item, collection: &Collection, view: &View) -> Sighting {
-        let state = self.texts().map(|text| item.state_in(text, view)).max().unwrap_or(State::Absent);
-        let mentions = match self.elements.iter().filter(|element| element.contains(&item.marker)).count() {
-            0 => self.texts().map(|text| text.matches(&item.marker).count()).max().unwrap_or(0),
-            count => count,
+    pub(super) fn sighting(&self, item: &Item, matcher: &Matcher<'_>, collection: &Collection) -> Sighting {
+        let mut records = Vec::from_iter(self.elements.iter().filter(|it| matcher.is_in(it)).cloned());
+        let mut mentions = records.len();
+        let ids_in = |element: &Rc<Record>| {
+            Origin { json: &element.json, location: None, marker: &item.marker }.ids(&collection.listed_ids)
         };
-        let ids =
-            |json| Origin { json: &json, location: None, marker: &item.marker }.ids(&collection.listed_ids);
-        let ids = self.element_of(item).map(ids).unwrap_or_default();
-        Sighting { state: Some(state), mentions, ids, call: self.pages[0].clone() }
-    }
-}
+        let ids = records.first().map(ids_in).unwrap_or_default();
 
-fn markers_in(text: &str) -> impl Iterator<Item = &str> {
-    text.match_indices(PREFIX).filter_map(|(at, _)| text.get(at..at + MARKER_BYTES as usize))
+        // The list is a page of HTML, or JSON of an unusual form.
+        if records.is_empty() {
+            records.extend(self.pages.iter().map(|(_, page)| page).filter(|it| matcher.is_in(it)).cloned());
+            mentions =
+                records.iter().map(|page| page.lowercase.matches(&item.marker).count()).max().unwrap_or(0);
+        }
+
+        Sighting {
+            state: Some(matcher.state(&records)),
+            mentions,
+            ids,
+            mismatches: matcher.mismatches(&records),
+            records,
+            call: self.first_call().clone(),
+        }
+    }
 }
 
 /// Of two pages. An element can change between them, as its age does, so only another id makes it another one.
-fn is_same(one: &str, other: &str) -> bool {
-    let id = |text: &str| {
-        let members = serde_json::from_str::<Map<String, Value>>(text).unwrap_or_default();
-        Vec::from_iter(members.into_iter().filter(|(name, _)| has_word(name, "id uuid pk")))
-    };
-    one == other
-        || markers_in(one).next().is_some() && markers_in(one).eq(markers_in(other)) && id(one) == id(other)
+fn is_same(one: &Record, other: &Record) -> bool {
+    fn ids(element: &Record) -> Vec<(&String, &Value)> {
+        element
+            .json
+            .as_object()
+            .into_iter()
+            .flatten()
+            .filter(|(name, _)| has_word(name, "id uuid pk"))
+            .collect()
+    }
+
+    let is_marked = markers_in(&one.lowercase).next().is_some();
+    let has_same_markers = is_marked && markers_in(&one.lowercase).eq(markers_in(&other.lowercase));
+    one.json == other.json || has_same_markers && ids(one) == ids(other)
 }
 
-fn elements(json: &Value) -> Vec<String> {
+/// The elements of the outermost arrays, and of the objects that have items by their ids.
+fn elements(json: &Value) -> Vec<Value> {
+    let of_member = |(key, member): (&String, &Value)| match member {
+        Value::Object(_) if may_be_id(key) => vec![json!({ key: member })],
+        _ => elements(member),
+    };
     match json {
-        Value::Array(items) => items.iter().map(Value::to_string).collect(),
-        Value::Object(members) => members.values().flat_map(elements).collect(),
+        Value::Array(items) => items.clone(),
+        Value::Object(members) => members.iter().flat_map(of_member).collect(),
         _ => Vec::new(),
     }
 }
 
-/// The link or the cursor of the next page: `next`, `links.next.href`, `meta.next_cursor` and the like.
+/// The link or the cursor of the next page: `next`, `links.next.href`, `pageInfo.endCursor` and the like.
 fn next_member(json: &Value, level: usize) -> Option<String> {
-    json.as_object().filter(|_| level < 3)?.iter().find_map(|(name, member)| {
+    let members = json.as_object().filter(|_| level < 3)?;
+    let value_of = |member: &Value| {
         let value = member.get("href").unwrap_or(member);
-        let is_next =
-            (has_word(name, "next") || name == "cursor") && (value.is_string() || value.is_number());
-        if is_next {
-            Some(text_of(value)).filter(|text| !text.is_empty())
-        } else {
-            next_member(member, level + 1)
-        }
-    })
+        (value.is_string() || value.is_number()).then(|| text_of(value)).filter(|text| !text.is_empty())
+    };
+    let named = |is_name: &dyn Fn(&str) -> bool| {
+        members.iter().filter(|(name, _)| is_name(name)).find_map(|(_, member)| value_of(member))
+    };
+
+    named(&|name| has_word(name, "next"))
+        .or_else(|| members.values().find_map(|member| next_member(member, level + 1)))
+        .or_else(|| named(&|name| CURSORS.contains(&words_of(name).concat().as_str())))
 }

@@ -3,12 +3,13 @@
 //! | module | contents |
 //! |---|---|
 //! | `wire`, `html`, `answer`, `call` | one request and its answer |
-//! | `session`, `setup`, `waiting` | the requests to one server, with its login |
-//! | `item`, `ids`, `listing`, `store` | the items of a collection, and their rules |
-//! | `ports`, `document`, `exploration` | the first start finds what could be requested |
-//! | `trial`, `capacity`, `expiry`, `rehearsal` | the pilot run keeps what works without faults |
+//! | `cookies`, `session`, `departure`, `setup`, `waiting` | the requests to one server, with its login |
+//! | `record`, `item`, `fields`, `ids`, `listing`, `store` | the items of a collection, and their rules |
+//! | `lookups`, `fixtures`, `cycles`, `replicas` | existing parents, items of `setup`, and writes one at a time at each server |
+//! | `ports`, `document`, `account`, `exploration` | the first start finds what could be requested |
+//! | `repairs`, `learning`, `trial`, `changes`, `capacity`, `stability`, `expiry`, `rehearsal` | the pilot run keeps what works without faults |
 //! | `new_version` | a first start of the new version shows what an upgrade may drop |
-//! | `pages`, `operations`, `final_reads`, `history` | a seed |
+//! | `pages`, `operations`, `final_reads`, `history`, `retrial` | a seed |
 //! | `scope` | the checks, and what they leave out |
 //!
 //! Invariant: no answer during the faults is a failure. It can only acknowledge a write.
@@ -17,24 +18,38 @@ mod wire;
 mod html;
 mod answer;
 mod call;
+mod cookies;
 mod session;
+mod departure;
 mod waiting;
 mod setup;
+mod record;
 mod item;
+mod fields;
 mod ids;
 mod listing;
 mod store;
+mod lookups;
+mod fixtures;
+mod cycles;
+mod replicas;
 mod ports;
 mod document;
+mod account;
 mod exploration;
+mod repairs;
+mod learning;
 mod trial;
+mod changes;
 mod capacity;
+mod stability;
 mod expiry;
 mod rehearsal;
 mod new_version;
 mod pages;
 mod operations;
 mod final_reads;
+mod retrial;
 pub(crate) mod history;
 pub(crate) mod scope;
 
@@ -104,7 +119,7 @@ impl Steps for Client<'_> {
             store.session.report_absence(&scope::check_of_data(&store.collection));
         }
         if !self.stores.is_empty() {
-            final_reads::judge(self.context, &self.stores).await;
+            final_reads::judge(self.context, &self.stores, &self.sessions).await;
         }
     }
 }
@@ -145,6 +160,11 @@ impl<'a> Client<'a> {
         chosen.rotate_left(first);
         chosen.truncate(COLLECTIONS_PER_RUN);
         for (site, session) in plan.sites.iter().zip(&self.sessions) {
+            for lookup in
+                site.lookups.iter().filter(|it| chosen.iter().any(|used| used.parents.contains(&it.key)))
+            {
+                lookups::resolve(session, lookup).await;
+            }
             for collection in &site.collections {
                 let is_used = chosen
                     .iter()
@@ -160,8 +180,10 @@ impl<'a> Client<'a> {
 
     /// Unless the disks of this run have the set-up.
     async fn set_up(&self) {
-        let is_needed =
-            !self.http.setup.is_empty() && first_start::saved_disks(&self.context.services).is_none();
+        let sites = &self.context.cluster.plan.sites;
+        let has_signup = sites.iter().filter_map(|site| site.account.as_ref()).any(|it| it.signup.is_some());
+        let has_requests = has_signup || !self.http.setup.is_empty();
+        let is_needed = has_requests && first_start::saved_disks(&self.context.services).is_none();
         let Some((main, others)) = self.sessions.split_first().filter(|_| is_needed) else { return };
         sleep(self.context.cluster.plan.setup_from.saturating_sub(since(0))).await;
         if let Err(details) = setup::run(main, self.http).await {
@@ -169,6 +191,10 @@ impl<'a> Client<'a> {
             std::future::pending().await
         }
         others.iter().for_each(|session| session.values.borrow_mut().clone_from(&main.values.borrow()));
+
+        for (site, session) in sites.iter().zip(&self.sessions) {
+            setup::sign_up(session, site).await;
+        }
     }
 
     async fn recover(&self) {
@@ -205,12 +231,11 @@ async fn open<'a>(session: &Rc<Session<'a>>, collection: &Collection) -> Option<
         Ok(item) => {
             check.covers(&[tally::PROPERTY]);
             store.set_witness(item);
+            operations::before_upgrade(&store).await;
             return Some(store);
         }
         Err(NoItem::ServerGone) => session.report_absence(&check),
-        Err(NoItem::Refused(call)) => {
-            check.undecided(scope::reason_of(call.status()), session.why_refused(&call))
-        }
+        Err(NoItem::Refused(call)) => check.undecided(scope::reason_of(&call), session.why_refused(&call)),
     }
     None
 }
@@ -236,4 +261,18 @@ fn await_as(session: &Session<'_>, check: &str, cause: String, details: Details)
     };
     context.state.change_quietly(|state| state.awaited = Some(obstacle));
     scope::await_check(context, check);
+}
+
+/// Ends the run as stuck, with the evidence of the last [`await_as`]. This is for a step that has a time limit of its own.
+async fn end_as_awaited(context: &Context) {
+    let awaited = context.state.change(|state| state.awaited.take());
+    let Obstacle { subject, cause, mut details } = awaited.expect("a wrong answer has preceded");
+    let opening = format!("{:?} after its recovery ({}), ", context.patience(), context.source_of_patience());
+    details.sentence.insert_str(0, &opening);
+
+    if let Some(check) = scope::awaited_check(context) {
+        super::blame(context, &check, "recovery");
+    }
+    give_up(Category::Stuck, "recovery", &format!("{subject}: {}", cause.unwrap_or_default()), details);
+    std::future::pending().await
 }

@@ -3,15 +3,25 @@
 //! Invariant: only a fresh installation can excuse an answer after an upgrade. An upgraded one cannot, since a server that has lost
 //! its data answers like one that has dropped a feature.
 
+use std::time::Duration;
+
 use sim_runtime::details::Details;
 
 use super::call::Call;
+use super::cycles::{Cycles, Trouble};
 use super::exploration::{is_installer, when_started};
+use super::item::{Item, Sighting, State};
 use super::session::Session;
 use super::store::Store;
-use super::{Client, setup};
-use crate::model::http::has_word;
-use crate::model::http::plan::{NewCreate, NewPage, Page, Plan, Site};
+use super::trial::LONGEST_LAG;
+use super::waiting::Waiting;
+use super::{Client, capacity, document, fixtures, learning, lookups, setup, stability};
+use crate::model::http::plan::{Collection, NewCreate, NewList, NewPage, NewPort, Page, Plan, Site};
+use crate::model::http::{Api, Http, Paging, has_word};
+use crate::services::ports;
+
+/// A fresh installation has no faults, so a write that is refused for this long always is.
+const PATIENCE: Duration = Duration::from_secs(2);
 
 /// A page whose path has one of these words stands in for an application that does not serve.
 const OUT_OF_SERVICE: &str = "maintenance error offline unavailable upgrade migrate migration";
@@ -26,16 +36,29 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
         if let Some(first) = site.pages.first() {
             when_started(session, &first.path).await;
         }
+        let is_open = ports::open(site.server.node).contains(&site.server.port);
+        site.new_port = if is_open { NewPort::Open } else { NewPort::Closed };
+
+        setup::sign_up(session, site).await;
+        for lookup in &site.lookups {
+            lookups::resolve(session, lookup).await;
+        }
+        let as_before = site.collections.clone();
+        let mut api = None;
         for index in 0..site.collections.len() {
             let mut store = Store::new(session, site.collections[index].clone());
-            site.collections[index].new_create = try_create(&mut store, site).await;
+            let new_create = try_create(&mut store, site).await;
+            if new_create == NewCreate::Accepted {
+                try_items(&mut store, client.http, site, &mut api).await;
+            }
+            site.collections[index] = Collection { new_create, ..store.collection };
         }
 
         // An application without items can show other pages, and an upgraded one has some.
         let calls = try_pages(session, &mut site.pages).await;
         if !serves(&site.pages, &calls) {
             site.pages.iter_mut().for_each(|page| page.new_answer = NewPage::Unknown);
-            site.collections.iter_mut().for_each(|collection| collection.new_create = NewCreate::Unknown);
+            site.collections = as_before;
         }
     }
     Ok(())
@@ -99,6 +122,10 @@ async fn try_create(store: &mut Store<'_>, site: &Site) -> NewCreate {
         None => {}
     }
 
+    if !store.collection.parents.iter().all(|key| store.session.values.borrow().contains_key(key)) {
+        return NewCreate::Unknown;
+    }
+
     let item = store.create(0).await;
     let call = item.writes[0].call.clone();
     if call.is_accepted() {
@@ -111,4 +138,78 @@ async fn try_create(store: &mut Store<'_>, site: &Site) -> NewCreate {
     } else {
         NewCreate::Refused
     }
+}
+
+/// Learns the fields, the list and the changes of a collection that has its first item. `api` keeps the document of the new version.
+async fn try_items(store: &mut Store<'_>, http: &Http, site: &Site, api: &mut Option<Api>) {
+    let Some(witness) = store.witness.clone() else { return };
+    try_fields(store, &witness).await;
+    store.collection.fixtures = fixtures::learn_new_version(store).await;
+
+    let result = Cycles::new(vec![store], PATIENCE).run(None, false).await;
+    store.collection.new_changes = match result {
+        Ok(()) => NewCreate::Accepted,
+        Err(Trouble::Refused(_, call)) if !call.is_accepted() => NewCreate::Refused,
+        Err(_) => NewCreate::Unknown,
+    };
+
+    if store.collection.list.as_ref().is_some_and(|list| list.is_complete) {
+        store.collection.new_list = try_list(store, http, site, api).await;
+    }
+}
+
+async fn try_fields(store: &mut Store<'_>, item: &Item) {
+    let waiting = Waiting::new(store.session.context, store.collection.lag * 2, LONGEST_LAG);
+    let views = loop {
+        let read = store.read(item).await.ok().flatten();
+        let listed = store.listed(std::slice::from_ref(item)).await.ok().and_then(|mut all| all.pop()?);
+
+        let views = [read, listed];
+        if views.iter().flatten().all(Sighting::is_present) || !waiting.pause().await {
+            break views;
+        }
+    };
+
+    let sample = |sighting: Sighting| store.sample(item, State::Created, sighting.records);
+    let samples = views.map(|sighting| sighting.filter(Sighting::is_present).map(sample));
+    for (view, sample) in [&mut store.collection.read, &mut store.collection.list].into_iter().zip(samples) {
+        if let Some((view, sample)) = view.as_mut().zip(sample) {
+            learning::learn_new_version(&mut view.fields, &sample);
+        }
+    }
+}
+
+/// Fills the collection as a seed would, and finds a way to read all of its list.
+async fn try_list(store: &Store<'_>, http: &Http, site: &Site, api: &mut Option<Api>) -> NewList {
+    let mut full = store.at(&store.session);
+    capacity::fill(&mut full, store.collection.capacity).await;
+    sim_io::time::sleep(store.collection.lag * 2).await;
+
+    let Some(missing) = missing_in_list(&full).await else { return NewList::Unknown };
+    if !missing.contains(&true) {
+        return NewList::Complete(full.collection.paging);
+    }
+
+    if api.is_none() {
+        *api = document::find(&store.session, http, site, &mut Plan::default()).await.ok();
+    }
+    let described = api.iter().flat_map(|api| &api.candidates).find(|it| it.name == store.collection.name);
+    for paging in described.map(|it| it.paging.clone()).into_iter().chain([Paging::Guess]) {
+        full.collection.paging = paging;
+        if missing_in_list(&full).await.is_some_and(|missing| !missing.contains(&true)) {
+            return NewList::Complete(full.collection.paging);
+        }
+    }
+
+    let shown = missing.iter().filter(|is_missing| !**is_missing).count();
+    let is_limit = shown >= capacity::LEAST_CAPACITY && stability::depends_on_age(&missing);
+    if is_limit { NewList::Limited } else { NewList::Unknown }
+}
+
+/// For each item, whether the list lacks it.
+async fn missing_in_list(store: &Store<'_>) -> Option<Vec<bool>> {
+    let listing = store.listing(None).await.ok()??;
+    let is_missing = |item: &Item| !store.sighting_in(&listing, item).is_some_and(|it| it.is_present());
+
+    Some(store.items.borrow().iter().map(is_missing).collect())
 }

@@ -36,6 +36,25 @@ const MIX: [(Operation, usize); 5] = [
     (Operation::Page, 4),
 ];
 
+/// Gives an upgrade an updated and a deleted item to migrate. It comes early in a run, when few other writes have been made.
+pub(super) async fn before_upgrade(store: &Store<'_>) {
+    let Store { session, collection, .. } = store;
+    if !session.context.cluster.has_deploys() || collection.has_quota {
+        return;
+    }
+
+    for (change, effect) in [(&collection.update, State::Updated), (&collection.delete, State::Absent)] {
+        let Some(change) = change.as_ref().filter(|_| !session.was_throttled.get()) else { continue };
+        let item = store.create(0).await;
+
+        let has_id = !item.ids.is_empty() || !change.request.has(ID);
+        if item.is_acknowledged(State::Created) && has_id {
+            store.reserve(&item);
+            store.write(0, item, change, effect).await;
+        }
+    }
+}
+
 /// Carries out the operations of one worker, until the faults end.
 pub(super) async fn work(client: &Client<'_>, me: &Node, requests: Requests, worker: u64) {
     let times = (requests.from_ms * 1_000_000, requests.gap_us * 1_000);
@@ -123,17 +142,14 @@ async fn perform(
 
 /// Creates an item if none can be changed. `None` if the collection is full, too.
 async fn write(store: &Store<'_>, worker: u64, effect: State, stream: &mut Stream) -> Option<Item> {
-    let (collection, mut items) = (&store.collection, store.items.borrow().clone());
-    let has_room = items.len() + FURTHER_ITEMS <= collection.capacity;
+    let collection = &store.collection;
+    let has_room = store.items.borrow().len() + FURTHER_ITEMS <= collection.capacity;
     let change = match effect {
         State::Created => None,
         State::Updated => collection.update.as_ref(),
         State::Absent => collection.delete.as_ref(),
     };
-    // If an item is lost, another one can get its id, and must not be changed in its place.
-    let all_ids = Vec::from_iter(items.iter().flat_map(|item| item.ids.clone()));
-    let has_own_id = |item: &Item| all_ids.iter().filter(|id| item.ids.contains(id)).count() <= 1;
-    items.retain(|item| item.is_acknowledged(State::Created) && !item.is_reserved && has_own_id(item));
+    let mut items = store.changeable();
     items.retain(|item| !item.ids.is_empty() || change.is_some_and(|change| !change.request.has(ID)));
     match change.filter(|_| !items.is_empty()) {
         Some(change) => {

@@ -2,6 +2,7 @@
 //!
 //! After an upgrade, a page may also answer as on a fresh installation of the new version. Some page of each server must still work.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::time::Duration;
@@ -15,7 +16,7 @@ use sim_runtime::rng::Stream;
 use super::call::Call;
 use super::session::Session;
 use super::waiting::Waiting;
-use super::{NO_FRESH_INSTALLATION, await_as, note, scope};
+use super::{NO_FRESH_INSTALLATION, await_as, end_as_awaited, note, scope};
 use crate::model::cluster::Version;
 use crate::model::http::plan::{NewPage, Page, Site};
 
@@ -23,6 +24,11 @@ use crate::model::http::plan::{NewPage, Page, Site};
 const PAGES_PER_RUN: usize = 6;
 /// So many answers in a row must be right. One worker of several may be broken.
 pub(super) const STREAK: usize = 8;
+/// At the end of a run, so many further answers are judged, as far as that is cheap.
+const SAMPLE: usize = 16;
+/// A page that fails again after it has worked must then work so many times in a row. A server that fails every fourth request
+/// does that once in 10,000 attempts.
+const STREAK_AFTER_RELAPSE: usize = 32;
 /// A server that starts can give any answer for this long.
 const START: Duration = Duration::from_secs(60);
 /// Lists the few minor pages that an upgrade has changed, if the new version has no fresh installation.
@@ -32,6 +38,8 @@ const START_POLL: Duration = Duration::from_millis(500);
 pub(super) struct Pages<'a> {
     pub(super) session: Rc<Session<'a>>,
     pub(super) chosen: Vec<&'a Page>,
+    /// The page that has last failed after the server had seemed to have recovered.
+    relapsed: Cell<Option<&'a Page>>,
 }
 
 /// An answer that is no failure.
@@ -58,7 +66,7 @@ impl<'a> Pages<'a> {
             others[1..].sort_by_key(|page| std::cmp::Reverse(page.reached.len()));
         }
         chosen.truncate(fixed + PAGES_PER_RUN - 1);
-        Self { session: session.clone(), chosen }
+        Self { session: session.clone(), chosen, relapsed: Cell::new(None) }
     }
 
     /// Waits for the first answers. Pages that this run does not have are left out: their paths may hold ids of another first start.
@@ -92,7 +100,7 @@ impl<'a> Pages<'a> {
         let is_needed = |page: &Page| self.chosen.is_empty() || self.session.declares(&page.path);
         if let Some((_, call)) = left_out.iter().find(|(page, _)| is_needed(page)) {
             let why = self.session.why_refused(call);
-            Handle::current().check(scope::PAGES).undecided(scope::reason_of(call.status()), why);
+            Handle::current().check(scope::PAGES).undecided(scope::reason_of(call), why);
         }
     }
 
@@ -114,7 +122,11 @@ impl<'a> Pages<'a> {
                     self.session.outlast_rate_limit().await;
                 }
                 Err(call) if call.is_throttled() && wrong < STREAK => return Err(call),
-                Err(_) => {
+                Err(call) => {
+                    let has_worked = streak == 0 || replies.contains_key(page.path.as_str());
+                    if has_worked && call.is_outage() {
+                        self.relapsed.set(Some(page));
+                    }
                     (right, wrong) = (0, wrong + 1);
                     sleep(waiting.short_pause()).await;
                 }
@@ -126,6 +138,41 @@ impl<'a> Pages<'a> {
             }
         }
         Ok(replies)
+    }
+
+    /// Judges a fixed number of answers. Ends the run if a page still fails now and then when `recovery_timeout` is over.
+    async fn sample(&self) {
+        let session = &self.session;
+        let waiting = Waiting::endless(session.context);
+        let mut pages = self.chosen.iter().copied().cycle();
+        let mut right = 0;
+
+        while !session.is_gone() {
+            let is_affordable = waiting.is_cheap() && !session.was_throttled.get();
+            let next = match self.relapsed.get() {
+                Some(page) => Some(page).filter(|_| right < STREAK_AFTER_RELAPSE),
+                None => pages.next().filter(|_| right < SAMPLE && is_affordable),
+            };
+            let Some(page) = next else { return };
+
+            let mut reply = self.request(page).await;
+            // The session may have expired in silence. The next request logs in again.
+            if session.has_login() && reply.as_ref().is_err_and(|call| !call.is_outage()) {
+                reply = self.request(page).await;
+            }
+            match reply {
+                Ok(_) => right += 1,
+                Err(call) if call.is_throttled() => return,
+                Err(_) if waiting.elapsed() > session.context.patience() => {
+                    end_as_awaited(session.context).await
+                }
+                Err(_) => {
+                    self.relapsed.set(Some(page));
+                    right = 0;
+                    sleep(waiting.short_pause()).await;
+                }
+            }
+        }
     }
 
     /// Requests each page a last time, and reports to the check.
@@ -142,6 +189,7 @@ impl<'a> Pages<'a> {
             Err(call) => return check.undecided(Reason::RateLimited, self.session.why_refused(&call)),
             Ok(replies) => replies,
         };
+        self.session.context.without_limit(self.sample()).await;
 
         let working = replies.values().filter(|reply| matches!(reply, Reply::Works)).count();
         let changed = replies.values().filter(|reply| matches!(reply, Reply::Changed(_))).count();

@@ -60,7 +60,7 @@ pub(super) async fn servers(context: &Context, http: &Http, plan: &mut Plan) -> 
     servers
 }
 
-fn is_published(cluster: &Cluster, host: &Host, port: u16) -> bool {
+pub(super) fn is_published(cluster: &Cluster, host: &Host, port: u16) -> bool {
     cluster.service_of(host).published.iter().any(|ports| ports.contains(&port))
 }
 

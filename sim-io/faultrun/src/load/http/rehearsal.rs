@@ -1,7 +1,7 @@
 //! The part of the client in the pilot run: it does, without faults, all that a seed may do, and removes from the plan what fails.
 //!
 //! ```text
-//!   pages ──► a trial of each candidate ──► as many items as in a seed ──► pages ──► all items are read ──► expiry
+//!   pages ──► a trial of each candidate ──► as many items as in a seed ──► pages ──► all items are read ──► replicas ──► expiry
 //! ```
 
 use std::rc::Rc;
@@ -16,11 +16,12 @@ use super::capacity::{self, FURTHER_ITEMS, Flaw};
 use super::session::Session;
 use super::store::Store;
 use super::trial::{Rejection, Trial};
-use super::{Client, expiry, needing_login, pages, scope};
+use super::{ADD_A_LOGIN, Client, expiry, fixtures, lookups, needing_login, pages, replicas, scope};
 use crate::load::Context;
 use crate::model::http::gaps::{Gap, Topic};
 use crate::model::http::plan::{COLLECTIONS_PER_RUN, Plan, Site};
-use crate::model::http::{Api, Candidate};
+use crate::model::http::request::Request;
+use crate::model::http::{Api, Candidate, Lookup};
 use crate::services::state::work;
 
 /// Of one document.
@@ -51,8 +52,17 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
                 return Ok(());
             }
         }
-        session.log_in().await.map_err(|call| super::refusal("the login", &call))?;
-        stores.push(trials(session, std::mem::take(&mut site.candidates), plan).await?);
+        if let Err(call) = session.log_in().await {
+            // With an error, the pilot run is repeated from empty disks, or no campaign begins.
+            if site.account.is_none() || client.context.cluster.installation.is_some() {
+                return Err(super::refusal("the login", &call));
+            }
+            let gap =
+                Gap::new(Topic::Other, "login", format!("it has worked only once: {}", call.sentence()));
+            plan.gaps.push(gap.help(ADD_A_LOGIN).required_if(true, Reason::Refused));
+            *site = Site::new(site.server.clone(), site.is_main);
+        }
+        stores.push(trials(session, site, plan).await?);
     }
     let calls = client.context.study().change(|it| it.request_calls / u64::from(it.requests.max(1)));
     let affordable = (CALLS_OF_OPERATIONS / calls.max(1)).clamp(OPERATIONS.0, OPERATIONS.1);
@@ -63,8 +73,8 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
         let mut stores = Vec::new();
         for mut store in tried {
             let before = idle_calls(client.context).await;
-            capacity::fill(&mut store, (plan.operations as usize / 2).div_ceil(sharing) + FURTHER_ITEMS)
-                .await;
+            let count = (plan.operations as usize / 2).div_ceil(sharing) + FURTHER_ITEMS;
+            plan.gaps.extend(capacity::fill(&mut store, count).await);
             // Rules and monitors are items, too.
             let is_busy = async || idle_calls(client.context).await > BUSY_CALLS + 2 * before;
             if client.http.data.is_empty() && is_busy().await && is_busy().await {
@@ -76,13 +86,20 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
         }
         confirm_pages(session, site, plan).await;
         for mut store in stores {
-            let is_kept = |key: &String| site.collections.iter().any(|other| other.key == *key);
+            let is_kept = |key: &String| {
+                site.collections.iter().any(|other| other.key == *key)
+                    || site.lookups.iter().any(|it| it.key == *key)
+            };
             match capacity::confirm(&mut store).await {
-                Ok(()) if store.collection.parents.iter().all(is_kept) => {
+                Ok(gaps) if store.collection.parents.iter().all(is_kept) => {
+                    plan.gaps.extend(gaps);
+                    if site.is_main {
+                        store.collection.fixtures = fixtures::learn(&store, &client.http.setup).await;
+                    }
                     site.collections.push(store.collection.clone());
                     kept.push(store);
                 }
-                Ok(()) => {
+                Ok(_) => {
                     let cause = "their parents are not checked";
                     plan.gaps.push(Gap::new(Topic::Collection, store.collection.name, cause));
                 }
@@ -90,6 +107,10 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
                 Err(Flaw::Defect(defect)) => plan.defects.push(defect),
             }
         }
+        site.lookups.retain(|lookup| site.collections.iter().any(|it| it.parents.contains(&lookup.key)));
+    }
+    for store in &mut kept {
+        plan.gaps.extend(replicas::learn(store, &client.sessions).await);
     }
     plan.sites = sites;
     plan.gaps.extend(unusable_document(plan, &offered));
@@ -104,18 +125,24 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
 
 /// `stores` are those of the collections of `plan`.
 async fn measure_retention(context: &Context, stores: &mut [Store<'_>], plan: &mut Plan) {
+    copy_collections(stores, plan);
+
     // If a service fails during this long wait, no request is to blame. Its reads do not count for the pace either.
     let counts = context.study().change(|lessons| {
         lessons.plan = plan.clone();
         lessons.has_ended = true;
         (lessons.requests, lessons.request_calls)
     });
-    expiry::measure(context, stores).await;
+    plan.gaps.extend(expiry::measure(context, stores).await);
     context.study().change(|lessons| (lessons.requests, lessons.request_calls) = counts);
 
+    copy_collections(stores, plan);
+}
+
+fn copy_collections(stores: &[Store<'_>], plan: &mut Plan) {
     let collections = plan.sites.iter_mut().flat_map(|site| &mut site.collections);
     for (collection, store) in collections.zip(stores) {
-        collection.retention = store.collection.retention;
+        collection.clone_from(&store.collection);
     }
 }
 
@@ -167,22 +194,30 @@ async fn confirm_pages(session: &Session<'_>, site: &mut Site, plan: &mut Plan) 
     doubt
 }
 
+/// Tries the candidates of `site`. It keeps only the lookups that have given a value.
 async fn trials<'a>(
     session: &Rc<Session<'a>>,
-    mut candidates: Vec<Candidate>,
+    site: &mut Site,
     plan: &mut Plan,
 ) -> Result<Vec<Store<'a>>, Details> {
+    let mut candidates = std::mem::take(&mut site.candidates);
+    let offered_lookups = std::mem::take(&mut site.lookups);
+    let creatable = Vec::from_iter(candidates.iter().map(|candidate| candidate.key.clone()));
     let (mut stores, mut tried) = (Vec::new(), Vec::new());
     loop {
         let room = MOST_COLLECTIONS.saturating_sub(stores.len()).min(MOST_TRIALS.saturating_sub(tried.len()));
         let is_due = |it: &mut Candidate| {
-            it.is_declared || room > 0 && it.parents.iter().all(|key| tried.contains(key))
+            it.is_declared
+                || room > 0 && it.parents.iter().all(|key| tried.contains(key) || !creatable.contains(key))
         };
         let batch = Vec::from_iter(candidates.extract_if(.., is_due).take(room.clamp(1, TRIALS_AT_ONCE)));
         if batch.is_empty() {
             plan.gaps
                 .extend(candidates.iter().map(|it| Gap::new(Topic::Collection, &it.name, Api::TOO_MANY)));
             return Ok(stores);
+        }
+        for candidate in &batch {
+            site.lookups.extend(look_up_parents(session, candidate, &offered_lookups).await);
         }
         let results = join_all(batch.iter().map(|candidate| Trial::run(session, candidate.clone()))).await;
         for (Candidate { name, key, is_declared, .. }, result) in batch.into_iter().zip(results) {
@@ -211,6 +246,26 @@ async fn trials<'a>(
             }
         }
     }
+}
+
+/// Takes the parents of `candidate` that were not created from their lists. Returns the lookups that have given a value.
+async fn look_up_parents(session: &Session<'_>, candidate: &Candidate, offered: &[Lookup]) -> Vec<Lookup> {
+    let Some(create) = candidate.creates.first() else { return Vec::new() };
+    let mut used = Vec::new();
+    for lookup in offered.iter().filter(|lookup| candidate.parents.contains(&lookup.key)) {
+        if session.values.borrow().contains_key(&lookup.key) {
+            continue;
+        }
+
+        // A number in a body may be no reference at all, and many tables have a row 1.
+        let is_in_body = create.has(&lookup.key) && !Request::get(&create.path).has(&lookup.key);
+        let fallback = lookup.fallback.clone().or(is_in_body.then(|| 1.into()));
+        let lookup = Lookup { fallback, ..lookup.clone() };
+        if lookups::resolve(session, &lookup).await {
+            used.push(lookup);
+        }
+    }
+    used
 }
 
 async fn idle_calls(context: &Context) -> u64 {

@@ -14,10 +14,12 @@ use sim_runtime::Handle;
 use sim_runtime::check::{CheckHandle, Need, Reason, Why};
 use sim_runtime::words::counted;
 
+use super::call::Call;
 use crate::load::{Context, leave_out};
-use crate::model::cluster::{Cluster, Condition};
+use crate::model::cluster::{Cluster, Condition, braced_words};
+use crate::model::http::fields::NewField;
 use crate::model::http::gaps::{Gap, Topic};
-use crate::model::http::plan::{COLLECTIONS_PER_RUN, Collection, NewCreate, NewPage, Plan, View};
+use crate::model::http::plan::{COLLECTIONS_PER_RUN, Collection, NewCreate, NewPage, NewPort, Plan, View};
 use crate::model::http::request::ID;
 
 pub(super) const PAGES: &str = "pages";
@@ -57,9 +59,15 @@ pub(super) fn check_of_data(collection: &Collection) -> CheckHandle {
     Handle::current().check(&name_of_data(&collection.name))
 }
 
-/// The reason for a check whose request was answered with this `status`.
-pub(super) fn reason_of(status: Option<u16>) -> Reason {
-    if status == Some(super::call::TOO_MANY_REQUESTS) { Reason::RateLimited } else { Reason::Refused }
+/// The reason for a check whose `call` was refused.
+pub(super) fn reason_of(call: &Call) -> Reason {
+    if call.is_throttled() { Reason::RateLimited } else { Reason::Refused }
+}
+
+/// `template` with `{parent}` for the keys of parents, whose numbers change with the document.
+pub(super) fn with_plain_keys(template: &str) -> String {
+    let keys = braced_words(template).map(|(_, name)| name).filter(|name| name.starts_with("{#"));
+    keys.fold(template.to_owned(), |text, key| text.replace(key, "{parent}"))
 }
 
 /// Declares all that the runs without faults have shown.
@@ -83,7 +91,7 @@ pub(crate) fn declare(context: &Context, world: &Handle) {
     declare_gaps(plan, world);
     if plan.has_requests() {
         list_unreached(cluster, plan, world);
-        list_dropped(plan, world);
+        list_dropped(cluster, plan, world);
     }
 }
 
@@ -117,6 +125,10 @@ fn declare_data(plan: &Plan, world: &Handle) {
 
 fn rules_of(collection: &Collection) -> String {
     let can_read = |read: &View| !read.request.has(ID) || !collection.listed_ids.is_empty();
+    let fields = collection.views().flat_map(|view| &view.fields).filter(|field| field.is_compared_member());
+    let fields = BTreeSet::from_iter(fields.map(|field| &field.name));
+    let of_fields = format!("fields keep their values ({})", some(fields.iter()));
+
     let rules = [
         (true, if collection.mentions.is_some() { "created items stay, once" } else { "created items stay" }),
         (collection.update.is_some(), "updates are not undone"),
@@ -125,6 +137,9 @@ fn rules_of(collection: &Collection) -> String {
             collection.read.as_ref().is_some_and(can_read) && collection.list.is_some(),
             "listed items can be read",
         ),
+        (!fields.is_empty(), &of_fields),
+        (!collection.fixtures.is_empty(), "items of `setup` stay"),
+        (!collection.replicas.is_empty(), "all replicas agree"),
         (collection.retention.expires, "old items may expire"),
     ];
     Vec::from_iter(rules.into_iter().filter_map(|(holds, rule)| holds.then_some(rule))).join("; ")
@@ -219,10 +234,23 @@ fn list_unreached(cluster: &Cluster, plan: &Plan, world: &Handle) {
     }
 }
 
-fn list_dropped(plan: &Plan, world: &Handle) {
+fn list_dropped(cluster: &Cluster, plan: &Plan, world: &Handle) {
     let pages = plan.sites.iter().flat_map(|site| &site.pages).filter(|it| it.new_answer == NewPage::Dropped);
-    let collections = plan.collections().filter(|it| it.new_create == NewCreate::Dropped);
-    let names = BTreeSet::from_iter(collections.map(|it| &it.name).chain(pages.map(|page| &page.path)));
+    let ports = plan.sites.iter().filter(|site| site.new_port == NewPort::Closed);
+    let mut names = BTreeSet::from_iter(pages.map(|page| page.path.clone()));
+    names.extend(ports.map(|site| site.server.name(cluster)));
+
+    for collection in plan.collections() {
+        let name = short_name(&collection.name);
+        let fields = collection
+            .views()
+            .flat_map(|view| &view.fields)
+            .filter(|it| it.in_new_version == NewField::Dropped);
+        names.extend(fields.map(|field| format!("the field `{}` of {name}", field.name)));
+        names.extend((collection.new_create == NewCreate::Dropped).then(|| collection.name.clone()));
+        names
+            .extend((collection.new_changes == NewCreate::Refused).then(|| format!("the changes of {name}")));
+    }
 
     if !names.is_empty() {
         let why = format!("a fresh installation of the new version lacks {}", some(names.into_iter()));

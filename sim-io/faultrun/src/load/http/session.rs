@@ -3,29 +3,27 @@
 //! Invariants: a request goes only to this server, wherever a link points; one that writes is repeated only after a refusal.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use cookie::Cookie;
 use futures::lock::Mutex;
-use percent_encoding::percent_decode_str;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_runtime::Handle;
-use sim_runtime::check::{CheckHandle, Reason, Why};
+use sim_runtime::check::Why;
 use sim_runtime::secrets::Secrets;
 use sim_runtime::words::shortened;
 
 use super::answer::{Answer, Silence};
-use super::call::{Call, MASK, TOO_MANY_REQUESTS};
+use super::call::{Call, MASK};
+use super::cookies::Cookies;
 use super::html::{resolve, without_query};
-use super::{note, wire};
+use super::{account, note, wire};
 use crate::load::Context;
 use crate::model::http::plan::Site;
 use crate::model::http::request::{Body, Headers, Method, Request, Values};
-use crate::model::http::{Http, Server, has_word, is_secret};
+use crate::model::http::{Http, Login, Server, has_word, is_secret};
 use crate::services::deploy::Stage;
+use crate::services::peers;
 use crate::services::state::{since, work};
-use crate::services::{peers, ports};
 
 /// Of a request while no faults occur. The first one can make an application load or connect.
 const CALM_TIMEOUT: Duration = Duration::from_secs(30);
@@ -40,8 +38,8 @@ const UNAVAILABLE: (u16, Duration) = (503, Duration::from_secs(2));
 const MOST_REDIRECTS: usize = 6;
 /// The last two are Laravel's and Microsoft's.
 const NOT_LOGGED_IN: [u16; 4] = [401, 403, 419, 440];
-/// Cookies whose values frameworks expect in a header of each write.
-const CSRF_COOKIES: [(&str, &str); 2] = [("csrftoken", "X-CSRFToken"), ("XSRF-TOKEN", "X-XSRF-TOKEN")];
+/// With one of these words in its body, status 400 means the same.
+const ABOUT_LOGIN: &str = "token jwt session";
 
 pub(super) struct Session<'a> {
     pub(super) context: &'a Context,
@@ -51,29 +49,39 @@ pub(super) struct Session<'a> {
     declared: Option<&'a Http>,
     /// Those that requests have saved, and the ids of parents.
     pub(super) values: RefCell<Values>,
-    /// By path and name. The server decides when one has expired.
-    cookies: RefCell<BTreeMap<(String, String), String>>,
+    /// That of the file, or of an account that the client has found.
+    login: Login,
+    cookies: RefCell<Cookies>,
     logged_in: Cell<Option<Instant>>,
     /// The login that the server has not refused, while the next one is due.
     replaced_login: Cell<Option<Instant>>,
     /// A rate limit has outlasted our wait.
     is_exhausted: Cell<bool>,
+    /// The server has a rate limit, so optional requests are left out.
+    pub(super) was_throttled: Cell<bool>,
     /// Held for a login, and in a pilot run for each request.
     turn: Mutex<()>,
 }
 
 impl<'a> Session<'a> {
     pub(super) fn new(context: &'a Context, http: &'a Http, site: &Site, values: &Values) -> Self {
+        let login = match &site.account {
+            Some(found) => account::login_of(found, context, &site.server),
+            None if site.is_main => http.login.clone(),
+            None => Login::default(),
+        };
         Self {
             context,
             server: site.server.clone(),
             http,
             declared: site.is_main.then_some(http),
             values: values.clone().into(),
+            login,
             cookies: RefCell::default(),
             logged_in: Cell::new(None),
             replaced_login: Cell::new(None),
             is_exhausted: Cell::new(false),
+            was_throttled: Cell::new(false),
             turn: Mutex::new(()),
         }
     }
@@ -100,36 +108,9 @@ impl<'a> Session<'a> {
         !self.has_login() && call.answer().is_some_and(is_login)
     }
 
-    /// Whether its host has left for good, or its port has moved to another host, as that of a leader does.
-    pub(super) fn is_gone(&self) -> bool {
-        let (cluster, Server { node, port, .. }) = (&self.context.cluster, self.server.clone());
-        let has_taken_over = |node| {
-            let other = Server { node, ..self.server.clone() };
-            let is_known =
-                cluster.plan.sites.iter().any(|site| (site.server.node, site.server.port) == (node, port));
-            !is_known && other.may_replace(&self.server, cluster) && ports::open(node).contains(&port)
-        };
-        self.context.services.read_host(node, |host| host.is_lost || host.has_completed)
-            || !ports::open(node).contains(&port)
-                && self.context.run.processes().into_iter().any(has_taken_over)
-    }
-
-    /// If the server [is gone](Self::is_gone): tells `check` whether that was to be expected.
-    pub(super) fn report_absence(&self, check: &CheckHandle) {
-        let services = &self.context.services;
-        let has_exited = services.read_host(self.server.node, |host| host.has_completed && !host.is_lost);
-        let may_be_removed = services.state.read(|state| state.has_had_command);
-
-        if has_exited && !may_be_removed {
-            check.undecided(Reason::Refused, format!("{} has exited with status 0", self.name()));
-        } else {
-            check.not_applicable(format!("a fault has removed or replaced {}", self.name()));
-        }
-    }
-
     /// Whether any host runs another version than in the pilot run.
     pub(super) fn is_upgraded(&self) -> bool {
-        self.context.services.state.read(|state| state.is_upgraded())
+        self.context.cluster.starts_upgraded || self.context.services.state.read(|state| state.is_upgraded())
     }
 
     /// The beginning of the answer to `call`, unless that is empty.
@@ -163,8 +144,7 @@ impl<'a> Session<'a> {
                 return *call;
             }
             let (_turn, login) = ((!self.context.is_judged).then_some(turn), self.logged_in.get());
-            let headers = self.declared.map(|http| http.login.headers.clone()).unwrap_or_default();
-            let mut call = self.perform(request, values, &headers).await;
+            let mut call = self.perform(request, values, &self.login.headers).await;
             let is_sent_to_login = self.is_sent_to_login(&call);
             if is_sent_to_login {
                 call.flaw = Some("a redirect to the login".to_owned());
@@ -196,7 +176,7 @@ impl<'a> Session<'a> {
     }
 
     pub(super) fn has_login(&self) -> bool {
-        !self.http.login.is_empty()
+        !self.http.login.is_empty() || !self.login.is_empty()
     }
 
     /// The runs that follow the set-up do not have its cookies.
@@ -205,8 +185,8 @@ impl<'a> Session<'a> {
         self.log_out();
     }
 
-    fn login_steps(&self) -> &'a [Request] {
-        self.declared.map_or(&[], |http| &http.login.steps)
+    fn login_steps(&self) -> &[Request] {
+        &self.login.steps
     }
 
     fn is_sent_to_login(&self, call: &Call) -> bool {
@@ -228,8 +208,13 @@ impl<'a> Session<'a> {
         let is_recent = self.logged_in.get().is_some_and(|time| time.elapsed() < Duration::from_secs(1));
         let is_elsewhere =
             call.shown.method == Method::Get && (call.is_preliminary || answer.path != call.shown.path);
-        NOT_LOGGED_IN.contains(&answer.status) && !(answer.status == 403 && is_recent)
-            || is_elsewhere && answer.html().asks_for_password()
+        let is_refused = match answer.status {
+            _ if call.is_throttled() => false,
+            400 => has_word(&answer.text, ABOUT_LOGIN),
+            403 => !is_recent,
+            status => NOT_LOGGED_IN.contains(&status),
+        };
+        is_refused || is_elsewhere && answer.html().asks_for_password()
     }
 
     /// The error is the step that has failed.
@@ -347,9 +332,10 @@ impl<'a> Session<'a> {
         let began = Instant::now();
         loop {
             let call = self.exchange(request, login).await;
+            self.was_throttled.set(self.was_throttled.get() || call.is_throttled());
             let limit = match call.status() {
                 _ if !self.is_calm() => return call,
-                Some(TOO_MANY_REQUESTS) if !self.is_exhausted.get() => LONGEST_THROTTLE,
+                _ if call.is_throttled() && !self.is_exhausted.get() => LONGEST_THROTTLE,
                 Some(status)
                     if status == UNAVAILABLE.0
                         && (request.method == Method::Get || !self.context.is_judged) =>
@@ -379,7 +365,8 @@ impl<'a> Session<'a> {
         shown.headers.extend(
             self.declared.into_iter().flat_map(|http| &http.headers).chain(&request.headers).cloned(),
         );
-        let (mut sent, secret) = (shown.clone(), [login.clone(), self.cookie_headers(request)].concat());
+        let (mut sent, secret) =
+            (shown.clone(), [login.clone(), self.cookies.borrow().headers_for(request)].concat());
         shown.headers.extend(secret.iter().map(|(name, _)| (name.clone(), MASK.to_owned())));
         sent.headers.extend(secret);
         self.mask_tokens(&mut shown);
@@ -391,7 +378,7 @@ impl<'a> Session<'a> {
         let outcome =
             timeout(limit, wire::exchange(address, &sent)).await.unwrap_or(Err(Silence::TimedOut(limit)));
         if let Ok(answer) = &outcome {
-            self.keep_cookies(answer);
+            self.cookies.borrow_mut().keep_from(answer);
             self.context.study().count_request(work(self.context.run.processes()).saturating_sub(before));
         }
         let call = self.call(shown, outcome, sent_ns);
@@ -431,34 +418,6 @@ impl<'a> Session<'a> {
     fn call(&self, shown: Request, outcome: Result<Answer, Silence>, sent_ns: u64) -> Call {
         let reached = peers::asked_since(&self.context.services, self.server.node, sent_ns);
         Call { shown, outcome, flaw: None, is_preliminary: false, sent_ns, latency: since(sent_ns), reached }
-    }
-
-    fn cookie_headers(&self, request: &Request) -> Headers {
-        let (cookies, mut headers, mut pairs) = (self.cookies.borrow(), Headers::new(), Vec::new());
-        for ((_, name), value) in cookies.iter().rev().filter(|((path, _), _)| request.path.starts_with(path))
-        {
-            pairs.push(format!("{name}={value}"));
-            let csrf =
-                CSRF_COOKIES.iter().find(|(cookie, _)| cookie == name && request.method != Method::Get);
-            let decoded = percent_decode_str(value).decode_utf8_lossy();
-            headers.extend(csrf.map(|(_, header)| ((*header).to_owned(), decoded.into_owned())));
-        }
-        headers.extend((!pairs.is_empty()).then(|| ("Cookie".to_owned(), pairs.join("; "))));
-        headers
-    }
-
-    fn keep_cookies(&self, answer: &Answer) {
-        for cookie in answer.headers("set-cookie").filter_map(|text| Cookie::parse(text).ok()) {
-            let folder = without_query(&answer.path).rsplit_once('/').unwrap_or_default().0;
-            let key =
-                (cookie.path().unwrap_or(folder).trim_end_matches('/').to_owned(), cookie.name().to_owned());
-            let is_past = cookie.expires_datetime().is_some_and(|time| time.year() <= 2000);
-            if cookie.value().is_empty() || cookie.max_age().map_or(is_past, |age| !age.is_positive()) {
-                self.cookies.borrow_mut().remove(&key);
-            } else {
-                self.cookies.borrow_mut().insert(key, cookie.value().to_owned());
-            }
-        }
     }
 }
 

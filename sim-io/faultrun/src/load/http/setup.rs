@@ -8,6 +8,7 @@ use super::call::Call;
 use super::session::{Session, note_rejected_form};
 use super::waiting::Waiting;
 use crate::model::http::Http;
+use crate::model::http::plan::Site;
 use crate::model::http::request::{Request, Values};
 
 /// An application may restart after its installer, and answer with any status meanwhile.
@@ -31,6 +32,15 @@ pub(super) async fn run(session: &Session<'_>, http: &Http) -> Result<(), Detail
     }
     session.forget_cookies();
     Ok(())
+}
+
+/// Creates the account that the client has made up for `site`, if any. The login shows whether that has worked.
+pub(super) async fn sign_up(session: &Session<'_>, site: &Site) {
+    let Some(signup) = site.account.as_ref().and_then(|account| account.signup.as_ref()) else { return };
+    let waiting = Waiting::new(session.context, PATIENCE, session.context.cluster.test.start_timeout / 2);
+
+    while session.send_without_login(signup).await.is_outage() && waiting.pause().await {}
+    session.forget_cookies();
 }
 
 /// With the login, or else without: the request may be the one that creates its user.

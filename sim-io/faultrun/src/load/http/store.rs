@@ -1,6 +1,6 @@
 //! The items of one collection in one run: writes them, and reads them back.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::rc::Rc;
 use std::slice;
 
@@ -9,12 +9,16 @@ use sim_io::probe::point;
 use sim_io::time::sleep;
 
 use super::call::Call;
+use super::fields::Matcher;
 use super::ids::Origin;
-use super::item::{Anomaly, Item, Sighting, State, Write};
+use super::item::{Anomaly, Item, Sighting, State, Suspect, Write};
+use super::learning::Sample;
 use super::listing::Listing;
+use super::record::Record;
 use super::session::Session;
 use crate::load::CALLED;
-use crate::model::http::plan::{Change, Collection, View};
+use crate::model::http::Paging;
+use crate::model::http::plan::{Change, Collection, NewList, View};
 use crate::model::http::request::{ID, MARKER};
 
 pub(super) struct Store<'a> {
@@ -26,19 +30,13 @@ pub(super) struct Store<'a> {
     pub(super) witness: Option<Item>,
     /// The request that has kept it from accepting an item after the faults.
     pub(super) refusal: RefCell<Option<Rc<Call>>>,
+    /// Whether a final read has met an error of the server, although that had recovered.
+    pub(super) has_relapsed: Cell<bool>,
 }
 
 /// The elements that acknowledged writes have added to the history.
 #[derive(Default)]
 pub(super) struct Acknowledged(pub(super) RefCell<Vec<String>>);
-
-/// An item that breaks a rule.
-#[derive(Clone)]
-pub(super) struct Suspect {
-    pub(super) item: Item,
-    pub(super) anomaly: Anomaly,
-    pub(super) shown_by: Rc<Call>,
-}
 
 /// The error is a request whose answer says nothing about the items.
 pub(super) type Reading<T> = Result<T, Rc<Call>>;
@@ -56,7 +54,42 @@ impl<'a> Store<'a> {
             items: RefCell::default(),
             witness: None,
             refusal: RefCell::default(),
+            has_relapsed: Cell::new(false),
         }
+    }
+
+    /// A copy whose requests go to the replica of `session`.
+    pub(super) fn at(&self, session: &Rc<Session<'a>>) -> Self {
+        let values = self.session.values.borrow().clone();
+        for (name, value) in values {
+            session.values.borrow_mut().entry(name).or_insert(value);
+        }
+        Self {
+            items: self.items.clone(),
+            witness: self.witness.clone(),
+            ..Self::new(session, self.collection.clone())
+        }
+    }
+
+    /// The acknowledged items that a write may still change.
+    pub(super) fn changeable(&self) -> Vec<Item> {
+        let items = self.items.borrow();
+        // If an item is lost, another one can get its id, and must not be changed in its place.
+        let all_ids = Vec::from_iter(items.iter().flat_map(|item| &item.ids));
+        let has_own_id = |item: &Item| all_ids.iter().filter(|id| item.ids.contains(id)).count() <= 1;
+
+        let is_free =
+            |item: &&Item| item.is_acknowledged(State::Created) && !item.is_reserved && has_own_id(item);
+        items.iter().filter(is_free).cloned().collect()
+    }
+
+    /// The `records` of `item`, after the write that leads to `state`.
+    pub(super) fn sample(&self, item: &Item, state: State, records: Vec<Rc<Record>>) -> Sample {
+        Sample { values: item.values_with(state, &self.session.values.borrow()), records }
+    }
+
+    fn matcher<'b>(&self, item: &'b Item, view: &'b View) -> Matcher<'b> {
+        Matcher::new(item, view, &self.session.values.borrow(), self.session.is_upgraded())
     }
 
     pub(super) fn set_witness(&mut self, item: Item) {
@@ -84,17 +117,13 @@ impl<'a> Store<'a> {
         let (context, element) = (self.session.context, item.element(effect));
         let invocation = Invocation::begin(process, "add", &element);
         point(CALLED);
-        let call = Rc::new(self.session.send(&change.request, &item.values(effect)).await);
-        if effect == State::Created {
-            item.ids = origin(&call, &item.marker).map(|it| it.ids(&self.collection.ids)).unwrap_or_default();
+        let mut write = self.send(&mut item, change, effect).await;
+        if !write.is_acknowledged && write.call.is_accepted() && context.is_judged && self.can_find(&item) {
+            write.is_acknowledged = self.confirms(&item, effect).await;
         }
-        let receipt = call.answer().and_then(|answer| answer.receipt(&item.marker));
-        let is_acknowledged = call.is_accepted()
-            && (!item.ids.is_empty()
-                || self.collection.read.as_ref().is_none_or(|read| !read.request.has(ID)))
-            && (receipt.is_some() && receipt == change.receipt
-                || context.is_judged && self.confirms(&item, effect).await);
-        item.writes.push(Write { effect, is_acknowledged, call: call.clone() });
+        let Write { call, is_acknowledged, .. } = write.clone();
+        item.writes.push(write);
+
         if call.has_no_effect() {
             invocation.fail(&call.result());
             return item;
@@ -112,6 +141,23 @@ impl<'a> Store<'a> {
             None => items.push(item.clone()),
         }
         item
+    }
+
+    /// Sends a write, which counts as acknowledged if its answer promises that. A create gives `item` its ids.
+    pub(super) async fn send(&self, item: &mut Item, change: &Change, effect: State) -> Write {
+        let call = Rc::new(self.session.send(&change.request, &item.values(effect)).await);
+        if effect == State::Created {
+            item.ids = origin(&call, &item.marker).map(|it| it.ids(&self.collection.ids)).unwrap_or_default();
+        }
+
+        let receipt = call.answer().and_then(|answer| answer.receipt(&item.marker));
+        let is_promised = call.is_accepted() && receipt.is_some() && receipt == change.receipt;
+        Write { effect, is_acknowledged: is_promised && self.can_find(item), call }
+    }
+
+    /// Whether `item` has an id, or the read needs none.
+    pub(super) fn can_find(&self, item: &Item) -> bool {
+        !item.ids.is_empty() || self.collection.read.as_ref().is_none_or(|read| !read.request.has(ID))
     }
 
     /// Whether reads show that a write has had its `effect`.
@@ -163,56 +209,106 @@ impl<'a> Store<'a> {
             let call = Rc::new(self.session.send(&view.request, &values).await);
             // Without a login, status 401 says that the item is an account that does not exist.
             let is_refused = call.status() == Some(401) && self.session.has_login();
-            let state = match call.answer() {
-                _ if call.has_no_effect() || call.is_throttled() || is_refused => return Err(call),
-                Some(answer) if answer.is_success() && answer.status != 202 => {
-                    Some(item.state_in(&answer.text, view))
-                }
-                _ => (!call.is_outage()).then_some(State::Absent),
+            if call.has_no_effect() || call.is_throttled() || is_refused {
+                return Err(call);
+            }
+
+            let matcher = self.matcher(item, view);
+            let answer = call.success().filter(|answer| answer.status != 202);
+            let record = answer.map(|answer| Rc::new(Record::new(answer.json().clone())));
+            let records = Vec::from_iter(record.filter(|record| matcher.is_in(record)));
+            let sighting = Sighting {
+                state: (!call.is_outage()).then(|| matcher.state(&records)),
+                mentions: 0,
+                ids: Vec::new(),
+                mismatches: matcher.mismatches(&records),
+                records,
+                call,
             };
-            best = best
-                .into_iter()
-                .chain([Sighting { state, mentions: 0, ids: Vec::new(), call }])
-                .max_by_key(|it| it.state);
+            best = best.into_iter().chain([sighting]).max_by_key(|it| it.state);
         }
         Ok(best)
     }
 
+    fn paging(&self) -> &Paging {
+        match &self.collection.new_list {
+            NewList::Complete(paging) if self.session.is_upgraded() => paging,
+            _ => &self.collection.paging,
+        }
+    }
+
+    /// The list up to the `wanted` items, or else to its end.
     pub(super) async fn listing(&self, wanted: Option<&[Item]>) -> Reading<Option<Listing>> {
         let Some(view) = &self.collection.list else { return Ok(None) };
-        Listing::read(&self.session, &view.request, &self.collection.paging, wanted).await.map(Some)
+        let wanted = wanted.map(|items| Vec::from_iter(items.iter().map(|item| self.matcher(item, view))));
+
+        Listing::read(&self.session, &view.request, self.paging(), wanted.as_deref()).await.map(Some)
     }
 
     /// For each item; `None` without a list.
     pub(super) async fn listed(&self, items: &[Item]) -> Reading<Vec<Option<Sighting>>> {
-        Ok(self.sightings(self.listing(Some(items)).await?, items))
+        let listing = self.listing(Some(items)).await?;
+        Ok(items.iter().map(|item| self.sighting_in(listing.as_ref()?, item)).collect())
     }
 
-    fn sightings(&self, listing: Option<Listing>, items: &[Item]) -> Vec<Option<Sighting>> {
-        let of =
-            |item| Some(listing.as_ref()?.sighting(item, &self.collection, self.collection.list.as_ref()?));
-        items.iter().map(of).collect()
+    pub(super) fn sighting_in(&self, listing: &Listing, item: &Item) -> Option<Sighting> {
+        let matcher = self.matcher(item, self.collection.list.as_ref()?);
+        Some(listing.sighting(item, &matcher, &self.collection))
     }
 
     /// Those of the `items` that break a rule now.
     pub(super) async fn review(&self, items: &[Item]) -> Reading<Vec<Suspect>> {
-        let mut suspects = Vec::new();
         // A copy can be on any page.
-        for (item, listed) in items.iter().zip(self.sightings(self.listing(None).await?, items)) {
+        self.review_with(items, self.listing(None).await?).await
+    }
+
+    /// The same for one item, with no more of the list than is needed to find it.
+    pub(super) async fn review_one(&self, item: &Item) -> Reading<Option<Suspect>> {
+        let items = slice::from_ref(item);
+        Ok(self.review_with(items, self.listing(Some(items)).await?).await?.pop())
+    }
+
+    async fn review_with(&self, items: &[Item], listing: Option<Listing>) -> Reading<Vec<Suspect>> {
+        let must_list = listing.as_ref().is_some_and(|listing| self.must_have_all(listing));
+        let mut suspects = Vec::new();
+        for item in items {
+            let listed = listing.as_ref().and_then(|listing| self.sighting_in(listing, item));
             let mut item = item.clone();
             if !item.is_acknowledged(State::Created) {
                 item.ids = listed.as_ref().map(|listed| listed.ids.clone()).unwrap_or_default();
             }
+
             let read = self.read(&item).await?;
-            let Some((anomaly, shown_by)) = item.judge(&self.collection, read.as_ref(), listed.as_ref())
-            else {
+            let Some(mut suspect) = item.judge(&self.collection, read.as_ref(), listed.as_ref()) else {
                 continue;
             };
-            if !self.is_excused(&item, anomaly) {
-                suspects.push(Suspect { item, anomaly, shown_by });
+            let is_beyond_list = suspect.anomaly == Anomaly::Unlisted && !must_list;
+            if !is_beyond_list && !self.is_excused(&item, suspect.anomaly) {
+                suspect.is_doubtful |= self.may_have_other_list(suspect.anomaly);
+                suspects.push(suspect);
             }
         }
         Ok(suspects)
+    }
+
+    /// Whether no limit can keep an item out of `listing`.
+    pub(super) fn must_have_all(&self, listing: &Listing) -> bool {
+        let collection = &self.collection;
+        let has_new_limit = self.session.is_upgraded() && collection.new_list == NewList::Limited;
+        let is_complete = collection.list.as_ref().is_some_and(|list| list.is_complete);
+
+        is_complete && !has_new_limit && !listing.may_be_full(collection)
+    }
+
+    /// Whether `anomaly` may be due to a limit that the new version has given the list.
+    fn may_have_other_list(&self, anomaly: Anomaly) -> bool {
+        let Collection { read, new_list, .. } = &self.collection;
+        let is_possible = match anomaly {
+            Anomaly::Unlisted => *new_list == NewList::Unknown,
+            Anomaly::Lost => read.is_none() && *new_list == NewList::Limited,
+            _ => false,
+        };
+        is_possible && self.session.is_upgraded()
     }
 
     fn is_excused(&self, item: &Item, anomaly: Anomaly) -> bool {

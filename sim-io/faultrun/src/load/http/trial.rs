@@ -1,34 +1,38 @@
 //! Tries the requests of one candidate without faults, and keeps the rules that hold.
 //!
 //! ```text
-//!   list ──► three creates ──► the read and the list show them ──► an update ──► a delete
+//!   list ──► three creates ──► the read and the list show them ──► their fields ──► an update ──► a delete
 //! ```
 //!
 //! Each view is read before each write, so that a cache shows as a delay.
+//!
+//! Not here: the last two steps (`changes`).
 
 use std::rc::Rc;
-use std::slice;
 use std::time::Duration;
 
 use sim_runtime::check::Reason;
 
 use super::call::Call;
 use super::ids::Origin;
-use super::item::{Anomaly, Item, State};
-use super::listing::Listing;
+use super::item::{Anomaly, Item, Sighting, State, Suspect};
+use super::learning::{self, Sample};
+use super::record::Record;
 use super::session::Session;
-use super::store::{Store, Suspect, origin};
+use super::store::{Store, origin};
 use super::waiting::Waiting;
-use super::{history, scope};
+use super::{changes, history, repairs, scope};
 use crate::model::http::gaps::{Defect, Gap, Topic};
-use crate::model::http::plan::{Change, Collection, IdSource, View};
+use crate::model::http::plan::{Collection, IdSource, View};
 use crate::model::http::request::{ID, Request, text_of};
 use crate::model::http::{Candidate, IdHint, Paging};
 
 /// A write may take this long to become visible. Caches and batches often have a minute.
-const LONGEST_LAG: Duration = Duration::from_secs(70);
+pub(super) const LONGEST_LAG: Duration = Duration::from_secs(70);
 /// The least wait, in an application whose idle time is expensive.
-const USUAL_LAG: Duration = Duration::from_secs(2);
+pub(super) const USUAL_LAG: Duration = Duration::from_secs(2);
+/// The body of a write is corrected at most so many times. Some servers name only one mistake in each answer.
+pub(super) const MOST_REPAIRS: usize = 4;
 
 /// Why a rule is not used, as in "a create gets status 422".
 pub(super) struct Rejection {
@@ -38,14 +42,6 @@ pub(super) struct Rejection {
     pub(super) defect: Option<Box<Defect>>,
 }
 
-/// Why an update or a delete is not used.
-enum Unusable {
-    /// The client cannot send it, or cannot tell its outcome.
-    Unclear(String),
-    /// It is accepted, and does not do what it should. Either the request or the server is wrong.
-    WrongEffect(&'static str),
-}
-
 pub(super) struct Trial<'a> {
     pub(super) store: Store<'a>,
     candidate: Candidate,
@@ -53,16 +49,67 @@ pub(super) struct Trial<'a> {
     pub(super) gaps: Vec<Gap>,
     /// An item that the last reads have missed, although they have found an older one.
     lost: Option<Suspect>,
-    /// The first read, list, update or delete that the server has refused.
+    /// The first read or list that the server has refused.
     refused: Option<Rc<Call>>,
+    /// What the read and the list have shown of the three items.
+    samples: Vec<Vec<Sample>>,
+}
+
+#[derive(Copy, Clone)]
+enum Kind {
+    Read,
+    List,
 }
 
 fn rejection(reason: impl ToString, calls: impl IntoIterator<Item = Rc<Call>>) -> Rejection {
     Rejection { reason: reason.to_string(), calls: calls.into_iter().collect(), defect: None }
 }
 
+/// The wait for the effect of a write.
+pub(super) fn waiting_after<'a>(store: &Store<'a>, call: &Call, is_needed: bool) -> Waiting<'a> {
+    let least = if is_needed || call.status() == Some(202) { LONGEST_LAG } else { USUAL_LAG };
+    Waiting::new(store.session.context, least, LONGEST_LAG)
+}
+
+/// The gap for a `rule` of `collection`, such as its update.
+pub(super) fn rule_gap(rule: &str, collection: &Collection, cause: impl ToString) -> Gap {
+    Gap::new(Topic::Rule, format!("{rule} of {}", scope::short_name(&collection.name)), cause)
+}
+
 impl<'a> Trial<'a> {
     pub(super) async fn run(session: &Rc<Session<'a>>, candidate: Candidate) -> Result<Self, Rejection> {
+        let mut trial = Self::new(session, candidate.clone());
+        trial.check_placeholders()?;
+        _ = trial.store.listing(Some(&[])).await;
+        let body = trial.try_creates().await?;
+
+        if let Err(first) = trial.try_views().await {
+            // An optional field of the fullest body may hide the item.
+            let plainer = candidate.creates[1..].to_vec();
+            let is_server_wrong =
+                first.defect.is_some() || trial.gaps.iter().any(|gap| gap.undecided.is_some());
+            if body > 0 || plainer.is_empty() || is_server_wrong {
+                return Err(first);
+            }
+            trial = Self::new(session, Candidate { creates: plainer, ..candidate });
+            if trial.try_creates().await.is_err() || trial.try_views().await.is_err() {
+                return Err(first);
+            }
+        }
+
+        let items = trial.items();
+        trial.store.set_witness(items[0].clone());
+        let tried = changes::run(&mut trial.store, &trial.candidate, &items[1], &items[2]).await;
+        trial.gaps.extend(tried.gaps);
+        trial.store.items.borrow_mut().truncate(1);
+
+        match trial.refused.take().or(tried.refused).filter(|_| trial.candidate.is_declared) {
+            Some(call) => Err(rejection(call.sentence(), [items[0].writes[0].call.clone(), call])),
+            None => Ok(trial),
+        }
+    }
+
+    fn new(session: &Rc<Session<'a>>, candidate: Candidate) -> Self {
         let view =
             |request: &Option<Request>| request.clone().map(|request| View { request, ..View::default() });
         let collection = Collection {
@@ -75,28 +122,8 @@ impl<'a> Trial<'a> {
             is_declared: candidate.is_declared,
             ..Collection::default()
         };
-        let mut trial = Self {
-            store: Store::new(session, collection),
-            candidate,
-            gaps: Vec::new(),
-            refused: None,
-            lost: None,
-        };
-        trial.check_placeholders()?;
-        _ = trial.store.listing(Some(&[])).await;
-        trial.try_creates().await?;
-        trial.try_views().await?;
-        let items = trial.items();
-        trial.store.set_witness(items[0].clone());
-        let (updates, deletes) =
-            (trial.candidate.updates.clone(), Vec::from_iter(trial.candidate.delete.clone()));
-        trial.store.collection.update = trial.try_change(&items[1], &updates, State::Updated).await;
-        trial.store.collection.delete = trial.try_change(&items[2], &deletes, State::Absent).await;
-        trial.store.items.borrow_mut().truncate(1);
-        match trial.refused.take().filter(|_| trial.candidate.is_declared) {
-            Some(call) => Err(rejection(call.sentence(), [items[0].writes[0].call.clone(), call])),
-            None => Ok(trial),
-        }
+        let store = Store::new(session, collection);
+        Self { store, candidate, gaps: Vec::new(), refused: None, lost: None, samples: Vec::new() }
     }
 
     fn items(&self) -> Vec<Item> {
@@ -121,39 +148,51 @@ impl<'a> Trial<'a> {
         }
     }
 
-    /// Finds a body that is accepted three times.
-    async fn try_creates(&mut self) -> Result<(), Rejection> {
+    /// Finds a body that is accepted three times. Returns its index among the creates.
+    async fn try_creates(&mut self) -> Result<usize, Rejection> {
         let mut refused = None;
-        'bodies: for request in &self.candidate.creates {
-            self.store.collection.create.request = request.clone();
-            self.store.items.borrow_mut().clear();
-            for _ in 0..3 {
-                let call = self.store.create(0).await.writes.remove(0).call;
-                if !call.is_accepted() {
-                    let is_final = call.has_no_effect() || matches!(call.status(), None | Some(401 | 405));
-                    refused.get_or_insert(call);
-                    if is_final { break 'bodies } else { continue 'bodies }
+        'bodies: for (index, mut request) in self.candidate.creates.clone().into_iter().enumerate() {
+            for _ in 0..=MOST_REPAIRS {
+                let Err(call) = self.try_create(&request).await else { return Ok(index) };
+                refused.get_or_insert(call.clone());
+                if call.has_no_effect() || matches!(call.status(), None | Some(401 | 405)) {
+                    break 'bodies;
+                }
+
+                match repairs::corrected(&request, &call).filter(|_| !self.candidate.is_declared) {
+                    Some(corrected) => request = corrected,
+                    None => break,
                 }
             }
-            let (items, collection) = (self.items(), &mut self.store.collection);
-            let (before, last) = (&items[1].writes[0].call, &items[2].writes[0].call);
-            collection.create.receipt = last.answer().and_then(|answer| answer.receipt(&items[2].marker));
-            (collection.latency, collection.reached) = (last.latency, &before.reached & &last.reached);
-            return Ok(());
         }
         let result = refused.as_ref().map(|call| call.result()).unwrap_or_default();
         Err(rejection(format!("a create gets {result}"), refused))
     }
 
-    fn waiting_after(&self, call: &Call, is_needed: bool) -> Waiting<'a> {
-        let least = if is_needed || call.status() == Some(202) { LONGEST_LAG } else { USUAL_LAG };
-        Waiting::new(self.store.session.context, least, LONGEST_LAG)
+    async fn try_create(&mut self, request: &Request) -> Result<(), Rc<Call>> {
+        self.store.collection.create.request = request.clone();
+        self.store.items.borrow_mut().clear();
+        for _ in 0..3 {
+            let call = self.store.create(0).await.writes.remove(0).call;
+            if !call.is_accepted() {
+                return Err(call);
+            }
+        }
+
+        let items = self.items();
+        let [before, last] = [1, 2].map(|index| &items[index].writes[0].call);
+        let collection = &mut self.store.collection;
+        collection.create.receipt = last.answer().and_then(|answer| answer.receipt(&items[2].marker));
+        collection.latency = last.latency;
+        collection.reached = &before.reached & &last.reached;
+        collection.views_mut().for_each(|view| view.fields = vec![learning::first_key(request)]);
+        Ok(())
     }
 
     /// Keeps the views that show all three items.
     async fn try_views(&mut self) -> Result<(), Rejection> {
         let create = self.items().remove(0).writes.remove(0).call;
-        let waiting = self.waiting_after(&create, self.candidate.is_declared);
+        let waiting = waiting_after(&self.store, &create, self.candidate.is_declared);
         let [mut read, mut list] =
             [&self.candidate.read, &self.candidate.list].map(|it| it.as_ref().map(|_| None));
         // Each holds the call that has last failed, and is `None` once the view works.
@@ -176,15 +215,15 @@ impl<'a> Trial<'a> {
         }
         self.refused =
             [&read, &list].into_iter().flatten().flatten().find(|call| !call.is_accepted()).cloned();
-        let collection = &mut self.store.collection;
-        for (view, failed, rule) in
-            [(&mut collection.read, &read, "read"), (&mut collection.list, &list, "list")]
-        {
-            if view.take_if(|_| failed.is_some()).is_some() {
-                let name = format!("{rule} of {}", scope::short_name(&self.candidate.name));
-                self.gaps.push(Gap::new(Topic::Rule, name, "it does not tell created items from others"));
+        for (failed, rule) in [(&read, Kind::Read), (&list, Kind::List)] {
+            if let Some(call) = failed {
+                let gap = self.view_gap(rule, call.as_deref()).await;
+                self.gaps.push(gap);
             }
         }
+        let collection = &mut self.store.collection;
+        collection.read.take_if(|_| read.is_some());
+        collection.list.take_if(|_| list.is_some());
         if collection.read.is_none() && collection.list.is_none() {
             let calls = [Some(create), read.flatten(), list.flatten()].into_iter().flatten();
             let defect = self.lost.take().map(|suspect| history::defect(&self.store, &[suspect]).into());
@@ -197,7 +236,77 @@ impl<'a> Trial<'a> {
             self.use_ids(self.id_guesses().into_iter().next().unwrap_or_default());
         }
         self.learn_listed_ids().await;
+        self.gaps.extend(self.discarded_field());
         Ok(())
+    }
+
+    /// The gap for a view that does not work. A wrong guess explains a refusal, but neither an error of the server nor a view that
+    /// has only some items.
+    async fn view_gap(&mut self, kind: Kind, failed: Option<&Call>) -> Gap {
+        let collection = self.store.collection.clone();
+        let gap =
+            |cause: &str| rule_gap(if let Kind::Read = kind { "read" } else { "list" }, &collection, cause);
+
+        if let Some(call) = failed.filter(|call| call.is_server_error()) {
+            let gap = gap(&format!("it gets {}", call.result())).answer(self.store.session.quote(call));
+            return gap.required_if(true, Reason::Refused);
+        }
+        if (1..self.items().len()).contains(&self.count_shown(kind).await) {
+            return gap("it has only some of the created items").required_if(true, Reason::Inconclusive);
+        }
+        if matches!(kind, Kind::Read) && self.has_other_listed_id().await {
+            let cause = "the list has the item under another id than the answer to its create";
+            return gap(cause).required_if(true, Reason::Inconclusive);
+        }
+        gap("it does not tell created items from others")
+    }
+
+    /// Whether the member with the id differs between the answer to a create and the list. After status 202, it may be that of a job.
+    async fn has_other_listed_id(&self) -> bool {
+        let item = self.items().remove(0);
+        let listed = self.store.listed(std::slice::from_ref(&item)).await.unwrap_or_default();
+        let is_other = |element: &Rc<Record>| {
+            let origin = Origin { json: &element.json, location: None, marker: &item.marker };
+            origin.ids(&self.store.collection.ids).first().is_some_and(|id| !item.has_id(id))
+        };
+
+        let mut elements = listed.iter().flatten().flat_map(|sighting| sighting.records.first());
+        self.store.must_show(&item) && elements.any(is_other)
+    }
+
+    async fn count_shown(&mut self, kind: Kind) -> usize {
+        let mut sightings = Vec::new();
+        match kind {
+            Kind::List => sightings = self.store.listed(&self.items()).await.unwrap_or_default(),
+            Kind::Read => {
+                self.use_ids(self.id_guesses().into_iter().next().unwrap_or_default());
+                for item in self.items() {
+                    sightings.push(self.store.read(&item).await.ok().flatten());
+                }
+            }
+        }
+        sightings.iter().flatten().filter(|sighting| sighting.is_present()).count()
+    }
+
+    /// The gap for a field that the server seems to accept, and does not keep.
+    fn discarded_field(&self) -> Option<Gap> {
+        let answer_of = |item: &Item| {
+            let record =
+                item.writes[0].call.success().map(|answer| Record::new(answer.json().clone()).into());
+            self.store.sample(item, State::Created, Vec::from_iter(record))
+        };
+        let answers = Vec::from_iter(self.items().iter().map(answer_of));
+        let collection = &self.store.collection;
+        let name = learning::discarded_input(&collection.create.request, &answers, &self.samples)?;
+
+        let cause = "the answer to a create has its value, but no read or list does";
+        Some(rule_gap(&format!("field `{name}`"), collection, cause).required_if(true, Reason::Inconclusive))
+    }
+
+    fn samples_of(&self, sightings: Vec<Sighting>) -> Vec<Sample> {
+        let sample =
+            |(item, sighting): (&Item, Sighting)| self.store.sample(item, State::Created, sighting.records);
+        self.items().iter().zip(sightings).map(sample).collect()
     }
 
     /// The sources that give the items distinct ids, in groups that give the same ones.
@@ -236,146 +345,109 @@ impl<'a> Trial<'a> {
         self.lost = None;
         for sources in if needs_id { self.id_guesses() } else { vec![Vec::new()] } {
             self.use_ids(sources);
-            match self.try_read_with_ids().await {
-                Ok(()) => return Ok(()),
-                Err(call) => failed = failed.or(call),
+            let has_slash =
+                self.items().iter().flat_map(|item| &item.ids).any(|id| text_of(id).contains('/'));
+            for escapes_slashes in [false].into_iter().chain(has_slash.then_some(true)) {
+                self.store
+                    .collection
+                    .read
+                    .iter_mut()
+                    .for_each(|it| it.request.escapes_slashes = escapes_slashes);
+                match self.try_read_with_ids().await {
+                    Ok(()) => return Ok(()),
+                    Err(call) => failed = failed.or(call),
+                }
             }
         }
         Err(failed)
     }
 
     async fn try_read_with_ids(&mut self) -> Result<(), Option<Rc<Call>>> {
-        let mut shows_value = true;
-        for (older_items, item) in self.items().into_iter().enumerate() {
+        let mut sightings = Vec::new();
+        for item in self.items() {
             let sighting = self.store.read(&item).await?.ok_or(None)?;
             if sighting.state != Some(State::Created) {
-                if older_items > 0 && sighting.call.status() == Some(404) && self.store.must_show(&item) {
-                    self.lost =
-                        Some(Suspect { item, anomaly: Anomaly::Lost, shown_by: sighting.call.clone() });
+                if !sightings.is_empty() && sighting.call.status() == Some(404) && self.store.must_show(&item)
+                {
+                    self.lost = Some(Suspect::new(&item, Anomaly::Lost, &sighting.call));
                 }
                 return Err(Some(sighting.call));
             }
-            shows_value &=
-                sighting.call.success().is_some_and(|it| it.text.contains(&item.value(State::Created)));
+            sightings.push(sighting);
         }
-        self.store.collection.read.iter_mut().for_each(|view| view.shows_value = shows_value);
+
         // A search or a wiki repeats the marker of an item that does not exist.
         let mut absent = Item::new(self.store.session.context);
         if self.items().iter().all(|item| item.ids.iter().any(|id| text_of(id).contains(&item.marker))) {
             absent.ids.push(absent.marker.as_str().into());
         }
-        match self.store.read(&absent).await? {
-            Some(sighting) if sighting.state > Some(State::Absent) => Err(Some(sighting.call)),
-            _ => Ok(()),
+        let echo = self.store.read(&absent).await?.filter(Sighting::is_present);
+
+        let samples = self.samples_of(sightings);
+        let mut view = self.store.collection.read.clone().ok_or(None)?;
+        learning::learn_create(&mut view, &self.store.collection.create.request, &samples);
+        if let Some(Sighting { records, call, .. }) = echo
+            && !learning::ignore_echoed_keys(&mut view, &self.store.sample(&absent, State::Created, records))
+        {
+            return Err(Some(call));
         }
+
+        self.store.collection.read = Some(view);
+        self.samples.push(samples);
+        Ok(())
     }
 
     async fn try_list(&mut self) -> Result<(), Option<Rc<Call>>> {
-        let items = self.items();
         let to_the_end = self.store.listing(None).await;
         if to_the_end.is_err() {
             self.store.collection.paging = Paging::None;
         }
-        let (listing, collection) = (to_the_end?.ok_or(None)?, &mut self.store.collection);
+        let listing = to_the_end?.ok_or(None)?;
+        let items = self.items();
         let sightings =
-            Vec::from_iter(items.iter().map(|item| listing.sighting(item, collection, &View::default())));
-        if sightings.iter().any(|sighting| sighting.state != Some(State::Created)) {
-            return Err(Some(sightings[0].call.clone()));
+            |store: &Store<'_>| Vec::from_iter(items.iter().filter_map(|it| store.sighting_in(&listing, it)));
+        if sightings(&self.store).iter().any(|sighting| sighting.state != Some(State::Created)) {
+            return Err(Some(listing.first_call().clone()));
         }
-        let has_value = |item: &Item| listing.texts().any(|text| text.contains(&item.value(State::Created)));
-        collection.list.iter_mut().for_each(|view| view.shows_value = items.iter().all(has_value));
-        collection.mentions =
-            Some(sightings[0].mentions).filter(|count| sightings.iter().all(|it| it.mentions == *count));
+
+        let samples = self.samples_of(sightings(&self.store));
+        let Collection { list, create, .. } = &mut self.store.collection;
+        if let Some(view) = list {
+            learning::learn_create(view, &create.request, &samples);
+            view.is_complete = true;
+        }
+        if samples.iter().all(|sample| learning::has_copy(&sample.records)) {
+            let cause = "it has each item twice, under different ids";
+            self.gaps.push(
+                rule_gap("list", &self.store.collection, cause).required_if(true, Reason::Inconclusive),
+            );
+        }
+        self.samples.push(samples);
+
+        let mentions = Vec::from_iter(sightings(&self.store).iter().map(|sighting| sighting.mentions));
+        let is_constant = mentions.iter().all(|count| *count == mentions[0]);
+        self.store.collection.mentions = Some(mentions[0]).filter(|count| is_constant && *count > 0);
         Ok(())
     }
 
     async fn learn_listed_ids(&mut self) {
         let items = self.items();
-        let Ok(Some(listing)) = self.store.listing(Some(&items)).await else { return };
+        let Ok(listed) = self.store.listed(&items).await else { return };
+        let first_record = |sighting: Option<Sighting>| sighting?.records.into_iter().next();
+        let Some(elements) = listed.into_iter().map(first_record).collect::<Option<Vec<_>>>() else { return };
+
+        let origins = Vec::from_iter(items.iter().zip(&elements).map(|(item, it)| Origin {
+            json: &it.json,
+            location: None,
+            marker: &item.marker,
+        }));
+        let gives_ids = |source: &IdSource| {
+            items
+                .iter()
+                .zip(&origins)
+                .all(|(item, origin)| origin.id(source).is_some_and(|id| item.has_id(&id)))
+        };
         let hint = if let IdHint::At(_) = self.candidate.id { &IdHint::Anywhere } else { &self.candidate.id };
-        let element = listing.element_of(&items[0]).unwrap_or_default();
-        let mut sources = Origin { json: &element, location: None, marker: &items[0].marker }.guesses(hint);
-        sources.retain(|source| items.iter().all(|item| gives_id(source, &listing, item)));
-        self.store.collection.listed_ids = sources;
+        self.store.collection.listed_ids = origins[0].guesses(hint).into_iter().filter(gives_ids).collect();
     }
-
-    async fn try_change(&mut self, item: &Item, requests: &[Request], effect: State) -> Option<Change> {
-        let mut reason = None;
-        for request in requests {
-            match self.try_write(item, request, effect).await {
-                Ok(change) => return Some(change),
-                Err(why) => _ = reason.get_or_insert(why),
-            }
-        }
-
-        let rule = if effect == State::Updated { "update" } else { "delete" };
-        let name = format!("{rule} of {}", scope::short_name(&self.candidate.name));
-        let gap = match reason? {
-            Unusable::Unclear(cause) => Gap::new(Topic::Rule, name, cause),
-            Unusable::WrongEffect(cause) => Gap::new(Topic::Rule, name, cause)
-                .required_if(self.candidate.is_declared, Reason::Inconclusive),
-        };
-        self.gaps.push(gap);
-        None
-    }
-
-    async fn try_write(&mut self, item: &Item, request: &Request, effect: State) -> Result<Change, Unusable> {
-        if item.ids.is_empty() && request.has(ID) {
-            return Err(Unusable::Unclear("the answer to a create has no id".to_owned()));
-        }
-        let call = Rc::new(self.store.session.send(request, &item.values(effect)).await);
-        let Some(answer) = call.answer().filter(|_| call.is_accepted()) else {
-            self.refused.get_or_insert(call.clone());
-            return Err(Unusable::Unclear(format!("it gets {}", call.result())));
-        };
-        let states = self.states_after(item, &call, effect).await;
-        let (collection, receipt) = (&mut self.store.collection, answer.receipt(&item.marker));
-        if !states.contains(&Some(Some(effect))) {
-            return Err(Unusable::WrongEffect("no read or list shows its effect"));
-        } else if effect == State::Updated
-            && states.iter().flatten().any(|state| *state <= Some(State::Absent))
-        {
-            return Err(Unusable::WrongEffect("the item is not found after it"));
-        } else if effect == State::Absent && receipt.is_none() && collection.read.is_some() {
-            return Err(Unusable::Unclear("its answer does not say whether it has succeeded".to_owned()));
-        }
-        for (view, state) in [&mut collection.read, &mut collection.list].into_iter().zip(states) {
-            if let Some(View { shows_update, shows_delete, .. }) = view {
-                *(if effect == State::Updated { shows_update } else { shows_delete }) =
-                    state == Some(Some(effect));
-            }
-        }
-        let witness = self.items().remove(0);
-        if !self.store.shows(&witness, State::Created).await {
-            return Err(Unusable::WrongEffect("it changes other items"));
-        }
-        Ok(Change { request: request.clone(), receipt })
-    }
-
-    /// What the read and the list show of `item`, when both show the `effect` of `call` or the time is over.
-    async fn states_after(&mut self, item: &Item, call: &Call, effect: State) -> [Option<Option<State>>; 2] {
-        let (waiting, mut lag, mut before) = (self.waiting_after(call, false), Duration::ZERO, None);
-        loop {
-            let read = self.store.read(item).await.ok().flatten();
-            let listed = self.store.listed(slice::from_ref(item)).await.ok().and_then(|mut all| all.pop()?);
-            let collection = &mut self.store.collection;
-            // A list of versions has an item once more after each write.
-            collection.mentions.take_if(|usual| listed.as_ref().is_some_and(|it| it.mentions >= 2 * *usual));
-            let states = [read, listed].map(|sighting| sighting.map(|it| it.state));
-            if before.replace(states) != Some(states) {
-                collection.lag = collection.lag.max(lag);
-            }
-            if states.iter().flatten().all(|state| *state == Some(effect)) || !waiting.pause().await {
-                return states;
-            }
-            lag = waiting.elapsed();
-        }
-    }
-}
-
-fn gives_id(source: &IdSource, listing: &Listing, item: &Item) -> bool {
-    let element = listing.element_of(item).unwrap_or_default();
-    Origin { json: &element, location: None, marker: &item.marker }
-        .id(source)
-        .is_some_and(|id| item.has_id(&id))
 }

@@ -1,8 +1,10 @@
 //! One HTTP/1.1 request and its answer, on a simulated connection of their own.
 
 use std::error::Error;
+use std::io::Read;
 use std::net::SocketAddr;
 
+use flate2::read::{MultiGzDecoder, ZlibDecoder};
 use futures::{AsyncReadExt, AsyncWriteExt};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use sim_io::net::TcpStream;
@@ -68,13 +70,36 @@ pub(super) async fn exchange(address: SocketAddr, request: &Request) -> Result<A
         Some(RecvResponseResult::RecvBody(call)) => read_body(call, input, head.status.as_u16()).await?,
         _ => Vec::new(),
     };
+    let body = decoded(&head, body)?;
     Ok(Answer::new(&request.path, head, String::from_utf8_lossy(&body).into_owned()))
+}
+
+/// Some servers compress although they are asked not to.
+fn decoded(head: &http::response::Parts, body: Vec<u8>) -> Result<Vec<u8>, Silence> {
+    let coding = head.headers.get("content-encoding").filter(|_| !body.is_empty());
+    let decoder: Box<dyn Read> = match coding.map(|name| name.as_bytes().to_ascii_lowercase()).as_deref() {
+        Some(b"gzip" | b"x-gzip") => Box::new(MultiGzDecoder::new(&body[..])),
+        Some(b"deflate") => Box::new(ZlibDecoder::new(&body[..])),
+        _ => return Ok(body),
+    };
+
+    let mut plain = Vec::new();
+    match decoder.take(MAX_BYTES as u64 + 1).read_to_end(&mut plain) {
+        Ok(length) if length > MAX_BYTES => Err(Silence::TooLarge),
+        Ok(_) => Ok(plain),
+        Err(_) => Err(Silence::CutOff(head.status.as_u16())),
+    }
 }
 
 fn serialize(request: &Request) -> Result<(Vec<u8>, Call<RecvResponse>), Box<dyn Error>> {
     let (media_type, body) = encode(&request.body).unzip();
     let body = body.or((!matches!(request.method, Method::Get | Method::Delete)).then(String::new));
-    let usual = [("Accept", "*/*"), ("User-Agent", "faultrun"), ("Connection", "close")];
+    let usual = [
+        ("Accept", "*/*"),
+        ("Accept-Encoding", "identity"),
+        ("User-Agent", "faultrun"),
+        ("Connection", "close"),
+    ];
     let usual = usual.into_iter().chain(media_type.as_deref().map(|name| ("Content-Type", name)));
     let length = body.as_ref().map(|body| body.len().to_string());
     let own = request.headers.iter().map(|(name, value)| (name.as_str(), value.as_str()));

@@ -1,14 +1,18 @@
 //! The HTTP client as data: what the file declares (here), what runs without faults have confirmed (`plan`) and what they have not
-//! (`gaps`), and the templates of requests (`request`).
+//! (`gaps`), the templates of requests (`request`), the fields of items (`fields`), and accounts that are found (`access`).
 
 pub(crate) mod request;
+pub(crate) mod fields;
+pub(crate) mod access;
 pub(crate) mod plan;
 pub(crate) mod gaps;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use sim_io::NodeId;
 
 use super::cluster::Cluster;
+use access::Access;
 use request::{Headers, JsonPath, Request};
 
 /// The contents of `http` in `x-faultrun`.
@@ -17,6 +21,8 @@ pub(crate) struct Http {
     /// The server that the other members refer to. `None`: the outermost one.
     pub(crate) server: Option<Server>,
     pub(crate) document: Option<Document>,
+    /// The documents in the folder of the project, for the servers that have none.
+    pub(crate) project_documents: Vec<ProjectDocument>,
     pub(crate) pages: Vec<String>,
     /// Beginnings of the paths that are not explored.
     pub(crate) skipped: Vec<String>,
@@ -68,7 +74,15 @@ pub(crate) enum Document {
     OfFile(Api),
 }
 
-#[derive(Default, Debug)]
+/// A file that looks like an OpenAPI document. It is parsed only if it is needed, since that can take seconds.
+#[derive(Debug)]
+pub(crate) struct ProjectDocument {
+    /// Its path from the folder of the project.
+    pub(crate) name: String,
+    pub(crate) text: String,
+}
+
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
 pub(crate) struct Login {
     pub(crate) steps: Vec<Request>,
     /// Of the requests that follow them.
@@ -89,6 +103,8 @@ pub(crate) struct Api {
     pub(crate) pages: Vec<String>,
     /// The most promising come first, each after its parents.
     pub(crate) candidates: Vec<Candidate>,
+    pub(crate) lookups: Vec<Lookup>,
+    pub(crate) access: Access,
     /// Operations that are left out, each with the reason.
     pub(crate) unused: Vec<(String, &'static str)>,
 }
@@ -116,6 +132,17 @@ pub(crate) struct Candidate {
     pub(crate) updates: Vec<Request>,
     pub(crate) delete: Option<Request>,
     pub(crate) is_declared: bool,
+}
+
+/// A list from which the id of a parent can be taken, if the client does not create that parent.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Lookup {
+    /// The placeholder that gets the id.
+    pub(crate) key: String,
+    pub(crate) list: Request,
+    pub(crate) id: IdHint,
+    /// The value to try if the list has no item.
+    pub(crate) fallback: Option<Value>,
 }
 
 /// Where to look for the id in the answer to a create.

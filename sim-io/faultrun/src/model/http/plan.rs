@@ -6,9 +6,11 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use sim_io::NodeId;
 
+use super::access::Account;
+use super::fields::{Fixture, ItemField};
 use super::gaps::{Defect, Gap, Topic};
 use super::request::{JsonPath, Request, Values};
-use super::{Candidate, Paging, Server};
+use super::{Candidate, Lookup, Paging, Server};
 
 /// A seed uses at most so many collections, besides their parents.
 pub(crate) const COLLECTIONS_PER_RUN: usize = 3;
@@ -62,11 +64,40 @@ pub(crate) struct Site {
     pub(crate) server: Server,
     /// Whether the headers and the login of the file apply.
     pub(crate) is_main: bool,
+    /// The account that the client has found for itself.
+    pub(crate) account: Option<Account>,
     pub(crate) pages: Vec<Page>,
     /// The pilot run turns them into `collections`.
     pub(crate) candidates: Vec<Candidate>,
     /// Each after its parents.
     pub(crate) collections: Vec<Collection>,
+    /// After the pilot run, only those that collections need.
+    pub(crate) lookups: Vec<Lookup>,
+    pub(crate) new_port: NewPort,
+}
+
+impl Site {
+    pub(crate) fn new(server: Server, is_main: bool) -> Self {
+        Self {
+            server,
+            is_main,
+            account: None,
+            pages: Vec::new(),
+            candidates: Vec::new(),
+            collections: Vec::new(),
+            lookups: Vec::new(),
+            new_port: NewPort::Unknown,
+        }
+    }
+}
+
+/// A port on a fresh installation of the new version.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) enum NewPort {
+    /// There is no such installation, or it does not work.
+    Unknown,
+    Open,
+    Closed,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -143,6 +174,8 @@ pub(crate) struct Collection {
     pub(crate) mentions: Option<usize>,
     pub(crate) update: Option<Change>,
     pub(crate) delete: Option<Change>,
+    /// Whether the delete also works for an item that was updated. An update can change the name that the delete uses.
+    pub(crate) deletes_updated: bool,
     /// The longest time after which a write has become visible.
     pub(crate) lag: Duration,
     /// The time of a create.
@@ -153,9 +186,45 @@ pub(crate) struct Collection {
     pub(crate) has_quota: bool,
     pub(crate) reached: BTreeSet<NodeId>,
     pub(crate) retention: Retention,
+    /// The other servers that have the same items.
+    pub(crate) replicas: Vec<Replica>,
+    pub(crate) fixtures: Vec<Fixture>,
     pub(crate) new_create: NewCreate,
+    /// The same for its update and its delete together.
+    pub(crate) new_changes: NewCreate,
+    pub(crate) new_list: NewList,
     /// Whether it comes from `data`.
     pub(crate) is_declared: bool,
+}
+
+impl Collection {
+    /// Its read and its list, as far as it has them.
+    pub(crate) fn views(&self) -> impl Iterator<Item = &View> {
+        self.read.iter().chain(&self.list)
+    }
+
+    pub(crate) fn views_mut(&mut self) -> impl Iterator<Item = &mut View> {
+        self.read.iter_mut().chain(&mut self.list)
+    }
+}
+
+#[derive(Copy, Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Replica {
+    /// Its index in [`Plan::sites`].
+    pub(crate) site: usize,
+    pub(crate) takes_writes: bool,
+}
+
+/// A list on a fresh installation of the new version, with as many items as a seed has.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub(crate) enum NewList {
+    /// There is no such installation, or it does not work.
+    #[default]
+    Unknown,
+    /// It has all items, if its pages are read in this way.
+    Complete(Paging),
+    /// It ends early.
+    Limited,
 }
 
 /// How long an item that nobody uses has stayed without faults.
@@ -191,10 +260,11 @@ pub(crate) struct Change {
 #[derive(Clone, Default, Debug, Serialize, Deserialize)]
 pub(crate) struct View {
     pub(crate) request: Request,
-    /// Whether it has the value of an item, and not only the marker.
-    pub(crate) shows_value: bool,
-    pub(crate) shows_update: bool,
+    /// At least one of them is a key.
+    pub(crate) fields: Vec<ItemField>,
     pub(crate) shows_delete: bool,
+    /// Whether it is a list that has had all items.
+    pub(crate) is_complete: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]

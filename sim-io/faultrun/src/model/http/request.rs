@@ -18,12 +18,37 @@ pub(crate) const NUMBER: &str = "{number}";
 pub(crate) const UUID: &str = "{uuid}";
 pub(crate) const ID: &str = "{id}";
 
+/// The alphabets of [codes](code_placeholder), each with its number of letters.
+pub(crate) const CODE_ALPHABETS: [(u8, u8); 3] = [(b'a', 26), (b'A', 26), (b'0', 10)];
+pub(crate) const LONGEST_CODE: usize = 4;
+
+/// The placeholder of a short text that differs from item to item, for a field in which no marker fits. `{~A3}` has three capitals.
+pub(crate) fn code_placeholder(first_letter: u8, length: usize) -> String {
+    format!("{{~{}{length}}}", char::from(first_letter))
+}
+
+/// The values of all such placeholders for the item with this `number`.
+pub(crate) fn codes(number: u64) -> Values {
+    let mut values = Values::new();
+    for (first, letters) in CODE_ALPHABETS {
+        let mut code = String::new();
+        let mut rest = number;
+        for length in 1..=LONGEST_CODE {
+            code.insert(0, char::from(first + (rest % u64::from(letters)) as u8));
+            rest /= u64::from(letters);
+            values.insert(code_placeholder(first, length), code.as_str().into());
+        }
+    }
+    values
+}
+
 /// Both are multiples of four, so the words are also valid Base64.
 pub(crate) const MARKER_BYTES: u64 = 8;
 pub(crate) const VALUE_BYTES: u64 = 12;
 
 /// An id can span several segments of a path.
 const ESCAPED_IN_PATHS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'/');
+const ESCAPED_IN_SEGMENTS: &AsciiSet = &ESCAPED_IN_PATHS.add(b'/');
 
 /// By placeholder, with its braces.
 pub(crate) type Values = BTreeMap<String, Value>;
@@ -63,6 +88,8 @@ pub(crate) struct Request {
     pub(crate) body: Body,
     /// Placeholders for later requests, with the places of their values in the answer.
     pub(crate) saves: Vec<(String, JsonPath)>,
+    /// Whether a value with `/` is one segment of the path.
+    pub(crate) escapes_slashes: bool,
 }
 
 #[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
@@ -123,7 +150,8 @@ impl Request {
 
     fn replaced(&self, value_of: &mut ValueOf<'_>) -> Self {
         let mut request = self.clone();
-        let escaped = |value: Value| utf8_percent_encode(&text_of(&value), ESCAPED_IN_PATHS).to_string();
+        let reserved = if self.escapes_slashes { ESCAPED_IN_SEGMENTS } else { ESCAPED_IN_PATHS };
+        let escaped = |value: Value| utf8_percent_encode(&text_of(&value), reserved).to_string();
         replace(&mut request.path, &mut |name| Some(escaped(value_of(name)?).into()));
         request.headers.iter_mut().for_each(|(_, text)| replace(text, value_of));
         match &mut request.body {
@@ -144,6 +172,13 @@ impl fmt::Display for Request {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.method.name(), self.path)
     }
+}
+
+/// A part of a body, with the `values` in place of its placeholders.
+pub(crate) fn filled_json(template: &Value, values: &Values) -> Value {
+    let mut json = template.clone();
+    replace_in_json(&mut json, &mut |name| values.get(name).cloned());
+    json
 }
 
 type ValueOf<'a> = dyn FnMut(&str) -> Option<Value> + 'a;

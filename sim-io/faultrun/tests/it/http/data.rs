@@ -17,7 +17,7 @@ fn lists_are_read_to_their_last_page() {
     for names in
         [["listed-link", "listed-next", "listed-offset"], ["listed-page", "listed-cursor", "listed-capped"]]
     {
-        let lines = names.map(|name| format!("[held] data of /api/{name}: created items stay, once\n"));
+        let lines = names.map(|name| format!("[held] data of /api/{name}: created items stay, once; fields keep their values (text, title)\n"));
         campaign(&documented("chunked", &names), "").expect(0, &lines.each_ref().map(String::as_str));
     }
 }

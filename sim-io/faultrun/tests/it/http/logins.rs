@@ -38,9 +38,9 @@ fn forms_are_sent_with_their_cookies_and_hidden_fields() {
         0,
         &[
             "[held] pages: 3 pages of web-1:8000",
-            "/new: created items stay\n",
-            "[held] data of /api/files: created items stay, once\n",
-            "[held] data of PUT /api/texts: created items stay\n",
+            "/new: created items stay; fields keep their values (title)\n",
+            "[held] data of /api/files: created items stay, once",
+            "[held] data of PUT /api/texts: created items stay",
         ],
     );
 }
@@ -104,4 +104,11 @@ fn a_wrong_password_is_an_error() {
             &["Wr0ngPw81x"],
         );
     }
+}
+
+#[needs(python3)]
+#[test]
+fn cookies_keep_to_their_paths_and_lifetimes() {
+    let keys = "operations: 4, http: {login: {post: /login, json: {user: ann}}, pages: [/about]}";
+    campaign(&web("cookies", keys), "--faults none").expect(0, &["[held] pages"]);
 }

@@ -21,8 +21,8 @@ const DATABASE: &str = "python3 -IS /cluster/database.py";
 /// The one that the server accepts.
 const PASSWORD: &str = "Zq7pw4Kx9v";
 const TOKEN: &str = "{post: /login, json: {user: ann, password: PASSWORD}, token: $.access_token}";
-const ALL_RULES: &str =
-    "created items stay, once; updates are not undone; deleted items stay deleted; listed items can be read";
+const ALL_RULES: &str = "created items stay, once; updates are not undone; deleted items stay deleted; \
+    listed items can be read; fields keep their values (text, title)";
 
 const WEB: u16 = 1;
 const DB: u16 = 2;

@@ -95,3 +95,9 @@ fn focused_seeds_strike_the_database_then_the_server_and_then_both() {
         assert!(["kill", "power_off"].iter().all(|kind| faults[..2].concat().contains(kind)), "{faults:?}");
     }
 }
+
+#[needs(python3)]
+#[test]
+fn a_counter_of_errors_is_no_error() {
+    with_kill(&web("statistics", "operations: 4"), WEB).expect(0, &[]);
+}

@@ -18,7 +18,7 @@ BASIC = "YW5uOlpxN3B3NEt4OXY="
 PAGE_SIZE = 3
 REQUESTS_PER_SESSION = 9
 
-collections, sessions, cache, creates, recent = {}, {}, {}, {}, []
+collections, sessions, cache, creates, writes, recent = {}, {}, {}, {}, {}, []
 
 
 def words_of(name):
@@ -48,6 +48,10 @@ def recover():
         except ValueError:
             continue
         bug = "back" if not item else "undone" if key in collections.get(name, {}) else "lost"
+        if item and "ascii" in OPTIONS and name == "/api/notes" and not item["title"].isascii():
+            continue
+        if item and "erases-extra" in OPTIONS and name == "/api/notes":
+            item["extra"] = None
         if not words_of(name) & {bug, "lost"} and "forgets" not in OPTIONS:
             apply(name, key, item)
         if item and "duplicated" in words_of(name):
@@ -66,18 +70,18 @@ class Request:
         data = b""
         while b"\r\n\r\n" not in data:
             data += receive(peer)
-        head, body = data.decode().split("\r\n\r\n", 1)
+        head, body = data.decode("latin-1").split("\r\n\r\n", 1)
         self.method, self.target, _ = head.split(" ", 2)
         self.path, _, query = self.target.partition("?")
         self.query = pairs(query)
         self.headers = {name.lower(): text for name, text in re.findall(r"\n(.*?): ([^\r]*)", head)}
         self.cookies = pairs(self.headers.get("cookie", ""))
         while len(body) < int(self.headers.get("content-length", 0)):
-            body += receive(peer).decode()
+            body += receive(peer).decode("latin-1")
         media_type = self.headers.get("content-type", "")
         self.is_form = "urlencoded" in media_type
         if body and "json" in media_type:
-            self.fields = json.loads(body)
+            self.fields = json.loads(body.encode("latin-1"))
         elif "multipart" in media_type:
             self.fields = dict(re.findall(r'filename="(.*?)".*?\r\n\r\n(.*?)\r\n--', body, re.DOTALL))
         else:
@@ -171,7 +175,8 @@ def write(request, name, key):
     words, item = words_of(name), collections.get(name, {}).get(key)
     if "locked" in words and has_run:
         return 500, {"error": "the index has a stale lock"}
-    if "busy" in words and has_crashed and count % 3 == 0:
+    writes[name] = writes.get(name, 0) + 1
+    if "busy" in words and has_crashed and writes[name] % 3 == 0:
         return 200, {"error": "try again"}
     if key is None:
         return create(request, name)
@@ -290,6 +295,11 @@ def answer(request):
         return 429, ""
     if request.is_form and request.fields.pop("csrf", "") != request.cookies.get("csrf"):
         return 403, "wrong CSRF field"
+    if "cookies" in OPTIONS and "old" in request.cookies:
+        return 400, {"error": "this cookie is not for this request"}
+    if "cookies" in OPTIONS and request.path == "/login":
+        rules = ["Path=/ab", "Path=/; Expires=Tue, 01 Jan 2019 00:00:00 GMT", "Path=/log; Max-Age=60"]
+        return 200, {}, *(f"Set-Cookie: old=1; {rule}" for rule in rules)
     if "installer" in OPTIONS:
         return form(request, "/install", '<input name="site">')
     if request.path == "/signup":
@@ -297,7 +307,10 @@ def answer(request):
         return 201, {}
     if request.path == "/login":
         return log_in(request)
-    if request.path == "/openapi.json" and "document" in OPTIONS:
+    if request.path == "/docs" and "swagger-ui" in OPTIONS:
+        return 200, "<script>SwaggerUIBundle({url: '/v7/schema'})</script>"
+    places = {"document": "/openapi.json", "under-docs": "/docs/openapi.json", "swagger-ui": "/v7/schema"}
+    if request.path in map(places.get, OPTIONS):
         with open("/cluster/openapi.json") as file:
             return 200, json.load(file)
     return refusal(request) or page(request) or collection(request)
@@ -308,6 +321,8 @@ def page(request):
         return 200, "".join(f'<a href="/{it}">{it}</a>' for it in ["about", "admin", "logout"])
     if request.path == "/new":
         return form(request, "/api/posts", '<input name="title">')
+    if request.path == "/about" and "statistics" in OPTIONS:
+        return 200, {"ok": count, "error": int(has_crashed)}
     if request.path == "/about" and has_crashed:
         if "error-page" in OPTIONS:
             return 200, "<title>Database error</title>"
@@ -344,9 +359,10 @@ store("process", "running", True)
 _signal.signal(_signal.SIGTERM, stop)
 while "database" in OPTIONS and (database := _socket.socket()).connect_ex((b"db", 5432)):
     time.sleep(0.1)
+port = 9100 if "metrics" in OPTIONS and os.fork() == 0 else 8000
 listener = _socket.socket()
 listener.setsockopt(_socket.SOL_SOCKET, _socket.SO_REUSEADDR, 1)
-listener.bind(("", 8000))
+listener.bind(("", port))
 listener.listen()
 while True:
     peer = _socket.socket(_socket.AF_INET, _socket.SOCK_STREAM, 0, listener._accept()[0])

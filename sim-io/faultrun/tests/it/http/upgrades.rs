@@ -91,3 +91,20 @@ fn errors_of_an_old_replica_during_the_upgrade_are_noted() {
     let note = "web answered with status 500 during the upgrade, although no fault had struck";
     stack(services, &keys).run("campaign --seeds 1").expect(0, &[note]);
 }
+
+#[test]
+fn a_new_version_may_drop_a_port_that_is_not_published() {
+    let project = web("metrics", "operations: 4, upgrade: {web: {command: SERVER}}");
+    campaign(&project, "").expect(0, &["lacks web-1:9100", "[held] pages", "[held] upgrade"]);
+}
+
+#[test]
+fn the_items_of_the_setup_must_stay_with_their_values() {
+    let setup = "setup: [{post: /api/notes, json: {title: Zoë, extra: 7}}]";
+    let http = format!("{setup}, data: [{}]", declared("notes"));
+
+    upgraded(&http, "").expect(0, &["items of `setup` stay"]);
+    upgraded(&http, "ascii").expect(1, &["POST /api/notes: an item of `setup` is lost", "Zoë"]);
+    upgraded(&http, "erases-extra")
+        .expect(1, &["an item of `setup` has changed", "`extra` should be 7, but is null"]);
+}

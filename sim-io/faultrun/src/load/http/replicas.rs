@@ -1,0 +1,96 @@
+//! The further servers that have the items of a collection.
+//!
+//! Invariant: a seed expects of a replica only what that has done in the pilot run.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use sim_runtime::check::Reason;
+
+use super::cycles::{Cycles, Trouble};
+use super::item::Suspect;
+use super::session::Session;
+use super::store::{Reading, Store};
+use super::trial::{LONGEST_LAG, rule_gap};
+use super::waiting::Waiting;
+use crate::model::http::gaps::Gap;
+use crate::model::http::plan::Replica;
+
+/// The pilot run has no faults, so a replica that refuses writes for this long always does.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// The least wait for an item to reach a replica, in an application whose idle time is expensive.
+const USUAL_REPLICATION: Duration = Duration::from_secs(10);
+
+/// A store, as one of its replicas serves it.
+pub(super) struct Mirror<'a> {
+    pub(super) store: Store<'a>,
+    pub(super) takes_writes: bool,
+}
+
+/// `sessions` has one for each site of the plan.
+pub(super) fn mirrors<'a>(store: &Store<'a>, sessions: &[Rc<Session<'a>>]) -> Vec<Mirror<'a>> {
+    let present = store.collection.replicas.iter().filter(|replica| !sessions[replica.site].is_gone());
+    present.map(|it| Mirror { store: store.at(&sessions[it.site]), takes_writes: it.takes_writes }).collect()
+}
+
+/// Finds the replicas that have the items of `store`. Returns the gaps for the others.
+pub(super) async fn learn<'a>(store: &mut Store<'a>, sessions: &[Rc<Session<'a>>]) -> Vec<Gap> {
+    let cluster = &store.session.context.cluster;
+    let server = store.session.server.clone();
+    let service_of = |node| cluster.host(node).map(|host| host.service);
+
+    let mut gaps = Vec::new();
+    for (site, session) in sessions.iter().enumerate() {
+        if session.server == server || !session.server.is_replica_of(&server, cluster) {
+            continue;
+        }
+        let is_same_service = service_of(session.server.node) == service_of(server.node);
+        let mirror = store.at(session);
+        let gap = |cause: &str| rule_gap(&format!("replica {}", session.name()), &mirror.collection, cause);
+
+        if let Some(fault) = fault_in_reads(&mirror).await {
+            // A standby refuses reads. Replicas of one service have one name, so users expect the same items from all.
+            let call = fault.as_ref().map_or_else(|call| call, |suspect| &suspect.shown_by);
+            let has_answered = matches!(call.status(), Some(200..300 | 404 | 500));
+
+            let cause = fault.as_ref().map_or_else(|call| call.sentence(), Suspect::words);
+            let gap = gap(&format!("it does not have the items of {}: {cause}", store.session.name()));
+            gaps.push(gap.required_if(has_answered && is_same_service, Reason::Inconclusive));
+            continue;
+        }
+
+        let mut cycles = Cycles::new(vec![&mirror, store], PATIENCE);
+        let is_tried = cycles.may_create();
+        let takes_writes = match cycles.run(None, false).await {
+            Ok(()) => is_tried,
+            Err(Trouble::Breach(suspect)) => {
+                gaps.push(
+                    gap(&format!("after its writes, {}", suspect.words()))
+                        .required_if(true, Reason::Inconclusive),
+                );
+                false
+            }
+            Err(Trouble::Failing(_, call) | Trouble::Refused(_, call) | Trouble::Throttled(call)) => {
+                // A standby says that it takes no writes.
+                let has_failed = is_same_service && call.status() == Some(500);
+                let gap = gap(&format!("only its reads are checked, since a write gets {}", call.result()));
+                gaps.push(gap.required_if(has_failed, Reason::Refused));
+                false
+            }
+        };
+        store.collection.replicas.push(Replica { site, takes_writes });
+    }
+    gaps
+}
+
+/// What is wrong with the newest item at `mirror`, when that has had time to arrive.
+async fn fault_in_reads(mirror: &Store<'_>) -> Option<Reading<Suspect>> {
+    let item = mirror.items.borrow().last()?.clone();
+    let waiting = Waiting::new(mirror.session.context, USUAL_REPLICATION, LONGEST_LAG);
+    loop {
+        let fault = mirror.review_one(&item).await.transpose()?;
+        if !waiting.pause().await {
+            return Some(fault);
+        }
+    }
+}

@@ -1,0 +1,45 @@
+//! How the client gets an account when the file has no `login`.
+//!
+//! Invariant: these values hold no password of the user, only the name of its variable. So they can be saved.
+
+use serde::{Deserialize, Serialize};
+
+use super::Login;
+use super::request::{Headers, Request};
+
+/// These placeholders stand for the credentials in a login or a sign-up.
+pub(crate) const USER: &str = "{#user}";
+pub(crate) const EMAIL: &str = "{#email}";
+pub(crate) const PASSWORD: &str = "{#password}";
+/// The user and the password, encoded for Basic authentication.
+pub(crate) const BASIC: &str = "{#basic}";
+pub(crate) const TOKEN: &str = "{#token}";
+
+/// The ways in that a document describes. Each list has alternatives, the most likely first.
+#[derive(Clone, Default, Debug)]
+pub(crate) struct Access {
+    pub(crate) signups: Vec<Request>,
+    pub(crate) logins: Vec<Request>,
+    /// The headers that may carry [`TOKEN`].
+    pub(crate) token_headers: Headers,
+    pub(crate) has_basic: bool,
+    /// Whether the document says that some writes need a login.
+    pub(crate) is_required: bool,
+}
+
+/// A way in that has worked in the first start.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Account {
+    /// Each first start sends this request once.
+    pub(crate) signup: Option<Request>,
+    pub(crate) login: Login,
+    pub(crate) credentials: Credentials,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Credentials {
+    /// The client has made them up. Many logins want the address of mail as the name of the user.
+    Own { user_is_email: bool },
+    /// The names of two variables in the environment of the server.
+    Variables { user: String, password: String },
+}

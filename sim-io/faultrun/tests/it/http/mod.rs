@@ -2,8 +2,11 @@
 
 mod data;
 mod excuses;
+mod fields;
+mod finding;
 mod installation;
 mod logins;
+mod matrix;
 mod pages;
 pub mod reasons;
 mod settings;

@@ -1,0 +1,88 @@
+//! The fields of items, their views and their replicas, on single cells of the matrix. Each failure has its own words.
+
+use test_needs::needs;
+
+use super::matrix::{run, run_seeds};
+
+#[needs(python3)]
+#[test]
+fn a_migration_that_erases_a_column_fails() {
+    let evidence =
+        ["POST /notes: the field `price` of an item has changed", "`price` should be 3, but is null"];
+    run("plain/erases-price/upgrade").expect(1, &evidence);
+}
+
+#[needs(python3)]
+#[test]
+fn the_second_replica_is_read() {
+    run("plain/replica-2-misses/restart").expect(1, &["a created item is lost at web-2:8000"]);
+}
+
+#[needs(python3)]
+#[test]
+fn a_new_version_may_add_pages_to_its_list() {
+    run("offset/none/restyle").expect(0, &["data of /notes"]);
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_each_view_and_each_write_is_judged_after_the_faults() {
+    for (cell, evidence) in [
+        ("plain/list-misses/restart", "a created item is missing from the list"),
+        ("plain/page-fails-sometimes/restart", "gets status 500; it had status 200 before"),
+        ("plain/replica-2-write-fails/restart", "at web-2:8000 gets status 500; that worked without faults"),
+        ("plain/replica-2-undoes-updates-sometimes/restart", "an update is undone"),
+    ] {
+        run(cell).expect(1, &[evidence]);
+    }
+    run("plain/locks-old/upgrade")
+        .expect(3, &["an item from before the end of the faults cannot be changed"]);
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_what_changes_without_faults_is_listed() {
+    for (cell, evidence) in [
+        ("ageing-price/none/restart", "field `price` of /notes: it changes even without faults"),
+        ("no-city/none/restyle", "lacks the field `city` of /notes"),
+    ] {
+        run(cell).expect(0, &[evidence]);
+    }
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_a_server_that_contradicts_itself_is_no_pass() {
+    for (defect, evidence) in [
+        ("erases-title", "the answer to a create has its value, but no read or list does"),
+        ("stale-read", "the read and the list disagree"),
+        ("delete-fails", "delete of /notes: it gets status 500"),
+        ("list-misses-sometimes", "it has only some of the created items"),
+        ("renumbers", "the list has the item under another id"),
+        ("replica-2-misses", "it does not have the items of web-1:8000"),
+    ] {
+        run_seeds(&format!("plain/{defect}/always"), 1).expect(3, &[evidence]);
+    }
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_a_rare_cleanup_is_no_loss() {
+    let ended = run_seeds("cleanup/none/restart", 12);
+    assert!([0, 3].contains(&ended.status) && ended.stdout.contains("were missing"), "{ended:?}");
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_no_style_or_schema_hides_a_total_loss() {
+    let styles =
+        "forced-deflate capitals slash-id https-next limit-403 token-400 pattern numbers undocumented";
+    for style in styles.split(' ') {
+        run(&format!("{style}/loses-all/restart")).expect(1, &["POST /notes: a created item is lost"]);
+    }
+}

@@ -1,0 +1,212 @@
+//! One small store of notes, in many correct styles and with many defects. A cell is a whole campaign with no settings.
+//!
+//! | cell | must exit with |
+//! |---|---|
+//! | a style, or an upgrade to a style | 0, or else 3 |
+//! | a style with a defect that begins with a restart, or with an upgrade | 1, or else 3 |
+//! | a style with a defect that needs no fault | 1 or 3, unless it [resembles a design](LIKE_A_DESIGN) |
+//!
+//! `styles.txt` and `defects.txt` list the names, and `store.py` and `server.py` say what they mean.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use sim_runtime::rng::Stream;
+use test_needs::needs;
+
+use crate::project::{Ended, Project};
+
+const OPERATIONS: [&str; 6] = ["create", "read", "list", "update", "delete", "page"];
+const FIELDS: [&str; 4] = ["title", "text", "price", "city"];
+const NO_DEFECT: &str = "none";
+
+/// If one of these is there from the start, no client can tell it from a design: the read may want another id, the list may leave out
+/// drafts or details, and notes may be final. So the campaign may pass.
+const LIKE_A_DESIGN: [&str; 6] =
+    ["page-fails", "read-misses", "list-misses", "list-erases-price", "read-erases-text", "locks-old"];
+
+/// A cell costs about 2 to 5 CPU s. These are the sizes of the sample: correct cells, and broken ones.
+const SAMPLE: (usize, usize) = (8, 14);
+/// A defect that strikes now and then may escape the first seeds.
+const SEEDS_OF_DEFECT: u64 = 8;
+
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum When {
+    Restart,
+    Upgrade,
+    Always,
+    /// The plain style is upgraded to another.
+    Restyle,
+}
+
+#[derive(Clone)]
+struct Cell {
+    style: &'static str,
+    defect: String,
+    when: When,
+}
+
+impl fmt::Display for Cell {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}/{}", self.style, self.defect, format!("{:?}", self.when).to_lowercase())
+    }
+}
+
+fn rows(table: &'static str) -> impl Iterator<Item = Vec<&'static str>> {
+    table.lines().filter(|line| !line.starts_with('#')).map(|line| line.split(' ').collect())
+}
+
+fn without_mark(name: &str) -> &str {
+    name.trim_start_matches(['+', '*'])
+}
+
+/// Each operation, field and replica is damaged, always or sometimes. The named defects follow.
+fn defects() -> Vec<String> {
+    let mut all = Vec::from_iter(OPERATIONS.map(|operation| format!("{operation}-fails")));
+    all.extend(["create", "update", "delete"].map(|write| format!("{write}-ignored")));
+    all.extend(["read", "list"].map(|view| format!("{view}-misses")));
+    for damage in ["erases", "garbles"] {
+        all.extend(FIELDS.map(|field| format!("{damage}-{field}")));
+    }
+    for replica in [1, 2] {
+        all.extend(
+            ["misses", "write-fails", "undoes-updates"].map(|damage| format!("replica-{replica}-{damage}")),
+        );
+    }
+
+    all.extend(all.clone().into_iter().map(|defect| defect + "-sometimes"));
+    all.extend(rows(include_str!("defects.txt")).map(|row| without_mark(row[0]).to_owned()));
+    all
+}
+
+fn cells() -> Vec<Cell> {
+    let mut cells = Vec::new();
+    for row in rows(include_str!("styles.txt")) {
+        let style = without_mark(row[0]);
+        let cell = |defect: &str, when| Cell { style, defect: defect.to_owned(), when };
+        cells.push(cell(NO_DEFECT, When::Restart));
+        cells.extend(row[0].starts_with('+').then(|| cell(NO_DEFECT, When::Restyle)));
+
+        let is_possible = |defect: &String| row[1..].iter().all(|lacked| !defect.contains(lacked));
+        for defect in defects().into_iter().filter(is_possible) {
+            cells.extend([When::Restart, When::Upgrade, When::Always].map(|when| cell(&defect, when)));
+        }
+    }
+    cells
+}
+
+impl Cell {
+    fn is_correct(&self) -> bool {
+        self.defect == NO_DEFECT
+    }
+
+    fn usual_seeds(&self) -> u64 {
+        if self.is_correct() { 1 } else { SEEDS_OF_DEFECT }
+    }
+
+    fn run(&self, seeds: u64) -> Ended {
+        let Self { style, defect, when } = self;
+        let own = format!("{style} {defect} {}", if *when == When::Always { "always" } else { "later" });
+        let versions = match when {
+            When::Restart | When::Always => format!("--set 'OLD={own}'"),
+            When::Upgrade => format!("-f upgrade.yaml --set 'OLD={style} none later' --set 'NEW={own}'"),
+            When::Restyle => format!("-f upgrade.yaml --set 'OLD=plain none later' --set 'NEW={own}'"),
+        };
+        let replicas = if *style == "replicas" || defect.starts_with("replica") { 2 } else { 1 };
+
+        let flags = format!("-f cluster.yaml {versions} --set REPLICAS={replicas} --seeds {seeds}");
+        project().run(&format!("campaign --jobs 1 --fail-fast {flags}"))
+    }
+
+    fn allows(&self, status: i32) -> bool {
+        let may_pass = self.when == When::Always && LIKE_A_DESIGN.contains(&self.defect.as_str());
+        match status {
+            0 => self.is_correct() || may_pass,
+            1 => !self.is_correct(),
+            other => other == 3,
+        }
+    }
+}
+
+fn project() -> Project {
+    Project::new(include_str!("cluster.yaml"))
+        .with("upgrade.yaml", include_str!("upgrade.yaml"))
+        .with("server.py", include_str!("server.py"))
+        .with("store.py", include_str!("store.py"))
+        .with("document.py", include_str!("document.py"))
+        .with("forms.py", include_str!("forms.py"))
+}
+
+/// Runs the cell with this name, as in `gzip/loses-all/restart`.
+pub(super) fn run(name: &str) -> Ended {
+    let cell = named(name);
+    cell.run(cell.usual_seeds())
+}
+
+pub(super) fn run_seeds(name: &str, seeds: u64) -> Ended {
+    named(name).run(seeds)
+}
+
+fn named(name: &str) -> Cell {
+    cells().into_iter().find(|cell| cell.to_string() == name).expect(name)
+}
+
+/// No cell may have a wrong verdict. Of the correct cells, and of those whose defect needs a fault, nine in ten must be decided.
+fn check(cells: &[Cell]) {
+    let mut wrong = String::new();
+    let mut counts = BTreeMap::<(bool, When, i32), usize>::new();
+    for cell in cells {
+        let Ended { status, stdout, stderr } = cell.run(cell.usual_seeds());
+        println!("{status} {cell}");
+        *counts.entry((cell.is_correct(), cell.when, status)).or_default() += 1;
+        if !cell.allows(status) {
+            wrong += &format!("{cell} exits with {status}:\n{stdout}{stderr}\n");
+        }
+    }
+    println!("cells by whether they are correct, by kind and by status: {counts:?}");
+    assert!(wrong.is_empty(), "{wrong}");
+
+    for of_correct in [true, false] {
+        let group = counts
+            .iter()
+            .filter(|((is_correct, when, _), _)| *is_correct == of_correct && *when != When::Always);
+        let all: usize = group.clone().map(|(_, count)| count).sum();
+        let undecided: usize = group.filter(|((.., status), _)| *status == 3).map(|(_, count)| count).sum();
+        assert!(undecided <= all.div_ceil(10), "{undecided} of {all} cells are undecided");
+    }
+}
+
+/// So many correct cells and broken ones, in an order that `seed` chooses.
+fn sample(seed: u64, (correct, broken): (usize, usize)) -> Vec<Cell> {
+    let mut all = cells();
+    Stream::derive(seed, "cells").shuffle(&mut all);
+
+    let (of_correct, of_broken): (Vec<_>, Vec<_>) = all.into_iter().partition(Cell::is_correct);
+    of_correct.into_iter().take(correct).chain(of_broken.into_iter().take(broken)).collect()
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_a_sample_of_the_cells_is_right() {
+    check(&sample(1, SAMPLE));
+}
+
+/// All cells take about 15 CPU hours. `CELLS=2/50` runs the second of 50 parts, and `CELLS=gzip/` the cells whose names contain that.
+#[needs(python3)]
+#[test]
+#[ignore = "the long suite `styles`"]
+fn all_cells_are_right() {
+    let wanted = std::env::var("CELLS").unwrap_or_default();
+    let part = wanted
+        .split_once('/')
+        .and_then(|(part, parts)| Some((part.parse::<usize>().ok()?, parts.parse().ok()?)));
+
+    let all = sample(2, (usize::MAX, usize::MAX)).into_iter();
+    let chosen: Vec<_> = match part {
+        Some((part, parts)) => all.skip(part - 1).step_by(parts).collect(),
+        None => all.filter(|cell| cell.to_string().contains(&wanted)).collect(),
+    };
+    assert!(!chosen.is_empty(), "no cell is chosen by `{wanted}`");
+    check(&chosen);
+}

@@ -21,7 +21,7 @@ impl Session<'_> {
             !is_known && other.may_replace(&self.server, cluster) && ports::open(node).contains(&port)
         };
 
-        let has_left = self.context.services.read_host(node, |host| host.is_lost || host.has_completed);
+        let has_left = self.context.services.read_host(node, |host| host.is_gone());
         let has_moved = || {
             !ports::open(node).contains(&port) && self.context.run.processes().into_iter().any(has_taken_over)
         };
@@ -49,7 +49,7 @@ impl Session<'_> {
     /// If the server [is gone](Self::is_gone): tells `check` whether that was to be expected.
     pub(super) fn report_absence(&self, check: &CheckHandle) {
         let services = &self.context.services;
-        let has_exited = services.read_host(self.server.node, |host| host.has_completed && !host.is_lost);
+        let has_exited = services.read_host(self.server.node, |host| host.is_gone() && !host.is_lost());
         let may_be_removed = services.state.read(|state| state.has_had_command);
 
         let name = self.name();

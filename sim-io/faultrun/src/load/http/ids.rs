@@ -76,6 +76,26 @@ impl Origin<'_> {
     }
 }
 
+/// The sources that give two or more `origins` distinct ids, in groups that give the same ones.
+pub(super) fn distinct_guesses(origins: &[Origin<'_>], hint: &IdHint) -> Vec<Vec<IdSource>> {
+    let mut groups: Vec<(Vec<String>, Vec<IdSource>)> = Vec::new();
+    for source in origins[0].guesses(hint) {
+        let ids =
+            Vec::from_iter(origins.iter().filter_map(|origin| origin.id(&source)).map(|id| text_of(&id)));
+        match groups.iter_mut().find(|(other, _)| *other == ids) {
+            Some((_, sources)) => sources.push(source),
+            None if ids.len() == origins.len() && ids[0] != ids[1] => groups.push((ids, vec![source])),
+            None => {}
+        }
+    }
+    // A marker would also stand in for the id of an answer that has lost its own.
+    groups
+        .iter_mut()
+        .filter(|(_, all)| all.len() > 1)
+        .for_each(|(_, all)| all.retain(|it| *it != IdSource::Marker));
+    groups.into_iter().map(|(_, sources)| sources).collect()
+}
+
 fn may_be_id(value: &Value) -> bool {
     value.is_number()
         || value.as_str().is_some_and(|text| (1..=MAX_ID_BYTES).contains(&text.len()) && !text.contains('\n'))

@@ -14,7 +14,7 @@ use std::time::Duration;
 use sim_runtime::check::Reason;
 
 use super::call::Call;
-use super::ids::Origin;
+use super::ids::{Origin, distinct_guesses};
 use super::item::{Anomaly, Item, Sighting, State, Suspect};
 use super::learning::{self, Sample};
 use super::record::Record;
@@ -309,26 +309,10 @@ impl<'a> Trial<'a> {
         self.items().iter().zip(sightings).map(sample).collect()
     }
 
-    /// The sources that give the items distinct ids, in groups that give the same ones.
     fn id_guesses(&self) -> Vec<Vec<IdSource>> {
         let items = self.items();
         let origins = Vec::from_iter(items.iter().filter_map(|it| origin(&it.writes[0].call, &it.marker)));
-        let mut groups: Vec<(Vec<String>, Vec<IdSource>)> = Vec::new();
-        for source in origins[0].guesses(&self.candidate.id) {
-            let ids =
-                Vec::from_iter(origins.iter().filter_map(|origin| origin.id(&source)).map(|id| text_of(&id)));
-            match groups.iter_mut().find(|(other, _)| *other == ids) {
-                Some((_, sources)) => sources.push(source),
-                None if ids.len() == items.len() && ids[0] != ids[1] => groups.push((ids, vec![source])),
-                None => {}
-            }
-        }
-        // A marker would also stand in for the id of an answer that has lost its own.
-        groups
-            .iter_mut()
-            .filter(|(_, all)| all.len() > 1)
-            .for_each(|(_, all)| all.retain(|it| *it != IdSource::Marker));
-        groups.into_iter().map(|(_, sources)| sources).collect()
+        distinct_guesses(&origins, &self.candidate.id)
     }
 
     fn use_ids(&mut self, sources: Vec<IdSource>) {

@@ -66,7 +66,9 @@ impl Written {
         match &field.place {
             None if self.is_unique_text() => self.has_words_in(record),
             Some(place) if !is_upgraded || record.at(place).next().is_some() => record.at(place).any(agrees),
-            _ => record.leaves().iter().map(|leaf| &leaf.value).any(agrees),
+            _ => {
+                record.leaves().iter().any(|leaf| !field.siblings.contains(&leaf.name) && agrees(&leaf.value))
+            }
         }
     }
 }

@@ -117,7 +117,19 @@ pub(super) fn shown_fields(inputs: &[Input], samples: &[Sample]) -> Vec<ItemFiel
             .filter(|field| input.has(VALUE) && !has_value && is_in_all(field, &input.template, samples));
         fields.extend(exact.or(anywhere));
     }
+
+    note_siblings(&mut fields);
     fields
+}
+
+fn note_siblings(fields: &mut [ItemField]) {
+    let key_of = |field: &ItemField| Some(field.place.as_ref()?.0.rsplit_once('/')?.1.to_owned());
+    let keys = Vec::from_iter(fields.iter().filter_map(key_of));
+
+    for field in fields.iter_mut().filter(|field| field.place.is_some()) {
+        let own = key_of(field);
+        field.siblings = keys.iter().filter(|key| Some(*key) != own.as_ref()).cloned().collect();
+    }
 }
 
 fn field_at(leaf: &Leaf, input: &Input, samples: &[Sample]) -> Option<ItemField> {
@@ -164,7 +176,7 @@ pub(super) fn learn_create(view: &mut View, create: &Request, samples: &[Sample]
 /// Keeps the keys that `echo` lacks. That is the answer for an item that does not exist. Returns whether any is left.
 pub(super) fn ignore_echoed_keys(view: &mut View, echo: &Sample) -> bool {
     for field in &mut view.fields {
-        let anywhere = ItemField { place: None, ..field.clone() };
+        let anywhere = ItemField { place: None, siblings: Vec::new(), ..field.clone() };
         field.key.take_if(|template| echo.shows(&anywhere, template, false));
     }
     view.fields.iter().any(|field| field.key.is_some())

@@ -12,6 +12,8 @@ pub(crate) struct ItemField {
     pub(crate) name: String,
     /// Where the view has it. `None`: anywhere, as in a page of HTML.
     pub(crate) place: Option<Place>,
+    /// The keys of the other fields of the view. If a new version moves this one, their values do not stand in for it.
+    pub(crate) siblings: Vec<String>,
     /// Whether the view has exactly what was sent, and not, say, with capitals or in markup.
     pub(crate) is_exact: bool,
     /// The template of a value by which the item is recognised.
@@ -53,6 +55,7 @@ impl ItemField {
         Self {
             name: name.to_owned(),
             place,
+            siblings: Vec::new(),
             is_exact: false,
             key: None,
             created: Assignment::Sets(template.clone()),

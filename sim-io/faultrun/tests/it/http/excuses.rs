@@ -95,3 +95,12 @@ fn writes_that_stay_throttled_are_no_pass() {
     let project = with_data("throttles-writes", "notes");
     campaign(&project, "").expect(3, &["[rate_limited] data of /api/notes: ", "[held] pages"]);
 }
+
+#[needs(python3)]
+#[test]
+fn a_job_that_removes_old_items_at_long_intervals_loses_nothing() {
+    // The job runs during the outage, and not again until long after a new item is as old as the removed ones.
+    let project = with_data("", "cleaned");
+    let ended = replay(&project, &outage(&project, 1, WEB, 3..110));
+    assert!([0, 3].contains(&ended.status), "{ended:?}");
+}

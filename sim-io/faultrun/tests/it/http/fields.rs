@@ -71,14 +71,6 @@ fn slow_a_server_that_contradicts_itself_is_no_pass() {
 #[needs(python3)]
 #[test]
 #[ignore = "slow"]
-fn slow_a_rare_cleanup_is_no_loss() {
-    let ended = run_seeds("cleanup/none/restart", 12);
-    assert!([0, 3].contains(&ended.status) && ended.stdout.contains("were missing"), "{ended:?}");
-}
-
-#[needs(python3)]
-#[test]
-#[ignore = "slow"]
 fn slow_no_style_or_schema_hides_a_total_loss() {
     let styles =
         "forced-deflate capitals slash-id https-next limit-403 token-400 pattern numbers undocumented";

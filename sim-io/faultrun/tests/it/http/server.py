@@ -123,6 +123,9 @@ def listing(request, words, items):
 def is_visible(words, item):
     age = time.time() - item["time"]
     is_doomed = "expiring" in words or "doomed" in item or "fading" in words and has_crashed
+    # A job runs 100 s after midnight, and then every 15 minutes.
+    if "cleaned" in words and item["time"] < (time.time() - 100) // 900 * 900 + 40:
+        return False
     return not ("queued" in words and age < 0.3 or is_doomed and age > 20)
 
 

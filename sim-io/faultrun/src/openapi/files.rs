@@ -1,5 +1,4 @@
 //! Finds the documents in the folder of a project.
-#![expect(clippy::disallowed_methods, reason = "the project is a real folder")]
 
 use std::path::Path;
 

@@ -67,8 +67,9 @@ pub(super) fn text(
 
     let is_marked = own.contains(MARKER) || own.contains(VALUE);
     let is_free = is_in(TEXTS, name) || has_word(name, NAMES) && !is_unreadable;
+    let prefers_own = is_marked && is_free;
     match given {
-        Some(given) if !(is_marked && is_free) && !replaces_examples => given.to_owned(),
+        Some(given) if !prefers_own && !replaces_examples => given.to_owned(),
         _ if pattern.is_none() && has_word(name, "color colour") => "#336699".to_owned(),
         _ => own,
     }

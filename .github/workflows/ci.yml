@@ -5,7 +5,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The other suites are in cases.yml, histories.yml and weekly.yml.
+        # Further suites are in cases.yml and weekly.yml. The suite `histories` needs files that are not in the repository.
         command:
           - .ci/run
           - .ci/long packaged instructions

@@ -62,9 +62,8 @@ async fn until_quiet(services: &Services, report: &impl Fn(Duration, Lasting)) -
         let is_unused = matches!(services.cluster.test.load, Load::None | Load::Http(_) | Load::Tests(_));
         report(if is_unused { next } else { settled }, lasting(services, |host| services.has_served(host)));
         sleep(POLL).await;
-        if let now = look()
-            && now != seen
-        {
+        let now = look();
+        if now != seen {
             (seen, settled, changed) = (now, next, Instant::now());
         }
     }

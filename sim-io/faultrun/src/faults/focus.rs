@@ -35,7 +35,7 @@ const RESTARTS_OF_CHEAP: u64 = 2;
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum Turn {
     /// Each service has one, and then all at once.
-    FirstLap,
+    First,
     /// Of a cheap dependency.
     Cheap,
     Any,
@@ -59,7 +59,7 @@ impl Focus {
         // The pilot run may have met a bug with its own kill of all hosts.
         lap.rotate_right((pace.has_stalled && whole.is_some()).into());
         if let Some(focus) = lap.get(turn as usize) {
-            return ((*focus).clone(), Turn::FirstLap);
+            return ((*focus).clone(), Turn::First);
         }
 
         let kinds = [

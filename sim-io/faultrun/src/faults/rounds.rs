@@ -100,10 +100,10 @@ struct Draft<'a> {
 impl Draft<'_> {
     /// Draws one family after the other, and perhaps a long outage.
     fn rounds(&mut self) -> Vec<Round> {
-        // The first lap begins with the faults that the table of a campaign counts.
+        // The first turn of a service begins with the faults that the table of a campaign counts.
         let first: &[_] = match (self.focus.is_together, self.turn) {
             (true, _) => &[KILLS, POWER_LOSSES],
-            (false, Turn::FirstLap) => &[POWER_LOSSES, KILLS, OUTAGES],
+            (false, Turn::First) => &[POWER_LOSSES, KILLS, OUTAGES],
             (false, _) => &[],
         };
         let mut rounds = Vec::from_iter(first.iter().filter_map(|family| self.round(family)));

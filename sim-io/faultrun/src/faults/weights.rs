@@ -25,7 +25,7 @@ pub(super) const SHARE_OF_PROCESS_KILLS: u64 = 1;
 /// Locks and leases are tested by little else.
 pub(super) const SHARE_OF_CLIENT_PAUSES: u64 = 3;
 
-/// After the first lap, the seeds with rounds that strike a cheap dependency, any service, and all hosts at once. A seed of a cheap
+/// After each service has had a turn, the seeds with rounds that strike a cheap dependency, any service, and all hosts at once. A seed of a cheap
 /// dependency has many more rounds for its cost, and one of all hosts only a few.
 pub(super) const TURNS_OF_CHEAP_SERVICES: u64 = 4;
 pub(super) const TURNS_OF_ANY_SERVICE: u64 = 4;

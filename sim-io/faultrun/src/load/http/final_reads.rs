@@ -49,6 +49,7 @@ pub(super) async fn until_accepted(store: &Store<'_>) -> Result<Item, NoItem> {
     while !session.is_gone() {
         let item = store.create(0).await;
         let call = item.writes[0].call.clone();
+        let is_acknowledged = item.writes[0].is_acknowledged;
         let request = if call.is_preliminary { format!("a request before {name}") } else { name.clone() };
         let is_refused = !call.is_accepted() && !call.is_outage() && !call.is_preliminary;
         // Another version may want other fields, or lack the collection.
@@ -69,7 +70,13 @@ pub(super) async fn until_accepted(store: &Store<'_>) -> Result<Item, NoItem> {
         let details = Details::new(format!("{request} at {} {result}", session.name())).notes([call.note()]);
         await_as(session, &check, format!("{request} {result}"), details.clone());
         accepted.extend(call.is_accepted().then_some(item));
-        for _ in 0..if call.is_accepted() { LOOKS } else { 1 } {
+
+        // An answer that is unlike the usual receipt is probably an error, so waiting for its item would use up the time limit.
+        let is_worth_waiting =
+            call.is_accepted() && (is_acknowledged || store.collection.create.receipt.is_none());
+        // The number of reads varies. Otherwise a server that refuses every third request could refuse each create.
+        let looks = if is_worth_waiting { LOOKS } else { 1 + accepted.len() % 2 };
+        for _ in 0..looks {
             // A cache may show an earlier item first.
             for item in accepted.iter().take(1).chain(accepted.iter().skip(1).next_back()) {
                 let read = match store.look_at(item).await {

@@ -18,7 +18,7 @@ BASIC = "YW5uOlpxN3B3NEt4OXY="
 PAGE_SIZE = 3
 REQUESTS_PER_SESSION = 9
 
-collections, sessions, cache, creates, writes, recent = {}, {}, {}, {}, {}, []
+collections, sessions, cache, creates, recent = {}, {}, {}, {}, []
 
 
 def words_of(name):
@@ -178,8 +178,7 @@ def write(request, name, key):
     words, item = words_of(name), collections.get(name, {}).get(key)
     if "locked" in words and has_run:
         return 500, {"error": "the index has a stale lock"}
-    writes[name] = writes.get(name, 0) + 1
-    if "busy" in words and has_crashed and writes[name] % 3 == 0:
+    if "busy" in words and has_crashed and count % 3 == 0:
         return 200, {"error": "try again"}
     if key is None:
         return create(request, name)

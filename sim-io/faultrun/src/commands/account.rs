@@ -14,7 +14,7 @@ use crate::model::prepared::Prepared;
 pub(super) fn forecast(cluster: &Prepared, pace: &Pace) -> Forecast {
     let of_workload = u64::from(cluster.test.clients) * u64::from(cluster.test.operations);
     let operations = cluster.test.load.workload().map_or(cluster.plan.operations, |_| of_workload);
-    let first_lap = faults::seeds_of_first_lap(cluster, pace);
+    let first_lap = faults::seeds_to_strike_all(cluster, pace);
     let (cluster, before_s) = (cluster.cluster.clone(), cpu_seconds());
     time_shares::take();
     let account = move || {

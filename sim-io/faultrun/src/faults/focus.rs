@@ -106,7 +106,7 @@ pub(super) fn is_possible(cluster: &Prepared, pace: &Pace) -> bool {
 }
 
 /// How many seeds it takes until each service has been struck alone, and all at once. It is 0 for a single service.
-pub(crate) fn seeds_of_first_lap(cluster: &Prepared, pace: &Pace) -> u64 {
+pub(crate) fn seeds_to_strike_all(cluster: &Prepared, pace: &Pace) -> u64 {
     let services = services(cluster, pace).len() as u64;
     if services < 2 || cluster.has_deploys() || !is_possible(cluster, pace) {
         return 0;

@@ -51,7 +51,7 @@ use crate::model::pace::Pace;
 use crate::model::prepared::Prepared;
 use crate::services::Services;
 
-pub(crate) use focus::seeds_of_first_lap;
+pub(crate) use focus::seeds_to_strike_all;
 
 pub(crate) fn add(
     cluster: &Arc<Prepared>,

@@ -146,7 +146,7 @@ impl PowerLossDetails {
     }
 }
 
-fn all_paths(disk: &Disk) -> OrderedMap<FileId, String> {
+pub(super) fn all_paths(disk: &Disk) -> OrderedMap<FileId, String> {
     let mut paths = OrderedMap::new();
     let mut todo = vec![(ROOT, disk.root_path())];
     while let Some((id, path)) = todo.pop() {

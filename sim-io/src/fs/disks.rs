@@ -30,6 +30,7 @@ use super::inodes::Caches;
 use super::names::FileId;
 use super::power::{Covers, Losses};
 use super::syncs::PendingSync;
+use super::undone::Search;
 use super::volumes::{DiskId, Volume};
 use crate::records::{CrashedFile, CrashedNames, FileAfterCrash, SectorRotted};
 
@@ -47,6 +48,7 @@ pub(super) struct State {
     pub(super) kept_names: Option<BTreeMap<u64, String>>,
     /// Kept only then, too.
     pub(super) details: Option<Box<DiskDetails>>,
+    pub(super) search: Option<Box<Search>>,
 }
 
 impl State {
@@ -98,13 +100,18 @@ impl State {
         counters.power_losses_in_fsync += u64::from(!in_flight.is_empty());
         let (mut all, mut details) =
             (Losses::default(), self.details.as_ref().map(|_| PowerLossDetails::default()));
+        let mut search = self.search.take();
         for at in [node.into()].into_iter().chain(self.detach_volumes(node)) {
             let disk = self.current_disk(world, at);
             let in_flight: Vec<_> =
                 in_flight.iter().filter(|(of, _)| *of == at).map(|(_, sync)| *sync).collect();
             let at_risk = details.is_some().then(|| PowerLossDetails::before(disk));
             let key = at.volume.map_or(key, |volume| mix(key, volume.into()));
+            let words = search.as_ref().filter(|_| !is_lost).map(|search| search.before_power_loss(disk));
             let losses = disk.lose_power(world, key, &in_flight, &config, &mut counters);
+            if let Some((search, words)) = search.as_mut().zip(words) {
+                search.after_power_loss(words, disk, &losses, node, world.now_ns());
+            }
             if is_lost {
                 disk.empty();
                 counters.disks_lost += 1;
@@ -115,6 +122,7 @@ impl State {
             all.add(at, losses);
         }
         self.counters = counters;
+        self.search = search;
         if let (Some(kept), Some(details)) = (&mut self.details, details) {
             kept.note_power_loss(world, node, details);
         }

@@ -25,6 +25,7 @@
 //! | `names` | names that are visible and not durable |
 //! | `journal`, `writeback` | a file system like ext4: its transactions, and what changes of files add to them |
 //! | `details` | paths, threads and losses, for stories |
+//! | `undone` | the files in which a power loss has undone given words |
 //! | `backup` | copies of a whole disk |
 //! | `export` | such a copy in a real folder |
 //! | `initial` | such a copy as the start of other runs |
@@ -71,6 +72,7 @@ mod power;
 mod crash;
 mod ordered;
 mod details;
+mod undone;
 mod backup;
 #[cfg(unix)]
 mod export;
@@ -108,6 +110,8 @@ pub use initial::InitialDisk;
 pub use names::FileId;
 pub use options::OpenOptions;
 pub use syncs::FSYNC_IN_FLIGHT;
+#[doc(hidden)]
+pub use undone::{UndoneChange, UndoneKind};
 pub(crate) use volumes::keeper;
 
 #[allow(deprecated)]

@@ -8,11 +8,14 @@ use clap::{Args, ValueEnum};
 use sim_cli::files::resolved;
 use sim_cli::out::{Out, escaped};
 use sim_cli::{Error, Status, say};
+use sim_runtime::words::counted;
 
-use super::scaffold::{self, Language, Scaffold};
-use crate::file::Outline;
+use super::scaffold::{self, Language, Learned, Scaffold};
+use crate::file::{self, ClusterFlags, Outline};
+use crate::setup::Subject;
 
 const CLUSTER_FILE: &str = "cluster.yaml";
+const IF_TAKEN: &str = "rename it, or write an example to a new folder: faultrun init example";
 
 #[derive(ValueEnum, Copy, Clone, Debug)]
 enum Example {
@@ -90,22 +93,13 @@ impl InitArgs {
     fn write_scaffold(&self, outline: &Outline, out: &mut Out) -> Result<(), Error> {
         let scaffold =
             Scaffold::new(outline, self.language, self.workload.as_deref()).map_err(Error::Other)?;
-        let (client, flag) = (scaffold.client_file(), self.file_flag());
-        let help = "rename it, or write an example to a new folder: faultrun init example";
         if self.language.is_none() && self.workload.is_none() {
-            self.write(&[(CLUSTER_FILE, &scaffold.http_section())], help, out)?;
-            say!(out, "next: faultrun pull{0} && faultrun campaign{0}", escaped(&flag));
-            say!(
-                out,
-                "then: for what it has not checked, complete the lines of {CLUSTER_FILE} that are comments"
-            );
-            say!(
-                out,
-                "for other protocols than HTTP, remove that file, and run: faultrun init --workload set"
-            );
-            return Ok(());
+            return self.write_requests(&scaffold, out);
         }
-        self.write(&[(CLUSTER_FILE, &scaffold.section()), (client, &scaffold.client())], help, out)?;
+
+        let client = scaffold.client_file();
+        let flag = self.file_flag();
+        self.write(&[(CLUSTER_FILE, &scaffold.section()), (client, &scaffold.client())], IF_TAKEN, out)?;
         say!(
             out,
             "next: fill in the places marked FILL IN in {}",
@@ -115,6 +109,48 @@ impl InitArgs {
             say!(out, "then, beside {CLUSTER_FILE}: {command}");
         }
         say!(out, "then: faultrun pull{0} && faultrun campaign{0}", escaped(&flag));
+        Ok(())
+    }
+
+    /// Writes a draft, and starts the project with it. If that finds data to check, its requests replace those of the draft.
+    #[expect(clippy::disallowed_methods, reason = "the project is a real folder")]
+    fn write_requests(&self, scaffold: &Scaffold<'_>, out: &mut Out) -> Result<(), Error> {
+        let path = self.folder.join(CLUSTER_FILE);
+        let draft = scaffold.http_section(None);
+        let is_unchanged = || fs::read_to_string(&path).is_ok_and(|text| text == draft);
+        if !is_unchanged() {
+            self.write(&[(CLUSTER_FILE, &draft)], IF_TAKEN, out)?;
+        }
+
+        let flag = escaped(&self.file_flag()).to_string();
+        say!(out, "starting the project in the simulation, to learn its requests");
+        match learn(&path) {
+            // The user may have begun to edit the file meanwhile.
+            Ok(Some(learned)) if is_unchanged() => {
+                let text = scaffold.http_section(Some(&learned));
+                fs::write(&path, text).map_err(|error| Error::Write(path.clone(), error))?;
+                let collections = counted(learned.collections() as u64, "collection");
+                say!(out, "{CLUSTER_FILE} has the requests for {collections}, as comments that you can edit");
+                say!(out, "next: faultrun campaign{flag}");
+            }
+            Ok(_) => {
+                say!(out, "found no data to check");
+                say!(out, "next: faultrun campaign{flag}");
+                say!(
+                    out,
+                    "then: for what it has not checked, complete the lines of {CLUSTER_FILE} that are comments"
+                );
+            }
+            Err(why) => {
+                say!(out, "it cannot start yet: {}", escaped(why.lines().next().unwrap_or_default()));
+                say!(out, "next: faultrun pull{flag} && faultrun campaign{flag}");
+                say!(
+                    out,
+                    "then: run this command again, or complete the lines of {CLUSTER_FILE} that are comments"
+                );
+            }
+        }
+        say!(out, "for other protocols than HTTP, remove that file, and run: faultrun init --workload set");
         Ok(())
     }
 
@@ -155,4 +191,13 @@ impl InitArgs {
             shlex::try_quote(&self.folder.join(CLUSTER_FILE).display().to_string()).unwrap_or_default()
         )
     }
+}
+
+/// Makes the first start and the pilot run of the cluster in `path`.
+fn learn(path: &Path) -> Result<Option<Learned>, String> {
+    sim_process::check_machine()?;
+    let subject = Subject::new(file::load(&ClusterFlags::of(&[path]))?)?;
+    subject.pace()?;
+
+    Ok(Learned::of(&subject.cluster.plan))
 }

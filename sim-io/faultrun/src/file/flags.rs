@@ -86,7 +86,6 @@ impl ClusterFlags {
     }
 }
 
-#[cfg(test)]
 impl ClusterFlags {
     pub(crate) fn of(files: &[&Path]) -> Self {
         Self { file: files.iter().map(|file| FileName::Named(file.into())).collect(), ..Self::default() }

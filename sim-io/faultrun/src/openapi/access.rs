@@ -101,10 +101,28 @@ fn with_password<'a: 'b, 'b>(
     };
     let is_complete = |request: &Request| request.has(PASSWORD) && (request.has(USER) || request.has(EMAIL));
     let smallest = |operation| {
-        [Extent::None, Extent::All].into_iter().map(|it| request(operation, it)).find(is_complete)
+        let required = request(operation, Extent::None);
+        let with_optional = with_credentials_of(required.clone(), request(operation, Extent::All));
+        [required, with_optional].into_iter().find(is_complete)
     };
 
     operations.take(MOST_EXAMINED).filter_map(smallest).take(MOST_TRIED).collect()
+}
+
+/// `whole`, without the optional fields that are no credentials. Our guesses for those could select another way to log in.
+fn with_credentials_of(required: Request, mut whole: Request) -> Request {
+    match (&mut whole.body, &required.body) {
+        (Body::Json(Value::Object(members)), required) => members.retain(|name, member| {
+            let is_required = matches!(required, Body::Json(json) if json.get(name).is_some());
+            is_required || member.is_object() || credential_for(name).is_some()
+        }),
+        (Body::Form { fields, .. }, required) => fields.retain(|field| {
+            let is_required = matches!(required, Body::Form { fields, .. } if fields.contains(field));
+            is_required || credential_for(&field.name).is_some()
+        }),
+        _ => {}
+    }
+    whole
 }
 
 fn put_credentials(name: &str, json: &mut Value) {
@@ -116,7 +134,10 @@ fn put_credentials(name: &str, json: &mut Value) {
 }
 
 fn credential_for(name: &str) -> Option<&'static str> {
-    if is_password(name) {
+    if name == "grant_type" {
+        // That of OAuth 2 for a login with a password.
+        Some("password")
+    } else if is_password(name) {
         Some(PASSWORD)
     } else if has_word(name, "email mail") {
         Some(EMAIL)

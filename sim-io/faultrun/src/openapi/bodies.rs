@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Map, Value, json};
 
 use super::document::{Document, Operation, STEP, Schema, items, members};
-use super::scalars::{self, TEXTS, is_file, is_in};
+use super::scalars::{self, TEXTS, choices_of, is_file, is_in};
 use crate::model::http::request::{Body, Field, ID, MARKER, NUMBER, VALUE, text_of};
 use crate::model::http::{has_word, is_secret, words_of};
 
@@ -32,6 +32,9 @@ pub(super) enum Extent {
     /// Those of [`Self::Texts`], and plain texts and numbers. The more fields an item has, the more are compared.
     Details,
     Texts,
+    /// The same, and each property with [choices](choices_of) has the one at this index. The server may need a choice that the
+    /// document calls optional, and the first choice may be a type of item that needs further fields.
+    Choice(usize),
     /// Those of the operation's example.
     Example,
     None,
@@ -116,7 +119,7 @@ impl<'a, 'b> Filler<'a, 'b> {
             }
             _ if is_described => self.value("", media, 0),
             // A server without schemas usually ignores the properties that it does not know.
-            (_, Extent::Details | Extent::Texts) => {
+            (_, Extent::Details | Extent::Texts | Extent::Choice(_)) => {
                 TEXTS.split(' ').map(|name| (name, self.text(name, &schema))).collect()
             }
             (_, Extent::All) if self.document.schema(answer).type_name() == "object" => {
@@ -188,6 +191,7 @@ impl<'a, 'b> Filler<'a, 'b> {
                     None => !has_word(name, "id ttl expire expiry expiration") && !is_file(&schema),
                 },
                 (_, "string") if is_in(TEXTS, name) => true,
+                (Extent::Choice(_), _) => !choices_of(&schema).is_empty(),
                 (Extent::Details, "string" | "integer" | "number") => {
                     all.len() <= MOST_DETAILS && self.is_detail(name, &schema)
                 }
@@ -232,6 +236,12 @@ impl<'a, 'b> Filler<'a, 'b> {
             return Value::Null;
         }
         let schema = self.document.schema(property);
+        if let Extent::Choice(index) = self.extent
+            && let choices @ [_, ..] = &choices_of(&schema)[..]
+        {
+            return self.copy("", choices.get(index).unwrap_or(&choices[0]), level);
+        }
+
         let is_fixed = schema.get("enum").is_array() || !schema.get("const").is_null();
         match (schema.type_name(), schema.given(), self.key_for(name, &schema)) {
             (_, Some(given), _) if is_fixed => {

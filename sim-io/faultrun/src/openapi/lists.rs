@@ -55,6 +55,7 @@ impl Lists {
             list: list.clone(),
             id,
             fallback: example.map(Into::into),
+            found: None,
         });
         key
     }

@@ -32,6 +32,7 @@ use serde_json::Value;
 use crate::model::http::Api;
 use document::Document;
 pub(crate) use files::in_project;
+pub(crate) use scalars::text_for_pattern;
 
 /// The largest public documents have about 12 MiB.
 pub(crate) const MAX_BYTES: usize = 16 << 20;

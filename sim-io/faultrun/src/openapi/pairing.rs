@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | `POST /notes`, or `/notes/create` | `/notes/{id}`, or another path that returns the same schema | `GET /notes`, or `POST /notes/search` |
 //! | `PUT /notes/{name}` | that path | the same |
+//! | `POST /notes/{path}`, also with an empty path | that path | the same |
 //!
 //! A path below that of an item, and a property such as `note_id`, make that item a parent. It is created first, or else taken from
 //! its list.
@@ -17,6 +18,7 @@ use super::access::access;
 use super::bodies::{Extent, Filler, Targets, free_object, noun};
 use super::document::{Document, Operation, STEP, shape_of, url_part};
 use super::lists::Lists;
+use super::scalars::MOST_CHOICES;
 use crate::model::cluster::braced_words;
 use crate::model::http::request::{Body, ID, MARKER, Method, NUMBER, Request, UUID, VALUE};
 use crate::model::http::{Api, Candidate, IdHint, Lookup, Paging, has_word, may_harm, words_of};
@@ -96,7 +98,13 @@ pub(super) fn api(document: &Document<'_>) -> Result<Api, String> {
     }
 
     let of_collection = |it: &Candidate| {
-        Some(Lookup { key: it.key.clone(), list: it.list.clone()?, id: it.id.clone(), fallback: None })
+        Some(Lookup {
+            key: it.key.clone(),
+            list: it.list.clone()?,
+            id: it.id.clone(),
+            fallback: None,
+            found: None,
+        })
     };
     api.lookups.extend(api.candidates.iter().filter_map(of_collection));
     api.lookups.retain(|lookup| api.candidates.iter().any(|it| it.parents.contains(&lookup.key)));
@@ -254,7 +262,12 @@ impl<'a> Pairing<'a, '_> {
             Request { path: request.path.replace(ID, MARKER), ..request }
                 .filled(&[(ID.to_owned(), MARKER.into())].into())
         };
-        let mut creates = Vec::from_iter(self.writes(*create, item).into_iter().map(named_by_us));
+        let mut creates = self.writes(*create, item);
+        if create.method == Method::Post && ends_with_path(create.path) {
+            let in_root = |it: &Request| Request { path: it.path.replace(ID, ""), ..it.clone() };
+            creates.extend(Vec::from_iter(creates.iter().map(in_root)));
+        }
+        let mut creates = Vec::from_iter(creates.into_iter().map(named_by_us));
         creates.retain(|create| create.has(MARKER) || create.has(VALUE));
         if creates.is_empty() {
             let of_numbers = self.request(*create, item, Extent::Numbers);
@@ -273,6 +286,7 @@ impl<'a> Pairing<'a, '_> {
         }
         let any_of_item = item.and_then(|item| self.document.operations.get(item)?.first());
         Candidate {
+            filtered_list: list.and_then(|list| self.filtered(list, plain(list), &parents)),
             name: name_of(*create),
             key,
             parents,
@@ -287,13 +301,33 @@ impl<'a> Pairing<'a, '_> {
         }
     }
 
+    /// `request` with the optional parameters of `list` that name one of the `parents`, such as `project_id`. `None` if it has none.
+    fn filtered(&self, list: Operation<'a>, request: Request, parents: &[String]) -> Option<Request> {
+        let mut filtered = request.clone();
+        for name in self.document.parameters(list, "query").into_keys() {
+            let mut words = words_of(name);
+            words.pop_if(|last| last == "id");
+
+            let key = self.targets.keys.get(&noun(&words.concat()));
+            if let Some(key) = key.filter(|key| parents.contains(key) && !filtered.has(key)) {
+                filtered.add_to_query(name, key);
+            }
+        }
+        (filtered != request).then_some(filtered)
+    }
+
     fn writes(&self, operation: Operation<'a>, item: Option<&str>) -> Vec<Request> {
+        let usual =
+            [Extent::Details, Extent::Texts, Extent::Example, Extent::None, Extent::All, Extent::Markers];
         let mut all = Vec::new();
-        for extent in
-            [Extent::Details, Extent::Texts, Extent::Example, Extent::None, Extent::All, Extent::Markers]
-        {
+        for extent in usual.into_iter().chain((0..MOST_CHOICES).map(Extent::Choice)) {
             let request = self.request(operation, item, extent);
-            all.extend(Some(request).filter(|request| !all.contains(request)));
+            if !all.contains(&request) {
+                all.push(request);
+            } else if matches!(extent, Extent::Choice(1..)) {
+                // No property has a further choice.
+                break;
+            }
         }
         all
     }
@@ -374,6 +408,11 @@ impl<'a> Pairing<'a, '_> {
 fn last_parameters(path: &str) -> Vec<String> {
     let segments = path.trim_end_matches('/').rsplit('/').map_while(|segment| braced_words(segment).next());
     Vec::from_iter(segments).iter().rev().map(|(_, name)| name.trim_matches(['{', '}']).to_owned()).collect()
+}
+
+/// Whether the last parameter is a place in a tree. A `POST` to it may then create a child of that place.
+fn ends_with_path(path: &str) -> bool {
+    last_parameters(path).last().is_some_and(|name| has_word(name, "path"))
 }
 
 /// A search whose body has no schema must not look for a marker.

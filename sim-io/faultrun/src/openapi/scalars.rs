@@ -15,6 +15,9 @@ const NAMES: &str = "name title slug key username login id uid code label path s
 pub(super) const TEXTS: &str = "name title label description text body content message comment note notes value summary \
     subject username email";
 
+/// So many values of a property with choices are tried.
+pub(super) const MOST_CHOICES: usize = 5;
+
 /// `{number}` is below this in any run.
 const MAX_NUMBER: f64 = 99_999.0;
 const MIN_NUMBER: f64 = 10_000.0;
@@ -53,6 +56,10 @@ pub(super) fn text(
         return text;
     }
 
+    if let Some(host) = host_like_example(name, schema, given) {
+        return host;
+    }
+
     let is_identifying = words_of(name).last().is_some_and(|last| is_in(NAMES, last));
     let words = if is_identifying { &[MARKER_WORD][..] } else { &[VALUE_WORD, MARKER_WORD] };
     let pattern = schema.get("pattern").as_str();
@@ -73,6 +80,49 @@ pub(super) fn text(
         _ if pattern.is_none() && has_word(name, "color colour") => "#336699".to_owned(),
         _ => own,
     }
+}
+
+/// The first values of an `enum`, or else the quoted words that a description lists, as in "one of 'file', 'folder'".
+pub(super) fn choices_of(schema: &Schema<'_>) -> Vec<Value> {
+    if let Some(values) = schema.get("enum").as_array() {
+        return values
+            .iter()
+            .take(MOST_CHOICES)
+            .filter(|it| !it.is_object() && !it.is_array())
+            .cloned()
+            .collect();
+    }
+
+    let description = schema.get("description").as_str().filter(|_| schema.type_name() == "string");
+    let quoted = description.unwrap_or_default().split(['\'', '"', '`']).skip(1).step_by(2);
+    let is_word =
+        |text: &&str| !text.is_empty() && text.chars().all(|it| it.is_ascii_alphanumeric() || it == '_');
+
+    let words = Vec::from_iter(quoted.take_while(is_word).take(MOST_CHOICES).map(Value::from));
+    if words.len() > 1 { words } else { Vec::new() }
+}
+
+/// A text that matches `pattern`, and differs from item to item as far as that allows.
+pub(crate) fn text_for_pattern(pattern: &str) -> Option<String> {
+    patterns::example(pattern, &[VALUE_WORD, MARKER_WORD], 0, MOST_CHARS)
+}
+
+/// A name in the form of the host that the example or the description of its property shows, such as `example.com.` with its last dot.
+fn host_like_example(name: &str, schema: &Schema<'_>, given: Option<&str>) -> Option<String> {
+    if !has_word(name, "name domain host hostname fqdn zone") || schema.get("pattern").is_string() {
+        return None;
+    }
+    let text = given.or(schema.get("description").as_str())?;
+    let is_quote = |letter: char| letter.is_whitespace() || "\"'`“”‘’(),".contains(letter);
+    let is_host = |word: &&str| {
+        let is_plain = word.chars().all(|letter| letter.is_ascii_alphanumeric() || ".-".contains(letter));
+        is_plain && word.contains("example.")
+    };
+
+    let host = text.split(is_quote).find(is_host)?;
+    // A description that ends with an unquoted host has the dot of its sentence there.
+    let host = if given.is_none() && text.ends_with(host) { host.trim_end_matches('.') } else { host };
+    host.contains('.').then(|| format!("{MARKER}.{host}"))
 }
 
 /// The text for a `format`, or for a name that implies one.

@@ -183,6 +183,68 @@ fn a_recursive_schema_gives_a_small_body() {
 }
 
 #[test]
+fn a_login_has_no_guesses_for_its_other_fields() {
+    let document = "
+openapi: 3.1.0
+paths:
+  /login:
+    post:
+      requestBody:
+        content:
+          application/json:
+            schema: {properties: {grant_type: {type: string}, device_code: {type: string}, username: {type: string}, password: {type: string}}}";
+    let expected = json!({ "grant_type": "password", "username": "{#user}", "password": "{#password}" });
+    assert_eq!(read(document).unwrap().access.logins[0].body, Body::Json(expected));
+}
+
+#[test]
+fn a_name_has_the_form_of_the_host_in_its_example() {
+    for (property, expected) in [
+        ("example: www.example.org", "{marker}.www.example.org"),
+        ("description: 'With its last dot (e.g. “example.com.”)'", "{marker}.example.com."),
+        ("description: As in example.com.", "{marker}.example.com"),
+        ("description: 'See https://example.com/names for an example.'", "{marker}"),
+    ] {
+        let schema = format!("{{properties: {{name: {{type: string, {property}}}}}}}");
+        let create = format!("{{requestBody: {{content: {{application/json: {{schema: {schema}}}}}}}}}");
+        let api = read(&format!("openapi: 3.0.0\npaths: {{/zones: {{post: {create}, get: {{}}}}}}")).unwrap();
+
+        assert_eq!(api.candidates[0].creates[0].body, Body::Json(json!({ "name": expected })), "{property}");
+    }
+}
+
+#[test]
+fn a_child_is_also_created_in_the_root_of_a_tree() {
+    let paths = |operations| {
+        let mut paths =
+            Vec::from_iter(api_of(operations).candidates.remove(0).creates.into_iter().map(|it| it.path));
+        paths.dedup();
+        paths
+    };
+    assert_eq!(paths("post /nodes/{path}, get /nodes/{path}"), ["/nodes/{marker}", "/nodes/"]);
+    assert_eq!(paths("post /nodes/{name}, get /nodes/{name}"), ["/nodes/{marker}"]);
+}
+
+#[test]
+fn each_choice_is_tried() {
+    for (required, kind) in [
+        ("[kind]", "{enum: [file, folder]}"),
+        ("[]", "{enum: [file, folder]}"),
+        ("[]", r#"{type: string, description: "Its kind ('file', 'folder')"}"#),
+    ] {
+        let schema =
+            format!("{{required: {required}, properties: {{name: {{type: string}}, kind: {kind}}}}}");
+        let create = format!("{{requestBody: {{content: {{application/json: {{schema: {schema}}}}}}}}}");
+        let api = read(&format!("openapi: 3.0.0\npaths: {{/nodes: {{post: {create}, get: {{}}}}}}")).unwrap();
+
+        for choice in ["file", "folder"] {
+            let body = Body::Json(json!({ "name": MARKER, "kind": choice }));
+            assert!(api.candidates[0].creates.iter().any(|create| create.body == body), "{schema}");
+        }
+    }
+}
+
+#[test]
 fn logins_are_drafted() {
     for (schemes, expected) in [
         ("{a: {in: header, name: X-Key}}", "{headers: {X-Key: KEY}}"),

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Value, json};
 use sim_cli::out::escaped;
 
+use super::learned::Learned;
 use crate::file::{ServiceOutline, yaml_text};
 use crate::model::http::request::{Body, ID, MARKER, Method, NUMBER, Request, UUID, VALUE};
 use crate::model::http::{Api, Candidate, ProjectDocument};
@@ -24,11 +25,20 @@ const PAIR: &str = r#"
     update: {patch: "/notes/{id}", json: {text: "{value}"}}
     delete: /notes/{id}"#;
 
+const LOGIN_TITLE: &str = "One way to log in:";
+const SETUP_TITLE: &str = "Requests that are made once, in the first start:";
+const DATA_TITLE: &str = "Items to create and read back. Each gets a unique {marker}:";
+
+fn comment(text: &str) -> String {
+    text.lines().map(|line| format!("    # {}\n", escaped(line))).collect()
+}
+
+fn offer(title: &str, keys: &str) -> String {
+    format!("\n{}{}", comment(title), comment(keys))
+}
+
 /// The lines below `x-faultrun`, for the project in `folder`.
 pub(super) fn draft(folder: &Path, server: &ServiceOutline) -> String {
-    let comment =
-        |text: &str| String::from_iter(text.lines().map(|line| format!("    # {}\n", escaped(line))));
-    let offer = |title: &str, keys: &str| format!("\n{}{}", comment(title), comment(keys));
     let url = yaml_text(&format!("http://{}:{}", server.name, server.ports.first().unwrap_or(&80)));
     let mut text = format!("  http:{}", offer("The server, if several speak HTTP:", &format!("url: {url}")));
     let (mut logins, mut pairs) = (LOGINS.to_owned(), PAIR.to_owned());
@@ -44,9 +54,34 @@ pub(super) fn draft(folder: &Path, server: &ServiceOutline) -> String {
             text += &offer("Its OpenAPI document, if a campaign does not find it:", "openapi: /openapi.json")
         }
     }
-    text += &offer("One way to log in:", &logins);
-    text += &offer("Requests that are made once, in the first start:", SETUP);
-    text + &offer("Items to create and read back. Each gets a unique {marker}:", &format!("data:{pairs}"))
+    text += &offer(LOGIN_TITLE, &logins);
+    text += &offer(SETUP_TITLE, SETUP);
+    text + &offer(DATA_TITLE, &format!("data:{pairs}"))
+}
+
+/// The same lines, with the requests that a campaign finds by itself. `draft` is the result of [`draft`].
+pub(super) fn with_learned(draft: &str, learned: &Learned) -> String {
+    let list = |items: &[String]| String::from_iter(items.iter().map(|item| format!("\n  - {item}")));
+    let document = draft.lines().filter(|line| line.starts_with("    openapi: "));
+
+    let mut text = format!("  http:\n{}", String::from_iter(document.map(|line| format!("{line}\n"))));
+    text += &comment(
+        "These requests have worked in a run without faults. A campaign finds them by itself.\n\
+         To change them, remove the comment signs from all keys below, and edit them.",
+    );
+    text += &offer("The server:", &format!("url: {}", yaml_text(&learned.url)));
+
+    if let Some(login) = &learned.login {
+        let title = match &learned.variables {
+            Some([user, password]) => format!("The login. Put in the values of {user} and {password}:"),
+            None => "The login:".to_owned(),
+        };
+        text += &offer(&title, &format!("login: {login}"));
+    }
+    if !learned.setup.is_empty() {
+        text += &offer(SETUP_TITLE, &format!("setup:{}", list(&learned.setup)));
+    }
+    text + &offer(DATA_TITLE, &format!("data:{}", list(&learned.data)))
 }
 
 /// The outermost usable one, or else a broken one, with its path from `folder` and its text.
@@ -80,13 +115,19 @@ fn pair(candidate: &Candidate, base: &str) -> Option<String> {
     Some(format!("\n  - create: {}{}", request(create, base), String::from_iter(others)))
 }
 
-fn can_be_declared(request: &Request, known: &[&str]) -> bool {
+pub(super) fn can_be_declared(request: &Request, known: &[&str]) -> bool {
     let is_scalar = matches!(&request.body, Body::Json(json) if !json.is_object() && !json.is_array());
     !is_scalar && request.placeholders().iter().all(|name| known.contains(&name.as_str()))
 }
 
-fn request(Request { method, path, headers, body, .. }: &Request, base: &str) -> String {
-    let (path, mut rest) = (yaml_text(&format!("{base}{path}")), json!({}));
+pub(super) fn request(request: &Request, base: &str) -> String {
+    request_with(request, base, json!({}))
+}
+
+/// `rest` has further keys.
+pub(super) fn request_with(request: &Request, base: &str, mut rest: Value) -> String {
+    let Request { method, path, headers, body, .. } = request;
+    let path = yaml_text(&format!("{base}{path}"));
     headers.iter().for_each(|(name, value)| rest["headers"][name] = value.as_str().into());
     match body {
         Body::None if headers.is_empty() && matches!(method, Method::Get | Method::Delete) => return path,
@@ -102,7 +143,7 @@ fn request(Request { method, path, headers, body, .. }: &Request, base: &str) ->
 }
 
 /// As YAML on one line.
-fn flow(value: &Value) -> String {
+pub(super) fn flow(value: &Value) -> String {
     let member = |(name, value): (&String, &Value)| {
         let is_plain =
             !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');

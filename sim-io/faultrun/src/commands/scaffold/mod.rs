@@ -3,6 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `http` | the settings of the HTTP client |
+//! | `learned` | the values for those settings that a pilot run has found |
 //! | `operations` | what the client of each workload has to do |
 //! | `language` | the languages, and the text of a client in each |
 //!
@@ -10,12 +11,14 @@
 //! answer, which fails the run and is quoted in its report.
 
 mod http;
+mod learned;
 mod operations;
 mod language;
 
 use std::path::Path;
 
 pub(crate) use language::Language;
+pub(crate) use learned::Learned;
 pub(crate) use operations::workload_parser;
 
 use crate::file::{Outline, ServiceOutline, yaml_text};
@@ -55,10 +58,13 @@ impl<'a> Scaffold<'a> {
     }
 
     /// The text of the cluster file for the HTTP client.
-    pub(crate) fn http_section(&self) -> String {
+    pub(crate) fn http_section(&self, learned: Option<&Learned>) -> String {
         let folder =
             self.outline.file.parent().filter(|it| !it.as_os_str().is_empty()).unwrap_or(Path::new("."));
-        format!("{OPENING}{NO_PLACEHOLDERS}{}", http::draft(folder, self.server))
+        let draft = http::draft(folder, self.server);
+        let keys = learned.map(|learned| http::with_learned(&draft, learned)).unwrap_or(draft);
+
+        format!("{OPENING}{NO_PLACEHOLDERS}{keys}")
     }
 
     /// The same for a client of the user.

@@ -6,8 +6,6 @@
 //!
 //! Invariant: credentials go only to the simulated service whose environment has them.
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
 use super::item::{Item, State};
@@ -15,15 +13,10 @@ use super::record::Record;
 use super::session::Session;
 use crate::load::Context;
 use crate::model::cluster::Environment;
-use crate::model::http::access::{Account, BASIC, Credentials, EMAIL, PASSWORD, TOKEN, USER};
+use crate::model::http::access::{Account, BASIC, Credentials, OWN_USER, TOKEN};
 use crate::model::http::plan::Site;
 use crate::model::http::request::{JsonPath, MARKER, Request, VALUE, Values};
 use crate::model::http::{Api, Http, Login, Server, has_word, may_harm, words_of};
-
-const OWN_USER: &str = "faultrun";
-const OWN_EMAIL: &str = "faultrun@example.com";
-/// It meets the usual rules for passwords.
-const OWN_PASSWORD: &str = "Only-for-7-tests!";
 
 /// So many pages are requested to see whether a login is needed, and whether it works.
 const MOST_PROBES: usize = 6;
@@ -49,17 +42,8 @@ pub(super) fn login_of(account: &Account, context: &Context, server: &Server) ->
 }
 
 fn values_of(credentials: &Credentials, context: &Context, server: &Server) -> Values {
-    let variable =
-        |name| environment(context, server).and_then(|all| all.get(name)).map_or("", String::as_str);
-    let [user, email, password] = match credentials {
-        Credentials::Own { user_is_email: true } => [OWN_EMAIL, OWN_EMAIL, OWN_PASSWORD],
-        Credentials::Own { user_is_email: false } => [OWN_USER, OWN_EMAIL, OWN_PASSWORD],
-        Credentials::Variables { user, password } => [variable(user), variable(user), variable(password)],
-    };
-
-    let basic = STANDARD.encode(format!("{user}:{password}"));
-    let all = [(USER, user), (EMAIL, email), (PASSWORD, password), (BASIC, &basic)];
-    all.into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect()
+    let variables = environment(context, server);
+    credentials.values(|name| variables.and_then(|all| all.get(name)).map_or("", String::as_str))
 }
 
 fn environment<'a>(context: &'a Context, server: &Server) -> Option<&'a Environment> {

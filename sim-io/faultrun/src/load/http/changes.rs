@@ -42,10 +42,18 @@ type Views = [Option<Sighting>; 2];
 
 /// Updates the item `first`, and deletes `second`.
 pub(super) async fn run(store: &mut Store<'_>, candidate: &Candidate, first: &Item, second: &Item) -> Tried {
-    let mut changes = Changes { store, tried: Tried::default() };
+    let mut changes = Changes { store, tried: Tried::default(), conflicts: Vec::new() };
     let deletes = Vec::from_iter(candidate.delete.clone());
     let update = changes.try_all(first, &candidate.updates, State::Updated).await;
     let delete = changes.try_all(second, &deletes, State::Absent).await;
+
+    // A wrong guess of a body explains a conflict of an update, but not that of a delete too.
+    let has_conflict = |effect| changes.conflicts.contains(&effect);
+    if has_conflict(State::Updated) && (deletes.is_empty() || has_conflict(State::Absent)) {
+        let cause = "a new item is locked against every change that the document offers";
+        let gap = rule_gap("changes", &changes.store.collection, cause);
+        changes.tried.gaps.push(gap.required_if(true, Reason::Refused));
+    }
 
     if let Some(delete) = delete.as_ref().filter(|_| update.is_some()) {
         changes.store.collection.deletes_updated = changes.deletes(first, &delete.request).await;
@@ -58,6 +66,8 @@ pub(super) async fn run(store: &mut Store<'_>, candidate: &Candidate, first: &It
 struct Changes<'a, 'b> {
     store: &'b mut Store<'a>,
     tried: Tried,
+    /// The effects of the writes that have not worked, and have got status 409 or 423.
+    conflicts: Vec<State>,
 }
 
 impl Changes<'_, '_> {
@@ -71,7 +81,7 @@ impl Changes<'_, '_> {
                     Err(reason) => reason,
                 };
                 let corrected = match &reason {
-                    Unusable::Refused(call) if !is_declared => repairs::corrected(&request, call),
+                    Unusable::Refused(call) if !is_declared => repairs::corrected(&request, call, requests),
                     _ => None,
                 };
                 reasons.push(reason);
@@ -79,6 +89,12 @@ impl Changes<'_, '_> {
                 let Some(corrected) = corrected else { break };
                 request = corrected;
             }
+        }
+
+        let is_conflict =
+            |it: &Unusable| matches!(it, Unusable::Refused(call) if matches!(call.status(), Some(409 | 423)));
+        if reasons.iter().any(is_conflict) {
+            self.conflicts.push(effect);
         }
 
         // A refusal shows that the server can judge a request, so our guess may be the cause of its errors.

@@ -1,5 +1,6 @@
 //! Finds the OpenAPI document of a server, and the path under which its operations are served.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeSet, VecDeque};
 
 use sim_runtime::details::Details;
@@ -20,7 +21,7 @@ const USUAL_PATHS: &str = "/ /openapi.json /swagger.json /openapi.yaml /api/open
 /// These follow, as long as the requests are cheap.
 const RARER_PATHS: &str = "/docs-json /api/docs-json /docs/swagger.json /api/docs/openapi.json /api-docs.json /api/v1/swagger.json \
     /api/v2/openapi.json /api/openapi.yaml /openapi.yml /schema/ /api/v1/schema/ /swagger/?format=openapi /swagger /swagger-ui/ \
-    /api/swagger /redoc /apispec_1.json";
+    /api/swagger /redoc /apispec_1.json /api/spec.yaml /api/spec.json";
 /// With the paths that these pages name.
 const MOST_REQUESTS: usize = 56;
 
@@ -71,7 +72,8 @@ async fn of_project(session: &Session<'_>, http: &Http, site: &Site, plan: &mut 
 async fn search(session: &Session<'_>, plan: &mut Plan) -> Option<(Api, String)> {
     let (mut paths, mut tried) =
         (VecDeque::from_iter(USUAL_PATHS.split(' ').map(str::to_owned)), BTreeSet::new());
-    let budget = Waiting::endless(session.context);
+    // The first requests make an application load its code, so they say little about the cost of further ones.
+    let budget = LazyCell::new(|| Waiting::endless(session.context));
     let mut rarer = RARER_PATHS.split(' ').map(str::to_owned).take_while(|_| budget.is_cheap());
     while let Some(path) = paths.pop_front().or_else(|| rarer.next()).filter(|_| tried.len() < MOST_REQUESTS)
     {

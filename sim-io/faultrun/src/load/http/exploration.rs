@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use sim_io::time::Instant;
+use sim_runtime::check::Reason;
 use sim_runtime::details::Details;
 
 use super::call::Call;
@@ -131,7 +132,7 @@ async fn explore(
         check_credentials(session, &calls, &site.pages).await?;
     }
     calls.retain(|(path, _)| !session.declares(path));
-    choose_pages(session, &calls, site, plan);
+    choose_pages(session, http, &calls, site, plan);
     // Status 501 means that the server has no `GET`.
     let error =
         calls.into_iter().map(|(_, call)| call).find(|call| matches!(call.status(), Some(500 | 502..)));
@@ -256,7 +257,13 @@ fn links_of(session: &Session<'_>, root: &Call) -> Vec<String> {
     paths.filter(|path| forms.insert(path.replace(|letter: char| letter.is_ascii_digit(), ""))).collect()
 }
 
-fn choose_pages(session: &Session<'_>, calls: &[(String, Call)], site: &mut Site, plan: &mut Plan) {
+fn choose_pages(
+    session: &Session<'_>,
+    http: &Http,
+    calls: &[(String, Call)],
+    site: &mut Site,
+    plan: &mut Plan,
+) {
     let (name, mut found) = (session.name(), Vec::<Page>::new());
     for (path, call) in calls {
         let lacks_login = session.lacks_login(call);
@@ -272,7 +279,13 @@ fn choose_pages(session: &Session<'_>, calls: &[(String, Call)], site: &mut Site
             None if call.success().is_some() => plan.gaps.push(gap("it is larger than 1 MiB")),
             None if path == "/" && !call.is_outage() => {}
             None => {
-                plan.gaps.push(gap(&format!("{name} gives {}", call.result())).answer(session.quote(call)))
+                // A file that names its requests has said what matters.
+                let is_front_page =
+                    path == "/" && site.is_main && http.pages.is_empty() && http.data.is_empty();
+                let is_broken = is_front_page && call.status() == Some(500);
+
+                let gap = gap(&format!("{name} gives {}", call.result())).answer(session.quote(call));
+                plan.gaps.push(gap.required_if(is_broken, Reason::Refused));
             }
         }
     }

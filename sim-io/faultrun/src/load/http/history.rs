@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use sim_io::checks::histories::export::Promise;
 use sim_io::checks::histories::{Model, Options};
 use sim_io::checks::{self, Invocation};
+use sim_io::fs::UndoneChange;
 use sim_io::{Category, Findings, Invariant, View};
 use sim_runtime::check::{Reason, Why};
 use sim_runtime::details::Details;
@@ -16,6 +17,7 @@ use sim_runtime::words::shortened;
 use sim_runtime::{Handle, World};
 
 use super::call::masked_json;
+use super::causes::{self, Causes};
 use super::fields::Mismatch;
 use super::fixtures::Damage;
 use super::item::{Anomaly, State, Suspect};
@@ -38,6 +40,15 @@ struct Failure {
     items: usize,
 }
 
+impl Failure {
+    fn named_by(self, cause: &UndoneChange, context: &Context) -> Self {
+        let mut details = self.details.formerly(Category::Invariant, PROPERTY, &self.shape);
+        details.notes.insert(0, causes::note(cause, &context.cluster));
+
+        Self { shape: causes::shape(cause), details, items: self.items }
+    }
+}
+
 /// The write that `suspect` contradicts.
 fn effect_of(suspect: &Suspect) -> State {
     match suspect.anomaly {
@@ -53,13 +64,23 @@ pub(super) fn conclude(context: &Context, mut suspects: Vec<(&Store<'_>, Suspect
     suspects.sort_by_key(|(_, it)| {
         (it.anomaly != Anomaly::Duplicated, it.item.write(effect_of(it)).map(|write| write.call.sent_ns))
     });
+
+    let causes = Causes::of_run();
+    let cause_of = |suspect: &Suspect| {
+        causes.of_write(&suspect.item, effect_of(suspect)).filter(|_| suspect.anomaly != Anomaly::Duplicated)
+    };
     let mut failures = Vec::new();
     while let Some((store, first)) = suspects.first().cloned() {
         let is_alike = |(other, it): &mut (&Store<'_>, Suspect)| {
-            std::ptr::eq(*other, store) && it.words() == first.words()
+            let has_same_cause = cause_of(it).map(causes::shape) == cause_of(&first).map(causes::shape);
+            std::ptr::eq(*other, store) && it.words() == first.words() && has_same_cause
         };
         let alike = Vec::from_iter(suspects.extract_if(.., is_alike).map(|(_, suspect)| suspect));
-        let failure = describe(store, &alike);
+        let mut failure = describe(store, &alike);
+        if let Some(cause) = cause_of(&first) {
+            failure = failure.named_by(cause, context);
+        }
+
         if first.anomaly == Anomaly::Unreadable && !first.item.is_acknowledged(State::Created) {
             // A set has no element that is half there.
             Handle::current().fail_with(Category::Invariant, PROPERTY, &failure.shape, failure.details);
@@ -193,6 +214,7 @@ pub(crate) fn watch(context: Context, world: &mut World) {
         return;
     }
     let history = context.cluster.plan.collections().next().map(|_| {
+        causes::watch(&world.handle());
         let promise = || Promise { model: Model::Set, options: Options::default() };
         context.run.shared::<OnceCell<Promise>>().get_or_init(promise);
         checks::history_of_clients(Model::Set, Options::default(), BTreeMap::new(), Vec::new())

@@ -4,6 +4,7 @@ use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
 use super::html::without_query;
+use super::item::has_marker;
 use crate::model::http::plan::IdSource;
 use crate::model::http::request::text_of;
 use crate::model::http::{IdHint, has_word, words_of};
@@ -13,6 +14,8 @@ const NAMES: [&str; 14] = [
     "id", "uid", "uuid", "guid", "pk", "iid", "number", "index", "slug", "key", "code", "login", "username",
     "name",
 ];
+/// The places of an item's own address in HAL, JSON-LD and Django REST framework.
+const OWN_LINKS: [&str; 3] = ["/_links/self/href", "/@id", "/url"];
 /// Each guess costs a request.
 const MOST_MEMBERS: usize = 8;
 const MAX_ID_BYTES: usize = 200;
@@ -45,9 +48,11 @@ impl Origin<'_> {
                 let segments = pointers.iter().map(|pointer| self.json.pointer(pointer).map(text_of));
                 segments.collect::<Option<Vec<_>>>()?.join("/").into()
             }
-            IdSource::Location => {
-                let last = without_query(self.location?).trim_end_matches('/').rsplit('/').next()?;
-                percent_decode_str(last).decode_utf8_lossy().into()
+            IdSource::Location => last_segment(self.location?),
+            IdSource::Link(pointer) => {
+                // An address with the marker may be one that we have sent.
+                let address = self.json.pointer(pointer)?.as_str().filter(|it| !has_marker(it))?;
+                last_segment(address)
             }
             IdSource::Marker => self.marker.into(),
         };
@@ -71,8 +76,10 @@ impl Origin<'_> {
             return owners.flat_map(pairs).collect();
         }
         let members = last.into_iter().take(MOST_MEMBERS).map(|pointer| IdSource::Members(vec![pointer]));
-        let others = [IdSource::Location, IdSource::Members(vec![String::new()]), IdSource::Marker];
-        members.chain(others).filter(|source| self.id(source).is_some()).collect()
+        let others = [IdSource::Location, IdSource::Members(vec![String::new()])];
+        let links = OWN_LINKS.map(|pointer| IdSource::Link(pointer.to_owned()));
+        let all = members.chain(others).chain(links).chain([IdSource::Marker]);
+        all.filter(|source| self.id(source).is_some()).collect()
     }
 }
 
@@ -94,6 +101,11 @@ pub(super) fn distinct_guesses(origins: &[Origin<'_>], hint: &IdHint) -> Vec<Vec
         .filter(|(_, all)| all.len() > 1)
         .for_each(|(_, all)| all.retain(|it| *it != IdSource::Marker));
     groups.into_iter().map(|(_, sources)| sources).collect()
+}
+
+fn last_segment(address: &str) -> Value {
+    let last = without_query(address).trim_end_matches('/').rsplit('/').next().unwrap_or_default();
+    percent_decode_str(last).decode_utf8_lossy().into()
 }
 
 fn may_be_id(value: &Value) -> bool {

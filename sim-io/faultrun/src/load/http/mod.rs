@@ -7,9 +7,9 @@
 //! | `record`, `item`, `fields`, `ids`, `listing`, `store` | the items of a collection, and their rules |
 //! | `lookups`, `fixtures`, `cycles`, `replicas` | existing parents, items of `setup`, and writes one at a time at each server |
 //! | `ports`, `document`, `account`, `exploration` | the first start finds what could be requested |
-//! | `repairs`, `learning`, `trial`, `changes`, `capacity`, `stability`, `expiry`, `rehearsal` | the pilot run keeps what works without faults |
+//! | `repairs`, `learning`, `trial`, `changes`, `contradictions`, `capacity`, `stability`, `expiry`, `rehearsal` | the pilot run keeps what works without faults |
 //! | `new_version` | a first start of the new version shows what an upgrade may drop |
-//! | `pages`, `operations`, `final_reads`, `history`, `retrial` | a seed |
+//! | `pages`, `operations`, `final_reads`, `history`, `causes`, `retrial` | a seed |
 //! | `scope` | the checks, and what they leave out |
 //!
 //! Invariant: no answer during the faults is a failure. It can only acknowledge a write.
@@ -41,6 +41,7 @@ mod repairs;
 mod learning;
 mod trial;
 mod changes;
+mod contradictions;
 mod capacity;
 mod stability;
 mod expiry;
@@ -50,6 +51,7 @@ mod pages;
 mod operations;
 mod final_reads;
 mod retrial;
+mod causes;
 pub(crate) mod history;
 pub(crate) mod scope;
 

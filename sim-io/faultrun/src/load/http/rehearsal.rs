@@ -262,7 +262,8 @@ async fn look_up_parents(session: &Session<'_>, candidate: &Candidate, offered: 
         let fallback = lookup.fallback.clone().or(is_in_body.then(|| 1.into()));
         let lookup = Lookup { fallback, ..lookup.clone() };
         if lookups::resolve(session, &lookup).await {
-            used.push(lookup);
+            let found = session.values.borrow().get(&lookup.key).cloned();
+            used.push(Lookup { found, ..lookup });
         }
     }
     used

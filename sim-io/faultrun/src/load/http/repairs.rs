@@ -15,6 +15,7 @@ use crate::model::http::request::{
     Body, LONGEST_CODE, MARKER, MARKER_BYTES, NUMBER, Request, UUID, VALUE, VALUE_BYTES, code_placeholder,
 };
 use crate::model::http::{has_word, words_of};
+use crate::openapi;
 
 /// The members of an error that name its field, and those that say what is wrong.
 const PLACES: [&str; 6] = ["loc", "path", "field", "property", "param", "attr"];
@@ -24,6 +25,8 @@ const MESSAGES: [&str; 9] =
 const MOST_CHARS: usize = 1_000;
 const MAX_ERROR_BYTES: usize = 64 << 10;
 
+const PRECONDITION_REQUIRED: u16 = 428;
+
 /// The messages about each field.
 type Complaints = BTreeMap<String, String>;
 
@@ -32,25 +35,51 @@ enum Repair {
     Set(Value),
 }
 
-/// `None` if the answer suggests no other body.
-pub(super) fn corrected(request: &Request, refused: &Call) -> Option<Request> {
+/// `None` if the answer suggests no other body. The `alternatives` to `request` have the document's values for the fields that it lacks.
+pub(super) fn corrected(request: &Request, refused: &Call, alternatives: &[Request]) -> Option<Request> {
+    if refused.status() == Some(PRECONDITION_REQUIRED) {
+        return for_any_version(request);
+    }
+
     let answer = refused
         .answer()
         .filter(|it| matches!(it.status, 400 | 409 | 422) && it.text.len() <= MAX_ERROR_BYTES)?;
     let Body::Json(Value::Object(members)) = &request.body else { return None };
 
-    let body = Body::Json(corrected_members(members.clone(), answer.json()).into());
+    let mut described = Map::new();
+    for other in alternatives.iter().rev() {
+        if let Body::Json(Value::Object(members)) = &other.body {
+            described.extend(members.clone());
+        }
+    }
+
+    let body = Body::Json(corrected_members(members.clone(), answer.json(), &described).into());
     let corrected = Request { body, ..request.clone() };
     let is_marked = |request: &Request| request.has(MARKER) || request.has(VALUE);
     (corrected != *request && is_marked(&corrected) >= is_marked(request)).then_some(corrected)
 }
 
-fn corrected_members(mut members: Map<String, Value>, error: &Value) -> Map<String, Value> {
+/// By RFC 9110, the tag `*` matches each version of an item.
+fn for_any_version(request: &Request) -> Option<Request> {
+    let condition = ("If-Match".to_owned(), "*".to_owned());
+    let mut corrected = request.clone();
+    corrected.headers.push(condition.clone());
+
+    (!request.headers.contains(&condition)).then_some(corrected)
+}
+
+fn corrected_members(
+    mut members: Map<String, Value>,
+    error: &Value,
+    described: &Map<String, Value>,
+) -> Map<String, Value> {
     let mut complaints = Complaints::new();
     collect(error, None, &mut complaints);
 
     for (name, message) in complaints {
-        match repair(&message, members.get(&name)) {
+        // Documents often call a field optional that the server needs.
+        let of_document = described.get(&name).filter(|_| !members.contains_key(&name));
+        match of_document.cloned().map(Repair::Set).or_else(|| repair(&message, members.get(&name))) {
             Some(Repair::Remove) => _ = members.remove(&name),
             Some(Repair::Set(value)) => _ = members.insert(name, value),
             None => {}
@@ -99,8 +128,7 @@ fn is_name(word: &str) -> bool {
 /// As in `price must be a number`, `"price" is required` or `property price should not exist`.
 fn named_in(sentence: &str) -> Option<&str> {
     let words = Vec::from_iter(sentence.split(' ').map(|word| word.trim_matches(['"', '\'', '`', ':', '.'])));
-    let after_noun =
-        words.windows(2).find(|pair| ["property", "field"].contains(&pair[0]) && pair[1] != "is");
+    let after_noun = words.windows(2).find(|pair| has_word(pair[0], "property field key") && pair[1] != "is");
     let has_verb = words.get(1).is_some_and(|verb| ["must", "should", "is", "cannot"].contains(verb));
 
     let name = after_noun.map(|pair| pair[1]).or(has_verb.then(|| words[0].trim_start_matches("body/")))?;
@@ -117,6 +145,8 @@ fn repair(message: &str, current: Option<&Value>) -> Option<Repair> {
         ["should not exist", "not permitted", "not allowed", "unknown", "unrecognized", "read only"];
     let value = if says(&is_unwanted) && !says(&["empty"]) {
         return Some(Repair::Remove);
+    } else if let Some(text) = pattern_in(message).and_then(openapi::text_for_pattern) {
+        text.into()
     } else if let Some(choice) = first_choice(message) {
         choice.into()
     } else if has_word(message, "email") {
@@ -156,6 +186,14 @@ fn repair(message: &str, current: Option<&Value>) -> Option<Repair> {
     Some(Repair::Set(value))
 }
 
+/// As in `must match /^[A-Z]+$/ regular expression`, or `should match pattern '^[A-Z]+$'`.
+fn pattern_in(message: &str) -> Option<&str> {
+    let (_, rest) = message.lines().find_map(|line| line.split_once(" match "))?;
+    let (start, delimiter) = rest.char_indices().find(|(_, letter)| ['/', '\'', '"'].contains(letter))?;
+
+    rest[start + 1..].rsplit_once(delimiter).map(|(pattern, _)| pattern)
+}
+
 /// As in `Input should be 'red' or 'blue'`, or `must be one of the following values: red, blue`.
 fn first_choice(message: &str) -> Option<&str> {
     let after = |phrase| message.split_once(phrase).map(|(_, rest)| rest);
@@ -186,7 +224,8 @@ mod tests {
 
     fn after(error: &Value) -> Value {
         let body = json!({ "title": "{marker}", "size": 1 });
-        corrected_members(body.as_object().unwrap().clone(), error).into()
+        let described = json!({ "shape": "round" });
+        corrected_members(body.as_object().unwrap().clone(), error, described.as_object().unwrap()).into()
     }
 
     fn examples() -> Vec<(Value, &'static str, Value)> {
@@ -210,6 +249,9 @@ mod tests {
             (nest(&["price must be a number", "price should not be empty"]), "price", json!(1)),
             (nest(&["size must not be less than 10"]), "size", json!(10)),
             (nest(&["kind must be one of the following values: new, used"]), "kind", json!("new")),
+            (nest(&["title must match /^id-\\d{2}$/ regular expression"]), "title", json!("id-{~02}")),
+            (fastapi("title", "String should match pattern '^[a-z0-9]+$'"), "title", json!("{value}")),
+            (json!({ "error": "Key 'shape' not present or not a String" }), "shape", json!("round")),
             (nest(&["property size should not exist"]), "size", Value::Null),
             (json!({ "message": "body must have required property 'text'" }), "text", json!("{value}")),
             (json!({ "error": "\"email\" is required" }), "email", json!("{marker}@example.com")),

@@ -149,7 +149,12 @@ fn declare_gaps(plan: &Plan, world: &Handle) {
     // Another server can have a collection of the same name.
     let is_checked =
         |gap: &&Gap| gap.topic == Topic::Collection && plan.collections().any(|it| it.name == gap.name);
-    let gaps = Vec::from_iter(plan.gaps.iter().filter(|gap| !is_checked(gap)));
+    // A row has one need, so an optional gap must not take the row of a required one.
+    let is_outranked = |gap: &&Gap| {
+        let is_required_namesake = |other: &Gap| other.undecided.is_some() && name_of(other) == name_of(gap);
+        gap.undecided.is_none() && plan.gaps.iter().any(is_required_namesake)
+    };
+    let gaps = Vec::from_iter(plan.gaps.iter().filter(|gap| !is_checked(gap) && !is_outranked(gap)));
 
     for gap in &gaps {
         if let Some(reason) = gap.undecided {

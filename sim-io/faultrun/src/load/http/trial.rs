@@ -6,7 +6,7 @@
 //!
 //! Each view is read before each write, so that a cache shows as a delay.
 //!
-//! Not here: the last two steps (`changes`).
+//! Not here: the last two steps (`changes`), and answers that no wrong guess explains (`contradictions`).
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -17,11 +17,10 @@ use super::call::Call;
 use super::ids::{Origin, distinct_guesses};
 use super::item::{Anomaly, Item, Sighting, State, Suspect};
 use super::learning::{self, Sample};
-use super::record::Record;
 use super::session::Session;
 use super::store::{Store, origin};
 use super::waiting::Waiting;
-use super::{changes, history, repairs, scope};
+use super::{changes, contradictions, history, repairs, scope};
 use crate::model::http::gaps::{Defect, Gap, Topic};
 use crate::model::http::plan::{Collection, IdSource, View};
 use crate::model::http::request::{ID, Request, text_of};
@@ -51,6 +50,8 @@ pub(super) struct Trial<'a> {
     lost: Option<Suspect>,
     /// The first read or list that the server has refused.
     refused: Option<Rc<Call>>,
+    /// Whether the read has answered that a created item does not exist.
+    read_finds_nothing: bool,
     /// What the read and the list have shown of the three items.
     samples: Vec<Vec<Sample>>,
 }
@@ -101,6 +102,7 @@ impl<'a> Trial<'a> {
         trial.store.set_witness(items[0].clone());
         let tried = changes::run(&mut trial.store, &trial.candidate, &items[1], &items[2]).await;
         trial.gaps.extend(tried.gaps);
+        trial.gaps.extend(trial.contradicted_read());
         trial.store.items.borrow_mut().truncate(1);
 
         match trial.refused.take().or(tried.refused).filter(|_| trial.candidate.is_declared) {
@@ -123,7 +125,15 @@ impl<'a> Trial<'a> {
             ..Collection::default()
         };
         let store = Store::new(session, collection);
-        Self { store, candidate, gaps: Vec::new(), refused: None, lost: None, samples: Vec::new() }
+        Self {
+            store,
+            candidate,
+            gaps: Vec::new(),
+            refused: None,
+            lost: None,
+            read_finds_nothing: false,
+            samples: Vec::new(),
+        }
     }
 
     fn items(&self) -> Vec<Item> {
@@ -159,7 +169,9 @@ impl<'a> Trial<'a> {
                     break 'bodies;
                 }
 
-                match repairs::corrected(&request, &call).filter(|_| !self.candidate.is_declared) {
+                match repairs::corrected(&request, &call, &self.candidate.creates)
+                    .filter(|_| !self.candidate.is_declared)
+                {
                     Some(corrected) => request = corrected,
                     None => break,
                 }
@@ -203,7 +215,7 @@ impl<'a> Trial<'a> {
                 read = self.try_read().await.err();
             }
             if list.is_some() {
-                list = self.try_list().await.err();
+                list = self.try_lists().await.err();
             }
             if before != (read.is_some(), list.is_some()) {
                 self.store.collection.lag = lag;
@@ -215,6 +227,7 @@ impl<'a> Trial<'a> {
         }
         self.refused =
             [&read, &list].into_iter().flatten().flatten().find(|call| !call.is_accepted()).cloned();
+        self.read_finds_nothing = read.iter().flatten().any(|call| contradictions::finds_nothing(call));
         for (failed, rule) in [(&read, Kind::Read), (&list, Kind::List)] {
             if let Some(call) = failed {
                 let gap = self.view_gap(rule, call.as_deref()).await;
@@ -236,7 +249,8 @@ impl<'a> Trial<'a> {
             self.use_ids(self.id_guesses().into_iter().next().unwrap_or_default());
         }
         self.learn_listed_ids().await;
-        self.gaps.extend(self.discarded_field());
+        self.gaps.extend(contradictions::discarded_field(&self.store, &self.samples));
+        self.gaps.extend(contradictions::emptied_field(&self.store.collection, &self.samples));
         Ok(())
     }
 
@@ -254,24 +268,27 @@ impl<'a> Trial<'a> {
         if (1..self.items().len()).contains(&self.count_shown(kind).await) {
             return gap("it has only some of the created items").required_if(true, Reason::Inconclusive);
         }
-        if matches!(kind, Kind::Read) && self.has_other_listed_id().await {
+        if let (Kind::List, Some(call), Some(list)) = (kind, failed, &self.candidate.list)
+            && contradictions::is_empty_list(call, list, &collection.create.request)
+        {
+            return gap("it is empty, although items were created").required_if(true, Reason::Inconclusive);
+        }
+        if matches!(kind, Kind::Read) && contradictions::has_other_listed_id(&self.store).await {
             let cause = "the list has the item under another id than the answer to its create";
             return gap(cause).required_if(true, Reason::Inconclusive);
         }
         gap("it does not tell created items from others")
     }
 
-    /// Whether the member with the id differs between the answer to a create and the list. After status 202, it may be that of a job.
-    async fn has_other_listed_id(&self) -> bool {
-        let item = self.items().remove(0);
-        let listed = self.store.listed(std::slice::from_ref(&item)).await.unwrap_or_default();
-        let is_other = |element: &Rc<Record>| {
-            let origin = Origin { json: &element.json, location: None, marker: &item.marker };
-            origin.ids(&self.store.collection.ids).first().is_some_and(|id| !item.has_id(id))
-        };
+    /// The gap for a read that misses an item, although an update or a delete at the same path finds it.
+    fn contradicted_read(&self) -> Option<Gap> {
+        let collection = &self.store.collection;
+        let read = self.candidate.read.as_ref().filter(|_| self.read_finds_nothing)?;
+        let mut changes = collection.update.iter().chain(&collection.delete);
 
-        let mut elements = listed.iter().flatten().flat_map(|sighting| sighting.records.first());
-        self.store.must_show(&item) && elements.any(is_other)
+        let cause = "it finds no item, although a write to the same path does";
+        let gap = rule_gap("read", collection, cause).required_if(true, Reason::Inconclusive);
+        changes.any(|change| change.request.path == read.path).then_some(gap)
     }
 
     async fn count_shown(&mut self, kind: Kind) -> usize {
@@ -286,21 +303,6 @@ impl<'a> Trial<'a> {
             }
         }
         sightings.iter().flatten().filter(|sighting| sighting.is_present()).count()
-    }
-
-    /// The gap for a field that the server seems to accept, and does not keep.
-    fn discarded_field(&self) -> Option<Gap> {
-        let answer_of = |item: &Item| {
-            let record =
-                item.writes[0].call.success().map(|answer| Record::new(answer.json().clone()).into());
-            self.store.sample(item, State::Created, Vec::from_iter(record))
-        };
-        let answers = Vec::from_iter(self.items().iter().map(answer_of));
-        let collection = &self.store.collection;
-        let name = learning::discarded_input(&collection.create.request, &answers, &self.samples)?;
-
-        let cause = "the answer to a create has its value, but no read or list does";
-        Some(rule_gap(&format!("field `{name}`"), collection, cause).required_if(true, Reason::Inconclusive))
     }
 
     fn samples_of(&self, sightings: Vec<Sighting>) -> Vec<Sample> {
@@ -379,6 +381,23 @@ impl<'a> Trial<'a> {
         self.store.collection.read = Some(view);
         self.samples.push(samples);
         Ok(())
+    }
+
+    /// The error is that of the list without filters.
+    async fn try_lists(&mut self) -> Result<(), Option<Rc<Call>>> {
+        let mut failed = None;
+        for request in
+            [self.candidate.list.clone(), self.candidate.filtered_list.clone()].into_iter().flatten()
+        {
+            if let Some(list) = &mut self.store.collection.list {
+                list.request = request;
+            }
+            match self.try_list().await {
+                Ok(()) => return Ok(()),
+                Err(call) => failed = failed.or(call),
+            }
+        }
+        Err(failed)
     }
 
     async fn try_list(&mut self) -> Result<(), Option<Rc<Call>>> {

@@ -2,10 +2,12 @@
 //!
 //! Invariant: these values hold no password of the user, only the name of its variable. So they can be saved.
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 
 use super::Login;
-use super::request::{Headers, Request};
+use super::request::{Headers, Request, Values};
 
 /// These placeholders stand for the credentials in a login or a sign-up.
 pub(crate) const USER: &str = "{#user}";
@@ -14,6 +16,12 @@ pub(crate) const PASSWORD: &str = "{#password}";
 /// The user and the password, encoded for Basic authentication.
 pub(crate) const BASIC: &str = "{#basic}";
 pub(crate) const TOKEN: &str = "{#token}";
+
+/// The account for which the client signs up.
+pub(crate) const OWN_USER: &str = "faultrun";
+const OWN_EMAIL: &str = "faultrun@example.com";
+/// This meets the usual rules for passwords.
+const OWN_PASSWORD: &str = "Only-for-7-tests!";
 
 /// The ways in that a document describes. Each list has alternatives, the most likely first.
 #[derive(Clone, Default, Debug)]
@@ -42,4 +50,19 @@ pub(crate) enum Credentials {
     Own { user_is_email: bool },
     /// The names of two variables in the environment of the server.
     Variables { user: String, password: String },
+}
+
+impl Credentials {
+    /// The values of their placeholders. `variable` gives the value of a variable of the server.
+    pub(crate) fn values<'a>(&'a self, variable: impl Fn(&'a str) -> &'a str) -> Values {
+        let [user, email, password] = match self {
+            Self::Own { user_is_email: true } => [OWN_EMAIL, OWN_EMAIL, OWN_PASSWORD],
+            Self::Own { user_is_email: false } => [OWN_USER, OWN_EMAIL, OWN_PASSWORD],
+            Self::Variables { user, password } => [variable(user), variable(user), variable(password)],
+        };
+
+        let basic = STANDARD.encode(format!("{user}:{password}"));
+        let all = [(USER, user), (EMAIL, email), (PASSWORD, password), (BASIC, &basic)];
+        all.into_iter().map(|(name, value)| (name.to_owned(), value.into())).collect()
+    }
 }

@@ -128,6 +128,8 @@ pub(crate) struct Candidate {
     pub(crate) id: IdHint,
     pub(crate) read: Option<Request>,
     pub(crate) list: Option<Request>,
+    /// The list with its optional filters for the parents. Without them, it may show the items of a default parent.
+    pub(crate) filtered_list: Option<Request>,
     pub(crate) paging: Paging,
     pub(crate) updates: Vec<Request>,
     pub(crate) delete: Option<Request>,
@@ -143,6 +145,8 @@ pub(crate) struct Lookup {
     pub(crate) id: IdHint,
     /// The value to try if the list has no item.
     pub(crate) fallback: Option<Value>,
+    /// The value in the pilot run.
+    pub(crate) found: Option<Value>,
 }
 
 /// Where to look for the id in the answer to a create.
@@ -170,7 +174,7 @@ pub(crate) enum Paging {
 impl Candidate {
     pub(crate) fn requests_mut(&mut self) -> impl Iterator<Item = &mut Request> {
         let writes = self.creates.iter_mut().chain(&mut self.updates).chain(&mut self.delete);
-        writes.chain(&mut self.read).chain(&mut self.list)
+        writes.chain(&mut self.read).chain(&mut self.list).chain(&mut self.filtered_list)
     }
 }
 

@@ -274,5 +274,7 @@ pub(crate) enum IdSource {
     Members(Vec<String>),
     /// The last segment of the header `Location`.
     Location,
+    /// The last segment of the item's own address, at this JSON pointer.
+    Link(String),
     Marker,
 }

@@ -20,6 +20,24 @@ fn the_second_replica_is_read() {
 
 #[needs(python3)]
 #[test]
+fn a_write_that_needs_a_condition_gets_one() {
+    run("if-match/undoes-updates/restart").expect(1, &["an update is undone"]);
+}
+
+#[needs(python3)]
+#[test]
+fn an_id_is_taken_from_the_address_of_an_item() {
+    run("hal/revives-deleted/restart").expect(1, &["a deleted item is back"]);
+}
+
+#[needs(python3)]
+#[test]
+fn a_list_is_filtered_by_the_parent_if_it_must_be() {
+    run("default-parent/list-revives-deleted/restart").expect(1, &["a deleted item is back"]);
+}
+
+#[needs(python3)]
+#[test]
 fn a_new_version_may_add_pages_to_its_list() {
     run("offset/none/restyle").expect(0, &["data of /notes"]);
 }
@@ -62,6 +80,12 @@ fn slow_a_server_that_contradicts_itself_is_no_pass() {
         ("delete-fails", "delete of /notes: it gets status 500"),
         ("list-misses-sometimes", "it has only some of the created items"),
         ("renumbers", "the list has the item under another id"),
+        ("page-fails", "page /: web-1:8000 gives status 500"),
+        ("read-misses", "it finds no item, although a write to the same path does"),
+        ("list-misses", "it is empty, although items were created"),
+        ("list-erases-price", "one has its value, and the other has null"),
+        ("read-erases-text", "one has its value, and the other has null"),
+        ("locks-old", "a new item is locked against every change"),
         ("replica-2-misses", "it does not have the items of web-1:8000"),
     ] {
         run_seeds(&format!("plain/{defect}/always"), 1).expect(3, &[evidence]);

@@ -1,5 +1,6 @@
 //! The HTTP client, `tests` and the saved installation, against the small application in `server.py`.
 
+mod causes;
 mod data;
 mod excuses;
 mod fields;

@@ -128,5 +128,62 @@ fn the_draft_has_the_requests_of_a_document_in_the_project() {
     let project = compose("").with("openapi.json", &document(&["books"]));
     project.run("init").expect(0, &[]);
     campaign(&project, NO_FAULTS).expect(0, &[&checked("books")]);
-    campaign(&uncommented(project, &["setup:", "data:"]), NO_FAULTS).expect(0, &[&checked("books")]);
+    campaign(&uncommented(project, &["data:"]), NO_FAULTS).expect(0, &[&checked("books")]);
+}
+
+#[needs(python3)]
+#[test]
+fn the_draft_has_a_parent_from_a_document_that_is_only_served() {
+    let project = compose("document").with("served.json", &document(&["books", "books/{book}/notes"]));
+    let project = project.with(
+        "server.py",
+        &include_str!("server.py").replace("/cluster/openapi.json", "/cluster/served.json"),
+    );
+    project.run("init").expect(0, &["the requests for 2 collections"]);
+
+    campaign(&uncommented(project, &["url:", "setup:", "data:"]), NO_FAULTS)
+        .expect(0, &["[held] data of /api/books: ", &checked("books/{books_1}/notes")]);
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_what_init_has_learned_works_as_settings() {
+    for style in [
+        "sign-up",
+        "token-prefix",
+        "cookie-login",
+        "basic-login",
+        "admin-account",
+        "foreign-key",
+        "existing-parent",
+    ] {
+        let compose = format!(
+            "services:
+  web:
+    command: python3 -S /cluster/server.py 1 {style} none later
+    environment: {{ADMIN_USER: ann, ADMIN_PASSWORD: {PASSWORD}}}
+    volumes: ['notes:/data']
+volumes: {{notes: {{}}}}"
+        );
+        let project = super::matrix::project().with("compose.yaml", &compose);
+        std::fs::remove_file(project.path("cluster.yaml")).unwrap();
+        project.run("init").expect(0, &["the requests for 1 collection"]);
+
+        let draft = project.read("cluster.yaml");
+        assert!(!draft.contains(PASSWORD), "{draft}");
+        let keys = ["url:", "login:", "setup:", "data:", "  "];
+        let edited = keys.iter().fold(draft, |text, key| text.replace(&format!("# {key}"), key));
+        let edited = edited.replace("\"ADMIN_USER\"", "ann").replace("\"ADMIN_PASSWORD\"", PASSWORD);
+        campaign(&project.with("cluster.yaml", &edited), NO_FAULTS).expect(0, &["[held] data of /"]);
+    }
+}
+
+#[test]
+fn init_can_be_repeated_until_its_draft_is_edited() {
+    let project = Project::empty().with("compose.yaml", "services: {web: {image: 'shop:1'}}");
+    project.run("init").expect(0, &["wrote cluster.yaml", "it cannot start yet", "faultrun pull"]);
+    project.run("init").expect(0, &["it cannot start yet"]);
+
+    project.edited("# url:", "url:").run("init").expect(2, &["cluster.yaml exists already"]);
 }

@@ -16,6 +16,7 @@ LOGINS = [
     "basic-login",
     "admin-account",
 ]
+WITH_AUTHOR = ["foreign-key", "default-parent"]
 NOTES = "/books/b7/notes" if STYLE == "existing-parent" else "/notes"
 
 PRICE, is_price = {
@@ -32,7 +33,7 @@ PRICE, is_price = {
 FIELDS = (
     {"price": PRICE} if STYLE == "numbers" else {"title": TEXT, "text": TEXT, "price": PRICE, "city": TEXT}
 )
-if STYLE == "foreign-key":
+if STYLE in WITH_AUTHOR:
     FIELDS["author_id"] = INTEGER
 REQUIRED = [name for name in FIELDS if name != "city"]
 
@@ -62,6 +63,8 @@ def paths_of_notes():
     write = taking(schema)
 
     parameters = [{"in": "query", "name": PAGING[STYLE]}] if STYLE in PAGING else []
+    if STYLE == "default-parent":
+        parameters.append({"in": "query", "name": "user_id"})
     whole = {"post": write, "get": {"parameters": parameters}}
     single = {"get": {}, "put" if STYLE in ["whole-put", "client-id"] else "patch": write, "delete": {}}
     if STYLE in [*PAGING, *LINKED, "list-only"]:
@@ -83,7 +86,7 @@ def document():
     paths, schemes = paths_of_notes(), {}
     if STYLE == "existing-parent":
         paths["/books"] = {"get": {}}
-    if STYLE == "foreign-key":
+    if STYLE in WITH_AUTHOR:
         paths["/users"] = {"get": {}}
     if STYLE in LOGINS:
         paths["/auth/register"] = {

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | a style, or an upgrade to a style | 0, or else 3 |
 //! | a style with a defect that begins with a restart, or with an upgrade | 1, or else 3 |
-//! | a style with a defect that needs no fault | 1 or 3, unless it [resembles a design](LIKE_A_DESIGN) |
+//! | a style with a defect that needs no fault | 1 or 3 |
 //!
 //! `styles.txt` and `defects.txt` list the names, and `store.py` and `server.py` say what they mean.
 
@@ -19,11 +19,6 @@ use crate::project::{Ended, Project};
 const OPERATIONS: [&str; 6] = ["create", "read", "list", "update", "delete", "page"];
 const FIELDS: [&str; 4] = ["title", "text", "price", "city"];
 const NO_DEFECT: &str = "none";
-
-/// If one of these is there from the start, no client can tell it from a design: the read may want another id, the list may leave out
-/// drafts or details, and notes may be final. So the campaign may pass.
-const LIKE_A_DESIGN: [&str; 6] =
-    ["page-fails", "read-misses", "list-misses", "list-erases-price", "read-erases-text", "locks-old"];
 
 /// A cell costs about 2 to 5 CPU s. These are the sizes of the sample: correct cells, and broken ones.
 const SAMPLE: (usize, usize) = (8, 14);
@@ -119,16 +114,15 @@ impl Cell {
     }
 
     fn allows(&self, status: i32) -> bool {
-        let may_pass = self.when == When::Always && LIKE_A_DESIGN.contains(&self.defect.as_str());
         match status {
-            0 => self.is_correct() || may_pass,
+            0 => self.is_correct(),
             1 => !self.is_correct(),
             other => other == 3,
         }
     }
 }
 
-fn project() -> Project {
+pub(super) fn project() -> Project {
     Project::new(include_str!("cluster.yaml"))
         .with("upgrade.yaml", include_str!("upgrade.yaml"))
         .with("server.py", include_str!("server.py"))

@@ -1,0 +1,91 @@
+//! A loss is named by the unsynced file that has caused it, so that accepting it hides no other.
+
+use test_needs::needs;
+
+use super::assert_lacks;
+use crate::project::{Ended, Project};
+
+/// Keeps `/notes` in SQLite, in the journal mode of its argument, and `/tags` only in memory. It logs all bodies, without a sync.
+const SERVER: &str = r#"
+import json, socket, sqlite3, sys
+
+database = sqlite3.connect("/data/notes.db", isolation_level=None)
+database.executescript(f"pragma journal_mode = {sys.argv[1]}; pragma synchronous = normal; create table if not exists notes (text)")
+tags, log = [], open("/data/access.log", "a", buffering=1)
+
+listener = socket.create_server(("", 8000))
+while True:
+    with listener.accept()[0] as peer:
+        try:
+            peer.settimeout(1)
+            request = peer.recv(65536).decode()
+            while request.startswith("POST") and not request.endswith("}"):
+                request += peer.recv(65536).decode() or "}"
+            body = request.partition("\r\n\r\n")[2]
+            log.write(body + "\n")
+            if request.startswith("POST /notes"):
+                database.execute("insert into notes values (?)", [body])
+            elif request.startswith("POST /tags"):
+                tags.append(body)
+            items = tags if "/tags" in request else [text for text, in database.execute("select text from notes")]
+            answer = body or f"[{','.join(items)}]"
+            peer.sendall(f"HTTP/1.0 200 OK\r\nContent-Type: application/json\r\n\r\n{answer}".encode())
+        except OSError:
+            pass
+"#;
+
+fn campaign(mode: &str, collections: &[&str], known: &str) -> Ended {
+    let data = collections
+        .iter()
+        .map(|path| format!("{{create: {{post: {path}, json: {{title: '{{marker}}'}}}}, list: {path}}}"));
+    let cluster = format!(
+        "
+services:
+  web: {{command: python3 -IS /cluster/server.py {mode}, volumes: ['notes:/data']}}
+volumes: {{notes: {{}}}}
+x-faultrun:
+  faults: [power_off]
+  first_start: saved
+  duration: 4s
+  known: [{known}]
+  http: {{data: [{}]}}",
+        Vec::from_iter(data).join(", ")
+    );
+    Project::new(&cluster).with("server.py", SERVER).run("campaign --seeds 6 --jobs 1")
+}
+
+const OF_WAL: &str = "a write is lost with the unsynced data of /data/notes.db-wal";
+
+#[needs(python3)]
+#[test]
+fn a_loss_is_named_by_its_file() {
+    let symptom = "POST /notes: a created item is lost";
+    campaign("wal", &["/notes"], "").expect(1, &[OF_WAL, symptom, "the power loss of web-1 at "]);
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_a_journal_that_is_back_is_a_cause() {
+    campaign("delete", &["/notes"], "")
+        .expect(1, &["a write is lost with the unsynced removal of /data/notes.db-journal"]);
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_accepting_the_cause_hides_no_other_loss() {
+    let known = format!("'stored data: {OF_WAL}'");
+    campaign("wal", &["/notes"], &known).expect(0, &["known"]);
+
+    let ended =
+        campaign("wal", &["/notes", "/tags"], &known).expect(1, &["POST /tags: a created item is lost"]);
+    assert_lacks(&ended, &["unsynced data of /data/access.log"]);
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_the_pattern_that_releases_have_proposed_still_matches() {
+    campaign("wal", &["/notes"], "'stored data: POST /notes: a created item is lost'").expect(0, &["known"]);
+}

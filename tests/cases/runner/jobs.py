@@ -95,6 +95,17 @@ def survey(faultrun: Faultrun, options: Namespace) -> dict:
     return figures
 
 
+def data(faultrun: Faultrun, _options: Namespace) -> dict:
+    """Counts the collections that a campaign finds and checks by itself."""
+    outcome = faultrun.campaign(1, "--faults", "none")
+    checked = [row["name"] for row in outcome.data["checks"] if (row.get("scope") or "").startswith("created items stay")]
+    has_main = f"data of {faultrun.case.summary}" in checked
+    recorded = measured.of(faultrun.case, "data")
+    if len(checked) < recorded.get("checked", 0) or recorded.get("main") == "yes" and not has_main:
+        raise CaseError(f"less data is checked than in the recorded run; see {outcome.folder}")
+    return {"checked": len(checked), "main": "yes" if has_main else "no", "status": outcome.status, "cpu_s": round(outcome.cpu_s)}
+
+
 def twice(faultrun: Faultrun, options: Namespace) -> dict:
     seeds = options.seeds or USUAL_SEEDS
     first, second = (faultrun.campaign(seeds, jobs=jobs) for jobs in (1, 2))
@@ -117,5 +128,6 @@ JOBS = [
     (native, lambda case: case.native, ["--faultrun", "--seconds"]),
     (survey, lambda case: case.seeds, ["--faultrun", "--seeds", "--record"]),
     (hunt, lambda case: case.table in ("hunt", "clocks"), ["--faultrun", "--seconds", "--record"]),
+    (data, lambda case: case.table in ("documents", "frameworks"), ["--faultrun", "--record"]),
     (twice, lambda case: case.table == "twice", ["--faultrun", "--seeds", "--record"]),
 ]

@@ -22,7 +22,7 @@ def from_conda(folder: Path, packages: list[str]) -> None:
 
 def from_pypi(folder: Path, packages: list[str]) -> None:
     call("/usr/bin/python3", "-m", "venv", folder)
-    call(folder / "bin/pip", "install", "--quiet", *packages)
+    call(folder / "bin/pip", "install", "--quiet", "--use-pep517", *packages)
 
 
 def from_npm(folder: Path, packages: list[str]) -> None:

@@ -8,7 +8,7 @@ from . import measured
 from .faultrun import matches
 from .manifest import ROOT, Case, CaseError
 
-PAGES = [ROOT / "results/known_bugs.md", ROOT / "results/findings.md"]
+PAGES = [ROOT / "results" / name for name in ("known_bugs.md", "findings.md", "web_data.md")]
 
 # Drawn by lot from the cases of the benchmark `speed`, before the focused seeds were designed.
 SET_ASIDE = ("bull-reconnect", "celery-reconnect", "etcd3-election", "nats-2.9")
@@ -18,6 +18,7 @@ BUG = {"software": "{software}", "source": "{source}", "symptom": "{summary}"}
 FOUND = BUG | {"found within seeds": "{runs}", "CPU s": "{cpu_s}", "control": "{control}"}
 SEEDS = {"software": "{software}", "language": "{language}", "seeds": "{runs}", "failing": "{failed}"}
 SWEEP = {"strikes": "{strikes}", "of": "{possible}", "failing strikes": "{strikes_failed}", "their CPU s": "{strikes_cpu_s}"}
+CHECKED = {"is it checked?": "{main}", "checked collections": "{checked}", "exit status": "{status}"}
 FINDING = {"symptom and cause": "{summary}", "known?": "{source}", "shown by": "{native}"}
 
 # The job and the columns of each table. A table with the name of a job also has the cases whose own table lacks that job's figures.
@@ -34,6 +35,8 @@ TABLES = {
     "clocks": ("hunt", {"software": "{software}", "seeds": "{runs}", "failing": "{failed}", "CPU s": "{cpu_s}"}),
     "survey": ("survey", SEEDS | {"CPU s": "{cpu_s}"} | SWEEP),
     "web": ("survey", SEEDS | {"CPU s": "{cpu_s}", "database; our lines": "{remark}"}),
+    "documents": ("data", {"software": "{software}", "settings": "{remark}", "main collection": "`{summary}`"} | CHECKED),
+    "frameworks": ("data", {"software": "{software}", "checked collections": "{checked}", "exit status": "{status}"}),
     "twice": ("twice", SEEDS | {"CPU s a seed": "{seed_cpu_s}"}),
 }
 

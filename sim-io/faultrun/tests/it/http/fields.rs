@@ -90,6 +90,9 @@ fn slow_a_server_that_contradicts_itself_is_no_pass() {
     ] {
         run_seeds(&format!("plain/{defect}/always"), 1).expect(3, &[evidence]);
     }
+
+    // The first body of the update is refused for another reason.
+    run_seeds("undocumented/locks-old/always", 1).expect(3, &["a new item is locked"]);
 }
 
 #[needs(python3)]

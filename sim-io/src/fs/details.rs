@@ -82,7 +82,7 @@ pub(crate) struct UnsyncedWrite {
 
 const KEPT_BYTES: usize = 256;
 
-fn visible_digest(content: &Content, offset: u64, len: u64) -> u64 {
+pub(super) fn visible_digest(content: &Content, offset: u64, len: u64) -> u64 {
     let mut bytes = vec![0; len as usize];
     let read = content.visible().read(offset, &mut bytes);
     hash_bytes(0, &bytes[..read])

@@ -5,12 +5,13 @@
 //! Not here: the complete account of a power loss, for stories (`details`).
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 
 use super::content::{Change, Content};
-use super::details::all_paths;
+use super::details::{all_paths, visible_digest};
 use super::disk::Disk;
 use super::disks::Disks;
 use super::names::{FileId, Link};
@@ -18,7 +19,7 @@ use super::power::Losses;
 
 const LONGEST_WORD: usize = 32;
 /// Before a power loss, and again after it, whole files are searched up to this total size.
-const MOST_SEARCHED_BYTES: u64 = 32 << 20;
+const MOST_SEARCHED_BYTES: u64 = 64 << 20;
 
 /// A change of a file that a power loss has undone.
 #[doc(hidden)]
@@ -35,6 +36,9 @@ pub struct UndoneChange {
     pub kind: UndoneKind,
     /// The words that the change concerned. It is not empty.
     pub words: BTreeSet<String>,
+    /// The words that are still stored: at this path before its first damage, or in a binary file beside it. A page of a database
+    /// also holds the neighbours of a new row, which are not lost with it. This is empty for a removal.
+    pub kept_words: BTreeSet<String>,
     /// Whether the bytes with these words were plain text.
     pub is_text: bool,
 }
@@ -68,9 +72,32 @@ struct Words {
 /// The files with words that a coming power loss may change.
 pub(super) struct AtRisk {
     paths: OrderedMap<FileId, String>,
-    /// With the length of each file.
-    writes: Vec<(FileId, u64, Words)>,
+    writes: Vec<Unsynced>,
     names: Vec<(FileId, Words)>,
+}
+
+/// The unsynced writes of one file.
+struct Unsynced {
+    id: FileId,
+    /// Each written range, with the digest of its latest bytes.
+    ranges: Vec<(Range<u64>, u64)>,
+    words: Words,
+}
+
+impl Unsynced {
+    /// The beginning of the first range that `content` no longer has.
+    fn first_damage(&self, content: &Content) -> Option<u64> {
+        let damaged = self.ranges.iter().filter(|(range, digest)| digest_of(content, range) != *digest);
+        damaged.map(|(range, _)| range.start).min()
+    }
+}
+
+fn digest_of(content: &Content, range: &Range<u64>) -> u64 {
+    visible_digest(content, range.start, range.end - range.start)
+}
+
+fn folder_of(path: &str) -> &str {
+    path.rsplit_once('/').unwrap_or_default().0
 }
 
 impl Disks {
@@ -93,12 +120,14 @@ impl Search {
 
         let mut writes = Vec::new();
         for (id, content) in disk.files().filter_map(|id| Some((id, disk.content(id)?))) {
+            let pending = content.ops.iter().filter(|op| op.change == Change::Write);
             let mut words = Words::default();
-            for write in content.ops.iter().filter(|op| op.change == Change::Write) {
-                self.add(&mut words, content.bytes(write));
-            }
+            pending.clone().for_each(|write| self.add(&mut words, content.bytes(write)));
+
             if !words.all.is_empty() {
-                writes.push((id, content.len(), words));
+                let ranges = pending.map(|write| write.offset..write.offset + write.len);
+                let ranges = ranges.map(|range| (range.clone(), digest_of(content, &range))).collect();
+                writes.push(Unsynced { id, ranges, words });
             }
         }
 
@@ -124,22 +153,21 @@ impl Search {
         time_ns: u64,
     ) {
         let paths = all_paths(disk);
-        let mut undone = Vec::new();
+        let mut budget = MOST_SEARCHED_BYTES;
 
-        for (id, len, words) in at_risk.writes {
-            let Some(fate) = losses.files.iter().find(|fate| fate.id == id) else { continue };
-            let lost_sectors = fate.counts.old + fate.counts.shorn + fate.counts.zero;
-            if lost_sectors > 0 || fate.len != len {
-                undone.push((UndoneKind::Data, at_risk.paths.get(&id), words));
+        // Each has the number of bytes at its path that are intact.
+        let mut undone = Vec::new();
+        for unsynced in at_risk.writes {
+            if let Some(intact) = disk.content(unsynced.id).and_then(|content| unsynced.first_damage(content))
+            {
+                undone.push((UndoneKind::Data, at_risk.paths.get(&unsynced.id), unsynced.words, intact));
             }
         }
         for (id, words) in at_risk.names {
             if paths.get(&id) != at_risk.paths.get(&id) {
-                undone.push((UndoneKind::Name, at_risk.paths.get(&id), words));
+                undone.push((UndoneKind::Name, at_risk.paths.get(&id), words, u64::MAX));
             }
         }
-
-        let mut budget = MOST_SEARCHED_BYTES;
         for change in &losses.undone {
             let [Link { dir, before: Some(id), after: None, .. }] = change.links[..] else { continue };
             let mut words = Words::default();
@@ -147,14 +175,47 @@ impl Search {
             for content in neighbours.filter_map(|(_, id)| disk.content(*id)) {
                 self.add_file(&mut words, content, &mut budget);
             }
-            undone.push((UndoneKind::Removal, paths.get(&id), words));
+            undone.push((UndoneKind::Removal, paths.get(&id), words, 0));
         }
 
-        for (kind, path, Words { all: words, has_binary_data }) in undone {
-            if let Some(path) = path.filter(|_| !words.is_empty()).cloned() {
-                self.found.push(UndoneChange { node, time_ns, path, kind, words, is_text: !has_binary_data });
+        for (kind, path, Words { all: words, has_binary_data }, intact) in undone {
+            let Some(path) = path.filter(|_| !words.is_empty()).cloned() else { continue };
+            let kept_words = match kind {
+                UndoneKind::Removal => Some(BTreeSet::new()),
+                UndoneKind::Data | UndoneKind::Name => {
+                    self.kept_words(disk, &paths, &path, intact, &mut budget)
+                }
+            };
+            if let Some(kept_words) = kept_words {
+                let is_text = !has_binary_data;
+                self.found.push(UndoneChange { node, time_ns, path, kind, words, kept_words, is_text });
             }
         }
+    }
+
+    /// The words in the first `intact` bytes at `path`, and in the binary files beside it. `None` if these are too large to search.
+    fn kept_words(
+        &self,
+        disk: &Disk,
+        paths: &OrderedMap<FileId, String>,
+        path: &str,
+        intact: u64,
+        budget: &mut u64,
+    ) -> Option<BTreeSet<String>> {
+        let mut kept = BTreeSet::new();
+        for (id, other) in paths.iter().filter(|(_, other)| folder_of(other) == folder_of(path)) {
+            let Some(content) = disk.content(*id) else { continue };
+            *budget = budget.checked_sub(content.len())?;
+
+            let is_own = other == path;
+            let len = if is_own { intact.min(content.len()) } else { content.len() };
+            let mut words = Words::default();
+            self.add(&mut words, &content.visible().to_vec()[..len as usize]);
+            if is_own || words.has_binary_data {
+                kept.extend(words.all);
+            }
+        }
+        Some(kept)
     }
 
     /// `budget` is the number of bytes that may still be searched.

@@ -141,13 +141,18 @@ impl InitArgs {
                     "then: for what it has not checked, complete the lines of {CLUSTER_FILE} that are comments"
                 );
             }
-            Err(why) => {
+            Err(Obstacle::Files(why)) => {
                 say!(out, "it cannot start yet: {}", escaped(why.lines().next().unwrap_or_default()));
                 say!(out, "next: faultrun pull{flag} && faultrun campaign{flag}");
                 say!(
                     out,
                     "then: run this command again, or complete the lines of {CLUSTER_FILE} that are comments"
                 );
+            }
+            Err(Obstacle::Start) => {
+                say!(out, "it does not work in the simulation yet");
+                say!(out, "next, to see why: faultrun campaign{flag}");
+                say!(out, "then: run this command again");
             }
         }
         say!(out, "for other protocols than HTTP, remove that file, and run: faultrun init --workload set");
@@ -193,11 +198,19 @@ impl InitArgs {
     }
 }
 
-/// Makes the first start and the pilot run of the cluster in `path`.
-fn learn(path: &Path) -> Result<Option<Learned>, String> {
-    sim_process::check_machine()?;
-    let subject = Subject::new(file::load(&ClusterFlags::of(&[path]))?)?;
-    subject.pace()?;
+/// Why nothing was learned.
+enum Obstacle {
+    /// An image or a program is missing, a file is invalid, or this machine cannot run nodes.
+    Files(String),
+    Start,
+}
 
+/// Makes the first start and the pilot run of the cluster in `path`.
+fn learn(path: &Path) -> Result<Option<Learned>, Obstacle> {
+    sim_process::check_machine().map_err(Obstacle::Files)?;
+    let cluster = file::load(&ClusterFlags::of(&[path])).map_err(Obstacle::Files)?;
+
+    let subject = Subject::new(cluster).map_err(|_| Obstacle::Start)?;
+    subject.pace().map_err(|_| Obstacle::Start)?;
     Ok(Learned::of(&subject.cluster.plan))
 }

@@ -1,13 +1,21 @@
 //! Names the unsynced file with which a power loss has taken a write, if there is one.
 //!
 //! Such a loss is a kind of its own. A user who accepts it, as for the default settings of a database, still sees all other losses.
+//!
+//! Invariant: a file is named only for a write that the power loss has taken from it. A write that has survived is never put down to it.
+
+use std::collections::BTreeSet;
 
 use sim_io::fs::{Disks, UndoneChange, UndoneKind};
 use sim_runtime::Handle;
 
-use super::item::{Item, PREFIX, State};
+use super::item::{Anomaly, PREFIX, State, Suspect, Write};
+use super::store::Store;
 use crate::model::cluster::Cluster;
 use crate::model::http::has_word;
+
+/// A suspect with its collection.
+pub(super) type Found<'a, 'b> = (&'b Store<'a>, Suspect);
 
 /// Must precede the first power loss.
 pub(super) fn watch(world: &Handle) {
@@ -24,15 +32,54 @@ impl Causes {
         Self(changes)
     }
 
-    /// The first change that has held the write of `item` with this `effect`.
-    pub(super) fn of_write(&self, item: &Item, effect: State) -> Option<&UndoneChange> {
-        let sent_ns = item.write(effect)?.call.sent_ns;
-        let word = if effect == State::Updated { item.value(effect) } else { item.marker.clone() };
-        let has_word = |change: &&UndoneChange| change.words.iter().any(|found| found.starts_with(&word));
+    /// The change that has undone the write that `suspect` contradicts. `all` are the suspects of the run.
+    pub(super) fn of(
+        &self,
+        (store, suspect): &Found<'_, '_>,
+        all: &[Found<'_, '_>],
+    ) -> Option<&UndoneChange> {
+        let write = suspect.contradicted_write()?;
+        let own = self.of_write(store, suspect);
+        if suspect.anomaly != Anomaly::Returned {
+            return own;
+        }
 
-        let later = self.0.iter().filter(|change| change.time_ns > sent_ns);
-        later.filter(has_word).min_by_key(|change| (change.time_ns, change.kind))
+        // A delete writes no word. But a file that has lost an earlier write has also lost what followed.
+        let of_earlier = |(store, other): &Found<'_, '_>| {
+            let is_earlier = end_ns(other.contradicted_write()?) <= write.call.sent_ns;
+            self.of_write(store, other).filter(|change| is_earlier && change.time_ns > write.call.sent_ns)
+        };
+        own.or_else(|| all.iter().find_map(of_earlier))
     }
+
+    fn of_write(&self, store: &Store<'_>, suspect: &Suspect) -> Option<&UndoneChange> {
+        let write = suspect.contradicted_write().filter(|_| suspect.anomaly != Anomaly::Duplicated)?;
+        let item = &suspect.item;
+        let word =
+            if write.effect == State::Updated { item.value(write.effect) } else { item.marker.clone() };
+        let is_in = |words: &BTreeSet<String>| words.iter().any(|found| found.starts_with(&word));
+
+        let has_undone_it = |change: &&UndoneChange| {
+            let is_gone = is_in(&change.words) && !is_in(&change.kept_words);
+            // A journal that is back undoes only the last transaction.
+            let is_in_reach =
+                change.kind != UndoneKind::Removal || is_last_before(change.time_ns, write, store);
+            change.time_ns > write.call.sent_ns && is_gone && is_in_reach
+        };
+        self.0.iter().filter(has_undone_it).min_by_key(|change| (change.time_ns, change.kind))
+    }
+}
+
+fn end_ns(write: &Write) -> u64 {
+    write.call.sent_ns + write.call.latency.as_nanos() as u64
+}
+
+/// Whether `store` has acknowledged no write between the answer to `write` and `time_ns`.
+fn is_last_before(time_ns: u64, write: &Write, store: &Store<'_>) -> bool {
+    let is_between = |other: &Write| {
+        other.is_acknowledged && other.call.sent_ns >= end_ns(write) && end_ns(other) < time_ns
+    };
+    !store.items.borrow().iter().flat_map(|item| &item.writes).any(is_between)
 }
 
 /// Messages mention items too, and no application syncs them.

@@ -17,7 +17,7 @@ use sim_runtime::words::shortened;
 use sim_runtime::{Handle, World};
 
 use super::call::masked_json;
-use super::causes::{self, Causes};
+use super::causes::{self, Causes, Found};
 use super::fields::Mismatch;
 use super::fixtures::Damage;
 use super::item::{Anomaly, State, Suspect};
@@ -49,35 +49,28 @@ impl Failure {
     }
 }
 
-/// The write that `suspect` contradicts.
-fn effect_of(suspect: &Suspect) -> State {
-    match suspect.anomaly {
-        Anomaly::Undone => State::Updated,
-        Anomaly::Returned => State::Absent,
-        _ => State::Created,
-    }
-}
-
 /// Makes the final read.
 pub(super) fn conclude(context: &Context, mut suspects: Vec<(&Store<'_>, Suspect)>) {
     let mut elements = context.run.shared::<Acknowledged>().0.take();
     suspects.sort_by_key(|(_, it)| {
-        (it.anomaly != Anomaly::Duplicated, it.item.write(effect_of(it)).map(|write| write.call.sent_ns))
+        (it.anomaly != Anomaly::Duplicated, it.contradicted_write().map(|write| write.call.sent_ns))
     });
 
     let causes = Causes::of_run();
-    let cause_of = |suspect: &Suspect| {
-        causes.of_write(&suspect.item, effect_of(suspect)).filter(|_| suspect.anomaly != Anomaly::Duplicated)
-    };
+    let all = suspects.clone();
+    let cause_of = |found: &Found<'_, '_>| causes.of(found, &all);
+
     let mut failures = Vec::new();
-    while let Some((store, first)) = suspects.first().cloned() {
-        let is_alike = |(other, it): &mut (&Store<'_>, Suspect)| {
-            let has_same_cause = cause_of(it).map(causes::shape) == cause_of(&first).map(causes::shape);
-            std::ptr::eq(*other, store) && it.words() == first.words() && has_same_cause
+    while let Some(found) = suspects.first().cloned() {
+        let cause = cause_of(&found);
+        let (store, first) = found;
+        let is_alike = |other: &mut Found<'_, '_>| {
+            let has_same_cause = cause_of(other).map(causes::shape) == cause.map(causes::shape);
+            std::ptr::eq(other.0, store) && other.1.words() == first.words() && has_same_cause
         };
         let alike = Vec::from_iter(suspects.extract_if(.., is_alike).map(|(_, suspect)| suspect));
         let mut failure = describe(store, &alike);
-        if let Some(cause) = cause_of(&first) {
+        if let Some(cause) = cause {
             failure = failure.named_by(cause, context);
         }
 
@@ -86,7 +79,7 @@ pub(super) fn conclude(context: &Context, mut suspects: Vec<(&Store<'_>, Suspect
             Handle::current().fail_with(Category::Invariant, PROPERTY, &failure.shape, failure.details);
             continue;
         }
-        for element in alike.iter().map(|suspect| suspect.item.element(effect_of(suspect))) {
+        for element in alike.iter().map(|suspect| suspect.item.element(suspect.effect())) {
             elements.retain(|other| *other != element);
             elements.extend(std::iter::repeat_n(
                 element,
@@ -108,6 +101,8 @@ fn describe(store: &Store<'_>, suspects: &[Suspect]) -> Failure {
     let markers =
         Vec::from_iter(suspects.iter().take(MOST_MARKERS).map(|it| it.item.marker.as_str())).join(", ");
     let items = suspects.len();
+    let markers =
+        if items > MOST_MARKERS { format!("{markers} and {} more", items - MOST_MARKERS) } else { markers };
     let all = store.items.borrow().len();
     let server =
         if collection.replicas.is_empty() { String::new() } else { format!(" at {}", session.name()) };

@@ -91,6 +91,19 @@ impl Suspect {
         }
     }
 
+    /// The effect of the write that it contradicts.
+    pub(super) fn effect(&self) -> State {
+        match self.anomaly {
+            Anomaly::Undone => State::Updated,
+            Anomaly::Returned => State::Absent,
+            _ => State::Created,
+        }
+    }
+
+    pub(super) fn contradicted_write(&self) -> Option<&Write> {
+        self.item.write(self.effect())
+    }
+
     /// The rule that it breaks, as reports name it.
     pub(super) fn words(&self) -> String {
         match self.mismatches.first().filter(|_| self.anomaly == Anomaly::Altered) {

@@ -6,11 +6,13 @@ use super::assert_lacks;
 use crate::project::{Ended, Project};
 
 /// Keeps `/notes` in SQLite, in the journal mode of its argument, and `/tags` only in memory. It logs all bodies, without a sync.
+/// A further argument is a statement that it runs at each start.
 const SERVER: &str = r#"
 import json, socket, sqlite3, sys
 
 database = sqlite3.connect("/data/notes.db", isolation_level=None)
 database.executescript(f"pragma journal_mode = {sys.argv[1]}; pragma synchronous = normal; create table if not exists notes (text)")
+database.executescript("".join(sys.argv[2:]))
 tags, log = [], open("/data/access.log", "a", buffering=1)
 
 listener = socket.create_server(("", 8000))
@@ -81,6 +83,14 @@ fn slow_accepting_the_cause_hides_no_other_loss() {
     let ended =
         campaign("wal", &["/notes", "/tags"], &known).expect(1, &["POST /tags: a created item is lost"]);
     assert_lacks(&ended, &["unsynced data of /data/access.log"]);
+}
+
+#[needs(python3)]
+#[test]
+fn a_write_that_has_survived_is_not_put_down_to_the_file() {
+    let known = format!("'stored data: {OF_WAL}'");
+    campaign("wal 'delete from notes'", &["/notes"], &known)
+        .expect(1, &["POST /notes: a created item is lost"]);
 }
 
 #[needs(python3)]

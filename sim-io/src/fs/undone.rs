@@ -170,6 +170,11 @@ impl Search {
         }
         for change in &losses.undone {
             let [Link { dir, before: Some(id), after: None, .. }] = change.links[..] else { continue };
+            // The power loss may also have taken the folder.
+            if !paths.contains_key(&dir) {
+                continue;
+            }
+
             let mut words = Words::default();
             let neighbours = disk.folder(dir).into_iter().flat_map(|folder| &folder.visible);
             for content in neighbours.filter_map(|(_, id)| disk.content(*id)) {

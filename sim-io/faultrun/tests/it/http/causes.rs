@@ -8,7 +8,7 @@ use crate::project::{Ended, Project};
 /// Keeps `/notes` in SQLite, in the journal mode of its argument, and `/tags` only in memory. It logs all bodies, without a sync.
 /// A further argument is a statement that it runs at each start.
 const SERVER: &str = r#"
-import json, socket, sqlite3, sys
+import os, socket, sqlite3, sys
 
 database = sqlite3.connect("/data/notes.db", isolation_level=None)
 database.executescript(f"pragma journal_mode = {sys.argv[1]}; pragma synchronous = normal; create table if not exists notes (text)")
@@ -25,6 +25,11 @@ while True:
                 request += peer.recv(65536).decode() or "}"
             body = request.partition("\r\n\r\n")[2]
             log.write(body + "\n")
+            # A power loss can undo this removal together with its folder.
+            scratch = f"/logs/{os.urandom(8).hex()}"
+            os.mkdir(scratch)
+            open(f"{scratch}/upload", "w").close()
+            os.remove(f"{scratch}/upload")
             if request.startswith("POST /notes"):
                 database.execute("insert into notes values (?)", [body])
             elif request.startswith("POST /tags"):
@@ -62,7 +67,8 @@ const OF_WAL: &str = "a write is lost with the unsynced data of /data/notes.db-w
 #[test]
 fn a_loss_is_named_by_its_file() {
     let symptom = "POST /notes: a created item is lost";
-    campaign("wal", &["/notes"], "").expect(1, &[OF_WAL, symptom, "the power loss of web-1 at "]);
+    let ended = campaign("wal", &["/notes"], "").expect(1, &[OF_WAL, symptom, "the power loss of web-1 at "]);
+    assert_lacks(&ended, &["panic"]);
 }
 
 #[needs(python3)]

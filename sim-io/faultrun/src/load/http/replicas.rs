@@ -61,7 +61,14 @@ pub(super) async fn learn<'a>(store: &mut Store<'a>, sessions: &[Rc<Session<'a>>
 
         let mut cycles = Cycles::new(vec![&mirror, store], PATIENCE);
         let is_tried = cycles.may_create();
-        let takes_writes = match cycles.run(None, false).await {
+        // A collection that is full still shows whether the replica can change an item.
+        let old = store.changeable().into_iter().next().filter(|_| !is_tried);
+        let result = cycles.run(old.clone(), false).await;
+        if let Some(old) = old {
+            store.items.borrow_mut().retain(|item| item.marker != old.marker);
+        }
+
+        let takes_writes = match result {
             Ok(()) => is_tried,
             Err(Trouble::Breach(suspect)) => {
                 gaps.push(

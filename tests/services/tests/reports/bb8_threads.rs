@@ -40,7 +40,8 @@ fn simulation(users: usize) -> Simulation {
     Simulation::new("pool").workloads(1, move |_| process(move || contend(users)).switches_at_atomics())
 }
 
-finds!(bug, 10, "lost wake-up", simulation(2));
+// Which seeds find it depends on the instructions of the build. One build needed 11.
+finds!(bug, 60, "lost wake-up", simulation(2));
 
 #[sim_tokio::test]
 fn runs_with_switches_repeat() {

@@ -96,6 +96,12 @@ fn digest_of(content: &Content, range: &Range<u64>) -> u64 {
     visible_digest(content, range.start, range.end - range.start)
 }
 
+/// Zeros do not count, since a power loss leaves them in text files too. A log can have colours.
+fn is_binary(byte: &u8) -> bool {
+    const ESCAPE: u8 = 0x1b;
+    byte.is_ascii_control() && !byte.is_ascii_whitespace() && ![0, ESCAPE].contains(byte)
+}
+
 fn folder_of(path: &str) -> &str {
     path.rsplit_once('/').unwrap_or_default().0
 }
@@ -237,6 +243,6 @@ impl Search {
             let word = text[at..].chars().take_while(char::is_ascii_alphanumeric).take(LONGEST_WORD);
             words.all.insert(word.collect());
         }
-        words.has_binary_data |= bytes.contains(&0);
+        words.has_binary_data |= bytes.iter().any(is_binary);
     }
 }

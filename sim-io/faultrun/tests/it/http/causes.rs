@@ -13,7 +13,7 @@ import os, socket, sqlite3, sys
 database = sqlite3.connect("/data/notes.db", isolation_level=None)
 database.executescript(f"pragma journal_mode = {sys.argv[1]}; pragma synchronous = normal; create table if not exists notes (text)")
 database.executescript("".join(sys.argv[2:]))
-tags, log = [], open("/logs/access.log", "a", buffering=1)
+tags, log = [], open("/data/access.log", "a", buffering=1)
 
 listener = socket.create_server(("", 8000))
 while True:
@@ -88,7 +88,7 @@ fn slow_accepting_the_cause_hides_no_other_loss() {
 
     let ended =
         campaign("wal", &["/notes", "/tags"], &known).expect(1, &["POST /tags: a created item is lost"]);
-    assert_lacks(&ended, &["lost with the unsynced data of /logs"]);
+    assert_lacks(&ended, &["lost with the unsynced data of /data/access.log"]);
 }
 
 #[needs(python3)]

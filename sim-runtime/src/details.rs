@@ -48,6 +48,13 @@ pub struct Details {
     /// Whether its run has made the first start of a cluster, which most runs have behind them. Reports list such failures apart.
     #[doc(hidden)]
     pub is_of_first_start: bool,
+    /// If two overlapping requests have caused it: the time from which a client has sent them, and no other. Such a failure does not
+    /// follow from the others of its run.
+    #[doc(hidden)]
+    pub overlap_from_ns: Option<u64>,
+    /// The parameters, as JSON, of a smaller run that should have the same failure. Shrinking tries them.
+    #[doc(hidden)]
+    pub simpler_parameters: Option<String>,
 }
 
 impl Details {

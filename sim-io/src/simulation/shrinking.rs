@@ -107,8 +107,11 @@ impl Scenario for Costly<'_> {
             if evidence_ns.is_empty() {
                 evidence_ns.push(failure.time_ns);
             }
+            let proposed = report.findings.details(failure).simpler_parameters;
+            let simpler_parameters = proposed.and_then(|json| serde_json::from_str(&json).ok());
+
             let mut failed = self.failed.lock().unwrap_or_else(PoisonError::into_inner);
-            failed.push((timeline.clone(), Clues { struck, evidence_ns }));
+            failed.push((timeline.clone(), Clues { struck, evidence_ns, simpler_parameters }));
         }
         report
     }

@@ -80,6 +80,15 @@ pub(super) fn draw_with(
     let page = |shown: &BTreeSet<u64>| {
         Page::new(entries, arrange(entries, shown, &diagnosis.captions, limit.all), proof, style)
     };
+    let overlap = diagnosis.overlap.iter().filter(|_| limit.until.is_none());
+    let overlap = overlap.flat_map(|overlap| [String::new()].into_iter().chain(overlap.lines(style.width)));
+    if diagnosis.whole_overlap().is_some() && !limit.all && limit.until.is_none() {
+        // The notes have commands, which the report above this story prints without breaking their lines.
+        let headline =
+            Proof { sentences: proof.sentences.iter().take(1).cloned().collect(), ..proof.clone() };
+        let evidence = page(&BTreeSet::new()).proof(&headline, &diagnosis.observations);
+        return evidence.into_iter().chain(overlap).collect();
+    }
     let calls = if diagnosis.follows_calls && !limit.all { "  c7: connection 7  ⇒ its answer" } else { "" };
     let legend = wrap(&(program.legend() + calls), style.width);
     // Counts of messages that mean nothing to a reader are not worth their lines.
@@ -122,6 +131,7 @@ pub(super) fn draw_with(
             lines.extend(wrap(&line, style.width));
         }
     }
+    lines.extend(overlap);
     lines
 }
 
@@ -323,7 +333,7 @@ impl Page {
 }
 
 /// Breaks a text into lines at spaces; words that are too long are broken anywhere. Spaces at the beginning stay.
-fn wrap(text: &str, width: usize) -> Vec<String> {
+pub(super) fn wrap(text: &str, width: usize) -> Vec<String> {
     // Before anything is painted: later, the escape sequences of a node would look like ours.
     let text = printable(text);
     let indent = text.len() - text.trim_start_matches(' ').len();

@@ -21,6 +21,7 @@
 //! | `race` | held threads, and what the others did meanwhile |
 //! | `rows` | entries that are told in one line: a message with its receipt, one message to many |
 //! | [`columns`] | a column a node, the text at the right, time downwards |
+//! | `side_by_side` | two overlapping requests, a column each |
 //! | [`lines`](mod@lines) | for programs: one JSON object a line, or every record in a line |
 //! | [`spans`](mod@spans) | what lasts: lives, roles, syncs, operations, faults |
 //! | `page` | one HTML file, to look at and to search |
@@ -62,6 +63,7 @@ pub(crate) mod diagnosis;
 pub(crate) mod race;
 mod rows;
 pub mod columns;
+mod side_by_side;
 pub mod lines;
 pub mod spans;
 mod page;

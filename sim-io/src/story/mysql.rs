@@ -10,7 +10,7 @@
 use sim_ordered::OrderedMap;
 use sim_runtime::words::counted;
 
-use super::postgres::{Item, Meaning, Transaction, one_line};
+use super::postgres::{Item, Meaning, Transaction, one_line, statement};
 
 /// The first byte of a server's greeting.
 const VERSION: u8 = 10;
@@ -29,6 +29,8 @@ const SEND_DATA: u8 = 0x18;
 const CLOSE: u8 = 0x19;
 const OK: u8 = 0x00;
 const ERROR: u8 = 0xff;
+/// MariaDB reports the progress of a statement as an error with this number.
+const PROGRESS: [u8; 3] = [ERROR, 0xff, 0xff];
 
 struct Packet<'a> {
     start: usize,
@@ -62,11 +64,11 @@ pub(super) fn read(requests: &[u8], answers: &[u8]) -> Option<[Vec<Item>; 2]> {
         item.meaning = match command {
             QUIT => Meaning::Words("logs out".to_owned()),
             // MySQL 8 begins a query with the number of its attributes.
-            QUERY => Meaning::Words(one_line(rest.strip_prefix(&[0, 1]).unwrap_or(rest))),
+            QUERY => Meaning::Words(statement(rest.strip_prefix(&[0, 1]).unwrap_or(rest))),
             PREPARE => {
                 let ids = body.strip_prefix(&[OK]).and_then(statement_id).into_iter().chain([LATEST]);
-                statements.extend(ids.map(|id| (id, one_line(rest))));
-                Meaning::Statement(one_line(rest))
+                statements.extend(ids.map(|id| (id, statement(rest))));
+                Meaning::Statement(statement(rest))
             }
             EXECUTE => statement_id(rest)
                 .and_then(|id| statements.get(&id).cloned())
@@ -77,6 +79,12 @@ pub(super) fn read(requests: &[u8], answers: &[u8]) -> Option<[Vec<Item>; 2]> {
             answer.filter(|_| [QUERY, EXECUTE].contains(&command) || body.first() == Some(&ERROR))
         {
             answered[at].meaning = outcome(body).unwrap_or(Meaning::Words("rows".to_owned()));
+        }
+    }
+    // An error can also follow the results of earlier statements of a query, or rows. No row begins as it does.
+    for (packet, item) in answers.iter().zip(&mut answered).filter(|(packet, _)| packet.sequence != 1) {
+        if packet.body.starts_with(&[ERROR]) && !packet.body.starts_with(&PROGRESS) {
+            item.meaning = outcome(packet.body).unwrap_or(Meaning::Routine);
         }
     }
     Some([asked, answered])
@@ -165,6 +173,15 @@ mod tests {
                 "rows; OK, 300 rows; ERROR 1060: Duplicate column name 'size' [in a transaction]"
             ]
         );
+    }
+
+    #[test]
+    fn the_error_of_a_later_statement_of_a_query_is_told() {
+        let requests = stream(&[(1, &PROTOCOL_41.to_le_bytes()), (0, b"\x03SET NAMES utf8; DROP TABLE t")]);
+        let answers = stream(&[(0, b"\x0a8.0\0"), (1, b"\0\0\0\x0a\0"), (2, b"\xff\x1b\x04#42S02no table")]);
+
+        let [_, answered] = read(&requests, &answers).expect("MySQL");
+        assert_eq!(decode(&answered).brief, "OK, 0 rows; ERROR 1051: no table");
     }
 
     #[test]

@@ -24,6 +24,7 @@ use super::labels::Track;
 use super::operations::TimedOperation;
 use super::proof::Proof;
 use super::removable::THROUGHOUT;
+use super::side_by_side::SideBySide;
 use super::spans::{TimelineSpan, spans};
 use crate::plan::{IDLE, PROBING};
 
@@ -40,12 +41,13 @@ pub(super) fn as_page(story: &Story, told: &BTreeSet<u64>, title: &str) -> Strin
         "roots": proof.roots,
         "operations": operations.iter().map(plotted).collect::<Vec<_>>(),
     });
+    let overlap = story.diagnosis.overlap.as_ref().map(SideBySide::html).unwrap_or_default();
     let parts = [
         ("title", escaped(title)),
         ("style", [STYLE, include_str!("page/page.css")].concat()),
         ("script", [include_str!("page/page.js"), include_str!("page/plot.js")].concat()),
         ("verdict", linked(verdict)),
-        ("failure", explanation(rest, &story.diagnosis.observations, proof)),
+        ("failure", explanation(rest, &story.diagnosis.observations, proof) + &overlap),
         // A text in a run must not end the script.
         ("data", data.to_string().replace('<', "\\u003c")),
     ];

@@ -140,6 +140,30 @@ pub(super) fn one_line(text: &[u8]) -> String {
     String::from_utf8_lossy(text).split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
+/// SQL in one line, without its comments. In one line, a comment would seem to include the statement that follows it.
+pub(super) fn statement(sql: &[u8]) -> String {
+    let mut kept = Vec::new();
+    let mut rest = sql;
+    while let Some(first) = rest.first() {
+        let length_until = |end: &[u8], from: usize| {
+            let found = rest[from..].windows(end.len()).position(|window| window == end);
+            found.map_or(rest.len(), |at| from + at + end.len())
+        };
+        let (length, is_comment) = match rest {
+            [b'-', b'-', ..] => (length_until(b"\n", 2), true),
+            // MySQL runs a comment that begins with `!`.
+            [b'/', b'*', third, ..] if *third != b'!' => (length_until(b"*/", 2), true),
+            [b'\'' | b'"', ..] => (length_until(&[*first], 1), false),
+            _ => (1, false),
+        };
+        kept.extend_from_slice(if is_comment { &b" "[..] } else { &rest[..length] });
+        rest = &rest[length..];
+    }
+
+    let line = one_line(&kept);
+    if line.is_empty() { one_line(sql) } else { line }
+}
+
 /// The rest of a message.
 struct Fields<'a>(&'a [u8]);
 
@@ -161,8 +185,17 @@ impl<'a> Fields<'a> {
 
     /// A text that ends with a zero, in one line.
     fn text(&mut self) -> Option<String> {
+        self.until_zero().map(one_line)
+    }
+
+    /// The same for SQL.
+    fn statement(&mut self) -> Option<String> {
+        self.until_zero().map(statement)
+    }
+
+    fn until_zero(&mut self) -> Option<&'a [u8]> {
         let bytes = self.bytes(self.0.iter().position(|byte| *byte == 0)? + 1)?;
-        Some(one_line(&bytes[..bytes.len() - 1]))
+        Some(&bytes[..bytes.len() - 1])
     }
 
     /// A count, and so many parameters or columns.
@@ -243,9 +276,9 @@ fn request(
     statements: &mut OrderedMap<String, (String, Vec<u32>)>,
 ) -> Option<Meaning> {
     Some(Meaning::Words(match tag {
-        b'Q' => fields.text()?,
+        b'Q' => fields.statement()?,
         b'P' => {
-            let (name, query) = (fields.text()?, fields.text()?);
+            let (name, query) = (fields.text()?, fields.statement()?);
             statements.insert(name, (query.clone(), fields.numbers(4)?));
             return Some(Meaning::Statement(query));
         }
@@ -409,6 +442,18 @@ mod tests {
             decode(&answered[8..]).brief,
             "ERROR 40001: could not serialize [in a failed transaction]"
         );
+    }
+
+    #[test]
+    fn comments_are_left_out_but_texts_that_look_like_them_are_not() {
+        for (sql, expected) in [
+            ("-- Add it\nALTER /* soon */ TABLE t; -- end", "ALTER TABLE t;"),
+            ("select '--', \"/*\" /* open", "select '--', \"/*\""),
+            ("/* ping */", "/* ping */"),
+            ("select 'open", "select 'open"),
+        ] {
+            assert_eq!(statement(sql.as_bytes()), expected);
+        }
     }
 
     #[test]

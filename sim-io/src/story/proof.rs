@@ -55,6 +55,11 @@ impl Proof {
         let Some(failure) = found.first() else { return Self::default() };
         let noticed = failure.record.min(entries.len());
         let (details, unknown) = (&found.details(failure), Compared::default());
+        if details.overlap_from_ns.is_some() {
+            // The events before such a failure belong to later requests.
+            let sentences = evidence::sentences(failure, details, entries);
+            return Self { sentences, noticed: Some(noticed), ..Self::default() };
+        }
         let mut roots =
             compared(failure, details, found.compared(failure).unwrap_or(&unknown), entries, tape);
         ends_for_invocations(&mut roots, entries, noticed);

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | the faults end after the offending moment, before one of them, or soon after the last | that end |
 //! | only the most suspect faults, or those of one kind or node; all but those; without a half, a quarter and so on | the first that is removed |
-//! | one workload; links that lose and delay nothing by themselves | the start |
+//! | one workload; links that lose and delay nothing by themselves; the parameters that the failure proposes | the start |
 //!
 //! The unit of gain is one fault. Whatever removes none gains little, and gets at most two runs.
 //! Not here: the first guesses (`suspects.rs`), and the order of the runs (`sim_runner::shrink`).
@@ -27,6 +27,9 @@ const SMALL_GAIN: f64 = 0.2;
 
 /// The gain of removing all of a run's time. The start and the recovery of servers remain, and cost as much.
 const GAIN_OF_ALL_TIME: f64 = 1.0;
+
+/// The program knows what its failure needs, so its proposal is tried early.
+const GAIN_OF_PROPOSAL: f64 = 4.0;
 
 /// So many of the most suspect faults are tried alone and in pairs.
 const CHIEF_SUSPECTS: usize = 5;
@@ -59,6 +62,7 @@ impl Reductions<'_> {
             }
         }
         all.extend(case.plainer());
+        all.extend(case.proposed());
         all.retain(|reduction| reduction.timeline() != timeline);
         all
     }
@@ -212,6 +216,17 @@ impl Case<'_> {
             self.reduction(ends_at(&plan.put_in(self.timeline), end_ms), removed, end_ns, seeds)
                 .keeping_the_beginning(),
         )
+    }
+
+    /// The run with the parameters that its failure has proposed.
+    fn proposed(&self) -> Option<Reduction> {
+        let mut simpler = self.timeline.clone();
+        simpler.config.parameters =
+            simpler.config.parameters.read(self.clues.simpler_parameters.as_ref()?).ok()?;
+
+        let removed =
+            Removed { parts: vec![Part::new(hash_name("parameters"), 0.1)], gain: GAIN_OF_PROPOSAL };
+        Some(self.reduction(simpler, removed, 0, self.seeds))
     }
 
     /// Changes of the whole run. The explanation would otherwise spend a run on each condition of the links.

@@ -27,6 +27,8 @@ pub(in crate::simulation) struct Clues {
     pub struck: FullPlan,
     /// The times of the records that the check has named, or else of the failure. At least one.
     pub evidence_ns: Vec<u64>,
+    /// The parameters that the failure has proposed for a smaller run.
+    pub simpler_parameters: Option<serde_json::Value>,
 }
 
 /// A fault as it struck.
@@ -101,7 +103,7 @@ mod tests {
         };
         let faults = [(1, 100), (2, 495), (3, 600)].map(kill).into();
         let struck = FullPlan { faults, heal_at_ns: 1_000 * MS, ..FullPlan::default() };
-        let clues = Clues { struck, evidence_ns: vec![490 * MS, 510 * MS] };
+        let clues = Clues { struck, evidence_ns: vec![490 * MS, 510 * MS], simpler_parameters: None };
         let needed: Vec<f64> = clues.suspects(400 * MS).iter().map(|suspect| suspect.needed).collect();
         assert!(needed[1] > 3.0 * needed[0] && needed[0] > 3.0 * needed[2], "{needed:?}");
     }

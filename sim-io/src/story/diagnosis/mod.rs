@@ -20,6 +20,7 @@
 //! | `stops` | what a node had done last when it was stopped |
 //! | `connections` | connections that were closed early, reset, refused or left half-open |
 //! | `threads` | threads that overwrote each other's file, and whether to look for a race |
+//! | `overlap` | two HTTP requests at once, with the statements of each |
 //! | `errors` | the errors and last lines of workers and clients, and exits |
 //! | `output` | printed lines that are alarming, or that runs without the failure lack |
 //! | `outline` | the few lines of all that for the report of a campaign |
@@ -40,6 +41,7 @@ mod migrations;
 mod stops;
 mod connections;
 mod threads;
+mod overlap;
 mod errors;
 mod output;
 mod outline;
@@ -63,6 +65,7 @@ use super::labels::{Label, Track};
 use super::operations::operation_spans;
 use super::proof::Proof;
 use super::search::is_telling;
+use super::side_by_side::SideBySide;
 use super::spans::TimelineSpan;
 use super::tape::Tape;
 use super::traffic::{self, Message};
@@ -86,6 +89,7 @@ pub(crate) struct Diagnosis {
     pub(super) is_shrunk: bool,
     /// Only the observations are told, since one program has failed without a fault other than holds.
     pub(super) is_about_threads: bool,
+    pub(super) overlap: Option<SideBySide>,
     /// The run was too costly to repeat without each fault.
     pub(crate) has_untried_faults: bool,
 }
@@ -262,6 +266,10 @@ impl<'a> Case<'a> {
         }
         self.hide_routine(&mut diagnosis);
         self.tell_faults(needs_conditions, &mut diagnosis);
+        overlap::tell(self, &mut diagnosis);
+        if diagnosis.whole_overlap().is_some() {
+            return diagnosis;
+        }
         messages::tell(self, found, &mut diagnosis);
         requests::choose(self, &mut diagnosis);
         damage::tell(self, reruns, &mut diagnosis);
@@ -431,6 +439,11 @@ impl<'a> Case<'a> {
 }
 
 impl Diagnosis {
+    /// The two requests, if the failure needs no other explanation.
+    pub(super) fn whole_overlap(&self) -> Option<&SideBySide> {
+        self.overlap.as_ref().filter(|overlap| overlap.is_whole_story)
+    }
+
     fn choose(&mut self, entry: u64, steps: u32) {
         let known = self.chosen.entry(entry).or_insert(steps);
         *known = steps.min(*known);

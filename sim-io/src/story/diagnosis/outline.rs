@@ -29,6 +29,10 @@ const LONGEST_CAUSE: usize = 300;
 
 impl Case<'_> {
     pub(crate) fn outline(&self, diagnosis: &Diagnosis) -> Outline {
+        if diagnosis.whole_overlap().is_some() {
+            // The evidence has both requests, and the last events of the run are unrelated.
+            return Outline::default();
+        }
         let observation = self.best_observation(diagnosis);
 
         let mut shown = self.roots_in_outline();

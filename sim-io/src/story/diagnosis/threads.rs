@@ -30,7 +30,10 @@ impl Case<'_> {
         let focus =
             Focus { holds: holds.saturating_sub(LAST_HOLDS)..holds, first_call, chosen_calls: Vec::new() };
         // A run that hangs takes long, and ends by real time.
-        (self.failure.category != Category::Hung && (holds > 0 || first_call.is_some())).then_some(focus)
+        let is_repeatable = self.failure.category != Category::Hung;
+        // Such a failure is reported long after its requests, so the last holds are not theirs.
+        let is_of_requests = self.details.overlap_from_ns.is_some();
+        (is_repeatable && !is_of_requests && (holds > 0 || first_call.is_some())).then_some(focus)
     }
 
     pub(crate) fn tell_race(&self, race: &Race, diagnosis: &mut Diagnosis) {

@@ -58,6 +58,22 @@ impl Seeds {
         let places = (skipped..share).map(move |place| if reverse { share - 1 - place } else { place });
         places.map(move |place| start + (shard.number - 1) + place * shard.of)
     }
+
+    /// The same, but with `first` before the lower seeds, if the shard has it and ascends.
+    pub(crate) fn beginning_with(
+        &self,
+        first: Option<u64>,
+        shard: Shard,
+        reverse: bool,
+        skipped: u64,
+    ) -> impl Iterator<Item = u64> + use<> {
+        let is_early = |seed: &u64| !reverse && first.is_some_and(|first| *seed <= first);
+        let mut early = Vec::from_iter(self.of_shard(shard, reverse, 0).take_while(is_early));
+        early.sort_by_key(|seed| Some(*seed) != first);
+
+        let later = self.of_shard(shard, reverse, skipped.max(early.len() as u64));
+        early.into_iter().skip(skipped as usize).chain(later)
+    }
 }
 
 fn number(text: &str) -> Result<u64, SeedsError> {
@@ -115,6 +131,19 @@ mod tests {
 
     fn all(text: &str) -> Vec<u64> {
         text.parse::<Seeds>().expect("seeds").iter(false).collect()
+    }
+
+    #[test]
+    fn a_first_seed_moves_to_the_front_also_for_a_campaign_that_is_resumed() {
+        let order = |text: &str, reverse, skipped| {
+            let seeds: Seeds = text.parse().expect("seeds");
+            Vec::from_iter(seeds.beginning_with(Some(3), Shard::WHOLE, reverse, skipped))
+        };
+        for skipped in 0..=5 {
+            assert_eq!(order("5", false, skipped as u64), [3, 1, 2, 4, 5][skipped..]);
+        }
+        assert_eq!(order("2", false, 0), [1, 2]);
+        assert_eq!(order("4", true, 0), [4, 3, 2, 1]);
     }
 
     #[test]

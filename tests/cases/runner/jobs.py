@@ -11,6 +11,7 @@ from .manifest import CASES, Case, CaseError
 from .speed import lap, speed
 
 USUAL_SEEDS = 30
+FIRST_SEED_WITH_PAIRS = 3
 
 
 def install(faultrun: Faultrun, _options: Namespace) -> dict:
@@ -106,6 +107,16 @@ def data(faultrun: Faultrun, _options: Namespace) -> dict:
     return {"checked": len(checked), "main": "yes" if has_main else "no", "status": outcome.status, "cpu_s": round(outcome.cpu_s)}
 
 
+def races(faultrun: Faultrun, _options: Namespace) -> dict:
+    """Runs the first seed that sends two requests at once. Its time is without the pilot run, which the first command makes."""
+    faultrun.run("replay", FIRST_SEED_WITH_PAIRS, "--plan")
+    outcome = faultrun.run("replay", FIRST_SEED_WITH_PAIRS, "--trace")
+    evidence = [failure["evidence"] for failure in outcome.data["failures"] if failure["property"] == "concurrent requests"]
+    kinds = [text.split(";")[0] for text in evidence]
+    errors = [kind for kind in kinds if " gets " in kind]
+    return {"wrong_data": [kind for kind in kinds if kind not in errors], "errors": errors, "cpu_s": round(outcome.cpu_s)}
+
+
 def twice(faultrun: Faultrun, options: Namespace) -> dict:
     seeds = options.seeds or USUAL_SEEDS
     first, second = (faultrun.campaign(seeds, jobs=jobs) for jobs in (1, 2))
@@ -129,5 +140,6 @@ JOBS = [
     (survey, lambda case: case.seeds, ["--faultrun", "--seeds", "--record"]),
     (hunt, lambda case: case.table in ("hunt", "clocks"), ["--faultrun", "--seconds", "--record"]),
     (data, lambda case: case.table in ("documents", "frameworks"), ["--faultrun", "--record"]),
+    (races, lambda case: case.table in ("web", "documents", "frameworks"), ["--faultrun", "--record"]),
     (twice, lambda case: case.table == "twice", ["--faultrun", "--seeds", "--record"]),
 ]

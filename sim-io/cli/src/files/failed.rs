@@ -199,7 +199,7 @@ impl Role {
 }
 
 /// What else went wrong in a run: a lack of progress beside a wrong answer is often the better clue. Further violations of
-/// safety mostly follow from the first, so they are left out.
+/// safety mostly follow from the first, so they are left out. Races between requests do not, so all of them are listed.
 pub(crate) fn further_failures(findings: &Findings) -> Vec<String> {
     let Some(first) = findings.first() else { return Vec::new() };
     let is_news =
@@ -212,7 +212,10 @@ pub(crate) fn further_failures(findings: &Findings) -> Vec<String> {
             other.evidence.lines().next().unwrap_or_default()
         )
     };
-    findings.failures.iter().filter(is_news).take(2).map(line).collect()
+    let is_race = |other: &&Failure| *other != first && findings.details(other).overlap_from_ns.is_some();
+
+    let others = findings.failures.iter().filter(is_news).filter(|other| !is_race(other)).take(2);
+    findings.failures.iter().filter(is_race).chain(others).map(line).collect()
 }
 
 #[cfg(test)]

@@ -14,7 +14,9 @@ use crate::model::prepared::Prepared;
 pub(super) fn forecast(cluster: &Prepared, pace: &Pace) -> Forecast {
     let of_workload = u64::from(cluster.test.clients) * u64::from(cluster.test.operations);
     let operations = cluster.test.load.workload().map_or(cluster.plan.operations, |_| of_workload);
-    let first_lap = faults::seeds_to_strike_all(cluster, pace);
+    let first_seed = cluster.has_pairs().then(faults::first_seed_with_pairs);
+    // A race does not keep a campaign from its first faults.
+    let first_lap = faults::seeds_to_strike_all(cluster, pace).max(first_seed.unwrap_or(0));
     let (cluster, before_s) = (cluster.cluster.clone(), cpu_seconds());
     time_shares::take();
     let account = move || {
@@ -31,6 +33,7 @@ pub(super) fn forecast(cluster: &Prepared, pace: &Pace) -> Forecast {
     Forecast {
         time_of_seed: pace.costs.time_of_seed(operations, pace.duration),
         first_lap,
+        first_seed,
         account: Some(Box::new(account)),
         ..Forecast::default()
     }

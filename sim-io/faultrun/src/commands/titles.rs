@@ -3,6 +3,11 @@
 use sim_io::Category;
 use sim_runtime::verdict::Failure;
 
+use crate::load::http::{pairs, progress};
+
+/// The properties whose shapes are plain sentences.
+const NAMED_BY_SHAPE: [&str; 3] = ["stored data", pairs::PROPERTY, progress::PROPERTY];
+
 /// By property.
 const PROPERTIES: [(&str, &str); 10] = [
     ("start", "the cluster does not start"),
@@ -41,7 +46,7 @@ pub(super) fn of(failure: &Failure) -> Option<String> {
     let anomaly = evidence.split_once(": ").map(|(name, _)| name).filter(|name| shape.starts_with(name));
 
     match category {
-        Category::Invariant if property == "stored data" => Some(shape.clone()),
+        Category::Invariant if NAMED_BY_SHAPE.contains(&property.as_str()) => Some(shape.clone()),
         Category::Invariant | Category::Linearizability | Category::Stuck => {
             look_up(&PROPERTIES, property).or_else(|| look_up(&ANOMALIES, anomaly?))
         }

@@ -4,9 +4,10 @@
 //! 1. Seeds 1 to 8 are listed in [`FIRST_LAP`], or in [`FIRST_LAP_OF_UPGRADE`] if the cluster has a new version.
 //! 2. Later seeds draw their strategy from [`STRATEGIES`], and their parts from [`PARTS`]. The draws are independent.
 //! 3. Seeds 41 to 64 [prefer](CATCHING_UP) pairs of choices that no earlier seed had.
-//! 4. A choice that the cluster cannot have is [left out or replaced](Wish::fit).
+//! 4. If the HTTP client has collections, every third mixed seed has [pairs of requests](Wish::with_pairs) instead, first seed 3.
+//! 5. A choice that the cluster cannot have is [left out or replaced](Wish::fit).
 //!
-//! A cluster without a new version that can have everything draws this second lap:
+//! A cluster without a new version that can have everything but pairs draws this second lap:
 //!
 //! | seed | strategy | parts |
 //! |---|---|---|
@@ -29,7 +30,7 @@ use std::sync::OnceLock;
 
 use super::deck::Deck;
 use super::planner::Planner;
-use super::{deploy, mixed, rounds};
+use super::{deploy, mixed, pairs, rounds};
 use crate::model::choices::Part::{self, *};
 use crate::model::choices::SeedChoices;
 
@@ -61,11 +62,17 @@ pub(super) const STRATEGIES: &[Strategy] = &[
     Strategy { name: ROUNDS, is_for_upgrades: false, weight: 2, mixed_faults: NEVER, planner: &rounds::Rounds },
     // Mixed faults delay a deploy, so that most of them miss its migration.
     Strategy { name: DEPLOY, is_for_upgrades: true, weight: 1, mixed_faults: Odds(1, 4), planner: &deploy::Deploy },
+    // Two requests at once find the races of applications. No seed draws it, so that other clusters keep their shares.
+    Strategy { name: PAIRS, is_for_upgrades: false, weight: 0, mixed_faults: NEVER, planner: &pairs::Pairs },
 ];
 
 const MIXED: &str = "mixed";
 pub(super) const ROUNDS: &str = "rounds";
 const DEPLOY: &str = "deploy";
+const PAIRS: &str = "pairs";
+
+/// One of so many mixed seeds has pairs instead.
+const MIXED_PER_PAIRS: u64 = 3;
 
 /// The seeds that can have a part.
 #[derive(Copy, Clone)]
@@ -163,7 +170,8 @@ impl Chooser {
     }
 
     fn variant(&self, seed: u64, variant: u64) -> SeedChoices {
-        let wish = Wish::of_seed(seed, variant, self.possible.has_new_version).fit(&self.possible);
+        let wish = Wish::of_seed(seed, variant, self.possible.has_new_version);
+        let wish = wish.with_pairs(&self.possible).fit(&self.possible);
         SeedChoices {
             strategy: wish.strategy.to_owned(),
             turn: wish.turn,
@@ -197,6 +205,11 @@ impl Chooser {
 pub(super) fn seeds_with_rounds(turns: u64) -> u64 {
     let is_last = |wish: Wish| wish.strategy == ROUNDS && wish.turn == turns - 1;
     (1..).find(|seed| is_last(Wish::of_seed(*seed, 0, false))).expect("each turn comes")
+}
+
+/// Seeds 1 and 2 keep their faults, since a campaign of one or two seeds is meant to test those.
+pub(crate) fn first_seed_with_pairs() -> u64 {
+    (1..).find(|seed| Wish::of_seed(*seed, 0, false).strategy == MIXED).expect("the first lap has one")
 }
 
 impl Strategy {
@@ -261,6 +274,17 @@ impl Wish {
         Self { strategy: chosen.card.name, turn: chosen.turn, parts: turns.into_keys().collect() }
     }
 
+    /// Gives the seed to pairs of requests if it is their turn. Every other such seed has holds, and none has any other part.
+    fn with_pairs(self, possible: &Possible) -> Self {
+        let is_due = self.strategy == MIXED && self.turn.is_multiple_of(MIXED_PER_PAIRS);
+        if !is_due || !possible.strategies.contains(&PAIRS) {
+            return self;
+        }
+
+        let turn = self.turn / MIXED_PER_PAIRS;
+        Self { strategy: PAIRS, turn, parts: (turn % 2 == 1).then_some(Holds).into_iter().collect() }
+    }
+
     /// Leaves out what the cluster cannot have. A seed that would then lack any fault gets others.
     fn fit(mut self, possible: &Possible) -> Self {
         const REPLACEMENTS: [(Part, Part); 3] = [
@@ -313,8 +337,15 @@ mod tests {
     }
 
     fn everything(has_new_version: bool) -> Chooser {
-        let strategies = STRATEGIES.iter().map(|strategy| strategy.name).collect();
+        let drawn = STRATEGIES.iter().filter(|strategy| strategy.name != PAIRS);
+        let strategies = drawn.map(|strategy| strategy.name).collect();
         Chooser::new(Possible { has_new_version, strategies, parts: all_parts(), has_only_holds: false })
+    }
+
+    fn with_collections() -> Chooser {
+        let mut possible = everything(false).possible;
+        possible.strategies.push(PAIRS);
+        Chooser::new(possible)
     }
 
     /// Returns the reason why no seed has these two choices.
@@ -331,7 +362,9 @@ mod tests {
             Choice::Part(part) => (is_of_deploy(part), is_of_start(part), false),
         };
 
-        if has_deploy && is_of_start(second) || lacks_deploy && is_of_deploy(second) {
+        if first == Choice::Strategy(PAIRS) && second != Holds {
+            Some("a race must need no fault")
+        } else if has_deploy && is_of_start(second) || lacks_deploy && is_of_deploy(second) {
             Some("a cluster with a new version has only deploys, and these begin with the saved installation")
         } else if lacks_mixed_faults && is_of_mixed_faults(second) {
             Some("other faults would hide the effect of this strategy's own")
@@ -345,7 +378,7 @@ mod tests {
     #[test]
     fn within_64_seeds_each_pair_of_choices_occurs_unless_it_is_forbidden() {
         let mut found = BTreeSet::new();
-        for chooser in [everything(false), everything(true)] {
+        for chooser in [everything(false), everything(true), with_collections()] {
             (1..=64).for_each(|seed| found.extend(pairs(&chooser.of_seed(seed))));
         }
 
@@ -373,6 +406,18 @@ mod tests {
         for other in [MixedFaults, LongOutage, FirstStart, LongWatch] {
             assert!(per_mille(&|choices| choices.has(other), Holds).abs_diff(125) <= 30, "{other:?}");
         }
+    }
+
+    #[test]
+    fn pairs_take_a_sixth_of_the_seeds_and_leave_the_others_alone() {
+        let (usual, chooser) = (everything(false), with_collections());
+        let has_pairs = |seed: &u64| chooser.of_seed(*seed).strategy == PAIRS;
+
+        assert_eq!((1..).find(has_pairs), Some(first_seed_with_pairs()));
+        assert_eq!((1..=600).filter(has_pairs).count(), 100);
+        assert!(
+            (1..=40).filter(|seed| !has_pairs(seed)).all(|seed| chooser.of_seed(seed) == usual.of_seed(seed))
+        );
     }
 
     #[test]

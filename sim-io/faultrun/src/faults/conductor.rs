@@ -13,6 +13,7 @@ use sim_io::time::{sleep, timeout};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
 
+use super::holds::ID_WITH_PAIRS;
 use crate::load::Context;
 use crate::load::round::Step;
 use crate::model::cluster::Host;
@@ -38,7 +39,10 @@ pub(super) fn pacing(context: Context) -> Pacing {
     // The interruption of a deploy waits from the beginning.
     let has_deadlines = parameters.has_deadlines && !context.cluster.has_deploys();
     pacing.aims_within = has_deadlines.then(|| context.services.recovery() / 2);
-    if let Some(plan) = parameters.rounds {
+    if parameters.pairs.is_some() {
+        pacing.ids_of_rounds = ID_WITH_PAIRS..ID_WITH_PAIRS + 1;
+        pacing.rounds = Some(Box::new(move |holds| Box::pin(during_pairs(context, holds))));
+    } else if let Some(plan) = parameters.rounds {
         // The plan goes on meanwhile, and later rounds need its operations.
         let gaps = if context.clients().count() > 1 || context.cluster.suite.is_some() { 1 } else { 2 };
         pacing.aims_within = context.times_of_rounds().map(|(_, gap_ns)| Duration::from_nanos(gap_ns * gaps));
@@ -46,6 +50,16 @@ pub(super) fn pacing(context: Context) -> Pacing {
         pacing.rounds = Some(Box::new(move |rounds| Box::pin(Conductor { context, plan }.run(rounds))));
     }
     pacing
+}
+
+/// The time of the faults lasts until the client has sent its pairs of requests, and so do the `holds`.
+async fn during_pairs(context: Context, holds: Vec<Round>) {
+    let mut ends = Vec::new();
+    for Round { begin, end, .. } in holds {
+        ends.extend(begin.await.then_some(end));
+    }
+    context.state.until(|state| state.have_pairs_ended).await;
+    ends.into_iter().for_each(|end| end());
 }
 
 struct Conductor {

@@ -15,6 +15,8 @@ const WINDOWS: u64 = 8;
 const WINDOW: Duration = Duration::from_millis(250);
 /// Enough for another request to overtake. `pause` has the times that exceed timeouts.
 const LONGEST: Duration = Duration::from_millis(20);
+/// The id of the one window of a seed with pairs, which lasts as long as they do.
+pub(super) const ID_WITH_PAIRS: u32 = 500_000;
 const MS: u64 = 1_000_000;
 
 /// The hosts whose threads may be held.
@@ -26,6 +28,16 @@ pub(super) fn hosts(cluster: &Cluster) -> Vec<NodeId> {
 
 pub(super) fn add(seed: &Seed<'_>, plan: &mut Plan) {
     plan.config.parameters.has_processors = true;
+    let window = |when, lasts| {
+        PlannedCustomFault::new(HOLD_THREADS, when, Target::Nodes(hosts(seed.cluster)), lasts)
+            .with(LONGEST_US, LONGEST.as_micros() as u64)
+    };
+
+    if plan.config.parameters.pairs.is_some() {
+        let mut whole = window(When::At { at_ns: 0 }, super::pairs::LONGEST_RUN);
+        whole.id = ID_WITH_PAIRS;
+        return plan.faults.push(Planned::Custom(whole));
+    }
 
     let first_ns = plan.config.faults.first_ms * MS;
     let gap_ns = (plan.config.faults.heal_at_ms * MS).saturating_sub(first_ns) / WINDOWS;
@@ -36,7 +48,6 @@ pub(super) fn add(seed: &Seed<'_>, plan: &mut Plan) {
         } else {
             When::At { at_ns: after_ns }
         };
-        let window = PlannedCustomFault::new(HOLD_THREADS, when, Target::Nodes(hosts(seed.cluster)), WINDOW);
-        plan.faults.push(Planned::Custom(window.with(LONGEST_US, LONGEST.as_micros() as u64)));
+        plan.faults.push(Planned::Custom(window(when, WINDOW)));
     }
 }

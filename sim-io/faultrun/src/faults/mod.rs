@@ -7,6 +7,7 @@
 //! | `planner`, `weights` | what the planners of all strategies share |
 //! | `mixed`, `client_pauses`, `early_answers` | mixed faults |
 //! | `rounds`, `focus`, `conductor` | the strategy that strikes one service in rounds |
+//! | `pairs` | the strategy without faults, for two requests at once |
 //! | `deploy`, `upgrade` | the strategy with an upgrade, and perhaps a rollback |
 //! | `first_start`, `holds` | parts that seeds of several strategies have |
 //! | `operator`, `losses` | further faults |
@@ -24,6 +25,7 @@ mod holds;
 mod conductor;
 mod focus;
 mod rounds;
+mod pairs;
 mod table;
 mod first_start;
 pub(crate) mod upgrade;
@@ -51,6 +53,7 @@ use crate::model::pace::Pace;
 use crate::model::prepared::Prepared;
 use crate::services::Services;
 
+pub(crate) use choices::first_seed_with_pairs;
 pub(crate) use focus::seeds_to_strike_all;
 
 pub(crate) fn add(

@@ -59,6 +59,10 @@ pub(crate) async fn before_faults(context: Context) {
     devices::ease(&context.services);
     first_start::interrupt(&context.services).await;
     start(&context).await;
+    if context.run.parameters().pairs.is_some() {
+        time_shares::begin_part(Some("pairs"));
+        return;
+    }
     time_shares::begin_part(Some("faults"));
     devices::use_drawn(&context.services);
     sleep(context.calm()).await;

@@ -44,6 +44,8 @@ pub(crate) struct State {
     pub(crate) is_measuring: bool,
     /// The items that the HTTP client has named.
     pub(crate) markers: u64,
+    /// The HTTP client has sent its last pair of requests.
+    pub(crate) have_pairs_ended: bool,
     pub(crate) ledger: Ledger,
     /// When the newest acknowledged write was invoked.
     pub(crate) last_write_ns: Option<u64>,

@@ -63,6 +63,19 @@ pub(crate) struct Rounds {
     pub(crate) calls: Option<u32>,
 }
 
+/// The plan of a seed without faults, in which the HTTP client sends pairs of requests.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Pairs {
+    /// Each pair is sent at once so many times.
+    pub(crate) tries: u32,
+    /// No further attempt begins after so many system calls.
+    pub(crate) calls: u64,
+    /// A kind of failure. Only its pair is sent, and only until it occurs.
+    pub(crate) only: Option<String>,
+}
+
+const PAIRS: &str = "pairs";
 const CHOICES: &str = "choices";
 const DURATION: &str = "duration_ms";
 const ROUNDS: &str = "rounds";
@@ -87,6 +100,7 @@ pub(crate) struct Parameters {
     pub(crate) lasting: Lasting,
     pub(crate) requests: Option<Requests>,
     pub(crate) rounds: Option<Rounds>,
+    pub(crate) pairs: Option<Pairs>,
     /// An aimed fault begins even if its moment does not come.
     pub(crate) has_deadlines: bool,
     /// Whether hosts report several processors, even with `fast: true`.
@@ -123,6 +137,9 @@ impl From<Parameters> for Value {
         if let Some(rounds) = parameters.rounds {
             written[ROUNDS] = serde_json::json!(rounds);
         }
+        if let Some(pairs) = parameters.pairs {
+            written[PAIRS] = serde_json::json!(pairs);
+        }
         if !parameters.lasting.hosts.is_empty() {
             written[LASTING] = serde_json::json!(parameters.lasting);
         }
@@ -145,6 +162,7 @@ impl TryFrom<Option<Map<String, Value>>> for Parameters {
         let choices = members.remove(CHOICES).map(SeedChoices::deserialize).transpose()?;
         let duration_ms = members.remove(DURATION).map(u64::deserialize).transpose()?;
         let rounds = members.remove(ROUNDS).map(Rounds::deserialize).transpose()?;
+        let pairs = members.remove(PAIRS).map(Pairs::deserialize).transpose()?;
         let lasting = members.remove(LASTING).map(Lasting::deserialize).transpose()?.unwrap_or_default();
         let requests = members.remove(REQUESTS).map(Requests::deserialize).transpose()?;
         let start = (!members.is_empty()).then(|| Start::deserialize(Value::Object(members))).transpose()?;
@@ -157,6 +175,7 @@ impl TryFrom<Option<Map<String, Value>>> for Parameters {
             lasting,
             requests,
             rounds,
+            pairs,
             has_deadlines,
             has_processors,
         })

@@ -27,6 +27,8 @@ use crate::model::http::{Api, Candidate, IdHint, Lookup, Paging, has_word, may_h
 const MOST_COLLECTIONS: usize = 100;
 const MOST_PAGES: usize = 100;
 const MOST_PARENTS: usize = 4;
+/// Of one collection. Each adds three pairs of requests.
+const MOST_ACTIONS: usize = 3;
 
 const SEARCHES: [&str; 5] = ["list", "all", "filter", "search", "query"];
 const CREATES: [&str; 3] = ["/create", "/add", "/new"];
@@ -284,6 +286,17 @@ impl<'a> Pairing<'a, '_> {
         for alternatives in [&mut creates, &mut updates] {
             alternatives.retain(|request| keys_in(request).all(|key| parents.contains(&key)));
         }
+        let mut actions = item.map(|item| self.actions(item)).unwrap_or_default();
+        actions.retain(|request| keys_in(request).all(|key| parents.contains(&key)));
+
+        let has_tag = |update| {
+            self.document
+                .parameters(update, "header")
+                .keys()
+                .any(|name| name.eq_ignore_ascii_case("if-match"))
+        };
+        let takes_tags = [Method::Patch, Method::Put].into_iter().filter_map(of_item).any(has_tag);
+
         let any_of_item = item.and_then(|item| self.document.operations.get(item)?.first());
         Candidate {
             filtered_list: list.and_then(|list| self.filtered(list, plain(list), &parents)),
@@ -297,8 +310,26 @@ impl<'a> Pairing<'a, '_> {
             paging: list.map(|list| self.paging(list)).unwrap_or_default(),
             updates,
             delete: of_item(Method::Delete).map(plain),
+            actions,
+            takes_tags,
             is_declared: false,
         }
+    }
+
+    /// The writes directly below the path of an `item`, such as `POST /orders/{id}/pay`, that create no items of their own.
+    fn actions(&self, item: &str) -> Vec<Request> {
+        let below = self.document.operations.range(format!("{item}/")..format!("{item}0")).take(MOST_PAGES);
+        let is_action = |shape: &&String| {
+            let verb = &shape[item.len() + 1..];
+            let is_harmless = !may_harm(verb) && !has_word(verb, VOLATILE) && !SEARCHES.contains(&verb);
+            is_harmless && !verb.contains(['/', '{']) && self.document.operation(Method::Get, shape).is_none()
+        };
+
+        let shapes = below.map(|(shape, _)| shape).filter(is_action);
+        let writes = shapes.filter_map(|shape| {
+            [Method::Post, Method::Put].into_iter().find_map(|method| self.document.operation(method, shape))
+        });
+        writes.take(MOST_ACTIONS).map(|write| self.request(write, Some(item), Extent::None)).collect()
     }
 
     /// `request` with the optional parameters of `list` that name one of the `parents`, such as `project_id`. `None` if it has none.

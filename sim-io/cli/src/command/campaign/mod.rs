@@ -93,7 +93,8 @@ pub(crate) fn run(
     }
     let mut forecast = prepared.and_then(Result::ok).unwrap_or_default();
     let campaign = Campaign::new(options, program.build(&mut outputs)?, program);
-    let campaign = Campaign { project: forecast.project.clone(), first_lap: forecast.first_lap, ..campaign };
+    let Forecast { first_lap, first_seed, .. } = forecast;
+    let campaign = Campaign { project: forecast.project.clone(), first_lap, first_seed, ..campaign };
     let earlier = campaign.earlier()?;
     let done = earlier.as_ref().map_or(0, |earlier| earlier.runs);
     // The corpus comes before the first seed, so an earlier part with runs has all of it.
@@ -173,6 +174,7 @@ struct Campaign<'a> {
     build: Option<String>,
     project: Option<String>,
     first_lap: u64,
+    first_seed: Option<u64>,
 }
 
 impl<'a> Campaign<'a> {
@@ -192,6 +194,7 @@ impl<'a> Campaign<'a> {
             build: has_result_file.then(|| program_version().to_owned()),
             project: None,
             first_lap: 0,
+            first_seed: None,
         }
     }
 
@@ -266,7 +269,8 @@ impl<'a> Campaign<'a> {
         let condition = StopCondition::new(options, self.first_lap.saturating_sub(done), started, settings);
         let mut per_seed = PerSeed::new(total);
         let mut has_named_overrun = false;
-        let later = options.seeds.of_shard(self.shard(), options.reverse, done + left.len() as u64);
+        let skipped = done + left.len() as u64;
+        let later = options.seeds.beginning_with(self.first_seed, self.shard(), options.reverse, skipped);
         let seeds = condition.limit(Vec::from(left).into_iter().chain(later));
         let mut observe = |event: Event<'_>| match event {
             Event::Found(seed, found) => {

@@ -142,7 +142,7 @@ impl Reader<'_> {
     }
 
     fn candidate(&self, value: Value<'_>, known: &Known) -> Result<Candidate> {
-        let fields = value.fields(&["create", "delete", "id", "list", "read", "update"])?;
+        let fields = value.fields(&["actions", "create", "delete", "id", "list", "read", "update"])?;
         let request = |key, method, own: &[&str]| {
             let known = known.iter().cloned().chain(own.iter().map(|name| (*name).to_owned())).collect();
             fields.read(key, |value| self.request(value, method, &[], &known))
@@ -163,7 +163,18 @@ impl Reader<'_> {
         if update.as_ref().is_some_and(|update| !update.has(VALUE)) {
             return Err(lacks("`{value}` in its `update`", "it stands for the text that the update writes"));
         }
+        let known_of_item = known.iter().cloned().chain(of_item.map(str::to_owned)).collect();
+        let mut actions = Vec::new();
+        for value in fields.get("actions").map(Value::items).unwrap_or_default() {
+            let action = self.request(value, Method::Post, &[], &known_of_item)?;
+            if action.method == Method::Get || !of_item.iter().any(|name| action.has(name)) {
+                return Err(value.invalid("expected a write to one item, such as `/orders/{id}/pay`"));
+            }
+            actions.push(action);
+        }
+
         Ok(Candidate {
+            actions,
             name: create.to_string(),
             creates: vec![create],
             id: fields.read("id", json_path)?.map_or(IdHint::Anywhere, IdHint::At),

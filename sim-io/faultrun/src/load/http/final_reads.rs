@@ -18,7 +18,7 @@ use super::replicas::{self, Mirror};
 use super::session::Session;
 use super::store::{Reading, Store};
 use super::waiting::Waiting;
-use super::{NO_FRESH_INSTALLATION, await_as, fixtures, history, note, retrial, scope};
+use super::{NO_FRESH_INSTALLATION, await_as, fixtures, history, note, progress, retrial, scope};
 use crate::load::Context;
 use crate::model::http::plan::NewCreate;
 use crate::services::give_up;
@@ -184,6 +184,7 @@ pub(super) async fn judge<'a>(context: &Context, stores: &[Store<'a>], sessions:
 
     let budget = Waiting::endless(context);
     for (store, mirrors) in intact {
+        context.without_limit(progress::judge(store)).await;
         match context.without_limit(fixtures::damage(store)).await {
             Some(damage) => history::report_fixture(store, &damage),
             None => context.without_limit(retrial::run(store, mirrors, &budget)).await,

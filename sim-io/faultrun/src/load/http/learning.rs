@@ -14,7 +14,7 @@ use crate::model::http::request::{Body, ID, MARKER, NUMBER, Request, UUID, VALUE
 use crate::model::http::{has_word, is_secret, words_of};
 
 /// A server moves such fields on by itself, and a fault may rightly change them.
-const PROGRESS: &str = "status state phase stage";
+pub(super) const PROGRESS: &str = "status state phase stage";
 
 /// A value in a request, with its placeholders.
 pub(super) struct Input {

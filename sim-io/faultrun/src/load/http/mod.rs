@@ -9,7 +9,8 @@
 //! | `ports`, `document`, `account`, `exploration` | the first start finds what could be requested |
 //! | `repairs`, `learning`, `trial`, `changes`, `contradictions`, `capacity`, `stability`, `expiry`, `rehearsal` | the pilot run keeps what works without faults |
 //! | `new_version` | a first start of the new version shows what an upgrade may drop |
-//! | `pages`, `operations`, `final_reads`, `history`, `causes`, `retrial` | a seed |
+//! | `pages`, `operations`, `final_reads`, `history`, `causes`, `progress`, `retrial` | a seed with faults |
+//! | `pairs` | a seed that sends two requests at once |
 //! | `scope` | the checks, and what they leave out |
 //!
 //! Invariant: no answer during the faults is a failure. It can only acknowledge a write.
@@ -52,6 +53,8 @@ mod operations;
 mod final_reads;
 mod retrial;
 mod causes;
+pub(crate) mod progress;
+pub(crate) mod pairs;
 pub(crate) mod history;
 pub(crate) mod scope;
 
@@ -103,6 +106,18 @@ impl Steps for Client<'_> {
             return context.learn(self.learn()).await;
         }
         self.report_pilot_run();
+        if let Some(plan) = &context.run.parameters().pairs {
+            context.without_limit(pairs::run(context, &self.stores, &self.sessions, plan)).await;
+            for store in self.stores.iter().filter(|_| plan.only.is_none()) {
+                context.without_limit(progress::try_lost_clients(store)).await;
+            }
+            context.state.change(|state| state.have_pairs_ended = true);
+            return self.leave_to_other_seeds();
+        }
+        if context.cluster.has_pairs() && requests.is_some() {
+            pairs::check().not_applicable("other seeds send them");
+        }
+
         let is_empty = self.stores.is_empty() && self.pages.iter().all(|pages| pages.chosen.is_empty());
         let Some(requests) = requests.filter(|_| !is_empty) else { return };
         let workers =
@@ -160,7 +175,9 @@ impl<'a> Client<'a> {
         let checks = self.context.services.run.parameters().checks(seed);
         let first = checks.first_collection(COLLECTIONS_PER_RUN, chosen.len());
         chosen.rotate_left(first);
-        chosen.truncate(COLLECTIONS_PER_RUN);
+        if self.context.run.parameters().pairs.is_none() {
+            chosen.truncate(COLLECTIONS_PER_RUN);
+        }
         for (site, session) in plan.sites.iter().zip(&self.sessions) {
             for lookup in
                 site.lookups.iter().filter(|it| chosen.iter().any(|used| used.parents.contains(&it.key)))
@@ -177,6 +194,18 @@ impl<'a> Client<'a> {
                     self.stores.push(store);
                 }
             }
+        }
+    }
+
+    /// A seed with pairs has no faults, so it judges neither pages nor stored items.
+    fn leave_to_other_seeds(&mut self) {
+        const WHY: &str = "this seed has no faults";
+
+        if self.pages.drain(..).any(|pages| !pages.chosen.is_empty()) {
+            Handle::current().check(scope::PAGES).not_applicable(WHY);
+        }
+        for store in self.stores.drain(..) {
+            scope::check_of_data(&store.collection).not_applicable(WHY);
         }
     }
 

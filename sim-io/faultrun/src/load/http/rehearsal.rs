@@ -16,7 +16,9 @@ use super::capacity::{self, FURTHER_ITEMS, Flaw};
 use super::session::Session;
 use super::store::Store;
 use super::trial::{Rejection, Trial};
-use super::{ADD_A_LOGIN, Client, expiry, fixtures, lookups, needing_login, pages, replicas, scope};
+use super::{
+    ADD_A_LOGIN, Client, expiry, fixtures, lookups, needing_login, pages, progress, replicas, scope,
+};
 use crate::load::Context;
 use crate::model::http::gaps::{Gap, Topic};
 use crate::model::http::plan::{COLLECTIONS_PER_RUN, Plan, Site};
@@ -134,6 +136,9 @@ async fn measure_retention(context: &Context, stores: &mut [Store<'_>], plan: &m
         (lessons.requests, lessons.request_calls)
     });
     plan.gaps.extend(expiry::measure(context, stores).await);
+    for store in stores.iter_mut() {
+        store.collection.progress = progress::learn(store).await;
+    }
     context.study().change(|lessons| (lessons.requests, lessons.request_calls) = counts);
 
     copy_collections(stores, plan);

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `pages` | the pages of the run answer as before (`pages`) |
 //! | `data of /notes` | the collection accepts an item, and has all that was acknowledged (`final_reads`) |
+//! | `concurrent requests` | two requests at once end as they do in series (`pairs`) |
 //!
 //! Invariant: a gap that keeps a campaign from passing has a row of its own, whose name a user can accept.
 
@@ -78,6 +79,9 @@ pub(crate) fn declare(context: &Context, world: &Handle) {
     if context.run.parameters().requests.is_some() {
         declare_pages(cluster, plan, world);
         declare_data(plan, world);
+        if cluster.has_pairs() {
+            super::pairs::declare(world);
+        }
     }
     for defect in &plan.defects {
         world.check(&name_of_data(&defect.collection)).scope("it breaks a rule even without faults");
@@ -129,6 +133,9 @@ fn rules_of(collection: &Collection) -> String {
     let fields = BTreeSet::from_iter(fields.map(|field| &field.name));
     let of_fields = format!("fields keep their values ({})", some(fields.iter()));
 
+    let of_progress =
+        collection.progress.as_ref().map(|it| format!("`{}` does not stay {:?}", it.field, it.first));
+
     let rules = [
         (true, if collection.mentions.is_some() { "created items stay, once" } else { "created items stay" }),
         (collection.update.is_some(), "updates are not undone"),
@@ -138,6 +145,7 @@ fn rules_of(collection: &Collection) -> String {
             "listed items can be read",
         ),
         (!fields.is_empty(), &of_fields),
+        (of_progress.is_some(), of_progress.as_deref().unwrap_or_default()),
         (!collection.fixtures.is_empty(), "items of `setup` stay"),
         (!collection.replicas.is_empty(), "all replicas agree"),
         (collection.retention.expires, "old items may expire"),

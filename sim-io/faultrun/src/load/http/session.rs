@@ -59,6 +59,8 @@ pub(super) struct Session<'a> {
     is_exhausted: Cell<bool>,
     /// The server has a rate limit, so optional requests are left out.
     pub(super) was_throttled: Cell<bool>,
+    /// The client closes the connection of its next request after this time.
+    pub(super) leaves_after: Cell<Option<Duration>>,
     /// Held for a login, and in a pilot run for each request.
     turn: Mutex<()>,
 }
@@ -82,6 +84,7 @@ impl<'a> Session<'a> {
             replaced_login: Cell::new(None),
             is_exhausted: Cell::new(false),
             was_throttled: Cell::new(false),
+            leaves_after: Cell::new(None),
             turn: Mutex::new(()),
         }
     }
@@ -373,6 +376,7 @@ impl<'a> Session<'a> {
         let sent = sent.filled(&self.values.borrow());
         let limit =
             cluster.test.operation_timeout.max(if self.is_calm() { CALM_TIMEOUT } else { Duration::ZERO });
+        let limit = self.leaves_after.take().unwrap_or(limit);
         let address = (cluster.address_of(self.server.node), self.server.port).into();
         let before = work(self.context.run.processes());
         let outcome =

@@ -121,6 +121,8 @@ impl<'a> Trial<'a> {
             read: view(&candidate.read),
             list: view(&candidate.list),
             paging: candidate.paging.clone(),
+            actions: candidate.actions.clone(),
+            takes_tags: candidate.takes_tags,
             is_declared: candidate.is_declared,
             ..Collection::default()
         };
@@ -368,6 +370,9 @@ impl<'a> Trial<'a> {
             absent.ids.push(absent.marker.as_str().into());
         }
         let echo = self.store.read(&absent).await?.filter(Sighting::is_present);
+
+        let reached = sightings.iter().map(|sighting| sighting.call.reached.clone());
+        self.store.collection.reached_by_reads = reached.reduce(|all, next| &all & &next).unwrap_or_default();
 
         let samples = self.samples_of(sightings);
         let mut view = self.store.collection.read.clone().ok_or(None)?;

@@ -133,6 +133,10 @@ pub(crate) struct Candidate {
     pub(crate) paging: Paging,
     pub(crate) updates: Vec<Request>,
     pub(crate) delete: Option<Request>,
+    /// Further writes to one item, such as `POST /orders/{id}/pay`.
+    pub(crate) actions: Vec<Request>,
+    /// Whether the document has the header `If-Match` for its update.
+    pub(crate) takes_tags: bool,
     pub(crate) is_declared: bool,
 }
 
@@ -174,6 +178,7 @@ pub(crate) enum Paging {
 impl Candidate {
     pub(crate) fn requests_mut(&mut self) -> impl Iterator<Item = &mut Request> {
         let writes = self.creates.iter_mut().chain(&mut self.updates).chain(&mut self.delete);
+        let writes = writes.chain(&mut self.actions);
         writes.chain(&mut self.read).chain(&mut self.list).chain(&mut self.filtered_list)
     }
 }

@@ -47,7 +47,8 @@ impl Plan {
     pub(crate) fn reached(&self) -> BTreeSet<NodeId> {
         let of_site = |site: &Site| {
             let of_pages = site.pages.iter().filter(|page| page.usual.is_success()).map(|page| &page.reached);
-            let all = of_pages.chain(site.collections.iter().map(|collection| &collection.reached));
+            let all =
+                of_pages.chain(site.collections.iter().flat_map(|it| [&it.reached, &it.reached_by_reads]));
             Vec::from_iter(all.flat_map(|others| others.iter().copied().chain([site.server.node])))
         };
         self.sites.iter().flat_map(of_site).collect()
@@ -176,6 +177,10 @@ pub(crate) struct Collection {
     pub(crate) delete: Option<Change>,
     /// Whether the delete also works for an item that was updated. An update can change the name that the delete uses.
     pub(crate) deletes_updated: bool,
+    /// These two are those of the [`Candidate`]. Only seeds with pairs use them.
+    pub(crate) actions: Vec<Request>,
+    pub(crate) takes_tags: bool,
+    pub(crate) progress: Option<Progress>,
     /// The longest time after which a write has become visible.
     pub(crate) lag: Duration,
     /// The time of a create.
@@ -184,7 +189,9 @@ pub(crate) struct Collection {
     pub(crate) capacity: usize,
     /// It has refused a further item.
     pub(crate) has_quota: bool,
+    /// The other hosts that a create asks, and those that a read asks.
     pub(crate) reached: BTreeSet<NodeId>,
+    pub(crate) reached_by_reads: BTreeSet<NodeId>,
     pub(crate) retention: Retention,
     /// The other servers that have the same items.
     pub(crate) replicas: Vec<Replica>,
@@ -206,6 +213,13 @@ impl Collection {
     pub(crate) fn views_mut(&mut self) -> impl Iterator<Item = &mut View> {
         self.read.iter_mut().chain(&mut self.list)
     }
+}
+
+/// A field that a new item leaves by itself, such as `status` with the first value `pending`.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Progress {
+    pub(crate) field: String,
+    pub(crate) first: String,
 }
 
 #[derive(Copy, Clone, Debug, Serialize, Deserialize)]

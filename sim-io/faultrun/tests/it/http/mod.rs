@@ -9,6 +9,8 @@ mod installation;
 mod logins;
 mod matrix;
 mod pages;
+mod progress;
+mod races;
 pub mod reasons;
 mod settings;
 mod suites;

@@ -24,6 +24,8 @@ const NO_DEFECT: &str = "none";
 const SAMPLE: (usize, usize) = (8, 14);
 /// A defect that strikes now and then may escape the first seeds.
 const SEEDS_OF_DEFECT: u64 = 8;
+/// The third seed sends two requests at once.
+const SEEDS_OF_STYLE: u64 = 3;
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum When {
@@ -96,7 +98,11 @@ impl Cell {
     }
 
     fn usual_seeds(&self) -> u64 {
-        if self.is_correct() { 1 } else { SEEDS_OF_DEFECT }
+        match self.when {
+            When::Restyle => 1,
+            _ if self.is_correct() => SEEDS_OF_STYLE,
+            _ => SEEDS_OF_DEFECT,
+        }
     }
 
     fn run(&self, seeds: u64) -> Ended {

@@ -202,9 +202,10 @@ def serve(peer):
     while len(body) < int(headers.get("content-length", 0)):
         body += receive()
 
-    store.catch_up()
     method, target, _ = head.split(" ", 2)
-    peer.sendall(forms.encoded(headers, *answer(method, target, headers, json.loads(body or "null"))))
+    with store.Turn():
+        result = answer(method, target, headers, json.loads(body or "null"))
+    peer.sendall(forms.encoded(headers, *result))
 
 
 listener = _socket.socket()

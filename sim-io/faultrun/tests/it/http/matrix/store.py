@@ -4,6 +4,7 @@ The arguments are the number of the replica, a style, a defect, and when that st
 `later`, which is in a process that has found notes at its start.
 """
 
+import fcntl
 import json
 import os
 import sys
@@ -37,6 +38,17 @@ def append(kind, key, fields):
     os.write(log, json.dumps([kind, key, fields, time.time()]).encode() + b"\n")
     os.fsync(log)
     catch_up()
+
+
+class Turn:
+    """While one replica serves a request, the others wait. Otherwise two of them could undo each other's writes."""
+
+    def __enter__(self):
+        fcntl.flock(log, fcntl.LOCK_EX)
+        catch_up()
+
+    def __exit__(self, *_):
+        fcntl.flock(log, fcntl.LOCK_UN)
 
 
 catch_up()

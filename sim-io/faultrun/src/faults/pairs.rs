@@ -1,0 +1,46 @@
+//! Plans a seed without faults, in which the HTTP client sends two requests at once, again and again.
+//!
+//! Not here: the requests and their verdict (`load::http::pairs`).
+
+use std::time::Duration;
+
+use super::planner::{Plan, Planner, Seed, Timeline};
+use crate::model::choices::Part;
+use crate::model::pace::Pace;
+use crate::model::parameters;
+use crate::model::prepared::Prepared;
+use crate::services::devices::ease_settings;
+
+/// Each pair is tried at so many offsets, if the budget allows.
+const TRIES: u32 = 24;
+/// The budget in system calls. It takes about a CPU minute in a large application.
+const CALLS: u64 = 350_000;
+/// Holds make each request dearer, and need fewer offsets.
+const SHARE_WITH_HOLDS: u64 = 2;
+/// The client ends the run when it is done. Rate limits and caches can take much virtual time.
+pub(super) const LONGEST_RUN: Duration = Duration::from_secs(6 * 3_600);
+
+pub(super) struct Pairs;
+
+impl Planner for Pairs {
+    fn is_possible(&self, cluster: &Prepared, _pace: &Pace) -> bool {
+        cluster.has_pairs()
+    }
+
+    fn plan(&self, seed: &Seed<'_>, drawn: &Timeline) -> Plan {
+        let mut plan = Plan::after(drawn);
+        plan.heal_at_ns = LONGEST_RUN.as_nanos() as u64;
+
+        // The report says that a race needs no fault, so the links, disks and clocks are the usual ones.
+        ease_settings(&mut plan.config);
+        plan.config.clocks = Default::default();
+        plan.config.bad_disks = Default::default();
+        plan.config.lasting = None;
+
+        let share = if seed.has(Part::Holds) { SHARE_WITH_HOLDS } else { 1 };
+        plan.config.operations = 0;
+        plan.config.parameters.pairs =
+            Some(parameters::Pairs { tries: TRIES / share as u32, calls: CALLS / share, only: None });
+        plan
+    }
+}

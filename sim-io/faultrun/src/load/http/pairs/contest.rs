@@ -1,0 +1,352 @@
+//! Tries one pair of requests at many offsets, and compares each outcome with those in series.
+//!
+//! The rule: the final state is that of some order of the acknowledged requests, and no request fails that does not fail in series.
+//!
+//! Invariant: an outcome that breaks the rule is a race only if new attempts in series, made after it, do not end alike, and if it
+//! lasts for longer than a cache would.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+use std::time::Duration;
+
+use sim_io::time::sleep;
+use sim_runtime::Handle;
+use sim_runtime::rng::{Stream, hash_name, mix};
+
+use super::attempt::{Subject, Target};
+use super::moves::{Move, Pair, Role};
+use super::race::{Race, Sighted};
+use super::snapshot::{Key, Snapshot};
+use crate::load::http::call::Call;
+use crate::load::http::final_reads::settling;
+use crate::load::http::store::Reading;
+use crate::load::note;
+
+/// The sides of a pair that are sent in series, in their order.
+type Order = &'static [usize];
+const BOTH_ORDERS: [Order; 2] = [&[0, 1], &[1, 0]];
+
+/// Each order is repeated so often before a race is reported.
+const CONTROLS: usize = 2;
+/// After so many outcomes that only seemed wrong, the pair costs more than it shows.
+const MOST_DOUBTS: u32 = 6;
+/// Multiples of this fraction spread evenly, however many there are.
+const GOLDEN_RATIO: f64 = 0.618_033_988_749_895;
+/// Every other offset is this much smaller, since the steps of two requests mostly meet when they begin together.
+const NARROWING: f64 = 6.0;
+
+pub(super) struct Contest<'a, 'b> {
+    target: &'b Target<'a, 'b>,
+    pair: Pair,
+    stage: Stage,
+    serial: Serial,
+    pub(super) tries: u32,
+    doubts: u32,
+    /// The attempts at once that have had a verdict.
+    pub(super) judged: u64,
+    pub(super) races: Vec<Race>,
+}
+
+enum Stage {
+    Untried,
+    /// This variant works in series.
+    Racing(Rc<[Move; 2]>),
+    Ended,
+}
+
+/// What the requests do one after the other.
+#[derive(Default)]
+struct Serial {
+    states: BTreeMap<Order, Snapshot>,
+    /// For each side: its time, and the outlines of its accepted answers.
+    latencies: [Duration; 2],
+    receipts: [BTreeSet<String>; 2],
+    /// Whether a request is refused when it comes second.
+    refuses_second: bool,
+    /// A new item, and the values in which other new items differ from it.
+    initial: Option<Snapshot>,
+    varying: BTreeSet<Key>,
+}
+
+/// The pair cannot be judged any further.
+struct Unusable;
+
+impl From<Rc<Call>> for Unusable {
+    fn from(_: Rc<Call>) -> Self {
+        Self
+    }
+}
+
+impl<'a, 'b> Contest<'a, 'b> {
+    pub(super) fn new(target: &'b Target<'a, 'b>, pair: Pair) -> Self {
+        let serial = Serial::default();
+        Self {
+            target,
+            pair,
+            stage: Stage::Untried,
+            serial,
+            tries: 0,
+            doubts: 0,
+            judged: 0,
+            races: Vec::new(),
+        }
+    }
+
+    pub(super) fn name(&self) -> &str {
+        &self.pair.name
+    }
+
+    pub(super) fn collection(&self) -> &'b str {
+        &self.target.collection().name
+    }
+
+    pub(super) fn may_try(&self, most_tries: u32) -> bool {
+        self.tries < most_tries && !matches!(self.stage, Stage::Ended)
+    }
+
+    /// Lists the pair if it was tried and never judged.
+    pub(super) fn note_gaps(&self) {
+        if matches!(self.stage, Stage::Ended) && self.judged == 0 {
+            note(&format!("not sent at once, since it does not work in series: {}", self.name()));
+        }
+    }
+
+    pub(super) async fn try_once(&mut self) {
+        if let Stage::Untried = self.stage {
+            self.stage = self.choose_variant().await;
+        }
+        let Stage::Racing(moves) = &self.stage else { return };
+        let moves = moves.clone();
+
+        let result = self.race(&moves).await;
+        if result.is_err() || self.doubts > MOST_DOUBTS || self.races.iter().any(|race| race.has_wrong_data) {
+            self.stage = Stage::Ended;
+        }
+    }
+
+    async fn choose_variant(&mut self) -> Stage {
+        for moves in self.pair.variants.clone() {
+            if self.target.refused_actions.borrow().contains(&moves[0].request) {
+                continue;
+            }
+            self.serial = Serial::default();
+            if self.learn(&moves).await.is_ok() {
+                return Stage::Racing(moves.into());
+            }
+        }
+        Stage::Ended
+    }
+
+    async fn learn(&mut self, moves: &[Move; 2]) -> Result<(), Unusable> {
+        for order in BOTH_ORDERS {
+            let subject = self.in_series(moves, order).await?;
+            sleep(self.target.collection().lag).await;
+            let state = Snapshot::take(self.target, &subject, moves).await;
+
+            self.target.clean_up(subject).await;
+            self.serial.states.insert(order, state?);
+        }
+
+        let has_refused_update =
+            self.serial.refuses_second && moves.iter().all(|own| own.role == Role::Update);
+        let shows_nothing = self.serial.states.values().any(|state| state.values.is_empty());
+        if has_refused_update || shows_nothing { Err(Unusable) } else { Ok(()) }
+    }
+
+    /// A new subject. For an action, it also learns which members differ between new items.
+    async fn prepare(&mut self, moves: &[Move; 2]) -> Reading<Subject> {
+        let subject = self.target.prepare(moves).await?;
+        if moves[0].role == Role::Action {
+            let state = Snapshot::take(self.target, &subject, moves).await?;
+            let initial = self.serial.initial.get_or_insert_with(|| state.clone());
+            self.serial.varying.extend(state.differences(initial).cloned());
+        }
+        Ok(subject)
+    }
+
+    async fn in_series(&mut self, moves: &[Move; 2], order: Order) -> Result<Subject, Unusable> {
+        let mut subject = self.prepare(moves).await?;
+        let calls = self.target.in_series(&mut subject, moves, order).await;
+
+        let has_failed = calls.iter().any(|call| call.is_outage() || call.is_throttled());
+        if has_failed || calls.first().is_some_and(|call| !call.is_accepted()) {
+            let first = order.first().map(|side| &moves[*side]).filter(|_| !calls[0].is_accepted());
+            let action = first.filter(|own| own.role == Role::Action);
+            self.target.refused_actions.borrow_mut().extend(action.map(|own| own.request.clone()));
+
+            self.target.clean_up(subject).await;
+            return Err(Unusable);
+        }
+
+        for (&side, call) in order.iter().zip(&calls) {
+            self.serial.receipts[side].extend(receipt(call, &subject, &moves[side]));
+            self.serial.refuses_second |= !call.is_accepted();
+        }
+        if let (Some(&side), Some(call)) = (order.first(), calls.first()) {
+            self.serial.latencies[side] = call.latency;
+        }
+        Ok(subject)
+    }
+
+    /// The delays of the two requests in the next try. One of them is zero, and the other is at most the time of its rival.
+    fn delays(&self) -> [Duration; 2] {
+        let mut stream = Stream::derive(mix(Handle::current().seed(), hash_name(self.name())), "offsets");
+        let start = stream.below(1_000) as f64 / 1_000.0;
+
+        let share = (start + f64::from(self.tries / 2) * GOLDEN_RATIO).fract() * 2.0 - 1.0;
+        let share = if self.tries.is_multiple_of(2) { share / NARROWING } else { share };
+        let [first, second] = self.serial.latencies;
+        [second.mul_f64((-share).max(0.0)), first.mul_f64(share.max(0.0))]
+    }
+
+    async fn race(&mut self, moves: &[Move; 2]) -> Result<(), Unusable> {
+        let mut subject = self.prepare(moves).await?;
+        let calls = self.target.at_once(&mut subject, moves, self.delays()).await;
+        self.tries += 1;
+
+        let sighted = Sighted {
+            name: self.name().to_owned(),
+            moves,
+            subject: &subject,
+            calls: &calls,
+            tries: self.tries,
+        };
+        let result = match calls.iter().position(|call| has_failed(call)) {
+            Some(side) => self.judge_error(&sighted, side).await,
+            // Its effect is unknown, and a proxy may only have limited the number of requests.
+            None if calls.iter().any(|call| call.is_outage()) => Ok(()),
+            None => self.judge_state(&sighted).await,
+        };
+        self.target.clean_up(subject).await;
+        result
+    }
+
+    async fn judge_error(&mut self, sighted: &Sighted<'_>, side: usize) -> Result<(), Unusable> {
+        let race = sighted.with_error(self.target.stores[side], side);
+        if self.races.iter().all(|known| known.shape != race.shape) {
+            for order in [BOTH_ORDERS; CONTROLS].concat() {
+                let control = self.in_series(sighted.moves, order).await?;
+                self.target.clean_up(control).await;
+            }
+            self.races.push(race);
+        }
+        self.judged += 1;
+        Ok(())
+    }
+
+    async fn judge_state(&mut self, sighted: &Sighted<'_>) -> Result<(), Unusable> {
+        let Sighted { moves, subject, calls, .. } = sighted;
+        let is_acknowledged = |side: usize| {
+            let receipt = receipt(&calls[side], subject, &moves[side]);
+            moves[side].role == Role::View
+                || receipt.is_some_and(|it| self.serial.receipts[side].contains(&it))
+        };
+        let orders = possible_orders([is_acknowledged(0), is_acknowledged(1)]);
+
+        let is_single_action = self.serial.refuses_second && moves.iter().all(|own| own.role == Role::Action);
+        let has_succeeded_twice = is_single_action && calls.iter().all(|call| call.success().is_some());
+        let store = self.target.stores[0];
+
+        sleep(self.target.collection().lag).await;
+        let state = Snapshot::take(self.target, subject, moves).await;
+        if !state.is_ok_and(|state| self.is_serial(&state, &orders)) {
+            match self.lasting_difference(sighted, &orders).await? {
+                None => self.doubts += 1,
+                Some(Err(call)) => self.races.push(sighted.with_failing_view(store, &call)),
+                Some(Ok(state)) => {
+                    let expected = Vec::from_iter(orders.iter().map(|order| self.expected(order)));
+                    self.races.push(sighted.with_state(store, &state, &expected, has_succeeded_twice));
+                }
+            }
+        } else if has_succeeded_twice {
+            match sighted.with_two_results(store) {
+                Some(race) => self.races.push(race),
+                None => note(&format!(
+                    "succeeded twice with no visible harm, but only once in series: {}",
+                    self.name()
+                )),
+            }
+        }
+        self.judged += 1;
+        Ok(())
+    }
+
+    fn expected(&self, order: Order) -> Snapshot {
+        let mut state = self.serial.states[order].clone();
+        state.values.retain(|key, _| !self.serial.varying.contains(key));
+        state
+    }
+
+    fn is_serial(&self, state: &Snapshot, orders: &[Order]) -> bool {
+        let mut known = orders.iter().filter(|order| self.serial.states.contains_key(*order));
+        known.any(|order| state.differences(&self.expected(order)).next().is_none())
+    }
+
+    /// Returns the state of the subject, or its failing read, if that stays unlike new attempts in the `orders`.
+    async fn lasting_difference(
+        &mut self,
+        sighted: &Sighted<'_>,
+        orders: &[Order],
+    ) -> Result<Option<Reading<Snapshot>>, Unusable> {
+        let mut controls = Vec::new();
+        for order in orders.repeat(CONTROLS) {
+            controls.extend(self.in_series(sighted.moves, order).await.ok().map(|control| (order, control)));
+        }
+        let is_complete = controls.len() == orders.len() * CONTROLS;
+
+        // The controls are read at the beginning of the wait, and again when caches and queues have had all their time.
+        let waiting = settling(self.target.stores[0]);
+        let mut has_states = is_complete && self.renew_states(&controls, sighted.moves).await.is_ok();
+        let mut is_over = false;
+        let result = loop {
+            let state = Snapshot::take(self.target, sighted.subject, sighted.moves).await;
+            if has_states && state.as_ref().is_ok_and(|state| self.is_serial(state, orders)) {
+                break Ok(None);
+            }
+            if is_over {
+                // A race that has damaged the whole collection also breaks the attempts in series.
+                let is_shown = state.as_ref().map_or_else(|call| call.status() == Some(500), |_| has_states);
+                break if is_shown { Ok(Some(state)) } else { Err(Unusable) };
+            }
+
+            is_over = !waiting.pause().await;
+            if is_over {
+                has_states = is_complete && self.renew_states(&controls, sighted.moves).await.is_ok();
+            }
+        };
+
+        for (_, control) in controls {
+            self.target.clean_up(control).await;
+        }
+        result
+    }
+
+    /// Replaces the state of each order with what all its `controls` have in common now.
+    async fn renew_states(&mut self, controls: &[(Order, Subject)], moves: &[Move; 2]) -> Reading<()> {
+        let mut states = BTreeMap::<Order, Snapshot>::new();
+        for (order, control) in controls {
+            let state = Snapshot::take(self.target, control, moves).await?;
+            states.entry(order).and_modify(|common| common.intersect(&state)).or_insert(state);
+        }
+        self.serial.states.extend(states);
+        Ok(())
+    }
+}
+
+/// Status 503 is also the answer of a proxy that limits the number of requests, and 507 that of a quota.
+fn has_failed(call: &Call) -> bool {
+    call.is_outage() && !call.has_no_effect() && !matches!(call.status(), Some(503 | 507))
+}
+
+fn receipt(call: &Call, subject: &Subject, own: &Move) -> Option<String> {
+    let item = &subject.items[usize::from(own.role == Role::CreateOther)];
+    call.success()?.receipt(&item.marker)
+}
+
+/// A request that was not acknowledged may be missing.
+fn possible_orders([has_first, has_second]: [bool; 2]) -> Vec<Order> {
+    let shorter: [(Order, bool); 3] =
+        [(&[0], !has_second), (&[1], !has_first), (&[], !has_first && !has_second)];
+    let possible = shorter.into_iter().filter(|(_, is_possible)| *is_possible).map(|(order, _)| order);
+    BOTH_ORDERS.into_iter().chain(possible).collect()
+}

@@ -1,0 +1,136 @@
+//! Items that settle by themselves, as from `pending` to `ready`, must do so after a fault or a lost client too.
+//!
+//! Invariant: only the value that the answer to a create has is judged. Any other, such as `failed`, may be the right end of a job.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use sim_io::Category;
+use sim_io::time::sleep;
+use sim_runtime::Handle;
+use sim_runtime::details::Details;
+
+use super::call::Call;
+use super::final_reads::SETTLE;
+use super::item::{Item, Sighting};
+use super::learning::PROGRESS;
+use super::record::Record;
+use super::scope;
+use super::store::{Reading, Store};
+use super::waiting::Waiting;
+use crate::model::http::has_word;
+use crate::model::http::plan::Progress;
+
+pub(crate) const PROPERTY: &str = "background work";
+/// The pilot run looks at so many items. One of them may be stuck, which seeds then report.
+const SAMPLES: usize = 5;
+/// A job that picks up forgotten items may run only now and then.
+const LONGEST_WAIT: Duration = Duration::from_secs(3_600);
+
+/// Returns the field that has left its first value in the items of the pilot run.
+pub(super) async fn learn(store: &Store<'_>) -> Option<Progress> {
+    let items = Vec::from_iter(store.items.borrow().iter().rev().take(SAMPLES).cloned());
+    let first_of = |item: &Item| in_record(&Record::new(item.writes[0].call.success()?.json().clone()));
+    let progress = first_of(items.first()?)?;
+    if items.len() < SAMPLES || items.iter().any(|item| first_of(item).as_ref() != Some(&progress)) {
+        return None;
+    }
+
+    let mut unsettled = 0;
+    for item in &items {
+        let now = in_sighting(&store.look_at(item).await.ok()??, &progress.field);
+        unsettled += usize::from(now.is_none_or(|now| now == progress));
+        if unsettled > 1 {
+            return None;
+        }
+    }
+    Some(progress)
+}
+
+/// The outermost text with a name such as `status`.
+fn in_record(record: &Record) -> Option<Progress> {
+    let named =
+        record.leaves().iter().filter(|leaf| leaf.value.is_string() && has_word(&leaf.name, PROGRESS));
+    let leaf = named.min_by_key(|leaf| leaf.place.0.matches('/').count())?;
+
+    Some(Progress { field: leaf.name.clone(), first: leaf.value.as_str()?.to_owned() })
+}
+
+fn in_sighting(sighting: &Sighting, field: &str) -> Option<Progress> {
+    in_record(sighting.records.first()?).filter(|progress| progress.field == field)
+}
+
+/// Creates items without faults, and leaves at some moment during every other create. Servers cancel work whose client has gone.
+pub(super) async fn try_lost_clients(store: &Store<'_>) {
+    let Store { session, collection, .. } = store;
+    let room = collection.capacity.saturating_sub(store.items.borrow().len()) as u32;
+    if collection.progress.is_none() || collection.list.is_none() {
+        return;
+    }
+
+    for number in 1..=room {
+        let patience = collection.latency * number / room;
+        session.leaves_after.set(number.is_multiple_of(2).then_some(patience));
+        store.create(0).await;
+        sleep(collection.latency).await;
+    }
+    judge(store).await;
+}
+
+/// Reports the items that keep their first value. An item whose create had no answer counts too, if it exists.
+pub(super) async fn judge(store: &Store<'_>) {
+    let Some(progress) = store.collection.progress.as_ref().filter(|_| !store.session.is_upgraded()) else {
+        return;
+    };
+    let context = store.session.context;
+    let waiting = Waiting::new(context, context.patience().max(SETTLE), LONGEST_WAIT);
+
+    // An update may have set the field.
+    let mut items =
+        Vec::from_iter(store.items.borrow().iter().filter(|item| item.writes.len() == 1).cloned());
+    let stuck = loop {
+        // The final read has judged whether the items can be read.
+        let Ok(stuck) = unsettled(store, &items, progress).await else { return };
+        items = stuck.iter().map(|(item, _)| item.clone()).collect();
+        if stuck.is_empty() || !waiting.pause().await {
+            break stuck;
+        }
+    };
+    let Some((item, view)) = stuck.first() else { return };
+
+    let shape = format!("{}: `{}` stays {:?}", store.collection.name, progress.field, progress.first);
+    let sentence = format!(
+        "{shape}; usually it changes by itself. This concerns {} of {} items, {:.0?} after the final read: {}",
+        stuck.len(),
+        store.items.borrow().len(),
+        waiting.elapsed(),
+        item.marker,
+    );
+    let details =
+        Details::new(sentence).on(store.session.server.node).notes([item.writes[0].call.note(), view.note()]);
+
+    scope::check_of_data(&store.collection).reports(PROPERTY);
+    Handle::current().fail_with(Category::Invariant, PROPERTY, &shape, details);
+}
+
+/// Those of the `items` that have their first value, each with the request that shows it.
+async fn unsettled(store: &Store<'_>, items: &[Item], progress: &Progress) -> Reading<Vec<(Item, Rc<Call>)>> {
+    let mut found = Vec::new();
+    for (item, listed) in items.iter().zip(store.listed(items).await?) {
+        let mut item = item.clone();
+        let has_settled =
+            |sighting: &Sighting| in_sighting(sighting, &progress.field).is_some_and(|now| now != *progress);
+        if listed.as_ref().is_some_and(has_settled) {
+            continue;
+        }
+        if item.ids.is_empty() {
+            item.ids = listed.as_ref().map(|listed| listed.ids.clone()).unwrap_or_default();
+        }
+
+        let sighting = store.read(&item).await?.or(listed);
+        let is_first =
+            |sighting: &Sighting| in_sighting(sighting, &progress.field).as_ref() == Some(progress);
+        found.extend(sighting.filter(is_first).map(|sighting| (item, sighting.call)));
+    }
+    Ok(found)
+}

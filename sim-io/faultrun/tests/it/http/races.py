@@ -1,0 +1,161 @@
+"""Orders in memory, served by one thread for each request. Each access of the store takes a millisecond.
+
+The first argument is a correct style. Any further one is a defect.
+"""
+
+import contextlib
+import itertools
+import json
+import os
+import socket
+import sys
+import threading
+import time
+
+STYLE, *DEFECTS = sys.argv[1:]
+orders, ids, recent, cache = {}, itertools.count(1), [], {}
+lock = threading.Lock()
+MISSING = 404, {"detail": "no such order"}
+
+
+def document():
+    text = {"type": "string"}
+
+    def taking(*names):
+        schema = {"type": "object", "properties": dict.fromkeys(names, text), "required": []}
+        return {"requestBody": {"content": {"application/json": {"schema": schema}}}}
+
+    update = taking("note", "address")
+    if STYLE == "optimistic":
+        update["parameters"] = [{"in": "header", "name": "If-Match"}]
+    method = "put" if STYLE in ["whole-put", "upsert"] else "patch"
+    paths = {
+        "/orders": {"get": {}, "post": taking("name", "note", "address")},
+        "/orders/{id}": {"get": {}, method: update, "delete": {}},
+        "/orders/{id}/pay": {"post": {}},
+    }
+    return {"openapi": "3.0.3", "paths": paths}
+
+
+def unless(defect):
+    """The lock of the store, or none with this defect."""
+    return contextlib.nullcontext() if defect in DEFECTS else lock
+
+
+def load(key):
+    found = orders.get(key)
+    time.sleep(0.001)
+    return found and dict(found)
+
+
+def save(order):
+    time.sleep(0.001)
+    orders[order["id"]] = order | {"version": order["version"] + 1, "changed_ms": time.time_ns() // 10**6}
+    return orders[order["id"]]
+
+
+def new(key, body):
+    return {"name": "", "note": "", "address": "", **body, "id": key, "version": 0, "charged": 0}
+
+
+def create(body):
+    with unless("duplicates"):
+        is_taken = any(order["name"] == body.get("name") for order in list(orders.values()))
+        if is_taken and STYLE != "no-unique-key":
+            return 409, {"detail": "the name is taken"}
+        order = save(new(next(ids), body))
+    return 201, order
+
+
+def read(key):
+    with unless("read-fails"):
+        if not load(key):
+            return MISSING
+        return 200, orders[key]
+
+
+def listing():
+    if STYLE != "cached-list" or cache.get("until", 0) < time.time():
+        cache.update(until=time.time() + 20, orders=list(orders.values()))
+    return 200, cache["orders"]
+
+
+def update(key, body, tag):
+    # An optimistic lock protects only the clients that name a version.
+    is_unprotected = STYLE == "optimistic" and not tag
+    with contextlib.nullcontext() if is_unprotected else unless("loses-updates"):
+        order = load(key) or (STYLE == "upsert" and new(key, {}))
+        if not order:
+            return MISSING
+        if tag and tag != f'"{order["version"]}"':
+            return 412, {"detail": "the order has changed"}
+        emptied = {"note": "", "address": ""} if STYLE == "whole-put" else {}
+        return 200, save(order | emptied | body)
+
+
+def delete(key):
+    with lock:
+        time.sleep(0.001)
+        return (200, {}) if orders.pop(key, None) else MISSING
+
+
+def pay(key):
+    with unless("pays-twice"):
+        order = load(key)
+        if not order:
+            return MISSING
+        if order["charged"]:
+            return 409, {"detail": "it is paid"}
+        time.sleep(0.001)
+        with lock if "pays-twice" in DEFECTS else contextlib.nullcontext():
+            order = load(key)
+            return (200, save(order | {"charged": order["charged"] + 5})) if order else MISSING
+
+
+def is_throttled():
+    recent[:] = [moment for moment in recent if moment > time.time() - 2]
+    recent.extend([time.time()] * (len(recent) < 60))
+    return len(recent) >= 60
+
+
+def answer(method, path, headers, body):
+    match method, path.strip("/").split("/"):
+        case "GET", ["openapi.json"]:
+            return 200, document()
+        case _, ["orders", *_] if STYLE == "rate-limit" and is_throttled():
+            return 429, {}
+        case "GET", ["orders"]:
+            return listing()
+        case "POST", ["orders"]:
+            return create(body)
+        case "GET", ["orders", key]:
+            return read(int(key))
+        case "PATCH" | "PUT", ["orders", key]:
+            return update(int(key), body, headers.get("if-match"))
+        case "DELETE", ["orders", key]:
+            return delete(int(key))
+        case "POST", ["orders", key, "pay"]:
+            return pay(int(key))
+    return 404, {}
+
+
+def serve(peer):
+    with peer, peer.makefile("rb") as stream, contextlib.suppress(OSError, ValueError):
+        method, target, _ = stream.readline().decode().split(" ")
+        lines = iter(lambda: stream.readline().decode().strip(), "")
+        headers = {name.lower(): value for name, _, value in (line.partition(": ") for line in lines)}
+        body = json.loads(stream.read(int(headers.get("content-length", 0))) or "{}")
+        try:
+            status, value = answer(method, target.partition("?")[0], headers, body)
+        except KeyError:
+            status, value = 500, {}
+        if method != "GET":
+            os.write(journal, f"{method} {target}\n".encode())
+        tag = f'ETag: "{value["version"]}"\r\n' if "version" in value else ""
+        peer.sendall(f"HTTP/1.0 {status} -\r\nContent-Type: application/json\r\n{tag}\r\n{json.dumps(value)}".encode())
+
+
+journal = os.open("/data/journal", os.O_WRONLY | os.O_CREAT | os.O_APPEND)
+listener = socket.create_server(("", 8000))
+while True:
+    threading.Thread(target=serve, args=[listener.accept()[0]]).start()

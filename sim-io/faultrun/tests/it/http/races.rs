@@ -1,0 +1,125 @@
+//! Two requests at once, against the correct styles and the defects of `races.py`.
+
+use test_needs::needs;
+
+use super::assert_lacks;
+use crate::project::{Ended, Project};
+
+const STYLES: [&str; 7] =
+    ["row-locks", "no-unique-key", "optimistic", "whole-put", "upsert", "cached-list", "rate-limit"];
+
+const DUPLICATE: &str = "POST /orders twice for one item: the item is duplicated";
+const LOST_UPDATE: &str = "PATCH /orders/{id} twice: an update is lost";
+const RETURNED: &str = "PATCH /orders/{id} and DELETE /orders/{id}: a deleted item is back";
+const FAILED_READ: &str = "GET /orders/{id} and DELETE /orders/{id}: the read gets status 500";
+const PAID_TWICE: &str = "POST /orders/{id}/pay twice: the action takes effect twice";
+
+/// `keys` are further keys of `x-faultrun`.
+fn orders(arguments: &str, keys: &str) -> Project {
+    let cluster = format!(
+        "
+services:
+  web: {{command: python3 -IS /cluster/races.py {arguments}, volumes: ['data:/data']}}
+volumes: {{data: {{}}}}
+x-faultrun: {{faults: [none], duration: 2s, recovery_timeout: 70s, operations: 20, {keys}}}"
+    );
+    Project::new(&cluster).with("races.py", include_str!("races.py"))
+}
+
+fn pairs(project: &Project) -> Ended {
+    project.run("replay 3")
+}
+
+fn assert_correct(style: &str) {
+    let ended = pairs(&orders(style, "")).expect(0, &["concurrent requests", " pairs"]);
+    assert_lacks(&ended, &["does not work in series"]);
+}
+
+#[needs(python3)]
+#[test]
+fn a_server_with_locks_passes() {
+    assert_correct(STYLES[0]);
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_each_correct_style_passes() {
+    STYLES[1..].iter().for_each(|style| assert_correct(style));
+}
+
+#[needs(python3)]
+#[test]
+fn a_campaign_begins_with_the_pairs_and_lists_each_race_with_wrong_data_first() {
+    let project = orders("row-locks read-fails loses-updates duplicates", "");
+    let ended = project.run("campaign --jobs 1 --fail-fast");
+    let ended =
+        ended.expect(1, &["FAIL  seed 3: ", "1 of 1 run failed", "no fault is needed", "curl -X POST"]);
+
+    let places = [DUPLICATE, LOST_UPDATE, RETURNED, FAILED_READ].map(|kind| ended.stdout.find(kind));
+    assert!(places[0].is_some() && places.is_sorted(), "{}", ended.stdout);
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_each_defect_is_found_in_other_styles() {
+    for (arguments, kind) in [
+        ("row-locks pays-twice", PAID_TWICE),
+        ("optimistic loses-updates", LOST_UPDATE),
+        ("cached-list loses-updates", LOST_UPDATE),
+        ("rate-limit duplicates", DUPLICATE),
+        ("whole-put read-fails", FAILED_READ),
+    ] {
+        pairs(&orders(arguments, "")).expect(1, &[kind]);
+    }
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_an_action_can_be_declared() {
+    let http = |action: &str| {
+        format!(
+            "http: {{data: [{{create: {{post: /orders, json: {{name: '{{marker}}'}}}}, read: '/orders/{{id}}', actions: ['{action}']}}]}}"
+        )
+    };
+    pairs(&orders("row-locks pays-twice", &http("/orders/{id}/pay"))).expect(1, &[PAID_TWICE]);
+    pairs(&orders("row-locks", &http("/orders/pay"))).expect(2, &["expected a write to one item"]);
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_a_known_race_hides_no_other_and_the_later_seeds_run() {
+    let known = format!("known: ['{DUPLICATE}']");
+    orders("row-locks duplicates", &known).run("campaign --seeds 3").expect(0, &["KNOWN", "data of /orders"]);
+    orders("row-locks duplicates read-fails", &known).run("campaign --seeds 3").expect(1, &[FAILED_READ]);
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_shrinking_leaves_one_pair_and_shows_its_requests_side_by_side() {
+    let project = orders("row-locks duplicates read-fails", "");
+    let ended = project.run("shrink 3 --html race.html");
+    let ended =
+        ended.expect(1, &[DUPLICATE, "│ first request ", "│ second request", "│ write to /data/journal"]);
+    assert_eq!(ended.stdout.matches("│ answers 201 ").count(), 2, "{}", ended.stdout);
+
+    let page = std::fs::read_to_string(project.path("race.html")).unwrap();
+    assert!(page.contains("<td>write to /data/journal</td>") && page.contains("curl -X POST"));
+    assert_lacks(&project.run("replay shrunk-3.json").expect(1, &[DUPLICATE]), &[FAILED_READ]);
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_a_later_seed_holds_threads_during_its_pairs() {
+    let cluster = std::fs::read_to_string(orders("row-locks", "").path("cluster.yaml")).unwrap();
+    let project = Project::new(&cluster.replace("[none]", "[kill, hold_threads]"))
+        .with("races.py", include_str!("races.py"));
+
+    project.run("replay 8 --plan").expect(0, &["\"pairs\"", "hold_threads"]);
+    project.run("replay 8").expect(0, &[" pairs"]);
+}

@@ -229,6 +229,8 @@ impl Column {
         match bytes.len() {
             0 => "''".to_owned(),
             _ if !self.is_binary && text.is_some() => describe_bytes(bytes),
+            // A number with eight printable bytes would be huge.
+            8 if self.oid == 0 && bytes.iter().all(u8::is_ascii_graphic) => describe_bytes(bytes),
             1 if self.oid == BOOL => (unsigned != 0).to_string(),
             4 if FLOATS.contains(&self.oid) => f32::from_bits(unsigned as u32).to_string(),
             8 if FLOATS.contains(&self.oid) => f64::from_bits(unsigned).to_string(),
@@ -442,6 +444,13 @@ mod tests {
             decode(&answered[8..]).brief,
             "ERROR 40001: could not serialize [in a failed transaction]"
         );
+    }
+
+    #[test]
+    fn eight_binary_bytes_of_an_unknown_type_are_a_number_unless_they_are_a_word() {
+        let unknown = Column { oid: 0, is_binary: true };
+        assert_eq!(unknown.show(&7_u64.to_be_bytes()), "7");
+        assert_eq!(unknown.show(b"frq10049"), "frq10049");
     }
 
     #[test]

@@ -39,3 +39,40 @@ gitea_first_start() { gitea_configure && gitea_start && sync app.ini "$@" && ech
 gitea_second_start() { around_power_loss 25 "gitea_first_start $*" "gitea_run web" | grep -E '^started|\[F\]' | tr '\n' ' '; }
 finding_gitea_key() { gitea_second_start | expect 'started.*no valid PEM data'; }
 finding_gitea_index() { gitea_second_start data/jwt/private.pem | expect 'started.*unexpected end of JSON input'; }
+
+# Races, with PostgreSQL. Each function makes one attempt.
+gitea_api() { curl -s --noproxy '*' -u ann:test-only -w ' status %{http_code}\n' "http://127.0.0.1:3000/api/v1/$1" "${@:2}"; }
+gitea_twice() { at_once "gitea_api $1 --json '$2'" "gitea_api $1 --json '$2'"; }
+gitea_team_twice() { gitea_twice orgs/o/teams "{\"name\": \"t$1\", \"permission\": \"admin\"}"; }
+gitea_organization_twice() { gitea_twice orgs "{\"username\": \"o$1\"}"; }
+gitea_repository_twice() { gitea_twice user/repos "{\"name\": \"r$1\"}"; }
+gitea_repository_of_organization_twice() { gitea_twice orgs/o/repos "{\"name\": \"r$1\"}"; }
+gitea_rule_twice() { gitea_twice repos/ann/r/branch_protections "{\"rule_name\": \"a$1\"}"; }
+gitea_rule_patched_and_deleted() {
+    local rules=repos/ann/r/branch_protections
+    gitea_api $rules --json "{\"rule_name\": \"b$1\"}" >/dev/null
+    at_once "gitea_api $rules/b$1 -X PATCH --json '{}'" "gitea_api $rules/b$1 -X DELETE"
+}
+gitea_label_patched_twice() {
+    local label
+    label=$1/labels/$(gitea_api "$1/labels" --json '{"name": "old", "description": "old", "color": "#00aabb"}' | grep -oP '"id":\K\d+')
+    at_once "gitea_api $label -X PATCH --json '{\"name\": \"new\"}'" "gitea_api $label -X PATCH --json '{\"description\": \"new\"}'" |
+        grep -o 'status .*'
+    gitea_api "$label"
+}
+gitea_label_of_organization() { gitea_label_patched_twice orgs/o; }
+gitea_label_of_repository() { gitea_label_patched_twice repos/ann/r; }
+
+finding_gitea_races() {
+    gitea_configure && start_postgres
+    sed -i 's/= sqlite3/= postgres/; s/^HOST = .*/HOST = 127.0.0.1/; s/^USER = .*/USER = postgres/; s/^NAME = .*/NAME = postgres/' app.ini
+    gitea_start
+    gitea_run admin user create --username ann --email ann@example.com --password test-only --must-change-password=false >/dev/null
+    gitea_api orgs --json '{"username": "o"}' >/dev/null && gitea_api user/repos --json '{"name": "r"}' >/dev/null
+
+    race gitea_team_twice 'status 201.*status 201'
+    for attempt in gitea_label_of_{organization,repository}; do race "$attempt" 'status 200.*status 200.*"old"'; done
+    for attempt in gitea_{organization,repository,repository_of_organization,rule}_twice gitea_rule_patched_and_deleted; do
+        race "$attempt" 'status 500'
+    done
+}

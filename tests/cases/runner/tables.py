@@ -8,7 +8,7 @@ from . import measured
 from .faultrun import matches
 from .manifest import ROOT, Case, CaseError
 
-PAGES = [ROOT / "results" / name for name in ("known_bugs.md", "findings.md", "web_data.md")]
+PAGES = [ROOT / "results" / name for name in ("known_bugs.md", "findings.md", "web_data.md", "requests.md")]
 
 # Drawn by lot from the cases of the benchmark `speed`, before the focused seeds were designed.
 SET_ASIDE = ("bull-reconnect", "celery-reconnect", "etcd3-election", "nats-2.9")
@@ -90,7 +90,18 @@ def speed_table(cases: list[Case]) -> str:
     return text
 
 
+def races_table(cases: list[Case]) -> str:
+    text = "| application | kinds with wrong data | kinds with only 5xx | CPU s | commit |\n| --- | --- | --- | --- | --- |\n"
+    for case in cases:
+        if figures := measured.of(case, "races"):
+            wrong, errors = ("<br>".join(f"`{kind}`" for kind in figures[key]) or "none" for key in ("wrong_data", "errors"))
+            text += f"| {case.software} | {wrong} | {errors} | {figures['cpu_s']} | {figures['commit']}, {figures['processor']} |\n"
+    return text
+
+
 def table(name: str, cases: list[Case]) -> str:
+    if name == "races":
+        return races_table(cases)
     if name == "speed":
         return speed_table(cases)
     if name == "hunt":

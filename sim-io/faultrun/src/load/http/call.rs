@@ -134,7 +134,7 @@ pub(super) fn masked_json(name: &str, json: &Value) -> Value {
     }
 }
 
-fn without_secrets(request: &Request) -> Request {
+pub(super) fn without_secrets(request: &Request) -> Request {
     let pair = |text: &str| match text.split_once('=') {
         Some((name, value)) => format!("{name}={}", masked(name.rsplit('?').next().unwrap_or(name), value)),
         None => text.to_owned(),

@@ -108,9 +108,6 @@ impl Steps for Client<'_> {
         self.report_pilot_run();
         if let Some(plan) = &context.run.parameters().pairs {
             context.without_limit(pairs::run(context, &self.stores, &self.sessions, plan)).await;
-            for store in self.stores.iter().filter(|_| plan.only.is_none()) {
-                context.without_limit(progress::try_lost_clients(store)).await;
-            }
             context.state.change(|state| state.have_pairs_ended = true);
             return self.leave_to_other_seeds();
         }

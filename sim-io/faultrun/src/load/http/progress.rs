@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use sim_io::Category;
-use sim_io::time::sleep;
+use sim_io::time::{Instant, sleep};
 use sim_runtime::Handle;
 use sim_runtime::details::Details;
 
@@ -20,6 +20,7 @@ use super::store::{Reading, Store};
 use super::waiting::Waiting;
 use crate::model::http::has_word;
 use crate::model::http::plan::Progress;
+use crate::services::state::since;
 
 pub(crate) const PROPERTY: &str = "background work";
 /// The pilot run looks at so many items. One of them may be stuck, which seeds then report.
@@ -27,8 +28,15 @@ const SAMPLES: usize = 5;
 /// A job that picks up forgotten items may run only now and then.
 const LONGEST_WAIT: Duration = Duration::from_secs(3_600);
 
-/// Returns the field that has left its first value in the items of the pilot run.
-pub(super) async fn learn(store: &Store<'_>) -> Option<Progress> {
+/// Notes the field that has left its first value in the items of the pilot run, if there is one.
+pub(super) async fn learn(store: &mut Store<'_>) {
+    store.collection.progress = settled_field(store).await;
+
+    let newest_ns = store.items.borrow().last().map(|item| item.writes[0].call.sent_ns);
+    store.collection.progress_within = newest_ns.map(since).unwrap_or_default();
+}
+
+async fn settled_field(store: &Store<'_>) -> Option<Progress> {
     let items = Vec::from_iter(store.items.borrow().iter().rev().take(SAMPLES).cloned());
     let first_of = |item: &Item| in_record(&Record::new(item.writes[0].call.success()?.json().clone()));
     let progress = first_of(items.first()?)?;
@@ -83,14 +91,20 @@ pub(super) async fn judge(store: &Store<'_>) {
         return;
     };
     let context = store.session.context;
-    let waiting = Waiting::new(context, context.patience().max(SETTLE), LONGEST_WAIT);
+    let least = context.patience().max(SETTLE).max(store.collection.progress_within * 2);
+    let began = Instant::now();
+    let mut waiting = Waiting::new(context, least, LONGEST_WAIT);
 
     // An update may have set the field.
     let mut items =
         Vec::from_iter(store.items.borrow().iter().filter(|item| item.writes.len() == 1).cloned());
     let stuck = loop {
-        // The final read has judged whether the items can be read.
+        // Other checks judge whether the items can be read.
         let Ok(stuck) = unsettled(store, &items, progress).await else { return };
+        // A queue may be long, and the wait begins again with each item that leaves it.
+        if stuck.len() < items.len() {
+            waiting = Waiting::new(context, least, LONGEST_WAIT);
+        }
         items = stuck.iter().map(|(item, _)| item.clone()).collect();
         if stuck.is_empty() || !waiting.pause().await {
             break stuck;
@@ -100,10 +114,10 @@ pub(super) async fn judge(store: &Store<'_>) {
 
     let shape = format!("{}: `{}` stays {:?}", store.collection.name, progress.field, progress.first);
     let sentence = format!(
-        "{shape}; usually it changes by itself. This concerns {} of {} items, {:.0?} after the final read: {}",
+        "{shape}; usually it changes by itself. This concerns {} of {} items, {:.0?} after the first look: {}",
         stuck.len(),
         store.items.borrow().len(),
-        waiting.elapsed(),
+        began.elapsed(),
         item.marker,
     );
     let details =

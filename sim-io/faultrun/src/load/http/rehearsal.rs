@@ -137,7 +137,7 @@ async fn measure_retention(context: &Context, stores: &mut [Store<'_>], plan: &m
     });
     plan.gaps.extend(expiry::measure(context, stores).await);
     for store in stores.iter_mut() {
-        store.collection.progress = progress::learn(store).await;
+        progress::learn(store).await;
     }
     context.study().change(|lessons| (lessons.requests, lessons.request_calls) = counts);
 

@@ -181,6 +181,8 @@ pub(crate) struct Collection {
     pub(crate) actions: Vec<Request>,
     pub(crate) takes_tags: bool,
     pub(crate) progress: Option<Progress>,
+    /// The age at which its items were seen to have made that progress.
+    pub(crate) progress_within: Duration,
     /// The longest time after which a write has become visible.
     pub(crate) lag: Duration,
     /// The time of a create.

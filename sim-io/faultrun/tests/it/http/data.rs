@@ -109,10 +109,10 @@ fn a_create_needs_no_id_where_only_a_list_is_read() {
 #[test]
 fn a_strict_rate_limit_makes_no_run_idle() {
     let ended = documented("strict", &["notes"])
-        .run("campaign --seeds 3 --jobs 1 --faults pause --json -")
+        .run("campaign --seeds 4 --jobs 1 --faults pause --json -")
         .expect(0, &[]);
     let result: serde_json::Value = serde_json::from_str(&ended.stdout).unwrap();
-    assert_eq!(result["verdicts"]["pass"], 3, "{result}");
+    assert_eq!(result["verdicts"]["pass"], 4, "{result}");
     assert_eq!(
         result["checks"].as_array().unwrap().iter().find(|row| row["name"] == "data of /api/notes").unwrap()
             ["held"],

@@ -14,7 +14,7 @@ import time
 
 STYLE, *DEFECTS = sys.argv[1:]
 orders, ids, recent, cache = {}, itertools.count(1), [], {}
-lock = threading.Lock()
+lock, payments = threading.Lock(), itertools.count(1)
 MISSING = 404, {"detail": "no such order"}
 
 
@@ -71,6 +71,8 @@ def read(key):
     with unless("read-fails"):
         if not load(key):
             return MISSING
+        if STYLE == "counts-reads":
+            orders[key]["views"] = orders[key].get("views", 0) + 1
         return 200, orders[key]
 
 
@@ -94,6 +96,8 @@ def update(key, body, tag):
 
 
 def delete(key):
+    if "deadlocks" in DEFECTS and lock.locked():
+        lock.acquire()
     with lock:
         time.sleep(0.001)
         return (200, {}) if orders.pop(key, None) else MISSING
@@ -109,7 +113,8 @@ def pay(key):
         time.sleep(0.001)
         with lock if "pays-twice" in DEFECTS else contextlib.nullcontext():
             order = load(key)
-            return (200, save(order | {"charged": order["charged"] + 5})) if order else MISSING
+            gift = {"gift": next(payments) % 7 == 0} if STYLE == "rare-gifts" else {}
+            return (200, save(order | gift | {"charged": order["charged"] + 5})) if order else MISSING
 
 
 def is_throttled():

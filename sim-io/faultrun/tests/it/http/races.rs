@@ -5,8 +5,17 @@ use test_needs::needs;
 use super::assert_lacks;
 use crate::project::{Ended, Project};
 
-const STYLES: [&str; 7] =
-    ["row-locks", "no-unique-key", "optimistic", "whole-put", "upsert", "cached-list", "rate-limit"];
+const STYLES: [&str; 9] = [
+    "row-locks",
+    "no-unique-key",
+    "optimistic",
+    "whole-put",
+    "upsert",
+    "cached-list",
+    "rate-limit",
+    "counts-reads",
+    "rare-gifts",
+];
 
 const DUPLICATE: &str = "POST /orders twice for one item: the item is duplicated";
 const LOST_UPDATE: &str = "PATCH /orders/{id} twice: an update is lost";
@@ -70,6 +79,7 @@ fn slow_each_defect_is_found_in_other_styles() {
         ("cached-list loses-updates", LOST_UPDATE),
         ("rate-limit duplicates", DUPLICATE),
         ("whole-put read-fails", FAILED_READ),
+        ("row-locks deadlocks", "the item cannot be read afterwards"),
     ] {
         pairs(&orders(arguments, "")).expect(1, &[kind]);
     }

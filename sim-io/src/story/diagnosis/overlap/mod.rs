@@ -78,7 +78,9 @@ fn first_line<'a>(message: &Message<'a>) -> &'a [u8] {
 fn served<'a>(case: &'a Case<'_>, request: &'a Message<'a>) -> Option<Served<'a>> {
     let answer = request.answers.first().map(|place| &case.traffic[*place]);
     let during = request.arrival?..answer.map_or(case.end, |answer| answer.at);
-    Some(Served { request, answer, node: request.to, during })
+
+    // A server can answer before the body has arrived, and has then done no work for it.
+    (!during.is_empty()).then_some(Served { request, answer, node: request.to, during })
 }
 
 fn of_clients<'a>(case: &'a Case<'_>) -> impl DoubleEndedIterator<Item = &'a Message<'a>> {

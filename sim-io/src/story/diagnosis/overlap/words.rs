@@ -103,7 +103,7 @@ fn of_call(case: &Case<'_>, call: &Message<'_>, side: usize) -> Vec<Entry> {
     let answer = without_middle(&without_ids(&answer[error.unwrap_or(0)..]), LONGEST_ANSWER);
 
     let waited =
-        answers.first().filter(|it| case.entries[it.at].time_ns - case.entries[at].time_ns > WAITED_NS);
+        answers.first().filter(|it| case.entries[it.at].time_ns > case.entries[at].time_ns + WAITED_NS);
     let is_essential = error.is_some() || waited.is_some();
     let sql = (call.is_sql_request() && !is_essential).then(|| call.decoded.to_lowercase());
     let entry = |at, text| Entry { at, side, text, sql: sql.clone(), is_essential };

@@ -16,7 +16,7 @@ use sim_runtime::rng::{Stream, hash_name, mix};
 use super::attempt::{Subject, Target};
 use super::moves::{Move, Pair, Role};
 use super::race::{Race, Sighted};
-use super::snapshot::{Key, Snapshot};
+use super::snapshot::{Key, Snapshot, is_of_server};
 use crate::load::http::call::Call;
 use crate::load::http::final_reads::settling;
 use crate::load::http::store::Reading;
@@ -40,11 +40,23 @@ pub(super) struct Contest<'a, 'b> {
     pair: Pair,
     stage: Stage,
     serial: Serial,
+    /// For the present attempt.
+    effects: Effects,
     pub(super) tries: u32,
     doubts: u32,
     /// The attempts at once that have had a verdict.
     pub(super) judged: u64,
     pub(super) races: Vec<Race>,
+}
+
+/// What is demanded of the members that an action changes. They may be random, and two actions may share one run.
+#[derive(Copy, Clone)]
+enum Effects {
+    Ignored,
+    /// An action has succeeded twice that does so once in series. They must be as after one.
+    Once,
+    /// An action and an update have succeeded. They must not all be as before.
+    Kept,
 }
 
 enum Stage {
@@ -85,6 +97,7 @@ impl<'a, 'b> Contest<'a, 'b> {
             pair,
             stage: Stage::Untried,
             serial,
+            effects: Effects::Ignored,
             tries: 0,
             doubts: 0,
             judged: 0,
@@ -104,11 +117,24 @@ impl<'a, 'b> Contest<'a, 'b> {
         self.tries < most_tries && !matches!(self.stage, Stage::Ended)
     }
 
-    /// Lists the pair if it was tried and never judged.
+    /// Lists the pair if it was never judged, or if its answers hide a lost write.
     pub(super) fn note_gaps(&self) {
-        if matches!(self.stage, Stage::Ended) && self.judged == 0 {
-            note(&format!("not sent at once, since it does not work in series: {}", self.name()));
-        }
+        let has_receipts = self.serial.receipts.iter().all(|receipts| !receipts.is_empty());
+        let gap = match &self.stage {
+            Stage::Untried => {
+                return note("a pair of requests was left to later seeds, to limit the time of one");
+            }
+            Stage::Ended if self.tries == 0 => "not sent at once, since it does not work in series",
+            _ if self.judged == 0 => "sent at once, but its outcome could not be judged",
+            _ if self.doubts > MOST_DOUBTS => {
+                "given up, since its outcomes often seemed wrong, but not after a wait"
+            }
+            Stage::Racing(moves) if !has_receipts && moves[0].role != Role::View => {
+                "a lost write would not be seen, since its answers do not say whether it has succeeded"
+            }
+            _ => return,
+        };
+        note(&format!("{gap}: {}", self.name()));
     }
 
     pub(super) async fn try_once(&mut self) {
@@ -157,8 +183,12 @@ impl<'a, 'b> Contest<'a, 'b> {
     async fn prepare(&mut self, moves: &[Move; 2]) -> Reading<Subject> {
         let subject = self.target.prepare(moves).await?;
         if moves[0].role == Role::Action {
+            // The first item is read twice, since each read may change a counter.
+            if self.serial.initial.is_none() {
+                self.serial.initial = Some(Snapshot::take(self.target, &subject, moves).await?);
+            }
             let state = Snapshot::take(self.target, &subject, moves).await?;
-            let initial = self.serial.initial.get_or_insert_with(|| state.clone());
+            let initial = self.serial.initial.as_ref().expect("it was just set");
             self.serial.varying.extend(state.differences(initial).cloned());
         }
         Ok(subject)
@@ -225,7 +255,13 @@ impl<'a, 'b> Contest<'a, 'b> {
         let race = sighted.with_error(self.target.stores[side], side);
         if self.races.iter().all(|known| known.shape != race.shape) {
             for order in [BOTH_ORDERS; CONTROLS].concat() {
-                let control = self.in_series(sighted.moves, order).await?;
+                let Ok(control) = self.in_series(sighted.moves, order).await else {
+                    // Either these requests also fail in series, or the race has left the server broken.
+                    let store = self.target.stores[0];
+                    let view = super::lasting_failure(store).await.ok_or(Unusable)?;
+                    self.races.push(sighted.with_failing_view(store, &view));
+                    return Ok(());
+                };
                 self.target.clean_up(control).await;
             }
             self.races.push(race);
@@ -244,17 +280,25 @@ impl<'a, 'b> Contest<'a, 'b> {
         let orders = possible_orders([is_acknowledged(0), is_acknowledged(1)]);
 
         let is_single_action = self.serial.refuses_second && moves.iter().all(|own| own.role == Role::Action);
-        let has_succeeded_twice = is_single_action && calls.iter().all(|call| call.success().is_some());
+        let has_succeeded_twice = is_single_action && (0..2).all(is_acknowledged);
+        self.effects = match moves.each_ref().map(|own| own.role) {
+            _ if has_succeeded_twice => Effects::Once,
+            [Role::Action, Role::Update] if (0..2).all(is_acknowledged) => Effects::Kept,
+            _ => Effects::Ignored,
+        };
         let store = self.target.stores[0];
 
         sleep(self.target.collection().lag).await;
         let state = Snapshot::take(self.target, subject, moves).await;
+        if state.as_ref().is_ok_and(|state| state.values.is_empty()) {
+            return Err(Unusable);
+        }
         if !state.is_ok_and(|state| self.is_serial(&state, &orders)) {
             match self.lasting_difference(sighted, &orders).await? {
                 None => self.doubts += 1,
                 Some(Err(call)) => self.races.push(sighted.with_failing_view(store, &call)),
                 Some(Ok(state)) => {
-                    let expected = Vec::from_iter(orders.iter().map(|order| self.expected(order)));
+                    let expected = Vec::from_iter(orders.iter().map(|order| self.expected(order, &state)));
                     self.races.push(sighted.with_state(store, &state, &expected, has_succeeded_twice));
                 }
             }
@@ -262,7 +306,7 @@ impl<'a, 'b> Contest<'a, 'b> {
             match sighted.with_two_results(store) {
                 Some(race) => self.races.push(race),
                 None => note(&format!(
-                    "succeeded twice with no visible harm, but only once in series: {}",
+                    "succeeds once in series, and twice at once with no visible harm ({})",
                     self.name()
                 )),
             }
@@ -271,15 +315,29 @@ impl<'a, 'b> Contest<'a, 'b> {
         Ok(())
     }
 
-    fn expected(&self, order: Order) -> Snapshot {
-        let mut state = self.serial.states[order].clone();
-        state.values.retain(|key, _| !self.serial.varying.contains(key));
-        state
+    /// What `state` must have in common with the outcome of `order`.
+    fn expected(&self, order: Order, state: &Snapshot) -> Snapshot {
+        let mut expected = self.serial.states[order].clone();
+        expected.values.retain(|key, _| !self.serial.varying.contains(key));
+
+        let initial = |key: &Key| self.serial.initial.as_ref().and_then(|initial| initial.values.get(key));
+        let is_effect = |key: &Key, value: &String| is_of_server(key, value) && initial(key) != Some(value);
+        let mut effects = expected.values.iter().filter(|(key, value)| is_effect(key, value));
+        let compares_effects = match self.effects {
+            Effects::Ignored => false,
+            Effects::Once => true,
+            Effects::Kept => effects.all(|(key, _)| state.values.get(key) == initial(key)),
+        };
+
+        expected
+            .values
+            .retain(|key, value| !is_of_server(key, value) || compares_effects && is_effect(key, value));
+        expected
     }
 
     fn is_serial(&self, state: &Snapshot, orders: &[Order]) -> bool {
         let mut known = orders.iter().filter(|order| self.serial.states.contains_key(*order));
-        known.any(|order| state.differences(&self.expected(order)).next().is_none())
+        known.any(|order| state.differences(&self.expected(order, state)).next().is_none())
     }
 
     /// Returns the state of the subject, or its failing read, if that stays unlike new attempts in the `orders`.
@@ -305,7 +363,7 @@ impl<'a, 'b> Contest<'a, 'b> {
             }
             if is_over {
                 // A race that has damaged the whole collection also breaks the attempts in series.
-                let is_shown = state.as_ref().map_or_else(|call| call.status() == Some(500), |_| has_states);
+                let is_shown = state.as_ref().map_or_else(|call| has_failed(call), |_| has_states);
                 break if is_shown { Ok(Some(state)) } else { Err(Unusable) };
             }
 
@@ -322,10 +380,17 @@ impl<'a, 'b> Contest<'a, 'b> {
     }
 
     /// Replaces the state of each order with what all its `controls` have in common now.
-    async fn renew_states(&mut self, controls: &[(Order, Subject)], moves: &[Move; 2]) -> Reading<()> {
+    async fn renew_states(
+        &mut self,
+        controls: &[(Order, Subject)],
+        moves: &[Move; 2],
+    ) -> Result<(), Unusable> {
         let mut states = BTreeMap::<Order, Snapshot>::new();
         for (order, control) in controls {
             let state = Snapshot::take(self.target, control, moves).await?;
+            if state.values.is_empty() {
+                return Err(Unusable);
+            }
             states.entry(order).and_modify(|common| common.intersect(&state)).or_insert(state);
         }
         self.serial.states.extend(states);

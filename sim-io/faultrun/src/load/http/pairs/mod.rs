@@ -24,11 +24,13 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use sim_runtime::Handle;
-use sim_runtime::check::CheckHandle;
+use sim_runtime::check::{CheckHandle, Reason};
 
-use super::replicas;
+use super::call::Call;
+use super::final_reads::settling;
 use super::session::Session;
 use super::store::Store;
+use super::{progress, replicas};
 use crate::load::Context;
 use crate::model::parameters::Pairs;
 use crate::services::state::effort_of_run;
@@ -74,7 +76,33 @@ pub(super) async fn run<'a>(
     contests.rotate_left(first);
 
     try_all(&mut contests, plan).await;
+    let has_races = contests.iter().any(|contest| !contest.races.is_empty());
     report(context, contests, plan);
+
+    for store in stores.iter().filter(|_| plan.only.is_none()) {
+        progress::try_lost_clients(store).await;
+        if !has_races && let Some(call) = lasting_failure(store).await {
+            check().undecided(Reason::Refused, store.session.why_refused(&call));
+            return;
+        }
+    }
+}
+
+/// The read of the first item of `store`, if the server keeps failing it.
+async fn lasting_failure(store: &Store<'_>) -> Option<Rc<Call>> {
+    let waiting = settling(store);
+    loop {
+        let call = match store.look_at(store.witness.as_ref()?).await {
+            Ok(sighting) => sighting?.call,
+            Err(call) => call,
+        };
+        if !call.is_outage() {
+            return None;
+        }
+        if !waiting.pause().await {
+            return Some(call);
+        }
+    }
 }
 
 /// The collection that has cost least so far has the next turn, so that a dear one does not use up the budget of all.

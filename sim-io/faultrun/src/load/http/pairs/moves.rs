@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::attempt::Target;
+use crate::load::http::call::without_secrets;
 use crate::load::http::scope::with_plain_keys;
 use crate::model::http::request::{Body, MARKER, Request, VALUE, filled_json};
 
@@ -37,7 +38,8 @@ pub(super) struct Pair {
 
 impl Pair {
     fn of(first: &Move, second: &Move) -> Self {
-        let [one, other] = [first, second].map(|it| with_plain_keys(&it.request.to_string()));
+        let [one, other] =
+            [first, second].map(|it| with_plain_keys(&without_secrets(&it.request).to_string()));
         let name = match (first.role, second.role) {
             (Role::Create, Role::Create) => format!("{one} twice for one item"),
             (Role::Create, Role::CreateOther) => format!("{one} for two items"),

@@ -3,9 +3,9 @@
 use std::rc::Rc;
 
 use sim_io::Category;
-use sim_runtime::Handle;
 use sim_runtime::details::Details;
 use sim_runtime::words::counted;
+use sim_runtime::{Handle, secrets};
 
 use super::PROPERTY;
 use super::attempt::Subject;
@@ -153,7 +153,7 @@ impl Sighted<'_> {
             counted(self.tries.into(), "attempt")
         );
 
-        let mut details = Details::new(format!("{shape}; {fact}"))
+        let mut details = Details::new(format!("{shape}; {}", secrets::current().masked(fact)))
             .on(store.session.server.node)
             .notes(before.chain(during).chain(after))
             .advice([recipe]);

@@ -9,8 +9,9 @@ use std::rc::Rc;
 use super::attempt::{Subject, Target};
 use super::moves::{Move, Role};
 use crate::load::http::call::Call;
-use crate::load::http::item::Item;
+use crate::load::http::item::{Item, has_marker};
 use crate::load::http::learning::inputs;
+use crate::load::http::listing::Listing;
 use crate::load::http::record::{Leaf, Record};
 use crate::load::http::store::{Reading, Store};
 use crate::model::http::has_word;
@@ -69,7 +70,11 @@ impl Snapshot {
         let needs_list = read.is_none() || moves[0].role == Role::Create || moves.iter().any(is_list);
 
         let listing = if needs_list { store.listing(None).await? } else { None };
-        let listing = listing.filter(|listing| !listing.may_be_full(&store.collection));
+        let is_whole = |listing: &Listing| {
+            let own = listing.elements.iter().filter(|element| has_marker(&element.lowercase));
+            !listing.may_be_full(&store.collection) && own.count() < store.collection.capacity
+        };
+        let listing = listing.filter(is_whole);
         for (index, item) in subject.items.iter().enumerate().take(used) {
             if let Some(listed) = listing.as_ref().and_then(|listing| store.sighting_in(listing, item)) {
                 snapshot.calls.insert(View::List, listed.call);
@@ -151,6 +156,11 @@ impl Snapshot {
     pub(super) fn intersect(&mut self, other: &Self) {
         self.values.retain(|key, value| other.values.get(key) == Some(value));
     }
+}
+
+/// Whether the server has chosen `value`, and not a request.
+pub(super) fn is_of_server(key: &Key, value: &str) -> bool {
+    key.aspect != Aspect::Copies && !value.contains(MARKER)
 }
 
 /// The words in `leaves` that begin with the marker of `item`.

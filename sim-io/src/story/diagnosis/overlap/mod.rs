@@ -53,8 +53,8 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
             "Steps are assigned by their transactions and times, so one may stand in the wrong column.",
         ),
     };
-    let is_owned = |side| owners.contains(&Some(side));
-    if !is_named && !(is_owned(0) && is_owned(1)) {
+    let have_both_steps = (0..2).all(|side| owners.contains(&Some(side)));
+    if !is_named && !have_both_steps {
         return;
     }
 

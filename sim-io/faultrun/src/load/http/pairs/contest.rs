@@ -32,7 +32,7 @@ const CONTROLS: usize = 2;
 const MOST_DOUBTS: u32 = 6;
 /// Multiples of this fraction spread evenly, however many there are.
 const GOLDEN_RATIO: f64 = 0.618_033_988_749_895;
-/// Every other offset is this much smaller, since the steps of two requests mostly meet when they begin together.
+/// For two requests of one kind, every other offset is this much smaller, since their steps mostly meet when they begin together.
 const NARROWING: f64 = 6.0;
 
 pub(super) struct Contest<'a, 'b> {
@@ -219,19 +219,21 @@ impl<'a, 'b> Contest<'a, 'b> {
     }
 
     /// The delays of the two requests in the next try. One of them is zero, and the other is at most the time of its rival.
-    fn delays(&self) -> [Duration; 2] {
+    fn delays(&self, moves: &[Move; 2]) -> [Duration; 2] {
         let mut stream = Stream::derive(mix(Handle::current().seed(), hash_name(self.name())), "offsets");
         let start = stream.below(1_000) as f64 / 1_000.0;
 
-        let share = (start + f64::from(self.tries / 2) * GOLDEN_RATIO).fract() * 2.0 - 1.0;
-        let share = if self.tries.is_multiple_of(2) { share / NARROWING } else { share };
+        let are_alike = moves[0].request.method == moves[1].request.method;
+        let step = if are_alike { self.tries / 2 } else { self.tries };
+        let share = (start + f64::from(step) * GOLDEN_RATIO).fract() * 2.0 - 1.0;
+        let share = if are_alike && self.tries.is_multiple_of(2) { share / NARROWING } else { share };
         let [first, second] = self.serial.latencies;
         [second.mul_f64((-share).max(0.0)), first.mul_f64(share.max(0.0))]
     }
 
     async fn race(&mut self, moves: &[Move; 2]) -> Result<(), Unusable> {
         let mut subject = self.prepare(moves).await?;
-        let calls = self.target.at_once(&mut subject, moves, self.delays()).await;
+        let calls = self.target.at_once(&mut subject, moves, self.delays(moves)).await;
         self.tries += 1;
 
         let sighted = Sighted {

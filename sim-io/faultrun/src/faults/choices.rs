@@ -410,7 +410,8 @@ mod tests {
 
     #[test]
     fn pairs_take_a_sixth_of_the_seeds_and_leave_the_others_alone() {
-        let (usual, chooser) = (everything(false), with_collections());
+        let usual = everything(false);
+        let chooser = with_collections();
         let has_pairs = |seed: &u64| chooser.of_seed(*seed).strategy == PAIRS;
 
         assert_eq!((1..).find(has_pairs), Some(first_seed_with_pairs()));

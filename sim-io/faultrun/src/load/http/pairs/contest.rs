@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use sim_io::time::sleep;
 use sim_runtime::Handle;
+use sim_runtime::check::Reason;
 use sim_runtime::rng::{Stream, hash_name, mix};
 
 use super::attempt::{Subject, Target};
@@ -127,7 +128,8 @@ impl<'a, 'b> Contest<'a, 'b> {
             Stage::Ended if self.tries == 0 => "not sent at once, since it does not work in series",
             _ if self.judged == 0 => "sent at once, but its outcome could not be judged",
             _ if self.doubts > MOST_DOUBTS => {
-                "given up, since its outcomes often seemed wrong, but not after a wait"
+                let why = format!("the item often seemed wrong, but not after a wait: {}", self.name());
+                return super::check().undecided(Reason::Inconclusive, why);
             }
             Stage::Racing(moves) if !has_receipts && moves[0].role != Role::View => {
                 "a lost write would not be seen, since its answers do not say whether it has succeeded"

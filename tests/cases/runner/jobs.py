@@ -11,7 +11,8 @@ from .manifest import CASES, Case, CaseError
 from .speed import lap, speed
 
 USUAL_SEEDS = 30
-FIRST_SEED_WITH_PAIRS = 3
+# A campaign of so many seeds has seven with pairs.
+LAST_SEED_WITH_PAIRS = 40
 
 
 def install(faultrun: Faultrun, _options: Namespace) -> dict:
@@ -107,14 +108,24 @@ def data(faultrun: Faultrun, _options: Namespace) -> dict:
     return {"checked": len(checked), "main": "yes" if has_main else "no", "status": outcome.status, "cpu_s": round(outcome.cpu_s)}
 
 
-def races(faultrun: Faultrun, _options: Namespace) -> dict:
-    """Runs the first seed that sends two requests at once. Its time is without the pilot run, which the first command makes."""
-    faultrun.run("replay", FIRST_SEED_WITH_PAIRS, "--plan")
-    outcome = faultrun.run("replay", FIRST_SEED_WITH_PAIRS, "--trace")
-    evidence = [failure["evidence"] for failure in outcome.data["failures"] if failure["property"] == "concurrent requests"]
-    kinds = [text.split(";")[0] for text in evidence]
-    errors = [kind for kind in kinds if " gets " in kind]
-    return {"wrong_data": [kind for kind in kinds if kind not in errors], "errors": errors, "cpu_s": round(outcome.cpu_s)}
+def races(faultrun: Faultrun, options: Namespace) -> dict:
+    """Runs the seeds that send two requests at once, until the time is used up. It is without the pilot run, which `--plan` makes."""
+    first_seeds: dict[str, int] = {}
+    seeds, cpu_s = 0, 0.0
+    for seed in range(1, LAST_SEED_WITH_PAIRS + 1):
+        if cpu_s >= options.seconds:
+            break
+        if "pairs" not in (faultrun.run("replay", seed, "--plan").data["config"]["parameters"] or {}):
+            continue
+        outcome = faultrun.run("replay", seed, "--trace")
+        seeds, cpu_s = seeds + 1, cpu_s + outcome.cpu_s
+        for failure in outcome.data["failures"]:
+            if failure["verdict"] not in ("idle", "undecided"):
+                first_seeds.setdefault(failure["evidence"].split(";")[0], seed)
+
+    errors = {kind: seed for kind, seed in first_seeds.items() if " gets " in kind}
+    wrong_data = {kind: seed for kind, seed in first_seeds.items() if kind not in errors}
+    return {"wrong_data": wrong_data, "errors": errors, "seeds": seeds, "cpu_s": round(cpu_s)}
 
 
 def twice(faultrun: Faultrun, options: Namespace) -> dict:
@@ -140,6 +151,6 @@ JOBS = [
     (survey, lambda case: case.seeds, ["--faultrun", "--seeds", "--record"]),
     (hunt, lambda case: case.table in ("hunt", "clocks"), ["--faultrun", "--seconds", "--record"]),
     (data, lambda case: case.table in ("documents", "frameworks"), ["--faultrun", "--record"]),
-    (races, lambda case: case.table in ("web", "documents", "frameworks"), ["--faultrun", "--record"]),
+    (races, lambda case: case.table in ("web", "documents", "frameworks"), ["--faultrun", "--seconds", "--record"]),
     (twice, lambda case: case.table == "twice", ["--faultrun", "--seeds", "--record"]),
 ]

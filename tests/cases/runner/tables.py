@@ -91,11 +91,14 @@ def speed_table(cases: list[Case]) -> str:
 
 
 def races_table(cases: list[Case]) -> str:
-    text = "| application | kinds with wrong data | kinds with only 5xx | CPU s | commit |\n| --- | --- | --- | --- | --- |\n"
+    text = "| application | kinds with wrong data | kinds with only 5xx | seeds | CPU s | commit |\n| --- | --- | --- | --- | --- | --- |\n"
     for case in cases:
         if figures := measured.of(case, "races"):
-            wrong, errors = ("<br>".join(f"`{kind}`" for kind in figures[key]) or "none" for key in ("wrong_data", "errors"))
-            text += f"| {case.software} | {wrong} | {errors} | {figures['cpu_s']} | {figures['commit']}, {figures['processor']} |\n"
+            wrong, errors = (
+                "<br>".join(f"`{kind}` ({seed})" for kind, seed in figures[key].items()) or "none" for key in ("wrong_data", "errors")
+            )
+            build = f"{figures['commit']}, {figures['processor']}"
+            text += f"| {case.software} | {wrong} | {errors} | {figures['seeds']} | {figures['cpu_s']} | {build} |\n"
     return text
 
 

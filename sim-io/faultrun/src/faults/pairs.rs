@@ -5,7 +5,6 @@
 use std::time::Duration;
 
 use super::planner::{Plan, Planner, Seed, Timeline};
-use crate::model::choices::Part;
 use crate::model::pace::Pace;
 use crate::model::parameters;
 use crate::model::prepared::Prepared;
@@ -15,8 +14,8 @@ use crate::services::devices::ease_settings;
 const TRIES: u32 = 24;
 /// The budget in system calls. It takes about a CPU minute in a large application.
 const CALLS: u64 = 350_000;
-/// Holds make each request dearer, and need fewer offsets.
-const SHARE_WITH_HOLDS: u64 = 2;
+/// A create, the pair, a read and a delete. Attempts in series add to that, and some pairs need less.
+const REQUESTS_PER_ATTEMPT: u64 = 5;
 /// The client ends the run when it is done. Rate limits and caches can take much virtual time.
 pub(super) const LONGEST_RUN: Duration = Duration::from_secs(6 * 3_600);
 
@@ -37,10 +36,13 @@ impl Planner for Pairs {
         plan.config.bad_disks = Default::default();
         plan.config.lasting = None;
 
-        let share = if seed.has(Part::Holds) { SHARE_WITH_HOLDS } else { 1 };
+        // The first seed tries all pairs briefly. Each later one tries some in full, since a pair has to be learned in each run.
+        let attempts = CALLS / (REQUESTS_PER_ATTEMPT * seed.pace.costs.operation).max(1);
+        let skipped = seed.choices.turn.checked_sub(1).map(|earlier| earlier.wrapping_mul(attempts));
+
         plan.config.operations = 0;
         plan.config.parameters.pairs =
-            Some(parameters::Pairs { tries: TRIES / share as u32, calls: CALLS / share, only: None });
+            Some(parameters::Pairs { tries: TRIES, calls: CALLS, skipped, only: None });
         plan
     }
 }

@@ -71,6 +71,10 @@ pub(crate) struct Pairs {
     pub(crate) tries: u32,
     /// No further attempt begins after so many system calls.
     pub(crate) calls: u64,
+    /// The pairs stand in one list, each with its attempts. This seed skips so many attempts, and goes on from there. Without a
+    /// number, all pairs take turns.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) skipped: Option<u64>,
     /// A kind of failure. Only its pair is sent, and only until it occurs.
     pub(crate) only: Option<String>,
 }

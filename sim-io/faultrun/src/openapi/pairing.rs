@@ -278,6 +278,7 @@ impl<'a> Pairing<'a, '_> {
         }
         let updates =
             [of_item(Method::Patch), of_item(Method::Put).or(of_item(Method::Post))].into_iter().flatten();
+        let fullest_update = updates.clone().next().map(|it| self.request(it, item, Extent::All));
         let mut updates =
             Vec::from_iter(updates.flat_map(|it| self.writes(it, item)).filter_map(changing_something));
         let keys_in =
@@ -287,6 +288,8 @@ impl<'a> Pairing<'a, '_> {
             alternatives.retain(|request| keys_in(request).all(|key| parents.contains(&key)));
         }
         let mut actions = item.map(|item| self.actions(item)).unwrap_or_default();
+        // An update without a text cannot be judged as one, but it can still meet a delete.
+        actions.extend(fullest_update.filter(|_| updates.is_empty()));
         actions.retain(|request| keys_in(request).all(|key| parents.contains(&key)));
 
         let has_tag = |update| {

@@ -5,6 +5,8 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use futures::FutureExt;
+use futures::future::join;
 use sim_io::Category;
 use sim_io::time::{Instant, sleep};
 use sim_runtime::Handle;
@@ -12,7 +14,7 @@ use sim_runtime::details::Details;
 
 use super::call::Call;
 use super::final_reads::SETTLE;
-use super::item::{Item, Sighting};
+use super::item::{Item, Sighting, State};
 use super::learning::PROGRESS;
 use super::record::Record;
 use super::scope;
@@ -25,6 +27,8 @@ use crate::services::state::since;
 pub(crate) const PROPERTY: &str = "background work";
 /// The pilot run looks at so many items. One of them may be stuck, which seeds then report.
 const SAMPLES: usize = 5;
+/// A seed with pairs fills the collection so many times.
+const BATCHES: u32 = 4;
 /// A job that picks up forgotten items may run only now and then.
 const LONGEST_WAIT: Duration = Duration::from_secs(3_600);
 
@@ -68,21 +72,51 @@ fn in_sighting(sighting: &Sighting, field: &str) -> Option<Progress> {
     in_record(sighting.records.first()?).filter(|progress| progress.field == field)
 }
 
-/// Creates items without faults, and leaves at some moment during every other create. Servers cancel work whose client has gone.
-pub(super) async fn try_lost_clients(store: &Store<'_>) {
+/// Creates items without faults, and judges them. Servers cancel work whose client has gone, so the client leaves during some creates.
+/// And a job can overtake the request that has queued it, most easily if another request has just woken the worker.
+pub(super) async fn try_creates(store: &Store<'_>) {
     let Store { session, collection, .. } = store;
     let room = collection.capacity.saturating_sub(store.items.borrow().len()) as u32;
     if collection.progress.is_none() || collection.list.is_none() {
         return;
     }
 
-    for number in 1..=room {
-        let patience = collection.latency * number / room;
-        session.leaves_after.set(number.is_multiple_of(2).then_some(patience));
-        store.create(0).await;
-        sleep(collection.latency).await;
+    let batches = if collection.delete.is_some() { BATCHES } else { 1 };
+    for batch in 0..batches {
+        let before = store.items.borrow().len();
+        for number in 1..=if batch == 0 { room } else { room / 2 } {
+            let delay = collection.latency * number / room;
+            if batch == 0 {
+                session.leaves_after.set(number.is_multiple_of(2).then_some(delay));
+                store.create(0).await;
+            } else {
+                join(store.create(0), sleep(delay).then(|()| store.create(0))).await;
+            }
+            sleep(collection.latency).await;
+        }
+
+        judge(store).await;
+        if Handle::current().has_failures() {
+            return;
+        }
+        remove_items_from(store, before).await;
     }
-    judge(store).await;
+}
+
+/// Deletes the items with this index and later ones, so that the list has room again.
+async fn remove_items_from(store: &Store<'_>, first: usize) {
+    let Some(delete) = &store.collection.delete else { return };
+    let items = store.items.borrow_mut().split_off(first);
+    let Ok(listed) = store.listed(&items).await else { return };
+
+    for (mut item, listed) in items.into_iter().zip(listed) {
+        if item.ids.is_empty() {
+            item.ids = listed.map(|listed| listed.ids).unwrap_or_default();
+        }
+        if store.can_find(&item) {
+            store.send(&mut item, delete, State::Absent).await;
+        }
+    }
 }
 
 /// Reports the items that keep their first value. An item whose create had no answer counts too, if it exists.

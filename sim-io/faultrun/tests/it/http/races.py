@@ -33,6 +33,7 @@ def document():
         "/orders": {"get": {}, "post": taking("name", "note", "address")},
         "/orders/{id}": {"get": {}, method: update, "delete": {}},
         "/orders/{id}/pay": {"post": {}},
+        "/orders/{id}/like": {"post": {}},
     }
     return {"openapi": "3.0.3", "paths": paths}
 
@@ -55,7 +56,7 @@ def save(order):
 
 
 def new(key, body):
-    return {"name": "", "note": "", "address": "", **body, "id": key, "version": 0, "charged": 0}
+    return {"name": "", "note": "", "address": "", **body, "id": key, "version": 0, "charged": 0, "likes": 0, "booked": 0}
 
 
 def create(body):
@@ -104,17 +105,38 @@ def delete(key):
 
 
 def pay(key):
-    with unless("pays-twice"):
+    is_unlocked = {"pays-twice", "books-twice"} & set(DEFECTS)
+    with contextlib.nullcontext() if is_unlocked else lock:
         order = load(key)
         if not order:
             return MISSING
         if order["charged"]:
             return 409, {"detail": "it is paid"}
         time.sleep(0.001)
-        with lock if "pays-twice" in DEFECTS else contextlib.nullcontext():
+        with lock if is_unlocked else contextlib.nullcontext():
             order = load(key)
+            if not order:
+                return MISSING
             gift = {"gift": next(payments) % 7 == 0} if STYLE == "rare-gifts" else {}
-            return (200, save(order | gift | {"charged": order["charged"] + 5})) if order else MISSING
+            if STYLE == "later-job":
+                threading.Thread(target=book, args=[key]).start()
+            return 200, save(order | gift | {"charged": 5 if "books-twice" in DEFECTS else order["charged"] + 5})
+
+
+def like(key):
+    with unless("loses-likes"):
+        order = load(key)
+        with lock if "loses-likes" in DEFECTS else contextlib.nullcontext():
+            now = load(key)
+            return (200, save(now | {"likes": order["likes"] + 1})) if order and now else MISSING
+
+
+def book(key):
+    """The job that follows a payment."""
+    time.sleep(5)
+    with lock:
+        if key in orders:
+            orders[key]["booked"] += 5
 
 
 def is_throttled():
@@ -141,6 +163,8 @@ def answer(method, path, headers, body):
             return delete(int(key))
         case "POST", ["orders", key, "pay"]:
             return pay(int(key))
+        case "POST", ["orders", key, "like"]:
+            return like(int(key))
     return 404, {}
 
 

@@ -5,7 +5,7 @@ use test_needs::needs;
 use super::assert_lacks;
 use crate::project::{Ended, Project};
 
-const STYLES: [&str; 9] = [
+const STYLES: [&str; 10] = [
     "row-locks",
     "no-unique-key",
     "optimistic",
@@ -15,6 +15,7 @@ const STYLES: [&str; 9] = [
     "rate-limit",
     "counts-reads",
     "rare-gifts",
+    "later-job",
 ];
 
 const DUPLICATE: &str = "POST /orders twice for one item: the item is duplicated";
@@ -75,6 +76,7 @@ fn a_campaign_begins_with_the_pairs_and_lists_each_race_with_wrong_data_first() 
 fn slow_each_defect_is_found_in_other_styles() {
     for (arguments, kind) in [
         ("row-locks pays-twice", PAID_TWICE),
+        ("later-job books-twice", PAID_TWICE),
         ("optimistic loses-updates", LOST_UPDATE),
         ("cached-list loses-updates", LOST_UPDATE),
         ("rate-limit duplicates", DUPLICATE),
@@ -83,6 +85,33 @@ fn slow_each_defect_is_found_in_other_styles() {
     ] {
         pairs(&orders(arguments, "")).expect(1, &[kind]);
     }
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "a long suite"]
+fn all_cells_are_right_for_races() {
+    let defects = [
+        ("duplicates", DUPLICATE),
+        ("loses-updates", "no fault is needed"),
+        ("read-fails", FAILED_READ),
+        ("pays-twice", PAID_TWICE),
+    ];
+    // Without a unique name, two orders are no duplicates.
+    let harmless = [("no-unique-key", "duplicates")];
+
+    for style in STYLES {
+        for (defect, kind) in defects.into_iter().filter(|(defect, _)| !harmless.contains(&(style, defect))) {
+            pairs(&orders(&format!("{style} {defect}"), "")).expect(1, &[kind]);
+        }
+    }
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_a_lost_count_is_no_pass() {
+    pairs(&orders("row-locks loses-likes", "")).expect(3, &["like twice: both succeed, but `likes` is 1"]);
 }
 
 #[needs(python3)]

@@ -45,6 +45,10 @@ pub(super) struct Contest<'a, 'b> {
     effects: Effects,
     pub(super) tries: u32,
     doubts: u32,
+    /// Whether an action has succeeded twice, and its item has been watched for late effects.
+    has_awaited_jobs: bool,
+    /// An outcome that is wrong in most designs, but not in all.
+    suspicion: Option<String>,
     /// The attempts at once that have had a verdict.
     pub(super) judged: u64,
     pub(super) races: Vec<Race>,
@@ -58,6 +62,17 @@ enum Effects {
     Once,
     /// An action and an update have succeeded. They must not all be as before.
     Kept,
+    /// An action that may be repeated has succeeded twice. Those that are numbers should be as after both.
+    Counted,
+}
+
+/// When an item is compared with the controls.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Look {
+    /// Again and again, since a cache may be stale.
+    UntilRight,
+    /// When jobs have had their time.
+    AtEnd,
 }
 
 enum Stage {
@@ -101,6 +116,8 @@ impl<'a, 'b> Contest<'a, 'b> {
             effects: Effects::Ignored,
             tries: 0,
             doubts: 0,
+            has_awaited_jobs: false,
+            suspicion: None,
             judged: 0,
             races: Vec::new(),
         }
@@ -114,12 +131,31 @@ impl<'a, 'b> Contest<'a, 'b> {
         &self.target.collection().name
     }
 
+    /// Those of the second and the first request.
+    pub(super) fn roles(&self) -> [Role; 2] {
+        let [first, second] = &self.pair.variants[0];
+        [second.role, first.role]
+    }
+
+    pub(super) fn has_alike_requests(&self) -> bool {
+        let [first, second] = &self.pair.variants[0];
+        first.request.method == second.request.method && first.request.path == second.request.path
+    }
+
+    fn has_wrong_data(&self) -> bool {
+        self.races.iter().any(|race| race.has_wrong_data)
+    }
+
     pub(super) fn may_try(&self, most_tries: u32) -> bool {
         self.tries < most_tries && !matches!(self.stage, Stage::Ended)
     }
 
     /// Lists the pair if it was never judged, or if its answers hide a lost write.
     pub(super) fn note_gaps(&self) {
+        if let Some(why) = &self.suspicion {
+            return super::check().undecided(Reason::Inconclusive, why.clone());
+        }
+
         let has_receipts = self.serial.receipts.iter().all(|receipts| !receipts.is_empty());
         let gap = match &self.stage {
             Stage::Untried => {
@@ -131,7 +167,7 @@ impl<'a, 'b> Contest<'a, 'b> {
                 let why = format!("the item often seemed wrong, but not after a wait: {}", self.name());
                 return super::check().undecided(Reason::Inconclusive, why);
             }
-            Stage::Racing(moves) if !has_receipts && moves[0].role != Role::View => {
+            Stage::Racing(moves) if !has_receipts && !moves[0].role.is_view() => {
                 "a lost write would not be seen, since its answers do not say whether it has succeeded"
             }
             _ => return,
@@ -147,7 +183,7 @@ impl<'a, 'b> Contest<'a, 'b> {
         let moves = moves.clone();
 
         let result = self.race(&moves).await;
-        if result.is_err() || self.doubts > MOST_DOUBTS || self.races.iter().any(|race| race.has_wrong_data) {
+        if result.is_err() || self.doubts > MOST_DOUBTS || self.races.iter().any(|race| race.is_lasting) {
             self.stage = Stage::Ended;
         }
     }
@@ -221,21 +257,24 @@ impl<'a, 'b> Contest<'a, 'b> {
     }
 
     /// The delays of the two requests in the next try. One of them is zero, and the other is at most the time of its rival.
-    fn delays(&self, moves: &[Move; 2]) -> [Duration; 2] {
+    fn delays(&self) -> [Duration; 2] {
         let mut stream = Stream::derive(mix(Handle::current().seed(), hash_name(self.name())), "offsets");
         let start = stream.below(1_000) as f64 / 1_000.0;
 
-        let are_alike = moves[0].request.method == moves[1].request.method;
+        let are_alike = self.has_alike_requests();
         let step = if are_alike { self.tries / 2 } else { self.tries };
-        let share = (start + f64::from(step) * GOLDEN_RATIO).fract() * 2.0 - 1.0;
-        let share = if are_alike && self.tries.is_multiple_of(2) { share / NARROWING } else { share };
-        let [first, second] = self.serial.latencies;
-        [second.mul_f64((-share).max(0.0)), first.mul_f64(share.max(0.0))]
+        let share = (start + f64::from(step) * GOLDEN_RATIO).fract();
+
+        // From the end of the second request at the start of the first, to the reverse.
+        let [first, second] = self.serial.latencies.map(|latency| latency.as_secs_f64());
+        let offset = share * (first + second) - second;
+        let offset = if are_alike && self.tries.is_multiple_of(2) { offset / NARROWING } else { offset };
+        [-offset, offset].map(|delay| Duration::from_secs_f64(delay.max(0.0)))
     }
 
     async fn race(&mut self, moves: &[Move; 2]) -> Result<(), Unusable> {
         let mut subject = self.prepare(moves).await?;
-        let calls = self.target.at_once(&mut subject, moves, self.delays(moves)).await;
+        let calls = self.target.at_once(&mut subject, moves, self.delays()).await;
         self.tries += 1;
 
         let sighted = Sighted {
@@ -249,6 +288,8 @@ impl<'a, 'b> Contest<'a, 'b> {
             Some(side) => self.judge_error(&sighted, side).await,
             // Its effect is unknown, and a proxy may only have limited the number of requests.
             None if calls.iter().any(|call| call.is_outage()) => Ok(()),
+            // Further attempts only look for errors, which is cheap.
+            None if self.has_wrong_data() || self.suspicion.is_some() => Ok(()),
             None => self.judge_state(&sighted).await,
         };
         self.target.clean_up(subject).await;
@@ -278,8 +319,7 @@ impl<'a, 'b> Contest<'a, 'b> {
         let Sighted { moves, subject, calls, .. } = sighted;
         let is_acknowledged = |side: usize| {
             let receipt = receipt(&calls[side], subject, &moves[side]);
-            moves[side].role == Role::View
-                || receipt.is_some_and(|it| self.serial.receipts[side].contains(&it))
+            moves[side].role.is_view() || receipt.is_some_and(|it| self.serial.receipts[side].contains(&it))
         };
         let orders = possible_orders([is_acknowledged(0), is_acknowledged(1)]);
 
@@ -288,6 +328,7 @@ impl<'a, 'b> Contest<'a, 'b> {
         self.effects = match moves.each_ref().map(|own| own.role) {
             _ if has_succeeded_twice => Effects::Once,
             [Role::Action, Role::Update] if (0..2).all(is_acknowledged) => Effects::Kept,
+            [Role::Action, Role::Action] if (0..2).all(is_acknowledged) => Effects::Counted,
             _ => Effects::Ignored,
         };
         let store = self.target.stores[0];
@@ -297,26 +338,56 @@ impl<'a, 'b> Contest<'a, 'b> {
         if state.as_ref().is_ok_and(|state| state.values.is_empty()) {
             return Err(Unusable);
         }
-        if !state.is_ok_and(|state| self.is_serial(&state, &orders)) {
-            match self.lasting_difference(sighted, &orders).await? {
-                None => self.doubts += 1,
-                Some(Err(call)) => self.races.push(sighted.with_failing_view(store, &call)),
-                Some(Ok(state)) => {
-                    let expected = Vec::from_iter(orders.iter().map(|order| self.expected(order, &state)));
+        let difference = if !state.is_ok_and(|state| self.is_serial(&state, &orders)) {
+            let difference = self.lasting_difference(sighted, &orders, Look::UntilRight).await?;
+            self.doubts += u32::from(difference.is_none());
+            difference
+        } else if !has_succeeded_twice {
+            None
+        } else if let Some(race) = sighted.with_two_results(store) {
+            self.races.push(race);
+            None
+        } else {
+            self.late_difference(sighted, &orders).await?
+        };
+
+        match difference {
+            None => {}
+            Some(Err(call)) => self.races.push(sighted.with_failing_view(store, &call)),
+            Some(Ok(state)) => {
+                let expected = Vec::from_iter(orders.iter().map(|order| self.expected(order, &state)));
+                if matches!(self.effects, Effects::Counted) {
+                    self.suspicion = sighted.lost_count(&state, &expected[0]);
+                }
+                if self.suspicion.is_none() {
                     self.races.push(sighted.with_state(store, &state, &expected, has_succeeded_twice));
                 }
-            }
-        } else if has_succeeded_twice {
-            match sighted.with_two_results(store) {
-                Some(race) => self.races.push(race),
-                None => note(&format!(
-                    "succeeds once in series, and twice at once with no visible harm ({})",
-                    self.name()
-                )),
             }
         }
         self.judged += 1;
         Ok(())
+    }
+
+    /// An action has succeeded twice, and its item looks right. A job may still book it twice, so the first such item is watched.
+    async fn late_difference(
+        &mut self,
+        sighted: &Sighted<'_>,
+        orders: &[Order],
+    ) -> Result<Option<Reading<Snapshot>>, Unusable> {
+        if std::mem::replace(&mut self.has_awaited_jobs, true) {
+            return Ok(None);
+        }
+
+        let early_states = self.serial.states.clone();
+        let difference = self.lasting_difference(sighted, orders, Look::AtEnd).await?;
+        if difference.is_none() {
+            self.serial.states = early_states;
+            note(&format!(
+                "succeeds once in series, and twice at once with no visible harm ({})",
+                self.name()
+            ));
+        }
+        Ok(difference)
     }
 
     /// What `state` must have in common with the outcome of `order`.
@@ -329,13 +400,15 @@ impl<'a, 'b> Contest<'a, 'b> {
         let mut effects = expected.values.iter().filter(|(key, value)| is_effect(key, value));
         let compares_effects = match self.effects {
             Effects::Ignored => false,
-            Effects::Once => true,
+            Effects::Once | Effects::Counted => true,
             Effects::Kept => effects.all(|(key, _)| state.values.get(key) == initial(key)),
         };
 
-        expected
-            .values
-            .retain(|key, value| !is_of_server(key, value) || compares_effects && is_effect(key, value));
+        let is_compared = |key: &Key, value: &String| {
+            let is_exempt = matches!(self.effects, Effects::Counted) && value.parse::<f64>().is_err();
+            compares_effects && is_effect(key, value) && !is_exempt
+        };
+        expected.values.retain(|key, value| !is_of_server(key, value) || is_compared(key, value));
         expected
     }
 
@@ -349,6 +422,7 @@ impl<'a, 'b> Contest<'a, 'b> {
         &mut self,
         sighted: &Sighted<'_>,
         orders: &[Order],
+        look: Look,
     ) -> Result<Option<Reading<Snapshot>>, Unusable> {
         let mut controls = Vec::new();
         for order in orders.repeat(CONTROLS) {
@@ -362,7 +436,8 @@ impl<'a, 'b> Contest<'a, 'b> {
         let mut is_over = false;
         let result = loop {
             let state = Snapshot::take(self.target, sighted.subject, sighted.moves).await;
-            if has_states && state.as_ref().is_ok_and(|state| self.is_serial(state, orders)) {
+            let may_end = has_states && (is_over || look == Look::UntilRight);
+            if may_end && state.as_ref().is_ok_and(|state| self.is_serial(state, orders)) {
                 break Ok(None);
             }
             if is_over {

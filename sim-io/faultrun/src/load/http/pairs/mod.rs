@@ -11,6 +11,7 @@
 //! | `snapshot` | what the views show of that item afterwards |
 //! | `contest` | compares the two for one pair |
 //! | `race` | what is wrong, in words |
+//! | `schedule` | the order of the attempts |
 //!
 //! Invariant: nothing is expected of two requests that the application has not done in series, in the same run.
 
@@ -19,8 +20,8 @@ mod attempt;
 mod snapshot;
 mod contest;
 mod race;
+mod schedule;
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use sim_runtime::Handle;
@@ -33,7 +34,6 @@ use super::store::Store;
 use super::{progress, replicas};
 use crate::load::Context;
 use crate::model::parameters::Pairs;
-use crate::services::state::effort_of_run;
 use attempt::Target;
 use contest::Contest;
 use race::Race;
@@ -63,6 +63,11 @@ pub(super) async fn run<'a>(
         targets.push(Target::new(store, replica).await);
     }
 
+    // Holds become shorter in the course of a run, and a job that overtakes its request needs a long one.
+    for store in stores.iter().filter(|_| plan.only.is_none()) {
+        progress::try_creates(store).await;
+    }
+
     let mut contests = Vec::new();
     for target in &targets {
         contests.extend(moves::pairs_of(target).into_iter().map(|pair| Contest::new(target, pair)));
@@ -70,17 +75,12 @@ pub(super) async fn run<'a>(
     if let Some(kind) = &plan.only {
         contests.retain(|contest| race::is_of_pair(kind, contest.name()));
     }
-    // The budget may end before all have had their first try, so later seeds begin elsewhere.
-    let turn = context.run.parameters().choices.as_ref().map_or(0, |choices| choices.turn as usize);
-    let first = (turn * contests.len() * 3 / 8) % contests.len().max(1);
-    contests.rotate_left(first);
 
-    try_all(&mut contests, plan).await;
+    schedule::try_all(&mut contests, plan).await;
     let has_races = contests.iter().any(|contest| !contest.races.is_empty());
     report(context, contests, plan);
 
     for store in stores.iter().filter(|_| plan.only.is_none()) {
-        progress::try_lost_clients(store).await;
         if !has_races && let Some(call) = lasting_failure(store).await {
             check().undecided(Reason::Refused, store.session.why_refused(&call));
             return;
@@ -105,32 +105,15 @@ async fn lasting_failure(store: &Store<'_>) -> Option<Rc<Call>> {
     }
 }
 
-/// The collection that has cost least so far has the next turn, so that a dear one does not use up the budget of all.
-async fn try_all(contests: &mut [Contest<'_, '_>], plan: &Pairs) {
-    let end_of_budget = effort_of_run() + plan.calls;
-    let mut costs = BTreeMap::<&str, u64>::new();
-
-    while effort_of_run() < end_of_budget {
-        let open = contests.iter_mut().filter(|contest| contest.may_try(plan.tries));
-        let rank = |contest: &&mut Contest<'_, '_>| (costs.get(contest.collection()).copied(), contest.tries);
-        let Some(next) = open.min_by_key(rank) else { return };
-
-        let before = effort_of_run();
-        next.try_once().await;
-        *costs.entry(next.collection()).or_default() += effort_of_run() - before;
-
-        if next.races.iter().any(|race| Some(&race.shape) == plan.only.as_ref()) {
-            return;
-        }
-    }
-}
-
 fn report(context: &Context, contests: Vec<Contest<'_, '_>>, plan: &Pairs) {
     let judged: u64 = contests.iter().map(|contest| contest.judged).sum();
     for contest in &contests {
         contest.note_gaps();
     }
     match judged {
+        0 if plan.only.is_some() => {
+            check().undecided(Reason::Inconclusive, "the pair of the timeline does not work any more")
+        }
         0 => check().not_applicable("no pair of requests has worked one after the other"),
         _ => check().held(judged, "pair"),
     }

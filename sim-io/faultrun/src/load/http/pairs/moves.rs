@@ -10,16 +10,23 @@ use crate::model::http::request::{Body, MARKER, Request, VALUE, filled_json};
 /// What the two updates of a pair write. These are as long as any other value.
 const TEXTS: [&str; 2] = ["{marker}west", "{marker}east"];
 
-#[derive(Copy, Clone, PartialEq, Eq)]
+/// The order is that in which later seeds try the pairs.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Role {
     Create,
     /// The create of a second item.
     CreateOther,
-    Update,
     Delete,
-    /// A read or a list.
-    View,
+    Update,
     Action,
+    Read,
+    List,
+}
+
+impl Role {
+    pub(super) fn is_view(self) -> bool {
+        matches!(self, Self::Read | Self::List)
+    }
 }
 
 /// One request of a pair.
@@ -56,8 +63,8 @@ pub(super) fn pairs_of(target: &Target<'_, '_>) -> Vec<Pair> {
     let create = with_role(Role::Create, &collection.create.request);
     let update = collection.update.as_ref().map(|change| with_role(Role::Update, &change.request));
     let delete = collection.delete.as_ref().map(|change| with_role(Role::Delete, &change.request));
-    let read = collection.read.as_ref().map(|view| with_role(Role::View, &view.request));
-    let list = collection.list.as_ref().map(|view| with_role(Role::View, &view.request));
+    let read = collection.read.as_ref().map(|view| with_role(Role::Read, &view.request));
+    let list = collection.list.as_ref().map(|view| with_role(Role::List, &view.request));
 
     let mut pairs = vec![Pair::of(&create, &create)];
     if let Some(update) = update.as_ref().filter(|_| !target.lacks_tags()) {

@@ -10,7 +10,7 @@ use sim_runtime::{Handle, secrets};
 use super::PROPERTY;
 use super::attempt::Subject;
 use super::moves::{Move, Role};
-use super::snapshot::{Aspect, Key, Snapshot, View};
+use super::snapshot::{Aspect, Key, Snapshot, View, is_of_server};
 use crate::load::Context;
 use crate::load::http::call::Call;
 use crate::load::http::record::Record;
@@ -29,6 +29,8 @@ pub(super) struct Race {
     pub(super) shape: String,
     /// Otherwise a request has only failed.
     pub(super) has_wrong_data: bool,
+    /// The server may stay broken, so the pair is not sent again.
+    pub(super) is_lasting: bool,
     details: Details,
 }
 
@@ -50,7 +52,7 @@ pub(super) fn is_of_pair(shape: &str, name: &str) -> bool {
 impl Sighted<'_> {
     pub(super) fn with_error(&self, store: &Store<'_>, side: usize) -> Race {
         // Either of two writes can be the victim of one deadlock.
-        let which = if self.moves[side].role == Role::View { "the read" } else { "a write" };
+        let which = if self.moves[side].role.is_view() { "the read" } else { "a write" };
         let harm = format!("{which} gets {}", self.calls[side].result());
 
         let race = self.race(store, &harm, "one after the other, neither fails", None);
@@ -58,7 +60,8 @@ impl Sighted<'_> {
     }
 
     pub(super) fn with_failing_view(&self, store: &Store<'_>, view: &Call) -> Race {
-        self.race(store, "the item cannot be read afterwards", &view.sentence(), Some(view))
+        let race = self.race(store, "the item cannot be read afterwards", &view.sentence(), Some(view));
+        Race { is_lasting: true, ..race }
     }
 
     /// `state` differs from each of the `expected` ones.
@@ -92,6 +95,19 @@ impl Sighted<'_> {
             &self.difference(key, shown, usual),
             state.calls.get(&key.view).map(|it| &**it),
         )
+    }
+
+    /// Says how `state` differs from the `expected` one, after an action that may be repeated.
+    pub(super) fn lost_count(&self, state: &Snapshot, expected: &Snapshot) -> Option<String> {
+        let key =
+            state.differences(expected).next().filter(|key| is_of_server(key, &expected.values[key]))?;
+        let fact = self.difference(key, state.values.get(key).map(String::as_str), &expected.values[key]);
+
+        Some(format!(
+            "{}: both succeed, but {}. The effect of one is lost, unless the server lets them share one run",
+            self.name,
+            secrets::current().masked(&fact)
+        ))
     }
 
     /// For an action that succeeds once in series. `None` unless its two answers name different results.
@@ -158,7 +174,7 @@ impl Sighted<'_> {
             .notes(before.chain(during).chain(after))
             .advice([recipe]);
         details.overlap_from_ns = Some(at_once[0].sent_ns);
-        Race { shape, has_wrong_data: true, details }
+        Race { shape, has_wrong_data: true, is_lasting: false, details }
     }
 }
 

@@ -15,7 +15,6 @@ use crate::load::http::listing::Listing;
 use crate::load::http::record::{Leaf, Record};
 use crate::load::http::store::{Reading, Store};
 use crate::model::http::has_word;
-use crate::model::http::plan::Collection;
 use crate::model::http::request::{ID, MARKER, text_of};
 
 /// Members with these words change by themselves, or with each write.
@@ -65,9 +64,8 @@ impl Snapshot {
         let mut snapshot = Self::default();
 
         // A list is dear. It is needed for a copy without an id, and where its own cache may be filled during the pair.
-        let Collection { read, list, .. } = &store.collection;
-        let is_list = |own: &Move| list.as_ref().is_some_and(|list| list.request == own.request);
-        let needs_list = read.is_none() || moves[0].role == Role::Create || moves.iter().any(is_list);
+        let needs_list =
+            store.collection.read.is_none() || matches!(moves[0].role, Role::Create | Role::List);
 
         let listing = if needs_list { store.listing(None).await? } else { None };
         let is_whole = |listing: &Listing| {

@@ -1,0 +1,91 @@
+//! The order in which the pairs get their attempts, if the budget of a seed does not suffice for all.
+//!
+//! ```text
+//!   first seed    each pair once ──► each pair again ──► ...
+//!   later seeds   all attempts of one pair ──► all of the next ──► ...      (each seed goes on where the last has ended)
+//! ```
+
+use std::collections::BTreeMap;
+
+use super::contest::Contest;
+use crate::model::parameters::Pairs;
+use crate::services::state::effort_of_run;
+
+/// Two requests of one kind mostly meet if they begin together, so later seeds give them only this part of the attempts.
+const SHARE_OF_ALIKE: u32 = 4;
+/// In a later seed, one attempt may cost about this part of the budget. A create can be a hundred times as dear as a read.
+const SHARE_OF_ATTEMPT: u64 = 200;
+
+pub(super) async fn try_all(contests: &mut [Contest<'_, '_>], plan: &Pairs) {
+    let end_of_budget = effort_of_run() + plan.calls;
+    match plan.skipped.filter(|_| plan.only.is_none()) {
+        None => in_turns(contests, plan, end_of_budget).await,
+        Some(skipped) => one_by_one(contests, plan, skipped, end_of_budget).await,
+    }
+}
+
+/// The collection that has cost least so far has the next turn, so that a dear one does not use up the budget of all.
+async fn in_turns(contests: &mut [Contest<'_, '_>], plan: &Pairs, end_of_budget: u64) {
+    let mut costs = BTreeMap::<&str, u64>::new();
+
+    while effort_of_run() < end_of_budget {
+        let open = contests.iter_mut().filter(|contest| contest.may_try(plan.tries));
+        let rank = |contest: &&mut Contest<'_, '_>| (costs.get(contest.collection()).copied(), contest.tries);
+        let Some(next) = open.min_by_key(rank) else { return };
+
+        let before = effort_of_run();
+        let known_races = next.races.len();
+        next.try_once().await;
+
+        // Confirming a race is dear, and a collection with one race is the most likely to have another.
+        let cost = if next.races.len() > known_races { 0 } else { effort_of_run() - before };
+        *costs.entry(next.collection()).or_default() += cost;
+
+        if next.races.iter().any(|race| Some(&race.shape) == plan.only.as_ref()) {
+            return;
+        }
+    }
+}
+
+async fn one_by_one(contests: &mut [Contest<'_, '_>], plan: &Pairs, skipped: u64, end_of_budget: u64) {
+    let tries_of = |contest: &Contest<'_, '_>| match contest.has_alike_requests() {
+        true => plan.tries.div_ceil(SHARE_OF_ALIKE),
+        false => plan.tries,
+    };
+    contests.sort_by_key(|contest| (!contest.has_alike_requests(), contest.roles()));
+    contests.rotate_left(place_after(&Vec::from_iter(contests.iter().map(tries_of)), skipped));
+
+    for contest in contests {
+        let tries = tries_of(contest);
+        let end_of_share = effort_of_run() + plan.calls / SHARE_OF_ATTEMPT * u64::from(tries);
+
+        while contest.may_try(tries) && effort_of_run() < end_of_share.min(end_of_budget) {
+            contest.try_once().await;
+        }
+    }
+}
+
+/// The index of the pair that has the next attempt. After the last pair comes the first again.
+fn place_after(tries: &[u32], skipped: u64) -> usize {
+    let all: u64 = tries.iter().copied().map(u64::from).sum();
+    let skipped = skipped % all.max(1);
+
+    let mut passed = 0;
+    let is_current = |own: &u32| {
+        passed += u64::from(*own);
+        passed > skipped
+    };
+    tries.iter().position(is_current).unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_seed_goes_on_with_the_pair_that_the_earlier_ones_have_not_finished() {
+        let places = [0, 5, 6, 29, 30, 35, 36].map(|skipped| place_after(&[6, 24, 6], skipped));
+        assert_eq!(places, [0, 0, 1, 1, 2, 2, 0]);
+        assert_eq!(place_after(&[], 7), 0);
+    }
+}

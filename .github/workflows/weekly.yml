@@ -1,4 +1,4 @@
-# The suites that search for known bugs, show findings without the simulator, and try the HTTP client on its matrix. They take hours.
+# The suites that search for known bugs, show findings without the simulator, and run the matrices of the HTTP client and of fixes. They take hours.
 name: weekly
 on:
   schedule:
@@ -11,7 +11,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        suite: [known_bugs, native, styles]
+        suite: [fixes, known_bugs, native, styles]
     runs-on: ubuntu-latest
     container:
       # The cases use the servers and the Python of Debian 12.

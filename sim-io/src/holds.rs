@@ -4,13 +4,18 @@
 //!   fault `hold_threads` ──PATTERN──► places with a breakpoint ──PLACE──► how one holds ──HIT──► whether, and for how long
 //! ```
 //!
+//! A seed knows its places by their offsets in a file, which any edit moves. A timeline with a [`FOCUS`] has breakpoints only in some
+//! functions, and knows its places by the function and their number in it.
+//!
 //! Invariant: a hit without a hold has no effect on the program, so a timeline that pins all its holds runs as before.
 //! Not here: places and breakpoints (the crate `sim-process`), and the search for fewer holds (`simulation/fewer_holds.rs`).
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
-use sim_runtime::condition::{Condition, Override};
+use serde::{Deserialize, Serialize};
+use sim_runtime::condition::{Condition, Override, Set};
+use sim_runtime::rng::{hash_name, mix};
 
 use crate::plan::FaultName;
 
@@ -27,6 +32,87 @@ pub const PATTERN: Condition = Condition::new("hold pattern");
 pub const PLACE: Condition = Condition::new("hold place");
 /// By the fault, the place, the process and the number of the hit.
 pub const HIT: Condition = Condition::new("hold hit");
+/// No run reads it. Each override of it stands for a [`FunctionSite`].
+pub const FOCUS: Condition = Condition::new("hold focus");
+
+/// A site that is found again in another build.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FunctionSite {
+    /// The hash of the function's symbol. In Python and Java, that of its name and its file.
+    pub function: u64,
+    /// The number of the function's sites before this one. It is 0 in Python and Java.
+    pub nth: u64,
+}
+
+impl FunctionSite {
+    /// The site that stands for a whole function of Python or Java. With an empty `function`, it stands for the whole file.
+    pub fn interpreted(function: &str, path: &str) -> Self {
+        Self { function: mix(hash_name(function), hash_name(file_name(path))), nth: 0 }
+    }
+
+    /// The key of its [`PLACE`].
+    pub fn key(self) -> u64 {
+        mix(self.function, self.nth)
+    }
+
+    pub(crate) fn as_override(self) -> Override {
+        let condition = FOCUS.name().to_owned();
+        Override {
+            condition,
+            key: Some(self.function),
+            from_ns: 0,
+            to_ns: u64::MAX,
+            set: Set::Bits(self.nth),
+        }
+    }
+
+    pub(crate) fn all_in(overrides: &[Override]) -> Vec<Self> {
+        let site = |edit: &Override| match (edit.key, edit.set) {
+            (Some(function), Set::Bits(nth)) if edit.condition == FOCUS.name() => {
+                Some(Self { function, nth })
+            }
+            _ => None,
+        };
+        overrides.iter().filter_map(site).collect()
+    }
+}
+
+/// A line of the program's own code at which a thread was held.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct HeldLine {
+    /// As a stack names it.
+    pub function: String,
+    /// The name of its source file, without the folder. It is empty without debug information.
+    pub file: String,
+    /// From 1, or 0 if it is unknown.
+    pub line: u32,
+    /// Where a search holds threads.
+    pub site: FunctionSite,
+    /// The call of that function in the program's own code. A fix can move the race there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub caller: Option<FunctionSite>,
+}
+
+impl HeldLine {
+    /// Whether it belongs to Python or Java.
+    pub(crate) fn is_interpreted(&self) -> bool {
+        self.site == FunctionSite::interpreted(&self.function, &self.file)
+    }
+}
+
+impl std::fmt::Display for HeldLine {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "`{}`", self.function)?;
+        if self.file.is_empty() { Ok(()) } else { write!(f, " ({}:{})", self.file, self.line) }
+    }
+}
+
+/// The last part of a path. Folders differ between checkouts.
+pub fn file_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or(path)
+}
 
 /// The value that a condition had.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -44,13 +130,26 @@ pub struct Hold {
     pub place: Decision,
     pub hit: Decision,
     pub lasts: Duration,
+    /// `None` after a system call, and in code without symbols. In Python and Java, it is known only with a focus.
+    pub site: Option<FunctionSite>,
+    /// The keys of its place and its hit in a timeline with a focus. `None` if it cannot be repeated there.
+    pub focused_keys: Option<[u64; 2]>,
 }
 
-/// The holds of a run, in the order of their beginnings.
+/// The holds of a run.
 #[derive(Default, Debug)]
-pub struct Holds(pub RefCell<Vec<Hold>>);
+pub struct Holds {
+    /// In the order of their beginnings.
+    pub all: RefCell<Vec<Hold>>,
+    /// If there are any, threads are held only near these sites, and after system calls.
+    pub focus: RefCell<Vec<FunctionSite>>,
+    /// For how many more holds the line is looked up, which takes a stack.
+    pub lookups_left: Cell<u32>,
+    /// Those lines, each once, in the order of their latest holds.
+    pub lines: RefCell<Vec<HeldLine>>,
+}
 
-/// Whether an override selects holds. Such a selection fits only the build for which it was made.
+/// Whether an override selects holds.
 pub(crate) fn is_selection(edit: &Override) -> bool {
-    [PATTERN, PLACE, HIT].iter().any(|condition| edit.condition == condition.name())
+    [PATTERN, PLACE, HIT, FOCUS].iter().any(|condition| edit.condition == condition.name())
 }

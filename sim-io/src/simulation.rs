@@ -77,6 +77,10 @@ mod reduce;
 mod shrinking;
 mod fewer_holds;
 mod nearby;
+#[doc(hidden)]
+pub mod struck;
+#[doc(hidden)]
+pub mod recurrence;
 mod scenario;
 #[cfg(unix)]
 mod snapshot;

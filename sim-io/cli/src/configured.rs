@@ -165,7 +165,10 @@ impl Configured<'_> {
             Err(Unreadable::Format(1)) => self.program.migrate(&text),
             parsed => parsed,
         };
-        let saved = saved.map_err(invalid)?;
+        let mut saved = saved.map_err(invalid)?;
+        if let Some(relocate) = self.conventions.relocate {
+            saved.arguments = relocate(&saved.arguments, file);
+        }
         let mut program = self.with_flags(&saved.arguments).map_err(|error| {
             invalid(Unreadable::Arguments(saved.arguments.join(" "), error.kind().to_string()))
         })?;

@@ -11,5 +11,15 @@ pub struct Watchpoint {
     pub includes_reads: bool,
 }
 
-/// Returns the source file that a thread of one CPython runs. It gets a reader of that process's memory, and the thread's registers.
-pub type PythonFiles = std::rc::Rc<dyn Fn(&dyn Fn(u64, &mut [u8]) -> usize, &[u64]) -> Option<String>>;
+/// A function of Python or Java.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct InterpretedFunction {
+    /// As in a stack.
+    pub name: String,
+    /// The path of its source.
+    pub file: String,
+}
+
+/// Returns the function that a thread of one interpreter runs. It gets a reader of that process's memory, and the thread's registers.
+pub type FunctionFinder =
+    std::rc::Rc<dyn Fn(&dyn Fn(u64, &mut [u8]) -> usize, &[u64]) -> Option<InterpretedFunction>>;

@@ -91,7 +91,7 @@ impl When {
         }
     }
 
-    pub(super) fn new(after_ns: u64, trigger: Trigger) -> Self {
+    pub(crate) fn new(after_ns: u64, trigger: Trigger) -> Self {
         let automatic = |aim, node, spelling: Option<Spelling>| {
             let usual = || Spelling { name: Moment::new(interned(&name_of(aim))), fraction_per_mille: 0 };
             let Spelling { name, fraction_per_mille } = spelling.unwrap_or_else(usual);

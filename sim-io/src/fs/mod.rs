@@ -31,6 +31,7 @@
 //! | `initial` | such a copy as the start of other runs |
 //! | `encoded` | the same, in a form that can be stored |
 //! | `power`, `crash`, `ordered` | a power loss: of a disk, of a file's sectors, of its blocks on ext4 |
+//! | `worst_case` | the results of a power loss that searches try on purpose |
 //! | `trouble` | what a fault does to a disk for a while |
 //! | `attributes` | permissions and times |
 //! | `config`, `counters`, `errors` | what disks are like, what happened to them, what they answer |
@@ -71,6 +72,7 @@ mod writeback;
 mod power;
 mod crash;
 mod ordered;
+mod worst_case;
 mod details;
 mod undone;
 mod backup;
@@ -113,6 +115,8 @@ pub use syncs::FSYNC_IN_FLIGHT;
 #[doc(hidden)]
 pub use undone::{UndoneChange, UndoneKind};
 pub(crate) use volumes::keeper;
+#[doc(hidden)]
+pub use worst_case::WorstCase;
 
 #[allow(deprecated)]
 pub use deprecated::{FSYNC_WINDOW, Trouble};

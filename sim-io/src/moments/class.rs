@@ -22,6 +22,16 @@ pub struct MomentClass {
     pub in_flight: Vec<&'static str>,
 }
 
+const UNSYNCED_DATA: &str = "unsynced data";
+const UNSYNCED_NAMES: &str = "unsynced names";
+
+impl MomentClass {
+    /// Whether its node has data, and whether it has names, that are not durable.
+    pub(crate) fn unsynced(&self) -> (bool, bool) {
+        (self.in_flight.contains(&UNSYNCED_DATA), self.in_flight.contains(&UNSYNCED_NAMES))
+    }
+}
+
 impl fmt::Display for MomentClass {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: {} {}", self.node, self.kind.name(), self.place)?;
@@ -57,7 +67,7 @@ impl Classifier {
         let (has_data, has_names) = world.device::<Disks>().unsynced(node);
         let other_callers = callers > usize::from(call.kind == MomentKind::Receive);
         let states =
-            [(has_data, "unsynced data"), (has_names, "unsynced names"), (other_callers, "caller waiting")];
+            [(has_data, UNSYNCED_DATA), (has_names, UNSYNCED_NAMES), (other_callers, "caller waiting")];
         let states = states.into_iter().filter_map(|(holds, state)| holds.then_some(state));
         MomentClass {
             node: if activity.role.is_empty() { self.kind_of(node) } else { activity.role },

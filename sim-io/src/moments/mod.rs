@@ -12,6 +12,7 @@
 //! | `trigger` | the aims that wait for their moments |
 //! | `watch` | the device that matches calls with aims |
 //! | `turn` | the wait of a node between its moment and its fault |
+//! | `changes` | the distinct changes of files in a run |
 //!
 //! Invariants: devices report calls only in pilot runs and in runs with such an aim; until a fault strikes, a watched run
 //! equals the unwatched one.
@@ -22,11 +23,13 @@ mod class;
 mod trigger;
 mod watch;
 mod turn;
+mod changes;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use sim_runtime::{Handle, NodeId, Owner};
 
 pub(crate) use aim::{AutomaticAim, MomentAim, path_pattern};
+pub use changes::{ChangeCounts, FileChange, count_changes};
 pub(crate) use class::Classifier;
 pub use class::MomentClass;
 pub(crate) use turn::Turn;
@@ -44,7 +47,7 @@ pub fn limit_sweep(world: &Handle, is_wanted: impl Fn(MomentKind, NodeId, Option
 }
 
 /// The kind of call after which a moment comes.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum MomentKind {
@@ -98,6 +101,12 @@ impl MomentKind {
             Self::Send => "send",
             Self::Receive => "receive",
         }
+    }
+
+    /// Whether the call changes the name, the length or the contents of a file.
+    #[doc(hidden)]
+    pub fn changes_file(self) -> bool {
+        matches!(self, Self::Create | Self::Write | Self::Truncate | Self::Rename | Self::Remove)
     }
 
     /// Whether the call puts a message on a link.

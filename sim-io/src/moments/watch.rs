@@ -127,6 +127,11 @@ impl Moments {
         is_needed
     }
 
+    /// Shows all later moments to the recorder, in a run whose faults never begin.
+    pub(super) fn watch_without_faults(&self) {
+        self.until_ns.set(u64::MAX);
+    }
+
     /// The ordinal of the moment at which `fault` struck, if it did so before the node changed anything else.
     pub fn struck_at(&self, fault: u32) -> Option<u64> {
         self.struck.borrow().get(&fault).copied()

@@ -1,4 +1,5 @@
-//! Shrinks the holds of a timeline: to fewer places, then to fewer hits of those, then to a shorter time.
+//! Shrinks the holds of a timeline: to fewer places, then to fewer hits of those, then to a shorter time. At last it names
+//! them by their functions, so that the timeline survives edits of other code.
 //!
 //! Places come first. Without one hold the later hits have other numbers, but a place within a race stays one.
 
@@ -13,7 +14,7 @@ use sim_runtime::verdict::{Failure, RunReport};
 
 use super::{Core, CoreConfig, CoreTimeline};
 use crate::frozen::Plan;
-use crate::holds::{Decision, HIT, HOLD_THREADS, Hold, Holds, LONGEST_US, PATTERN, PLACE};
+use crate::holds::{Decision, FunctionSite, HIT, HOLD_THREADS, Hold, Holds, LONGEST_US, PATTERN, PLACE};
 use crate::plan::{Action, Custom, FullPlan};
 
 /// The runs of one stage, for each of [`Settings::seeds`].
@@ -26,6 +27,7 @@ enum Stage {
     Places,
     Hits,
     Length,
+    Functions,
 }
 
 impl Core {
@@ -36,12 +38,12 @@ impl Core {
         settings: &Settings,
         watch: &Watch<CoreConfig, Plan>,
     ) -> Shrunk<CoreConfig, Plan> {
-        for stage in [Stage::Places, Stage::Hits, Stage::Length] {
+        for stage in [Stage::Places, Stage::Hits, Stage::Length, Stage::Functions] {
             if best.interrupted || hold_faults(&mut FullPlan::of(&best.timeline)).next().is_none() {
                 break;
             }
             let most = settings.most.min(RUNS_PER_SEED * u64::from(settings.seeds));
-            let seeds = if stage == Stage::Length { 1 } else { settings.seeds };
+            let seeds = if matches!(stage, Stage::Length | Stage::Functions) { 1 } else { settings.seeds };
             let settings = Settings { most, seeds, many_seeds: seeds, ..settings.clone() };
             let scenario = FewerHolds { core: self, stage, failed: Mutex::default() };
             let Some(shrunk) = shrink::shrink_large_first(&scenario, best.timeline.clone(), &settings, watch)
@@ -54,7 +56,7 @@ impl Core {
     }
 }
 
-fn hold_faults(plan: &mut FullPlan) -> impl Iterator<Item = &mut Custom> {
+pub(super) fn hold_faults(plan: &mut FullPlan) -> impl Iterator<Item = &mut Custom> {
     plan.faults.iter_mut().filter_map(|fault| match &mut fault.action {
         Action::Custom(custom) if custom.name == HOLD_THREADS => Some(custom),
         _ => None,
@@ -91,7 +93,7 @@ impl Scenario for FewerHolds<'_> {
             self.failed
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
-                .push((timeline.clone(), holds.0.take()));
+                .push((timeline.clone(), holds.all.take()));
         }
         played.report
     }
@@ -106,6 +108,7 @@ impl Scenario for FewerHolds<'_> {
 
 fn reductions(stage: Stage, timeline: &CoreTimeline, holds: &[Hold]) -> Vec<CoreTimeline> {
     let (condition, all) = match stage {
+        Stage::Functions => return Vec::from_iter(by_functions(timeline, holds)),
         Stage::Places => (PLACE, distinct(holds, |hold| hold.place)),
         Stage::Hits | Stage::Length => (HIT, distinct(holds, |hold| hold.hit)),
     };
@@ -118,8 +121,30 @@ fn reductions(stage: Stage, timeline: &CoreTimeline, holds: &[Hold]) -> Vec<Core
     match stage {
         // Shorter holds would leave time for further ones.
         Stage::Length => shorter(&with_only(all), holds),
-        Stage::Places | Stage::Hits => subsets(&all).into_iter().map(with_only).collect(),
+        _ => subsets(&all).into_iter().map(with_only).collect(),
     }
+}
+
+/// The same holds in a timeline with a focus. `None` if it has one, or if a hold is in an interpreter or in code without symbols.
+fn by_functions(timeline: &CoreTimeline, holds: &[Hold]) -> Option<CoreTimeline> {
+    let sites = OrderedSet::from_iter(holds.iter().filter_map(|hold| hold.site));
+    if sites.is_empty() || !FunctionSite::all_in(&timeline.overrides).is_empty() {
+        return None;
+    }
+
+    let with_focused_keys = |hold: &Hold| {
+        let mut hold = *hold;
+        [hold.place.key, hold.hit.key] = hold.focused_keys?;
+        Some(hold)
+    };
+    let holds: Vec<Hold> = holds.iter().map(with_focused_keys).collect::<Option<_>>()?;
+
+    let mut focused = timeline.clone();
+    pin(&mut focused, PATTERN, &distinct(&holds, |hold| hold.pattern));
+    pin(&mut focused, PLACE, &distinct(&holds, |hold| hold.place));
+    pin(&mut focused, HIT, &distinct(&holds, |hold| hold.hit));
+    focused.overrides.extend(sites.into_iter().map(FunctionSite::as_override));
+    Some(focused)
 }
 
 /// The latest first, since a failure usually follows its cause soon.
@@ -173,7 +198,8 @@ mod tests {
     #[test]
     fn a_shorter_hold_admits_no_other() {
         let only = Decision { key: 7, bits: 1 };
-        let hold = Hold { pattern: only, place: only, hit: only, lasts: Duration::from_millis(1) };
+        let lasts = Duration::from_millis(1);
+        let hold = Hold { pattern: only, place: only, hit: only, lasts, site: None, focused_keys: None };
         let shorter = reductions(Stage::Length, &crate::Simulation::new("test").core.timeline(1), &[hold]);
         assert!(!shorter.is_empty());
         for timeline in shorter {

@@ -1,4 +1,4 @@
-//! Timelines near a given one, to tell a failure that is fixed from one that has only moved.
+//! Timelines near a given one. The search around a stored failure (`recurrence`) begins with them.
 //!
 //! Invariant: a nearby timeline has the same configuration and the same faults, with the same targets and durations. Faults that
 //! begin together still do, and none passes another.

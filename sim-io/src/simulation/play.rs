@@ -30,6 +30,7 @@ use super::{
 use super::{check, idle};
 use crate::frozen;
 use crate::fs::Disks;
+use crate::holds::{FunctionSite, Holds};
 use crate::nemesis::{self, Begun, Deploy, OutageWatch};
 use crate::net::Net;
 use crate::plan::{FullPlan, Table};
@@ -157,6 +158,7 @@ impl Core {
         world.handle().use_waiting_loops(self.found_loops());
         self.publish_settings(&world.handle(), timeline);
         self.custom_faults.install(&world.handle(), &run);
+        Holds::of(&world.handle()).focus.replace(FunctionSite::all_in(&timeline.overrides));
         self.allow_twins(&run);
         if self.node_names.is_some() {
             let run = run.clone();

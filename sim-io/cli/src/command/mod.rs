@@ -5,6 +5,7 @@
 //! | `options` | options that several commands have |
 //! | `finds` | prints and saves the failures of a search when it finds them |
 //! | `time_limit` | ends the runs that overrun `--time` |
+//! | `recurrence` | searches around a stored failure, for `replay --nearby` and for a corpus |
 //! | `shrinking` | shrinks and saves one failure, for every command that does |
 //! | `report_files` | the reports of `campaign` and `merge` |
 //! | the others | the commands of these names, with their options |
@@ -15,6 +16,7 @@
 pub(crate) mod options;
 mod finds;
 mod time_limit;
+mod recurrence;
 mod shrinking;
 pub(crate) mod report_files;
 pub(crate) mod campaign;

@@ -294,6 +294,7 @@ impl fmt::Display for Size {
             let operations = operations.as_deref().unwrap_or("any number of operations");
             write!(f, "{}, {operations}, ", counted(self.clients.into(), "client"))?;
         }
-        write!(f, "{}, faults end at {} ms", counted(self.faults as u64, "fault"), self.duration_ms)
+        f.write_str(&counted(self.faults as u64, "fault"))?;
+        if self.faults == 0 { Ok(()) } else { write!(f, ", faults end at {} ms", self.duration_ms) }
     }
 }

@@ -51,7 +51,7 @@ pub struct CorpusOutcome {
     pub faults: u64,
     /// Files whose run was not a pass, by name.
     pub failures: Vec<FailedFile>,
-    /// Files that used to fail and pass now with the same simulator, by name.
+    /// Files whose failure a search with the same simulator no longer finds, by name.
     pub fixed: Vec<PathBuf>,
     /// Files that failed with another version of the simulator and do not fail now, by name.
     pub not_reproduced: Vec<PathBuf>,

@@ -15,6 +15,7 @@ use std::str::FromStr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
+use sim_io::simulation::struck::Struck;
 use sim_io::simulation::{Core, CoreTimeline};
 use sim_runtime::invariant::{Invariant, View};
 use sim_runtime::trace::Kind;
@@ -130,12 +131,20 @@ impl TryFrom<String> for Milestones {
     }
 }
 
-/// Runs a timeline and records its milestones.
-pub(crate) fn survey(simulation: &Core, timeline: &CoreTimeline) -> (RunReport, Milestones) {
+/// A run with all that a timeline file records of it.
+pub(crate) struct Survey {
+    pub(crate) report: RunReport,
+    pub(crate) milestones: Milestones,
+    pub(crate) struck: Struck,
+}
+
+/// Runs a timeline, and records its milestones and what strikes in it.
+pub(crate) fn survey(simulation: &Core, timeline: &CoreTimeline) -> Survey {
     let surveyor = Surveyor::default();
-    let report = simulation.run_observed(timeline, Box::new(|world| world.attach(surveyor.clone())));
+    let (report, struck) =
+        simulation.run_with_strikes(timeline, Box::new(|world| world.attach(surveyor.clone())));
     let milestones = surveyor.0.lock().unwrap_or_else(PoisonError::into_inner).clone();
-    (report, milestones)
+    Survey { report, milestones, struck }
 }
 
 /// Records milestones during a run, and changes nothing in it: it looks when others do.

@@ -1,7 +1,7 @@
 //! Timeline files: a timeline and its expected result.
 //!
 //!   { format, simulator, program, inputs, files_read, target, processor, arguments, expected { verdict, property, fingerprint, digests,
-//!     milestones }, seed, config, plan, custom_faults, overrides }
+//!     milestones }, seed, config, plan, custom_faults, overrides, held_lines }
 //!
 //! A file contains everything that the run depends on, so it needs no options. `expected` is missing in files that
 //! were not run yet, such as the output of `replay SEED --plan`.
@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use serde::{Deserialize, Serialize};
+use sim_io::holds::HeldLine;
 use sim_io::nemesis::{Plan, PlannedCustomFault};
 use sim_io::simulation::{
     AnyParameters, Core, CoreTimeline, Parameters, SimulationConfig, SimulationTimeline,
@@ -28,7 +29,7 @@ use super::files_read::{FilesRead, Watch};
 use super::input::read_text;
 use super::inputs::{Inputs, checksum};
 use super::kind::{TIMELINE, other_kind};
-use super::milestones::{Milestones, survey};
+use super::milestones::{Milestones, Survey, survey};
 use super::processor::Processor;
 use crate::background::unless_interrupted;
 use crate::status::{Error, TIMELINE_FORMAT, Unreadable};
@@ -88,6 +89,9 @@ pub struct TimelineFile<P> {
     /// The loops without a system call that runs of its seed have found.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     waiting_loops: Vec<WaitingLoop>,
+    /// Where the run has held threads last. A search begins there, and a replay does not depend on them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) held_lines: Vec<HeldLine>,
 }
 
 /// A file as the commands hold it, for any program.
@@ -161,6 +165,7 @@ impl<P: Parameters> TimelineFile<P> {
             custom_faults,
             overrides,
             waiting_loops: Vec::new(),
+            held_lines: Vec::new(),
         }
     }
 
@@ -193,6 +198,7 @@ impl<P: Parameters> TimelineFile<P> {
             custom_faults: self.custom_faults,
             overrides: self.overrides,
             waiting_loops: self.waiting_loops,
+            held_lines: self.held_lines,
         }
     }
 
@@ -254,8 +260,9 @@ impl CoreFile {
         let loops = simulation.found_loops();
         let mut run = || surveyed = Some(loops.until_known(self.seed, || survey(simulation, &timeline)));
         let files_read = watch.during(&mut run).summary();
-        let (report, milestones) = surveyed.expect("the function was called");
-        Self { files_read, waiting_loops: loops.of_seed(self.seed), ..self }.with_report(&report, milestones)
+        let Survey { report, milestones, struck } = surveyed.expect("the function was called");
+        Self { files_read, waiting_loops: loops.of_seed(self.seed), held_lines: struck.lines, ..self }
+            .with_report(&report, milestones)
     }
 }
 

@@ -10,5 +10,6 @@ pub fn survey<P: Parameters>(
     simulation: &Simulation<P>,
     timeline: &SimulationTimeline<P>,
 ) -> (RunReport, Milestones) {
-    crate::files::milestones::survey(simulation.core(), &erase_timeline(timeline))
+    let survey = crate::files::milestones::survey(simulation.core(), &erase_timeline(timeline));
+    (survey.report, survey.milestones)
 }

@@ -4,19 +4,20 @@
 //! |---|---|---|---|
 //! | a failure | the same (fingerprint) | none, or a note that behaviour or draws differ | 1 |
 //! | a failure | another | the failure differs | 1 |
-//! | a failure | none | the failure no longer occurs, whether the simulator has changed, the first difference | 3 |
+//! | a failure | none | the failure no longer occurs, whether the simulator has changed, the first difference, what has struck | 3 |
 //! | no failure | the same verdict | none, or a note | that of the run |
 //! | no failure | another verdict | the verdict differs | that of the run |
 //! | nothing | any | none | that of the run |
 //!
 //! If anything has changed (`changes.rs`), it also says so when the failure still occurs. And a file from another platform or processor is said to be one, whatever its run does here.
 
-use sim_io::simulation::Core;
+use sim_io::simulation::struck::Struck;
 use sim_runtime::verdict::{Failure, RunReport};
 
 use super::changes::Changes;
-use crate::files::milestones::{Milestones, survey};
+use crate::files::milestones::{Milestones, Survey};
 use crate::files::timeline::{CoreFile, Expected, Origin, program_version};
+use crate::numbers::counted;
 use crate::out::escaped;
 use crate::status::Status;
 
@@ -30,16 +31,16 @@ pub(crate) struct Comparison {
 }
 
 impl Comparison {
-    /// Of the run of `saved` with the report `report`.
+    /// Of the run of `saved` with the report `report`. `survey` is a further run, which is made if the recorded failure is gone.
     pub(crate) fn new(
-        simulation: &Core,
+        survey: Option<&Survey>,
         saved: &CoreFile,
         origin: &Origin,
         changes: &Changes,
         report: &RunReport,
     ) -> Self {
         let Self { mut lines, status } =
-            Self::unescaped(simulation, saved, &by_program(saved, origin, changes), report);
+            Self::unescaped(survey, saved, &by_program(saved, origin, changes), report);
         if recorded_failure_occurs(saved, report) == Some(true) {
             let is_verdict = report.findings.first()
                 == saved.expected.as_ref().and_then(|was| report.findings.of_kind(was.fingerprint));
@@ -54,7 +55,7 @@ impl Comparison {
     }
 
     /// With the strings of the file as they are. `cause` is that of [`by_program`].
-    fn unescaped(simulation: &Core, saved: &CoreFile, cause: &str, report: &RunReport) -> Self {
+    fn unescaped(survey: Option<&Survey>, saved: &CoreFile, cause: &str, report: &RunReport) -> Self {
         let Some(expected) = &saved.expected else {
             return Self { lines: Vec::new(), status: None };
         };
@@ -93,7 +94,10 @@ impl Comparison {
                     "the failure no longer occurs: the file records {was}, but this run has {verdict}"
                 )];
                 lines.extend(saved.simulator_changed().then(|| SIMULATOR_CHANGED.to_owned()));
-                lines.extend(difference(simulation, saved, cause, expected));
+                if let Some(survey) = survey {
+                    lines.extend(difference(&survey.milestones, cause, expected));
+                    lines.extend(strikes(saved, &survey.struck));
+                }
                 Self { lines, status: Some(Status::NotAPass) }
             }
         }
@@ -149,7 +153,8 @@ fn by_program(saved: &CoreFile, origin: &Origin, changes: &Changes) -> String {
     } else if saved.program == here && other_processor(saved, origin).is_some() {
         ", which ran on another processor".to_owned()
     } else if saved.program == here && saved.has_secrets() {
-        ", whose secret inputs the file does not record".to_owned()
+        ", although no recorded input has changed: the cause can be a secret, a cache or the path of the project"
+            .to_owned()
     } else if saved.program == here {
         ", although the program is the same: the file was edited, or the run depends on something outside the timeline"
             .to_owned()
@@ -159,17 +164,42 @@ fn by_program(saved: &CoreFile, origin: &Origin, changes: &Changes) -> String {
 }
 
 /// The first difference between the run and the recorded one.
-fn difference(simulation: &Core, saved: &CoreFile, cause: &str, expected: &Expected) -> Vec<String> {
+fn difference(milestones: &Milestones, cause: &str, expected: &Expected) -> Vec<String> {
     let why = format!("the run differs from the recorded one{cause}");
     if expected.milestones == Milestones::default() {
         return vec![why];
     }
-    let (_, milestones) = survey(simulation, &saved.timeline());
-    let place = match expected.milestones.first_difference(&milestones) {
+    let place = match expected.milestones.first_difference(milestones) {
         Some((from_ms, to_ms)) => {
             format!("the first difference is between {from_ms} and {to_ms} ms of virtual time")
         }
         None => "there is no difference up to the last milestone".to_owned(),
     };
     vec![why, place]
+}
+
+/// Which faults and holds of `saved` have struck.
+fn strikes(saved: &CoreFile, struck: &Struck) -> Vec<String> {
+    /// Of a timeline that was not shrunk, only so many faults and lines are named.
+    const SHOWN: usize = 4;
+    let mut lines = Vec::new();
+
+    if struck.faults.len() <= SHOWN {
+        let verb = |has_struck| if has_struck { "struck" } else { "did not strike" };
+        lines
+            .extend(struck.faults.iter().map(|fault| format!("{}: {}", verb(fault.has_struck), fault.words)));
+    } else {
+        let count = struck.faults.iter().filter(|fault| fault.has_struck).count();
+        lines.push(format!("struck: {count} of {} faults", struck.faults.len()));
+    }
+
+    if (1..=SHOWN).contains(&saved.held_lines.len()) {
+        for line in &saved.held_lines {
+            let has_struck = struck.lines.iter().any(|now| now.site.function == line.site.function);
+            lines.push(format!("{}: a hold in {line}", if has_struck { "struck" } else { "did not strike" }));
+        }
+    } else {
+        lines.extend(struck.holds.map(|holds| format!("struck: {} of threads", counted(holds, "hold"))));
+    }
+    lines
 }

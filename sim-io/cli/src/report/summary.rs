@@ -161,7 +161,7 @@ fn extent_line(outcome: &Outcome) -> String {
     }
 }
 
-fn corpus_line(outcome: &Outcome) -> Option<String> {
+pub(crate) fn corpus_line(outcome: &Outcome) -> Option<String> {
     let corpus = outcome.corpus.as_ref()?;
     let timelines = counted(corpus.files, "timeline");
     let not_reproduced = match corpus.not_reproduced.len() {

@@ -147,7 +147,7 @@ fn nearby_timelines_fail_until_the_defect_is_fixed() {
 
     fs::write(folder.join("fixed"), "").unwrap();
     let text = run("replay small.json", 3);
-    assert!(text.contains("fixed has changed") && text.contains("replay small.json --nearby 200"), "{text}");
+    assert!(text.contains("fixed has changed") && text.contains("replay small.json --nearby"), "{text}");
     let text = run("replay small.json --nearby 30", 0);
     assert!(text.contains("0 of 30 fail"), "{text}");
 }

@@ -18,13 +18,15 @@ use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 use sim_guard::unwatched;
 use sim_process::inspect::{
-    Caller, Fault, FrameReader, Frames, Location, Mapping, Object, ProcessView, PythonFiles, ThreadView,
+    Caller, Fault, FrameReader, Frames, FunctionFinder, InterpretedFunction, Location, Mapping, Object,
+    ProcessView, ThreadView,
 };
 
-use crate::binary::registers::{INSTRUCTION, Registers};
+use crate::binary::registers::{INSTRUCTION, ReadWord, Registers};
 use crate::binary::{Binary, cache};
 use crate::bytes::u64_at;
 pub use text::stacks;
@@ -94,10 +96,36 @@ fn read(
     })
 }
 
-inventory::submit! { FrameReader { of_thread: frames, of_process: stacks, locate, python_files } }
+inventory::submit! { FrameReader { of_thread: frames, of_process: stacks, locate, function_finder } }
 
-fn python_files(process: &ProcessView, code: u64) -> Option<PythonFiles> {
-    unwatched(|| python::files(&ProcessSpace::new(process), code))
+/// Returns the innermost frame of an interpreter, from the memory of its process and the registers of a thread.
+type InnermostFrame = Box<dyn Fn(ReadWord<'_>, &[u64]) -> Option<Frame>>;
+
+/// Much faster than a whole stack, since holds ask often.
+fn function_finder(process: &ProcessView, code: u64) -> Option<FunctionFinder> {
+    const BLOCK_BYTES: usize = 256;
+    let innermost = unwatched(|| {
+        let space = ProcessSpace::new(process);
+        python::innermost(&space, code).or_else(|| Some(java::innermost(space.java()?.clone())))
+    })?;
+
+    Some(Rc::new(move |memory, registers| {
+        let last = RefCell::new((0, Vec::new()));
+        let read = &|at: u64| {
+            let (start, block) = &mut *last.borrow_mut();
+            u64_at(block, at.wrapping_sub(*start)).or_else(|| {
+                (*start, *block) = (at, vec![0; BLOCK_BYTES]);
+                let len = memory(at, block);
+                block.truncate(len);
+                u64_at(block, 0)
+            })
+        };
+        let frame = innermost(read, registers)?;
+        Some(InterpretedFunction {
+            name: frame.function.unwrap_or_default(),
+            file: frame.source.unwrap_or_default().0,
+        })
+    }))
 }
 
 fn frames(process: &ProcessView, thread: &ThreadView, fault: Option<Fault>) -> Frames {
@@ -112,6 +140,7 @@ fn locate(process: &ProcessView, thread: &ThreadView, is_after: bool) -> Locatio
         address: frame.address,
         text: frame.to_string(),
         function: frame.function.unwrap_or_default(),
+        line: frame.source.as_ref().map_or(0, |(_, line)| *line),
         file: frame.source.unwrap_or_default().0,
         binary: frame.binary.unwrap_or_default().0.to_string_lossy().into(),
         object: frame.object,

@@ -100,10 +100,10 @@ const EXAMPLES: Examples = &[
          faultrun replay 6 --trace\n\
          # Write the logs and disks of all servers to a folder\n\
          faultrun replay 6 --export logs\n\
-         # After a fix: run a saved failure and 200 similar timelines\n\
-         faultrun replay shrunk-6.json --nearby 200\n\
+         # After a fix: repeat a saved failure, and search around it\n\
+         faultrun replay shrunk-6.json --nearby\n\
          # The same with another version of the programs\n\
-         faultrun replay shrunk-6.json --nearby 200 --path fixed/bin",
+         faultrun replay shrunk-6.json --nearby --path fixed/bin",
     ),
     (
         "logs",
@@ -188,6 +188,7 @@ fn cluster() -> app::Subject {
         .with_conventions(Conventions {
             marking: Some(file::known_advice),
             combine_flags: Some(file::combine_flags),
+            relocate: None,
             inspect_with: &["logs", "debug"],
             title: Some(titles::of),
         })

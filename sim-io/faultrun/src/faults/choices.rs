@@ -5,9 +5,10 @@
 //! 2. Later seeds draw their strategy from [`STRATEGIES`], and their parts from [`PARTS`]. The draws are independent.
 //! 3. Seeds 41 to 64 [prefer](CATCHING_UP) pairs of choices that no earlier seed had.
 //! 4. If the HTTP client has collections, every third mixed seed has [pairs of requests](Wish::with_pairs) instead, first seed 3.
-//! 5. A choice that the cluster cannot have is [left out or replaced](Wish::fit).
+//! 5. If hosts replace or remove files, some further mixed seeds [interrupt each step](Wish::with_steps) of that, first seed 11.
+//! 6. A choice that the cluster cannot have is [left out or replaced](Wish::fit).
 //!
-//! A cluster without a new version that can have everything but pairs draws this second lap:
+//! A cluster without a new version that can have everything but pairs and steps draws this second lap:
 //!
 //! | seed | strategy | parts |
 //! |---|---|---|
@@ -30,7 +31,7 @@ use std::sync::OnceLock;
 
 use super::deck::Deck;
 use super::planner::Planner;
-use super::{deploy, mixed, pairs, rounds};
+use super::{deploy, mixed, pairs, rounds, steps};
 use crate::model::choices::Part::{self, *};
 use crate::model::choices::SeedChoices;
 
@@ -64,15 +65,20 @@ pub(super) const STRATEGIES: &[Strategy] = &[
     Strategy { name: DEPLOY, is_for_upgrades: true, weight: 1, mixed_faults: Odds(1, 4), planner: &deploy::Deploy },
     // Two requests at once find the races of applications. No seed draws it, so that other clusters keep their shares.
     Strategy { name: PAIRS, is_for_upgrades: false, weight: 0, mixed_faults: NEVER, planner: &pairs::Pairs },
+    // A fault right after each change of a file finds writes that are not atomic. No seed draws it either.
+    Strategy { name: STEPS, is_for_upgrades: false, weight: 0, mixed_faults: NEVER, planner: &steps::Steps },
 ];
 
 const MIXED: &str = "mixed";
 pub(super) const ROUNDS: &str = "rounds";
 const DEPLOY: &str = "deploy";
 const PAIRS: &str = "pairs";
+const STEPS: &str = "steps";
 
 /// One of so many mixed seeds has pairs instead.
 const MIXED_PER_PAIRS: u64 = 3;
+/// From the mixed seed with this turn on, as many have steps instead. It is the first after the first lap that pairs leave free.
+const FIRST_TURN_FOR_STEPS: u64 = 5;
 
 /// The seeds that can have a part.
 #[derive(Copy, Clone)]
@@ -146,6 +152,8 @@ pub(super) struct Possible {
     /// The names of the strategies whose planners can work.
     pub(super) strategies: Vec<&'static str>,
     pub(super) parts: BTreeSet<Part>,
+    /// So many seeds interrupt the steps of a write.
+    pub(super) turns_of_steps: u64,
     /// Holds are the only fault, so every seed has them.
     pub(super) has_only_holds: bool,
 }
@@ -171,7 +179,7 @@ impl Chooser {
 
     fn variant(&self, seed: u64, variant: u64) -> SeedChoices {
         let wish = Wish::of_seed(seed, variant, self.possible.has_new_version);
-        let wish = wish.with_pairs(&self.possible).fit(&self.possible);
+        let wish = wish.with_pairs(&self.possible).with_steps(&self.possible).fit(&self.possible);
         SeedChoices {
             strategy: wish.strategy.to_owned(),
             turn: wish.turn,
@@ -285,6 +293,20 @@ impl Wish {
         Self { strategy: PAIRS, turn, parts: (turn % 2 == 1).then_some(Holds).into_iter().collect() }
     }
 
+    /// Gives the seed to the steps of a write, until each has had its faults. Such a seed has no part.
+    fn with_steps(self, possible: &Possible) -> Self {
+        let since_first = self.turn.checked_sub(FIRST_TURN_FOR_STEPS).filter(|_| self.strategy == MIXED);
+        let turn = since_first
+            .filter(|since| since.is_multiple_of(MIXED_PER_PAIRS))
+            .map(|since| since / MIXED_PER_PAIRS);
+        match turn {
+            Some(turn) if turn < possible.turns_of_steps => {
+                Self { strategy: STEPS, turn, parts: BTreeSet::new() }
+            }
+            _ => self,
+        }
+    }
+
     /// Leaves out what the cluster cannot have. A seed that would then lack any fault gets others.
     fn fit(mut self, possible: &Possible) -> Self {
         const REPLACEMENTS: [(Part, Part); 3] = [
@@ -337,9 +359,15 @@ mod tests {
     }
 
     fn everything(has_new_version: bool) -> Chooser {
-        let drawn = STRATEGIES.iter().filter(|strategy| strategy.name != PAIRS);
+        let drawn = STRATEGIES.iter().filter(|strategy| strategy.weight > 0);
         let strategies = drawn.map(|strategy| strategy.name).collect();
-        Chooser::new(Possible { has_new_version, strategies, parts: all_parts(), has_only_holds: false })
+        Chooser::new(Possible {
+            has_new_version,
+            strategies,
+            parts: all_parts(),
+            turns_of_steps: 0,
+            has_only_holds: false,
+        })
     }
 
     fn with_collections() -> Chooser {
@@ -364,6 +392,8 @@ mod tests {
 
         if first == Choice::Strategy(PAIRS) && second != Holds {
             Some("a race must need no fault")
+        } else if first == Choice::Strategy(STEPS) {
+            Some("other faults would keep the load from making the writes")
         } else if has_deploy && is_of_start(second) || lacks_deploy && is_of_deploy(second) {
             Some("a cluster with a new version has only deploys, and these begin with the saved installation")
         } else if lacks_mixed_faults && is_of_mixed_faults(second) {
@@ -422,6 +452,17 @@ mod tests {
     }
 
     #[test]
+    fn steps_take_as_many_seeds_as_they_need_and_two_of_the_first_twenty() {
+        let mut possible = with_collections().possible;
+        possible.strategies.push(STEPS);
+        possible.turns_of_steps = 3;
+        let chooser = Chooser::new(possible);
+
+        let seeds = Vec::from_iter((1..=600).filter(|seed| chooser.of_seed(*seed).strategy == STEPS));
+        assert!(matches!(seeds[..], [11, ..=20, _]), "{seeds:?}");
+    }
+
+    #[test]
     fn the_turns_of_each_strategy_have_no_gap() {
         let chooser = everything(false);
         let all = Vec::from_iter((1..=100).map(|seed| chooser.of_seed(seed)));
@@ -437,6 +478,7 @@ mod tests {
                 has_new_version,
                 strategies: vec![MIXED, DEPLOY],
                 parts: [MixedFaults].into(),
+                turns_of_steps: 0,
                 has_only_holds: false,
             });
             for seed in (2..=64).chain([0, u64::MAX]) {

@@ -8,6 +8,7 @@
 //! | `mixed`, `client_pauses`, `early_answers` | mixed faults |
 //! | `rounds`, `focus`, `conductor` | the strategy that strikes one service in rounds |
 //! | `pairs` | the strategy without faults, for two requests at once |
+//! | `steps` | the strategy that interrupts each step of a write |
 //! | `deploy`, `upgrade` | the strategy with an upgrade, and perhaps a rollback |
 //! | `first_start`, `holds` | parts that seeds of several strategies have |
 //! | `operator`, `losses` | further faults |
@@ -26,6 +27,7 @@ mod conductor;
 mod focus;
 mod rounds;
 mod pairs;
+mod steps;
 mod table;
 mod first_start;
 pub(crate) mod upgrade;

@@ -6,6 +6,7 @@ use sim_io::FaultKind::{self, *};
 use sim_io::nemesis::{self, Links, PlannedCustomFault, PlannedFault, Target, When, faults};
 use sim_io::simulation::{Draws, SimulationTimeline};
 use sim_io::{FaultName, NodeId};
+use sim_runtime::condition::Override;
 
 use crate::model::choices::{Part, SeedChoices};
 use crate::model::cluster::Cluster;
@@ -75,6 +76,8 @@ pub(super) struct Plan {
     pub(super) heal_at_ns: u64,
     /// A fault with the id 0 gets a free one.
     pub(super) faults: Vec<Planned>,
+    /// Conditions that the seed does not draw.
+    pub(super) overrides: Vec<Override>,
 }
 
 pub(super) enum Planned {
@@ -85,12 +88,18 @@ pub(super) enum Planned {
 impl Plan {
     /// Returns a plan that adds and changes nothing.
     pub(super) fn after(drawn: &Timeline) -> Self {
-        Self { config: drawn.config.clone(), heal_at_ns: drawn.plan.heal_at_ns, faults: Vec::new() }
+        Self {
+            config: drawn.config.clone(),
+            heal_at_ns: drawn.plan.heal_at_ns,
+            faults: Vec::new(),
+            overrides: Vec::new(),
+        }
     }
 
     pub(super) fn add_to(self, timeline: &mut Timeline) {
         timeline.config = self.config;
         timeline.plan.heal_at_ns = self.heal_at_ns;
+        timeline.overrides.extend(self.overrides);
 
         for fault in self.faults {
             match fault {

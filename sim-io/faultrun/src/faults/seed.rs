@@ -11,7 +11,7 @@ use sim_io::simulation::{Draws, Stages};
 
 use super::choices::{Chooser, Possible, STRATEGIES, Strategy};
 use super::planner::{Seed, Timeline};
-use super::{deploy, first_start, holds, mixed, upgrade};
+use super::{deploy, first_start, holds, mixed, steps, upgrade};
 use crate::model::choices::{Part, SeedChoices};
 use crate::model::needs::{Calls, Needs};
 use crate::model::pace::Pace;
@@ -98,6 +98,7 @@ fn possible(cluster: &Prepared, pace: &Pace) -> Possible {
         has_new_version: cluster.has_deploys(),
         strategies: strategies.map(|strategy| strategy.name).collect(),
         parts: parts.into_iter().filter(|(_, is_possible)| *is_possible).map(|(part, _)| part).collect(),
+        turns_of_steps: steps::turns(cluster, pace),
         has_only_holds: cluster.test.faults.enabled.len() == 1,
     }
 }

@@ -107,7 +107,8 @@ pub(crate) fn conclude(services: &Services, world: &Handle, found: &Findings) {
     });
 }
 
-/// A sweep strikes while new containers start: at their messages to other hosts, and at the syncs of any host.
+/// A sweep strikes while new containers start: at their changes of files and their messages to other hosts, and at the syncs of
+/// any host.
 pub(super) fn limit_sweeps(services: Services, world: &Handle) {
     limit_sweep(world, move |kind, node, peer| {
         let is_starting = |node| services.read_host(node, |host| host.stage == Stage::Starting);
@@ -115,7 +116,7 @@ pub(super) fn limit_sweeps(services: Services, world: &Handle) {
         match kind {
             MomentKind::Send => is_starting(node) && peer.is_some_and(|peer| peer != node && is_host(peer)),
             MomentKind::Sync => is_host(node) && services.cluster.hosts.iter().any(|it| is_starting(it.node)),
-            _ => false,
+            _ => kind.changes_file() && is_host(node) && is_starting(node),
         }
     });
 }

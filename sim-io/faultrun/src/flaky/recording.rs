@@ -10,6 +10,8 @@ use sim_cli::files::is_output;
 use sim_cli::out::print_error;
 use sim_runtime::rng::hash_bytes;
 
+use super::checkout::root_of;
+use super::go::{self, GoBuild};
 use super::variables::{self, Variables};
 use crate::file::{Programs, is_program, secrets_of};
 use crate::model::cluster::{Environment, Words};
@@ -25,17 +27,26 @@ pub(super) const GO_BUILD: &str = "/tmp/go-build";
 pub(super) struct Recording {
     /// The working folder.
     pub(super) folder: PathBuf,
+    /// The top folder of its repository.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) root: Option<PathBuf>,
     #[serde(skip)]
     pub(super) moved_from: Option<PathBuf>,
     /// The entries that it had. Python and test runners list it, so a new log file would change their runs.
     pub(super) names: BTreeSet<String>,
     pub(super) variables: Variables,
+    /// Whether it has only the settings of tools.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_lean: bool,
     /// The variables that stand in the command as `${NAME}`, since they are secrets.
     quoted: Vec<String>,
     /// The folder of the program that a version manager has chosen. Its shim would start dozens of processes in each run.
-    first_on_path: Option<String>,
+    pub(super) first_on_path: Option<String>,
     /// The real folder behind [`GO_BUILD`].
     pub(super) go_build: Option<PathBuf>,
+    /// How to build the program there again. Without it, that folder has a copy of the old build.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) go_test: Option<GoBuild>,
     /// The hash of the shape of the failure that the timeline is about. A run with that failure reports no other.
     pub(super) focus: Option<u64>,
 }
@@ -61,14 +72,22 @@ impl Recording {
             variables: Variables::record(&shell),
             quoted: quote_secrets(words, &shell),
             first_on_path: chosen.and_then(|program| Some(program.parent()?.to_str()?.to_owned())),
+            go_test: go_build.as_ref().and_then(|_| GoBuild::of_parent()),
             go_build,
+            is_lean: false,
+            root: root_of(&folder).map(Path::to_owned),
             focus: None,
             moved_from: None,
             folder,
         })
     }
 
-    /// Reads the text in a timeline. If its folder is gone, as on another machine, the current one takes its place in all paths.
+    /// The same without the variables that tools do not read.
+    pub(super) fn lean(&self) -> Self {
+        Self { variables: self.variables.lean(&self.quoted), is_lean: true, ..self.clone() }
+    }
+
+    /// Reads the text in a timeline. If its folder is gone, and no checkout was found for it, the current one takes its place in all paths.
     pub(super) fn parse(text: &str) -> serde_json::Result<Self> {
         let recorded: Self = serde_json::from_str(text)?;
         if recorded.folder.is_dir() {
@@ -97,21 +116,57 @@ impl Recording {
         environment
     }
 
-    /// Creates the folder for timelines, with a copy of `program` if `go test` will remove that.
-    pub(super) fn make_lasting(&mut self, program: &Path) -> io::Result<()> {
+    /// Creates the folder for timelines and their programs, and returns it.
+    fn create_saved(&self) -> io::Result<PathBuf> {
         let saved = self.folder.join(SAVED);
         if !saved.exists() {
             fs::create_dir_all(&saved)?;
             fs::write(saved.join(".gitignore"), "*\n")?;
         }
+        Ok(saved)
+    }
+
+    /// Returns the real path of the program that the command has as `name`. That of a saved Go test is built again.
+    pub(super) fn real_program(&self, name: &str) -> Result<String, String> {
+        let Some(build) = &self.go_build else { return Ok(name.to_owned()) };
+        let real = name.replacen(GO_BUILD, &build.to_string_lossy(), 1);
+        let saved = self.folder.join(SAVED);
+        if !build.starts_with(&saved) {
+            return Ok(real);
+        }
+
+        let Some(test) = &self.go_test else {
+            print_error(
+                "warning: this timeline runs a saved copy of the old build, and not the present code",
+            );
+            return Ok(real);
+        };
+        // The file may come from a stranger, so it does not choose where the program is written.
+        let program = saved.join(test.folder_name()).join(Path::new(name).file_name().unwrap_or_default());
+        if program != Path::new(&real) {
+            return Err(format!("the program of a Go test cannot be `{}`", real.escape_debug()));
+        }
+
+        let created = self.create_saved().and_then(|_| fs::create_dir_all(build));
+        created.map_err(|error| format!("cannot write {}: {error}", saved.display()))?;
+        test.renew(&self.folder, &program).map(|()| real)
+    }
+
+    /// Creates the folder for timelines, with a copy of `program` if `go test` will remove that.
+    pub(super) fn make_lasting(&mut self, program: &Path) -> io::Result<()> {
+        let saved = self.create_saved()?;
         if let Some((build, name)) = self.go_build.as_mut().zip(program.file_name()) {
             let real = build.join(name);
-            *build = saved.join(format!("{:016x}", hash_bytes(0, &fs::read(&real)?)));
+            *build = saved.join(match &self.go_test {
+                Some(test) => test.folder_name(),
+                None => format!("{:016x}", hash_bytes(0, &fs::read(&real)?)),
+            });
             fs::create_dir_all(&build)?;
             // A replay may be running an earlier copy.
             let unfinished = build.join(std::process::id().to_string());
             fs::copy(real, &unfinished)?;
             fs::rename(unfinished, build.join(name))?;
+            go::note_as_current(&build.join(name));
         }
         Ok(())
     }

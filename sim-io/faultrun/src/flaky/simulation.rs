@@ -215,7 +215,7 @@ fn of_error(error: &ProcessError, lines: &[&str]) -> Vec<Verdict> {
 fn of_endless_run(output: &Output) -> Option<Verdict> {
     let world = Handle::current();
     let now = Duration::from_nanos(world.now_ns());
-    let held: Duration = Holds::of(&world).0.borrow().iter().map(|hold| hold.lasts).sum();
+    let held: Duration = Holds::of(&world).all.borrow().iter().map(|hold| hold.lasts).sum();
     let (shape, why) = if sim_process::is_deadlocked(NODE) {
         ("deadlock", "it is in a deadlock, in which every thread waits without a timeout".to_owned())
     } else if now - output.last_line_at.get() >= LONGEST_SILENCE + held {

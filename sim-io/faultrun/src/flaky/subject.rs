@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use sim_cli::Program;
-use sim_cli::app::{Conventions, Repetition, Selector, Subject};
+use sim_cli::app::{Conventions, Kept, Repetition, Selector, Subject};
 use sim_cli::files::Tracer;
 use sim_cli::out::{escaped, print_error};
 use sim_io::Simulation;
@@ -12,10 +12,10 @@ use sim_io::holds::HOLD_THREADS;
 use sim_runtime::rng::hash_name;
 use sim_runtime::verdict::Failure;
 
-use super::recording::{GO_BUILD, Recording, SAVED, find_program};
+use super::recording::{Recording, SAVED, find_program};
 use super::simulation::{TEST, TestCommand};
-use super::variables;
 use super::view::View;
+use super::{checkout, variables};
 use crate::file::{assignment, combine_flags, secrets_of};
 use crate::model::cluster::Words;
 use crate::setup::saved::opened_by;
@@ -80,6 +80,7 @@ pub(crate) fn subject() -> Subject {
             title: None,
             marking: None,
             combine_flags: Some(combine),
+            relocate: Some(relocate),
             inspect_with: &["logs", "debug"],
         })
         .repeating_command(command, Repetition { record, keep })
@@ -106,15 +107,11 @@ impl TestFlags {
         } else if std::env::current_dir().is_ok_and(|here| !folder.starts_with(here)) {
             print_error(&escaped(&format!("note: the command runs in {}, as recorded", folder.display())));
         }
-        for message in recording.variables.differences(&variables::of_shell(), &set) {
+        for message in recording.variables.differences(&variables::of_shell(), &set, recording.is_lean) {
             print_error(&escaped(&message));
         }
         let environment = recording.restore(&mut words, &set);
-        let name = match &recording.go_build {
-            Some(real) => words[0].replacen(GO_BUILD, &real.to_string_lossy(), 1),
-            None => words[0].clone(),
-        };
-        let program = find_program(&name, &folder, &environment)?;
+        let program = find_program(&recording.real_program(&words[0])?, &folder, &environment)?;
         let view = View::new(&recording, &program, &words[1..], &environment, &self.settings.reads)?;
         let (secrets, has_holds) = (secrets_of(&environment), self.settings.faults == HOLDS);
         Ok(TestCommand { words, environment, folder, view, secrets, focus: recording.focus, has_holds }
@@ -131,6 +128,35 @@ fn flags(words: &[String], settings: &Settings, recording: &Recording) -> Result
     Ok(all.into_iter().chain(reads).map(|(flag, value)| format!("--{flag}={value}")).collect())
 }
 
+/// The flags of the timeline in `file`, for the checkout in which that lies.
+fn relocate(recorded: &[String], file: &Path) -> Words {
+    let moved = || {
+        let command = TestFlags::augment_args(Command::new("test").no_binary_name(true));
+        // The usual parser would already replace a missing folder.
+        let command = command.mut_arg("recording", |flag| {
+            flag.value_parser(|text: &str| serde_json::from_str::<Recording>(text))
+        });
+        let mut given = TestFlags::from_arg_matches(&command.try_get_matches_from(recorded).ok()?).ok()?;
+
+        let mut recording = given.recording.take()?;
+        let mut words = shlex::split(given.command.as_deref()?)?;
+        let mut reads = Vec::from_iter(given.settings.reads.iter().map(|path| path.display().to_string()));
+        let values = given.set.iter_mut().map(|(_, value)| value);
+        if !checkout::relocate(
+            &mut recording,
+            &mut Vec::from_iter(words.iter_mut().chain(&mut reads).chain(values)),
+            file,
+        ) {
+            return None;
+        }
+
+        given.settings.reads = reads.into_iter().map(PathBuf::from).collect();
+        let set = given.set.iter().map(|(name, value)| format!("--set={name}={value}"));
+        Some(flags(&words, &given.settings, &recording).ok()?.into_iter().chain(set).collect())
+    };
+    moved().unwrap_or_else(|| recorded.to_vec())
+}
+
 fn record(matches: &ArgMatches) -> Result<Words, String> {
     let TestArgs { settings, mut words } = TestArgs::from_arg_matches(matches).expect("they were parsed");
     let recording = Recording::new(&mut words)?;
@@ -143,7 +169,7 @@ fn record(matches: &ArgMatches) -> Result<Words, String> {
     flags(&words, &settings, &recording)
 }
 
-fn keep(matches: &ArgMatches, failure: &Failure) -> Result<(Words, PathBuf), String> {
+fn keep(matches: &ArgMatches, failure: &Failure) -> Result<Kept, String> {
     let given = TestFlags::from_arg_matches(matches).expect("they were parsed");
     let (words, mut recording) = given.recorded()?;
     recording.focus = Some(hash_name(&failure.shape));
@@ -152,7 +178,11 @@ fn keep(matches: &ArgMatches, failure: &Failure) -> Result<(Words, PathBuf), Str
     let is_runner = recording.go_build.is_some() || std::env::var_os("CARGO_MANIFEST_DIR").is_some();
     let folder = if is_runner { recording.folder.join(SAVED) } else { SAVED.into() };
     let name = file_name(if failure.property == TEST { &failure.shape } else { &words[0] });
-    Ok((flags(&words, &given.settings, &recording)?, folder.join(name)))
+    Ok(Kept {
+        whole: flags(&words, &given.settings, &recording)?,
+        lean: flags(&words, &given.settings, &recording.lean())?,
+        file: folder.join(name),
+    })
 }
 
 /// The last part of the name of a test or a program, in characters that need no quotes.

@@ -6,7 +6,8 @@
 //! | a setting of a tool, a path, a switch | its value | that value |
 //! | any other, which may be a secret | an [`Outline`] | the shell's value, or else a stand-in of the same length |
 //!
-//! Programs copy their environment, so even a variable that they ignore moves their allocations, and thereby their holds.
+//! Programs copy their environment, so even a variable that they ignore can move their holds. If the failure does not depend on that, a
+//! timeline has only the [lean](Variables::lean) form: `HOME`, and the settings of tools.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -27,6 +28,11 @@ const VOLATILE: &str = "_ PWD OLDPWD SHLVL PS1 PROMPT_COMMAND COLUMNS LINES TERM
 const SETTINGS: &str = "PATH LD_LIBRARY_PATH LANG LANGUAGE LC_* TZ USER LOGNAME PYTHON* PYTEST_* PYENV_* VIRTUAL_ENV* \
     NODE_ENV NODE_OPTIONS NODE_PATH CLASSPATH GODEBUG GOGC GOMAXPROCS GOTRACEBACK RUST_* RUSTUP_TOOLCHAIN* \
     CARGO_PKG_* CARGO_CRATE_NAME CARGO_BIN_* CARGO_TARGET_*";
+
+/// The settings that name people.
+const PERSONAL: &str = "USER LOGNAME CARGO_PKG_AUTHORS";
+/// A lean timeline has these besides the settings.
+const ESSENTIAL: &str = "HOME CARGO_MANIFEST_DIR JAVA_HOME GOROOT";
 
 /// As in `false` and `debug`.
 const SWITCH_BYTES: usize = 5;
@@ -92,6 +98,44 @@ impl Variables {
         Self(shell.iter().map(|(name, value)| (name.clone(), store(name, value))).collect())
     }
 
+    /// Only the settings of tools, and those that are `quoted` in the command.
+    pub(super) fn lean(&self, quoted: &[String]) -> Self {
+        let is_needed = |name: &String| {
+            is_in(SETTINGS, name) && !is_in(PERSONAL, name) || is_in(ESSENTIAL, name) || quoted.contains(name)
+        };
+        let mut lean = self.clone();
+        lean.0.retain(|name, _| is_needed(name));
+        lean
+    }
+
+    pub(super) fn value(&self, name: &str) -> Option<&str> {
+        let Stored::Value(value) = self.0.get(name)? else { return None };
+        Some(value)
+    }
+
+    fn values_mut(&mut self) -> impl Iterator<Item = (&String, &mut String)> {
+        self.0.iter_mut().filter_map(|(name, stored)| match stored {
+            Stored::Value(value) => Some((name, value)),
+            Stored::Withheld(_) => None,
+        })
+    }
+
+    pub(super) fn change_values(&mut self, change: impl Fn(&str) -> String) {
+        self.values_mut().for_each(|(_, value)| *value = change(value));
+    }
+
+    /// Replaces the paths outside `checkout` by those that `shell` has in the same variables.
+    pub(super) fn take_tools_from(&mut self, shell: &Environment, checkout: &Path) {
+        for (name, value) in self.values_mut().filter(|(_, value)| value.starts_with('/')) {
+            let (own, others): (Vec<&str>, Vec<&str>) =
+                value.split(':').partition(|path| Path::new(path).starts_with(checkout));
+            if let Some(present) = shell.get(name).filter(|_| !others.is_empty()) {
+                let added = present.split(':').filter(|path| !own.contains(path));
+                *value = Vec::from_iter(own.iter().copied().chain(added)).join(":");
+            }
+        }
+    }
+
     /// The names of those without a value.
     pub(super) fn withheld(&self) -> impl Iterator<Item = &String> {
         self.0.iter().filter(|(_, stored)| matches!(stored, Stored::Withheld(_))).map(|(name, _)| name)
@@ -105,8 +149,9 @@ impl Variables {
         self.0.iter().map(|(name, stored)| (name.clone(), value(name, stored))).collect()
     }
 
-    /// Messages that name the variables in which `shell` differs, apart from those that are `set`.
-    pub(super) fn differences(&self, shell: &Environment, set: &Environment) -> Vec<String> {
+    /// Messages that name the variables in which `shell` differs, apart from those that are `set`. A lean timeline was seen not to need
+    /// the variables that it lacks.
+    pub(super) fn differences(&self, shell: &Environment, set: &Environment, is_lean: bool) -> Vec<String> {
         const KEPT: &str =
             "note: these variables differ in this shell, and stay as recorded unless `--set` changes them";
         const CHANGED: &str =
@@ -114,9 +159,11 @@ impl Variables {
         const MISSING: &str =
             "warning: the timeline lacks the values of these variables; set those that the command needs";
         let mut groups = BTreeMap::<_, Vec<&str>>::new();
-        let new = shell.keys().filter(|name| !self.0.contains_key(*name));
+        let new = shell.keys().filter(|name| !is_lean && !self.0.contains_key(*name));
         for name in self.0.keys().chain(new).filter(|name| !set.contains_key(*name)) {
             let message = match (self.0.get(name), shell.get(name)) {
+                // `go test` and cargo put folders of their own before those of the shell.
+                (Some(Stored::Value(old)), Some(now)) if old.ends_with(&format!(":{now}")) => continue,
                 (Some(Stored::Value(old)), Some(now)) if old != now => KEPT,
                 (Some(Stored::Withheld(old)), Some(now)) if !old.fits(now) => CHANGED,
                 (Some(Stored::Withheld(_)), None) => MISSING,

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use sim_io::moments::FileChange;
 use sim_io::simulation::Draws;
 
 use super::SimulationConfig;
@@ -48,6 +49,8 @@ pub(crate) struct Pace {
     pub(crate) lasting: Lasting,
     /// Of all hosts, during an upgrade without faults.
     pub(crate) syncs_of_upgrade: u64,
+    /// The changes of files that hosts make again and again.
+    pub(crate) changes: Vec<FileChange>,
 }
 
 /// How long faults go on for a workload.

@@ -15,6 +15,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use sim_cli::out::print_error;
 use sim_images::{Cache, Tree};
+use sim_io::moments::{ChangeCounts, FileChange, MomentKind, count_changes};
 use sim_io::time::{Instant, sleep, timeout};
 use sim_io::{NodeId, Scenario};
 use sim_process::time_shares::cpu_seconds;
@@ -42,6 +43,8 @@ const FROZEN_HOSTS: usize = 3;
 /// The pilot counts the calls of the busy and of the idle cluster for these times.
 const BUSY_TIME: Duration = Duration::from_millis(300);
 const IDLE_TIME: Duration = Duration::from_secs(5);
+/// The pace keeps so many changes of files.
+const MOST_CHANGES: usize = 64;
 
 pub(super) struct Pilot {
     pub(super) pace: Pace,
@@ -163,6 +166,7 @@ async fn pilot(context: Context, surveyed: Option<Pace>, measured: Measured) {
     deadlines::start(&context).await;
     let ready = since(0);
     measured.change(test, |pace| (pace.ready, pace.costs.boot) = (ready, effort_of_run()));
+    let changes = count_changes(&world);
     let load = task("time of the load").spawn(time_of_load(context.clone()));
     if let Some(Pace { settled, lasting, .. }) = surveyed {
         measured.change(test, |pace| (pace.settled, pace.lasting) = (settled, lasting));
@@ -184,10 +188,20 @@ async fn pilot(context: Context, surveyed: Option<Pace>, measured: Measured) {
     }
     measure_recovery(&context, load.await.ok().flatten(), &measured).await;
     measure_costs(&context, &measured).await;
+    measured.change(test, |pace| pace.changes = repeated_changes(&context.cluster, &changes.borrow()));
     if context.cluster.has_deploys() {
         measure_upgrade(&context, &measured).await;
     }
     world.end_run();
+}
+
+/// A change that occurs once belongs to the restart, or its file has a random name. No fault could wait for it.
+fn repeated_changes(cluster: &Cluster, counts: &ChangeCounts) -> Vec<FileChange> {
+    let repeated = counts.iter().filter(|(change, count)| **count > 1 && cluster.host(change.node).is_some());
+    // Writes to logs are the most numerous, and the least telling.
+    let (writes, others): (Vec<_>, Vec<_>) =
+        repeated.map(|(change, _)| change.clone()).partition(|change| change.kind == MomentKind::Write);
+    others.into_iter().chain(writes).take(MOST_CHANGES).collect()
 }
 
 /// `None` for a load that has no end of its own.

@@ -20,6 +20,7 @@ mod exports;
 mod compose_files;
 mod containers;
 mod fixes;
+mod write_steps;
 mod flaky;
 mod known;
 mod layers;

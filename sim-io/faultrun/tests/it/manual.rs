@@ -12,7 +12,7 @@ const MANUAL: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs");
 
 /// The searches of the tutorial, and shorter ones for this test.
 const BUDGETS: [(&str, &str); 3] =
-    [("--time 1m", "--time 1ms"), ("--nearby 20", "--nearby 2"), ("--seeds 50", "--seeds 2")];
+    [("--time 1m", "--time 1ms"), ("--nearby", "--nearby 8"), ("--seeds 50", "--seeds 2")];
 
 /// The parts of the tutorial's explanation that do not depend on how far shrinking gets.
 const EXPLANATION: [&str; 5] = [
@@ -110,10 +110,7 @@ fn slow_the_tutorial_leads_from_init_to_a_checked_fix() {
             _ => {}
         }
     }
-    // One nearby run may be idle, which makes the status 3.
-    let expected =
-        |nearby| ["init 0", "campaign 1", "shrink 1", "replay 1", "replay 3", nearby, "campaign 0"];
-    assert!(statuses == expected("replay 0") || statuses == expected("replay 3"), "{statuses:?}");
+    assert_eq!(statuses, ["init 0", "campaign 1", "shrink 1", "replay 3", "replay 0", "campaign 0"]);
 }
 
 #[test]

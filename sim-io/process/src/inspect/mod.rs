@@ -25,7 +25,7 @@ mod location;
 #[cfg(not(supported))]
 mod other_systems;
 
-pub use crate::watchpoint::{PythonFiles, Watchpoint};
+pub use crate::watchpoint::{FunctionFinder, InterpretedFunction, Watchpoint};
 #[cfg(supported)]
 pub(crate) use control::with_debugger;
 pub use control::{Approach, Arrival, Debugger, Ending, Move, debug_with};

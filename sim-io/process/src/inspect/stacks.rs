@@ -44,6 +44,8 @@ pub struct Caller {
     pub function: String,
     /// The path of its source.
     pub file: String,
+    /// The line in it, from 1.
+    pub line: u32,
     /// The path of its program or library.
     pub binary: String,
     /// In an interpreter, what it works on.
@@ -67,8 +69,8 @@ pub struct FrameReader {
     pub of_process: fn(&ProcessView) -> String,
     /// With `true`, the location of the instruction that the thread has just run.
     pub locate: fn(&ProcessView, &ThreadView, bool) -> Location,
-    /// For the CPython that has code at an address.
-    pub python_files: fn(&ProcessView, u64) -> Option<super::PythonFiles>,
+    /// For the CPython or the JVM that has code at an address.
+    pub function_finder: fn(&ProcessView, u64) -> Option<super::FunctionFinder>,
 }
 
 inventory::collect!(FrameReader);

@@ -6,14 +6,14 @@ use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
-use sim_io::holds::Decision;
+use sim_io::holds::{Decision, FunctionSite};
 use sim_ordered::{OrderedMap, OrderedSet};
 
 use super::Process;
 use super::process::AddressSpace;
 use crate::abi::Tid;
 use crate::native::code::{Breakpoints, CodeMemory};
-use crate::watchpoint::PythonFiles;
+use crate::watchpoint::FunctionFinder;
 
 /// A time in which threads are held.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -64,6 +64,8 @@ pub(crate) struct Place {
     pub(crate) threads: u128,
     /// With one, it is in the code of a bytecode, and stands for many lines of the program.
     pub(crate) interpreter: Option<Interpreter>,
+    /// `None` in an interpreter, and in code without symbols.
+    pub(crate) site: Option<FunctionSite>,
 }
 
 /// The places of an address space.
@@ -84,7 +86,7 @@ pub(crate) struct Places {
     pub(crate) has_java: bool,
     pub(crate) has_python: bool,
     /// Set at its first use.
-    pub(crate) python_files: Option<Option<PythonFiles>>,
+    pub(crate) function_finder: Option<Option<FunctionFinder>>,
     /// The hits for which a thread, or all, will still be followed, and those so far.
     pub(crate) followed: OrderedMap<Option<Tid>, u64>,
     pub(crate) followed_hits: u64,

@@ -17,7 +17,7 @@
 //! strike counts as tried only if its fault began at its moment.
 //! Not here: how a fault strikes at a moment (`crate::moments`), workers (`sim_runner::campaign`).
 
-mod pilot;
+pub(super) mod pilot;
 mod random_names;
 mod fault;
 mod strikes;

@@ -17,7 +17,7 @@ use crate::simulation::{Core, CoreTimeline};
 
 /// One moment of the pilot run.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct PilotMoment {
+pub(crate) struct PilotMoment {
     /// Among all moments of the run.
     pub ordinal: u64,
     pub node: NodeId,
@@ -29,9 +29,11 @@ pub(super) struct PilotMoment {
     pub class: usize,
     pub may_fail: bool,
     pub callers: usize,
+    /// Whether its node has data, and whether it has names, that are not durable.
+    pub unsynced: (bool, bool),
 }
 
-pub(super) struct Pilot {
+pub(crate) struct Pilot {
     pub report: RunReport,
     pub moments: Vec<PilotMoment>,
     /// In the order of their first moments.
@@ -107,8 +109,19 @@ impl Recorder {
         }
         let aim = MomentAim { kind: call.kind, nth: *nth, object };
         let (class, next) = (self.nodes.class(world, call, &folded(object), callers), self.classes.len());
+        let unsynced = class.unsynced();
         let class = *self.classes.entry(class).or_insert(next);
         let (peer, may_fail) = (call.peer, call.may_fail);
-        self.moments.push(PilotMoment { ordinal, node, peer, at_ns, aim, class, may_fail, callers });
+        self.moments.push(PilotMoment {
+            ordinal,
+            node,
+            peer,
+            at_ns,
+            aim,
+            class,
+            may_fail,
+            callers,
+            unsynced,
+        });
     }
 }

@@ -12,12 +12,15 @@ use super::fault::{Choice, SweepFault};
 use super::pilot::{Pilot, PilotMoment};
 use crate::draw::probe_from;
 use crate::frozen::ids::FIRST_OF_SWEEPS;
+use crate::fs::WorstCase;
 use crate::plan::faults::{Isolate, Kill, Pause, PowerOff};
 use crate::plan::{Action, Entry, FullPlan, MomentFault, Target, Trigger};
 use crate::simulation::CoreTimeline;
 
 /// A node that is back soon meets the messages and timers of its last incarnation.
 const DOWN_US: u64 = 10_000;
+/// So many moments of each class also get the worst cases of a power loss. With all, a sweep would be up to three times as long.
+const MOMENTS_WITH_WORST_CASES: u64 = 4;
 
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Strike {
@@ -26,6 +29,8 @@ pub(super) struct Strike {
     pub fault: SweepFault,
     /// Which caller is gone.
     way: usize,
+    /// Without one, the seed decides what a power loss leaves.
+    worst_case: Option<WorstCase>,
 }
 
 /// All strikes of a sweep.
@@ -63,10 +68,16 @@ impl Strikes {
                 for way in 0..choice.ways(fault, moment) {
                     let round: &mut u64 = rounds.entry((moment.class, fault)).or_default();
                     *round += 1;
-                    ranked.push((
-                        (*round, sizes[moment.class], moment.class, fault),
-                        Strike { moment: index, fault, way },
-                    ));
+
+                    let has_worst_cases = *round <= MOMENTS_WITH_WORST_CASES
+                        && matches!(fault, SweepFault::PowerOff | SweepFault::PowerOffAll);
+                    let worst_cases = WorstCase::possible(moment.unsynced).filter(|_| has_worst_cases);
+                    for worst_case in [None].into_iter().chain(worst_cases.map(Some)) {
+                        ranked.push((
+                            (*round, sizes[moment.class], moment.class, fault, worst_case),
+                            Strike { moment: index, fault, way, worst_case },
+                        ));
+                    }
                 }
             }
         }
@@ -113,6 +124,10 @@ impl Strikes {
             probe_from(&mut plan, at_ns.saturating_sub(1), &self.base.config);
         }
         let mut timeline = plan.put_in(&self.base);
+        // Shrinking may move the fault to an earlier time.
+        let from_ns = if self.plan.faults.is_empty() { 0 } else { at_ns };
+        timeline.overrides.extend(strike.worst_case.iter().flat_map(|case| case.overrides(from_ns)));
+
         let config = &mut timeline.config;
         if strike.fault == SweepFault::IoError && !config.has_failing_disk(node) {
             // The disk is as before. As a bad one, it lets the process end with an error and be restarted.

@@ -1,13 +1,14 @@
 //! A folder of timelines of past failures. A campaign runs them first and adds the new failures that it finds.
 //!
 //! ```text
-//!   FOLDER/*.json ──► run each, in order of name ──────► CorpusOutcome
+//!   FOLDER/*.json ──► run each, in order of name ──► search around each failure that is gone ──► CorpusOutcome
 //! ```
 //!
 //! Invariants: a file that cannot be read does not stop the campaign, which then is not a pass; no stored timeline is lost.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use sim_io::simulation::Core;
 use sim_runner::campaign::{self, Event, Observed, Settings};
@@ -15,21 +16,34 @@ use sim_runner::conclusion::{Ending, Evidence, why_open};
 use sim_runner::scenario::run_in;
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::hash_bytes;
-use sim_runtime::verdict::{Category, Failure, RunReport};
+use sim_runtime::verdict::{Category, Failure, NOTE, RunReport};
 
 use crate::command::finds;
+use crate::command::recurrence::{Stored, renewed_name};
 use crate::configured::Configured;
 use crate::files::corpus::{CorpusOutcome, FailedFile, UnreadableFile, files_in};
-use crate::files::timeline::CoreFile;
+use crate::files::milestones::survey;
+use crate::files::timeline::{CoreFile, Origin};
 use crate::files::{check_folder, faults};
 use crate::invocation::reproduce_file;
+use crate::numbers::counted;
 use crate::shard::Shard;
 use crate::status::Error;
 
+/// The property of a file whose search is undecided.
+const SEARCH: &str = "search for the failure";
+
 /// The timelines of a folder with the names of their files.
 pub(super) struct Corpus {
-    timelines: Vec<(PathBuf, Core, CoreFile)>,
+    timelines: Vec<Entry>,
     unreadable: Vec<UnreadableFile>,
+}
+
+struct Entry {
+    file: PathBuf,
+    simulation: Arc<Core>,
+    saved: CoreFile,
+    origin: Origin,
 }
 
 impl Corpus {
@@ -48,7 +62,14 @@ impl Corpus {
         let (mut timelines, mut unreadable) = (Vec::new(), Vec::new());
         for file in files_in(folder)?.into_iter().filter(is_mine) {
             match program.read(&file) {
-                Ok((simulation, saved, _)) => timelines.push((file, simulation, saved)),
+                Ok((simulation, saved, program)) => {
+                    timelines.push(Entry {
+                        file,
+                        simulation: simulation.into(),
+                        saved,
+                        origin: program.origin(),
+                    });
+                }
                 // Another shard has removed its provisional file.
                 Err(_) if file.symlink_metadata().is_err() => {}
                 Err(error) => unreadable.push(UnreadableFile { file, error: error.to_string() }),
@@ -63,15 +84,22 @@ impl Corpus {
     }
 
     /// Runs every timeline. `enabled_faults` are those of the campaign.
-    pub(super) fn run(self, settings: &Settings, enabled_faults: Option<&[String]>) -> CorpusOutcome {
+    ///
+    /// # Errors
+    /// When a renewed timeline cannot be saved.
+    pub(super) fn run(
+        self,
+        settings: &Settings,
+        enabled_faults: Option<&[String]>,
+    ) -> Result<CorpusOutcome, Error> {
         let files = Arc::new(self);
         let count = files.timelines.len() as u64;
-        let (mut fixed, mut not_reproduced) = (Vec::new(), Vec::new());
+        let mut gone = Vec::new();
         let corpus = files.clone();
         let run_one = move |place: u64, context: &RunContext| {
-            let (_, simulation, saved) = &corpus.timelines[place as usize];
+            let Entry { simulation, saved, .. } = &corpus.timelines[place as usize];
             let timeline = saved.timeline();
-            let mut report = run_in(simulation, &timeline, context);
+            let mut report = run_in(&**simulation, &timeline, context);
             if saved.is_failure() && timeline.config.operations == 0 {
                 // Shrinking has shown that this failure needs no operation, so the run tests it without any.
                 report.findings.excuse_idleness();
@@ -83,60 +111,100 @@ impl Corpus {
             campaign::run_observed(run_one, 0..count, settings, &mut |event| {
                 if let Event::Found(place, found) = event {
                     finds::announce(
-                        &files.timelines[place as usize].0.display().to_string(),
+                        &files.timelines[place as usize].file.display().to_string(),
                         found.failure,
                         None,
                     );
                 }
                 let Event::Ended(Some(report), _) = event else { return };
-                let ((file, _, saved), verdict) =
-                    (&files.timelines[report.seed as usize], report.findings.category());
-                if !saved.is_failure() || verdict.is_failure() {
-                    return;
-                }
-                if saved.simulator_changed() {
-                    not_reproduced.push(file.clone());
-                } else if verdict == Category::Pass {
-                    fixed.push(file.clone());
+                let has_failed_before = files.timelines[report.seed as usize].saved.is_failure();
+                if has_failed_before && !report.findings.category().is_failure() {
+                    gone.push(report.seed);
                 }
             });
-        fixed.sort_unstable();
-        not_reproduced.sort_unstable();
-        let failed = |run: &campaign::FailedRun| {
-            let (file, simulation, _) = &files.timelines[run.seed as usize];
-            FailedFile {
-                reproduce: reproduce_file(file),
-                file: file.clone(),
-                known: simulation.known().matching(&run.first).map(str::to_owned),
-                verdict: run.first.category,
-                property: run.first.property.clone(),
-                evidence: run.first.evidence.clone(),
-            }
-        };
+        gone.sort_unstable();
+
         let overdue: Vec<_> =
             abandoned.into_iter().filter(|_| !summary.interrupted).map(overdue_run).collect();
-        CorpusOutcome {
+        let not_passed = summary.failures.iter().chain(&overdue).filter(|run| !gone.contains(&run.seed));
+        let failed = |run: &campaign::FailedRun| {
+            let entry = &files.timelines[run.seed as usize];
+            entry.failed_as(&entry.file, &run.first)
+        };
+        let mut outcome = CorpusOutcome {
             files: summary.runs + overdue.len() as u64,
             faults: faults::counts(&summary.coverage, enabled_faults).iter().map(|(_, count)| count).sum(),
-            failures: summary.failures.iter().chain(&overdue).map(failed).collect(),
-            fixed,
-            not_reproduced,
+            failures: not_passed.map(failed).collect(),
             unreadable: files.unreadable.clone(),
+            ..CorpusOutcome::default()
+        };
+
+        for entry in gone.into_iter().map(|place| &files.timelines[place as usize]) {
+            match entry.search(settings)? {
+                Some(failed) => outcome.failures.push(failed),
+                None if entry.saved.simulator_changed() => outcome.not_reproduced.push(entry.file.clone()),
+                None => outcome.fixed.push(entry.file.clone()),
+            }
         }
+        // A renewed file of an earlier campaign has been run, and has been found again.
+        outcome.failures.sort_by(|one, other| one.file.cmp(&other.file));
+        outcome.failures.dedup_by(|one, other| one.file == other.file);
+        Ok(outcome)
+    }
+}
+
+impl Entry {
+    fn failed_as(&self, file: &Path, failure: &Failure) -> FailedFile {
+        FailedFile {
+            reproduce: reproduce_file(file),
+            file: file.to_owned(),
+            known: self.simulation.known().matching(failure).map(str::to_owned),
+            verdict: failure.category,
+            property: failure.property.clone(),
+            evidence: failure.evidence.clone(),
+        }
+    }
+
+    /// Searches around a failure that its replay no longer has. `None` if it is not found in enough runs.
+    fn search(&self, settings: &Settings) -> Result<Option<FailedFile>, Error> {
+        let Self { file, simulation, saved, origin } = self;
+        if settings.stop.load(Ordering::Relaxed) {
+            return Ok(Some(self.failed_as(file, &undecided(SEARCH, "it was interrupted".to_owned()))));
+        }
+
+        let struck = survey(simulation, &saved.timeline()).struck;
+        let kind = saved.expected.as_ref().map(|expected| expected.fingerprint);
+        let stored = Stored { simulation, file: saved, kind, struck: Some(&struck) };
+        let result = stored.search(None, settings);
+
+        if let Some(renewed) = stored.renew(&result, origin, &file.with_file_name(renewed_name(file)))? {
+            let mut failed = self.failed_as(&renewed, &result.failed[0].first);
+            failed.evidence +=
+                &format!("{NOTE}{} passes, but a search around it has found this run", file.display());
+            return Ok(Some(failed));
+        }
+        if result.conclusion.ending == Ending::Passed {
+            return Ok(None);
+        }
+
+        let evidence = format!(
+            "the failure is gone, but that proves no fix: of {}, {}{NOTE}if the fix has removed that code, delete the file",
+            counted(result.summary.runs, "run"),
+            result.conclusion.gaps.join("; ")
+        );
+        Ok(Some(self.failed_as(file, &undecided(SEARCH, evidence))))
     }
 }
 
 /// Stands for the result of the timeline at `place`, which has overrun the time limit.
 fn overdue_run(place: u64) -> campaign::FailedRun {
-    let first = Failure {
-        category: Category::Undecided,
-        property: "time limit".to_owned(),
-        shape: String::new(),
-        evidence: "the run did not end within `--time`".to_owned(),
-        time_ns: 0,
-        record: 0,
-    };
+    let first = undecided("time limit", "the run did not end within `--time`".to_owned());
     campaign::FailedRun { seed: place, first, properties: Vec::new() }
+}
+
+fn undecided(property: &str, evidence: String) -> Failure {
+    let property = property.to_owned();
+    Failure { category: Category::Undecided, property, shape: String::new(), evidence, time_ns: 0, record: 0 }
 }
 
 /// Each timeline of a corpus must pass alone, so its verdict is made to agree with the result of its replay.

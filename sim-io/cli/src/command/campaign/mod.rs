@@ -31,7 +31,7 @@ pub(crate) use options::{CampaignOptions, ShrinkTime, Verbosity};
 use super::finds::Finds;
 use super::options::HungAfter;
 use super::report_files::ReportFiles;
-use super::{replay, shrinking, time_limit};
+use super::{shrinking, time_limit};
 use crate::configured::Configured;
 use crate::conventions::Conventions;
 use crate::files::corpus::{CorpusOutcome, UnreadableFile, file_name};
@@ -39,7 +39,6 @@ use crate::files::outcome::{Direction, Outcome, Stopped};
 use crate::files::timeline::{Origin, program_version};
 use crate::files::{Kind, Outputs, check_folder, resume, write_json, write_text};
 use crate::forecast::Forecast;
-use crate::invocation::reproduce_file;
 use crate::numbers::{counted, seed_list};
 use crate::out::{Out, escaped, print_error, print_news};
 use crate::report::comparison::SIMULATOR_CHANGED;
@@ -109,9 +108,7 @@ pub(crate) fn run(
     };
     signals::install(&campaign.settings.stop)?;
 
-    let corpus = corpus
-        .map(|corpus| corpus.run(&campaign.settings, campaign.simulation.enabled_faults()))
-        .inspect(warn_of_passes);
+    let corpus = campaign.run_corpus(corpus)?;
     let mut finds =
         options.corpus.as_ref().map(|folder| Finds::new(&campaign.simulation, &campaign.origin, folder));
     let abandoned = earlier.as_ref().map_or(&[][..], |earlier| &earlier.abandoned_seeds);
@@ -239,6 +236,17 @@ impl<'a> Campaign<'a> {
             print_error(&escaped(&format!("warning: {error}; the file is skipped")));
         }
         Ok(Some(corpus))
+    }
+
+    fn run_corpus(&self, corpus: Option<Corpus>) -> Result<Option<CorpusOutcome>, Error> {
+        let Some(corpus) = corpus else { return Ok(None) };
+        let outcome = corpus.run(&self.settings, self.simulation.enabled_faults())?;
+
+        for file in &outcome.not_reproduced {
+            let warning = format!("warning: {} no longer fails, but {SIMULATOR_CHANGED}", file.display());
+            print_error(&escaped(&warning));
+        }
+        Ok(Some(outcome))
     }
 
     /// Says what the campaign is about to do. Returns the checks that it has named as impossible.
@@ -389,22 +397,5 @@ impl<'a> Campaign<'a> {
             }
         }
         Ok(())
-    }
-}
-
-/// A stored failure that does not occur is no proof of a fix.
-fn warn_of_passes(corpus: &CorpusOutcome) {
-    for file in &corpus.not_reproduced {
-        print_error(&escaped(&format!(
-            "warning: {} no longer fails, but {SIMULATOR_CHANGED}",
-            file.display()
-        )));
-    }
-    if let Some(file) = corpus.fixed.first() {
-        print_error(&escaped(&format!(
-            "note: any change can move a failure; check each fix as in: {} --nearby {}",
-            reproduce_file(file),
-            replay::USUAL_COUNT
-        )));
     }
 }

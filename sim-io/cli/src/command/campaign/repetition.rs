@@ -11,6 +11,7 @@ use std::time::Duration;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, FromArgMatches};
 use sim_io::holds;
+use sim_io::simulation::Core;
 use sim_runner::campaign::FailedRun;
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::{Category, Failure, RunReport};
@@ -21,16 +22,17 @@ use crate::command::options::HungAfter;
 use crate::command::time_limit;
 use crate::configured::{Configured, given};
 use crate::files::outcome::{FailedTest, Outcome};
+use crate::files::timeline::Origin;
 use crate::files::{Kind, Outputs, write_json};
 use crate::invocation::{self, command_line, reproduce_file};
 use crate::numbers::{counted, grouped, rounded, seed_list};
 use crate::out::{Out, escaped, escaped_lines, print_error};
-use crate::report::{checks, notes};
+use crate::report::{checks, notes, summary};
 use crate::status::{Error, Status};
 use crate::{say, signals, watch};
 
 /// The options of `campaign` that it has.
-const OPTIONS: [&str; 7] = ["seeds", "jobs", "time", "fail_fast", "hung_after_s", "json", "quiet"];
+const OPTIONS: [&str; 8] = ["seeds", "jobs", "time", "fail_fast", "hung_after_s", "corpus", "json", "quiet"];
 
 /// Without `--seeds`, it gives up after so many runs in which nothing has passed.
 const HOPELESS_RUNS: u64 = 10;
@@ -39,14 +41,24 @@ const HOPELESS_RUNS: u64 = 10;
 const SAVED_KINDS: usize = 10;
 
 type Words = Vec<String>;
-type Keep = fn(&ArgMatches, &Failure) -> Result<(Words, PathBuf), String>;
+type Keep = fn(&ArgMatches, &Failure) -> Result<Kept, String>;
+
+/// The flags of a timeline whose verdict is one failure.
+pub struct Kept {
+    /// With all of the user's environment.
+    pub whole: Words,
+    /// With only the settings of tools. These are saved if the command does not need the others.
+    pub lean: Words,
+    /// The folder and the start of the name of its file.
+    pub file: PathBuf,
+}
 
 /// The parts of such a campaign that depend on the executable.
 #[derive(Copy, Clone)]
 pub struct Repetition {
     /// Turns the arguments of the command into the flags of its subject.
     pub record: fn(&ArgMatches) -> Result<Words, String>,
-    /// Turns those into the flags of a timeline whose verdict is this failure, and names its file.
+    /// Turns those into the flags of a timeline.
     pub keep: Keep,
 }
 
@@ -87,6 +99,7 @@ impl Repetition {
         let mut outputs = Outputs::default();
         let file = outputs.open(options.result.json.as_deref(), Kind::Result)?;
         let mut campaign = Campaign::new(options, program.build(&mut outputs)?, program);
+        let corpus = campaign.read_corpus(program)?;
         // They are long, and each failed run would repeat them.
         campaign.origin.arguments.clear();
         signals::install(&campaign.settings.stop)?;
@@ -98,7 +111,9 @@ impl Repetition {
             tally.failed_start().is_some() || may_give_up && tally.is_hopeless()
         };
         let time_limit = time_limit::begin(options.time);
-        let (summary, mut outcome) = campaign.run_seeds(0, &[], None, Some(&mut is_enough));
+        let corpus = campaign.run_corpus(corpus)?;
+        let (summary, outcome) = campaign.run_seeds(0, &[], None, Some(&mut is_enough));
+        let mut outcome = Outcome { corpus, ..outcome };
         drop(time_limit);
         if let Some(failure) = tally.failed_start() {
             format!("error: {}", failure.evidence).lines().for_each(|line| print_error(&escaped(line)));
@@ -108,8 +123,16 @@ impl Repetition {
         for FailedRun { seed, first, .. } in &summary.failures {
             tally.count(first, Example { holds: u64::MAX, seed: *seed });
         }
+        print_corpus(&outcome, out);
+        let mut saver = Saver {
+            keep: self.keep,
+            program,
+            corpus: options.corpus.as_deref(),
+            seen: tally.kinds.keys().copied().collect(),
+            is_lean_enough: None,
+        };
         for (place, kind) in tally.into_kinds(outcome.runs).into_iter().enumerate() {
-            let saved = (place < SAVED_KINDS).then(|| self.save(&kind, program));
+            let saved = (place < SAVED_KINDS).then(|| saver.save(&kind));
             let saved = saved.transpose().unwrap_or_else(|error| {
                 print_error(&escaped(&format!("warning: no timeline is saved: {error}")));
                 None
@@ -131,16 +154,58 @@ impl Repetition {
         write_json(file, &outcome.to_json())?;
         Ok(status)
     }
+}
 
-    fn save(self, kind: &Tallied, program: &Configured<'_>) -> Result<PathBuf, Error> {
-        let flags = program.definition.clone().no_binary_name(true).try_get_matches_from(&program.words);
-        let (words, file) =
+/// Saves the timelines of one campaign.
+struct Saver<'a> {
+    keep: Keep,
+    program: &'a Configured<'a>,
+    corpus: Option<&'a Path>,
+    /// The fingerprints of all failures of the campaign.
+    seen: BTreeSet<u64>,
+    /// Whether a run without holds works with the lean flags. After a fix, a test goes on, and may need further variables.
+    is_lean_enough: Option<bool>,
+}
+
+impl Saver<'_> {
+    /// The seed of a command that has no holds.
+    const UNDISTURBED_SEED: u64 = 1;
+
+    fn save(&mut self, kind: &Tallied) -> Result<PathBuf, Error> {
+        let Configured { definition, words, .. } = self.program;
+        let flags = definition.clone().no_binary_name(true).try_get_matches_from(words);
+        let Kept { whole, lean, file } =
             (self.keep)(&flags.expect("they were parsed"), &kind.failure).map_err(Error::Other)?;
-        let program = program.with_flags(&words).expect("`keep` returns valid flags");
-        let (simulation, origin) = (program.recipe.build().map_err(Error::Other)?, program.origin());
+
+        let folder = self.corpus.or(file.parent()).unwrap_or(&file);
         let name = format!("{}-{}.json", file.file_name().unwrap_or_default().display(), kind.example.seed);
-        let mut finds = Finds::new(&simulation, &origin, file.parent().unwrap_or(&file));
-        finds.keep(&name, &simulation.timeline(kind.example.seed), &kind.failure)
+        let (simulation, origin) = match self.build(&lean) {
+            Ok((simulation, origin)) if self.fails_alike(&simulation, kind) => (simulation, origin),
+            _ => self.build(&whole)?,
+        };
+        Finds::new(&simulation, &origin, folder).keep(
+            &name,
+            &simulation.timeline(kind.example.seed),
+            &kind.failure,
+        )
+    }
+
+    fn build(&self, words: &[String]) -> Result<(Core, Origin), Error> {
+        let program = self.program.with_flags(words).expect("`keep` returns valid flags");
+        Ok((program.recipe.build().map_err(Error::Other)?, program.origin()))
+    }
+
+    fn fails_alike(&mut self, lean: &Core, kind: &Tallied) -> bool {
+        // A run that hangs would take this process with it.
+        if !kind.failure.category.is_failure() || kind.failure.category == Category::Hung {
+            return false;
+        }
+        let is_enough = self.is_lean_enough.get_or_insert_with(|| {
+            let failures = lean.run_seed(Self::UNDISTURBED_SEED).findings.failures;
+            failures.iter().all(|failure| self.seen.contains(&failure.fingerprint()))
+        });
+        let is_alike = |failure: &Failure| failure.evidence == kind.failure.evidence;
+        *is_enough && lean.run_seed(kind.example.seed).findings.first().is_some_and(is_alike)
     }
 }
 
@@ -236,6 +301,15 @@ impl Tallied {
         let Failure { shape: name, evidence, .. } = self.failure;
         outcome.tests.push(FailedTest { name, evidence, seeds: Vec::from_iter(self.seeds), timeline });
     }
+}
+
+fn print_corpus(outcome: &Outcome, out: &mut Out) {
+    for failed in outcome.corpus.iter().flat_map(|corpus| &corpus.failures) {
+        let file = escaped(&failed.file.display().to_string());
+        say!(out, "{file}: {}: {}", failed.verdict, escaped_lines(&failed.evidence));
+        say!(out, "  reproduce: {}\n", failed.reproduce);
+    }
+    summary::corpus_line(outcome).iter().for_each(|line| say!(out, "{line}"));
 }
 
 fn print_totals(outcome: &Outcome, out: &mut Out) {

@@ -21,13 +21,14 @@ use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
 pub(super) use export::virtual_time_ns;
-pub(super) use nearby::USUAL_COUNT;
 pub use options::StoryFormat;
 pub(crate) use options::{ReplayExtras, ReplayOptions};
 
 use super::finds;
+use super::recurrence::Stored;
 use crate::configured::Configured;
 use crate::files::files_read::Files;
+use crate::files::milestones::survey;
 use crate::files::timeline::{CoreFile, Origin, program_version};
 use crate::files::{Destination, Kind, Outputs, write_json, write_text};
 use crate::invocation::{command_line, reproduce, reproduce_file_with};
@@ -94,13 +95,16 @@ pub(crate) fn run(
         say!(out, "{}", known::advice_line(&advice));
     }
     let changes = Changes::new(&saved, &origin, !program.words.is_empty(), &files);
-    let comparison = Comparison::new(&simulation, &saved, &origin, &changes, &report);
+    let is_gone =
+        recorded_failure_occurs(&saved, &report) == Some(false) && !report.findings.has_new_failure();
+    let survey = is_gone.then(|| survey(&simulation, &timeline));
+    let comparison = Comparison::new(survey.as_ref(), &saved, &origin, &changes, &report);
     for line in &comparison.lines {
         say!(out, "  {line}");
     }
     if saved.is_failure() && !verdict.is_failure() && nearby.nearby.is_none() {
         say!(out, "  one run does not show that the defect is fixed: any change can move a failure");
-        say!(out, "  check: {} --nearby {USUAL_COUNT}", reproduction(what, &program.words));
+        say!(out, "  check: {} --nearby", reproduction(what, &program.words));
     }
 
     let mut value = report::run::to_json(timeline.seed, &report);
@@ -115,10 +119,13 @@ pub(crate) fn run(
     }
     let mut status = comparison.status.unwrap_or(Status::of(conclusion.ending));
     let kind = failure_in_question(&saved, &report);
-    if let Some((of_nearby, tried)) = nearby.run(&simulation, &timeline, kind, &origin, what, out)? {
-        let is_in_question =
-            report.findings.failures.iter().any(|failure| Some(failure.fingerprint()) == kind);
-        status = if report.findings.has_new_failure() || is_in_question { Status::Failed } else { of_nearby };
+    let is_in_question = report.findings.failures.iter().any(|failure| Some(failure.fingerprint()) == kind);
+    let has_failed = report.findings.has_new_failure() || is_in_question;
+
+    let struck = survey.as_ref().map(|survey| &survey.struck);
+    let stored = Stored { simulation: &simulation, file: &saved, kind, struck };
+    if let Some((of_nearby, tried)) = nearby.run(&stored, has_failed, &origin, what, out)? {
+        status = if has_failed { Status::Failed } else { of_nearby };
         value["nearby"] = tried;
     }
     write_json(file, &value)?;

@@ -4,7 +4,7 @@
 
 mod structures;
 
-use super::{Frame, FrameKind};
+use super::{Frame, FrameKind, InnermostFrame};
 use crate::binary::registers::{FRAME_POINTER, INSTRUCTION, ReadWord, Registers, STACK_POINTER};
 pub(crate) use structures::Structures;
 use structures::{Numbers, text};
@@ -16,6 +16,14 @@ const MAX_ENTRIES: usize = 4_096;
 pub(super) struct HotSpot<'a> {
     pub(super) structures: &'a Structures,
     pub(super) read: ReadWord<'a>,
+}
+
+/// For a thread that is stopped in the interpreter.
+pub(super) fn innermost(structures: Structures) -> InnermostFrame {
+    Box::new(move |read, words| {
+        let registers = Registers::of_thread(words.try_into().ok()?);
+        HotSpot { structures: &structures, read }.interpreted(&registers, true)?.0.pop()
+    })
 }
 
 impl HotSpot<'_> {

@@ -8,6 +8,7 @@ const MAX_ENTRIES: u64 = 4_096;
 const MAX_NAME_BYTES: u64 = 200;
 
 /// By `Type::field`, the offset of a field or the address of a static one. By `Type`, its size.
+#[derive(Clone)]
 pub(crate) struct Structures(pub(super) BTreeMap<String, u64>);
 
 impl Structures {

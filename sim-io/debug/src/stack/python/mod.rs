@@ -9,18 +9,16 @@
 mod layout;
 mod lines;
 
-use std::cell::RefCell;
 use std::iter::successors;
 use std::ops::Range;
 use std::path::Path;
-use std::rc::Rc;
 
-use sim_process::inspect::{Object, PythonFiles};
+use sim_process::inspect::Object;
 
 use super::walk::{MAX_CALLS, Space};
-use super::{FS_BASE, Frame, FrameKind, Stack};
+use super::{FS_BASE, Frame, FrameKind, InnermostFrame, Stack};
 use crate::binary::registers::ReadWord;
-use crate::bytes::{text_at, u64_at};
+use crate::bytes::text_at;
 use layout::Layout;
 
 const MAX_THREADS: usize = 4_096;
@@ -57,24 +55,12 @@ fn layout_of(space: &dyn Space, code: u64, runtime: u64) -> Option<(Layout, u64)
     Some((Layout::of(minor, runtime, &|at| space.word(at))?, space.variable(code, "PyCode_Type")?.start))
 }
 
-/// Much faster than a whole stack, since holds ask often.
-pub(super) fn files(space: &dyn Space, code: u64) -> Option<PythonFiles> {
-    const BLOCK_BYTES: usize = 256;
+/// For the CPython that has code at this address.
+pub(super) fn innermost(space: &dyn Space, code: u64) -> Option<InnermostFrame> {
     let runtime = space.variable(code, "_PyRuntime")?.start;
     let (layout, code_type) = layout_of(space, code, runtime)?;
-    Some(Rc::new(move |memory, registers| {
-        let last = RefCell::new((0, Vec::new()));
-        let read = &|at: u64| {
-            let (start, block) = &mut *last.borrow_mut();
-            u64_at(block, at.wrapping_sub(*start)).or_else(|| {
-                (*start, *block) = (at, vec![0; BLOCK_BYTES]);
-                let len = memory(at, block);
-                block.truncate(len);
-                u64_at(block, 0)
-            })
-        };
-        let mut stack = Interpreter { read, layout, code_type }.stack(runtime, registers[FS_BASE], 1)?;
-        Some(stack.frames.pop()?.source?.0)
+    Some(Box::new(move |read, registers| {
+        Interpreter { read, layout, code_type }.stack(runtime, registers[FS_BASE], 1)?.frames.pop()
     }))
 }
 

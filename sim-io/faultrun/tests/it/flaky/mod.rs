@@ -1,5 +1,6 @@
 //! `faultrun test`: its verdicts, its timelines and its guide.
 
+mod fixes;
 mod holds;
 mod runners;
 mod surroundings;

@@ -50,7 +50,7 @@ fn a_timeline_stores_no_secret_and_repeats_in_another_shell() {
 fn a_timeline_follows_its_project_and_names_changed_files() {
     let line = "mkdir old; cd old; echo false > script; faultrun test --seeds 1 sh $PWD/script
         mv ../old ../new; echo true > script; faultrun replay .faultrun/sh-1.json";
-    shell(&Project::empty(), line).expect(3, &["so the command runs here", "./script has changed"]);
+    shell(&Project::empty(), line).expect(3, &["./script has changed"]);
 }
 
 #[needs(python3)]

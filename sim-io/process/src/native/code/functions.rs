@@ -6,6 +6,7 @@ use std::fs::File;
 use std::sync::OnceLock;
 
 use sim_ordered::{CompactSort, OrderedMap};
+use sim_runtime::rng::hash_name;
 
 use super::packages::Package;
 use super::sites::{Site, sites_in};
@@ -23,6 +24,8 @@ pub(crate) struct Function {
     pub(crate) offset: u64,
     pub(crate) len: u64,
     pub(crate) package: Package,
+    /// The hash of its symbol, which is the same in each build.
+    pub(crate) name: Option<u64>,
     sites: OnceLock<Vec<Site>>,
 }
 
@@ -34,13 +37,19 @@ impl Function {
     }
 }
 
-/// The address, the length and the package of a function.
-type Entry = (u64, u64, Package);
+/// The address, the length, the package and the name of a function.
+type Entry = (u64, u64, Package, Option<u64>);
 
 impl Code {
     /// That of the function which begins at `offset`.
     pub(crate) fn package_at(&self, offset: u64) -> Option<Package> {
-        Some(self.functions[self.functions.binary_search_by_key(&offset, |it| it.offset).ok()?].package)
+        self.function_at(offset).filter(|it| it.offset == offset).map(|it| it.package)
+    }
+
+    /// The function that contains `offset`.
+    pub(crate) fn function_at(&self, offset: u64) -> Option<&Function> {
+        let function = self.functions[..self.functions.partition_point(|it| it.offset <= offset)].last()?;
+        (offset < function.offset + function.len).then_some(function)
     }
 
     pub(super) fn read(file: &File) -> Option<Self> {
@@ -64,13 +73,13 @@ impl Code {
         entries.compact_sort_by_key(|(address, ..)| *address);
 
         let (mut code, mut free) = (Self::default(), 0);
-        for (address, len, package) in entries {
+        for (address, len, package, name) in entries {
             let start = address.wrapping_sub(text.address);
             if start >= free && len > 0 && start.checked_add(len).is_some_and(|end| end <= text.len) {
                 free = start + len;
                 *code.package_bytes.entry(package).or_insert(0) += len;
                 let offset = text.offset.checked_add(free)? - len;
-                code.functions.push(Function { offset, len, package, sites: OnceLock::new() });
+                code.functions.push(Function { offset, len, package, name, sites: OnceLock::new() });
             }
         }
         Some(code)
@@ -89,8 +98,19 @@ fn name_at(names: &[u8], at: u64) -> &str {
 fn of_symbols(table: &[u8], names: &[u8]) -> impl Iterator<Item = Entry> {
     const FUNCTION: u8 = 2;
     table.as_chunks::<24>().0.iter().filter(|entry| entry[4] & 0xf == FUNCTION).map(|entry| {
-        (number(&entry[8..16]), number(&entry[16..]), Package::of_symbol(name_at(names, number(&entry[..4]))))
+        let name = name_at(names, number(&entry[..4]));
+        (number(&entry[8..16]), number(&entry[16..]), Package::of_symbol(name), Some(lasting_hash(name)))
     })
+}
+
+/// Leaves out what a compiler adds to a symbol: Rust's hashes of the build, and suffixes such as `.constprop.0`.
+fn lasting_hash(symbol: &str) -> u64 {
+    let is_rust = symbol.starts_with("_ZN") && symbol.contains("17h");
+    let name = match symbol.rsplit_once("17h").filter(|_| is_rust) {
+        Some((path, _)) => path,
+        None => symbol.split('.').next().unwrap_or(symbol),
+    };
+    hash_name(name)
 }
 
 /// Linkers store the start of a function in four bytes, relative to that field. Any other form gives an address outside the code.
@@ -101,7 +121,7 @@ fn of_frames(table: &[u8], address: u64) -> Vec<Entry> {
     {
         if common_part != 0 {
             let start = address.wrapping_add(at + 8).wrapping_add_signed((start as i32).into());
-            entries.push((start, len, Package::UNNAMED));
+            entries.push((start, len, Package::UNNAMED, None));
         }
         at += 4 + bytes;
     }
@@ -117,7 +137,12 @@ fn of_go(table: &[u8], text_address: u64) -> Option<Vec<Entry>> {
     let entry = |index: u64| {
         let [from, record, to] = [0, 4, 8].map(|field| number_at(functions, 8 * index + field, 4));
         let name = name_at(names, number_at(functions, record? + 4, 4)?);
-        Some((start.wrapping_add(from?), to?.checked_sub(from?)?, Package::of_go(name)))
+        Some((
+            start.wrapping_add(from?),
+            to?.checked_sub(from?)?,
+            Package::of_go(name),
+            Some(hash_name(name)),
+        ))
     };
     Some((0..count?).map_while(entry).collect())
 }

@@ -21,7 +21,7 @@ use std::sync::{Arc, Mutex};
 use sim_ordered::OrderedMap;
 
 pub(crate) use breakpoints::{Breakpoints, CodeMemory, Trap};
-pub(crate) use functions::Code;
+pub(crate) use functions::{Code, Function};
 pub(crate) use hotspot::{enters_compiled_method, interpreter_sites};
 pub(crate) use packages::{Package, is_standard_library};
 pub(crate) use sites::{Site, SiteKind};

@@ -5,12 +5,14 @@
 
 use std::time::Duration;
 
+use sim_io::holds::FunctionSite;
 use sim_runtime::Handle;
-use sim_runtime::rng::mix;
+use sim_runtime::rng::{hash_name, mix};
 
+use super::focus;
 use super::pattern::{Pattern, pick};
 use super::planting::{clear, set_again};
-use crate::inspect::{ProcessView, crash, is_standard_python};
+use crate::inspect::{InterpretedFunction, ProcessView, crash, is_standard_python};
 use crate::machine::Thread;
 use crate::machine::holds::Places;
 use crate::native::code::enters_compiled_method;
@@ -20,6 +22,9 @@ use crate::native::traps::HardwareTraps;
 
 /// New threads are followed for so many hits in all, before calls have to pay.
 const FREE_HITS: u64 = 3_072;
+/// A run with a focus follows threads so many times as long, and for so many more hits when they have reached it.
+const FACTOR_OF_FOCUS: u64 = 3;
+const HITS_AFTER_FOCUS: u64 = 256;
 const TURNS_PER_FOLLOWING: u64 = 32;
 /// From a call in the interpreter through a short compiled method.
 const MOST_STEPS: u64 = 96;
@@ -45,12 +50,13 @@ pub(super) fn draw_following(
         return;
     }
     let id = thread.id().0 as u64;
-    let free_hits = if pattern.follows(id) { FREE_HITS } else { FREE_HITS / 16 };
+    let factor = if focus::is_set() { FACTOR_OF_FOCUS } else { 1 };
+    let free_hits = factor * if pattern.follows(id) { FREE_HITS } else { FREE_HITS / 16 };
     if is_new && places.followed_hits < free_hits
         || is_paid && places.turns.is_multiple_of(TURNS_PER_FOLLOWING)
     {
         *hits_left(thread, places) =
-            pick(mix(mix(pattern.0, places.turns), id), "followed", &[192, 384, 1_024]);
+            factor * pick(mix(mix(pattern.0, places.turns), id), "followed", &[192, 384, 1_024]);
     }
     go_on_following(thread, places);
 }
@@ -98,20 +104,40 @@ pub(super) fn prepare_python(thread: &Thread, places: &mut Places, bits: u64) ->
     // A second switch would wait for the end of a sequel.
     let is_held = Handle::current().now_ns() >= places.sequel_until_ns
         && (mix(bits, 5).is_multiple_of(STANDARD_PER_HOLD)
-            || is_in_standard_library(thread, places) != Some(true));
+            || focus::is_set()
+            || !function(thread, places).is_some_and(|function| is_standard_python(&function.file)));
     thread.holds.awaits_sequel.update(|awaits| awaits || is_held);
     is_held
 }
 
-fn is_in_standard_library(thread: &Thread, places: &mut Places) -> Option<bool> {
+/// The site of the focus that stands for the function which the thread runs, or else for its file.
+pub(super) fn site_in_focus(thread: &Thread, places: &mut Places) -> Option<FunctionSite> {
+    let InterpretedFunction { name, file } = function(thread, places)?;
+    let [of_function, of_file] = [name.as_str(), ""].map(|name| FunctionSite::interpreted(name, &file));
+    let focus = focus::sites();
+    if !focus.contains(&of_function) {
+        // The rest of the file gets a part of the holds, since a fix may have moved the race there.
+        let has_turn = mix(Handle::current().seed(), hash_name(&name)).is_multiple_of(3);
+        return (has_turn && focus.contains(&of_file)).then_some(of_file);
+    }
+
+    if places.followed_hits < 2 * FACTOR_OF_FOCUS * FREE_HITS {
+        let left = hits_left(thread, places);
+        *left = HITS_AFTER_FOCUS.max(*left);
+    }
+    Some(of_function)
+}
+
+/// The innermost function of a thread that is stopped in its interpreter.
+fn function(thread: &Thread, places: &mut Places) -> Option<InterpretedFunction> {
     let (process, registers) = (ProcessView(thread.process.clone()), thread.real.registers().ok()?);
     let find = || {
         sim_runtime::external::without_watchdog(|| {
-            (crash::reader()?.python_files)(&process, registers.instruction_pointer())
+            (crash::reader()?.function_finder)(&process, registers.instruction_pointer())
         })
     };
-    let file_of = places.python_files.get_or_insert_with(find).as_ref()?;
-    Some(is_standard_python(&file_of(&|address, into| process.read(address, into), &registers.0)?))
+    let finder = places.function_finder.get_or_insert_with(find).as_ref()?;
+    finder(&|address, into| process.read(address, into), &registers.0)
 }
 
 /// In CPython, a hold only makes another thread demand the lock, and the thread would have it back as soon as that one waits. So

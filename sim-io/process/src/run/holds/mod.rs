@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `pattern` | the probabilities |
 //! | `budget` | the limits on hits and delays |
+//! | `focus` | holds by the names of functions |
 //! | `planting` | the sites that get a breakpoint |
 //! | `bytecodes` | CPython and the JVM |
 //!
@@ -16,12 +17,13 @@
 
 mod pattern;
 mod budget;
+mod focus;
 mod planting;
 mod bytecodes;
 
 use std::time::Duration;
 
-use sim_io::holds::{COUNTER, Decision, HIT, Hold, Holds, PATTERN, PLACE};
+use sim_io::holds::{COUNTER, Decision, FunctionSite, HIT, Hold, Holds, PATTERN, PLACE};
 use sim_runtime::Handle;
 use sim_runtime::condition::Condition;
 use sim_runtime::device::DeviceApi;
@@ -149,13 +151,19 @@ pub(super) fn at_site(machine: &Machine, thread: &Thread, address: u64) -> Optio
         }
         !is_alone
     };
-    let hold = may_hold.then(|| note_hit(thread, places, window, position))??;
-    match interpreter {
-        Some(Interpreter::Java) => bytecodes::prepare_java(thread, places, address, hold.hit.bits),
-        Some(Interpreter::Python) if !bytecodes::prepare_python(thread, places, hold.hit.bits) => {
-            return None;
-        }
-        _ => {}
+    if !may_hold {
+        return None;
+    }
+    if interpreter.is_none() {
+        return Some(Due::Hold(position, note_hit(thread, places, window, position)?));
+    }
+
+    let site = if focus::is_set() { Some(bytecodes::site_in_focus(thread, places)?) } else { None };
+    let hold = Hold { site, ..note_hit(thread, places, window, position)? };
+    if interpreter == Some(Interpreter::Java) {
+        bytecodes::prepare_java(thread, places, address, hold.hit.bits);
+    } else if !bytecodes::prepare_python(thread, places, hold.hit.bits) {
+        return None;
     }
     Some(Due::Hold(position, hold))
 }
@@ -172,12 +180,28 @@ fn note_hit(thread: &Thread, places: &mut Places, window: Window, position: Posi
     counted.hits += 1;
     let (pattern, place) = (Pattern(window.pattern.bits), decide(PLACE, counted.key)?);
     let process = mix(window.pattern.key, thread.process.id.0 as u64);
-    let hit = decide(HIT, mix(mix(mix(window.fault, process), place.key), counted.hits))?;
+    let key_of_hit = |place: u64| mix(mix(mix(window.fault, process), place), counted.hits);
+    let hit = decide(HIT, key_of_hit(place.key))?;
     let is_parent = thread.holds.is_parent.get();
-    happens(hit.bits, pattern.probability(position, counted, place.bits, is_parent)).then(|| {
+    let probability = match counted.interpreter {
+        Some(Interpreter::Python) if focus::is_set() => pattern.probability_in_python_function(),
+        _ => pattern.probability(position, counted, place.bits, is_parent),
+    };
+    happens(hit.bits, probability).then(|| {
         let bits = [place.bits, hit.bits, thread.id().0 as u64];
         let lasts = pattern.length(position, counted.interpreter, bits, is_parent);
-        Hold { pattern: window.pattern, place, hit, lasts: lasts.min(window.longest) }
+        let focused_place = match position {
+            Position::Site(_) => counted.site.map(FunctionSite::key),
+            _ => Some(place.key),
+        };
+        Hold {
+            pattern: window.pattern,
+            place,
+            hit,
+            lasts: lasts.min(window.longest),
+            site: counted.site,
+            focused_keys: focused_place.map(|place| [place, key_of_hit(place)]),
+        }
     })
 }
 
@@ -192,7 +216,10 @@ pub(super) async fn hold(machine: &Machine, thread: &Thread, due: Due) {
     };
     let world = Handle::current();
     world.count(counter(thread), 1);
-    Holds::of(&world).0.borrow_mut().push(hold);
+    Holds::of(&world).all.borrow_mut().push(hold);
+    if position != Position::Start {
+        focus::note_line(thread);
+    }
     witness::begin_hold(thread, position, hold.lasts);
     sleep(hold.lasts).await;
     witness::resume(thread);

@@ -112,6 +112,11 @@ impl Pattern {
         }
     }
 
+    /// The same for a bytecode in a function of the focus. Such a function has few hits.
+    pub(super) fn probability_in_python_function(self) -> u64 {
+        ALWAYS / pick(self.0, "switches", &[1, 3, 8])
+    }
+
     /// The length of a hold, from the bits of its place and its hit, and the id of its thread.
     pub(super) fn length(
         self,

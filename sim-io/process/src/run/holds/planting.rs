@@ -1,15 +1,17 @@
 //! Chooses the sites of a process that get a breakpoint.
 
-use std::fs::File;
-
+use sim_io::holds::FunctionSite;
 use sim_ordered::OrderedMap;
 use sim_runtime::rng::{hash_name, mix};
 
+use super::focus;
 use super::pattern::{ALWAYS, Pattern, happens};
 use crate::inspect::{Mapping, ProcessView};
 use crate::machine::Thread;
 use crate::machine::holds::{Interpreter, Place, Places, Position, Window};
-use crate::native::code::{Package, Site, SiteKind, code_of, interpreter_sites, is_standard_library};
+use crate::native::code::{
+    Function, Package, Site, SiteKind, code_of, interpreter_sites, is_standard_library,
+};
 
 /// A file gets at most as many breakpoints as so much code has sites, about 2,000. Each takes some microseconds to set.
 const MOST_BYTES: u64 = 32_768;
@@ -25,9 +27,9 @@ pub(super) fn begin_window(thread: &Thread, places: &mut Places, window: Window)
     if old.window.is_some_and(|old| old.pattern == window.pattern) {
         (places.mappings, places.awaits_interpreter) = (old.mappings, old.awaits_interpreter);
         (places.has_java, places.has_python) = (old.has_java, old.has_python);
-        for (&position, &Place { key, interpreter, .. }) in old.all.iter() {
+        for (&position, &Place { key, interpreter, site, .. }) in old.all.iter() {
             if let Position::Site(address) = position {
-                places.all.insert(position, Place { key, interpreter, ..Place::default() });
+                places.all.insert(position, Place { key, interpreter, site, ..Place::default() });
                 set_again(thread, address);
             }
         }
@@ -51,6 +53,7 @@ pub(super) fn plant(thread: &Thread, places: &mut Places, pattern: Pattern) {
     let code = || mappings.iter().filter(|it| it.is_executable && !it.is_shared);
     let program = process.program_name();
     let dependencies = code().filter(|it| is_dependency(it, &program)).count() as u64;
+    let focus = focus::sites();
     for mapping in code() {
         let Some(path) = &mapping.path else { continue };
         if mapping.is_writable || !places.mappings.insert(mapping.range.start) {
@@ -66,19 +69,16 @@ pub(super) fn plant(thread: &Thread, places: &mut Places, pattern: Pattern) {
             };
         // A program may run under a temporary name.
         let file = if name.contains(".so") { hash_name(&name) } else { 0 };
-        if is_dependency(mapping, &program) && mix(pattern.0, file) % dependencies >= MOST_DEPENDENCIES {
+        let is_left_out =
+            is_dependency(mapping, &program) && mix(pattern.0, file) % dependencies >= MOST_DEPENDENCIES;
+        if is_left_out && focus.is_empty() {
             continue;
         }
-        for (site, package) in choose(mapping, pattern, mix(pattern.0, file), &density).unwrap_or_default() {
+        let chosen = choose(mapping, pattern, mix(pattern.0, file), &density, &focus);
+        for Chosen { site, name, interpreter } in chosen.unwrap_or_default() {
             let address = mapping.range.start + (site.offset - mapping.offset);
-            let interpreter = (package == Package::Python).then_some(Interpreter::Python);
-            add(
-                thread,
-                places,
-                address,
-                site,
-                Place { key: mix(file, site.offset), interpreter, ..Place::default() },
-            );
+            let key = name.filter(|_| !focus.is_empty()).map_or(mix(file, site.offset), FunctionSite::key);
+            add(thread, places, address, site, Place { key, interpreter, site: name, ..Place::default() });
         }
     }
     if places.awaits_interpreter
@@ -117,14 +117,21 @@ fn interpreter(thread: &Thread, mappings: &[Mapping]) -> Option<(u64, Vec<Site>)
     generated.find_map(|it| interpreter_sites(thread.process.memory, variables, &it.range))
 }
 
-#[expect(clippy::disallowed_methods, reason = "programs are real files")]
+/// A site that gets a breakpoint.
+struct Chosen {
+    site: Site,
+    name: Option<FunctionSite>,
+    interpreter: Option<Interpreter>,
+}
+
 fn choose(
     mapping: &Mapping,
     pattern: Pattern,
     seed: u64,
     density: &dyn Fn(Package, u64) -> u64,
-) -> Option<Vec<(Site, Package)>> {
-    let file = sim_guard::unwatched(|| File::open(mapping.real.as_ref()?).ok())?;
+    focus: &[FunctionSite],
+) -> Option<Vec<Chosen>> {
+    let file = focus::open(mapping)?;
     let code = code_of(&file);
     // The rest of CPython runs under its lock, so holds there would mostly use up time.
     let divisor = if code.package_bytes.contains_key(&Package::Python) { 32 } else { 1 };
@@ -140,7 +147,14 @@ fn choose(
         .collect();
     let mapped = mapping.offset..=mapping.offset + (mapping.range.end - mapping.range.start);
     let mut chosen = Vec::new();
-    for function in code.functions.iter().take_while(|_| chosen_bytes > 0) {
+    if !focus.is_empty() {
+        let near = focus::choose(&code, &file, focus, pattern).into_iter();
+        let near = near.filter(|(site, _)| mapped.contains(&site.offset));
+        chosen.extend(near.map(|(site, name)| Chosen { site, name, interpreter: None }));
+    }
+
+    let is_drawn = |function: &&Function| focus.is_empty() || function.package == Package::Python;
+    for function in code.functions.iter().take_while(|_| chosen_bytes > 0).filter(is_drawn) {
         let of_site = *densities.get(&function.package)?;
         let is_python = function.package == Package::Python;
         let of_function = if is_python { ALWAYS } else { (of_site * FUNCTIONS_PER_SITE).min(ALWAYS) };
@@ -158,9 +172,14 @@ fn choose(
                 }
                 kind => of_site * ALWAYS / of_function * pattern.weight(kind),
             };
-            let sites =
-                function.sites(&file).iter().filter(|site| happens(mix(seed, site.offset), within(site)));
-            chosen.extend(sites.map(|site| (*site, function.package)));
+            let interpreter = is_python.then_some(Interpreter::Python);
+            let sites = focus::named_sites(function, &file);
+            let sites = sites.filter(|(site, _)| happens(mix(seed, site.offset), within(site)));
+            chosen.extend(sites.map(|(site, name)| Chosen {
+                site,
+                name: name.filter(|_| !is_python),
+                interpreter,
+            }));
         }
     }
     Some(chosen)

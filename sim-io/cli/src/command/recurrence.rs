@@ -1,0 +1,170 @@
+//! Searches around a stored failure, and says whether it is still there.
+//!
+//! | the runs | result | status |
+//! |---|---|---|
+//! | one fails | it still fails, and that run is saved | 1 |
+//! | none fails, and enough have reached the place | not found | 0 |
+//! | none fails, but their faults and holds have missed, or their checks could not judge | undecided | 3 |
+//!
+//! Not here: which runs are made (`recurrence` in crate `sim-io`).
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use sim_io::simulation::Core;
+use sim_io::simulation::recurrence::Search;
+use sim_io::simulation::struck::Struck;
+use sim_runner::campaign::{self, FailedRun, Settings, Summary};
+use sim_runner::conclusion::{Conclusion, Evidence};
+use sim_runner::scenario::Scenario;
+use sim_runtime::observer::RunContext;
+use sim_runtime::verdict::{Category, RunReport};
+
+use crate::files::timeline::{CoreFile, Origin, free_path};
+use crate::files::{Kind, save};
+use crate::numbers::{counted, grouped};
+use crate::progress::Progress;
+use crate::status::Error;
+
+/// With the replay, its survey and two pilot runs, the check of a fix takes fewer than 50 runs.
+const USUAL_RUNS: u64 = 45;
+/// A quarter of the runs must reach the place, but so many suffice.
+const ENOUGH_REACHED: u64 = 10;
+
+/// A stored failure, and what is known of its replay.
+pub(super) struct Stored<'a> {
+    pub(super) simulation: &'a Arc<Core>,
+    pub(super) file: &'a CoreFile,
+    /// The fingerprint of the failure in question.
+    pub(super) kind: Option<u64>,
+    /// Of a replay in which the failure was gone.
+    pub(super) struck: Option<&'a Struck>,
+}
+
+/// The result of a search. The number of a run stands in place of its seed.
+pub(super) struct Recurrence {
+    search: Arc<Search>,
+    pub(super) summary: Summary,
+    /// The runs in which the faults and holds have struck, and the checks could judge.
+    pub(super) reached: u64,
+    /// The runs whose failure counts, those with the failure in question first.
+    pub(super) failed: Vec<FailedRun>,
+    pub(super) failed_alike: u64,
+    /// The runs with another failure that is known.
+    pub(super) known: u64,
+    pub(super) conclusion: Conclusion,
+}
+
+impl Stored<'_> {
+    /// Makes `count` runs. Without a number, it makes the usual ones, and ends with the first failure.
+    pub(super) fn search(&self, count: Option<u64>, settings: &Settings) -> Recurrence {
+        let Self { simulation, file, kind, struck } = *self;
+        let search = Arc::new(simulation.search_around(&file.timeline(), &file.held_lines, struck));
+        let (summary, reached) = self.run_all(&search, count, settings);
+
+        let is_alike = |run: &FailedRun| Some(run.first.fingerprint()) == kind;
+        // A known failure counts only if it is the one in question.
+        let is_excused = |run: &FailedRun| !is_alike(run) && simulation.known().contains(&run.first);
+        let failures = summary.failures.iter().filter(|run| run.first.category.is_failure()).cloned();
+        let (known, mut failed): (Vec<_>, Vec<_>) = failures.partition(is_excused);
+        if count.is_none() {
+            // How many runs follow the first failure depends on the workers.
+            failed.truncate(1);
+        }
+        failed.sort_by_key(|run| (!is_alike(run), run.first.category.rank()));
+
+        let planned = count.unwrap_or(USUAL_RUNS);
+        let gap = if summary.interrupted {
+            Some("interrupted".to_owned())
+        } else if !failed.is_empty() {
+            None
+        } else if summary.runs < planned {
+            Some(format!("only {} of {} ended in time", summary.runs, counted(planned, "run")))
+        } else {
+            let is_enough = reached >= ENOUGH_REACHED.min(planned.div_ceil(4));
+            (!is_enough).then(|| format!("only {} reached the place of the failure", grouped(reached)))
+        };
+        let evidence = Evidence {
+            has_failure: !failed.is_empty(),
+            is_one_timeline: true,
+            // A shifted fault can keep a short run from doing anything. Such a run has not reached the place.
+            idle_allowed_per_million: sim_runner::conclusion::HALF_PER_MILLION,
+            unfinished: Vec::from_iter(gap),
+            ..Evidence::of(&summary)
+        };
+
+        let failed_alike = failed.iter().filter(|run| is_alike(run)).count() as u64;
+        let conclusion = evidence.conclude();
+        Recurrence { search, summary, reached, failed, failed_alike, known: known.len() as u64, conclusion }
+    }
+
+    /// Returns the runs, and how many of them have reached the place.
+    fn run_all(&self, search: &Arc<Search>, count: Option<u64>, settings: &Settings) -> (Summary, u64) {
+        let (simulation, search, kind) = (self.simulation.clone(), search.clone(), self.kind);
+        let timeline = self.file.timeline();
+        let lacks_operations =
+            timeline.config.operations == 0 && simulation.config(timeline.seed).operations > 0;
+        let reached = Arc::new(Mutex::new(BTreeSet::new()));
+        let has_failed = Arc::new(AtomicBool::new(false));
+
+        let (of_workers, is_over) = (reached.clone(), has_failed.clone());
+        let run_one = move |number: u64, context: &RunContext| {
+            let (mut report, has_reached) = search.run(&simulation, number, context);
+            if lacks_operations {
+                // Shrinking has shown that the failure needs no operation.
+                report.findings.excuse_idleness();
+            }
+            if report.findings.are_all_known() {
+                // Another known failure must not hide the one in question.
+                report.findings.mark_known(&|failure| {
+                    Some(failure.fingerprint()) != kind && simulation.known().contains(failure)
+                });
+            }
+            if has_reached && report.findings.category() != Category::Idle {
+                of_workers.lock().unwrap_or_else(PoisonError::into_inner).insert(number);
+            }
+            if report.findings.has_new_failure() && !sim_runtime::waiting_loops::has_found(&report) {
+                has_failed.store(true, Ordering::Relaxed);
+            }
+            RunReport { seed: number, ..report }
+        };
+
+        let planned = count.unwrap_or(USUAL_RUNS);
+        let numbers = (0..planned).take_while(move |_| count.is_some() || !is_over.load(Ordering::Relaxed));
+        let settings = Settings { failed: Arc::default(), ..settings.clone() };
+        let mut progress = Progress::of_seeds(planned, false);
+        let summary = campaign::run_confirmed(run_one, numbers, &settings, |_, summary| {
+            let failed = || format!("{} fail", grouped(summary.failed()));
+            let line = || format!("{} of {} run, {}", grouped(summary.runs), grouped(planned), failed());
+            progress.show(summary.runs, failed, line);
+        });
+        progress.finish();
+
+        let reached = reached.lock().unwrap_or_else(PoisonError::into_inner).len() as u64;
+        (summary, reached)
+    }
+
+    /// Saves the first failed run of `result` as `path`, or under a further name if that file has another timeline.
+    pub(super) fn renew(
+        &self,
+        result: &Recurrence,
+        origin: &Origin,
+        path: &Path,
+    ) -> Result<Option<PathBuf>, Error> {
+        let Some(run) = result.failed.first() else { return Ok(None) };
+        let timeline = result.search.timeline(self.simulation, run.seed);
+        let path = free_path(self.simulation, path, &|old| old.timeline() == timeline);
+
+        let saved = origin.file_of_failure(self.simulation, timeline.clone(), &run.first)?;
+        let saved = saved.unwrap_or_else(|| origin.file(self.simulation, timeline));
+        save(&path, Kind::Timeline, &saved.to_text())?;
+        Ok(Some(path))
+    }
+}
+
+/// The name for the renewed form of the timeline file `stored`.
+pub(super) fn renewed_name(stored: &Path) -> PathBuf {
+    format!("nearby-{}.json", stored.file_stem().unwrap_or_default().to_string_lossy()).into()
+}

@@ -1,0 +1,156 @@
+//! The timeline of a test after edits of its code, and in other checkouts.
+
+use test_needs::needs;
+
+use super::{shell, timeline};
+use crate::project::Project;
+
+const RACE: &str = r#"
+#include <pthread.h>
+#include <stdio.h>
+volatile int hits;
+// FUNCTIONS
+void *count(void *unused) {
+    hits = hits + 1;
+    return unused;
+}
+int main(void) {
+    pthread_t a, b;
+    pthread_create(&a, 0, count, 0), pthread_create(&b, 0, count, 0);
+    pthread_join(a, 0), pthread_join(b, 0);
+    return hits != 2;
+}
+"#;
+const INCREMENT: &str = "hits = hits + 1;";
+const ATOMIC: &str = "__sync_fetch_and_add(&hits, 1);";
+const BUILD: &str = "cc -g -pthread race.c -o race";
+
+/// Runs `search`, and saves its failure as `failures/bug.json`.
+fn with_shrunk_failure(project: Project, search: &str) -> Project {
+    let found = shell(&project, search).expect(1, &[]);
+    let shrink = format!("mkdir failures; faultrun shrink {} --out failures/bug.json", timeline(&found));
+    shell(&project, &shrink).expect(1, &[]);
+    project
+}
+
+fn race() -> Project {
+    let project = Project::empty().with("race.c", RACE);
+    with_shrunk_failure(project, &format!("{BUILD}; mkdir .git; faultrun test --jobs 1 --fail-fast ./race"))
+}
+
+fn rebuilt(project: Project, source: &str) -> Project {
+    let project = project.with("race.c", source);
+    shell(&project, BUILD).expect(0, &[]);
+    project
+}
+
+#[test]
+fn a_shrunk_race_survives_edits_until_it_is_fixed() {
+    let project = race();
+    assert!(project.read("failures/bug.json").contains(r#""function": "count""#));
+    let check = "faultrun replay failures/bug.json --nearby";
+
+    let unrelated = RACE.replace("// FUNCTIONS", "int other(int a) { return a * hits + 7; }");
+    let project = rebuilt(project, &unrelated);
+    shell(&project, "faultrun replay failures/bug.json").expect(1, &["still occurs"]);
+
+    let project = rebuilt(project, &RACE.replace(INCREMENT, &format!("puts(\"one more\"); {INCREMENT}")));
+    shell(&project, check).expect(1, &["a hold in `count` (race.c:7)", "still fails"]);
+
+    let in_helper = RACE.replace(INCREMENT, "add();").replace("// FUNCTIONS", "void add(void) { hits++; }");
+    let project = rebuilt(project, &in_helper);
+    shell(&project, check).expect(1, &["still fails"]);
+
+    let project = rebuilt(project, &RACE.replace(INCREMENT, ATOMIC));
+    shell(&project, check).expect(0, &["runs that reached the place"]);
+    shell(&project, "faultrun test --seeds 2 --corpus failures ./race").expect(0, &["0 failed, 1 fixed"]);
+
+    let project = rebuilt(project, &RACE.replace(INCREMENT, ATOMIC).replace("count", "renamed"));
+    shell(&project, check).expect(3, &["did not strike: a hold", "only 0 reached", "undecided"]);
+    shell(&project, "faultrun test --seeds 2 --corpus failures ./race")
+        .expect(3, &["proves no fix", "0 fixed"]);
+}
+
+#[test]
+fn a_corpus_gets_the_new_failures_of_a_test() {
+    let project = rebuilt(Project::empty(), RACE);
+    let found = shell(&project, "faultrun test --fail-fast --corpus failures ./race").expect(1, &[]);
+    assert!(timeline(&found).starts_with("failures/"), "{found:?}");
+
+    shell(&project, "faultrun test --seeds 1 --corpus failures ./race")
+        .expect(1, &["1 of 1 corpus timeline failed"]);
+}
+
+#[test]
+fn a_timeline_tests_the_checkout_in_which_it_lies() {
+    let (first, second) = (race(), Project::empty());
+    shell(&first, &format!("cp -r . {}", second.path("").display())).expect(0, &[]);
+    let first = rebuilt(first, &RACE.replace(INCREMENT, ATOMIC));
+
+    let replay =
+        |of: &Project| format!("faultrun replay {} --nearby", of.path("failures/bug.json").display());
+    shell(&first, &replay(&second)).expect(1, &[]);
+    shell(&second, &replay(&first)).expect(0, &[]);
+}
+
+#[test]
+fn a_colleague_replays_it_with_other_tools() {
+    let tool = |user: &str, status: u8| {
+        format!(
+            "mkdir -p {user}/bin {user}/repo/.git; printf '#!/bin/sh\\nexit {status}' >{user}/bin/tool; chmod +x {user}/bin/tool;"
+        )
+    };
+    let as_user = |user: &str| format!("cd {user}/repo; HOME=$(dirname $PWD) PATH=$(dirname $PWD)/bin:$PATH");
+    let project = Project::empty();
+
+    shell(&project, &format!("{} {} faultrun test --seeds 1 tool", tool("ann", 1), as_user("ann")))
+        .expect(1, &[]);
+    let replay = format!(
+        "{} cp -r ann/repo bob; {} faultrun replay .faultrun/tool-1.json",
+        tool("bob", 0),
+        as_user("bob")
+    );
+    shell(&project, &replay).expect(3, &["no longer occurs"]);
+}
+
+#[test]
+fn a_timeline_has_no_variable_that_its_test_does_not_need() {
+    let project = Project::empty();
+    let found = shell(&project, "EMPLOYER=acme USER=ann faultrun test --seeds 1 false").expect(1, &[]);
+    let stored = project.read(timeline(&found));
+    assert!(!stored.contains("EMPLOYER") && !stored.contains("USER"), "{stored}");
+
+    let replayed = shell(&project, &format!("OTHER=1 faultrun replay {}", timeline(&found))).expect(1, &[]);
+    assert_eq!(replayed.stderr, "");
+}
+
+const PYTHON: &str = r#"
+import contextlib, threading
+stock, lock, start = [2], contextlib.nullcontext(), threading.Barrier(2)
+def less(number):
+    return number - 1
+def take():
+    start.wait()
+    with lock:
+        stock[0] = less(stock[0])
+threads = [threading.Thread(target=take) for _ in range(2)]
+[thread.start() for thread in threads]
+[thread.join() for thread in threads]
+assert stock == [0]
+"#;
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_a_race_in_python_is_found_again_by_its_function() {
+    let search = "faultrun test --seeds 500 --jobs 1 --fail-fast python3 -IS race.py";
+    let project = with_shrunk_failure(Project::empty().with("race.py", PYTHON), search);
+    assert!(project.read("failures/bug.json").contains(r#""file": "race.py""#));
+    let check = "faultrun replay failures/bug.json --nearby";
+
+    let project =
+        project.with("race.py", &PYTHON.replace("    with lock", "    print(sorted([3, 1]))\n    with lock"));
+    shell(&project, check).expect(1, &[]);
+    let project = project.with("race.py", &PYTHON.replace("contextlib.nullcontext", "threading.Lock"));
+    shell(&project, check).expect(0, &["runs that reached the place"]);
+}

@@ -1,0 +1,79 @@
+//! Which faults of a timeline strike in a run, and at which lines its threads are held.
+
+use sim_runner::isolation::isolated;
+use sim_runtime::verdict::RunReport;
+use sim_runtime::{NodeId, World};
+
+use super::{Core, CoreTimeline};
+use crate::holds::{HOLD_THREADS, HeldLine, Holds};
+use crate::plan::{self, Action, Entry, FullPlan};
+
+/// A lookup reads a stack, which takes up to a millisecond.
+const MOST_LOOKUPS: u32 = 2_000;
+/// A failure usually follows its cause soon, so the last ones are kept.
+const MOST_LINES: usize = 16;
+
+/// What has struck in one run.
+#[derive(Clone, Default, Debug)]
+pub struct Struck {
+    /// All faults of the timeline, other than holds.
+    pub faults: Vec<StruckFault>,
+    /// The number of holds. `None` if the timeline has none.
+    pub holds: Option<u64>,
+    /// The last lines with a hold.
+    pub lines: Vec<HeldLine>,
+}
+
+/// One fault of a timeline.
+#[derive(Clone, Debug)]
+pub struct StruckFault {
+    /// Its id in the timeline.
+    pub id: u32,
+    /// What it does.
+    pub words: String,
+    /// Otherwise its moment did not come, or it found nothing to do.
+    pub has_struck: bool,
+}
+
+impl Core {
+    /// [`Core::run_observed`], which also returns what has struck.
+    pub fn run_with_strikes(
+        &self,
+        timeline: &CoreTimeline,
+        observe: Box<dyn FnOnce(&mut World) + Send + '_>,
+    ) -> (RunReport, Struck) {
+        isolated(|context| {
+            let mut holds = None;
+            let observe = |world: &mut World| {
+                holds.insert(Holds::of(&world.handle())).lookups_left.set(MOST_LOOKUPS);
+                observe(world);
+            };
+            let played = self.play(timeline, &context, false, Box::new(observe));
+            let holds = holds.expect("the function was called");
+
+            let plan = FullPlan::of(timeline);
+            let name = |node: NodeId| played.run.node_name(node);
+            let outcome = |fault: &Entry| StruckFault {
+                id: fault.id,
+                words: plan::describe(fault, &name)
+                    .unwrap_or_else(|| self.custom_faults.table.kind_of(&fault.action).name().to_owned()),
+                has_struck: played.struck.faults.iter().any(|begun| begun.id == fault.id),
+            };
+            let faults = plan.faults.iter().filter(|fault| must_strike(fault)).map(outcome).collect();
+
+            let mut lines = holds.lines.take();
+            lines.drain(..lines.len().saturating_sub(MOST_LINES));
+            let count = plan.faults.iter().any(is_hold).then(|| holds.all.borrow().len() as u64);
+            (played.report, Struck { faults, holds: count, lines })
+        })
+    }
+}
+
+pub(super) fn is_hold(fault: &Entry) -> bool {
+    matches!(&fault.action, Action::Custom(custom) if custom.name == HOLD_THREADS)
+}
+
+/// Whether a fault other than holds is expected to strike a correct program, too.
+pub(super) fn must_strike(fault: &Entry) -> bool {
+    !is_hold(fault) && !fault.action.steers_workloads() && !fault.trigger.is_unexpected()
+}

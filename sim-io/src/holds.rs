@@ -145,8 +145,10 @@ pub struct Holds {
     pub focus: RefCell<Vec<FunctionSite>>,
     /// For how many more holds the line is looked up, which takes a stack.
     pub lookups_left: Cell<u32>,
-    /// Those lines, each once, in the order of their latest holds.
+    /// Those lines, each once.
     pub lines: RefCell<Vec<HeldLine>>,
+    /// Whether a thread was held in the program's own code, and that line is not known.
+    pub lacks_lines: Cell<bool>,
 }
 
 /// Whether an override selects holds.

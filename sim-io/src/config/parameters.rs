@@ -73,7 +73,10 @@ impl AnyParameters {
     }
 
     /// Reads other parameters of the same type.
-    pub(crate) fn read(&self, json: &Value) -> serde_json::Result<Self> {
+    ///
+    /// # Errors
+    /// If `json` does not fit that type.
+    pub fn read(&self, json: &Value) -> serde_json::Result<Self> {
         match &self.0 {
             Form::Typed(typed) => typed.read(json),
             Form::Json(_) => Ok(Self(Form::Json(json.clone()))),

@@ -38,7 +38,8 @@ const LEAST_LONGEST_US: u64 = 20_000;
 /// The runs around one timeline.
 pub struct Search {
     stored: CoreTimeline,
-    lines: Vec<HeldLine>,
+    /// `None` if it is not known where the stored run has held threads.
+    lines: Option<Vec<HeldLine>>,
     /// The most promising first.
     moves: Vec<Move>,
     /// A fault waits for a call that the program no longer makes, so shifting it would be in vain.
@@ -57,7 +58,7 @@ impl Core {
     pub fn search_around(
         &self,
         stored: &CoreTimeline,
-        lines: &[HeldLine],
+        lines: Option<&[HeldLine]>,
         struck: Option<&Struck>,
     ) -> Search {
         let plan = FullPlan::of(stored);
@@ -79,7 +80,7 @@ impl Core {
         let is_shrunk = plan.faults.iter().filter(|fault| must_strike(fault)).count() <= FEW_FAULTS;
         Search {
             stored: stored.clone(),
-            lines: lines.to_vec(),
+            lines: lines.map(<[_]>::to_vec),
             moves: ranked.into_iter().map(|(_, it)| it).collect(),
             has_lost_aim: is_shrunk && swept.iter().any(|fault| has_missed(fault)),
         }
@@ -93,7 +94,12 @@ impl Core {
         let pilot = Pilot::run(self, &FullPlan::of(stored).without(fault.id).put_in(stored), from_ns);
 
         let mut moments = pilot.moments;
-        moments.retain(|moment| may_strike_at(fault, moment, stored.config.processes));
+        let reach = &self.custom_faults.table.reach;
+        let is_permitted = |moment: &PilotMoment| {
+            fault.action.moment_fault().is_none_or(|it| reach.has_call(it.whole(), moment.node, moment.peer))
+        };
+        moments
+            .retain(|moment| may_strike_at(fault, moment, stored.config.processes) && is_permitted(moment));
         moments.compact_sort_by_key(|moment| moment.at_ns.abs_diff(fault.from_ns));
 
         let was_at_file = matches!(fault.trigger, Trigger::Call { aim, .. } if aim.kind.changes_file());
@@ -129,7 +135,7 @@ fn may_strike_at(fault: &Entry, moment: &PilotMoment, processes: u16) -> bool {
     match fault.trigger {
         Trigger::Call { aim, node, .. } => {
             let fits_call = fault.action.moment_fault().is_none() || aim.kind == moment.aim.kind;
-            fits_call && node.is_none_or(|node| node == moment.node)
+            fits_call && node.map_or(moment.node.0 <= processes, |node| node == moment.node)
         }
         _ if targets.is_empty() => moment.node.0 <= processes,
         _ => targets.contains(&moment.node),
@@ -137,6 +143,12 @@ fn may_strike_at(fault: &Entry, moment: &PilotMoment, processes: u16) -> bool {
 }
 
 impl Search {
+    /// Whether the stored timeline has nothing but holds, and does not say where. No run can then be said to reach its place.
+    pub fn lacks_place(&self) -> bool {
+        let faults = FullPlan::of(&self.stored).faults;
+        self.lines.is_none() && faults.iter().any(is_hold) && !faults.iter().any(must_strike)
+    }
+
     /// The timeline of the run with this number, from 0.
     pub fn timeline(&self, simulation: &Core, number: u64) -> CoreTimeline {
         let is_moved = !self.moves.is_empty() && (self.has_lost_aim || number % 2 == 1);
@@ -199,7 +211,7 @@ impl Search {
 
     fn focus(&self, seed: u64) -> Vec<FunctionSite> {
         let mut stream = Stream::derive(seed, "focus");
-        let mut lines = Vec::from_iter(&self.lines);
+        let mut lines = Vec::from_iter(self.lines.iter().flatten());
         while lines.len() > LINES_PER_RUN {
             lines.swap_remove(stream.below(lines.len() as u64) as usize);
         }
@@ -230,14 +242,12 @@ impl Search {
         let begun = faults.iter().filter(|fault| played.struck.faults.iter().any(|it| it.id == fault.id));
         let least_begun = if faults.len() <= FEW_FAULTS { faults.len() } else { faults.len() / 2 };
 
-        let is_named = |site: FunctionSite| self.lines.iter().any(|line| line.site.function == site.function);
-        let has_holds = match &self.lines[..] {
-            // Shrinking can leave a window in which the stored run had no hold either.
-            [] => !holds.is_empty() || !faults.is_empty() || !plan.faults.iter().any(is_hold),
-            _ => holds.iter().filter_map(|hold| hold.site).any(is_named),
-        };
+        let lines = self.lines.as_deref().unwrap_or_default();
+        let is_named = |site: FunctionSite| lines.iter().any(|line| line.site.function == site.function);
+        let has_holds = lines.is_empty() || holds.iter().filter_map(|hold| hold.site).any(is_named);
+
         let is_judged = played.report.findings.category() != Category::Undecided;
-        let has_reached = begun.count() >= least_begun && has_holds && is_judged;
+        let has_reached = begun.count() >= least_begun && has_holds && is_judged && !self.lacks_place();
         (played.report, has_reached)
     }
 }

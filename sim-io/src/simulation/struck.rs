@@ -9,8 +9,8 @@ use crate::holds::{HOLD_THREADS, HeldLine, Holds};
 use crate::plan::{self, Action, Entry, FullPlan};
 
 /// A lookup reads a stack, which takes up to a millisecond.
-const MOST_LOOKUPS: u32 = 2_000;
-/// A failure usually follows its cause soon, so the last ones are kept.
+const MOST_LOOKUPS: u32 = 500;
+/// With more lines, a search would rarely hold threads at the few that matter.
 const MOST_LINES: usize = 16;
 
 /// What has struck in one run.
@@ -20,8 +20,10 @@ pub struct Struck {
     pub faults: Vec<StruckFault>,
     /// The number of holds. `None` if the timeline has none.
     pub holds: Option<u64>,
-    /// The last lines with a hold.
+    /// The lines of the program's own code that have had a hold.
     pub lines: Vec<HeldLine>,
+    /// Whether those are all, and are few enough to say where the failure has its cause.
+    pub are_lines_telling: bool,
 }
 
 /// One fault of a timeline.
@@ -61,10 +63,14 @@ impl Core {
             };
             let faults = plan.faults.iter().filter(|fault| must_strike(fault)).map(outcome).collect();
 
-            let mut lines = holds.lines.take();
-            lines.drain(..lines.len().saturating_sub(MOST_LINES));
-            let count = plan.faults.iter().any(is_hold).then(|| holds.all.borrow().len() as u64);
-            (played.report, Struck { faults, holds: count, lines })
+            let lines = holds.lines.take();
+            let count = holds.all.borrow().len();
+            // Many holds and no line mean that the program's own frames cannot be read, as in Node.
+            let are_lines_telling =
+                !holds.lacks_lines.get() && if lines.is_empty() { count } else { lines.len() } <= MOST_LINES;
+
+            let holds = plan.faults.iter().any(is_hold).then_some(count as u64);
+            (played.report, Struck { faults, holds, lines, are_lines_telling })
         })
     }
 }

@@ -61,20 +61,27 @@ impl Stored<'_> {
     /// Makes `count` runs. Without a number, it makes the usual ones, and ends with the first failure.
     pub(super) fn search(&self, count: Option<u64>, settings: &Settings) -> Recurrence {
         let Self { simulation, file, kind, struck } = *self;
-        let search = Arc::new(simulation.search_around(&file.timeline(), &file.held_lines, struck));
-        let (summary, reached) = self.run_all(&search, count, settings);
+        let timeline = file.timeline_for_search(simulation);
+        let search = Arc::new(simulation.search_around(&timeline, file.held_lines.as_deref(), struck));
+        let (mut summary, mut reached) = self.run_all(&search, count, settings);
 
         let is_alike = |run: &FailedRun| Some(run.first.fingerprint()) == kind;
         // A known failure counts only if it is the one in question.
         let is_excused = |run: &FailedRun| !is_alike(run) && simulation.known().contains(&run.first);
+        let is_new = |run: &FailedRun| run.first.category.is_failure() && !is_excused(run);
+        if let Some(last) = summary.failures.iter().find(|run| is_new(run)).filter(|_| count.is_none()) {
+            // How many runs follow the first failure depends on the workers.
+            let runs = last.seed + 1;
+            let failures = summary.failures.iter().filter(|run| run.seed < runs).cloned().collect();
+            summary = Summary { runs, failures, interrupted: summary.interrupted, ..Summary::default() };
+            reached.retain(|number| *number < runs);
+        }
+
         let failures = summary.failures.iter().filter(|run| run.first.category.is_failure()).cloned();
         let (known, mut failed): (Vec<_>, Vec<_>) = failures.partition(is_excused);
-        if count.is_none() {
-            // How many runs follow the first failure depends on the workers.
-            failed.truncate(1);
-        }
         failed.sort_by_key(|run| (!is_alike(run), run.first.category.rank()));
 
+        let reached = reached.len() as u64;
         let planned = count.unwrap_or(USUAL_RUNS);
         let gap = if summary.interrupted {
             Some("interrupted".to_owned())
@@ -82,15 +89,22 @@ impl Stored<'_> {
             None
         } else if summary.runs < planned {
             Some(format!("only {} of {} ended in time", summary.runs, counted(planned, "run")))
+        } else if search.lacks_place() {
+            Some(
+                "the timeline does not say which holds of threads matter, as one that was shrunk does"
+                    .to_owned(),
+            )
         } else {
             let is_enough = reached >= ENOUGH_REACHED.min(planned.div_ceil(4));
             (!is_enough).then(|| format!("only {} reached the place of the failure", grouped(reached)))
         };
         let evidence = Evidence {
+            runs: summary.runs,
             has_failure: !failed.is_empty(),
             is_one_timeline: true,
             // A shifted fault can keep a short run from doing anything. Such a run has not reached the place.
-            idle_allowed_per_million: sim_runner::conclusion::HALF_PER_MILLION,
+            idle: 0,
+            undecided: 0,
             unfinished: Vec::from_iter(gap),
             ..Evidence::of(&summary)
         };
@@ -100,8 +114,13 @@ impl Stored<'_> {
         Recurrence { search, summary, reached, failed, failed_alike, known: known.len() as u64, conclusion }
     }
 
-    /// Returns the runs, and how many of them have reached the place.
-    fn run_all(&self, search: &Arc<Search>, count: Option<u64>, settings: &Settings) -> (Summary, u64) {
+    /// Returns the runs, and the numbers of those that have reached the place.
+    fn run_all(
+        &self,
+        search: &Arc<Search>,
+        count: Option<u64>,
+        settings: &Settings,
+    ) -> (Summary, BTreeSet<u64>) {
         let (simulation, search, kind) = (self.simulation.clone(), search.clone(), self.kind);
         let timeline = self.file.timeline();
         let lacks_operations =
@@ -142,11 +161,12 @@ impl Stored<'_> {
         });
         progress.finish();
 
-        let reached = reached.lock().unwrap_or_else(PoisonError::into_inner).len() as u64;
+        let reached = reached.lock().unwrap_or_else(PoisonError::into_inner).clone();
         (summary, reached)
     }
 
-    /// Saves the first failed run of `result` as `path`, or under a further name if that file has another timeline.
+    /// Saves the first failed run of `result` as `path`, or under a further name if that file has another timeline or
+    /// other flags. It replaces no file.
     pub(super) fn renew(
         &self,
         result: &Recurrence,
@@ -155,7 +175,11 @@ impl Stored<'_> {
     ) -> Result<Option<PathBuf>, Error> {
         let Some(run) = result.failed.first() else { return Ok(None) };
         let timeline = result.search.timeline(self.simulation, run.seed);
-        let path = free_path(self.simulation, path, &|old| old.timeline() == timeline);
+        let is_same = |old: &CoreFile| old.timeline() == timeline && old.arguments == origin.arguments;
+        let path = free_path(self.simulation, path, &is_same);
+        if path.is_file() {
+            return Ok(Some(path));
+        }
 
         let saved = origin.file_of_failure(self.simulation, timeline.clone(), &run.first)?;
         let saved = saved.unwrap_or_else(|| origin.file(self.simulation, timeline));

@@ -1,7 +1,7 @@
 //! Timeline files: a timeline and its expected result.
 //!
 //!   { format, simulator, program, inputs, files_read, target, processor, arguments, expected { verdict, property, fingerprint, digests,
-//!     milestones }, seed, config, plan, custom_faults, overrides, held_lines }
+//!     milestones }, seed, config, plan, custom_faults, overrides, held_lines, search_parameters }
 //!
 //! A file contains everything that the run depends on, so it needs no options. `expected` is missing in files that
 //! were not run yet, such as the output of `replay SEED --plan`.
@@ -89,9 +89,12 @@ pub struct TimelineFile<P> {
     /// The loops without a system call that runs of its seed have found.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     waiting_loops: Vec<WaitingLoop>,
-    /// Where the run has held threads last. A search begins there, and a replay does not depend on them.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) held_lines: Vec<HeldLine>,
+    /// Where the run has held threads, if that is known and the lines are few. Only a search uses them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) held_lines: Option<Vec<HeldLine>>,
+    /// The parameters that the failure has proposed for a smaller run. A search uses them in place of those of `config`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    search_parameters: Option<serde_json::Value>,
 }
 
 /// A file as the commands hold it, for any program.
@@ -165,7 +168,8 @@ impl<P: Parameters> TimelineFile<P> {
             custom_faults,
             overrides,
             waiting_loops: Vec::new(),
-            held_lines: Vec::new(),
+            held_lines: None,
+            search_parameters: None,
         }
     }
 
@@ -199,6 +203,7 @@ impl<P: Parameters> TimelineFile<P> {
             overrides: self.overrides,
             waiting_loops: self.waiting_loops,
             held_lines: self.held_lines,
+            search_parameters: self.search_parameters,
         }
     }
 
@@ -253,6 +258,16 @@ impl CoreFile {
         Ok(Self { config: timeline.config, ..self })
     }
 
+    /// The timeline around which a search is made.
+    pub(crate) fn timeline_for_search(&self, simulation: &Core) -> CoreTimeline {
+        let mut simpler = self.timeline();
+        match self.search_parameters.as_ref().and_then(|json| simpler.config.parameters.read(json).ok()) {
+            Some(parameters) => simpler.config.parameters = parameters,
+            None => return simpler,
+        }
+        if simulation.check(&simpler).is_ok() { simpler } else { self.timeline() }
+    }
+
     /// Runs the timeline, and adds the result and the files that `watch` has seen.
     pub(crate) fn surveyed(self, simulation: &Core, watch: &Watch) -> Self {
         let mut surveyed = None;
@@ -261,7 +276,14 @@ impl CoreFile {
         let mut run = || surveyed = Some(loops.until_known(self.seed, || survey(simulation, &timeline)));
         let files_read = watch.during(&mut run).summary();
         let Survey { report, milestones, struck } = surveyed.expect("the function was called");
-        Self { files_read, waiting_loops: loops.of_seed(self.seed), held_lines: struck.lines, ..self }
+
+        let held_lines = (struck.holds.is_some() && struck.are_lines_telling).then_some(struck.lines);
+        let proposed =
+            report.findings.first().and_then(|first| report.findings.details(first).simpler_parameters);
+        let search_parameters = proposed.and_then(|json| serde_json::from_str(&json).ok());
+        let search_parameters =
+            search_parameters.filter(|it| *it != serde_json::json!(self.config.parameters));
+        Self { files_read, waiting_loops: loops.of_seed(self.seed), held_lines, search_parameters, ..self }
             .with_report(&report, milestones)
     }
 }

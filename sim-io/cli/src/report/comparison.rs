@@ -193,8 +193,8 @@ fn strikes(saved: &CoreFile, struck: &Struck) -> Vec<String> {
         lines.push(format!("struck: {count} of {} faults", struck.faults.len()));
     }
 
-    if (1..=SHOWN).contains(&saved.held_lines.len()) {
-        for line in &saved.held_lines {
+    if let Some(held_lines) = saved.held_lines.as_ref().filter(|lines| (1..=SHOWN).contains(&lines.len())) {
+        for line in held_lines {
             let has_struck = struck.lines.iter().any(|now| now.site.function == line.site.function);
             lines.push(format!("{}: a hold in {line}", if has_struck { "struck" } else { "did not strike" }));
         }

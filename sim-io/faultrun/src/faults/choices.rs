@@ -171,6 +171,10 @@ impl Chooser {
     }
 
     pub(super) fn of_seed(&self, seed: u64) -> SeedChoices {
+        let wish = Wish::of_seed(seed, 0, self.possible.has_new_version).with_steps(&self.possible);
+        if wish.strategy == STEPS {
+            return wish.into_choices(seed);
+        }
         if CATCHING_UP.contains(&seed) {
             return self.catching_up.get_or_init(|| self.catch_up())[&seed].clone();
         }
@@ -179,13 +183,7 @@ impl Chooser {
 
     fn variant(&self, seed: u64, variant: u64) -> SeedChoices {
         let wish = Wish::of_seed(seed, variant, self.possible.has_new_version);
-        let wish = wish.with_pairs(&self.possible).with_steps(&self.possible).fit(&self.possible);
-        SeedChoices {
-            strategy: wish.strategy.to_owned(),
-            turn: wish.turn,
-            parts: wish.parts,
-            turn_of_collections: seed.wrapping_sub(1) as u32,
-        }
+        wish.with_pairs(&self.possible).fit(&self.possible).into_choices(seed)
     }
 
     fn catch_up(&self) -> BTreeMap<u64, SeedChoices> {
@@ -304,6 +302,15 @@ impl Wish {
                 Self { strategy: STEPS, turn, parts: BTreeSet::new() }
             }
             _ => self,
+        }
+    }
+
+    fn into_choices(self, seed: u64) -> SeedChoices {
+        SeedChoices {
+            strategy: self.strategy.to_owned(),
+            turn: self.turn,
+            parts: self.parts,
+            turn_of_collections: seed.wrapping_sub(1) as u32,
         }
     }
 
@@ -460,6 +467,9 @@ mod tests {
 
         let seeds = Vec::from_iter((1..=600).filter(|seed| chooser.of_seed(*seed).strategy == STEPS));
         assert!(matches!(seeds[..], [11, ..=20, _]), "{seeds:?}");
+
+        let usual = with_collections();
+        assert!((1..=100).all(|seed| seeds.contains(&seed) || chooser.of_seed(seed) == usual.of_seed(seed)));
     }
 
     #[test]

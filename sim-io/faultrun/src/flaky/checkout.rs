@@ -39,7 +39,7 @@ pub(super) fn relocate(recording: &mut Recording, texts: &mut [&mut String], fil
     true
 }
 
-/// The nearest folder above `file`, or else above the current folder, that looks like `old_root`.
+/// The nearest folder above `file` that looks like `old_root`. If that is gone, it can also be one above the current folder.
 fn find_root(recording: &Recording, old_root: &Path, file: &Path) -> Option<PathBuf> {
     let within = recording.folder.strip_prefix(old_root).ok()?;
     let is_repository = recording.root.is_some();
@@ -51,7 +51,7 @@ fn find_root(recording: &Recording, old_root: &Path, file: &Path) -> Option<Path
         least * present > recording.names.len()
     };
 
-    let starts = [file.canonicalize().ok(), std::env::current_dir().ok()];
+    let starts = [file.canonicalize().ok(), std::env::current_dir().ok().filter(|_| !old_root.is_dir())];
     starts.iter().flatten().flat_map(|start| start.ancestors()).find(looks_alike).map(Path::to_owned)
 }
 

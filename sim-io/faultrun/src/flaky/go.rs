@@ -40,6 +40,8 @@ impl TryFrom<Vec<String>> for GoBuild {
 fn is_harmless(word: &str) -> bool {
     let is_plain = |text: &str| text.chars().all(|it| it.is_alphanumeric() || "_.,- ".contains(it));
     match word.strip_prefix('-').map(|flag| flag.split_once('=').ok_or(flag)) {
+        // With `mod`, Go would download modules and change `go.mod`.
+        Some(Ok(("mod", value))) => ["vendor", "readonly"].contains(&value),
         Some(Ok((name, value))) => {
             (WITH_VALUE.contains(&name) || SWITCHES.contains(&name)) && is_plain(value)
         }
@@ -142,7 +144,7 @@ mod tests {
 
     #[test]
     fn a_timeline_cannot_name_a_program_or_another_folder() {
-        for word in ["-toolexec=rm", "-exec=rm", "-o=x.go", "../x.go", "example.com/x", "-tags"] {
+        for word in ["-toolexec=rm", "-exec=rm", "-o=x.go", "-mod=mod", "../x.go", "example.com/x", "-tags"] {
             assert!(serde_json::from_value::<GoBuild>(serde_json::json!([word])).is_err(), "{word}");
         }
     }

@@ -142,8 +142,9 @@ impl Recording {
             return Ok(real);
         };
         // The file may come from a stranger, so it does not choose where the program is written.
-        let program = saved.join(test.folder_name()).join(Path::new(name).file_name().unwrap_or_default());
-        if program != Path::new(&real) {
+        let folder = saved.join(test.folder_name());
+        let program = folder.join(Path::new(name).file_name().unwrap_or_default());
+        if *build != folder || program != Path::new(&real) {
             return Err(format!("the program of a Go test cannot be `{}`", real.escape_debug()));
         }
 

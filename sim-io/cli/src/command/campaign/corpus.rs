@@ -6,6 +6,7 @@
 //!
 //! Invariants: a file that cannot be read does not stop the campaign, which then is not a pass; no stored timeline is lost.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -27,6 +28,7 @@ use crate::files::timeline::{CoreFile, Origin};
 use crate::files::{check_folder, faults};
 use crate::invocation::reproduce_file;
 use crate::numbers::counted;
+use crate::report::comparison::recorded_failure_occurs;
 use crate::shard::Shard;
 use crate::status::Error;
 
@@ -95,6 +97,7 @@ impl Corpus {
         let files = Arc::new(self);
         let count = files.timelines.len() as u64;
         let mut gone = Vec::new();
+        let mut live_kinds = BTreeSet::new();
         let corpus = files.clone();
         let run_one = move |place: u64, context: &RunContext| {
             let Entry { simulation, saved, .. } = &corpus.timelines[place as usize];
@@ -117,9 +120,13 @@ impl Corpus {
                     );
                 }
                 let Event::Ended(Some(report), _) = event else { return };
-                let has_failed_before = files.timelines[report.seed as usize].saved.is_failure();
-                if has_failed_before && !report.findings.category().is_failure() {
-                    gone.push(report.seed);
+                let saved = &files.timelines[report.seed as usize].saved;
+                match recorded_failure_occurs(saved, report) {
+                    Some(true) => {
+                        live_kinds.extend(saved.expected.as_ref().map(|expected| expected.fingerprint))
+                    }
+                    Some(false) if !report.findings.has_new_failure() => gone.push(report.seed),
+                    _ => {}
                 }
             });
         gone.sort_unstable();
@@ -140,15 +147,22 @@ impl Corpus {
         };
 
         for entry in gone.into_iter().map(|place| &files.timelines[place as usize]) {
+            // Another file already shows that this failure remains. Each search could add a file.
+            let kind = entry.saved.expected.as_ref().map(|expected| expected.fingerprint);
+            if kind.is_some_and(|kind| live_kinds.contains(&kind)) {
+                continue;
+            }
+
             match entry.search(settings)? {
-                Some(failed) => outcome.failures.push(failed),
+                Some(failed) => {
+                    live_kinds.extend(kind.filter(|_| failed.verdict.is_failure()));
+                    outcome.failures.push(failed);
+                }
                 None if entry.saved.simulator_changed() => outcome.not_reproduced.push(entry.file.clone()),
                 None => outcome.fixed.push(entry.file.clone()),
             }
         }
-        // A renewed file of an earlier campaign has been run, and has been found again.
         outcome.failures.sort_by(|one, other| one.file.cmp(&other.file));
-        outcome.failures.dedup_by(|one, other| one.file == other.file);
         Ok(outcome)
     }
 }
@@ -188,7 +202,7 @@ impl Entry {
         }
 
         let evidence = format!(
-            "the failure is gone, but that proves no fix: of {}, {}{NOTE}if the fix has removed that code, delete the file",
+            "the failure is gone, but that proves no fix: of {}, {}{NOTE}if a campaign finds nothing either, delete the file",
             counted(result.summary.runs, "run"),
             result.conclusion.gaps.join("; ")
         );

@@ -95,8 +95,11 @@ pub(crate) fn run(
         say!(out, "{}", known::advice_line(&advice));
     }
     let changes = Changes::new(&saved, &origin, !program.words.is_empty(), &files);
-    let is_gone =
-        recorded_failure_occurs(&saved, &report) == Some(false) && !report.findings.has_new_failure();
+    // A file without a result may be one whose run has hung, or that the user has written.
+    let may_have_failed =
+        matches!(what, SeedOrFile::File(_)) && saved.expected.is_none() && nearby.nearby.is_some();
+    let lacks_failure = may_have_failed || recorded_failure_occurs(&saved, &report) == Some(false);
+    let is_gone = lacks_failure && !report.findings.has_new_failure();
     let survey = is_gone.then(|| survey(&simulation, &timeline));
     let comparison = Comparison::new(survey.as_ref(), &saved, &origin, &changes, &report);
     for line in &comparison.lines {

@@ -9,7 +9,6 @@ use clap::Args;
 use serde_json::{Value, json};
 use sim_runner::campaign::Settings;
 use sim_runner::conclusion::Ending;
-use sim_runtime::verdict::Category;
 
 use crate::command::options::Workers;
 use crate::command::recurrence::{Recurrence, Stored, renewed_name};
@@ -62,11 +61,7 @@ impl NearbyArgs {
 
         let result = stored.search(count, &settings);
         let Recurrence { summary, conclusion, .. } = &result;
-        let runs = match result.failed.first() {
-            Some(run) if count.is_none() => run.seed + 1,
-            _ => summary.runs,
-        };
-        print_counts(&result, runs, stored.kind.is_some(), out);
+        print_counts(&result, stored.kind.is_some(), out);
 
         let file = stored.renew(&result, origin, &file_for(what))?;
         if let Some((run, path)) = result.failed.first().zip(file.as_ref()) {
@@ -83,20 +78,17 @@ impl NearbyArgs {
             }
             Ending::NotAPass => {
                 say!(out, "undecided: this search does not show that the defect is fixed");
-                say!(
-                    out,
-                    "  help: give `--nearby` a higher number; if the fix has removed that code, run a campaign instead"
-                );
+                say!(out, "  help: check the fix with a campaign, or give `--nearby` a higher number");
             }
         }
 
         let value = json!({
-            "runs": runs,
+            "runs": summary.runs,
             "reached": result.reached,
             "failed": result.failed.len(),
             "failed_alike": result.failed_alike,
             "known": result.known,
-            "inconclusive": summary.runs - summary.failed() - summary.count(Category::Pass),
+            "inconclusive": summary.failures.iter().filter(|run| !run.first.category.is_failure()).count(),
             "interrupted": summary.interrupted,
             "checks": summary.checks(),
             "file": file,
@@ -105,7 +97,7 @@ impl NearbyArgs {
     }
 }
 
-fn print_counts(result: &Recurrence, runs: u64, has_kind: bool, out: &mut Out) {
+fn print_counts(result: &Recurrence, has_kind: bool, out: &mut Out) {
     let failed = result.failed.len() as u64;
     let remarks = [
         (has_kind && failed > 0).then(|| format!(", {} in the same way", grouped(result.failed_alike))),
@@ -114,7 +106,7 @@ fn print_counts(result: &Recurrence, runs: u64, has_kind: bool, out: &mut Out) {
     let gaps = result.conclusion.gaps.iter().map(|gap| format!("; {gap}"));
     let remarks: String = remarks.into_iter().flatten().chain(gaps).collect();
 
-    say!(out, "nearby timelines: {} of {} fail{remarks}", grouped(failed), grouped(runs));
+    say!(out, "nearby timelines: {} of {} fail{remarks}", grouped(failed), grouped(result.summary.runs));
     result.conclusion.explanation(None).iter().for_each(|line| say!(out, "  {line}"));
 }
 

@@ -96,10 +96,10 @@ pub(super) async fn try_creates(store: &Store<'_>) {
         }
 
         judge(store).await;
+        remove_items_from(store, before).await;
         if Handle::current().has_failures() {
             return;
         }
-        remove_items_from(store, before).await;
     }
 }
 

@@ -108,7 +108,9 @@ fn slow_the_guide_leads_from_the_command_to_a_checked_fix() {
             _ => {
                 let (line, shown) = block.strip_prefix("$ ").unwrap().split_once('\n').unwrap();
                 let line = match line.split_once(".faultrun/") {
-                    Some((command, _)) => format!("{command}{}", timeline(&ran[0])),
+                    Some((command, rest)) => {
+                        format!("{command}{}{}", timeline(&ran[0]), rest.split_once(".json").unwrap().1)
+                    }
                     None => line.to_owned(),
                 };
                 ran.push(shell(&project, &line));

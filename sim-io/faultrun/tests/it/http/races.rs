@@ -110,6 +110,19 @@ fn all_cells_are_right_for_races() {
 #[needs(python3)]
 #[test]
 #[ignore = "slow"]
+fn slow_the_search_around_a_whole_seed_tries_the_pair_that_has_failed() {
+    let project = orders("row-locks duplicates", "");
+    project.run("campaign --seeds 3..4 --corpus found").expect(1, &[DUPLICATE]);
+    let found = project.path("found").read_dir().unwrap().next().unwrap().unwrap().path();
+
+    let project = project.edited(" duplicates", "");
+    project.run(&format!("replay {} --nearby 1 --json result.json", found.display())).expect(0, &[]);
+    assert!(project.read("result.json").contains("\"amount\": 200"), "{}", project.read("result.json"));
+}
+
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
 fn slow_a_lost_count_is_no_pass() {
     pairs(&orders("row-locks loses-likes", "")).expect(3, &["like twice: both succeed, but `likes` is 1"]);
 }

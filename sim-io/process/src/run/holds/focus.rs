@@ -78,13 +78,13 @@ pub(super) fn choose(
 /// Notes the line of the program's own code at which `thread` is held, if the run wants to know it.
 pub(super) fn note_line(thread: &Thread) {
     let holds = Holds::of(&Handle::current());
-    let Some(left) = holds.lookups_left.get().checked_sub(1) else { return };
+    let Some(left) = holds.lookups_left.get().checked_sub(1) else { return holds.lacks_lines.set(true) };
     holds.lookups_left.set(left);
 
     let location = Location::of(thread, false);
     let mut frames = location.own_callers();
     let Some(innermost) = frames.next() else { return };
-    let Some(site) = site_of(thread, innermost) else { return };
+    let Some(site) = site_of(thread, innermost) else { return holds.lacks_lines.set(true) };
 
     // An inlined function has the sites of its caller.
     let caller =
@@ -93,8 +93,9 @@ pub(super) fn note_line(thread: &Thread) {
     let line = HeldLine { function: innermost.function.clone(), file, line: innermost.line, site, caller };
 
     let mut lines = holds.lines.borrow_mut();
-    lines.retain(|other| (other.site.function, other.line) != (site.function, line.line));
-    lines.push(line);
+    if lines.iter().all(|other| (other.site.function, other.line) != (site.function, line.line)) {
+        lines.push(line);
+    }
 }
 
 /// The last site at or before the next instruction of `caller`.

@@ -63,8 +63,9 @@ pub(super) async fn run<'a>(
         targets.push(Target::new(store, replica).await);
     }
 
-    // Holds become shorter in the course of a run, and a job that overtakes its request needs a long one.
-    for store in stores.iter().filter(|_| plan.only.is_none()) {
+    // Holds become shorter in the course of a run, and a job that overtakes its request needs a long one. But items that
+    // cannot be deleted would leave no room for those of the pairs.
+    for store in stores.iter().filter(|store| plan.only.is_none() && store.collection.delete.is_some()) {
         progress::try_creates(store).await;
     }
 
@@ -81,6 +82,9 @@ pub(super) async fn run<'a>(
     report(context, contests, plan);
 
     for store in stores.iter().filter(|_| plan.only.is_none()) {
+        if store.collection.delete.is_none() {
+            progress::try_creates(store).await;
+        }
         if !has_races && let Some(call) = lasting_failure(store).await {
             check().undecided(Reason::Refused, store.session.why_refused(&call));
             return;

@@ -93,6 +93,9 @@ pub struct HeldLine {
     /// The call of that function in the program's own code. A fix can move the race there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller: Option<FunctionSite>,
+    /// The function of the library of Python or Java in which the thread was, such as that of a map which is not thread-safe.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub callee: Option<FunctionSite>,
 }
 
 impl HeldLine {

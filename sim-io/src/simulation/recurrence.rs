@@ -44,6 +44,8 @@ pub struct Search {
     moves: Vec<Move>,
     /// A fault waits for a call that the program no longer makes, so shifting it would be in vain.
     has_lost_aim: bool,
+    /// A run has reached the place if so many of its faults have struck.
+    least_struck: usize,
 }
 
 /// A fault of the stored timeline at another moment.
@@ -77,11 +79,15 @@ impl Core {
         }
         ranked.compact_sort_by_key(|(rank, _)| *rank);
 
-        let is_shrunk = plan.faults.iter().filter(|fault| must_strike(fault)).count() <= FEW_FAULTS;
+        let planned = plan.faults.iter().filter(|fault| must_strike(fault)).count();
+        let is_shrunk = planned <= FEW_FAULTS;
+        // Many faults of a whole seed wait for moments that come only after its load has ended.
+        let in_replay = struck.map_or(0, |struck| struck.faults.iter().filter(|it| it.has_struck).count());
         Search {
             stored: stored.clone(),
             lines: lines.map(<[_]>::to_vec),
             moves: ranked.into_iter().map(|(_, it)| it).collect(),
+            least_struck: if is_shrunk { planned } else { (in_replay / 2).max(1) },
             has_lost_aim: is_shrunk && swept.iter().any(|fault| has_missed(fault)),
         }
     }
@@ -220,8 +226,8 @@ impl Search {
         let files = files.map(|line| FunctionSite::interpreted("", &line.file));
 
         // Holds in a caller also use up the time for holds, so some runs have only the one or the other.
-        let (own, callers) =
-            (lines.iter().map(|line| line.site), lines.iter().filter_map(|line| line.caller));
+        let own = lines.iter().flat_map(|line| [line.site].into_iter().chain(line.callee));
+        let callers = lines.iter().filter_map(|line| line.caller);
         match stream.below(4) {
             0 if callers.clone().next().is_some() => callers.chain(files).collect(),
             1 => own.chain(callers).chain(files).collect(),
@@ -238,16 +244,15 @@ impl Search {
         let holds = holds.expect("the function was called").all.take();
 
         let plan = FullPlan::of(&timeline);
-        let faults = Vec::from_iter(plan.faults.iter().filter(|fault| must_strike(fault)));
-        let begun = faults.iter().filter(|fault| played.struck.faults.iter().any(|it| it.id == fault.id));
-        let least_begun = if faults.len() <= FEW_FAULTS { faults.len() } else { faults.len() / 2 };
+        let faults = plan.faults.iter().filter(|fault| must_strike(fault));
+        let begun = faults.filter(|fault| played.struck.faults.iter().any(|it| it.id == fault.id));
 
         let lines = self.lines.as_deref().unwrap_or_default();
         let is_named = |site: FunctionSite| lines.iter().any(|line| line.site.function == site.function);
         let has_holds = lines.is_empty() || holds.iter().filter_map(|hold| hold.site).any(is_named);
 
         let is_judged = played.report.findings.category() != Category::Undecided;
-        let has_reached = begun.count() >= least_begun && has_holds && is_judged && !self.lacks_place();
+        let has_reached = begun.count() >= self.least_struck && has_holds && is_judged && !self.lacks_place();
         (played.report, has_reached)
     }
 }

@@ -139,6 +139,7 @@ fn locate(process: &ProcessView, thread: &ThreadView, is_after: bool) -> Locatio
     let caller = |frame: Frame| Caller {
         address: frame.address,
         text: frame.to_string(),
+        is_interpreted: frame.kind == FrameKind::Interpreted,
         function: frame.function.unwrap_or_default(),
         line: frame.source.as_ref().map_or(0, |(_, line)| *line),
         file: frame.source.unwrap_or_default().0,

@@ -48,6 +48,8 @@ pub struct Caller {
     pub line: u32,
     /// The path of its program or library.
     pub binary: String,
+    /// Whether it belongs to Python or Java.
+    pub is_interpreted: bool,
     /// In an interpreter, what it works on.
     pub object: Option<Object>,
 }

@@ -71,7 +71,7 @@ impl NearbyArgs {
         }
         match conclusion.ending {
             _ if stored.struck.is_none() => {}
-            Ending::Failed if result.failed_alike > 0 => say!(out, "still fails"),
+            Ending::Failed if result.failed_alike > 0 || stored.kind.is_none() => say!(out, "still fails"),
             Ending::Failed => say!(out, "still fails, but with another failure than the file records"),
             Ending::Passed => {
                 say!(out, "not found in {} that reached the place", counted(result.reached, "run"))

@@ -89,8 +89,12 @@ pub(super) fn note_line(thread: &Thread) {
     // An inlined function has the sites of its caller.
     let caller =
         frames.filter_map(|frame| site_of(thread, frame)).find(|outer| outer.function != site.function);
+    let in_library = location.callers.first().filter(|frame| frame.is_interpreted);
+    let callee = in_library.and_then(|frame| site_of(thread, frame)).filter(|callee| *callee != site);
+
     let file = file_name(&innermost.file).to_owned();
-    let line = HeldLine { function: innermost.function.clone(), file, line: innermost.line, site, caller };
+    let line =
+        HeldLine { function: innermost.function.clone(), file, line: innermost.line, site, caller, callee };
 
     let mut lines = holds.lines.borrow_mut();
     if lines.iter().all(|other| (other.site.function, other.line) != (site.function, line.line)) {
@@ -100,8 +104,7 @@ pub(super) fn note_line(thread: &Thread) {
 
 /// The last site at or before the next instruction of `caller`.
 fn site_of(thread: &Thread, caller: &Caller) -> Option<FunctionSite> {
-    // Only the frames of an interpreter have no address.
-    if caller.address == 0 {
+    if caller.is_interpreted {
         return Some(FunctionSite::interpreted(&caller.function, &caller.file));
     }
 

@@ -11,6 +11,7 @@
 //! Not here: places and breakpoints (the crate `sim-process`), and the search for fewer holds (`simulation/fewer_holds.rs`).
 
 use std::cell::{Cell, RefCell};
+use std::num::NonZeroU32;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -34,6 +35,8 @@ pub const PLACE: Condition = Condition::new("hold place");
 pub const HIT: Condition = Condition::new("hold hit");
 /// No run reads it. Each override of it stands for a [`FunctionSite`].
 pub const FOCUS: Condition = Condition::new("hold focus");
+/// No run reads it either. Each override of it stands for a [`Shift`].
+pub const SHIFT: Condition = Condition::new("hold shift");
 
 /// A site that is found again in another build.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -78,6 +81,41 @@ impl FunctionSite {
     }
 }
 
+/// Moves the pinned holds of a function to other sites, since an edit has added or removed some.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Shift {
+    /// As in [`FunctionSite`].
+    pub function: u64,
+    /// With the former number of its sites, they are counted from its end. That undoes any edit before the hold.
+    pub former_sites: Option<NonZeroU32>,
+    /// So many sites are added to that.
+    pub by: i32,
+}
+
+impl Shift {
+    /// By how much the number of a site has grown, if the function has so many now.
+    pub fn distance(self, sites: usize) -> i64 {
+        let growth = self.former_sites.map_or(0, |former| sites as i64 - i64::from(former.get()));
+        growth + i64::from(self.by)
+    }
+
+    pub(crate) fn as_override(self) -> Override {
+        let bits = u64::from(self.former_sites.map_or(0, NonZeroU32::get)) << 32 | u64::from(self.by as u32);
+        let condition = SHIFT.name().to_owned();
+        Override { condition, key: Some(self.function), from_ns: 0, to_ns: u64::MAX, set: Set::Bits(bits) }
+    }
+
+    pub(crate) fn all_in(overrides: &[Override]) -> Vec<Self> {
+        let shift = |edit: &Override| match (edit.key, edit.set) {
+            (Some(function), Set::Bits(bits)) if edit.condition == SHIFT.name() => {
+                Some(Self { function, former_sites: NonZeroU32::new((bits >> 32) as u32), by: bits as i32 })
+            }
+            _ => None,
+        };
+        overrides.iter().filter_map(shift).collect()
+    }
+}
+
 /// A line of the program's own code at which a thread was held.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -90,6 +128,8 @@ pub struct HeldLine {
     pub line: u32,
     /// Where a search holds threads.
     pub site: FunctionSite,
+    /// The number of sites in its function. It is 0 in Python and Java.
+    pub sites: u32,
     /// The call of that function in the program's own code. A fix can move the race there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller: Option<FunctionSite>,
@@ -146,6 +186,8 @@ pub struct Holds {
     pub all: RefCell<Vec<Hold>>,
     /// If there are any, threads are held only near these sites, and after system calls.
     pub focus: RefCell<Vec<FunctionSite>>,
+    /// At most one for each function of the focus.
+    pub shifts: RefCell<Vec<Shift>>,
     /// For how many more holds the line is looked up, which takes a stack.
     pub lookups_left: Cell<u32>,
     /// Those lines, each once.
@@ -156,5 +198,5 @@ pub struct Holds {
 
 /// Whether an override selects holds.
 pub(crate) fn is_selection(edit: &Override) -> bool {
-    [PATTERN, PLACE, HIT, FOCUS].iter().any(|condition| edit.condition == condition.name())
+    [PATTERN, PLACE, HIT, FOCUS, SHIFT].iter().any(|condition| edit.condition == condition.name())
 }

@@ -165,13 +165,12 @@ impl Configured<'_> {
             Err(Unreadable::Format(1)) => self.program.migrate(&text),
             parsed => parsed,
         };
-        let mut saved = saved.map_err(invalid)?;
-        if let Some(relocate) = self.conventions.relocate {
-            saved.arguments = relocate(&saved.arguments, file);
-        }
-        let mut program = self.with_flags(&saved.arguments).map_err(|error| {
-            invalid(Unreadable::Arguments(saved.arguments.join(" "), error.kind().to_string()))
-        })?;
+        let saved = saved.map_err(invalid)?;
+        let relocated = self.conventions.relocate.map(|relocate| relocate(&saved.arguments, file));
+        let mut program =
+            self.with_flags(relocated.as_ref().unwrap_or(&saved.arguments)).map_err(|error| {
+                invalid(Unreadable::Arguments(saved.arguments.join(" "), error.kind().to_string()))
+            })?;
         if let Some(combine) = self.conventions.combine_flags.filter(|_| !given.is_empty()) {
             let words = combine(&program.words, given).map_err(Error::Other)?;
             program = self.with_flags(&words).map_err(|_| Error::FlagsWithFile(given.join(" ")))?;

@@ -30,7 +30,7 @@ use super::{
 use super::{check, idle};
 use crate::frozen;
 use crate::fs::Disks;
-use crate::holds::{FunctionSite, Holds};
+use crate::holds::{FunctionSite, Holds, Shift};
 use crate::nemesis::{self, Begun, Deploy, OutageWatch};
 use crate::net::Net;
 use crate::plan::{FullPlan, Table};
@@ -158,7 +158,9 @@ impl Core {
         world.handle().use_waiting_loops(self.found_loops());
         self.publish_settings(&world.handle(), timeline);
         self.custom_faults.install(&world.handle(), &run);
-        Holds::of(&world.handle()).focus.replace(FunctionSite::all_in(&timeline.overrides));
+        let holds = Holds::of(&world.handle());
+        holds.focus.replace(FunctionSite::all_in(&timeline.overrides));
+        holds.shifts.replace(Shift::all_in(&timeline.overrides));
         self.allow_twins(&run);
         if self.node_names.is_some() {
             let run = run.clone();

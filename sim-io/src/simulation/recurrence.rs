@@ -4,9 +4,11 @@
 //! |---|---|
 //! | faults | the same faults, slightly shifted, under other seeds (`nearby`) |
 //! | a fault that stops a node or strikes a call | that fault at the neighbouring moments of the present program, one of each class first |
-//! | holds | other holds, mostly in the functions that the stored run has named |
+//! | holds | the same holds at neighbouring sites; and other holds, mostly in the functions that the stored run has named |
 //!
 //! Invariants: a run is a function of the timeline, the program and its number. It has only the faults of the stored timeline.
+
+use std::num::NonZeroU32;
 
 use sim_ordered::{CompactSort, OrderedMap};
 use sim_runtime::World;
@@ -21,7 +23,7 @@ use super::{Core, CoreTimeline, MS};
 use crate::draw::probe_from;
 use crate::frozen::ids::FIRST_OF_SWEEPS;
 use crate::fs::WorstCase;
-use crate::holds::{FunctionSite, HeldLine, Holds, LONGEST_US, PATTERN};
+use crate::holds::{FunctionSite, HIT, HeldLine, Holds, LONGEST_US, PATTERN, SHIFT, Shift};
 use crate::plan::{Action, Entry, FaultKind, FullPlan, PlanConfig, Trigger};
 
 /// Each swept fault costs a pilot run.
@@ -30,6 +32,9 @@ const MOST_SWEPT_FAULTS: usize = 2;
 const FEW_FAULTS: usize = 3;
 /// One of so many runs holds threads anywhere, since a fix can move the race into other code.
 const RUNS_PER_UNFOCUSED: u64 = 5;
+/// One of so many runs has the stored holds at other sites. A race often needs exactly one hold, since an earlier one lets the other
+/// thread finish first. Drawn holds then miss it.
+const RUNS_PER_SHIFTED: u64 = 3;
 /// With more lines, each run focuses on so many of them.
 const LINES_PER_RUN: usize = 4;
 /// Shrinking has left the shortest hold that the old build needed. This is the limit of a campaign for a cluster.
@@ -131,6 +136,15 @@ impl Core {
     }
 }
 
+fn with_long_holds(timeline: &CoreTimeline) -> CoreTimeline {
+    let mut plan = FullPlan::of(timeline);
+    for fault in hold_faults(&mut plan) {
+        let longest_us = fault.values.entry(LONGEST_US.to_owned()).or_default();
+        *longest_us = LEAST_LONGEST_US.max(*longest_us);
+    }
+    plan.put_in(timeline)
+}
+
 fn may_move(fault: &Entry) -> bool {
     let stops_node = matches!(fault.action, Action::BuiltIn(_)) && fault.action.is(FaultKind::stops_nodes);
     must_strike(fault) && (stops_node || matches!(fault.trigger, Trigger::Call { .. }))
@@ -159,14 +173,18 @@ impl Search {
     pub fn timeline(&self, simulation: &Core, number: u64) -> CoreTimeline {
         let is_moved = !self.moves.is_empty() && (self.has_lost_aim || number % 2 == 1);
         if !is_moved {
-            return self.with_other_holds(simulation.nearby(&self.stored, number), number);
+            let shifted =
+                number.is_multiple_of(RUNS_PER_SHIFTED).then(|| self.shifted(number / RUNS_PER_SHIFTED));
+            return shifted
+                .flatten()
+                .unwrap_or_else(|| self.with_other_holds(&simulation.nearby(&self.stored, number), number));
         }
 
         let turn = if self.has_lost_aim { number } else { number / 2 };
         let count = self.moves.len() as u64;
         let moved = self.moved(&self.moves[(turn % count) as usize], simulation);
         // With other holds, the moments of the pilot run would not come at their times.
-        if turn < count { moved } else { self.with_other_holds(simulation.nearby(&moved, number), number) }
+        if turn < count { moved } else { self.with_other_holds(&simulation.nearby(&moved, number), number) }
     }
 
     fn moved(&self, Move { fault, moment, worst_case }: &Move, simulation: &Core) -> CoreTimeline {
@@ -195,14 +213,36 @@ impl Search {
         timeline
     }
 
+    /// The stored timeline with its holds at other sites of their functions. `None` unless shrinking has named them, and for later turns.
+    fn shifted(&self, turn: u64) -> Option<CoreTimeline> {
+        const MOST_TURNS: u64 = 32;
+        let is_named = !FunctionSite::all_in(&self.stored.overrides).is_empty()
+            && self.stored.overrides.iter().any(|edit| edit.condition == HIT.name());
+        let lines = self.lines.as_ref().filter(|_| is_named && turn < MOST_TURNS)?;
+
+        // From the end and from the start in turn, by 0, 1, -1, 2, -2 and so on.
+        let is_from_end = turn.is_multiple_of(2);
+        let step = (turn / 2) as i32;
+        let by = if step % 2 == 1 { (step + 1) / 2 } else { -step / 2 };
+
+        let earlier = Shift::all_in(&self.stored.overrides);
+        let shift = |line: &HeldLine| match earlier.iter().find(|it| it.function == line.site.function) {
+            Some(earlier) => Shift { by: earlier.by.saturating_add(by), ..*earlier },
+            None => {
+                let former_sites = NonZeroU32::new(line.sites).filter(|_| is_from_end);
+                Shift { function: line.site.function, former_sites, by }
+            }
+        };
+
+        let mut timeline = with_long_holds(&self.stored);
+        timeline.overrides.retain(|edit| edit.condition != SHIFT.name());
+        timeline.overrides.extend(lines.iter().map(|line| shift(line).as_override()));
+        Some(timeline)
+    }
+
     /// `nearby` has no selection of holds.
-    fn with_other_holds(&self, nearby: CoreTimeline, number: u64) -> CoreTimeline {
-        let mut plan = FullPlan::of(&nearby);
-        for fault in hold_faults(&mut plan) {
-            let longest_us = fault.values.entry(LONGEST_US.to_owned()).or_default();
-            *longest_us = LEAST_LONGEST_US.max(*longest_us);
-        }
-        let mut timeline = plan.put_in(&nearby);
+    fn with_other_holds(&self, nearby: &CoreTimeline, number: u64) -> CoreTimeline {
+        let mut timeline = with_long_holds(nearby);
 
         // The pattern decides the style of the holds, and which threads of an interpreter are followed.
         if number.is_multiple_of(2) {

@@ -18,6 +18,9 @@ const WITH_VALUE: [&str; 2] = ["tags", "mod"];
 const UNSUPPORTED: &str = "asan msan cover covermode coverpkg coverprofile gcflags ldflags asmflags gccgoflags buildmode compiler \
     linkshared modfile overlay pgo toolexec fuzz";
 
+/// An error quotes so many lines of the compiler.
+const MOST_LINES: usize = 4;
+
 /// The programs that this process has built or copied.
 static CURRENT: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
@@ -104,12 +107,10 @@ impl GoBuild {
             command.output().map_err(|error| format!("cannot start `go` to build the test: {error}"))?;
         if fs::rename(&unfinished, program).is_err() {
             let printed = [output.stderr, output.stdout].concat();
-            let printed = String::from_utf8_lossy(&printed);
-            return Err(format!(
-                "`go test` has built no test in {}:\n{}",
-                folder.display(),
-                printed.trim_end()
-            ));
+            let printed = String::from_utf8_lossy(&printed).replace('\t', " ");
+            let lines =
+                Vec::from_iter(printed.lines().filter(|line| !line.starts_with('#')).take(MOST_LINES));
+            return Err(format!("`go test` has built no test in {}: {}", folder.display(), lines.join("; ")));
         }
         note_as_current(program);
         Ok(())

@@ -162,8 +162,12 @@ impl Variables {
         let new = shell.keys().filter(|name| !is_lean && !self.0.contains_key(*name));
         for name in self.0.keys().chain(new).filter(|name| !set.contains_key(*name)) {
             let message = match (self.0.get(name), shell.get(name)) {
-                // `go test` and cargo put folders of their own before those of the shell.
-                (Some(Stored::Value(old)), Some(now)) if old.ends_with(&format!(":{now}")) => continue,
+                // `go test` and cargo add folders of their own to those of the shell.
+                (Some(Stored::Value(old)), Some(now))
+                    if name.ends_with("PATH") && format!(":{old}:").contains(&format!(":{now}:")) =>
+                {
+                    continue;
+                }
                 (Some(Stored::Value(old)), Some(now)) if old != now => KEPT,
                 (Some(Stored::Withheld(old)), Some(now)) if !old.fits(now) => CHANGED,
                 (Some(Stored::Withheld(_)), None) => MISSING,

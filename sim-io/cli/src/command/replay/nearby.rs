@@ -78,7 +78,8 @@ impl NearbyArgs {
             }
             Ending::NotAPass => {
                 say!(out, "undecided: this search does not show that the defect is fixed");
-                say!(out, "  help: check the fix with a campaign, or give `--nearby` a higher number");
+                let more_runs = if result.reached > 0 { ", or give `--nearby` a higher number" } else { "" };
+                say!(out, "  help: check the fix with a campaign{more_runs}");
             }
         }
 

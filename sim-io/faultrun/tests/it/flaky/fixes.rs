@@ -57,6 +57,12 @@ fn a_shrunk_race_survives_edits_until_it_is_fixed() {
     let project = rebuilt(project, &RACE.replace(INCREMENT, &format!("puts(\"one more\"); {INCREMENT}")));
     shell(&project, check).expect(1, &["a hold in `count` (race.c:7)", "still fails"]);
 
+    // The stored hold is counted from the end of its function.
+    let longer = RACE
+        .replace(INCREMENT, &format!("static volatile int other; {} {INCREMENT}", "other++; ".repeat(20)));
+    let project = rebuilt(project, &longer);
+    shell(&project, check).expect(1, &["1 of 1 fail"]);
+
     let in_helper = RACE.replace(INCREMENT, "add();").replace("// FUNCTIONS", "void add(void) { hits++; }");
     let project = rebuilt(project, &in_helper);
     shell(&project, check).expect(1, &["still fails"]);

@@ -44,6 +44,7 @@ pub(super) fn choose(
     pattern: Pattern,
 ) -> Vec<(Site, Option<FunctionSite>)> {
     let distance = pick(pattern.0, "distance", &DISTANCES);
+    let shifts = Holds::of(&Handle::current()).shifts.borrow().clone();
     let mut chosen = Vec::new();
     let mut called = Vec::new();
 
@@ -52,12 +53,25 @@ pub(super) fn choose(
         // The function may have become shorter.
         let last = (function.sites(file).len() as u64).saturating_sub(1);
         let is_near = |own: FunctionSite| {
-            focus
-                .iter()
-                .any(|it| it.function == own.function && it.nth.min(last).abs_diff(own.nth) <= distance)
+            focus.iter().any(|it| {
+                it.function == own.function
+                    && (it.nth == own.nth || it.nth.min(last).abs_diff(own.nth) <= distance)
+            })
         };
 
-        for (site, name) in named_sites(function, file).filter(|(_, name)| name.is_some_and(is_near)) {
+        let shift = shifts.iter().find(|shift| function.name == Some(shift.function));
+        let growth = shift.map_or(0, |shift| shift.distance(function.sites(file).len()));
+        let with_former_name = |(site, name): (Site, Option<FunctionSite>)| {
+            (
+                site,
+                name.and_then(|name| {
+                    Some(FunctionSite { nth: name.nth.checked_add_signed(-growth)?, ..name })
+                }),
+            )
+        };
+
+        let sites = named_sites(function, file).map(with_former_name);
+        for (site, name) in sites.filter(|(_, name)| name.is_some_and(is_near)) {
             if let SiteKind::Call(Some(to)) = site.kind
                 && let Some(callee) =
                     code.function_at(to).filter(|it| matches!(it.package, Package::Other(_)))
@@ -84,17 +98,26 @@ pub(super) fn note_line(thread: &Thread) {
     let location = Location::of(thread, false);
     let mut frames = location.own_callers();
     let Some(innermost) = frames.next() else { return };
-    let Some(site) = site_of(thread, innermost) else { return holds.lacks_lines.set(true) };
+    let Some((site, sites)) = site_of(thread, innermost) else { return holds.lacks_lines.set(true) };
 
     // An inlined function has the sites of its caller.
-    let caller =
-        frames.filter_map(|frame| site_of(thread, frame)).find(|outer| outer.function != site.function);
+    let caller = frames
+        .filter_map(|frame| Some(site_of(thread, frame)?.0))
+        .find(|outer| outer.function != site.function);
     let in_library = location.callers.first().filter(|frame| frame.is_interpreted);
-    let callee = in_library.and_then(|frame| site_of(thread, frame)).filter(|callee| *callee != site);
+    let callee =
+        in_library.and_then(|frame| Some(site_of(thread, frame)?.0)).filter(|callee| *callee != site);
 
     let file = file_name(&innermost.file).to_owned();
-    let line =
-        HeldLine { function: innermost.function.clone(), file, line: innermost.line, site, caller, callee };
+    let line = HeldLine {
+        function: innermost.function.clone(),
+        file,
+        line: innermost.line,
+        site,
+        sites,
+        caller,
+        callee,
+    };
 
     let mut lines = holds.lines.borrow_mut();
     if lines.iter().all(|other| (other.site.function, other.line) != (site.function, line.line)) {
@@ -102,10 +125,10 @@ pub(super) fn note_line(thread: &Thread) {
     }
 }
 
-/// The last site at or before the next instruction of `caller`.
-fn site_of(thread: &Thread, caller: &Caller) -> Option<FunctionSite> {
+/// The last site at or before the next instruction of `caller`, and the number of sites in its function.
+fn site_of(thread: &Thread, caller: &Caller) -> Option<(FunctionSite, u32)> {
     if caller.is_interpreted {
-        return Some(FunctionSite::interpreted(&caller.function, &caller.file));
+        return Some((FunctionSite::interpreted(&caller.function, &caller.file), 0));
     }
 
     let mappings = ProcessView(thread.process.clone()).mappings();
@@ -117,7 +140,10 @@ fn site_of(thread: &Thread, caller: &Caller) -> Option<FunctionSite> {
     let function = code.function_at(offset)?;
     let sites = function.sites(&file);
     let nth = sites.partition_point(|site| site.offset <= offset).saturating_sub(1) as u64;
-    function.name.filter(|_| !sites.is_empty()).map(|function| FunctionSite { function, nth })
+    function
+        .name
+        .filter(|_| !sites.is_empty())
+        .map(|function| (FunctionSite { function, nth }, sites.len() as u32))
 }
 
 #[expect(clippy::disallowed_methods, reason = "programs are real files")]

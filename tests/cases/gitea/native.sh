@@ -62,6 +62,11 @@ gitea_label_patched_twice() {
 }
 gitea_label_of_organization() { gitea_label_patched_twice orgs/o; }
 gitea_label_of_repository() { gitea_label_patched_twice repos/ann/r; }
+gitea_team_patched_twice() {
+    local team
+    team=$(create orgs/o/teams "{\"name\": \"old$1\", \"description\": \"old\", \"permission\": \"admin\"}")
+    update_twice PATCH "teams/$team" "{\"name\": \"new$1\"}" '{"description": "new"}'
+}
 
 finding_gitea_races() {
     gitea_configure && start_postgres
@@ -70,7 +75,10 @@ finding_gitea_races() {
     gitea_run admin user create --username ann --email ann@example.com --password test-only --must-change-password=false >/dev/null
     gitea_api orgs --json '{"username": "o"}' >/dev/null && gitea_api user/repos --json '{"name": "r"}' >/dev/null
 
+    api=http://127.0.0.1:3000/api/v1/ login="Authorization: Basic $(printf ann:test-only | base64)"
+
     race gitea_team_twice 'status 201.*status 201'
+    race gitea_team_patched_twice "$update_is_lost"
     for attempt in gitea_label_of_{organization,repository}; do race "$attempt" 'status 200.*status 200.*"old"'; done
     for attempt in gitea_{organization,repository,repository_of_organization,rule}_twice gitea_rule_patched_and_deleted; do
         race "$attempt" 'status 500'

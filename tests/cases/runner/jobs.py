@@ -5,7 +5,7 @@ import subprocess
 from argparse import Namespace
 
 from . import measured, software, timelines
-from .faultrun import NOT_A_PASS, Faultrun, Outcome, matches
+from .faultrun import FAILED, NOT_A_PASS, Faultrun, Outcome, matches
 from .hunt import hunt
 from .manifest import CASES, Case, CaseError
 from .speed import lap, speed
@@ -17,6 +17,7 @@ LAST_SEED_WITH_PAIRS = 40
 
 def install(faultrun: Faultrun, _options: Namespace) -> dict:
     software.install(faultrun.case.as_control())
+    software.install(faultrun.case.as_still_broken())
     return {}
 
 
@@ -57,6 +58,37 @@ def control(faultrun: Faultrun, options: Namespace) -> dict:
     if outcome.status == NOT_A_PASS or outcome.data["runs"] != seeds:
         raise CaseError(f"the control is incomplete; see {outcome.folder}")
     return {"runs": seeds, "failed": other_defects(faultrun.case, outcome)}
+
+
+def fix(faultrun: Faultrun, _options: Namespace) -> dict:
+    """Checks that `replay --nearby` rejects another release with the bug, and accepts the fixed one."""
+    case = faultrun.case
+    timeline = timelines.read(case.timeline)
+    check = ("replay", "--nearby", "--jobs", 1)
+
+    broken = Faultrun(faultrun.executable, case.as_still_broken())
+    rejected = broken.run(*check, timeline=timeline)
+    if rejected.status != FAILED:
+        raise CaseError(f"the check of the broken release exits with {rejected.status}; see {rejected.folder}")
+    saved = (rejected.data.get("nearby") or {}).get("file")
+    if not broken.shows(timelines.read(rejected.folder / saved) if saved else timeline):
+        raise CaseError(f"the broken release fails without the symptom; see {rejected.folder}")
+
+    fixed = faultrun.of_control()
+    accepted = fixed.run(*check, timeline=timeline)
+    if accepted.status != 0:
+        raise CaseError(f"the check of the fixed release exits with {accepted.status}; see {accepted.folder}")
+    return {
+        "broken": broken.case.software,
+        "broken_status": rejected.status,
+        "failed_in": "search" if saved else "replay",
+        "fixed": fixed.case.software,
+        "fixed_status": accepted.status,
+        "reached": accepted.data["nearby"]["reached"],
+        "runs": accepted.data["nearby"]["runs"],
+        "cpu_s": round(accepted.cpu_s),
+        "replay_cpu_s": round(fixed.replay(timeline).cpu_s, 1),
+    }
 
 
 def shrink(faultrun: Faultrun, options: Namespace) -> dict:
@@ -146,6 +178,7 @@ JOBS = [
     (speed, lambda case: case.has_symptom, ["--faultrun", "--baseline", "--seconds", "--record"]),
     (lap, lambda case: case.table == "web", ["--faultrun", "--record"]),
     (control, lambda case: case.control, ["--faultrun", "--seeds", "--record"]),
+    (fix, lambda case: case.still_broken, ["--faultrun", "--record"]),
     (shrink, lambda case: case.is_found, ["--faultrun", "--seconds", "--store"]),
     (native, lambda case: case.native, ["--faultrun", "--seconds"]),
     (survey, lambda case: case.seeds, ["--faultrun", "--seeds", "--record"]),

@@ -34,6 +34,7 @@ class Case:
     symptom: str = ""
     prints: str = ""
     control: dict = field(default_factory=dict)
+    still_broken: dict = field(default_factory=dict)
     other_defect: str = ""
     native: str = ""
     sweep: str = ""
@@ -67,6 +68,9 @@ class Case:
     def as_control(self) -> "Case":
         return self.changed(name=f"{self.name}-control", **self.control)
 
+    def as_still_broken(self) -> "Case":
+        return self.changed(name=f"{self.name}-still-broken", **self.still_broken)
+
 
 def read(manifest: Path) -> list[Case]:
     keys = tomllib.loads(manifest.read_text())
@@ -77,7 +81,9 @@ def read(manifest: Path) -> list[Case]:
     for name, keys in further.items():
         cases.append(shared.changed(name=f"{first.name}-{name}", timeline=manifest.with_name(f"{name}.json"), **keys))
     for case in cases:
-        case.as_control()  # Refuses unknown keys.
+        # These refuse unknown keys.
+        case.as_control()
+        case.as_still_broken()
     return cases
 
 

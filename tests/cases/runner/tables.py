@@ -8,7 +8,7 @@ from . import measured
 from .faultrun import matches
 from .manifest import ROOT, Case, CaseError
 
-PAGES = [ROOT / "results" / name for name in ("known_bugs.md", "findings.md", "web_data.md", "requests.md")]
+PAGES = [ROOT / "results" / name for name in ("known_bugs.md", "findings.md", "web_data.md", "requests.md", "fixes.md")]
 
 # Drawn by lot from the cases of the benchmark `speed`, before the focused seeds were designed.
 SET_ASIDE = ("bull-reconnect", "celery-reconnect", "etcd3-election", "nats-2.9")
@@ -39,6 +39,10 @@ TABLES = {
     "frameworks": ("data", {"software": "{software}", "checked collections": "{checked}", "exit status": "{status}"}),
     "twice": ("twice", SEEDS | {"CPU s a seed": "{seed_cpu_s}"}),
 }
+
+
+def link(case: Case) -> str:
+    return f"[`{case.name}`](../{case.folder.relative_to(ROOT)}/case.toml)"
 
 
 def control_in_words(case: Case) -> str:
@@ -102,7 +106,31 @@ def races_table(cases: list[Case]) -> str:
     return text
 
 
+def fixes_table(cases: list[Case]) -> str:
+    columns = {
+        "source": "{source}",
+        "recorded with": "{software}",
+        "other broken release": "{broken}",
+        "its exit status": "{broken_status}, in the {failed_in}",
+        "fixed release": "{fixed}",
+        "exit status": "{fixed_status}",
+        "runs that reached the place": "{reached} of {runs}",
+        "CPU s of the check": "{cpu_s}",
+        "CPU s of one replay": "{replay_cpu_s}",
+    }
+    text = f"| case | {' | '.join(columns)} |\n|{' --- |' * (len(columns) + 1)}\n"
+    builds = set()
+    for case in cases:
+        if figures := measured.of(case, "fix"):
+            builds.add(f"{figures['commit']}, {figures['processor']}")
+            cells = (cell.format_map(vars(case) | figures) for cell in columns.values())
+            text += f"| {link(case)} | {' | '.join(cells)} |\n"
+    return f"{text}\nCommit: {'; '.join(sorted(builds))}.\n"
+
+
 def table(name: str, cases: list[Case]) -> str:
+    if name == "fixes":
+        return fixes_table(cases)
     if name == "races":
         return races_table(cases)
     if name == "speed":
@@ -119,8 +147,7 @@ def table(name: str, cases: list[Case]) -> str:
     for case in listed:
         values = defaultdict(str, vars(case) | measured.of(case, job), control=control_in_words(case))
         values["build"] = "{commit}, {processor}".format_map(values) if values["commit"] else "no search was measured"
-        link = f"[`{case.name}`](../{case.folder.relative_to(ROOT)}/case.toml)"
-        rows.append([link, *(cell.format_map(values).replace("\n", " ") for cell in columns.values())])
+        rows.append([link(case), *(cell.format_map(values).replace("\n", " ") for cell in columns.values())])
     text = "".join(f"| {' | '.join(row)} |\n" for row in rows)
     return f"{text}\nCommit: {builds.pop()}.\n" if len(builds) == 1 else text
 

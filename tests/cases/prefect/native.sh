@@ -26,10 +26,23 @@ prefect_task_run_twice() {
     if [ "$1" = series ]; then eval "$create && $create"; else at_once "$create" "$create"; fi
     echo "rows: $(prefect_sql "select count(*) from task_run where task_key = 'k$1'")"
 }
+prefect_pool_read_and_deleted() {
+    send POST work_pools/ "{\"name\": \"p$1\"}" >/dev/null
+    at_once "send GET work_pools/p$1" "send DELETE work_pools/p$1"
+}
+prefect_deployment_paused_and_deleted() {
+    local deployment
+    deployment=deployments/$(create deployments/ "{\"name\": \"d$1\", \"flow_id\": \"$flow\"}")
+    at_once "send POST $deployment/pause_deployment" "send DELETE $deployment"
+}
 finding_prefect_races() {
     prefect_configure && start_postgres
     prefect server start --no-services --no-ui &>log &
     for _ in $(seq 10); do await listens 4200 2>/dev/null && break; done
     prefect_task_run_twice series | expect 'rows: 1'
     race prefect_task_run_twice 'rows: 2'
+
+    api=http://127.0.0.1:4200/api/ login=Authorization:
+    flow=$(create flows/ '{"name": "f"}')
+    for attempt in prefect_{pool_read,deployment_paused}_and_deleted; do race "$attempt" 'status 500'; done
 }

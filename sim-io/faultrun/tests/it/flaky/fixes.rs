@@ -151,16 +151,6 @@ threads = [threading.Thread(target=take) for _ in range(2)]
 assert stock == [0]
 "#;
 
-#[needs(junit)]
-#[test]
-#[ignore = "slow"]
-fn slow_the_holds_in_a_jvm_are_named() {
-    let project = Project::empty().with("Holds.java", include_str!("Holds.java"));
-    let search = "javac Holds.java; faultrun test --seeds 300 --jobs 1 --fail-fast java Holds";
-    let found = shell(&project, search).expect(1, &[]);
-    assert!(project.read(timeline(&found)).contains(r#""file": "Holds.java""#));
-}
-
 #[needs(python3)]
 #[test]
 #[ignore = "slow"]

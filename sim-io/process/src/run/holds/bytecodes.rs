@@ -137,7 +137,14 @@ fn function(thread: &Thread, places: &mut Places) -> Option<InterpretedFunction>
         })
     };
     let finder = places.function_finder.get_or_insert_with(find).as_ref()?;
-    finder(&|address, into| process.read(address, into), &registers.0)
+
+    // The view lists all mappings for each read if the process maps a shared file, as a JVM does. That made a run 30 times as slow.
+    let memory = thread.process.memory;
+    let read = |address, into: &mut [u8]| match memory.read(address, into) {
+        Ok(()) => into.len(),
+        Err(_) => process.read(address, into),
+    };
+    finder(&read, &registers.0)
 }
 
 /// In CPython, a hold only makes another thread demand the lock, and the thread would have it back as soon as that one waits. So

@@ -7,6 +7,7 @@ use sim_runtime::{Handle, NodeId};
 
 use super::{Call, MomentKind};
 use crate::fs::Disks;
+use crate::holds::file_name;
 
 /// Moments that are alike.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
@@ -81,9 +82,4 @@ impl Classifier {
         let workloads = self.processes + 1..=self.processes + self.workloads;
         if workloads.contains(&node.0) { "workload" } else { "process" }
     }
-}
-
-/// Folders differ between machines.
-fn file_name(path: &str) -> &str {
-    path.rsplit('/').next().unwrap_or(path)
 }

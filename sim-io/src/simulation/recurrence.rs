@@ -163,10 +163,14 @@ fn may_strike_at(fault: &Entry, moment: &PilotMoment, processes: u16) -> bool {
 }
 
 impl Search {
-    /// Whether the stored timeline has nothing but holds, and does not say where. No run can then be said to reach its place.
+    /// Whether the stored timeline has nothing but holds, and does not say which matter. No run can then be said to reach its place.
     pub fn lacks_place(&self) -> bool {
         let faults = FullPlan::of(&self.stored).faults;
-        self.lines.is_none() && faults.iter().any(is_hold) && !faults.iter().any(must_strike)
+        // A whole seed also has holds in code that every run passes, such as that of the start.
+        let is_whole_seed = !self.stored.overrides.iter().any(crate::holds::is_selection);
+        let has_useful_lines = self.lines.as_ref().is_some_and(|lines| lines.is_empty() || !is_whole_seed);
+
+        !has_useful_lines && faults.iter().any(is_hold) && !faults.iter().any(must_strike)
     }
 
     /// The timeline of the run with this number, from 0.

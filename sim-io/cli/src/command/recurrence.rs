@@ -91,7 +91,7 @@ impl Stored<'_> {
             Some(format!("only {} of {} ended in time", summary.runs, counted(planned, "run")))
         } else if search.lacks_place() {
             Some(
-                "the timeline does not say which holds of threads matter, as one that was shrunk does"
+                "the timeline does not say which holds of threads matter; it may not have been shrunk"
                     .to_owned(),
             )
         } else {
@@ -121,14 +121,17 @@ impl Stored<'_> {
         count: Option<u64>,
         settings: &Settings,
     ) -> (Summary, BTreeSet<u64>) {
-        let (simulation, search, kind) = (self.simulation.clone(), search.clone(), self.kind);
+        let simulation = self.simulation.clone();
+        let search = search.clone();
+        let kind = self.kind;
         let timeline = self.file.timeline();
         let lacks_operations =
             timeline.config.operations == 0 && simulation.config(timeline.seed).operations > 0;
         let reached = Arc::new(Mutex::new(BTreeSet::new()));
         let has_failed = Arc::new(AtomicBool::new(false));
 
-        let (of_workers, is_over) = (reached.clone(), has_failed.clone());
+        let of_workers = reached.clone();
+        let is_over = has_failed.clone();
         let run_one = move |number: u64, context: &RunContext| {
             let (mut report, has_reached) = search.run(&simulation, number, context);
             if lacks_operations {

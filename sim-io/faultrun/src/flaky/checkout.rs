@@ -17,7 +17,8 @@ pub(super) fn relocate(recording: &mut Recording, texts: &mut [&mut String], fil
     let old_root =
         recording.root.as_deref().or(root_of(&recording.folder)).unwrap_or(&recording.folder).to_owned();
     let new_root = find_root(recording, &old_root, file).unwrap_or_else(|| old_root.clone());
-    let (old, new) = (old_root.to_string_lossy(), new_root.to_string_lossy());
+    let old = old_root.to_string_lossy();
+    let new = new_root.to_string_lossy();
 
     let shell = variables::of_shell();
     let is_other_user = recording.variables.value("HOME").is_some_and(|home| !Path::new(home).is_dir());

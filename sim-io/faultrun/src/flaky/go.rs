@@ -68,7 +68,8 @@ impl GoBuild {
     fn of_command(words: &[&str]) -> Option<Self> {
         let [_, "test", arguments @ ..] = words else { return None };
         let mut arguments = arguments.iter().take_while(|word| !["-args", "--args"].contains(word));
-        let (mut flags, mut files) = (Vec::new(), Vec::new());
+        let mut flags = Vec::new();
+        let mut files = Vec::new();
 
         while let Some(word) = arguments.next() {
             let flag = word.trim_start_matches('-');

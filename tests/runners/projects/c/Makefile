@@ -1,0 +1,5 @@
+.PHONY: check
+check: unit
+	./unit
+
+unit: unit.o calc.o

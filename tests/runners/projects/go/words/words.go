@@ -1,0 +1,5 @@
+package words
+
+func Greet(name string) string {
+	return "hello, " + name
+}

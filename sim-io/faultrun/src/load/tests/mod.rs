@@ -8,6 +8,7 @@
 //!
 //! Any other lasting failure leaves the check undecided. So does a pass that skips tests which ran without faults.
 
+mod counts;
 pub(crate) mod report;
 pub(crate) mod runners;
 mod success;

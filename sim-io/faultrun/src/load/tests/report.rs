@@ -1,34 +1,31 @@
-//! Finds the failed test in the output of a test runner, and tells whether a service was out of reach.
+//! Describes a failed run of the key `tests`, and tells whether a service was out of reach.
+//!
+//! Not here: the forms of known runners (`runners`). This file only guesses the failed test of any other output.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 
 use sim_io::{Cursor, Findings, Invariant, NodeId, View};
-use sim_process::Explanation;
+use sim_process::{Explanation, without_colours};
 use sim_runtime::details::Details;
 use sim_runtime::words::without_numbers;
 
+use super::runners;
 use crate::load::Context;
 
 const MOST_LINES: usize = 5_000;
 const QUOTED_LINES: usize = 6;
 const QUOTED_CHARS: usize = 240;
 
-/// What precedes and follows the name of a failed test.
-const FORMS: [(&str, &str); 13] = [
-    ("FAILED ", ""),          // pytest
-    ("ERROR ", ".py::"),      // pytest, in a fixture
-    ("--- FAIL: ", ""),       // Go
-    ("FAIL: ", ""),           // unittest
-    ("ERROR: ", "test"),      // unittest
-    ("not ok ", ""),          // TAP, node --test, Bats
-    ("✖ ", ""),               // node --test
-    ("● ", " › "),            // Jest
-    ("test ", " ... FAILED"), // Rust
-    ("[ERROR] ", "<<< "),     // Maven
-    ("rspec ", ""),           // RSpec
-    ("1) ", ""),              // Mocha, PHPUnit, JUnit 4, Playwright
-    ("FAIL ", ""),            // Vitest, scripts
+/// What precedes the name of a failed test in unknown output, and what must follow.
+const GUESSES: [(&str, &str); 7] = [
+    ("FAILED ", ""),
+    ("FAIL: ", ""),
+    ("ERROR: ", "test"),
+    ("not ok ", ""),
+    ("✖ ", ""),
+    ("1) ", ""),
+    ("FAIL ", ""),
 ];
 
 /// Parts of the lines that say why a test has failed.
@@ -56,10 +53,11 @@ impl Invariant for OutputKeeper {
     fn observe(&mut self, view: &View<'_>, _found: &mut Findings) {
         for event in view.events(&mut self.1) {
             if let (None, Ok(line)) = (self.0.cluster.host(event.node), event.text("line")) {
+                let line = without_colours(line).trim_end().to_owned();
                 let output = self.0.run.shared::<Output>();
                 let mut output = output.0.borrow_mut();
                 let lines = output.entry(event.node).or_default();
-                lines.push_back(line.trim().to_owned());
+                lines.extend((!line.is_empty()).then_some(line));
                 lines.drain(..lines.len().saturating_sub(MOST_LINES));
             }
         }
@@ -86,51 +84,87 @@ pub(crate) struct Report {
     pub(super) lines: Vec<String>,
 }
 
+/// The test that stands for a failed run.
+pub(crate) struct NamedTest {
+    name: String,
+    shape: String,
+    /// What to quote.
+    lines: Vec<String>,
+}
+
 impl Report {
-    /// The line with the first failed test, and its name.
-    pub(crate) fn failed_test(&self) -> Option<(&str, &str)> {
-        FORMS.iter().find_map(|(before, after)| {
-            self.lines.iter().find_map(|line| {
+    /// The first failed test. A failed assertion precedes an error.
+    pub(crate) fn failed_test(&self) -> Option<NamedTest> {
+        let lines: Vec<&str> = self.lines.iter().map(String::as_str).collect();
+        let Some(failure) = runners::failures(&lines).into_iter().min_by_key(|failure| failure.is_error)
+        else {
+            return self.guessed_test();
+        };
+
+        let shape = short_name(failure.label.unwrap_or(&failure.name)).unwrap_or(&failure.name).to_owned();
+        let quoted = if failure.reason.is_empty() { self.guessed_reason() } else { failure.reason };
+        Some(NamedTest { name: failure.name, shape, lines: quoted.into_iter().map(str::to_owned).collect() })
+    }
+
+    fn guessed_test(&self) -> Option<NamedTest> {
+        let (line, name) = GUESSES.iter().find_map(|(before, after)| {
+            self.trimmed_lines().find_map(|line| {
                 let rest = line
                     .strip_prefix(before)
                     .filter(|rest| rest.contains(after) && !rest.starts_with("Tests run"))?;
-                let rest = rest.trim_start_matches(|it: char| it.is_ascii_digit() || "- ".contains(it));
-                let name = [" - ", " -- ", "(", " ... ", " <<<", " # ", ": "]
-                    .iter()
-                    .fold(rest, |name, end| name.split(end).next().unwrap_or(name));
-                (!name.is_empty()).then(|| (line.as_str(), name.trim()))
+                Some((line, short_name(rest)?))
             })
-        })
+        })?;
+
+        let others = self.guessed_reason().into_iter().filter(|other| *other != line);
+        let lines = [line].into_iter().chain(others).map(str::to_owned).collect();
+        Some(NamedTest { name: name.to_owned(), shape: name.to_owned(), lines })
     }
 
-    fn reasons(&self) -> impl DoubleEndedIterator<Item = &String> {
+    fn guessed_reason(&self) -> Vec<&str> {
+        let mut lines: Vec<&str> = self.reasons().take(QUOTED_LINES).collect();
+        lines.dedup();
+        if lines.is_empty() { self.last_lines() } else { lines }
+    }
+
+    fn trimmed_lines(&self) -> impl DoubleEndedIterator<Item = &str> {
+        self.lines.iter().map(|line| line.trim())
+    }
+
+    fn last_lines(&self) -> Vec<&str> {
+        let mut lines: Vec<&str> = self.trimmed_lines().rev().take(QUOTED_LINES).collect();
+        lines.reverse();
+        lines
+    }
+
+    fn reasons(&self) -> impl DoubleEndedIterator<Item = &str> {
         // pytest cuts the message in its summary, and quotes the source of the test.
         let is_quoted =
             |line: &str| ["FAILED ", "ERROR ", "assert ", "except "].iter().any(|it| line.starts_with(it));
-        self.lines
-            .iter()
+        self.trimmed_lines()
             .filter(move |line| !is_quoted(line) && REASONS.iter().any(|part| line.contains(part)))
     }
 
     /// Whether anything points to a service that is away or answers 5xx.
     pub(super) fn mentions_outage(&self) -> bool {
-        let others = self.lines.iter().filter(|_| self.reasons().next().is_none());
+        let has_no_reason = self.reasons().next().is_none();
+        let others = self.trimmed_lines().filter(|_| has_no_reason);
         self.exit.is_none()
             || self.reasons().chain(others).any(|line| is_outage(line) || has_number(line, &SERVER_ERRORS))
     }
 
     /// Whether a test has failed for that reason, and none for a wrong result.
     pub(crate) fn is_only_outage(&self) -> bool {
-        let is_assertion = |line: &&String| line.contains("assert ") || line.contains("Assertion");
+        let is_assertion = |line: &&str| line.contains("assert ") || line.contains("Assertion");
         let mut deciding = self.reasons().filter(is_assertion).chain(self.reasons().next_back()).peekable();
-        self.failed_test().is_some() && deciding.peek().is_some() && deciding.all(|line| is_outage(line))
+        self.failed_test().is_some() && deciding.peek().is_some() && deciding.all(is_outage)
     }
 
     /// For the shape of a failure.
     pub(super) fn kind(&self) -> String {
         match (&self.exit, self.failed_test()) {
             (None, _) => "they do not end".to_owned(),
-            (_, Some((_, name))) => name.chars().take(QUOTED_CHARS).collect(),
+            (_, Some(test)) => test.shape.chars().take(QUOTED_CHARS).collect(),
             (Some(exit), None) => exit.kind(),
         }
     }
@@ -138,7 +172,7 @@ impl Report {
     /// Whether both have the same test and the same message.
     pub(super) fn is_like(&self, other: &Self) -> bool {
         let words = |report: &Self| {
-            report.reasons().next_back().or(report.lines.last()).map(|line| without_numbers(line))
+            report.reasons().next_back().or(report.trimmed_lines().next_back()).map(without_numbers)
         };
         (self.kind(), self.mentions_outage(), words(self))
             == (other.kind(), other.mentions_outage(), words(other))
@@ -151,20 +185,25 @@ impl Report {
             (!lines.is_empty())
                 .then(|| format!("the tests printed:{}", String::from_iter(lines.iter().map(cut))))
         };
-        let last = self.lines[self.lines.len().saturating_sub(QUOTED_LINES)..].iter().map(String::as_str);
         match (&self.exit, self.failed_test()) {
-            (None, _) => Details::new(format!("{moment}, the tests do not end")).notes(quote(last.collect())),
+            (None, _) => {
+                Details::new(format!("{moment}, the tests do not end")).notes(quote(self.last_lines()))
+            }
             (Some(exit), None) => exit.to_details(format!("{moment}, the tests end with")),
-            (Some(_), Some((line, name))) => {
-                let mut lines = Vec::from_iter(self.reasons().map(String::as_str).take(QUOTED_LINES));
-                lines.extend(last.filter(|_| self.reasons().next().is_none()));
-                lines.retain(|other| *other != line && !other.is_empty());
-                lines.insert(0, line);
-                lines.dedup();
+            (Some(_), Some(NamedTest { name, lines, .. })) => {
+                let lines = lines.iter().map(String::as_str).collect();
                 Details::new(format!("{moment}, the test `{name}` fails")).notes(quote(lines))
             }
         }
     }
+}
+
+/// `text` without a leading number, and without what may be a message or a time. Stored timelines depend on it.
+fn short_name(text: &str) -> Option<&str> {
+    let text = text.trim_start_matches(|it: char| it.is_ascii_digit() || "- ".contains(it));
+    let ends = [" - ", " -- ", "(", " ... ", " <<<", " # ", ": "];
+    let name = ends.iter().fold(text, |name, end| name.split(end).next().unwrap_or(name)).trim();
+    (!name.is_empty()).then_some(name)
 }
 
 const SERVER_ERRORS: [&str; 4] = ["500", "502", "503", "504"];
@@ -192,7 +231,7 @@ mod tests {
         Report { exit, lines: output.split('|').map(str::to_owned).collect() }
     }
 
-    const SAMPLES: [(&str, &str, bool); 9] = [
+    const SAMPLES: [(&str, &str, bool); 16] = [
         (
             "a.py:9: psycopg.OperationalError: server closed|FAILED t.py::test_a - psy...",
             "t.py::test_a",
@@ -203,8 +242,15 @@ mod tests {
         ("ERROR: test_a (t.T.test_a)|URLError: <refused>|FAILED (errors=1)", "test_a", true),
         ("--- FAIL: TestA (0.01s)|a_test.go:7: connection refused|a_test.go:9: lost 3", "TestA", false),
         ("not ok 2 - adds a note|error: 'fetch failed'", "adds a note", true),
-        ("test notes::adds ... FAILED|test result: FAILED", "notes::adds", false),
+        ("running 1 test|test notes::adds ... FAILED|test result: FAILED", "notes::adds", false),
         ("[ERROR] Tests run: 1 <<< FAILURE!|[ERROR] T.adds -- Time elapsed: 1 s <<< ERROR!", "T.adds", false),
+        ("--- FAIL: TestA (0s)|    --- FAIL: TestA/b (0s)", "TestA", false),
+        ("=====|ERROR: test_a (t.T)|-----|=====|FAIL: test_b (t.T)|-----", "test_b", false),
+        ("  0 passing (1ms)|  1 failing|  1) notes|       adds:|     Error: ECONNREFUSED", "adds", true),
+        ("1) adds(a.T)|java.lang.AssertionError|\tat a.T.adds(T.java:7)", "adds", false),
+        ("rspec ./a_spec.rb:4 # Notes adds", "./a_spec.rb:4", false),
+        ("FAIL a.test.js (6 s)|  ● adds|    gone", "a.test.js", false),
+        ("  FAIL: adds a note: lost 3", "adds a note", false),
         ("ConnectionError: refused", "exit status 1, cause unknown", false),
     ];
 

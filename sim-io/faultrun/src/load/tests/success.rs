@@ -13,13 +13,15 @@ pub(crate) struct Success {
     pub(crate) totals: Option<TestTotals>,
     /// A shell can hide the exit status of a runner.
     failed_test: Option<String>,
+    has_cached_package: bool,
 }
 
 impl Success {
     pub(crate) fn of_output(lines: &[impl AsRef<str>]) -> Self {
         let lines: Vec<&str> = lines.iter().map(AsRef::as_ref).collect();
         let failed_test = runners::failed_tests(&lines).into_iter().next().map(|test| test.name);
-        Self { totals: totals::of_output(&lines), failed_test }
+        let has_cached_package = lines.iter().any(|line| totals::is_cached_package(line));
+        Self { totals: totals::of_output(&lines), failed_test, has_cached_package }
     }
 
     pub(crate) fn report(&self, check: &CheckHandle) {
@@ -31,6 +33,10 @@ impl Success {
 
         let Some(totals) = self.totals else { return check.held(1, "exit code") };
         match why_empty(totals) {
+            Some(_) if self.has_cached_package => {
+                let text = "the command has run no test: Go has taken the results from its cache";
+                check.undecided(Reason::NothingToJudge, Why::with_help(text, "add `-count=1` to `go test`"));
+            }
             Some(why) => check.undecided(Reason::NothingToJudge, why),
             None => check.held(totals.ran, "test"),
         }

@@ -4,13 +4,14 @@
 
 use sim_process::without_colours;
 
+use super::counts::{after, before, words};
 use crate::model::prepared::TestTotals;
 
 /// Reads the line at a place in the output.
 type Reader = fn(&Output<'_>, usize) -> Option<TestTotals>;
 
 const READERS: [Reader; 8] =
-    [empty_suite, pytest, unittest, tap, go, single_count, outcomes, all_and_skipped];
+    [empty_suite, pytest, unittest, tap, ctest, single_count, outcomes, all_and_skipped];
 
 const NONE: TestTotals = TestTotals { ran: 0, skipped: 0 };
 
@@ -19,7 +20,6 @@ struct Output<'a> {
     lines: Vec<&'a str>,
     has_tap_plan: bool,
     has_tap_subtests: bool,
-    has_go_results: bool,
     has_verbose_pass: bool,
 }
 
@@ -30,32 +30,19 @@ pub(crate) fn of_output(lines: &[impl AsRef<str>]) -> Option<TestTotals> {
     let output = Output {
         has_tap_plan: lines.iter().any(|line| tap_plan(line).is_some()),
         has_tap_subtests: lines.iter().any(|line| line.starts_with("# Subtest")),
-        has_go_results: lines.iter().any(|line| go_result(line).is_some()),
         has_verbose_pass: lines.iter().any(|line| line.ends_with(" ... ok")),
         lines,
     };
 
     let totals = (0..output.lines.len()).filter_map(|at| READERS.iter().find_map(|read| read(&output, at)));
-    totals.reduce(|sum, more| TestTotals {
-        ran: sum.ran.saturating_add(more.ran),
-        skipped: sum.skipped.saturating_add(more.skipped),
-    })
+    totals.chain(go(&output.lines)).reduce(sum)
 }
 
-fn words(line: &str) -> Vec<&str> {
-    line.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty()).collect()
-}
-
-/// The sum of the numbers that precede any of the `labels`, as in `3 passed`.
-fn before(line: &str, labels: &[&str]) -> Option<u64> {
-    let words = words(line);
-    let labelled = words.windows(2).filter(|pair| labels.contains(&pair[1]));
-    labelled.filter_map(|pair| pair[0].parse().ok()).reduce(u64::saturating_add)
-}
-
-/// The number that follows `label`, as in `Skipped: 3`.
-fn after(line: &str, label: &str) -> Option<u64> {
-    words(line).windows(2).filter(|pair| pair[0] == label).find_map(|pair| pair[1].parse().ok())
+fn sum(first: TestTotals, second: TestTotals) -> TestTotals {
+    TestTotals {
+        ran: first.ran.saturating_add(second.ran),
+        skipped: first.skipped.saturating_add(second.skipped),
+    }
 }
 
 fn one_test(is_skipped: bool) -> TestTotals {
@@ -63,15 +50,14 @@ fn one_test(is_skipped: bool) -> TestTotals {
 }
 
 fn empty_suite(output: &Output<'_>, at: usize) -> Option<TestTotals> {
-    const SENTENCES: [&str; 8] = [
-        "no tests ran in ",                  // pytest
-        "testing: warning: no tests to run", // Go
-        "No tests found, exiting",           // Jest
-        "No test files found, exiting",      // Vitest
-        "No tests executed!",                // PHPUnit
-        "No tests were found!!!",            // CTest
-        "[INFO] No tests to run.",           // Maven
-        "[INFO] Tests are skipped.",         // Maven
+    const SENTENCES: [&str; 7] = [
+        "no tests ran in ",             // pytest
+        "No tests found, exiting",      // Jest
+        "No test files found, exiting", // Vitest
+        "No tests executed!",           // PHPUnit
+        "No tests were found!!!",       // CTest
+        "[INFO] No tests to run.",      // Maven
+        "[INFO] Tests are skipped.",    // Maven
     ];
     let line = output.lines[at].trim_start_matches(['=', ' ']);
     SENTENCES.iter().any(|sentence| line.starts_with(sentence)).then_some(NONE)
@@ -137,18 +123,55 @@ fn go_result(line: &str) -> Option<(&str, bool)> {
     ["PASS", "SKIP"].contains(&outcome).then_some((name, outcome == "SKIP"))
 }
 
-/// `--- SKIP: TestGet (0.00s)`. Without `-v`, Go only tells whether a package has tests.
-fn go(output: &Output<'_>, at: usize) -> Option<TestTotals> {
-    let line = output.lines[at];
-    if let Some((name, is_skipped)) = go_result(line) {
-        let next = output.lines.get(at + 1).and_then(|line| go_result(line));
-        let has_subtests = next.is_some_and(|(next, _)| next.starts_with(&format!("{name}/")));
-        return Some(if has_subtests { NONE } else { one_test(is_skipped) });
+/// `ok  \tpool\t(cached)`: Go has only repeated the output of an earlier run.
+pub(super) fn is_cached_package(line: &str) -> bool {
+    line.starts_with("ok  \t") && line.contains("\t(cached)")
+}
+
+/// The totals of each executable of Go. Without `-v`, Go only tells whether a package has tests.
+fn go(lines: &[&str]) -> Vec<TestTotals> {
+    const NO_TESTS: &str = "testing: warning: no tests to run";
+
+    let is_package = |line: &str| line.starts_with("ok  \t") || line.ends_with("\t[no test files]");
+    // Other programs print `PASS`, too.
+    let is_go = lines.iter().any(|line| *line == NO_TESTS || go_result(line).is_some() || is_package(line));
+    let is_last_line = |at: usize| {
+        let next = lines[at + 1..].iter().find(|line| !line.starts_with("coverage: "));
+        is_go && !next.is_some_and(|line| line.starts_with("ok  \t"))
+    };
+
+    let mut executables = Vec::new();
+    let mut current: Option<TestTotals> = None;
+    for (at, &line) in lines.iter().enumerate() {
+        if let Some((name, is_skipped)) = go_result(line) {
+            let next = lines.get(at + 1).and_then(|line| go_result(line));
+            let has_subtests = next.is_some_and(|(next, _)| next.starts_with(&format!("{name}/")));
+            let test = if has_subtests { NONE } else { one_test(is_skipped) };
+            current = Some(sum(current.unwrap_or(NONE), test));
+        } else if line == NO_TESTS {
+            current.get_or_insert(NONE);
+        } else if is_package(line) || line == "PASS" && is_last_line(at) {
+            let has_run_none = is_cached_package(line)
+                || line.ends_with("[no tests to run]")
+                || line.ends_with("[no test files]");
+            let totals = current.take().unwrap_or(one_test(false));
+            executables.push(if has_run_none { NONE } else { totals });
+        }
     }
-    if line.ends_with("\t[no test files]") || line.ends_with(" [no tests to run]") {
-        return Some(NONE);
-    }
-    (line.starts_with("ok  \t") && !output.has_go_results).then(|| one_test(false))
+    executables.extend(current);
+    executables
+}
+
+/// `100% tests passed, 0 tests failed out of 3`. That includes the skipped tests, but not the disabled ones.
+fn ctest(output: &Output<'_>, at: usize) -> Option<TestTotals> {
+    let is_summary = |line: &str| line.starts_with("100% tests passed");
+    let all = after(Some(output.lines[at]).filter(|line| is_summary(line))?, "of")?;
+
+    let following = output.lines[at + 1..].iter().take_while(|line| !is_summary(line));
+    let not_run = following.skip_while(|line| **line != "The following tests did not run:");
+    let count = |outcome| not_run.clone().filter(|line| line.contains(outcome)).count() as u64;
+    let skipped = count(" (Skipped)");
+    Some(TestTotals { ran: all.saturating_sub(skipped), skipped: skipped + count(" (Disabled)") })
 }
 
 /// Lines with one number.
@@ -199,7 +222,8 @@ fn all_and_skipped(output: &Output<'_>, at: usize) -> Option<TestTotals> {
     let line = output.lines[at];
     let (all, skipped) = match words(line)[..] {
         // Maven
-        [.., "Tests", "run", _, "Failures", _, "Errors", _, "Skipped", _] => {
+        [.., "Tests", "run", _, "Failures", _, "Errors", _, "Skipped", _]
+        | [.., "Tests", "run", _, "Failures", _, "Errors", _, "Skipped", _, "Flakes", _] => {
             (after(line, "run")?, after(line, "Skipped"))
         }
         // PHPUnit
@@ -237,6 +261,19 @@ mod tests {
         ("--- PASS: TestA (0s)|  --- SKIP: TestA/b (0s)|PASS|ok  \tpool\t0.1s", 0, 1),
         ("?   \tcmd\t[no test files]|ok  \tpool\t0.1s", 1, 0),
         ("testing: warning: no tests to run|PASS", 0, 0),
+        ("testing: warning: no tests to run|PASS|PASS", 1, 0),
+        ("--- PASS: TestA (0s)|PASS|--- PASS: TestA (0s)|--- SKIP: TestB (0s)|PASS|ok  \tpool\t0.1s", 2, 1),
+        ("ok  \tpool\t(cached)|ok  \tcmd\t(cached)\tcoverage: 50.0% of statements", 0, 0),
+        ("--- PASS: TestA (0s)|PASS|coverage: 50.0% of statements|ok  \tpool\t(cached)", 0, 0),
+        ("--- PASS: TestA (0s)|PASS|ok  \tpool\t(cached)|--- PASS: TestB (0s)|PASS|ok  \tcmd\t0.1s", 1, 0),
+        ("100% tests passed, 0 tests failed out of 2", 2, 0),
+        (
+            "100% tests passed out of 3|The following tests did not run:|\t9 - a (Skipped)|\t10 - b (Disabled)",
+            2,
+            2,
+        ),
+        ("test result: ok. 3 passed; 0 failed; 1 ignored|test result: ok. 2 passed; 0 failed", 5, 1),
+        ("[WARNING] Tests run: 1, Failures: 0, Errors: 0, Skipped: 0, Flakes: 1", 1, 0),
         ("test result: ok. 0 passed; 0 failed; 2 ignored; 0 measured; finished in 0.00s", 0, 2),
         ("test result: ok. 3 passed; 0 failed|running 0 tests|test result: ok. 0 passed; 0 failed", 3, 0),
         ("Summary [ 0.1s] 2 tests run: 2 passed, 1 skipped", 2, 1),

@@ -1,0 +1,136 @@
+//! Finds every failed test in the output of a test runner, with the lines that say why it has failed.
+//!
+//! The name of a test is the kind of its failure, so only the exact forms of known runners count. Each form has a reader,
+//! which usually looks at one line and its surroundings. Some forms are lines of progress, which remain after a hang or a crash.
+//!
+//! Invariant: the lines keep their indentation. They are not empty, and have no colours or trailing spaces.
+//!
+//! Not here: the guess for unknown output (`report`), and the totals of a run that has passed (`totals`).
+
+mod position;
+mod quotes;
+mod failure;
+mod cpp;
+mod go;
+mod java;
+mod javascript;
+mod node;
+mod php;
+mod python;
+mod ruby;
+mod rust;
+mod tap;
+mod summary;
+#[cfg(test)]
+mod tests;
+
+pub(super) use self::failure::Failure;
+pub(crate) use self::go::go_dump;
+use self::position::Position;
+use self::summary::Summary;
+
+/// Limits the time for any output, because a reader may search all lines for the reason of a failure.
+const MOST_FAILURES: usize = 2_000;
+
+#[derive(PartialEq, Debug)]
+pub(crate) struct FailedTest<'a> {
+    pub(crate) name: String,
+    /// The message, and then the place in the user's code. Empty if the runner has printed neither.
+    pub(crate) reason: Vec<&'a str>,
+}
+
+type FailureReader = fn(Position<'_>) -> Option<Failure<'_>>;
+/// Returns the name of a test that has passed in a later attempt.
+type RetryReader = fn(Position<'_>) -> Option<String>;
+
+const FAILURE_READERS: &[FailureReader] = &[
+    python::unittest,
+    python::unittest_progress,
+    go::result,
+    go::timeout,
+    rust::libtest,
+    rust::libtest_progress,
+    rust::nextest,
+    tap::result,
+    node::result,
+    javascript::jest,
+    javascript::vitest,
+    javascript::vitest_progress,
+    javascript::mocha,
+    javascript::mocha_progress,
+    javascript::playwright,
+    java::junit4,
+    java::junit5,
+    java::surefire,
+    cpp::ctest,
+    cpp::google_test,
+    ruby::rspec,
+    ruby::minitest,
+    ruby::minitest_progress,
+    php::phpunit,
+];
+
+const RETRY_READERS: &[RetryReader] =
+    &[rust::nextest_retry, javascript::playwright_retry, java::surefire_retry, cpp::ctest_retry];
+
+/// Each failed test once. The tests of a runner keep their order.
+pub(crate) fn failed_tests<'a>(lines: &'a [&'a str]) -> Vec<FailedTest<'a>> {
+    failures(lines).into_iter().map(|Failure { name, reason, .. }| FailedTest { name, reason }).collect()
+}
+
+/// The same tests as [`failed_tests`], with what the shape of a failure needs.
+pub(super) fn failures<'a>(lines: &'a [&'a str]) -> Vec<Failure<'a>> {
+    let first_suspect = first_suspect_line(lines);
+    let positions: Vec<Position<'a>> =
+        quotes::unquoted(lines).filter(|at| at.index >= first_suspect).collect();
+
+    let mut failures: Vec<Failure<'a>> = Vec::new();
+    for failure in python::pytest(&positions, MOST_FAILURES) {
+        add(&mut failures, failure);
+    }
+
+    let mut count = 0;
+    for at in positions {
+        if let Some(name) = RETRY_READERS.iter().find_map(|read| read(at)) {
+            failures.retain(|failure| failure.name != name);
+        } else if let Some(failure) = FAILURE_READERS.iter().find_map(|read| read(at)) {
+            add(&mut failures, failure);
+            count += 1;
+        }
+        if count == MOST_FAILURES {
+            break;
+        }
+    }
+    failures
+}
+
+/// If all summaries report success, a failure above the last one is only text that a test has printed.
+fn first_suspect_line(lines: &[&str]) -> usize {
+    let summaries = summary::all(lines);
+    let have_all_passed = summaries.iter().all(|(_, summary)| !summary.has_failed());
+    summaries.iter().map(|(index, _)| *index).max().filter(|_| have_all_passed).unwrap_or(0)
+}
+
+/// A runner names a failed test in its progress, its report and its summary. The fullest reason is kept.
+fn add<'a>(failures: &mut Vec<Failure<'a>>, failure: Failure<'a>) {
+    match failures.iter_mut().find(|known| known.name == failure.name) {
+        Some(known) if failure.reason.len() > known.reason.len() => known.reason = failure.reason,
+        None if !failure.name.is_empty() => failures.push(failure),
+        _ => {}
+    }
+}
+
+/// Whether the summaries of the runners show that they have run only the `failed` tests.
+pub(crate) fn have_all_failed(lines: &[&str], failed: usize) -> bool {
+    let summaries = summary::all(lines);
+    let mut tests_run: u64 = 0;
+    for (_, summary) in &summaries {
+        match *summary {
+            Summary::Success { passed: 0 } | Summary::Failure { passed: 0 } => {}
+            Summary::FailureAmong { ran } => tests_run = tests_run.saturating_add(ran),
+            _ => return false,
+        }
+    }
+    let has_failure = summaries.iter().any(|(_, summary)| summary.has_failed());
+    has_failure && tests_run <= failed as u64
+}

@@ -1,0 +1,26 @@
+//! Reads the failures of PHPUnit.
+
+use super::failure::Failure;
+use super::position::{Position, is_number, numbered, starts_with_any, until};
+
+/// `1) PoolTest::testGets`, below `There was 1 failure:`. Risky and skipped tests have lists of the same form.
+pub(super) fn phpunit(at: Position<'_>) -> Option<Failure<'_>> {
+    let test = entry(at.line())?;
+    let heading = at.before().iter().rfind(|line| starts_with_any(line, &["There was ", "There were "]))?;
+    if !["failure:", "failures:", "error:", "errors:"].contains(&heading.splitn(4, ' ').last()?) {
+        return None;
+    }
+
+    let report =
+        until(at.below(), |line| entry(line).is_some() || ["--", "FAILURES!", "ERRORS!"].contains(&line));
+    let is_frame = |line: &str| line.rsplit_once(".php:").is_some_and(|(_, number)| is_number(number));
+    let place = report.iter().copied().find(|line| is_frame(line) && !line.contains("/vendor/"));
+    // The values of a data set follow the name.
+    let name = test.split(" (").next()?;
+    Some(Failure::new(name).message(until(report, is_frame).iter().copied()).place(place))
+}
+
+fn entry(line: &str) -> Option<&str> {
+    numbered(line)
+        .filter(|test| !line.starts_with(' ') && test.split(' ').next().is_some_and(|it| it.contains("::")))
+}

@@ -1,0 +1,62 @@
+//! Reads the failures of RSpec and minitest.
+
+use super::failure::Failure;
+use super::position::{Position, indentation, numbered, section, starts_with_any, until};
+
+/// `rspec ./pool_spec.rb:4 # Pool gets`, in the list below the reports.
+pub(super) fn rspec(at: Position<'_>) -> Option<Failure<'_>> {
+    let (location, name) = at.line().strip_prefix("rspec ")?.split_once(" # ")?;
+    if !location.contains(".rb") {
+        return None;
+    }
+
+    let report = section(at.before(), |line| numbered(line) == Some(name));
+    let report = until(report, |line| indentation(line) <= 2);
+    let is_frame = |line: &str| line.trim_start().starts_with("# ");
+    let place = report.iter().copied().find(|line| is_frame(line) && !is_library(line));
+
+    // The report begins with the source of the expectation.
+    let message = match until(report, is_frame) {
+        [source, rest @ ..] if source.contains("Failure/Error: ") && !rest.is_empty() => rest,
+        all => all,
+    };
+    let place = place.map(|frame| frame.trim_start_matches([' ', '#']));
+    Some(Failure::new(name).label(location).message(message.iter().copied()).place(place))
+}
+
+/// `PoolTest#test_gets [pool_test.rb:4]:`, below `1) Failure:`. Rails omits the number.
+pub(super) fn minitest(at: Position<'_>) -> Option<Failure<'_>> {
+    let test = at.line().strip_suffix(':').filter(|test| test.contains("#test_"))?;
+    if !["Failure:", "Error:"].contains(&without_number(at.previous())) {
+        return None;
+    }
+    let (name, place) = match test.strip_suffix(']').and_then(|rest| rest.rsplit_once(" [")) {
+        Some((name, place)) => (name, Some(place)),
+        None => (test, None),
+    };
+
+    let is_end = |line: &str| {
+        ["Failure:", "Error:", "Skipped:"].contains(&without_number(line))
+            || line.contains(" assertions, ")
+            || starts_with_any(line, &["bin/rails test ", "rails test "])
+    };
+    let report = until(at.below(), is_end);
+    let is_frame = |line: &str| line.starts_with("    ") && line.contains(":in ");
+    let frame = report.iter().copied().find(|line| is_frame(line) && !is_library(line));
+    Some(Failure::new(name).message(until(report, is_frame).iter().copied()).place(place.or(frame)))
+}
+
+/// `PoolTest#test_gets = 0.01 s = F`
+pub(super) fn minitest_progress(at: Position<'_>) -> Option<Failure<'_>> {
+    let timed = at.line().strip_suffix(" s = F").or(at.line().strip_suffix(" s = E"))?;
+    let (name, _) = timed.rsplit_once(" = ").filter(|(name, _)| name.contains("#test_"))?;
+    Some(Failure::new(name))
+}
+
+fn without_number(line: &str) -> &str {
+    numbered(line).unwrap_or(line)
+}
+
+fn is_library(frame: &str) -> bool {
+    ["/gems/", "/lib/ruby/", "<internal:"].iter().any(|part| frame.contains(part))
+}

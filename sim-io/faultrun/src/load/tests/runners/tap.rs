@@ -1,0 +1,71 @@
+//! Reads the Test Anything Protocol, which `node --test`, Bats and others print.
+
+use super::failure::Failure;
+use super::node::is_own_frame;
+use super::position::{Position, is_number, starts_with_any, until};
+use super::summary::Summary;
+
+/// Lines of a report that say nothing about the failure, or are only the key of the next lines.
+const ROUTINE: [&str; 9] =
+    ["---", "duration_ms:", "type:", "failureType:", "error: |", "code:", "name:", "operator:", "Subtest:"];
+/// Of Node, tape and Bats.
+const PLACES: [&str; 3] = ["location: ", "at: ", "(in test file "];
+
+/// Node 18 quotes the TAP of a test file as comments.
+fn plain(line: &str) -> &str {
+    line.trim_start_matches([' ', '#'])
+}
+
+/// A test without a description has only its number.
+fn failed_name(line: &str) -> Option<&str> {
+    let rest = line.strip_prefix("not ok ")?;
+    let (number, description) = rest.split_once(' ').unwrap_or((rest, rest));
+    let lower_case = description.to_lowercase();
+    let is_excused = lower_case.contains("# todo") || lower_case.contains("# skip");
+
+    let name = description.trim_start_matches("- ").split(" # time=").next()?;
+    // `bats --timing`
+    let timed = name.strip_suffix("ms").and_then(|rest| rest.rsplit_once(" in "));
+    let name = timed.filter(|(_, time)| is_number(time)).map_or(name, |(name, _)| name);
+    (is_number(number) && !is_excused).then_some(name)
+}
+
+/// `not ok 7 - gets`
+pub(super) fn result(at: Position<'_>) -> Option<Failure<'_>> {
+    let failure = Failure::new(failed_name(plain(at.line()))?);
+    let report = until(at.below(), |line| starts_with_any(plain(line), &["...", "ok ", "not ok ", "1.."]));
+    let has = |text| report.iter().any(|line| line.contains(text));
+    if has("'subtestsFailed'") {
+        return None;
+    }
+
+    // Node reports a whole file whose process has failed, below the output of that process.
+    if has("exitCode:") {
+        let comments = at.before().iter().rev().take_while(|line| line.starts_with('#'));
+        let output = comments.map(|line| plain(line));
+        if output.clone().any(|line| line.starts_with("not ok ")) {
+            return None;
+        }
+        if output.clone().any(|line| line.contains("Error")) {
+            return Some(failure.message(output.filter(|line| line.contains("Error"))));
+        }
+    }
+
+    let (fields, stack) = report.split_at(until(report, |line| plain(line).starts_with("stack:")).len());
+    let fields = fields.iter().map(|line| plain(line)).filter(|line| !starts_with_any(line, &ROUTINE));
+    let (places, message): (Vec<_>, Vec<_>) = fields.partition(|line| starts_with_any(line, &PLACES));
+    let frame = stack.iter().map(|line| plain(line)).find(|line| is_own_frame(line));
+    Some(failure.message(message).place(frame.or(places.first().copied())))
+}
+
+/// TAP has no line with totals, and its plan can be first. So this counts the results, and returns the index of the last one.
+pub(super) fn summary(lines: &[&str]) -> Option<(usize, Summary)> {
+    let is_start =
+        |line: &&str| line.starts_with("TAP version") || line.strip_prefix("1..").is_some_and(is_number);
+    let start = lines.iter().position(is_start)?;
+
+    let is_pass = |line: &&str| plain(line).starts_with("ok ") && !line.starts_with("ok  \t");
+    let passed = lines.iter().copied().filter(is_pass).count() as u64;
+    let has_failed = lines.iter().any(|line| failed_name(line.trim_start()).is_some());
+    Some((lines.iter().rposition(is_pass).unwrap_or(start), Summary::new(has_failed, passed)))
+}

@@ -1,0 +1,106 @@
+//! Holds the readers to the output of runners.
+//!
+//! A sample begins with `## ` and its command. The lines that begin with `=> ` say what must be read: each test with
+//! its reason, and whether no test has passed. The samples are trimmed real output, except those in `written.txt`.
+
+use sim_runtime::rng::Stream;
+
+use super::failure::QUOTED_LINES;
+use super::*;
+
+const FILES: [&str; 9] = [
+    include_str!("samples/cpp.txt"),
+    include_str!("samples/go.txt"),
+    include_str!("samples/java.txt"),
+    include_str!("samples/javascript.txt"),
+    include_str!("samples/php.txt"),
+    include_str!("samples/python.txt"),
+    include_str!("samples/ruby.txt"),
+    include_str!("samples/rust.txt"),
+    include_str!("samples/written.txt"),
+];
+
+struct Sample {
+    command: &'static str,
+    expected: Vec<&'static str>,
+    output: Vec<&'static str>,
+}
+
+fn samples() -> Vec<Sample> {
+    let sample = |text: &'static str| {
+        let (command, rest) = text.split_once('\n').unwrap();
+        let (expected, output) = rest.lines().partition(|line| line.starts_with("=> "));
+        Sample { command, expected, output }
+    };
+    FILES.iter().flat_map(|file| file.split("\n## ")).map(sample).collect()
+}
+
+fn read(output: &[&str]) -> Vec<String> {
+    let tests = failed_tests(output);
+
+    let mut found = Vec::new();
+    for test in &tests {
+        found.push(format!("=> {}", test.name));
+        found.extend(test.reason.iter().map(|line| format!("=>     {line}")));
+    }
+    if have_all_failed(output, tests.len()) {
+        found.push("=> (no test has passed)".to_owned());
+    }
+    found
+}
+
+#[test]
+fn failed_tests_and_their_reasons_are_found() {
+    for Sample { command, expected, output } in samples() {
+        assert_eq!(read(&output), expected, "{command}");
+    }
+}
+
+#[test]
+fn a_runner_that_passes_hides_no_failure_of_another() {
+    let names = |output: &[&str]| Vec::from_iter(failed_tests(output).into_iter().map(|test| test.name));
+    let success = ["test result: ok. 1 passed; 0 failed"];
+
+    for Sample { command, output, .. } in samples() {
+        assert_eq!(names(&[&success, &output[..]].concat()), names(&output), "{command}");
+        let has_summary = !command.contains("crash") && !command.contains("without a summary");
+        if has_summary {
+            assert_eq!(names(&[&output[..], &success].concat()), names(&output), "{command}");
+        }
+    }
+}
+
+#[test]
+fn any_output_gives_names_and_short_reasons() {
+    let mut random = Stream::derive(1, "output of runners");
+    let samples = samples();
+    let lines: Vec<&str> = samples.iter().flat_map(|sample| sample.output.clone()).collect();
+    let pieces = lines.iter().flat_map(|line| line.split_inclusive(' '));
+    let pieces: Vec<&str> = pieces.chain(["é", "\n", "18446744073709551615 "]).collect();
+
+    for _ in 0..2_000 {
+        let mut text = String::new();
+        for line in &random.pick(&samples).output {
+            match random.below(12) {
+                0 => continue,
+                1 => text.extend([*random.pick(&lines)]),
+                2 => text.extend(line.chars().take(random.below(40) as usize)),
+                3 | 4 => text.extend(
+                    line.split_inclusive(' ')
+                        .map(|it| if random.below(4) == 0 { *random.pick(&pieces) } else { it }),
+                ),
+                _ => text.push_str(line),
+            }
+            text.push('\n');
+        }
+
+        let output: Vec<&str> = text.lines().collect();
+        let tests = failed_tests(&output);
+        assert!(
+            tests.iter().all(|test| !test.name.is_empty() && test.reason.len() <= QUOTED_LINES),
+            "{text}"
+        );
+        assert!(!have_all_failed(&output, 0) || have_all_failed(&output, tests.len()), "{text}");
+        assert!(go_dump(&output).is_none_or(|dump| !dump.is_empty()), "{text}");
+    }
+}

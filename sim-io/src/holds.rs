@@ -190,6 +190,8 @@ pub struct Holds {
     pub shifts: RefCell<Vec<Shift>>,
     /// For how many more holds the line is looked up, which takes a stack.
     pub lookups_left: Cell<u32>,
+    /// So many of the first holds get no lookup.
+    pub without_lookup: Cell<usize>,
     /// Those lines, each once.
     pub lines: RefCell<Vec<HeldLine>>,
     /// Whether a thread was held in the program's own code, and that line is not known.

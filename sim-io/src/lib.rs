@@ -66,6 +66,8 @@ pub mod nemesis;
 #[doc(hidden)]
 pub mod holds;
 #[doc(hidden)]
+pub mod circumstances;
+#[doc(hidden)]
 pub mod thread_log;
 pub mod story;
 pub mod simulation;

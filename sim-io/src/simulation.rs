@@ -41,6 +41,7 @@
 //! | `services` | whom faults strike, and long outages |
 //! | `lasting` | faults that are never repaired |
 //! | `reduce` | simpler timelines, for shrinking |
+//! | `causes` | shrinks the failure of a test command, and names its cause |
 //! | `nearby` | similar timelines, for checking a fix |
 //! | `snapshot` | the disks at one moment of a run |
 //! | `scenario` | many runs: what campaigns, shrinking and searches ask |
@@ -76,6 +77,8 @@ mod lasting;
 mod reduce;
 mod shrinking;
 mod fewer_holds;
+#[doc(hidden)]
+pub mod causes;
 mod nearby;
 #[doc(hidden)]
 pub mod struck;

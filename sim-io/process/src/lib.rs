@@ -72,6 +72,8 @@ mod abi;
 mod input;
 #[cfg(supported)]
 mod output;
+#[cfg(supported)]
+mod random;
 #[doc(hidden)]
 pub mod tap;
 #[doc(hidden)]
@@ -91,7 +93,9 @@ pub use signal_names::{signal_name, signal_number};
 #[doc(hidden)]
 pub mod consulted;
 mod mounts;
-pub use mounts::{ListingFilter, Tmpfs, Volume};
+pub use mounts::{Tmpfs, Volume};
+#[doc(hidden)]
+pub mod copy_rules;
 mod cause;
 #[doc(hidden)]
 pub use cause::without_colours;

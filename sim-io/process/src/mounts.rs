@@ -3,8 +3,7 @@
 //! Not here: how they are mounted (`vfs::mounts`).
 #![cfg_attr(not(supported), allow(dead_code, reason = "no node runs here"))]
 
-use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::path::PathBuf;
 
 /// A file system in memory, for [`Process::tmpfs`](crate::Process::tmpfs). No fault strikes it, and syncs take no time.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -124,7 +123,3 @@ impl Volume {
         self
     }
 }
-
-/// Says whether a real path appears in the listing of its folder. A program that knows the name finds it in any case.
-#[doc(hidden)]
-pub type ListingFilter = Arc<dyn Fn(&Path) -> bool + Send + Sync>;

@@ -263,7 +263,7 @@ impl Process {
         self,
         _path: impl Into<PathBuf>,
         _source: impl Into<PathBuf>,
-        _is_listed: crate::ListingFilter,
+        _rules: std::sync::Arc<crate::copy_rules::CopyRules>,
     ) -> Self {
         self
     }

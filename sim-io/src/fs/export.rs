@@ -14,6 +14,7 @@ use std::time::SystemTime;
 use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::{Handle, NodeId};
 
+use super::attributes::Attributes;
 use super::backup::{Backup, Entry};
 use super::crash::SECTOR;
 use super::disk::Side;
@@ -55,6 +56,21 @@ impl DiskSnapshot {
         let volumes = disks.state().volumes_of(node);
         let volumes = volumes.into_iter().map(|(name, at)| (name, disks.copy(at, side))).collect();
         Self { own: disks.copy(node.into(), side), volumes }
+    }
+
+    /// Calls `visit` with the path, the attributes and the contents of each regular file that the run has written.
+    #[doc(hidden)]
+    pub fn visit_written(&self, mut visit: impl FnMut(&Path, &Attributes, Vec<u8>)) {
+        /// A sparse file can be far larger than memory.
+        const MOST_BYTES: u64 = 1 << 30;
+        for Entry { path, attributes, extras, bytes, .. } in &self.own.entries {
+            let is_written = |bytes: &&SparseBytes| !extras.is_original(bytes) && bytes.len() <= MOST_BYTES;
+            if let Some(bytes) =
+                bytes.as_ref().filter(is_written).filter(|_| attributes.mode & TYPE == REGULAR)
+            {
+                visit(path, attributes, bytes.to_vec());
+            }
+        }
     }
 
     /// Creates `folder` as the root of the disk. A symbolic link to an absolute path on the disk becomes a relative one, so that it
@@ -165,8 +181,8 @@ mod tests {
     use std::os::unix::fs::MetadataExt;
 
     use super::*;
+    use crate::fs::FileId;
     use crate::fs::inodes::InodeExtras;
-    use crate::fs::{Attributes, FileId};
 
     fn folder(path: &str, mode: u32) -> Entry {
         let attributes = Attributes { mode: 0o040_000 | mode, ..Attributes::default() };

@@ -20,6 +20,7 @@ use sim_runtime::rng::hash_name;
 use sim_runtime::{Handle, NodeId};
 
 use super::quiet::Quiet;
+use crate::circumstances::Current;
 use crate::holds::Holds;
 use crate::plan::{CustomKind, FaultName, Values};
 use crate::records::FaultDetails;
@@ -75,6 +76,7 @@ pub(crate) struct CustomFaults {
     pub(super) spared: RefCell<Vec<NodeId>>,
     quiet: Rc<Quiet>,
     holds: Rc<Holds>,
+    circumstances: Rc<Current>,
     pub thread_log: Rc<ThreadLog>,
 }
 
@@ -87,6 +89,13 @@ impl Holds {
     /// Those of a world.
     pub fn of(world: &Handle) -> Rc<Self> {
         world.device::<CustomFaults>().holds.clone()
+    }
+}
+
+impl Current {
+    /// Those of a world.
+    pub fn of(world: &Handle) -> Rc<Self> {
+        world.device::<CustomFaults>().circumstances.clone()
     }
 }
 

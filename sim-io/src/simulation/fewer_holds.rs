@@ -148,7 +148,7 @@ fn by_functions(timeline: &CoreTimeline, holds: &[Hold]) -> Option<CoreTimeline>
 }
 
 /// The latest first, since a failure usually follows its cause soon.
-fn distinct(holds: &[Hold], decision: fn(&Hold) -> Decision) -> Vec<Decision> {
+pub(super) fn distinct(holds: &[Hold], decision: fn(&Hold) -> Decision) -> Vec<Decision> {
     let mut seen = OrderedSet::new();
     holds.iter().rev().map(decision).filter(|it| seen.insert(it.key)).collect()
 }
@@ -169,7 +169,7 @@ fn subsets(all: &[Decision]) -> Vec<Vec<Decision>> {
 }
 
 /// Disables `condition`, except that it has the `kept` values under any seed.
-fn pin(timeline: &mut CoreTimeline, condition: Condition, kept: &[Decision]) {
+pub(super) fn pin(timeline: &mut CoreTimeline, condition: Condition, kept: &[Decision]) {
     let set =
         |key, set| Override { condition: condition.name().to_owned(), key, from_ns: 0, to_ns: u64::MAX, set };
     timeline.overrides.retain(|edit| edit.condition != condition.name());

@@ -9,6 +9,7 @@ use sim_runtime::rng::{Stream, mix};
 use super::{
     Core, CoreTimeline, MS, Parameters, Simulation, SimulationTimeline, erase_timeline, typed_timeline,
 };
+use crate::circumstances::Circumstances;
 use crate::holds;
 use crate::plan::{Action, Entry, FullPlan};
 
@@ -56,6 +57,7 @@ impl Core {
         }
         let mut nearby = SimulationTimeline { seed, ..plan.put_in(timeline) };
         nearby.overrides.retain(|edit| !holds::is_selection(edit));
+        Circumstances::change(&mut nearby.overrides, |circumstances| circumstances.move_nearby(seed));
         nearby
     }
 }

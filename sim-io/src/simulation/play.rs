@@ -28,6 +28,7 @@ use super::{
     Readiness, Run, Simulation, SimulationTimeline, erase_timeline, lasting, typed_timeline,
 };
 use super::{check, idle};
+use crate::circumstances::{Circumstances, Current};
 use crate::frozen;
 use crate::fs::Disks;
 use crate::holds::{FunctionSite, Holds, Shift};
@@ -152,7 +153,8 @@ impl Core {
             ..Options::default()
         };
         let mut world = context.world(timeline.seed, options);
-        if let Some(time) = self.start_time {
+        let circumstances = Circumstances::of(&timeline.overrides);
+        if let Some(time) = circumstances.start.or(self.start_time) {
             world.handle().set_start_time(time);
         }
         world.handle().use_waiting_loops(self.found_loops());
@@ -161,6 +163,7 @@ impl Core {
         let holds = Holds::of(&world.handle());
         holds.focus.replace(FunctionSite::all_in(&timeline.overrides));
         holds.shifts.replace(Shift::all_in(&timeline.overrides));
+        Current::of(&world.handle()).given.replace(circumstances);
         self.allow_twins(&run);
         if self.node_names.is_some() {
             let run = run.clone();

@@ -9,6 +9,7 @@ use sim_runtime::verdict::{Failure, RunReport};
 
 use super::fewer_holds::with_longest;
 use super::{Core, CoreTimeline};
+use crate::circumstances::Circumstances;
 use crate::story::race::Race;
 use crate::thread_log::{Focus, ThreadLog};
 
@@ -28,7 +29,11 @@ impl Core {
         }
         // With many holds, any change can hide the failure.
         if let Some(lasts) = race.long_hold().filter(|_| is_shrunk && race.shows_all_holds()) {
-            let shorter = with_longest(timeline, (lasts.as_micros() as u64 / 2).max(1));
+            let mut shorter = with_longest(timeline, (lasts.as_micros() as u64 / 2).max(1));
+            Circumstances::change(&mut shorter.overrides, |it| {
+                let pinned = it.lateness.iter_mut().flat_map(|lateness| &mut lateness.pinned);
+                pinned.flat_map(|all| all.values_mut()).for_each(|delay| *delay = (lasts / 2).min(*delay));
+            });
             let failure = |report: &RunReport| report.findings.first().map(Failure::fingerprint);
             race.needs_long_hold =
                 as_repeat(|| self.record(&shorter, |run| failure(&run.report))) != failure(report);

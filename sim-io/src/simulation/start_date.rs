@@ -4,6 +4,7 @@ use std::ops::RangeInclusive;
 use std::time::{Duration, SystemTime};
 
 use super::{Parameters, Simulation};
+use crate::circumstances::calendar::days_in;
 
 /// Linux counts nanoseconds since 1970 in 63 bits.
 const YEARS: RangeInclusive<i32> = 1970..=2261;
@@ -44,14 +45,6 @@ impl<P: Parameters> Simulation<P> {
             "invalid start time {time:?}: must be in the years 1970 to 2261"
         );
         self
-    }
-}
-
-fn days_in(year: i32, month: u32) -> u32 {
-    match month {
-        2 => 28 + u32::from(year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)),
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
     }
 }
 

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use serde_json::json;
+use sim_io::simulation::causes::Part;
 
 use super::options::{ResultFile, Workers, heading};
 use super::shrinking::{Explained, Size, Target, USUAL_TIME, settings, shrink_to};
@@ -86,7 +87,7 @@ impl ShrinkOptions {
         outputs.open(Some(&file), Kind::Timeline)?;
         let began = Instant::now();
         let before = Size::of(&start.timeline());
-        let Some(Explained { shrunk, story, runs, holds, .. }) = shrink_to(
+        let Some(Explained { shrunk, story, runs, holds, causes, .. }) = shrink_to(
             &simulation,
             (&origin, &start.timeline()),
             &settings,
@@ -109,7 +110,12 @@ impl ShrinkOptions {
         };
         let wall_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
         if let Some(story) = story {
-            tell_briefly(&story, out);
+            // The steps of threads say nothing about a time or a random value.
+            if causes.is_empty()
+                || causes.iter().any(|cause| [Part::Threads, Part::Lateness].contains(&cause.part))
+            {
+                tell_briefly(&story, out);
+            }
             let state = if shrunk.timeline == start.timeline() { "" } else { ", shrunk" };
             write_text(page, &story.page(&format!("{}, seed {seed}{state}", simulation.name())))?;
         } else if page.is_some() {
@@ -129,6 +135,10 @@ impl ShrinkOptions {
         });
         if let [before @ (1..), after] = holds {
             (value["before"]["holds"], value["after"]["holds"]) = (before.into(), after.into());
+        }
+        if !causes.is_empty() {
+            value["causes"] =
+                causes.iter().map(|cause| json!({ "part": cause.part, "text": cause.words })).collect();
         }
         write_json(json_file, &value)?;
         Ok(Status::Failed)

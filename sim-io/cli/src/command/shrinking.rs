@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 use serde::Serialize;
 use sim_io::holds;
 use sim_io::nemesis::{Plan, PlannedCustomFault};
+use sim_io::simulation::causes::Cause;
 use sim_io::simulation::{
     Core, CoreConfig, CoreTimeline, ENDLESS_OPERATIONS, IDLE, PROBING, SimulationConfig,
 };
@@ -56,6 +57,8 @@ pub(super) struct Explained {
     also: Vec<String>,
     /// The holds of threads before and after.
     pub(super) holds: [u64; 2],
+    /// Only the failure of a test command has them.
+    pub(super) causes: Vec<Cause>,
 }
 
 impl Explained {
@@ -126,12 +129,16 @@ pub(super) fn shrink_to(
     let shrinking = {
         let (simulation, timeline, watch) = (simulation.clone(), start.clone(), watch.clone());
         let settings = Settings { stop: stop.clone(), ..settings.clone() };
-        Background::start(move || simulation.shrink(timeline, &settings, &watch))?
+        Background::start(move || simulation.shrink_to_causes(timeline, &settings, &watch))?
     };
     let mut progress = Progress::endless(quiet);
     let mut has_ended = shrinking.wait_while(|| {
-        if let Some((best, _)) = watch.best() {
-            let line = || format!("{}, {}", counted(best.tried, "run"), Size::of(&best.timeline));
+        if let Some((best, report)) = watch.best() {
+            let size = || match (best.timeline.config.processes, best.timeline.config.operations) {
+                (0, 0) => counted(report.coverage.get(holds::COUNTER), "hold"),
+                _ => Size::of(&best.timeline).to_string(),
+            };
+            let line = || format!("{}, {}", counted(best.tried, "run"), size());
             progress.show(best.tried, line, line);
         }
         stop.store(is_signalled() || time.is_some_and(|time| began.elapsed() >= time), Ordering::Relaxed);
@@ -142,7 +149,10 @@ pub(super) fn shrink_to(
         save_best()?;
         has_ended = shrinking.wait_while(|| !is_overdue());
     }
-    let interrupted = !has_ended || shrinking.finish().is_some_and(|shrunk| shrunk.interrupted);
+    let (interrupted, causes) = match has_ended.then(|| shrinking.finish()) {
+        Some(Some((shrunk, causes))) => (shrunk.interrupted, causes),
+        _ => (!has_ended, Vec::new()),
+    };
     let cut_short = match (interrupted, is_signalled()) {
         (false, _) => "",
         (true, true) => " (interrupted)",
@@ -205,6 +215,7 @@ pub(super) fn shrink_to(
         evidence,
         also,
         holds,
+        causes,
     };
     summarise(start, &result, cut_short, out);
     if !is_explained {
@@ -214,7 +225,8 @@ pub(super) fn shrink_to(
 }
 
 fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mut Out) {
-    let Explained { shrunk, story, file, runs, evidence, also, holds: [holds_before, holds] } = result;
+    let Explained { shrunk, story, file, runs, evidence, also, holds: [holds_before, holds], causes } =
+        result;
     say!(out, "seed {}: {}: {}", start.seed, shrunk.failure.category, escaped(&shrunk.failure.property));
     say!(out, "  {}", escaped_lines(evidence));
     print_further(also, out);
@@ -234,6 +246,9 @@ fn summarise(start: &CoreTimeline, result: &Explained, cut_short: &str, out: &mu
     }
     if *holds_before > 0 {
         say!(out, "  from {} of threads to {holds}", counted(*holds_before, "hold"));
+    }
+    for cause in causes {
+        say!(out, "  cause: the test {}", escaped(&cause.words));
     }
     crate::report::run::print_reproduction(&reproduce_file(file), out);
     if shrunk.interrupted {

@@ -1,24 +1,32 @@
-//! `test`: a command of the user as a simulation of one node, whose threads are held.
+//! `test`: a command of the user as a simulation of one node, whose threads, time and chance differ from seed to seed.
 //!
 //! | module | contents |
 //! |---|---|
 //! | `variables` | the environment of the command, and how a timeline stores it |
+//! | `file_times` | the times of the files in the checkout, and how a timeline stores them |
 //! | `recording` | all that a timeline needs from the shell that started the command |
-//! | `go` | builds the present code of a Go test again |
+//! | `go` | builds the present code of a test from `go test -exec` again |
 //! | `checkout` | fits a recording to the checkout in which its timeline lies |
+//! | `builds` | builds the code of other commands once |
 //! | `view` | the real files that the command sees |
+//! | `seeds` | what each seed contains |
 //! | `simulation` | a run, and its verdict |
+//! | `command` | makes a command ready for its runs |
 //! | `subject` | the flags, and the subject of the command line |
 //!
 //! Not here: counting and printing the failures (`sim_cli::app::Repetition`).
 #![expect(clippy::disallowed_methods, reason = "the folder and the environment are real")]
 
 mod variables;
+mod file_times;
 mod recording;
 mod go;
 mod checkout;
+mod builds;
 mod view;
+mod seeds;
 mod simulation;
+mod command;
 mod subject;
 
 pub(crate) use subject::subject;

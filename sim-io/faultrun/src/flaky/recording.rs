@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::env::split_paths;
 use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
+use std::time::SystemTime;
 use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
@@ -11,6 +13,7 @@ use sim_cli::out::print_error;
 use sim_runtime::rng::hash_bytes;
 
 use super::checkout::root_of;
+use super::file_times::FileTimes;
 use super::go::{self, GoBuild};
 use super::variables::{self, Variables};
 use crate::file::{Programs, is_program, secrets_of};
@@ -21,6 +24,10 @@ pub(super) const SAVED: &str = ".faultrun";
 
 /// Where the node has the folder in which `go test` has built its program. The real name is new each time.
 pub(super) const GO_BUILD: &str = "/tmp/go-build";
+
+/// All recordings of this process have the same date, so that their seeds are the same.
+static STARTED: LazyLock<u64> =
+    LazyLock::new(|| SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() + 1);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -34,6 +41,11 @@ pub(super) struct Recording {
     pub(super) moved_from: Option<PathBuf>,
     /// The entries that it had. Python and test runners list it, so a new log file would change their runs.
     pub(super) names: BTreeSet<String>,
+    /// The real time, in seconds since 1970. Without it, runs start in 2020, and all files are from then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) date: Option<u64>,
+    #[serde(default, skip_serializing_if = "FileTimes::is_empty")]
+    pub(super) file_times: FileTimes,
     pub(super) variables: Variables,
     /// Whether it has only the settings of tools.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -69,6 +81,8 @@ impl Recording {
         }
         Ok(Self {
             names: names.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect(),
+            date: Some(*STARTED),
+            file_times: FileTimes::default(),
             variables: Variables::record(&shell),
             quoted: quote_secrets(words, &shell),
             first_on_path: chosen.and_then(|program| Some(program.parent()?.to_str()?.to_owned())),
@@ -82,6 +96,11 @@ impl Recording {
         })
     }
 
+    /// The top folder of the project.
+    pub(super) fn checkout(&self) -> &Path {
+        self.root.as_deref().unwrap_or(&self.folder)
+    }
+
     /// The same without the variables that tools do not read.
     pub(super) fn lean(&self) -> Self {
         Self { variables: self.variables.lean(&self.quoted), is_lean: true, ..self.clone() }
@@ -90,6 +109,9 @@ impl Recording {
     /// Reads the text in a timeline. If its folder is gone, and no checkout was found for it, the current one takes its place in all paths.
     pub(super) fn parse(text: &str) -> serde_json::Result<Self> {
         let recorded: Self = serde_json::from_str(text)?;
+        if recorded.date.is_some_and(|date| date > u32::MAX.into()) {
+            return Err(serde::de::Error::custom("the date is after the year 2106"));
+        }
         if recorded.folder.is_dir() {
             return Ok(recorded);
         }
@@ -117,7 +139,7 @@ impl Recording {
     }
 
     /// Creates the folder for timelines and their programs, and returns it.
-    fn create_saved(&self) -> io::Result<PathBuf> {
+    pub(super) fn create_saved(&self) -> io::Result<PathBuf> {
         let saved = self.folder.join(SAVED);
         if !saved.exists() {
             fs::create_dir_all(&saved)?;

@@ -2,18 +2,19 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
 use sim_cli::app::Repetition;
+use sim_io::circumstances::Current;
 use sim_io::fs::DiskConfig;
-use sim_io::holds::{HOLD_THREADS, Holds, LONGEST_US};
-use sim_io::nemesis::{PlannedCustomFault, Target, When};
+use sim_io::holds::Holds;
 use sim_io::time::{sleep, timeout};
 use sim_io::{Category, Cursor, Findings, Invariant, Node, NodeId, Simulation, View};
+use sim_process::copy_rules::CopyRules;
 use sim_process::{Activity, Process, ProcessError, without_colours};
 use sim_runtime::Handle;
 use sim_runtime::counter::Counter;
@@ -21,10 +22,11 @@ use sim_runtime::details::Details;
 use sim_runtime::rng::hash_name;
 use sim_runtime::secrets::Secrets;
 
+use super::builds::Step;
+use super::seeds::{Seeds, UNDISTURBED};
 use super::view;
 use crate::load::tests::runners::{FailedTest, failed_tests, go_dump, have_all_failed};
 use crate::load::tests::{CHECK, Success};
-use crate::model::cluster::{Environment, Words};
 use crate::model::prepared::TestTotals;
 use crate::services::devices::{usual_disk, usual_network};
 use crate::services::launch::explained;
@@ -34,11 +36,6 @@ use crate::services::status;
 pub(super) const TEST: &str = "test";
 
 const NODE: NodeId = NodeId(1);
-
-/// Seeds 1, 17 and so on have no holds.
-const SEEDS_PER_UNDISTURBED_RUN: u64 = 16;
-/// A loaded machine stops a thread for about this long. Most seeds draw a lower limit.
-const LONGEST_HOLD_US: u64 = 200_000;
 
 /// Limits of virtual time; holds extend the first. `go test` gives up after ten minutes, and prints its goroutines.
 const LONGEST_SILENCE: Duration = Duration::from_secs(11 * 60);
@@ -50,14 +47,15 @@ const KEPT_CHARS: usize = 400;
 
 /// A command with its surroundings.
 pub(super) struct TestCommand {
-    pub(super) words: Words,
-    pub(super) environment: Environment,
-    pub(super) folder: PathBuf,
+    /// The command itself, or the test executables that it has built.
+    pub(super) steps: Vec<Step>,
     pub(super) view: view::View,
     pub(super) secrets: Secrets,
     /// See `Recording::focus`.
     pub(super) focus: Option<u64>,
-    pub(super) has_holds: bool,
+    pub(super) seeds: Seeds,
+    /// Whether faultrun has let a tool build the steps.
+    pub(super) is_built: bool,
 }
 
 struct Verdict {
@@ -69,29 +67,20 @@ struct Verdict {
 
 impl TestCommand {
     pub(super) fn simulation(self) -> Simulation {
-        let (has_holds, command) = (self.has_holds, Arc::new(self));
+        let seeds = self.seeds;
+        let rules = self.view.rules();
+        let command = Arc::new(self);
         let mut network = usual_network().without_faults();
         (network.tcp.partial_read_per_million, network.tcp.partial_write_per_million) = (0, 0);
         Simulation::new("test")
-            .workloads(1, move |me| command.clone().run(me))
+            .workloads(1, move |me| command.clone().run(rules.clone(), me))
             .node_names(|_, _| "test".to_owned())
             .observe(|run, world| {
                 world.handle().check(CHECK).covers(&[TEST, Repetition::START, "exit", "end"]);
                 world.attach(OutputKeeper(run.shared(), Cursor::default()));
             })
             .custom_fault(sim_process::hold_threads().weight(0))
-            .draw_any_faults(move |draws, timeline| {
-                if has_holds && draws.seed() % SEEDS_PER_UNDISTURBED_RUN != 1 {
-                    PlannedCustomFault::new(
-                        HOLD_THREADS,
-                        When::At { at_ns: 0 },
-                        Target::Nodes(vec![NODE]),
-                        LONGEST_RUN,
-                    )
-                    .with(LONGEST_US, LONGEST_HOLD_US)
-                    .add_to(timeline);
-                }
-            })
+            .draw_any_faults(move |_, timeline| seeds.draw(timeline, NODE, LONGEST_RUN))
             .network(network)
             .disk(DiskConfig { journalled: true, ..usual_disk() })
             .configure(|config| (config.hold_per_million, config.long_hold_per_million) = (0, 0))
@@ -106,39 +95,61 @@ impl TestCommand {
             })
     }
 
-    fn process(&self) -> Process {
-        let mut command = Command::new(&self.words[0]);
+    fn process(&self, step: &Step, rules: &Arc<CopyRules>) -> Process {
+        let mut command = Command::new(&step.words[0]);
         command
-            .args(&self.words[1..])
-            .envs(&self.environment)
-            .env("PWD", &self.folder)
-            .current_dir(&self.folder);
+            .args(&step.words[1..])
+            .envs(&step.environment)
+            .env("PWD", &step.folder)
+            .current_dir(&step.folder);
         // With `init`, a server that a test leaves behind does not keep the run going.
-        self.view.apply(sim_process::exec(&mut command)).init().crash_is_failure()
+        self.view.apply(sim_process::exec(&mut command), rules).init().crash_is_failure()
     }
 
-    async fn run(self: Arc<Self>, me: Node) {
+    async fn run(self: Arc<Self>, rules: Arc<CopyRules>, me: Node) {
         let (world, output) = (Handle::current(), me.shared::<Output>());
         world.mask(&self.secrets);
         // The fault begins first.
         sleep(Duration::from_micros(1)).await;
-        let mut process = self.process();
-        let mut verdicts = loop {
-            if let Ok(ended) = timeout(CHECK_EVERY, &mut process).await {
-                // Its last lines are kept when this step ends.
-                sim_runtime::yield_now().await;
-                let lines = output.lines.take();
-                let lines = Vec::from_iter(lines.iter().map(String::as_str));
-                if let Err(error) = ended {
-                    break of_error(&error, &lines);
+
+        let mut verdicts = Vec::new();
+        let mut of_passed_steps = Vec::new();
+        let mut has_passed_test = false;
+        // A debugger still finds the processes of a command that does not end.
+        let mut _endless = None;
+        for step in &self.steps {
+            if step.is_doc_tests && world.seed() != UNDISTURBED {
+                world.count(Counter::Note("documentation tests run only in seed 1").interned(), 1);
+                continue;
+            }
+
+            let mut process = self.process(step, &rules);
+            let ended = wait_for(&mut process, &output).await;
+            let printed = output.lines.take();
+            let lines = Vec::from_iter(printed.iter().map(String::as_str));
+            match ended {
+                Ok(Ok(())) => {
+                    has_passed_test = true;
+                    of_passed_steps.extend(printed);
                 }
-                self.judge_success(&Success::of_output(&lines));
-                break Vec::new();
+                Ok(Err(error)) => {
+                    let tests = failed_tests(&lines);
+                    has_passed_test |= !tests.is_empty() && !have_all_failed(&lines, tests.len());
+                    verdicts.extend(of_error(&error, &lines, tests));
+                }
+                Err(stuck) => {
+                    verdicts.extend(self.of_stuck_step(stuck, &lines));
+                    _endless = Some(process);
+                    break;
+                }
             }
-            if let Some(verdict) = of_endless_run(&output) {
-                break vec![verdict];
-            }
-        };
+        }
+
+        if verdicts.is_empty() {
+            self.judge_success(&Success::of_output(&of_passed_steps));
+        } else {
+            world.count(Repetition::NOTHING_PASSED, (!has_passed_test).into());
+        }
         let is_focus = |verdict: &Verdict| Some(hash_name(&verdict.shape)) == self.focus;
         if verdicts.iter().any(is_focus) {
             verdicts.retain(is_focus);
@@ -148,8 +159,20 @@ impl TestCommand {
         }
         world.count(Repetition::CONCURRENT, (Activity::threads_started(NODE) > 1).into());
         world.end_run();
-        // A debugger still finds the processes of a command that does not end.
         std::future::pending().await
+    }
+
+    /// A failed test often leaves a thread waiting. If the runner has come to its end, that is no second failure.
+    fn of_stuck_step(&self, stuck: Verdict, lines: &[&str]) -> Vec<Verdict> {
+        let note = || Some("afterwards, the command does not end".to_owned());
+        let tests = Vec::from_iter(failed_tests(lines).into_iter().map(|test| of_test(test, note())));
+
+        let has_finished = Success::of_output(lines).totals.is_some();
+        let is_consequence = !tests.is_empty() && has_finished && self.focus != Some(hash_name(&stuck.shape));
+        if !is_consequence {
+            sim_process::note_all_stacks(NODE);
+        }
+        tests.into_iter().chain((!is_consequence).then_some(stuck)).collect()
     }
 
     fn judge_success(&self, success: &Success) {
@@ -167,22 +190,34 @@ impl TestCommand {
     }
 
     fn is_started_by_cargo(&self) -> bool {
-        let folder = Path::new(&self.words[0]).parent();
+        let step = &self.steps[0];
+        let folder = Path::new(&step.words[0]).parent();
         let is_target = folder.is_some_and(|folder| folder.ends_with("deps") || folder.ends_with("examples"));
-        is_target && self.environment.contains_key("CARGO_MANIFEST_DIR")
+        is_target && !self.is_built && step.environment.contains_key("CARGO_MANIFEST_DIR")
     }
 }
 
-fn of_error(error: &ProcessError, lines: &[&str]) -> Vec<Verdict> {
-    let world = Handle::current();
+/// The error is the verdict on a process that does not end.
+async fn wait_for(process: &mut Process, output: &Output) -> Result<Result<(), ProcessError>, Verdict> {
+    loop {
+        if let Ok(ended) = timeout(CHECK_EVERY, &mut *process).await {
+            // Its last lines are kept when this step ends.
+            sim_runtime::yield_now().await;
+            return Ok(ended);
+        }
+        if let Some(verdict) = of_endless_run(output) {
+            return Err(verdict);
+        }
+    }
+}
+
+fn of_error(error: &ProcessError, lines: &[&str], tests: Vec<FailedTest<'_>>) -> Vec<Verdict> {
     let mut exit = explained(error, "add `--reads PATH`");
     // This is the error of `execve`.
     if let Some((_, why)) = exit.summary.strip_prefix("cannot start ").and_then(|text| text.rsplit_once(": "))
     {
         exit.summary = format!("{why}; check its format and its interpreter");
     }
-    let tests = failed_tests(lines);
-    world.count(Repetition::NOTHING_PASSED, (tests.is_empty() || have_all_failed(lines, tests.len())).into());
     let (category, property, sentence) = match error.status() {
         // Shells and the dynamic linker have these statuses for a missing file.
         None | Some(126 | 127) if tests.is_empty() => {
@@ -202,13 +237,14 @@ fn of_error(error: &ProcessError, lines: &[&str]) -> Vec<Verdict> {
         shape: exit.kind(),
         details,
     });
-    let of_test = |FailedTest { name, reason }| {
-        let quoted: String = reason.iter().flat_map(|line| ["\n  ", line]).collect();
-        let details = Details::new(format!("the test `{name}` fails{quoted}"))
-            .notes(exit.hidden_files.as_ref().map(ToString::to_string));
-        Verdict { category: Category::Invariant, property: TEST, shape: name, details }
-    };
-    whole.into_iter().chain(tests.into_iter().map(of_test)).collect()
+    let note = || exit.hidden_files.as_ref().map(ToString::to_string);
+    whole.into_iter().chain(tests.into_iter().map(|test| of_test(test, note()))).collect()
+}
+
+fn of_test(FailedTest { name, reason }: FailedTest<'_>, note: Option<String>) -> Verdict {
+    let quoted: String = reason.iter().flat_map(|line| ["\n  ", line]).collect();
+    let details = Details::new(format!("the test `{name}` fails{quoted}")).notes(note);
+    Verdict { category: Category::Invariant, property: TEST, shape: name, details }
 }
 
 /// `None` while the command may still end.
@@ -216,9 +252,10 @@ fn of_endless_run(output: &Output) -> Option<Verdict> {
     let world = Handle::current();
     let now = Duration::from_nanos(world.now_ns());
     let held: Duration = Holds::of(&world).all.borrow().iter().map(|hold| hold.lasts).sum();
+    let delayed: Duration = Current::of(&world).delays.borrow().iter().map(|delay| delay.lasts).sum();
     let (shape, why) = if sim_process::is_deadlocked(NODE) {
         ("deadlock", "it is in a deadlock, in which every thread waits without a timeout".to_owned())
-    } else if now - output.last_line_at.get() >= LONGEST_SILENCE + held {
+    } else if now - output.last_line_at.get() >= LONGEST_SILENCE + held + delayed {
         (
             "time limit",
             format!("it has printed no line for {} minutes of virtual time", LONGEST_SILENCE.as_secs() / 60),
@@ -228,8 +265,6 @@ fn of_endless_run(output: &Output) -> Option<Verdict> {
     } else {
         return None;
     };
-    world.count(Repetition::NOTHING_PASSED, 1);
-    sim_process::note_all_stacks(NODE);
     let details = Details::new(format!("the command does not end: {why}"))
         .notes(status::last_lines(&world, NODE))
         .notes(status::refused_calls(&world));
@@ -254,11 +289,13 @@ impl Invariant for OutputKeeper {
         let mut lines = self.0.lines.borrow_mut();
         for event in view.events(&mut self.1) {
             let Ok(line) = event.text("line") else { continue };
+            self.0.last_line_at.set(Duration::from_nanos(event.time_ns));
+
+            let plain: String = without_colours(line).trim_end().chars().take(KEPT_CHARS).collect();
             if lines.len() == KEPT_LINES {
                 lines.pop_front();
             }
-            lines.push_back(without_colours(line).chars().take(KEPT_CHARS).collect());
-            self.0.last_line_at.set(Duration::from_nanos(event.time_ns));
+            lines.extend((!plain.is_empty()).then_some(plain));
         }
     }
 }

@@ -12,22 +12,22 @@ use sim_io::holds::HOLD_THREADS;
 use sim_runtime::rng::hash_name;
 use sim_runtime::verdict::Failure;
 
-use super::recording::{Recording, SAVED, find_program};
-use super::simulation::{TEST, TestCommand};
-use super::view::View;
-use super::{checkout, variables};
-use crate::file::{assignment, combine_flags, secrets_of};
+use super::builds::Step;
+use super::file_times::FileTimes;
+use super::recording::{Recording, SAVED};
+use super::simulation::TEST;
+use super::{checkout, command, variables};
+use crate::file::{assignment, combine_flags};
 use crate::model::cluster::Words;
 use crate::setup::saved::opened_by;
 
-const ABOUT: &str =
-    "Repeat a test command while its threads are held, and save a timeline of each test that fails";
+const ABOUT: &str = "Repeat a test command with other timing, times of day and random bytes, and save a timeline of each test that fails";
 
 const HOLDS: &str = HOLD_THREADS.as_str();
 
 #[derive(Args, Clone, Debug)]
 struct Settings {
-    /// With `none`, no thread is held.
+    /// With `none`, no thread is held or delayed.
     #[arg(long, value_name = "NAME", default_value = HOLDS, value_parser = [HOLDS, "none"])]
     faults: String,
     /// Let the program read this real file or folder, too, at its absolute path.
@@ -111,10 +111,8 @@ impl TestFlags {
             print_error(&escaped(&message));
         }
         let environment = recording.restore(&mut words, &set);
-        let program = find_program(&recording.real_program(&words[0])?, &folder, &environment)?;
-        let view = View::new(&recording, &program, &words[1..], &environment, &self.settings.reads)?;
-        let (secrets, has_holds) = (secrets_of(&environment), self.settings.faults == HOLDS);
-        Ok(TestCommand { words, environment, folder, view, secrets, focus: recording.focus, has_holds }
+        let typed = Step { words, folder, environment, is_doc_tests: false };
+        Ok(command::prepare(&typed, &recording, &self.settings.reads, self.settings.faults == HOLDS)?
             .simulation())
     }
 }
@@ -173,6 +171,10 @@ fn keep(matches: &ArgMatches, failure: &Failure) -> Result<Kept, String> {
     let given = TestFlags::from_arg_matches(matches).expect("they were parsed");
     let (words, mut recording) = given.recorded()?;
     recording.focus = Some(hash_name(&failure.shape));
+    // A rule of `make` can depend on any file, and must see its real time.
+    if !words.iter().any(|word| word.contains("make") || word.contains("ninja")) {
+        recording.file_times = FileTimes::seen(recording.checkout());
+    }
     recording.make_lasting(Path::new(&words[0])).map_err(|error| format!("cannot write {SAVED}: {error}"))?;
     // These two start a test in another folder than the user's.
     let is_runner = recording.go_build.is_some() || std::env::var_os("CARGO_MANIFEST_DIR").is_some();

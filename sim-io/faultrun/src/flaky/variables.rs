@@ -26,13 +26,13 @@ const VOLATILE: &str = "_ PWD OLDPWD SHLVL PS1 PROMPT_COMMAND COLUMNS LINES TERM
     CARGO_MAKEFLAGS SIM_RUNTIME_ONE_RUN";
 
 const SETTINGS: &str = "PATH LD_LIBRARY_PATH LANG LANGUAGE LC_* TZ USER LOGNAME PYTHON* PYTEST_* PYENV_* VIRTUAL_ENV* \
-    NODE_ENV NODE_OPTIONS NODE_PATH CLASSPATH GODEBUG GOGC GOMAXPROCS GOTRACEBACK RUST_* RUSTUP_TOOLCHAIN* \
-    CARGO_PKG_* CARGO_CRATE_NAME CARGO_BIN_* CARGO_TARGET_*";
+    NODE_ENV NODE_OPTIONS NODE_PATH CLASSPATH GOFLAGS GOPROXY GOTOOLCHAIN GODEBUG GOGC GOMAXPROCS GOTRACEBACK RUST_* RUSTUP_TOOLCHAIN* \
+    CARGO_PKG_* CARGO_CRATE_NAME CARGO_BIN_* CARGO_TARGET_* UV_*";
 
 /// The settings that name people.
 const PERSONAL: &str = "USER LOGNAME CARGO_PKG_AUTHORS";
 /// A lean timeline has these besides the settings.
-const ESSENTIAL: &str = "HOME CARGO_MANIFEST_DIR JAVA_HOME GOROOT";
+const ESSENTIAL: &str = "HOME CARGO_MANIFEST_DIR JAVA_HOME GOROOT GOCACHE CARGO_HOME RUSTUP_HOME";
 
 /// As in `false` and `debug`.
 const SWITCH_BYTES: usize = 5;
@@ -74,7 +74,11 @@ pub(super) struct Variables(BTreeMap<String, Stored>);
 pub(super) fn of_shell() -> Environment {
     let all =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-    all.filter(|(name, _)| !is_in(VOLATILE, name)).collect()
+    all.filter(|(name, _)| !is_volatile(name)).collect()
+}
+
+pub(super) fn is_volatile(name: &str) -> bool {
+    is_in(VOLATILE, name)
 }
 
 fn is_in(list: &str, name: &str) -> bool {

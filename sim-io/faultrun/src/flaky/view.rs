@@ -7,11 +7,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use sim_process::{ListingFilter, Process};
+use sim_process::Process;
+use sim_process::copy_rules::{AddedFile, CopyRules};
 
+use super::builds::Step;
 use super::recording::{GO_BUILD, Recording, SAVED};
 use crate::file::Programs;
-use crate::model::cluster::Environment;
 
 /// Installed software, and the settings that runtimes need.
 const INSTALLED: [&str; 9] = [
@@ -31,25 +32,27 @@ const GENERATED: [&str; 3] = ["/proc", "/sys", "/dev"];
 /// Other programs keep changing them, so only their named entries are shown.
 const SHARED: [&str; 7] = ["/", "/etc", "/home", "/run", "/tmp", "/var", "/var/tmp"];
 
+#[derive(Clone)]
 pub(super) struct View {
     copied: BTreeSet<PathBuf>,
     readable: BTreeSet<PathBuf>,
     /// They exist in the node in any case.
     writable: Vec<PathBuf>,
     temporary: Option<PathBuf>,
-    go_build: Option<PathBuf>,
-    is_listed: ListingFilter,
+    /// The real folder behind [`GO_BUILD`].
+    pub(super) go_build: Option<PathBuf>,
+    recording: Recording,
+    added: Vec<(PathBuf, AddedFile)>,
 }
 
 impl View {
     pub(super) fn new(
         recording: &Recording,
         program: &Path,
-        arguments: &[String],
-        environment: &Environment,
+        command: &Step,
         reads: &[PathBuf],
     ) -> Result<Self, String> {
-        let folder = &recording.folder;
+        let Step { folder, environment, .. } = command;
         let named = |name| environment.get(name).map(PathBuf::from).filter(|path| may_be_copied(path));
         let mut view = Self {
             copied: may_be_copied(folder).then(|| folder.clone()).into_iter().collect(),
@@ -57,7 +60,8 @@ impl View {
             writable: ["HOME", "TMPDIR"].into_iter().filter_map(named).collect(),
             temporary: named("TMPDIR"),
             go_build: recording.go_build.clone(),
-            is_listed: listing_filter(recording),
+            recording: recording.clone(),
+            added: Vec::new(),
         };
         let is_root = |above: &&Path| {
             [".git", "Cargo.lock", "go.mod", "pyproject.toml", "package.json"]
@@ -82,14 +86,30 @@ impl View {
             editable_installs(&part).iter().for_each(|source| view.add(source));
             view.add(&part);
         }
-        let texts = arguments.iter().chain(environment.values());
+        view.add_named(&command.words[1..], command);
+        Ok(view)
+    }
+
+    /// Shows the paths of a test executable that a tool has built.
+    pub(super) fn add_step(&mut self, step: &Step) {
+        self.add(&step.folder);
+        self.add_named(&step.words[usize::from(step.words[0].starts_with(GO_BUILD))..], step);
+    }
+
+    /// They replace the real files at their paths.
+    pub(super) fn add_files(&mut self, files: impl IntoIterator<Item = (PathBuf, AddedFile)>) {
+        self.added.extend(files);
+    }
+
+    /// Shows the paths in `words` and in the variables of `step`.
+    fn add_named(&mut self, words: &[String], step: &Step) {
+        let texts = words.iter().chain(step.environment.values());
         let parts = texts.flat_map(|text| text.split([':', '=', ',']));
         for word in parts.flat_map(|part| part.split([' ', '"', '\'', ';']).chain([part])) {
             if word.starts_with('/') || word.starts_with("..") {
-                view.add(&folder.join(word));
+                self.add(&step.folder.join(word));
             }
         }
-        Ok(view)
     }
 
     /// A file stands for its folder: a script has modules beside it, and a report does not exist yet.
@@ -107,14 +127,26 @@ impl View {
         }
     }
 
-    pub(super) fn apply(&self, mut process: Process) -> Process {
+    /// The rules for all its runs.
+    pub(super) fn rules(&self) -> Arc<CopyRules> {
+        let recording = &self.recording;
+        Arc::new(CopyRules {
+            is_listed: Box::new(listing_filter(recording)),
+            modified: recording.date.map(|_| recording.file_times.for_runs(recording.checkout())),
+            added: self.added.iter().cloned().collect(),
+        })
+    }
+
+    pub(super) fn apply(&self, mut process: Process, rules: &Arc<CopyRules>) -> Process {
         let is_outermost =
             |path: &&PathBuf| !path.ancestors().skip(1).any(|above| self.copied.contains(above));
         for folder in self.copied.iter().filter(is_outermost) {
-            process = process.working_copy(folder, folder, self.is_listed.clone());
+            process = process.working_copy(folder, folder, rules.clone());
         }
         if let Some(real) = &self.go_build {
-            process = process.working_copy(GO_BUILD, real, Arc::new(|_| false));
+            let unlisted =
+                CopyRules { is_listed: Box::new(|_| false), modified: None, added: Default::default() };
+            process = process.working_copy(GO_BUILD, real, Arc::new(unlisted));
         }
         process = self.writable.iter().fold(process, Process::initial_folder);
         self.readable.iter().fold(process, Process::reads)
@@ -127,13 +159,13 @@ fn may_be_copied(folder: &Path) -> bool {
 
 /// Leaves out the entries that the working folder has gained since the recording. A fix may add a module, though, which Python
 /// finds only in the listing.
-fn listing_filter(Recording { folder, names, .. }: &Recording) -> ListingFilter {
+fn listing_filter(Recording { folder, names, .. }: &Recording) -> impl Fn(&Path) -> bool + use<> {
     let (folder, names) = (folder.clone(), names.clone());
-    Arc::new(move |path| {
+    move |path| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         let is_new = path.parent() == Some(&folder) && !names.contains(&*name);
         name != SAVED && (!is_new || name.ends_with(".py") || path.join("__init__.py").exists())
-    })
+    }
 }
 
 /// The paths that `pip install -e` has noted in the `lib` of an installation of Python.

@@ -45,6 +45,8 @@ pub(crate) enum Position {
     Start,
     /// Before it ends its process.
     Exit,
+    /// Before it reads a clock. Only a delay is there.
+    Reading,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq)]

@@ -11,6 +11,7 @@ use std::cell::{Cell, RefCell};
 use std::rc::{Rc, Weak};
 use std::time::Duration;
 
+use sim_io::circumstances::{Current, Style};
 use sim_io::simulation::{CurrentPhase, Phase};
 use sim_runtime::Handle;
 
@@ -18,13 +19,15 @@ use super::pace::FREE_READINGS;
 use super::process::AddressSpace;
 use super::{Machine, Thread};
 use crate::native::memory::Memory;
-use crate::native::vdso;
+use crate::native::vdso::{self, WatchedClock};
 use crate::objects::clock::Clock;
 
 /// Programs that time a piece of work to size the next one overshoot by far if it seems to take much less. Others double the
 /// work until it takes longer than a microsecond.
 const READING_TAKES: Duration = Duration::from_nanos(1_024);
 pub(super) const LARGEST_LEAD: Duration = READING_TAKES.saturating_mul(FREE_READINGS);
+/// So many readings are watched before calls have to pay for more. They take about 20 ms.
+const FREE_WATCHED: u64 = 1_000;
 
 #[derive(Default)]
 pub(super) struct Readings {
@@ -98,6 +101,21 @@ impl Thread {
         time_stamp.get()
     }
 
+    /// The clocks before whose readings it may be delayed. Each such reading costs a call, so other calls must pay for them.
+    fn watched_clocks(&self) -> &'static [WatchedClock] {
+        let current = Current::of(&Handle::current());
+        let given = current.given.borrow();
+        let Some(lateness) = &given.lateness else { return &[] };
+
+        let is_paid = current.watched_readings.get() < FREE_WATCHED + self.process.machine().calls.get() / 8;
+        match lateness.style {
+            _ if !is_paid || !lateness.is_for_all_threads && self.process.thread_count() > 1 => &[],
+            Style::WakeUps => &[],
+            Style::Milliseconds | Style::Seconds => &[WatchedClock::Wall],
+            Style::Readings => &[WatchedClock::Wall, WatchedClock::Monotonic],
+        }
+    }
+
     /// Updates the vDSO before the thread runs.
     pub(crate) fn show_clocks(&self) {
         let (world, machine, space) = (Handle::current(), self.process.machine(), self.process.space());
@@ -121,6 +139,7 @@ impl Thread {
                 phase: phase as u64,
                 processor: processor.into(),
                 free_readings: if self.switches_at_clocks() { 0 } else { left as i64 },
+                watched_clocks: self.watched_clocks().iter().map(|clock| 1 << *clock as u64).sum(),
             };
             // A process that is gone needs no time.
             let _ = data.write(memory);

@@ -21,10 +21,13 @@ pub(crate) enum HostCall {
     Stack,
     /// A query for a custom fault, which the answer replaces.
     Fault,
+    /// The program is about to read a watched clock.
+    Reading,
 }
 
 impl HostCall {
-    const ALL: [Self; 5] = [Self::Exported, Self::Returned, Self::Busy, Self::Stack, Self::Fault];
+    const ALL: [Self; 6] =
+        [Self::Exported, Self::Returned, Self::Busy, Self::Stack, Self::Fault, Self::Reading];
 
     /// Sends `bytes`.
     pub(crate) fn send(self, bytes: &[u8]) {

@@ -1,11 +1,13 @@
 //! The methods of [`Process`] that mount further file systems.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use sim_io::fs::InitialDisk;
 
 use super::Process;
-use crate::mounts::{ListingFilter, Tmpfs, Volume};
+use crate::copy_rules::CopyRules;
+use crate::mounts::{Tmpfs, Volume};
 use crate::vfs::{Mountable, Source};
 
 impl Process {
@@ -34,9 +36,9 @@ impl Process {
         mut self,
         path: impl Into<PathBuf>,
         source: impl Into<PathBuf>,
-        is_listed: ListingFilter,
+        rules: Arc<CopyRules>,
     ) -> Self {
-        self.settings.files.initial.push((path.into(), Source::WorkingCopy(source.into(), is_listed)));
+        self.settings.files.initial.push((path.into(), Source::WorkingCopy(source.into(), rules)));
         self
     }
 

@@ -7,6 +7,7 @@
 //! | `thread` | the life of a thread: calls, answers and signal handlers |
 //! | `watch` | waits while a thread runs |
 //! | `holds` | holds threads at seeded places |
+//! | `lateness` | delays wake-ups and readings of clocks |
 //! | `parking` | keeps idle threads from slowing the others |
 //! | `loops` | a thread that waits in a loop without a call |
 //! | `hang` | a thread that makes no call for too long |
@@ -23,6 +24,7 @@ mod scheduler;
 mod thread;
 mod watch;
 mod holds;
+mod lateness;
 mod parking;
 mod loops;
 mod hang;

@@ -10,13 +10,15 @@
 use std::future::poll_fn;
 use std::rc::Rc;
 use std::task::Poll;
+use std::time::Duration;
 
+use sim_runtime::Handle;
 use sim_runtime::time::sleep;
 use syscalls::Sysno;
 
 use super::parking::Parking;
 use super::watch::next_event;
-use super::{call_trace, debugged, guest, hang, holds, loops, witness};
+use super::{call_trace, debugged, guest, hang, holds, lateness, loops, witness};
 use crate::abi::{Disposition, Errno, Result, SigInfo, Signal};
 use crate::machine::{Ended, Machine, Thread};
 use crate::native::host_call::HostCall;
@@ -51,11 +53,17 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
                 let ctx = Context { machine, process: process.clone(), thread, credentials, memory, call };
                 guest::note_call(&ctx);
                 let is_logging = is_logging(&ctx);
+                let began_ns = Handle::current().now_ns();
                 let result = handle(&ctx, is_logging).await;
                 guest::note_result(&ctx, &result);
                 debugged::note_result(&ctx, &result);
                 if !is_logging && !process.has_ended() {
                     due = holds::draw(&ctx.machine, &ctx.thread, Some(&call));
+                }
+                if !process.has_ended() {
+                    let waited = Duration::from_nanos(Handle::current().now_ns() - began_ns);
+                    let delay = lateness::draw(&ctx.machine, &ctx.thread, &call, waited);
+                    due = due.or(delay.map(holds::Due::Delay));
                 }
                 is_stopped = finish(&ctx, result, due.is_some()).await;
             }
@@ -66,10 +74,10 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
     }
 }
 
-/// Logging must not change the schedule.
+/// Logging must not change the schedule, and nor must the announcement of a reading.
 fn is_logging(ctx: &Context) -> bool {
     match HostCall::of(&ctx.call) {
-        Some(message) => message == HostCall::Exported,
+        Some(message) => matches!(message, HostCall::Exported | HostCall::Reading),
         None => is_tapped_write(ctx, table::row(ctx.call.number)),
     }
 }

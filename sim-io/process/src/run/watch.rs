@@ -50,7 +50,11 @@ pub(super) async fn next_event(machine: &Machine, thread: &Thread, due: &mut Opt
     if let Some(Event::Fault(info)) = &event
         && let Some(draw) = Draw::of(&thread.real, info)
     {
-        let _ = draw.finish(&thread.real, rng().next_u64());
+        let mut bytes = [0; 8];
+        crate::random::fill("rdrand", &mut bytes, |bytes| {
+            bytes.copy_from_slice(&rng().next_u64().to_ne_bytes())
+        });
+        let _ = draw.finish(&thread.real, u64::from_ne_bytes(bytes));
         pace(thread, Probe::Reading).await;
         return None;
     }

@@ -119,7 +119,9 @@ pub(super) async fn execveat(
     );
     ctx.process.space().program.replace(program.stored.clone());
     let mut random = [0; 16];
-    rand_core::Rng::fill_bytes(&mut sim_runtime::rng(), &mut random);
+    crate::random::fill("AT_RANDOM", &mut random, |bytes| {
+        rand_core::Rng::fill_bytes(&mut sim_runtime::rng(), bytes)
+    });
     let name = if path.as_os_str().is_empty() { &program.path } else { &path };
     let name = (is_in_image || linked.is_some()).then_some(name.as_os_str());
     let start = Start { program: &program.file, random, linked, name, hides_processor: is_in_image };

@@ -30,7 +30,7 @@ pub(crate) fn receive(ctx: &Context, message: HostCall) -> Result<()> {
             let error = (!error.is_empty()).then(|| String::from_utf8_lossy(&error).into_owned());
             ctx.process.end(Ended::Returned(error));
         }
-        HostCall::Busy | HostCall::Stack => {}
+        HostCall::Busy | HostCall::Stack | HostCall::Reading => {}
     }
     Ok(())
 }

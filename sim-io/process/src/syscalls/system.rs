@@ -43,7 +43,9 @@ pub(super) fn getrandom(ctx: &Context, to: Ptr<u8>, len: usize, flags: u32) -> R
     let len = len.min(MAX_BYTES);
     for done in (0..len).step_by(CHUNK_BYTES) {
         let mut bytes = vec![0; (len - done).min(CHUNK_BYTES)];
-        Handle::current().fill_with_entropy(source, &mut bytes);
+        crate::random::fill("getrandom", &mut bytes, |bytes| {
+            Handle::current().fill_with_entropy(source, bytes)
+        });
         if let Err(error) = ctx.memory.write(to.at(done), &bytes) {
             return if done == 0 { Err(error) } else { Ok(done) };
         }

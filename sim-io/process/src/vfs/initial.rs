@@ -7,6 +7,7 @@ use std::ffi::OsStr;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::sync::Arc;
 use std::{fs, io};
 
 use sim_guard::unwatched;
@@ -19,9 +20,9 @@ use super::{LastLink, Mountable, Vfs};
 use crate::HOME;
 use crate::abi::{Errno, Result, require};
 use crate::consulted::{self, Aspect};
+use crate::copy_rules::CopyRules;
 use crate::engine::{BuiltIn, NameServer};
 use crate::machine::Machine;
-use crate::mounts::ListingFilter;
 use crate::native::grants::{Program, normal};
 use crate::objects::fs::{BLOCK_BYTES, Files, Location, Node, initialise, real_origin};
 use crate::output::Sink;
@@ -59,7 +60,7 @@ pub(crate) enum Source {
     /// A real file or folder.
     Real(PathBuf),
     /// A real folder whose entries are copied when they are looked up.
-    WorkingCopy(PathBuf, ListingFilter),
+    WorkingCopy(PathBuf, Arc<CopyRules>),
     Folder,
     /// A folder without the files that an image has there.
     EmptyFolder,
@@ -164,8 +165,9 @@ impl Vfs<'_> {
                 self.install(path, libc::S_IFDIR | 0o700, &[]).map(drop).map_err(io::Error::from)
             }
             Source::Real(real) => self.install_copy(path, real, LastLink::Follow),
-            Source::WorkingCopy(real, is_listed) => {
-                let origin = real_origin(real.clone(), is_listed).ok_or(io::ErrorKind::NotFound)?;
+            Source::WorkingCopy(real, rules) => {
+                let origin = real_origin(real.clone(), rules).ok_or(io::ErrorKind::NotFound)?;
+                self.machine.files.real.has_real_times.update(|has| has || rules.modified.is_some());
                 self.install(path, FOLDER, &[])?.set_origin(origin);
                 self.machine.files.working_copies.borrow_mut().push(path.to_owned());
                 Ok(())

@@ -334,7 +334,9 @@ fn identifier(salt: u64) -> u128 {
 
 fn random_uuid() -> String {
     let mut bytes = [0; 16];
-    Handle::current().fill_with_entropy(HostCall::Entropy, &mut bytes);
+    crate::random::fill("uuid", &mut bytes, |bytes| {
+        Handle::current().fill_with_entropy(HostCall::Entropy, bytes)
+    });
     uuid(u128::from_be_bytes(bytes))
 }
 

@@ -12,8 +12,11 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use sim_guard::unwatched;
+use sim_io::circumstances::Current;
 use sim_io::fs::inodes::Inode;
-use sim_ordered::OrderedSet;
+use sim_ordered::{CompactSort, OrderedSet};
+use sim_runtime::Handle;
+use sim_runtime::rng::{hash_bytes, mix};
 
 use super::Vfs;
 use super::initial::USUAL_ENTRIES;
@@ -111,6 +114,13 @@ impl Vfs<'_> {
             others.into_iter().filter_map(|name| self.child(&folder, &name).map(|found| entry(name, &found))),
         );
         self.machine.files.real.is_listing.set(false);
+
+        // Linux lists the folders that it generates in a fixed order.
+        let order = Current::of(&Handle::current()).given.borrow().folder_order;
+        if let Some(order) = order.filter(|_| !matches!(folder.node, Node::Generated(_))) {
+            entries[2..]
+                .compact_sort_by_key(|entry| mix(order, hash_bytes(order, entry.name.as_encoded_bytes())));
+        }
         Ok(entries)
     }
 

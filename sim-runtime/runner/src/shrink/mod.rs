@@ -27,6 +27,7 @@
 
 mod disable;
 mod large;
+mod steered;
 mod trial;
 mod watch;
 
@@ -42,6 +43,8 @@ use crate::scenario::{Scenario, Timeline};
 pub use disable::{disable_conditions, disable_in_part};
 use large::Estimates;
 pub use large::{LargeReduction, Part};
+#[doc(hidden)]
+pub use steered::Trials;
 use trial::{Candidates, Chosen, Failed, Runner, Seeded, Wanted};
 pub use watch::Watch;
 

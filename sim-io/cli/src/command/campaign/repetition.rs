@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args, FromArgMatches};
-use sim_io::holds;
 use sim_io::simulation::Core;
+use sim_io::{circumstances, holds};
 use sim_runner::campaign::FailedRun;
 use sim_runner::scenario::Scenario;
 use sim_runtime::verdict::{Category, Failure, RunReport};
@@ -121,7 +121,7 @@ impl Repetition {
         }
         // A run that hangs has no report.
         for FailedRun { seed, first, .. } in &summary.failures {
-            tally.count(first, Example { holds: u64::MAX, seed: *seed });
+            tally.count(first, Example { holds: u64::MAX, delays: 0, seed: *seed });
         }
         print_corpus(&outcome, out);
         let mut saver = Saver {
@@ -213,6 +213,7 @@ impl Saver<'_> {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Example {
     holds: u64,
+    delays: u64,
     seed: u64,
 }
 
@@ -235,7 +236,8 @@ impl Tally {
     fn add(&mut self, report: &RunReport) {
         self.runs += 1;
         self.hopeless_runs += report.coverage.get(Repetition::NOTHING_PASSED);
-        let example = Example { holds: report.coverage.get(holds::COUNTER), seed: report.seed };
+        let [holds, delays] = [holds::COUNTER, circumstances::COUNTER].map(|name| report.coverage.get(name));
+        let example = Example { holds, delays, seed: report.seed };
         report.findings.failures.iter().for_each(|failure| self.count(failure, example));
     }
 
@@ -317,7 +319,8 @@ fn print_totals(outcome: &Outcome, out: &mut Out) {
     let time = rounded(Duration::from_millis(outcome.wall_ms));
     checks::print_table(&outcome.checks, out);
     let holds = counted(coverage.get(holds::COUNTER), "hold");
-    say!(out, "{} in {time}, with {holds} of threads", counted(outcome.runs, "run"));
+    let delays = counted(coverage.get(circumstances::COUNTER), "delay");
+    say!(out, "{} in {time}, with {holds} of threads and {delays}", counted(outcome.runs, "run"));
     if outcome.count(Category::Pass) > 0 && coverage.get(Repetition::CONCURRENT) == 0 {
         say!(out, "note: the command never had a second thread or process, so no race was tested");
     }

@@ -22,6 +22,20 @@ const CLOCKS: u32 = WALL_CLOCKS
 
 global_asm!(
     r"
+    // Announces the reading of a watched clock. A stack can be read only while the return address is on its top.
+    .macro sim_process_read_clock
+        movabs r8, {DATA}
+        bt qword ptr [r8 + {WATCHED}], r9
+        jnc 8f
+        mov r10, rdi
+        mov edi, {ANNOUNCEMENT}
+        xor edx, edx
+        mov eax, {SYS_WRITE}
+        syscall
+        mov rdi, r10
+    8:  call 9f
+    .endm
+
     .pushsection .rodata.sim_process_vdso
     .globl sim_process_vdso
     .hidden sim_process_vdso
@@ -38,7 +52,7 @@ global_asm!(
         bt eax, edi
         mov eax, {WALL}
         cmovc r9d, eax
-        call 9f
+        sim_process_read_clock
         mov [rsi], rax
         mov [rsi + 8], rdx
         xor eax, eax
@@ -52,7 +66,7 @@ global_asm!(
         test rdi, rdi
         jz 2f
         mov r9d, {WALL}
-        call 9f
+        sim_process_read_clock
         mov [rdi], rax
         mov eax, edx
         xor edx, edx
@@ -68,7 +82,7 @@ global_asm!(
     // time(seconds: rdi)
     .org sim_process_vdso + 2 * {SLOT}
         mov r9d, {WALL}
-        call 9f
+        sim_process_read_clock
         test rdi, rdi
         jz 2f
         mov [rdi], rax
@@ -108,6 +122,7 @@ global_asm!(
 
     .org sim_process_vdso + {CODE_BYTES}
     .popsection
+    .purgem sim_process_read_clock
     ",
     CLOCKS = const CLOCKS,
     WALL_CLOCKS = const WALL_CLOCKS,
@@ -118,6 +133,8 @@ global_asm!(
     READING = const offset_of!(Data, reading_ns),
     PROCESSOR = const offset_of!(Data, processor),
     FREE_READINGS = const offset_of!(Data, free_readings),
+    WATCHED = const offset_of!(Data, watched_clocks),
+    ANNOUNCEMENT = const HostCall::Reading as i32,
     BUSY = const HostCall::Busy as i32,
     SYS_CLOCK_GETTIME = const libc::SYS_clock_gettime,
     SYS_WRITE = const libc::SYS_write,

@@ -22,6 +22,7 @@ use sim_guard::Clock;
 
 use super::host_call::HostCall;
 use super::memory::{Memory, Plain};
+use super::seccomp::SystemCall;
 use super::tracee::Tracee;
 use crate::abi::Result;
 
@@ -58,6 +59,20 @@ pub(crate) struct Data {
     pub(crate) processor: u64,
     /// Each reading of a clock subtracts one.
     pub(crate) free_readings: i64,
+    /// A bit for each [`WatchedClock`] whose readings are announced by [`HostCall::Reading`].
+    pub(crate) watched_clocks: u64,
+}
+
+/// The value of a clock is the number of its bit, and its offset in [`Data`].
+#[derive(Copy, Clone)]
+pub(crate) enum WatchedClock {
+    Monotonic = offset_of!(Data, monotonic_ns) as isize,
+    Wall = offset_of!(Data, wall_ns) as isize,
+}
+
+/// The clock whose reading `call` announces.
+pub(crate) fn clock_of(call: &SystemCall) -> WatchedClock {
+    if call.arguments[5] == WatchedClock::Wall as u64 { WatchedClock::Wall } else { WatchedClock::Monotonic }
 }
 
 // SAFETY: it consists of integers.

@@ -129,7 +129,7 @@ impl File {
             Node::Generated(Generated::Device(Device::Zero | Device::Full)) => Ok(vec![0; len]),
             Node::Generated(Generated::Device(Device::Random | Device::Urandom)) => {
                 fill(len as u64, &|bytes| {
-                    sim_runtime::rng().fill_bytes(bytes);
+                    crate::random::fill("urandom", bytes, |bytes| sim_runtime::rng().fill_bytes(bytes));
                     Ok(bytes.len())
                 })
             }

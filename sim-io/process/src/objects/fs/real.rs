@@ -1,7 +1,7 @@
 //! Readable files of the real machine. The simulator opens them, and only for reading.
 //!
 //! Invariant: a node sees their names, types, contents, and whether they are executable or private. Inode numbers, owners, times
-//! and the order of entries are made up; [`cached_time`] is the one exception.
+//! and the order of entries are made up. The exceptions are [`cached_time`], and the times that a test command sees.
 //! Not here: which files are visible (`native::grants`).
 
 use std::cell::{Cell, RefCell};
@@ -58,6 +58,8 @@ pub(crate) struct RealFiles {
     last_absent: RefCell<PathBuf>,
     /// Files are found only for their names and types, which are part of [`Aspect::Names`].
     pub(crate) is_listing: Cell<bool>,
+    /// See `CopyRules::modified`.
+    pub(crate) has_real_times: Cell<bool>,
     numbers: RefCell<OrderedSet<u64>>,
     /// The targets of links, by inode number.
     targets: RefCell<OrderedMap<u64, PathBuf>>,
@@ -80,12 +82,14 @@ impl RealFiles {
         if known.is_some() {
             return known;
         }
-        let Ok(mut file) =
-            unwatched(|| fs::symlink_metadata(&path).map(|real| describe(path.clone(), &real)))
-        else {
+        let Ok(real) = unwatched(|| fs::symlink_metadata(&path)) else {
             self.last_absent.replace(path);
             return None;
         };
+        let mut file = unwatched(|| describe(path.clone(), &real));
+        if self.has_real_times.get() {
+            file.modified = Some(since_1970(real.mtime(), real.mtime_nsec()));
+        }
         file.was_consulted.set(is_consulted);
         while !self.numbers.borrow_mut().insert(file.number) {
             file.number += 1;
@@ -189,6 +193,11 @@ pub(super) fn describe(path: PathBuf, real: &Metadata) -> RealFile {
         was_opened: Cell::new(false),
         path,
     }
+}
+
+/// An earlier time becomes 1970.
+pub(super) fn since_1970(seconds: i64, nanoseconds: i64) -> Duration {
+    Duration::new(seconds.try_into().unwrap_or(0), nanoseconds as u32)
 }
 
 /// The real time of a source file with a bytecode cache. The cache contains this time, and with another one every start would

@@ -51,10 +51,20 @@ impl MachineHolds {
         self.cost.get() > COST.end() / 2
     }
 
-    /// Counts a hold that begins now, and returns how long it may last. A quarter of the time without holds is forgiven, too.
-    pub(super) fn allow(&self, mut lasts: Duration) -> Duration {
+    /// The delay that is not forgiven yet. A quarter of the time without holds is forgiven, too.
+    fn unforgiven_ns(&self) -> u64 {
+        let unheld_ns = Handle::current().now_ns().saturating_sub(self.until_ns.get());
+        self.delay_ns.get().saturating_sub(unheld_ns / 4)
+    }
+
+    pub(in crate::run) fn has_time_for(&self, lasts: Duration) -> bool {
+        self.unforgiven_ns() + lasts.as_nanos() as u64 <= FREE_DELAY_NS
+    }
+
+    /// Counts a hold that begins now, and returns how long it may last.
+    pub(in crate::run) fn allow(&self, mut lasts: Duration) -> Duration {
         let (now_ns, until_ns) = (Handle::current().now_ns(), self.until_ns.get());
-        let delay_ns = self.delay_ns.get().saturating_sub(now_ns.saturating_sub(until_ns) / 4);
+        let delay_ns = self.unforgiven_ns();
         if let Some(excess_ns) = delay_ns.checked_sub(FREE_DELAY_NS) {
             let halvings = (FIRST_HALVINGS + excess_ns / DELAY_PER_HALVING_NS).min(20);
             lasts = (lasts / (1 << halvings)).max(SHORTEST);

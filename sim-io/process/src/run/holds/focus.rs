@@ -92,6 +92,9 @@ pub(super) fn choose(
 /// Notes the line of the program's own code at which `thread` is held, if the run wants to know it.
 pub(super) fn note_line(thread: &Thread) {
     let holds = Holds::of(&Handle::current());
+    if holds.all.borrow().len() <= holds.without_lookup.get() {
+        return;
+    }
     let Some(left) = holds.lookups_left.get().checked_sub(1) else { return holds.lacks_lines.set(true) };
     holds.lookups_left.set(left);
 

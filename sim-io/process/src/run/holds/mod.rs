@@ -30,7 +30,7 @@ use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::mix;
 use sim_runtime::time::sleep;
 
-use super::witness;
+use super::{lateness, witness};
 use crate::abi::SigInfo;
 use crate::machine::holds::{Interpreter, Place, Places, Position, Window};
 use crate::machine::{Machine, Thread};
@@ -46,6 +46,7 @@ pub(super) enum Due {
     Hold(Position, Hold),
     /// See [`bytecodes::sequel`].
     Sequel(Duration),
+    Delay(lateness::Due),
 }
 
 fn decide(condition: Condition, key: u64) -> Option<Decision> {
@@ -62,7 +63,10 @@ fn window(machine: &Machine, thread: &Thread) -> Option<Window> {
 
 /// The thread is new, or its `call` is about to be answered. With a result, it must be stopped for [`hold`].
 pub(super) fn draw(machine: &Machine, thread: &Thread, call: Option<&SystemCall>) -> Option<Due> {
-    let window = window(machine, thread)?;
+    let Some(window) = window(machine, thread) else {
+        call.filter(|_| machine.holds.delay_ns.get() > 0).inspect(|call| machine.holds.note_call(call));
+        return None;
+    };
     let (space, pattern) = (thread.process.space(), Pattern(window.pattern.bits));
     let places = &mut *space.holds.places.borrow_mut();
     if places.window != Some(window) {
@@ -175,6 +179,7 @@ fn note_hit(thread: &Thread, places: &mut Places, window: Window, position: Posi
         Position::Call(number) => number as u64,
         Position::Start => u64::MAX,
         Position::Exit => u64::MAX - 1,
+        Position::Reading => return None,
     };
     let counted = places.all.entry(position).or_insert(Place { key, ..Place::default() });
     counted.hits += 1;
@@ -212,6 +217,7 @@ fn counter(thread: &Thread) -> &'static str {
 pub(super) async fn hold(machine: &Machine, thread: &Thread, due: Due) {
     let (position, hold) = match due {
         Due::Hold(position, hold) => (position, Hold { lasts: machine.holds.allow(hold.lasts), ..hold }),
+        Due::Delay(due) => return lateness::delay(machine, thread, due).await,
         Due::Sequel(lasts) => return sleep(machine.holds.allow(lasts)).await,
     };
     let world = Handle::current();

@@ -108,7 +108,7 @@ impl Pattern {
             (Position::Call(_), _) if happens(bits, pick(self.0, "calls", &[0, ALWAYS / 8, ALWAYS / 2])) => {
                 usual / (1 + place.hits / FREQUENT_HITS).min(32)
             }
-            (Position::Call(_), _) => 0,
+            (Position::Call(_) | Position::Reading, _) => 0,
         }
     }
 

@@ -62,6 +62,7 @@ pub(super) fn begin_hold(thread: &Thread, position: Position, lasts: Duration) {
     let operand = is_native.then(|| accesses::operand(thread, &location)).flatten();
     let moment = match (position, operand) {
         (Position::Start, _) => " at its start".to_owned(),
+        (Position::Reading, _) => " before it reads a clock".to_owned(),
         (Position::Exit, _) => " before it ends its process".to_owned(),
         (Position::Call(number), _) => {
             format!(" after `{}`", Sysno::new(number as usize).map_or("?", |it| it.name()))

@@ -1,0 +1,74 @@
+//! What each seed of a command contains.
+//!
+//! | seed | holds | delays | time, order of folders, random bytes |
+//! |---|---|---|---|
+//! | 1 | no | no | a minute after the recorded date, by name, fixed |
+//! | 5, 9, 13 and so on | no | in all processes | drawn |
+//! | the others | yes | in processes with one thread | drawn |
+
+use std::time::Duration;
+
+use sim_io::NodeId;
+use sim_io::circumstances::{Circumstances, LONGEST_DELAY};
+use sim_io::holds::{HOLD_THREADS, LONGEST_US};
+use sim_io::nemesis::{PlannedCustomFault, Target, When};
+use sim_io::simulation::SimulationTimeline;
+
+/// The seed that is most like a run on an idle machine.
+pub(super) const UNDISTURBED: u64 = 1;
+
+/// Holds use up the time for delays before a test runner has reached its test. A failure without them is also easier to explain.
+const SEEDS_PER_UNHELD: u64 = 4;
+const SEEDS_PER_UNHELD_WITHOUT_DELAYS: u64 = 16;
+/// The run that builds the code has this time before the first seed starts.
+const TIME_OF_BUILD: Duration = Duration::from_secs(60);
+
+/// The seeds of one simulation. Without `has_holds`, they have neither holds nor delays.
+#[derive(Copy, Clone)]
+pub(super) enum Seeds {
+    /// For a recording without a date.
+    OnlyHolds {
+        has_holds: bool,
+    },
+    /// For the run that builds the code.
+    Build {
+        date: Duration,
+    },
+    Varied {
+        date: Duration,
+        has_holds: bool,
+    },
+}
+
+impl Seeds {
+    /// Adds the faults and circumstances of its seed to `timeline`. Threads of `node` are held for at most the time `until`.
+    pub(super) fn draw(self, timeline: &mut SimulationTimeline<()>, node: NodeId, until: Duration) {
+        let seed = timeline.seed;
+        let (is_held, circumstances) = match self {
+            Self::OnlyHolds { has_holds } => {
+                (has_holds && seed % SEEDS_PER_UNHELD_WITHOUT_DELAYS != UNDISTURBED, Circumstances::default())
+            }
+            Self::Build { date } => (false, Circumstances::plain(date)),
+            Self::Varied { date, .. } if seed == UNDISTURBED => {
+                (false, Circumstances::plain(date + TIME_OF_BUILD))
+            }
+            Self::Varied { date, has_holds } => {
+                let is_held = has_holds && seed % SEEDS_PER_UNHELD != UNDISTURBED;
+                let mut drawn = Circumstances::draw(seed, date, is_held);
+                drawn.lateness.take_if(|_| !has_holds);
+                (is_held, drawn)
+            }
+        };
+
+        if is_held {
+            let holds = PlannedCustomFault::new(
+                HOLD_THREADS,
+                When::At { at_ns: 0 },
+                Target::Nodes(vec![node]),
+                until,
+            );
+            holds.with(LONGEST_US, LONGEST_DELAY.as_micros() as u64).add_to(timeline);
+        }
+        circumstances.put_in(&mut timeline.overrides);
+    }
+}

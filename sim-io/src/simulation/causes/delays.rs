@@ -1,0 +1,135 @@
+//! Shrinks the delays of a failure to one that is as short as possible, and says where it is.
+
+use std::time::Duration;
+
+use sim_runtime::words::counted;
+
+use super::{Cause, Inquiry, Part};
+use crate::circumstances::calendar::{SECOND, end_of};
+use crate::circumstances::{Circumstances, LONGEST_DELAY, Style};
+use crate::simulation::CoreTimeline;
+
+/// So many of the delays that are left are tried alone, with the length of all.
+const TRIED_ALONE: usize = 6;
+/// No machine is more punctual.
+const SHORTEST: Duration = Duration::from_micros(100);
+
+type Pinned = Vec<(u64, Duration)>;
+
+impl Inquiry<'_> {
+    /// Removes the delays if the failure can do without them.
+    pub(super) fn needs_delays(&mut self) -> bool {
+        let has_delays = !self.seen().delays.is_empty();
+        !self.trials.keep_first(&[self.changed(|it| it.lateness = None)])
+            && has_delays
+            && !self.trials.is_stopped()
+    }
+
+    pub(super) fn causes_in_delays(&mut self) -> Vec<Cause> {
+        // A delay also changes what the clock shows, which may seed a random generator.
+        if self.fails_later_without_delays() {
+            return self.other_causes();
+        }
+
+        self.remove_delays();
+        self.join_delays();
+        let circumstances = Circumstances::of(&self.trials.best().overrides);
+        let style = circumstances.lateness.map(|lateness| lateness.style);
+        let start = circumstances.start.unwrap_or_default();
+
+        let passes_end = end_of(start, SECOND) <= start + self.seen().lasts;
+        let is_tick = passes_end && self.matters(Part::Time);
+        if !is_tick {
+            self.shorten_delay();
+        }
+
+        let delays = self.observed.core.run_with_lines(self.trials.best(), 0).delays;
+        let Some(last) = delays.last() else { return Vec::new() };
+        let line = last.line.as_ref().map(|line| format!(", at {line}")).unwrap_or_default();
+        let moment = match style {
+            Some(Style::WakeUps) => "at the end of a wait",
+            _ => "before a reading of the clock",
+        };
+
+        let all: Duration = delays.iter().map(|delay| delay.lasts).sum();
+        let needs = match delays.len() as u64 {
+            1 => format!("needs a delay of {all:.1?} {moment}{line}"),
+            count => {
+                format!("needs {} of {all:.1?} in all, the last {moment}{line}", counted(count, "delay"))
+            }
+        };
+        let time = is_tick.then(|| Part::Time.cause(self.times_of_failure()));
+        time.into_iter().chain([Part::Lateness.cause(needs)]).collect()
+    }
+
+    fn fails_later_without_delays(&mut self) -> bool {
+        let later = |by| {
+            self.changed(|it| {
+                it.lateness = None;
+                it.start = it.start.map(|start| start + by);
+            })
+        };
+        let all = self.pinned().iter().map(|(_, lasts)| *lasts).sum();
+        self.trials.keep_first(&[later(all)])
+    }
+
+    fn pinned(&self) -> Pinned {
+        self.seen().delays.iter().map(|delay| (delay.key, delay.lasts)).collect()
+    }
+
+    fn with_only(&self, delays: &[(u64, Duration)]) -> CoreTimeline {
+        self.changed(|it| {
+            it.lateness
+                .iter_mut()
+                .for_each(|lateness| lateness.pinned = Some(delays.iter().copied().collect()));
+        })
+    }
+
+    /// As in delta debugging, with halves and quarters.
+    fn remove_delays(&mut self) {
+        self.trials.keep_first(&[self.with_only(&self.pinned())]);
+        loop {
+            let all = self.pinned();
+            let mut subsets: Vec<Pinned> = Vec::new();
+            for parts in [2, 4] {
+                let chunks = all.chunks(all.len().div_ceil(parts).max(1)).rev();
+                let others = |chunk: &[_]| all.iter().copied().filter(|it| !chunk.contains(it)).collect();
+                for subset in chunks.clone().map(Vec::from).chain(chunks.map(others)) {
+                    if (1..all.len()).contains(&subset.len()) && !subsets.contains(&subset) {
+                        subsets.push(subset);
+                    }
+                }
+            }
+
+            let candidates = Vec::from_iter(subsets.iter().map(|subset| self.with_only(subset)));
+            if !self.trials.keep_first(&candidates) {
+                return;
+            }
+        }
+    }
+
+    /// A test with a margin often fails by the sum of its delays.
+    fn join_delays(&mut self) {
+        let all = self.pinned();
+        let sum: Duration = all.iter().map(|(_, lasts)| *lasts).sum();
+        if all.len() > 1 {
+            let alone = |(key, _): &(u64, Duration)| self.with_only(&[(*key, sum.min(LONGEST_DELAY))]);
+            let candidates = Vec::from_iter(all.iter().rev().take(TRIED_ALONE).map(alone));
+            self.trials.keep_first(&candidates);
+        }
+    }
+
+    /// Bisects the length of the only delay, to within a tenth.
+    fn shorten_delay(&mut self) {
+        let [(key, mut failing)] = self.pinned()[..] else { return };
+        let mut passing = Duration::ZERO;
+        while failing.saturating_sub(passing) > SHORTEST.max(failing / 10) && !self.trials.is_stopped() {
+            let middle = (passing + failing) / 2;
+            if self.trials.keep_first(&[self.with_only(&[(key, middle)])]) {
+                failing = middle;
+            } else {
+                passing = middle;
+            }
+        }
+    }
+}

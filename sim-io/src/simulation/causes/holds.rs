@@ -1,0 +1,123 @@
+//! Removes most of the holds of a failure with few runs.
+//!
+//! A test runner makes thousands of calls before its first test. A hold is known by the number of its hit, and without an earlier hold
+//! the later hits have other numbers. So removing half of the holds is nearly a new seed, and rarely fails again. Two things do work:
+//!
+//! 1. Removing the last holds changes nothing before them. A bisection finds the hold that completes the failure.
+//! 2. A new search that holds threads only at the place of that hold, or in its function, soon fails again with few holds.
+
+use std::time::Duration;
+
+use sim_runtime::words::counted;
+
+use super::{Cause, Inquiry, Part, under_seed};
+use crate::holds::{FunctionSite, HIT, Hold, PATTERN, PLACE, is_selection};
+use crate::simulation::fewer_holds::{distinct, pin};
+use crate::simulation::{Core, CoreTimeline};
+
+/// The usual shrinking is quick with so few.
+const FEW_HOLDS: usize = 3;
+/// A new search makes so many runs.
+const SEARCH_RUNS: u64 = 12;
+const MOST_ROUNDS: usize = 3;
+
+impl Inquiry<'_> {
+    pub(super) fn remove_most_holds(&mut self) {
+        for round in 0..MOST_ROUNDS {
+            self.remove_last_holds();
+            let holds = self.seen().holds.clone();
+            if holds.len() <= 1 || self.remove_first_holds(&holds) && self.seen().holds.len() <= FEW_HOLDS {
+                return;
+            }
+            if self.seen().holds.len() <= FEW_HOLDS || round == MOST_ROUNDS - 1 || !self.search_again() {
+                return;
+            }
+        }
+    }
+
+    /// The best timeline with only these of its holds.
+    fn with_holds(&self, kept: &[Hold]) -> CoreTimeline {
+        let mut fewer = self.trials.best().clone();
+        pin(&mut fewer, PATTERN, &distinct(kept, |hold| hold.pattern));
+        pin(&mut fewer, HIT, &distinct(kept, |hold| hold.hit));
+        fewer
+    }
+
+    fn remove_last_holds(&mut self) {
+        let holds = self.seen().holds.clone();
+        let mut passing = 0;
+        let mut failing = holds.len();
+        while failing - passing > 1 && !self.trials.is_stopped() {
+            let middle = passing.midpoint(failing);
+            if self.trials.keep_first(&[self.with_holds(&holds[..middle])]) {
+                failing = middle;
+            } else {
+                passing = middle;
+            }
+        }
+    }
+
+    /// Tries the last hold alone, then the last two, four and so on.
+    fn remove_first_holds(&mut self, holds: &[Hold]) -> bool {
+        let counts = [1, 2, 4, 16, 64].into_iter().filter(|count| *count < holds.len());
+        let candidates = Vec::from_iter(counts.map(|count| self.with_holds(&holds[holds.len() - count..])));
+        self.trials.keep_first(&candidates)
+    }
+
+    /// Searches with holds only at the place of the last one, and only near its line, in turn.
+    fn search_again(&mut self) -> bool {
+        let seen = self.seen();
+        let last = &seen.holds[seen.holds.len() - 1..];
+        let mut unpinned = self.trials.best().clone();
+        unpinned.overrides.retain(|edit| !is_selection(edit));
+
+        let mut at_place = self.trials.best().clone();
+        at_place.overrides.retain(|edit| edit.condition != HIT.name());
+        pin(&mut at_place, PATTERN, &distinct(last, |hold| hold.pattern));
+        pin(&mut at_place, PLACE, &distinct(last, |hold| hold.place));
+
+        let lines = self.observed.core.run_with_lines(self.trials.best(), seen.holds.len() - 1).lines;
+        let sites = lines.iter().flat_map(|line| [line.site].into_iter().chain(line.callee));
+        let mut near_line = unpinned;
+        near_line.overrides.extend(sites.map(FunctionSite::as_override));
+
+        let candidate = |number: u64| match number {
+            0 => at_place.clone(),
+            _ if lines.is_empty() || number.is_multiple_of(2) => under_seed(&at_place, number),
+            _ => under_seed(&near_line, number),
+        };
+        let before = self.trials.best().clone();
+        if !self.trials.keep_first(&Vec::from_iter((0..SEARCH_RUNS).map(candidate))) {
+            return false;
+        }
+
+        self.remove_last_holds();
+        // Otherwise the search has gained nothing.
+        self.seen().holds.len() < seen.holds.len() || !self.trials.keep_first(&[before])
+    }
+}
+
+impl Core {
+    /// Names the last hold of `shrunk`, which has completed the failure.
+    pub(super) fn cause_in_holds(&self, shrunk: &CoreTimeline) -> Cause {
+        let pinned =
+            shrunk.overrides.iter().filter(|edit| edit.condition == HIT.name() && edit.key.is_some());
+        let from = pinned.count().saturating_sub(FEW_HOLDS);
+        let seen = self.run_with_lines(shrunk, from);
+
+        let lines = Vec::from_iter(seen.lines.iter().rev().take(FEW_HOLDS).rev().map(ToString::to_string));
+        let at = if lines.is_empty() { String::new() } else { format!(" at {}", lines.join(" and ")) };
+        let all: Duration = seen.holds.iter().map(|hold| hold.lasts).sum();
+
+        Part::Threads.cause(match seen.holds.len() {
+            1 => format!("needs a delay of {all:.1?} in one thread{at}, while the others go on"),
+            count @ ..=FEW_HOLDS => {
+                format!("needs {} of threads{at}, {all:.1?} in all", counted(count as u64, "hold"))
+            }
+            count if lines.is_empty() => {
+                format!("depends on the timing of its threads; {count} holds are left")
+            }
+            count => format!("depends on the timing of its threads; {count} holds are left, the last{at}"),
+        })
+    }
+}

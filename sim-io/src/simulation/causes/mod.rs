@@ -1,0 +1,310 @@
+//! Shrinks the failure of a test command, and names its cause.
+//!
+//! ```text
+//!   does it fail without holds? ──no──► fewer holds ──► the line of the last ones
+//!            │ yes
+//!   does it fail without delays? ──no──► one short delay ──► its line, and whether a second ends during it
+//!            │ yes
+//!   change the random bytes, the order of folders, the start and the seed, one at a time
+//! ```
+//!
+//! | module | contents |
+//! |---|---|
+//! | `holds` | from thousands of holds to a few |
+//! | `delays` | from many delays to a short one |
+//! | `clock` | at which times the test fails |
+//!
+//! Invariant: a cause is named only if runs have shown it. After a stop, the causes are those that are known so far.
+
+mod holds;
+mod delays;
+mod clock;
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use sim_runner::scenario::Scenario;
+use sim_runner::shrink::{Settings, Shrunk, Trials, Watch};
+use sim_runtime::World;
+use sim_runtime::observer::RunContext;
+use sim_runtime::rng::mix;
+use sim_runtime::verdict::RunReport;
+
+use super::struck::is_hold;
+use super::{Core, CoreConfig, CoreTimeline};
+use crate::circumstances::calendar::{DAY, end_of};
+use crate::circumstances::{Circumstances, Current, Delay};
+use crate::frozen::Plan;
+use crate::holds::{HeldLine, Hold, Holds, is_selection};
+use crate::plan::FullPlan;
+
+/// A part does not matter if the failure stays under so many other values. One that fails a test half of the time passes for that
+/// once in 64 times.
+const OTHER_VALUES: u64 = 6;
+/// Holds also change which random bytes a thread gets, so so many runs without them try other circumstances.
+const RUNS_WITHOUT_HOLDS: u64 = 8;
+/// And so many, if the failure with holds seems to need its random bytes.
+const FURTHER_RUNS_WITHOUT_HOLDS: u64 = 40;
+
+/// What a failure needs.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Cause {
+    /// The part of the timeline.
+    pub part: Part,
+    /// The end of a sentence that begins with "the test".
+    pub words: String,
+}
+
+/// A part of the timeline of a test command.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, serde::Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Part {
+    /// Holds, or the order that the seed chose.
+    Threads,
+    /// Delays.
+    Lateness,
+    /// The start of the run.
+    Time,
+    /// The order in which folders list their entries.
+    FolderOrder,
+    /// Those of the system.
+    RandomBytes,
+    /// The failure needs none of them.
+    Nothing,
+}
+
+impl Part {
+    fn cause(self, words: impl Into<String>) -> Cause {
+        Cause { part: self, words: words.into() }
+    }
+}
+
+impl Core {
+    /// [`Core::shrink`], which also names the causes if `start` is the timeline of a test command.
+    pub fn shrink_to_causes(
+        &self,
+        start: CoreTimeline,
+        settings: &Settings,
+        watch: &Watch<CoreConfig, Plan>,
+    ) -> Option<(Shrunk<CoreConfig, Plan>, Vec<Cause>)> {
+        if Circumstances::of(&start.overrides).start.is_none() {
+            return Some((self.shrink(start, settings, watch)?, Vec::new()));
+        }
+
+        let observed = Observed { core: self, failed: Mutex::default() };
+        let trials = Trials::new(&observed, start, settings, watch)?;
+        let mut inquiry = Inquiry { observed: &observed, trials };
+        if inquiry.needs_holds() {
+            inquiry.remove_most_holds();
+            let shrunk = self.shrink_holds(inquiry.trials.result(), settings, watch);
+            if !inquiry.finds_failure_without_holds(&shrunk.timeline) {
+                let cause = self.cause_in_holds(&shrunk.timeline);
+                return Some((shrunk, vec![cause]));
+            }
+        }
+
+        let causes = if inquiry.needs_delays() { inquiry.causes_in_delays() } else { inquiry.other_causes() };
+        Some((inquiry.trials.result(), causes))
+    }
+
+    /// Runs a timeline, and returns its holds and delays. The lines of its last holds are looked up from that with the number `from`.
+    fn run_seen(
+        &self,
+        timeline: &CoreTimeline,
+        context: &RunContext,
+        from: Option<usize>,
+    ) -> (RunReport, Seen) {
+        const MOST_LOOKUPS: u32 = 64;
+        let mut shared = None;
+        let observe = |world: &mut World| {
+            let (holds, current) = shared.insert((Holds::of(&world.handle()), Current::of(&world.handle())));
+            holds.lookups_left.set(if from.is_some() { MOST_LOOKUPS } else { 0 });
+            holds.without_lookup.set(from.unwrap_or(0));
+            current.wants_lines.set(from.is_some());
+        };
+        let report = self.play(timeline, context, false, Box::new(observe)).report;
+
+        let (holds, current) = shared.expect("the function was called");
+        let lasts = Duration::from_nanos(report.virtual_ns);
+        (
+            report,
+            Seen { holds: holds.all.take(), lines: holds.lines.take(), delays: current.delays.take(), lasts },
+        )
+    }
+
+    fn run_with_lines(&self, timeline: &CoreTimeline, from: usize) -> Seen {
+        sim_runner::isolation::isolated(|context| self.run_seen(timeline, &context, Some(from)).1)
+    }
+}
+
+/// What a run has had.
+struct Seen {
+    holds: Vec<Hold>,
+    lines: Vec<HeldLine>,
+    delays: Vec<Delay>,
+    lasts: Duration,
+}
+
+/// A simulation that remembers its failed runs.
+struct Observed<'a> {
+    core: &'a Core,
+    failed: Mutex<Vec<(CoreTimeline, Arc<Seen>)>>,
+}
+
+impl Scenario for Observed<'_> {
+    type Config = CoreConfig;
+    type Plan = Plan;
+
+    fn config(&self, seed: u64) -> CoreConfig {
+        self.core.config(seed)
+    }
+
+    fn plan(&self, seed: u64, config: &CoreConfig) -> Plan {
+        self.core.plan(seed, config)
+    }
+
+    fn run(&self, timeline: &CoreTimeline, context: &RunContext) -> RunReport {
+        let (report, seen) = self.core.run_seen(timeline, context, None);
+        if report.findings.first().is_some() {
+            self.failed.lock().unwrap_or_else(PoisonError::into_inner).push((timeline.clone(), seen.into()));
+        }
+        report
+    }
+}
+
+/// The search for the causes of one failure.
+struct Inquiry<'a> {
+    observed: &'a Observed<'a>,
+    trials: Trials<'a, Observed<'a>>,
+}
+
+impl Inquiry<'_> {
+    /// The run of the best timeline.
+    fn seen(&self) -> Arc<Seen> {
+        let failed = self.observed.failed.lock().unwrap_or_else(PoisonError::into_inner);
+        let found = failed.iter().rev().find(|(timeline, _)| timeline == self.trials.best());
+        found.expect("the best timeline has failed").1.clone()
+    }
+
+    fn changed(&self, change: impl FnOnce(&mut Circumstances)) -> CoreTimeline {
+        changed(self.trials.best(), change)
+    }
+
+    /// Removes the holds if the failure can do without them, and otherwise the delays if it can do without those.
+    fn needs_holds(&mut self) -> bool {
+        let start = self.trials.best().clone();
+        let unheld = without_holds(&start);
+        if unheld == start {
+            return false;
+        }
+
+        let undisturbed = changed(&unheld, |it| it.lateness = None);
+        let mut candidates = vec![undisturbed, unheld.clone()];
+        candidates.extend((0..RUNS_WITHOUT_HOLDS).map(|number| drawn_anew(&unheld, number)));
+        if self.trials.keep_first(&candidates) {
+            return false;
+        }
+
+        self.trials.keep_first(&[self.changed(|it| it.lateness = None)]);
+        true
+    }
+
+    /// Makes a longer search without holds, if the few holds of `shrunk` may only have chosen its random bytes.
+    fn finds_failure_without_holds(&mut self, shrunk: &CoreTimeline) -> bool {
+        let passes = |number| self.trials.fails(&varied(shrunk, Part::RandomBytes, number)) == Some(false);
+        if !(0..2).all(passes) {
+            return false;
+        }
+
+        let undisturbed = changed(&without_holds(shrunk), |it| it.lateness = None);
+        let others =
+            (0..FURTHER_RUNS_WITHOUT_HOLDS).map(|number| varied(&undisturbed, Part::RandomBytes, number));
+        self.trials.keep_first(&Vec::from_iter(others))
+    }
+
+    /// For a failure without holds and delays.
+    fn other_causes(&mut self) -> Vec<Cause> {
+        let mut causes = Vec::new();
+        if self.matters(Part::RandomBytes) {
+            causes.push(Part::RandomBytes.cause(
+                "depends on random bytes, such as the seed of a random generator or of a hash table's order",
+            ));
+        }
+        if !self.trials.keep_first(&[self.changed(|it| it.folder_order = None)]) && !self.trials.is_stopped()
+            || self.matters(Part::FolderOrder)
+        {
+            causes.push(Part::FolderOrder.cause("depends on the order in which a folder lists its entries"));
+        }
+        if self.matters(Part::Time) {
+            causes.push(Part::Time.cause(self.times_of_failure()));
+        }
+
+        // The order of threads also decides which of them gets which random bytes.
+        if causes.is_empty() && self.matters(Part::Threads) {
+            causes.push(
+                Part::Threads
+                    .cause("depends on the order in which its threads or processes run, and needs no delay"),
+            );
+        }
+        if causes.is_empty() && !self.trials.is_stopped() {
+            causes.push(Part::Nothing.cause(
+                "also fails at other times, and with other random bytes and other orders of folders and threads",
+            ));
+        }
+        causes
+    }
+
+    /// Whether a run passes in which only `part` is different.
+    fn matters(&self, part: Part) -> bool {
+        (0..OTHER_VALUES)
+            .any(|number| self.trials.fails(&varied(self.trials.best(), part, number)) == Some(false))
+    }
+}
+
+fn changed(timeline: &CoreTimeline, change: impl FnOnce(&mut Circumstances)) -> CoreTimeline {
+    let mut changed = timeline.clone();
+    Circumstances::change(&mut changed.overrides, change);
+    changed
+}
+
+fn without_holds(timeline: &CoreTimeline) -> CoreTimeline {
+    let mut plan = FullPlan::of(timeline);
+    if !plan.faults.iter().any(is_hold) {
+        return timeline.clone();
+    }
+
+    plan.faults.retain(|fault| !is_hold(fault));
+    let mut unheld = plan.put_in(timeline);
+    unheld.overrides.retain(|edit| !is_selection(edit));
+    unheld
+}
+
+fn under_seed(timeline: &CoreTimeline, number: u64) -> CoreTimeline {
+    CoreTimeline { seed: mix(timeline.seed, number + 1) >> 1, ..timeline.clone() }
+}
+
+/// With another seed, and the circumstances of a seed without holds.
+fn drawn_anew(timeline: &CoreTimeline, number: u64) -> CoreTimeline {
+    changed(&under_seed(timeline, number), |it| {
+        // Consecutive seeds have different styles of delays.
+        *it =
+            Circumstances::draw(timeline.seed.wrapping_add(number + 1), it.start.unwrap_or_default(), false);
+    })
+}
+
+/// With another value of one part.
+fn varied(timeline: &CoreTimeline, part: Part, number: u64) -> CoreTimeline {
+    let bits = mix(timeline.seed, number) >> 32;
+    match part {
+        Part::RandomBytes => changed(timeline, |it| it.random_bytes = Some(bits)),
+        Part::FolderOrder => changed(timeline, |it| it.folder_order = Some(bits)),
+        Part::Time => changed(timeline, |it| {
+            // Other days, and times from all parts of the day.
+            let share = DAY / OTHER_VALUES as u32;
+            let within = Duration::from_nanos(mix(bits, 1) % share.as_nanos() as u64);
+            let later = (3 * DAY + share) * number as u32 + within;
+            it.start = it.start.map(|start| end_of(start, DAY) + later);
+        }),
+        Part::Threads | Part::Lateness | Part::Nothing => under_seed(timeline, number),
+    }
+}

@@ -310,6 +310,12 @@ impl Activity {
         0
     }
 
+    /// None runs here.
+    #[doc(hidden)]
+    pub fn programs_started(_node: sim_io::NodeId) -> Vec<PathBuf> {
+        Vec::new()
+    }
+
     /// Here it is none.
     pub fn of(_node: sim_io::NodeId) -> Self {
         Self::default()

@@ -68,7 +68,7 @@ fn draw_start(stream: &mut Stream, date: Duration, style: Style) -> Duration {
 
     if style == Style::Seconds {
         // A delay must reach the end, and the start of a program must not.
-        return end.saturating_sub(LONGEST_DELAY.saturating_sub(up_to(stream, LONGEST_DELAY / 2)));
+        return end.saturating_sub(LONGEST_DELAY.saturating_sub(up_to(stream, LONGEST_DELAY * 3 / 4)));
     }
     match stream.below(8) {
         // The program reaches the end by itself, after microseconds or seconds.

@@ -27,6 +27,8 @@ const UNIT: u64 = 32;
 
 /// These begin a stack, or have changed to another.
 const FIRST_FRAMES: [&str; 6] = ["goexit", "mcall", "morestack", "mstart", "rt0_go", "systemstack"];
+/// These call the vDSO on the stack of the thread. The frame pointer stays on that of the goroutine.
+const CLOCK_FRAMES: [&str; 2] = ["time.now", "runtime.nanotime1"];
 
 pub(super) struct Table {
     bytes: Vec<u8>,
@@ -58,6 +60,12 @@ impl Table {
         let function = self.function(address).filter(|_| cfg!(target_arch = "x86_64"))?;
         if function.name()?.strip_prefix("runtime.").is_some_and(|name| FIRST_FRAMES.contains(&name)) {
             return Some(Unwound::End);
+        }
+        if CLOCK_FRAMES.contains(&&*function.name()?) {
+            let frame = registers.get(FRAME_POINTER)?;
+            let mut caller = registers.returned(read(frame.wrapping_add(8))?, frame.wrapping_add(16));
+            caller.0[FRAME_POINTER] = read(frame);
+            return Some(Unwound::CallerOnOtherStack(Box::new(caller)));
         }
         let size = function.value(FRAME_SIZES)?;
         let top = registers.get(STACK_POINTER)?.wrapping_add(size.into());

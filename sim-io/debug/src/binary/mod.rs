@@ -42,6 +42,8 @@ pub(crate) struct Position {
 /// The result of unwinding one frame.
 pub(crate) enum Unwound {
     Caller(Box<Registers>),
+    /// Its stack can be at any address.
+    CallerOnOtherStack(Box<Registers>),
     /// The frame is the first of its thread.
     End,
 }

@@ -110,6 +110,7 @@ fn step(
     };
     match unwound {
         Some(Unwound::Caller(caller)) => Some(*caller).filter(is_plausible),
+        Some(Unwound::CallerOnOtherStack(caller)) => Some(*caller),
         Some(Unwound::End) => None,
         // The first is a call through an invalid pointer, or a small function such as those of the vDSO.
         None => (registers.caller_at_entry(&read).filter(|it| is_interrupted && is_plausible(it)))

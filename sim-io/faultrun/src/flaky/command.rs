@@ -2,23 +2,25 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use sim_io::Scenario;
 use sim_io::fs::Side;
+use sim_runtime::verdict::Failure;
 
-use super::builds::{self, Products, Step, may_compile, without_cached_results};
+use super::builds::{self, Products, Step, is_build_tool, may_compile, without_cached_results};
 use super::file_times;
 use super::recording::{Recording, find_program};
 use super::seeds::{Seeds, UNDISTURBED};
 use super::simulation::TestCommand;
 use super::view::View;
 use crate::file::secrets_of;
-use crate::model::cluster::Words;
+use crate::model::cluster::{Environment, Words};
 
-/// The products of the commands that this process has run, by their folder and their words.
-static COMPILED: Mutex<BTreeMap<(PathBuf, Words), Products>> = Mutex::new(BTreeMap::new());
+/// The products of the commands that this process has run. Python's caches do not depend on the variables, and have none here.
+static COMPILED: Mutex<BTreeMap<Key, Products>> = Mutex::new(BTreeMap::new());
+type Key = (PathBuf, Words, Duration, Option<Environment>);
 
 /// `typed` is the command as the user has given it, and `reads` are the further paths that it may read.
 pub(super) fn prepare(
@@ -36,6 +38,8 @@ pub(super) fn prepare(
         seeds,
         secrets: secrets_of(&typed.environment),
         focus: recording.focus,
+        is_about_doc_test: recording.is_about_doc_test,
+        programs: Arc::default(),
     };
 
     // A timeline of an earlier release has no date, and runs as it did then.
@@ -52,21 +56,65 @@ pub(super) fn prepare(
     let is_compiled = built.is_some() && typed.words[0] != "uv";
     if !is_compiled && may_compile(&program) {
         let mut compiled = COMPILED.lock().unwrap_or_else(PoisonError::into_inner);
-        let products = compiled.entry((typed.folder.clone(), typed.words.clone())).or_insert_with(|| {
+        let key = |environment| (typed.folder.clone(), typed.words.clone(), date, environment);
+        let known = compiled.get(&key(None)).or(compiled.get(&key(Some(typed.environment.clone()))));
+
+        let products = known.cloned().unwrap_or_else(|| {
             let mut first = typed.clone();
             // The caches stay in memory.
             first.environment.remove("PYTHONDONTWRITEBYTECODE");
-            products_of(command(vec![first], view.clone(), Seeds::Build { date }), date)
+            let with_view = |view| command(vec![first.clone()], view, Seeds::Build { date });
+
+            let (products, is_only_bytecode) = products_of(&with_view, &view, date);
+            let is_shared = is_only_bytecode && !products.0.is_empty();
+            compiled.insert(key((!is_shared).then(|| typed.environment.clone())), products.clone());
+            products
         });
-        view.add_files(products.0.iter().cloned());
+        view.add_files(products.0);
     }
     Ok(command(steps, view, Seeds::Varied { date, has_holds }))
 }
 
-/// Makes one run. If that fails, so will the others, and they report it.
-fn products_of(command: TestCommand, date: Duration) -> Products {
+/// What one run has done.
+struct Trial {
+    products: Products,
+    failures: Vec<u64>,
+    programs: Vec<PathBuf>,
+}
+
+/// Returns the products that runs can begin with, and whether nothing but Python was compiled.
+fn products_of(with_view: &dyn Fn(View) -> TestCommand, view: &View, date: Duration) -> (Products, bool) {
+    let first = try_once(with_view(view.clone()), date);
+    let bytecode = first.products.bytecode();
+    if bytecode.0.len() == first.products.0.len() {
+        return (bytecode, true);
+    }
+
+    // A rule of `make` that builds a test and runs it would do neither again, and a `mkdir` of a script would fail.
+    let mut built = view.clone();
+    built.add_files(first.products.0.iter().cloned());
+    let second = try_once(with_view(built), date);
+    let mut left_out = first.programs.iter().filter(|program| !second.programs.contains(program));
+
+    let is_alike =
+        first.failures == second.failures && left_out.all(|program| is_build_tool(program, &first.products));
+    (if is_alike { first.products } else { bytecode }, false)
+}
+
+fn try_once(command: TestCommand, date: Duration) -> Trial {
+    let programs = command.programs.clone();
     let simulation = command.simulation();
     let snapshot = simulation.snapshot(&simulation.timeline(UNDISTURBED), None, Side::Visible);
+
     let later = file_times::latest().saturating_sub(date);
-    snapshot.disks.first().map(|(_, disk)| Products::on(disk, later)).unwrap_or_default()
+    Trial {
+        products: snapshot.disks.first().map(|(_, disk)| Products::on(disk, later)).unwrap_or_default(),
+        failures: snapshot
+            .report
+            .iter()
+            .flat_map(|it| &it.findings.failures)
+            .map(Failure::fingerprint)
+            .collect(),
+        programs: programs.get().cloned().unwrap_or_default(),
+    }
 }

@@ -15,6 +15,8 @@ use sim_process::copy_rules::TimeOf;
 use sim_runtime::rng::{hash_bytes, hash_name};
 
 const COMPILED: &str = "c cc cpp cxx h hh hpp s S rs go java kt scala ts tsx proto";
+const BUILD_FILES: [&str; 6] =
+    ["Makefile", "makefile", "GNUmakefile", "CMakeLists.txt", "build.ninja", "meson.build"];
 /// Tools write and install there. So they do in hidden folders.
 const GENERATED: [&str; 6] = ["node_modules", "site-packages", "__pycache__", "target", "build", "venv"];
 const MOST_FILES: usize = 300;
@@ -31,8 +33,13 @@ static LATEST: AtomicU64 = AtomicU64::new(0);
 pub(super) struct FileTimes(BTreeMap<u32, u64>);
 
 impl FileTimes {
-    /// Those that runs have seen below `root`. With too many, those nearest to it.
-    pub(super) fn seen(root: &Path) -> Self {
+    /// Those that runs have seen below `root`. With too many, those nearest to it. The command runs in `folder`.
+    pub(super) fn seen(root: &Path, folder: &Path) -> Self {
+        // A rule there can depend on any file.
+        if [root, folder].iter().any(|folder| BUILD_FILES.iter().any(|name| folder.join(name).exists())) {
+            return Self::default();
+        }
+
         let seen = SEEN.lock().unwrap_or_else(PoisonError::into_inner);
         let mut files = Vec::from_iter(seen.iter().filter(|(path, _)| path.starts_with(root)));
         files.sort_by_key(|(path, _)| path.iter().count());
@@ -90,14 +97,10 @@ fn is_recorded(root: &Path, path: &Path) -> bool {
     path.strip_prefix(root).is_ok_and(|within| !within.iter().any(is_generated)) && !is_compiled
 }
 
-/// `None` for a link, a large file, and a program.
+/// `None` for a folder, a link, a large file, and a program.
 fn key(root: &Path, path: &Path) -> Option<u32> {
     let name = hash_name(path.strip_prefix(root).ok()?.to_str()?);
     let real = path.symlink_metadata().ok()?;
-    if real.is_dir() {
-        return Some(name as u32);
-    }
-
     let bytes = (real.is_file() && real.len() <= MOST_BYTES).then(|| fs::read(path).ok())??;
     (!bytes.starts_with(b"\x7fELF")).then(|| hash_bytes(name, &bytes) as u32)
 }

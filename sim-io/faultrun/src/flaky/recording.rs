@@ -25,9 +25,10 @@ pub(super) const SAVED: &str = ".faultrun";
 /// Where the node has the folder in which `go test` has built its program. The real name is new each time.
 pub(super) const GO_BUILD: &str = "/tmp/go-build";
 
-/// All recordings of this process have the same date, so that their seeds are the same.
-static STARTED: LazyLock<u64> =
-    LazyLock::new(|| SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() + 1);
+/// All recordings of this process have the same date. So does a command that is repeated soon, which then saves no second file.
+static STARTED: LazyLock<u64> = LazyLock::new(|| {
+    (SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() + 1).next_multiple_of(3_600)
+});
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -41,7 +42,7 @@ pub(super) struct Recording {
     pub(super) moved_from: Option<PathBuf>,
     /// The entries that it had. Python and test runners list it, so a new log file would change their runs.
     pub(super) names: BTreeSet<String>,
-    /// The real time, in seconds since 1970. Without it, runs start in 2020, and all files are from then.
+    /// The end of the real hour, in seconds since 1970. Without it, runs start in 2020, and all files are from then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) date: Option<u64>,
     #[serde(default, skip_serializing_if = "FileTimes::is_empty")]
@@ -61,6 +62,9 @@ pub(super) struct Recording {
     pub(super) go_test: Option<GoBuild>,
     /// The hash of the shape of the failure that the timeline is about. A run with that failure reports no other.
     pub(super) focus: Option<u64>,
+    /// Whether that is a documentation test of Rust, which other seeds than the first would leave out.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_about_doc_test: bool,
 }
 
 impl Recording {
@@ -91,6 +95,7 @@ impl Recording {
             is_lean: false,
             root: root_of(&folder).map(Path::to_owned),
             focus: None,
+            is_about_doc_test: false,
             moved_from: None,
             folder,
         })

@@ -2,7 +2,7 @@
 //!
 //! | seed | holds | delays | time, order of folders, random bytes |
 //! |---|---|---|---|
-//! | 1 | no | no | a minute after the recorded date, by name, fixed |
+//! | 1 | no | no | at the recorded date, by name, fixed |
 //! | 5, 9, 13 and so on | no | in all processes | drawn |
 //! | the others | yes | in processes with one thread | drawn |
 

@@ -2,10 +2,10 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::rc::Rc;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use sim_cli::app::Repetition;
@@ -25,7 +25,7 @@ use sim_runtime::secrets::Secrets;
 use super::builds::Step;
 use super::seeds::{Seeds, UNDISTURBED};
 use super::view;
-use crate::load::tests::runners::{FailedTest, failed_tests, go_dump, have_all_failed};
+use crate::load::tests::runners::{FailedTest, failed_tests, go_dump, has_failed_summary, have_all_failed};
 use crate::load::tests::{CHECK, Success};
 use crate::model::prepared::TestTotals;
 use crate::services::devices::{usual_disk, usual_network};
@@ -53,7 +53,10 @@ pub(super) struct TestCommand {
     pub(super) secrets: Secrets,
     /// See `Recording::focus`.
     pub(super) focus: Option<u64>,
+    pub(super) is_about_doc_test: bool,
     pub(super) seeds: Seeds,
+    /// Those that its first run has started.
+    pub(super) programs: Arc<OnceLock<Vec<PathBuf>>>,
     /// Whether faultrun has let a tool build the steps.
     pub(super) is_built: bool,
 }
@@ -118,7 +121,7 @@ impl TestCommand {
         // A debugger still finds the processes of a command that does not end.
         let mut _endless = None;
         for step in &self.steps {
-            if step.is_doc_tests && world.seed() != UNDISTURBED {
+            if step.is_doc_tests && world.seed() != UNDISTURBED && !self.is_about_doc_test {
                 world.count(Counter::Note("documentation tests run only in seed 1").interned(), 1);
                 continue;
             }
@@ -135,7 +138,7 @@ impl TestCommand {
                 Ok(Err(error)) => {
                     let tests = failed_tests(&lines);
                     has_passed_test |= !tests.is_empty() && !have_all_failed(&lines, tests.len());
-                    verdicts.extend(of_error(&error, &lines, tests));
+                    verdicts.extend(of_error(&error, &lines, tests, self.earlier_focus()));
                 }
                 Err(stuck) => {
                     verdicts.extend(self.of_stuck_step(stuck, &lines));
@@ -158,8 +161,14 @@ impl TestCommand {
             world.fail_with(category, property, &shape, details.on(NODE));
         }
         world.count(Repetition::CONCURRENT, (Activity::threads_started(NODE) > 1).into());
+        self.programs.get_or_init(|| Activity::programs_started(NODE));
         world.end_run();
         std::future::pending().await
+    }
+
+    /// The focus of a timeline from an earlier release. That could not read every runner, and then named the exit status.
+    fn earlier_focus(&self) -> Option<u64> {
+        self.focus.filter(|_| matches!(self.seeds, Seeds::OnlyHolds { .. }))
     }
 
     /// A failed test often leaves a thread waiting. If the runner has come to its end, that is no second failure.
@@ -167,7 +176,7 @@ impl TestCommand {
         let note = || Some("afterwards, the command does not end".to_owned());
         let tests = Vec::from_iter(failed_tests(lines).into_iter().map(|test| of_test(test, note())));
 
-        let has_finished = Success::of_output(lines).totals.is_some();
+        let has_finished = has_failed_summary(lines);
         let is_consequence = !tests.is_empty() && has_finished && self.focus != Some(hash_name(&stuck.shape));
         if !is_consequence {
             sim_process::note_all_stacks(NODE);
@@ -211,7 +220,12 @@ async fn wait_for(process: &mut Process, output: &Output) -> Result<Result<(), P
     }
 }
 
-fn of_error(error: &ProcessError, lines: &[&str], tests: Vec<FailedTest<'_>>) -> Vec<Verdict> {
+fn of_error(
+    error: &ProcessError,
+    lines: &[&str],
+    tests: Vec<FailedTest<'_>>,
+    earlier_focus: Option<u64>,
+) -> Vec<Verdict> {
     let mut exit = explained(error, "add `--reads PATH`");
     // This is the error of `execve`.
     if let Some((_, why)) = exit.summary.strip_prefix("cannot start ").and_then(|text| text.rsplit_once(": "))
@@ -231,7 +245,8 @@ fn of_error(error: &ProcessError, lines: &[&str], tests: Vec<FailedTest<'_>>) ->
     let has_crashed = category == Category::Crash || dump.is_some();
     exit.printed = dump.or(exit.printed);
     let details = exit.to_details(sentence.to_owned());
-    let whole = (tests.is_empty() || has_crashed).then(|| Verdict {
+    let is_focus = earlier_focus == Some(hash_name(&exit.kind()));
+    let whole = (tests.is_empty() || has_crashed || is_focus).then(|| Verdict {
         category,
         property,
         shape: exit.kind(),

@@ -171,10 +171,8 @@ fn keep(matches: &ArgMatches, failure: &Failure) -> Result<Kept, String> {
     let given = TestFlags::from_arg_matches(matches).expect("they were parsed");
     let (words, mut recording) = given.recorded()?;
     recording.focus = Some(hash_name(&failure.shape));
-    // A rule of `make` can depend on any file, and must see its real time.
-    if !words.iter().any(|word| word.contains("make") || word.contains("ninja")) {
-        recording.file_times = FileTimes::seen(recording.checkout());
-    }
+    recording.is_about_doc_test = failure.shape.contains(" (line ");
+    recording.file_times = FileTimes::seen(recording.checkout(), &recording.folder);
     recording.make_lasting(Path::new(&words[0])).map_err(|error| format!("cannot write {SAVED}: {error}"))?;
     // These two start a test in another folder than the user's.
     let is_runner = recording.go_build.is_some() || std::env::var_os("CARGO_MANIFEST_DIR").is_some();

@@ -43,6 +43,8 @@ pub(crate) struct Machine {
     /// See [`crate::Activity`].
     pub(crate) calls: Cell<u64>,
     pub(crate) executions: Cell<u64>,
+    /// The paths of the programs that those have started.
+    pub(crate) programs: RefCell<sim_ordered::OrderedSet<std::path::PathBuf>>,
     /// In real time.
     pub(super) next_memory_check: Cell<std::time::Duration>,
     pub(super) readings: super::readings::Readings,

@@ -27,6 +27,14 @@ impl Activity {
         Machine::of(node).map_or(0, |machine| machine.used_ids.get().unsigned_abs())
     }
 
+    /// The programs and scripts that `node` has started.
+    #[doc(hidden)]
+    pub fn programs_started(node: NodeId) -> Vec<std::path::PathBuf> {
+        Machine::of(node)
+            .map(|machine| machine.programs.borrow().iter().cloned().collect())
+            .unwrap_or_default()
+    }
+
     /// Of any node.
     pub fn of(node: NodeId) -> Self {
         let [calls, programs, read_bytes] = Machine::of(node).unwrap_or_default().activity([0; 3]);

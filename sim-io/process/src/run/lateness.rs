@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use sim_io::circumstances::{COUNTER, Current, Delay, LONGEST_DELAY, Style};
+use sim_io::holds::file_name;
 use sim_runtime::Handle;
 use sim_runtime::rng::{hash_name, mix};
 use sim_runtime::time::sleep;
@@ -37,6 +38,11 @@ pub(super) struct Due {
 enum Moment {
     WakeUp,
     Reading(WatchedClock),
+}
+
+/// Whether the present run can have delays.
+pub(super) fn is_set() -> bool {
+    Current::of(&Handle::current()).given.borrow().lateness.is_some()
 }
 
 /// The thread's `call` is about to be answered, and has taken `waited`.
@@ -116,7 +122,8 @@ pub(super) async fn delay(machine: &Machine, thread: &Thread, due: Due) {
     }
 
     let lasts = machine.holds.allow(lasts);
-    let line = of_project.or(own().next()).map(|caller| caller.text.clone());
+    let line = of_project.or(own().next()).filter(|caller| caller.line > 0);
+    let line = line.map(|caller| format!("{}:{}", file_name(&caller.file), caller.line));
     current.delays.borrow_mut().push(Delay { key, lasts, line });
     world.count(COUNTER, 1);
 

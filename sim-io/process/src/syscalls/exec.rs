@@ -110,6 +110,7 @@ pub(super) async fn execveat(
     }
     mutexes.iter().for_each(|mutex| mutex.wake_waiter());
     ctx.thread.set_name(path.file_name().or(program.path.file_name()).unwrap_or_default().as_bytes());
+    ctx.machine.programs.borrow_mut().extend([path.clone(), program.path.clone()]);
     let copies = linker.iter().chain([&program]).filter(|it| it.is_copy);
     let copies = copies.map(|it| (it.path.clone(), it.file.clone())).collect();
     ctx.process.executed(

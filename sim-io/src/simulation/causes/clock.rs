@@ -11,6 +11,9 @@ use super::Inquiry;
 use crate::circumstances::Circumstances;
 use crate::circumstances::calendar::{DAY, HOUR, MINUTE, SECOND, date, end_of, end_of_month, phase, weekday};
 
+pub(super) const EXACT_VALUE: &str =
+    "depends on the exact value of the clock, which may be the seed of a random generator";
+
 /// A random generator that is seeded from the clock rarely fails a test after each of five shifts.
 type Shifts = [u32; 5];
 
@@ -24,10 +27,10 @@ const PERIODS: [(Duration, Shifts); 4] = [
 const WEEKS: Shifts = [2, 1, 3, 5, 6];
 
 impl Inquiry<'_> {
-    /// For a failure that some other time has cured.
-    pub(super) fn times_of_failure(&self) -> String {
+    /// For a test that passes if it starts at the time `passing`.
+    pub(super) fn times_of_failure(&self, passing: Duration) -> String {
         let start = Circumstances::of(&self.trials.best().overrides).start.unwrap_or_default();
-        self.describe(start)
+        self.describe(start, passing)
             .unwrap_or_else(|| format!("depends on the time; this run starts at {}", stamp(start)))
     }
 
@@ -36,37 +39,40 @@ impl Inquiry<'_> {
         self.trials.fails(&self.changed(|it| it.start = Some(start)))
     }
 
-    /// Stops at the first of `times` at which the test passes, and returns it as the error.
-    fn fails_at_all(&self, times: impl IntoIterator<Item = Duration>) -> Option<Result<(), Duration>> {
+    fn fails_at_all(&self, times: impl IntoIterator<Item = Duration>) -> Option<bool> {
         for time in times {
             if !self.fails_at(time)? {
-                return Some(Err(time));
+                return Some(false);
             }
         }
-        Some(Ok(()))
+        Some(true)
     }
 
-    fn describe(&self, start: Duration) -> Option<String> {
-        let mut passing = None;
+    fn describe(&self, start: Duration, passing: Duration) -> Option<String> {
         for (period, shifts) in PERIODS {
-            match (self.fails_at_all(shifts.map(|count| start + period * count))?, passing) {
-                (Ok(()), Some(passing)) => return self.part_of(period, start, passing),
-                (Ok(()), None) => return Some(self.at_end_of("second", end_of(start, SECOND), start)),
-                (Err(time), _) => passing = Some(time),
+            // Otherwise a failure of some weeks would seem to have each period.
+            let near_passing = passing.saturating_sub(phase(passing, period)) + phase(start, period);
+            let shifted = shifts.map(|count| start + period * count);
+            if !self.fails_at_all([near_passing].into_iter().chain(shifted))? {
+                continue;
             }
+
+            return match period {
+                SECOND => Some(self.at_end_of("second", end_of(start, SECOND), start)),
+                _ => self.part_of(period, start, passing),
+            };
         }
 
         let month_end = end_of_month(start);
         let left = month_end.saturating_sub(start);
         let later_ends = std::iter::successors(Some(month_end), |end| Some(end_of_month(*end))).skip(1);
         // The next month can have the same length, and the one after it cannot.
-        let fails_monthly =
-            self.fails_at_all(later_ends.take(4).map(|end| end.saturating_sub(left)))?.is_ok();
+        let fails_monthly = self.fails_at_all(later_ends.take(4).map(|end| end.saturating_sub(left)))?;
         if fails_monthly && left <= self.seen().lasts {
             return Some(self.at_end_of("month", month_end, start));
         } else if fails_monthly && left <= DAY {
             return Some("fails on the last day of a month".to_owned());
-        } else if self.fails_at_all(WEEKS.map(|count| start + 7 * DAY * count))?.is_ok() {
+        } else if self.fails_at_all(WEEKS.map(|count| start + 7 * DAY * count))? {
             return Some(format!("depends on the day of the week, and fails on a {}", weekday(start)));
         }
 
@@ -75,13 +81,10 @@ impl Inquiry<'_> {
         let same_day =
             [7, 1_031, 9_001, 20_011, 40_003].map(|seconds| day_end.saturating_sub(SECOND * seconds));
         let next_seconds = [2, 3, 5, 8, 13].map(|seconds| start + SECOND * seconds);
-        if self.fails_at_all(next_seconds)?.is_ok() || self.fails_at_all(same_day)?.is_ok() {
+        if self.fails_at_all(next_seconds)? || self.fails_at_all(same_day)? {
             return Some(format!("depends on the date, and fails at {}", stamp(start)));
         }
-        Some(
-            "depends on the exact value of the clock, as a random generator does that is seeded from it"
-                .to_owned(),
-        )
+        Some(EXACT_VALUE.to_owned())
     }
 
     fn at_end_of(&self, unit: &str, end: Duration, start: Duration) -> String {

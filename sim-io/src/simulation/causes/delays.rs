@@ -26,26 +26,30 @@ impl Inquiry<'_> {
     }
 
     pub(super) fn causes_in_delays(&mut self) -> Vec<Cause> {
-        // A delay also changes what the clock shows, which may seed a random generator.
+        // The delays may only have moved the test to another time.
         if self.fails_later_without_delays() {
             return self.other_causes();
         }
 
         self.remove_delays();
         self.join_delays();
+        if self.fails_by_chance(&self.trials.best().clone()) {
+            return self.other_causes();
+        }
+
         let circumstances = Circumstances::of(&self.trials.best().overrides);
         let style = circumstances.lateness.map(|lateness| lateness.style);
         let start = circumstances.start.unwrap_or_default();
 
         let passes_end = end_of(start, SECOND) <= start + self.seen().lasts;
-        let is_tick = passes_end && self.matters(Part::Time);
-        if !is_tick {
+        let passing_time = passes_end.then(|| self.passing_time()).flatten();
+        if passing_time.is_none() {
             self.shorten_delay();
         }
 
         let delays = self.observed.core.run_with_lines(self.trials.best(), 0).delays;
         let Some(last) = delays.last() else { return Vec::new() };
-        let line = last.line.as_ref().map(|line| format!(", at {line}")).unwrap_or_default();
+        let line = last.line.as_ref().map(|line| format!(" at {line}")).unwrap_or_default();
         let moment = match style {
             Some(Style::WakeUps) => "at the end of a wait",
             _ => "before a reading of the clock",
@@ -58,7 +62,7 @@ impl Inquiry<'_> {
                 format!("needs {} of {all:.1?} in all, the last {moment}{line}", counted(count, "delay"))
             }
         };
-        let time = is_tick.then(|| Part::Time.cause(self.times_of_failure()));
+        let time = passing_time.map(|passing| Part::Time.cause(self.times_of_failure(passing)));
         time.into_iter().chain([Part::Lateness.cause(needs)]).collect()
     }
 

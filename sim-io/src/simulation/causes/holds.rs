@@ -19,6 +19,8 @@ use crate::simulation::{Core, CoreTimeline};
 const FEW_HOLDS: usize = 3;
 /// A new search makes so many runs.
 const SEARCH_RUNS: u64 = 12;
+/// A shorter hold only lets other threads run.
+const ORDER_ONLY: Duration = Duration::from_micros(500);
 const MOST_ROUNDS: usize = 3;
 
 impl Inquiry<'_> {
@@ -110,6 +112,9 @@ impl Core {
         let all: Duration = seen.holds.iter().map(|hold| hold.lasts).sum();
 
         Part::Threads.cause(match seen.holds.len() {
+            1 if all < ORDER_ONLY => {
+                format!("depends on the order of its threads: another one runs while one stops{at}")
+            }
             1 => format!("needs a delay of {all:.1?} in one thread{at}, while the others go on"),
             count @ ..=FEW_HOLDS => {
                 format!("needs {} of threads{at}, {all:.1?} in all", counted(count as u64, "hold"))

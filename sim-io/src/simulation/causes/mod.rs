@@ -41,10 +41,10 @@ use crate::plan::FullPlan;
 /// A part does not matter if the failure stays under so many other values. One that fails a test half of the time passes for that
 /// once in 64 times.
 const OTHER_VALUES: u64 = 6;
-/// Holds also change which random bytes a thread gets, so so many runs without them try other circumstances.
+/// Before holds are shrunk, so many other seeds are tried without them. Delays are fewer, and easier to explain.
 const RUNS_WITHOUT_HOLDS: u64 = 8;
-/// And so many, if the failure with holds seems to need its random bytes.
-const FURTHER_RUNS_WITHOUT_HOLDS: u64 = 40;
+/// Holds and delays also change what the clock shows, and which random bytes a thread gets. So many runs try chance alone.
+const RUNS_OF_CHANCE: u64 = 40;
 
 /// What a failure needs.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -95,9 +95,13 @@ impl Core {
         let trials = Trials::new(&observed, start, settings, watch)?;
         let mut inquiry = Inquiry { observed: &observed, trials };
         if inquiry.needs_holds() {
+            // The runs without holds may not have been made.
+            if inquiry.trials.is_stopped() {
+                return Some((inquiry.trials.result(), Vec::new()));
+            }
             inquiry.remove_most_holds();
             let shrunk = self.shrink_holds(inquiry.trials.result(), settings, watch);
-            if !inquiry.finds_failure_without_holds(&shrunk.timeline) {
+            if !inquiry.fails_by_chance(&shrunk.timeline) {
                 let cause = self.cause_in_holds(&shrunk.timeline);
                 return Some((shrunk, vec![cause]));
             }
@@ -209,17 +213,21 @@ impl Inquiry<'_> {
         true
     }
 
-    /// Makes a longer search without holds, if the few holds of `shrunk` may only have chosen its random bytes.
-    fn finds_failure_without_holds(&mut self, shrunk: &CoreTimeline) -> bool {
-        let passes = |number| self.trials.fails(&varied(shrunk, Part::RandomBytes, number)) == Some(false);
-        if !(0..2).all(passes) {
+    /// Searches without holds and delays, if those of `shrunk` may only have chosen its random values.
+    fn fails_by_chance(&mut self, shrunk: &CoreTimeline) -> bool {
+        // The end of a second or a day stays where it is.
+        let on_other_day = |timeline, number| {
+            let other = varied(timeline, Part::RandomBytes, number);
+            changed(&other, |it| it.start = it.start.map(|start| start + DAY * (1 + number as u32 % 28)))
+        };
+        let passes = |number| self.trials.fails(&on_other_day(shrunk, number)) == Some(false);
+        if !(0..3).any(passes) {
             return false;
         }
 
         let undisturbed = changed(&without_holds(shrunk), |it| it.lateness = None);
-        let others =
-            (0..FURTHER_RUNS_WITHOUT_HOLDS).map(|number| varied(&undisturbed, Part::RandomBytes, number));
-        self.trials.keep_first(&Vec::from_iter(others))
+        let other = |number| varied(&varied(&undisturbed, Part::RandomBytes, number), Part::Time, number);
+        self.trials.keep_first(&Vec::from_iter((0..RUNS_OF_CHANCE).map(other)))
     }
 
     /// For a failure without holds and delays.
@@ -235,8 +243,11 @@ impl Inquiry<'_> {
         {
             causes.push(Part::FolderOrder.cause("depends on the order in which a folder lists its entries"));
         }
-        if self.matters(Part::Time) {
-            causes.push(Part::Time.cause(self.times_of_failure()));
+        if let Some(passing) = self.passing_time() {
+            let words = self.times_of_failure(passing);
+            // Any other change moves the reading of the clock by some microseconds.
+            causes.retain(|_| words != clock::EXACT_VALUE);
+            causes.push(Part::Time.cause(words));
         }
 
         // The order of threads also decides which of them gets which random bytes.
@@ -254,10 +265,18 @@ impl Inquiry<'_> {
         causes
     }
 
-    /// Whether a run passes in which only `part` is different.
     fn matters(&self, part: Part) -> bool {
-        (0..OTHER_VALUES)
-            .any(|number| self.trials.fails(&varied(self.trials.best(), part, number)) == Some(false))
+        self.passing_with_other(part).is_some()
+    }
+
+    fn passing_time(&self) -> Option<Duration> {
+        Circumstances::of(&self.passing_with_other(Part::Time)?.overrides).start
+    }
+
+    /// A timeline that passes, and in which only `part` is different.
+    fn passing_with_other(&self, part: Part) -> Option<CoreTimeline> {
+        let mut others = (0..OTHER_VALUES).map(|number| varied(self.trials.best(), part, number));
+        others.find(|other| self.trials.fails(other) == Some(false))
     }
 }
 
@@ -302,7 +321,7 @@ fn varied(timeline: &CoreTimeline, part: Part, number: u64) -> CoreTimeline {
             // Other days, and times from all parts of the day.
             let share = DAY / OTHER_VALUES as u32;
             let within = Duration::from_nanos(mix(bits, 1) % share.as_nanos() as u64);
-            let later = (3 * DAY + share) * number as u32 + within;
+            let later = (5 * DAY + share) * (number % OTHER_VALUES) as u32 + within;
             it.start = it.start.map(|start| end_of(start, DAY) + later);
         }),
         Part::Threads | Part::Lateness | Part::Nothing => under_seed(timeline, number),

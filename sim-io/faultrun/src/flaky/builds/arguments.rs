@@ -100,7 +100,9 @@ impl Flags {
                 others.push(word);
             } else if !is_in(self.switches, word) {
                 let (flag, value) = word.split_once('=').or_else(|| Some((word, words.next()?)))?;
-                (is_in(self.with_text, flag) || is_in(self.with_name, flag) && is_name(value))
+                // An older tool that lacks the flag would take its value for another flag.
+                let is_text = !value.starts_with('-');
+                (is_in(self.with_text, flag) && is_text || is_in(self.with_name, flag) && is_name(value))
                     .then_some(())?;
             }
         }
@@ -145,11 +147,13 @@ mod tests {
     #[test]
     fn no_flag_that_names_a_program_or_a_file_runs_outside_the_simulation() {
         const HARMFUL: [&str; 6] = ["-toolexec=rm", "-exec", "-o=x", "--config=x", "--target-dir", "--with"];
-        let harmless = ["-v", "-tags", "-p", "--test", "--group", "--frozen", "a", "./...", "=", "-"];
+        let harmless =
+            ["-v", "-skip", "-E", "-tags", "-p", "--test", "--group", "--frozen", "a", "./...", "=", "-"];
         let mut random = Stream::derive(1, "commands");
 
         for _ in 0..3_000 {
-            let mut line = words(random.pick(&["go test", "cargo test", "cargo nextest run", "uv run"]));
+            let tool = *random.pick(&["go test", "cargo test", "cargo nextest run", "uv run"]);
+            let mut line = words(tool);
             line.extend((0..random.below(4)).map(|_| (*random.pick(&harmless)).to_owned()));
             line.push((*random.pick(&HARMFUL)).to_owned());
             line.extend((0..random.below(3)).map(|_| (*random.pick(&harmless)).to_owned()));

@@ -21,7 +21,7 @@ mod products;
 use std::path::PathBuf;
 
 pub(super) use native::build;
-pub(super) use products::{Products, may_compile, without_cached_results};
+pub(super) use products::{Products, is_build_tool, may_compile, without_cached_results};
 
 use crate::model::cluster::{Environment, Words};
 
@@ -31,6 +31,6 @@ pub(super) struct Step {
     pub(super) words: Words,
     pub(super) folder: PathBuf,
     pub(super) environment: Environment,
-    /// Only the first seed has it, since it compiles its tests each time.
+    /// Only the first seed and the timelines of its failures have it, since it compiles its tests each time.
     pub(super) is_doc_tests: bool,
 }

@@ -3,7 +3,7 @@
 //!
 //! Invariant: the tool gets the variables of the present shell, and none of a timeline.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
@@ -15,6 +15,7 @@ use sim_runtime::rng::hash_name;
 
 use super::Step;
 use super::arguments::Tool;
+use crate::flaky::checkout::root_of;
 use crate::flaky::recording::{GO_BUILD, Recording};
 use crate::flaky::variables;
 use crate::model::cluster::{Environment, Words};
@@ -45,6 +46,16 @@ pub(in crate::flaky) fn build(command: &Step, recording: &Recording) -> Result<O
     let mut done = DONE.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(built) = done.get(&key) {
         return Ok(Some(built.clone()));
+    }
+
+    // A build runs programs of its project, so a timeline must not choose that.
+    let here = std::env::current_dir().unwrap_or_default();
+    let is_own = |folder: PathBuf| folder.starts_with(root_of(&here).unwrap_or(&here));
+    if !command.folder.canonicalize().is_ok_and(is_own) {
+        let folder = command.folder.display();
+        return Err(format!(
+            "the command builds {folder} outside the simulation; if you trust that project, start faultrun there"
+        ));
     }
 
     let built = match tool {
@@ -113,14 +124,21 @@ fn of_cargo(
     compile.args(["test", "--no-run", "--message-format=json-render-diagnostics"]).args(own);
     let messages = run(&mut compile, recording)?;
 
-    // A runner for the host's own name takes precedence over any other of the user.
+    let artifacts =
+        Vec::from_iter(messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()));
+
+    // A runner for a target's own name takes precedence over any other. Only another target than the host is in the paths.
     let version = run(Command::new("cargo").arg("-vV"), recording)?;
     let host =
         version.lines().find_map(|line| line.strip_prefix("host: ")).ok_or("`cargo -vV` names no host")?;
-    let runner = format!("target.{host}.runner = ['sh', '-c', '{NOTE_START}']");
+    let in_paths = artifacts.iter().filter_map(|it| it["executable"].as_str()?.rsplit('/').nth(3));
+    let targets = BTreeSet::from_iter(in_paths.filter(|name| name.contains('-')).chain([host]));
 
     let mut command = Command::new("cargo");
-    command.args(["test", "--quiet", "--config", &runner]);
+    command.args(["test", "--quiet"]);
+    for target in targets {
+        command.arg("--config").arg(format!("target.{target:?}.runner = ['sh', '-c', '{NOTE_START}']"));
+    }
     command.args(has_doc_tests.then_some("--tests"));
     command
         .args(own.iter().filter(|word| !["--quiet", "-q", "--verbose", "-v"].contains(&word.as_str())))
@@ -133,7 +151,7 @@ fn of_cargo(
         Ok(())
     })?;
 
-    if has_doc_tests && has_documented_library(&messages) && !steps.is_empty() {
+    if has_doc_tests && has_documented_library(&artifacts) && !steps.is_empty() {
         let words = ["cargo", "test", "--doc"]
             .map(str::to_owned)
             .into_iter()
@@ -149,10 +167,8 @@ fn of_cargo(
     Ok(Built { steps, go_build: None })
 }
 
-/// Whether a package whose tests cargo has built, according to its `messages`, has a library with documentation tests.
-fn has_documented_library(messages: &str) -> bool {
-    let artifacts =
-        Vec::from_iter(messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()));
+/// Whether a package whose tests cargo has built has a library with documentation tests.
+fn has_documented_library(artifacts: &[Value]) -> bool {
     let is_tested = |package: &Value| {
         artifacts.iter().any(|it| it["package_id"] == *package && it["profile"]["test"] == true)
     };

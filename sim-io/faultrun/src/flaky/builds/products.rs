@@ -38,7 +38,11 @@ impl Products {
             let has_name = NAMES.iter().any(|name| path.ends_with(name))
                 || path.extension().is_some_and(|end| EXTENSIONS.iter().any(|known| end == *known));
 
-            if is_in_folder || has_name || MAGIC.iter().any(|magic| bytes.starts_with(magic)) {
+            // The entries of Go's cache are named by a hash of 64 digits.
+            let is_of_go =
+                path.file_name().is_some_and(|name| name.len() == 66 && name.as_encoded_bytes()[64] == b'-');
+
+            if is_in_folder || is_of_go || has_name || MAGIC.iter().any(|magic| bytes.starts_with(magic)) {
                 let permissions = attributes.mode & 0o777;
                 let file = AddedFile {
                     permissions,
@@ -50,6 +54,29 @@ impl Products {
         });
         Self(files)
     }
+
+    /// Only the caches of Python. They change nothing but the time that a run takes.
+    pub(in crate::flaky) fn bytecode(&self) -> Self {
+        let is_bytecode = |path: &Path| path.parent().is_some_and(|folder| folder.ends_with(FOLDERS[0]));
+        Self(self.0.iter().filter(|(path, _)| is_bytecode(path)).cloned().collect())
+    }
+
+    /// Whether a program that a run has started as `program` may be one of them.
+    pub(in crate::flaky) fn may_contain(&self, program: &Path) -> bool {
+        self.0.iter().any(|(path, _)| path.file_name() == program.file_name())
+    }
+}
+
+/// Whether `program` is one that a build starts, and so is no test. `x86_64-linux-gnu-gcc-12` is one.
+pub(in crate::flaky) fn is_build_tool(program: &Path, products: &Products) -> bool {
+    const TOOLS: &str = "cc gcc g++ c++ clang clang++ cc1 cc1plus collect2 lto1 lto as ld lld mold ar ranlib strip objcopy \
+        rustc javac compile link asm cgo vet buildid cmake make gmake pkg pkgconf uname sh dash bash mkdir rm mv cp ln touch";
+    let name = program.file_name().unwrap_or_default().to_string_lossy();
+    let is_known = name.split(['-', '.']).any(|part| TOOLS.split_whitespace().any(|tool| tool == part));
+
+    let is_installed = ["/usr", "/bin", "/opt", "/nix"].iter().any(|folder| program.starts_with(folder))
+        || program.iter().any(|folder| ["bin", "tool", "libexec"].iter().any(|known| folder == *known));
+    name == "build-script-build" || is_known && is_installed && !products.may_contain(program)
 }
 
 /// Whether a run of `program` is worth making for its products.

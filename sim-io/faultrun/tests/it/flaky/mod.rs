@@ -1,5 +1,7 @@
 //! `faultrun test`: its verdicts, its timelines and its guide.
 
+mod builds;
+mod causes;
 mod fixes;
 mod holds;
 mod runners;

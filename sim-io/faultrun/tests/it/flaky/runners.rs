@@ -5,9 +5,12 @@ use test_needs::needs;
 use super::{GUIDE, assert_repeats, shell, timeline};
 use crate::project::Project;
 
-/// The command in the guide's table.
+const REFERENCE: &str = include_str!("../../../../docs/reference/test_commands.md");
+
+/// The command in a table of the manual. For Go and Rust, it has faultrun as their runner.
 fn documented(runner: &str) -> &'static str {
-    GUIDE.split_once(&format!("| {runner} | `")).unwrap().1.split('`').next().unwrap()
+    let row = format!("| {runner} | `");
+    REFERENCE.split_once(&row).or(GUIDE.split_once(&row)).unwrap().1.split('`').next().unwrap()
 }
 
 /// One seed is enough for a runner that starts slowly.
@@ -38,6 +41,17 @@ fn slow_pytest_and_unittest() {
     assert_names(&project, &pytest, "test_coin.py::Coin::test_broken", "test_coin.py:7");
     let unittest = "faultrun test python3 -m unittest";
     assert_names(&project, unittest, "test_broken (test_coin.Coin.test_broken)", "line 7");
+}
+
+#[needs(python3)]
+#[test]
+fn a_failed_test_that_leaves_a_thread_waiting_is_no_deadlock() {
+    let source = "import threading, unittest\nclass Unit(unittest.TestCase):\n    def test_count(self):\n        \
+                  threading.Thread(target=threading.Event().wait).start()\n        self.assertEqual(41001, 41002)";
+    let project = Project::empty().with("test_unit.py", source);
+    let ended = shell(&project, "faultrun test --seeds 1 python3 -m unittest");
+    let ended = ended.expect(1, &["41001 != 41002", "afterwards, the command does not end"]);
+    assert!(!ended.stdout.contains("deadlock"), "{}", ended.stdout);
 }
 
 #[needs(node)]

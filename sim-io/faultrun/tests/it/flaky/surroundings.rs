@@ -1,5 +1,6 @@
 //! The files and variables of a command, and what its timeline keeps of them.
 
+use serde_json::Value;
 use test_needs::needs;
 
 use super::{assert_repeats, shell, timeline};
@@ -8,7 +9,7 @@ use crate::project::Project;
 #[test]
 fn the_command_changes_copies_of_the_real_folders() {
     let script = r#"#!/bin/sh -ex
-        test "$(pwd) $(nproc) $(date +%Y-%m)" = "$1 4 2020-01"
+        test "$(pwd) $(nproc)" = "$1 4"
         test "$(cat ../top ~/own "$2" link)" = "$(printf '1\n2\n3\n4')"
         test "$(stat -c %s large)" = 5368709120
         for file in ../top ~/own "$2" new /tmp/new; do echo changed >> "$file"; done
@@ -35,7 +36,8 @@ fn a_timeline_stores_no_secret_and_repeats_in_another_shell() {
     }
     shell(&project, &format!("{secrets} faultrun shrink {file} --html page.html")).expect(1, &[]);
     let again = shell(&project, &test);
-    assert_eq!(project.read(timeline(&again)), stored, "saved files change no run");
+    let expected = |text: &str| serde_json::from_str::<Value>(text).unwrap()["expected"]["behaviour"].clone();
+    assert_eq!(expected(&project.read(timeline(&again))), expected(&stored), "saved files change no run");
 
     let replay = |before: &str| assert_repeats(&project, &format!("{secrets} {before}"), file);
     assert_eq!(replay("touch new.log; OLDPWD=/usr SHLVL=7 TMUX_PANE=%3").stderr, "");
@@ -44,6 +46,23 @@ fn a_timeline_stores_no_secret_and_repeats_in_another_shell() {
     shell(&project, &format!("{secrets} faultrun replay {file} --set MODE=new")).expect(1, &["new ***"]);
     shell(&project, "faultrun test --seeds 1 true --password=swordfish")
         .expect(0, &["seems to contain a secret"]);
+}
+
+#[test]
+fn times_are_real_and_a_timeline_keeps_them_in_another_checkout() {
+    let script = r#"test $(($(date +%s) - $1)) -lt $((33 * 86400)) && test $(date +%s) -ge $1 || exit 2
+        echo "$(cat data) at $(stat -c %Y data)"; date; exit 1"#;
+    let project = Project::empty().with("script", script);
+    let line = "mkdir -p first/.git; mv script first; cd first; echo old > data; touch -d @1700000000 data
+        faultrun test --seeds 8 sh script $(date +%s)";
+    let found = shell(&project, line)
+        .expect(1, &["8 of 8 runs: the command ends with exit status 1", "old at 1700000000"]);
+
+    let file = format!("second/{}", timeline(&found));
+    shell(&project, "cp -r first second; touch second/data").expect(0, &[]);
+    assert_repeats(&project, "", &file).expect(1, &["old at 1700000000"]);
+    let edited = format!("echo new > second/data; touch -d @1700000007 second/data; faultrun replay {file}");
+    shell(&project, &edited).expect(1, &["new at 1700000007"]);
 }
 
 #[test]

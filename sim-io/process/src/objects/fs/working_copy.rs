@@ -8,7 +8,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 use std::{fmt, fs};
 
 use rustix::fs::{Access, access};
@@ -30,6 +30,7 @@ struct RealEntry {
     size: u64,
     modified: Duration,
     changed: Duration,
+    created: Duration,
     /// Those of an added file.
     added_bytes: Option<SharedBytes>,
     rules: Arc<CopyRules>,
@@ -57,12 +58,14 @@ pub(crate) fn real_origin(path: PathBuf, rules: &Arc<CopyRules>) -> Option<Arc<d
     }
 
     let RealFile { path, number, mode, size, modified, .. } = unwatched(|| describe(path, &real));
-    let [modified, changed] = match &rules.modified {
+    let [modified, changed, created] = match &rules.modified {
         Some(time_of) => {
             let modified = unwatched(|| time_of(&path, since_1970(real.mtime(), real.mtime_nsec())));
-            [modified, since_1970(real.ctime(), real.ctime_nsec())]
+            // `uv` notes when a folder was created.
+            let created = real.created().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok());
+            [modified, since_1970(real.ctime(), real.ctime_nsec()), created.unwrap_or(modified)]
         }
-        None => [modified.unwrap_or(INSTALLED); 2],
+        None => [modified.unwrap_or(INSTALLED); 3],
     };
     Some(Arc::new(RealEntry {
         path,
@@ -71,6 +74,7 @@ pub(crate) fn real_origin(path: PathBuf, rules: &Arc<CopyRules>) -> Option<Arc<d
         size,
         modified,
         changed,
+        created,
         added_bytes: None,
         rules: rules.clone(),
     }))
@@ -84,6 +88,7 @@ fn added_entry(path: PathBuf, kind: u32, file: &AddedFile, rules: &Arc<CopyRules
         size: 0,
         modified: file.modified,
         changed: file.modified,
+        created: file.modified,
         added_bytes: Some(file.bytes.clone()),
         rules: rules.clone(),
         path,
@@ -118,8 +123,8 @@ impl Origin for RealEntry {
 
     fn describe(&self, file: &mut Attributes, extras: &mut InodeExtras) {
         file.mode = self.mode;
-        [file.created, file.accessed, file.modified] = [self.modified; 3];
-        extras.changed = self.changed;
+        [file.accessed, file.modified] = [self.modified; 2];
+        (file.created, extras.changed) = (self.created, self.changed);
         if self.mode & libc::S_IFMT == libc::S_IFLNK {
             extras.target = unwatched(|| fs::read_link(&self.path)).ok();
         }

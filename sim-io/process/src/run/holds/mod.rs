@@ -64,7 +64,9 @@ fn window(machine: &Machine, thread: &Thread) -> Option<Window> {
 /// The thread is new, or its `call` is about to be answered. With a result, it must be stopped for [`hold`].
 pub(super) fn draw(machine: &Machine, thread: &Thread, call: Option<&SystemCall>) -> Option<Due> {
     let Some(window) = window(machine, thread) else {
-        call.filter(|_| machine.holds.delay_ns.get() > 0).inspect(|call| machine.holds.note_call(call));
+        // Calls also pay for delays.
+        let has_delays = || machine.holds.delay_ns.get() > 0 && lateness::is_set();
+        call.filter(|_| has_delays()).inspect(|call| machine.holds.note_call(call));
         return None;
     };
     let (space, pattern) = (thread.process.space(), Pattern(window.pattern.bits));

@@ -56,6 +56,12 @@ pub(super) fn begin_hold(thread: &Thread, position: Position, lasts: Duration) {
     }
     let location = match position {
         Position::Start => Location::default(),
+        Position::Reading => {
+            let mut location = Location::of(thread, false);
+            // The first frame is that of our vDSO.
+            location.callers.drain(..location.callers.len().min(1));
+            location
+        }
         _ => Location::of(thread, false),
     };
     let is_native = matches!(position, Position::Site(_)) && location.interpreter.is_none();

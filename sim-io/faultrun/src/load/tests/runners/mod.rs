@@ -120,6 +120,11 @@ fn add<'a>(failures: &mut Vec<Failure<'a>>, failure: Failure<'a>) {
     }
 }
 
+/// Whether a runner has come to its end, and has reported a failure there.
+pub(crate) fn has_failed_summary(lines: &[&str]) -> bool {
+    summary::all(lines).iter().any(|(_, summary)| summary.has_failed())
+}
+
 /// Whether the summaries of the runners show that they have run only the `failed` tests.
 pub(crate) fn have_all_failed(lines: &[&str], failed: usize) -> bool {
     let summaries = summary::all(lines);

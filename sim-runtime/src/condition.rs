@@ -157,6 +157,10 @@ pub enum Set {
 pub(crate) struct Conditions {
     seed: u64,
     overrides: Vec<Override>,
+    /// The keys of those that concern one key of one condition, each with its index, in order. A timeline can have thousands.
+    by_key: Vec<(u64, usize)>,
+    /// The indices of the others.
+    general: Vec<usize>,
     /// Neither overrides nor an observer: one branch for the usual case.
     plain: bool,
     draws: Draws,
@@ -166,7 +170,14 @@ impl Conditions {
     pub(crate) fn new(seed: u64, overrides: Vec<Override>, draws: Draws) -> Self {
         let plain = overrides.is_empty() && !draws.is_observed();
         let seed = mix(seed, hash_name("fields"));
-        Self { seed, overrides, plain, draws }
+
+        let key_at =
+            |index: usize| overrides[index].key.filter(|_| overrides[index].condition != ALL_CONDITIONS);
+        let mut by_key =
+            Vec::from_iter((0..overrides.len()).filter_map(|index| Some((key_at(index)?, index))));
+        by_key.sort_unstable();
+        let general = (0..overrides.len()).filter(|index| key_at(*index).is_none()).collect();
+        Self { seed, overrides, by_key, general, plain, draws }
     }
 
     /// Reads `condition` at `key` in the bucket of `at_ns`.
@@ -220,7 +231,7 @@ impl Conditions {
 
     #[cold]
     fn reseeded_by(&self, now_ns: u64) -> Option<u64> {
-        self.overrides.iter().rev().find_map(|o| match o.set {
+        self.general.iter().rev().map(|index| &self.overrides[*index]).find_map(|o| match o.set {
             Set::Reseed(by) if o.condition == ALL_CONDITIONS && (o.from_ns..o.to_ns).contains(&now_ns) => {
                 Some(by)
             }
@@ -231,12 +242,17 @@ impl Conditions {
     /// Later overrides win.
     fn overridden(&self, sample: Sample, at: ConditionKey, bucket: u64, at_ns: u64) -> Sample {
         let ConditionKey { name, key, base } = at;
-        let holds = |o: &&Override| {
+        let holds = |index: &usize| {
+            let o = &self.overrides[*index];
             (o.condition == name || o.condition == ALL_CONDITIONS)
                 && o.key.is_none_or(|k| k == key)
                 && (o.from_ns..o.to_ns).contains(&at_ns)
         };
-        match self.overrides.iter().rev().find(holds).map(|o| o.set) {
+        let up_to_key = &self.by_key[..self.by_key.partition_point(|(other, _)| *other <= key)];
+        let mut of_key =
+            up_to_key.iter().rev().take_while(|(other, _)| *other == key).map(|(_, index)| *index);
+        let latest = of_key.find(holds).max(self.general.iter().rev().copied().find(holds));
+        match latest.map(|index| self.overrides[index].set) {
             None => sample,
             Some(Set::Disabled) => Sample { is_disabled: true, ..sample },
             Some(Set::Bits(bits)) => Sample { bits, is_disabled: false },

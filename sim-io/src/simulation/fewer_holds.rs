@@ -158,7 +158,10 @@ fn subsets(all: &[Decision]) -> Vec<Vec<Decision>> {
     let mut subsets = Vec::new();
     for parts in (1..=MOST_PARTS.ilog2()).map(|power| 1 << power) {
         let chunks = all.chunks(all.len().div_ceil(parts).max(1));
-        let others = |chunk: &[Decision]| all.iter().copied().filter(|it| !chunk.contains(it)).collect();
+        let others = |chunk: &[Decision]| {
+            let removed = OrderedSet::from_iter(chunk);
+            all.iter().copied().filter(|it| !removed.contains(&it)).collect()
+        };
         for subset in chunks.clone().map(Vec::from).chain(chunks.map(others)) {
             if (1..all.len()).contains(&subset.len()) && !subsets.contains(&subset) {
                 subsets.push(subset);

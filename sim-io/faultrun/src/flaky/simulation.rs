@@ -122,7 +122,11 @@ impl TestCommand {
         let mut _endless = None;
         for step in &self.steps {
             if step.is_doc_tests && world.seed() != UNDISTURBED && !self.is_about_doc_test {
-                world.count(Counter::Note("documentation tests run only in seed 1").interned(), 1);
+                world.count(
+                    Counter::Note("the documentation tests, which only seed 1 runs, were left out")
+                        .interned(),
+                    1,
+                );
                 continue;
             }
 

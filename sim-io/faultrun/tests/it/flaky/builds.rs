@@ -45,6 +45,17 @@ fn a_timeline_keeps_the_variable_that_its_build_needs() {
     assert_repeats(&project, "CFLAGS=-DSTATUS=1", timeline(&found));
 }
 
+#[needs(python3)]
+#[test]
+fn a_replay_names_an_edited_module_although_it_reads_only_its_cache() {
+    let project = Project::empty().with("own.py", "raise SystemExit(1)");
+    let found = shell(&project, "faultrun test --seeds 1 python3 -Sc 'import own'").expect(1, &[]);
+    assert!(!project.path("__pycache__").exists());
+
+    let project = project.with("own.py", "pass");
+    shell(&project, &format!("faultrun replay {}", timeline(&found))).expect(3, &["./own.py has changed"]);
+}
+
 #[needs(go)]
 #[test]
 fn go_test_runs_its_tests_despite_a_cached_result() {
@@ -72,7 +83,7 @@ fn slow_cargo_test_runs_each_target_and_its_documentation_tests() {
                    #[test] fn writes() { std::fs::write(\"written\", env!(\"CARGO_PKG_NAME\")).unwrap() }";
     let manifest = "package = { name = 'unit', edition = '2021' }\nlib.path = 'unit.rs'";
     let project = Project::empty().with("unit.rs", library).with("Cargo.toml", manifest);
-    shell(&project, "faultrun test --seeds 3 cargo test").expect(0, &["4 tests", "run only in seed 1"]);
+    shell(&project, "faultrun test --seeds 3 cargo test").expect(0, &["4 tests", "only seed 1 runs"]);
     assert!(!project.path("written").exists());
 
     let project = project.with("unit.rs", &library.replace("{ 2 }", "{ 3 }"));

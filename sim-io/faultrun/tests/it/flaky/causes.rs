@@ -70,6 +70,12 @@ fn the_search_around_a_failure_draws_other_random_bytes() {
     shell(&project, &format!("{}; {check}", with("== 256"))).expect(0, &["not found in"]);
 }
 
+#[test]
+fn a_ticker_does_not_pay_for_the_holds_of_another_thread() {
+    let project = Project::empty().with("ticker.c", include_str!("ticker.c"));
+    shell(&project, "cc -pthread ticker.c -o ticker && faultrun test --seeds 24 ./ticker").expect(0, &[]);
+}
+
 #[needs(go)]
 #[test]
 fn holds_that_only_choose_a_random_value_are_not_its_cause() {

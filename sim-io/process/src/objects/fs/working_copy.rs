@@ -99,7 +99,14 @@ fn added_entry(path: PathBuf, kind: u32, file: &AddedFile, rules: &Arc<CopyRules
 pub(crate) fn copied_from(inode: &Inode) -> Option<PathBuf> {
     let origin = inode.origin()?;
     let entry = (&*origin as &dyn Any).downcast_ref::<RealEntry>()?;
-    entry.added_bytes.is_none().then(|| entry.path.clone())
+    if entry.added_bytes.is_none() { Some(entry.path.clone()) } else { python_source(&entry.path) }
+}
+
+/// An added `__pycache__/pool.cpython-311.pyc` stands for `pool.py`, so that a replay can say that this has changed.
+fn python_source(cache: &Path) -> Option<PathBuf> {
+    let folder = cache.parent().filter(|folder| folder.ends_with("__pycache__"))?;
+    let (module, _) = cache.file_name()?.to_str()?.split_once('.')?;
+    Some(folder.with_file_name(format!("{module}.py")))
 }
 
 impl Origin for RealEntry {

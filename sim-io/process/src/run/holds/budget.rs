@@ -4,6 +4,7 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use sim_io::circumstances::Current;
 use sim_runtime::Handle;
 
 use crate::machine::holds::MachineHolds;
@@ -28,10 +29,17 @@ const WAITS: [i64; 4] =
 impl MachineHolds {
     /// Threads that wait for a held one make many calls. If those paid, holds would cause ever more holds.
     pub(super) fn note_call(&self, call: &SystemCall) {
-        let is_due_to_hold =
-            Handle::current().now_ns() <= self.until_ns.get() && WAITS.contains(&call.number);
+        let world = Handle::current();
+        let is_during_hold = world.now_ns() <= self.until_ns.get();
+        let is_due_to_hold = is_during_hold && WAITS.contains(&call.number);
         let calls = if is_due_to_hold { 1 } else { -1 };
         self.add_cost(calls);
+
+        // A thread with a ticker would otherwise pay for all holds of a test, which then has no limit on its delay.
+        let is_of_test = || Current::of(&world).given.borrow().start.is_some();
+        if is_during_hold && !is_due_to_hold && is_of_test() {
+            return;
+        }
         self.delay_ns.update(|delay_ns| delay_ns.saturating_add_signed(calls * FORGIVEN_PER_CALL_NS));
     }
 

@@ -42,6 +42,8 @@ const LONGEST_SILENCE: Duration = Duration::from_secs(11 * 60);
 const LONGEST_RUN: Duration = Duration::from_secs(2 * 3_600);
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 
+const GO_TIMEOUT: &str = "panic: test timed out";
+
 const KEPT_LINES: usize = 100_000;
 const KEPT_CHARS: usize = 400;
 
@@ -246,8 +248,11 @@ fn of_error(
     };
     // A test that has failed before does not explain a crash.
     let dump = go_dump(lines).map(|dump| dump.join("\n"));
-    let has_crashed = category == Category::Crash || dump.is_some();
-    exit.printed = dump.or(exit.printed);
+    // Go's timeout names its test, which then has the goroutines.
+    let has_timed_out =
+        |test: &FailedTest<'_>| test.reason.first().is_some_and(|it| it.starts_with(GO_TIMEOUT));
+    let has_crashed = category == Category::Crash || dump.is_some() && !tests.iter().any(has_timed_out);
+    exit.printed = dump.clone().or(exit.printed);
     let details = exit.to_details(sentence.to_owned());
     let is_focus = earlier_focus == Some(hash_name(&exit.kind()));
     let whole = (tests.is_empty() || has_crashed || is_focus).then(|| Verdict {
@@ -256,8 +261,15 @@ fn of_error(
         shape: exit.kind(),
         details,
     });
-    let note = || exit.hidden_files.as_ref().map(ToString::to_string);
-    whole.into_iter().chain(tests.into_iter().map(|test| of_test(test, note()))).collect()
+    let with_note = |test: FailedTest<'_>| {
+        let goroutines =
+            dump.as_ref().filter(|_| has_timed_out(&test)).and_then(|dump| dump.split_once('\n'));
+        let note = goroutines
+            .map(|(_, rest)| rest.to_owned())
+            .or(exit.hidden_files.as_ref().map(ToString::to_string));
+        of_test(test, note)
+    };
+    whole.into_iter().chain(tests.into_iter().map(with_note)).collect()
 }
 
 fn of_test(FailedTest { name, reason }: FailedTest<'_>, note: Option<String>) -> Verdict {

@@ -88,7 +88,9 @@ impl Inquiry<'_> {
     }
 
     fn at_end_of(&self, unit: &str, end: Duration, start: Duration) -> String {
-        if end <= start + self.seen().lasts {
+        let lasts = self.seen().lasts;
+        // A longer run passes the end of a second whenever it starts.
+        if end <= start + lasts && (unit != "second" || lasts < SECOND) {
             format!("fails if the clock passes the end of a {unit} while it runs")
         } else {
             format!("depends on the time within a {unit}; this run starts at {}", stamp(start))

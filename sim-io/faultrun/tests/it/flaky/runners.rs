@@ -101,7 +101,9 @@ fn a_timeout_of_go_shows_its_goroutines_and_an_empty_selection_is_no_pass() {
     let source = "package stuck\nimport \"testing\"\nfunc TestStuck(*testing.T) { select {} }";
     let project = Project::empty().with("stuck_test.go", source);
     let line = "go test -v -exec 'faultrun test --seeds 1 --' stuck_test.go";
-    shell(&project, line).expect(1, &["test timed out", "stuck_test.go:3"]);
+    let stuck = shell(&project, line)
+        .expect(1, &["`TestStuck` fails", "test timed out", "goroutine 1", "stuck_test.go:3"]);
+    assert_eq!(stuck.stdout.matches("1 of 1 run: ").count(), 1, "{}", stuck.stdout);
     shell(&project, &format!("{line} -run Other")).expect(1, &["has run no test"]);
 
     let project =

@@ -16,6 +16,8 @@ const LAYERS: &[&str] = &[
     "engine",
     "consulted",
     "mounts",
+    "copy_rules",
+    "random",
     "native",
     "time_shares",
     "input",

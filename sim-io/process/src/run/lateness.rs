@@ -11,6 +11,7 @@ use sim_runtime::Handle;
 use sim_runtime::rng::{hash_name, mix};
 use sim_runtime::time::sleep;
 
+use super::holds::pick;
 use super::witness;
 use crate::inspect::{Caller, Location};
 use crate::machine::holds::Position;
@@ -82,16 +83,14 @@ pub(super) fn draw(machine: &Machine, thread: &Thread, call: &SystemCall, waited
 /// Draws the delay of the moment with this key, which is the `number`th of its kind.
 fn length(style: Style, key: u64, number: u64, is_only_for_project: bool) -> Option<Duration> {
     let seed = Handle::current().seed();
-    let pick =
-        |name: &str, choices: &[u64]| choices[(mix(seed, hash_name(name)) % choices.len() as u64) as usize];
     let bits = mix(mix(seed, hash_name("delay")), key);
 
     let rarity = match style {
         Style::Milliseconds => return Some(Duration::from_micros(1_000 + bits % 100)),
-        _ if is_only_for_project => pick("delays", &[2, 4]) * (1 + number / (8 * FREQUENT_MOMENTS)),
-        Style::WakeUps => pick("delays", &[1, 2, 4, 12]) * (1 + number / FREQUENT_MOMENTS).min(16),
+        _ if is_only_for_project => pick(seed, "delays", &[2, 4]) * (1 + number / (8 * FREQUENT_MOMENTS)),
+        Style::WakeUps => pick(seed, "delays", &[1, 2, 4, 12]) * (1 + number / FREQUENT_MOMENTS).min(16),
         Style::Readings | Style::Seconds => {
-            pick("delays", &[2, 2, 6, 24]) * (1 + number / FREQUENT_MOMENTS).min(16)
+            pick(seed, "delays", &[2, 2, 6, 24]) * (1 + number / FREQUENT_MOMENTS).min(16)
         }
     };
     if !bits.is_multiple_of(rarity) {
@@ -103,7 +102,7 @@ fn length(style: Style, key: u64, number: u64, is_only_for_project: bool) -> Opt
         // The first reading of a process has none before it.
         return (left <= LONGEST_DELAY && number > 1).then_some(left);
     }
-    let longest_us = 1_000 * pick("longest delay", &[4, 16, 32, 64, 200, 200]);
+    let longest_us = 1_000 * pick(seed, "longest delay", &[4, 16, 32, 64, 200, 200]);
     let most_us = longest_us >> (mix(bits, 1) % 3);
     Some(Duration::from_micros(most_us - mix(bits, 2) % (most_us / 2)))
 }

@@ -107,7 +107,10 @@ impl Core {
         let from = pinned.count().saturating_sub(FEW_HOLDS);
         let seen = self.run_with_lines(shrunk, from);
 
-        let lines = Vec::from_iter(seen.lines.iter().rev().take(FEW_HOLDS).rev().map(ToString::to_string));
+        // If shrinking has ended before it pinned the holds, the lines are those of the first ones.
+        let are_last = seen.holds.len() <= from + FEW_HOLDS;
+        let last = seen.lines.iter().rev().take(if are_last { FEW_HOLDS } else { 0 });
+        let lines = Vec::from_iter(last.rev().map(ToString::to_string));
         let at = if lines.is_empty() { String::new() } else { format!(" at {}", lines.join(" and ")) };
         let all: Duration = seen.holds.iter().map(|hold| hold.lasts).sum();
 

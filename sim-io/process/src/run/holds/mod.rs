@@ -36,6 +36,7 @@ use crate::machine::holds::{Interpreter, Place, Places, Position, Window};
 use crate::machine::{Machine, Thread};
 use crate::native::code::Trap;
 use crate::native::seccomp::SystemCall;
+pub(super) use pattern::pick;
 use pattern::{Pattern, happens, hits_per_turn};
 
 /// The counter of a program with `switches_at_atomics`.

@@ -15,7 +15,7 @@ const SMALL_BYTES: u64 = 4_096;
 /// A place gets fewer holds after so many hits, if those cost nothing.
 const FREQUENT_HITS: u64 = 16;
 
-pub(super) fn pick<T: Copy>(bits: u64, name: &str, choices: &[T]) -> T {
+pub(in crate::run) fn pick<T: Copy>(bits: u64, name: &str, choices: &[T]) -> T {
     choices[(mix(bits, hash_name(name)) % choices.len() as u64) as usize]
 }
 

@@ -1,3 +1,5 @@
+//! The code under test of the rows `cargo` and `nextest`.
+
 /// Adds two numbers.
 ///
 /// ```

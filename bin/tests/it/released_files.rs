@@ -136,6 +136,8 @@ fn timelines_since_48ba09c_keep_their_bytes() {
         "bafe595/raft-plan.json",
         "29202fd/raft-shrunk.json",
         "29202fd/raft-plan.json",
+        "89ce7dbb/raft-shrunk.json",
+        "89ce7dbb/raft-plan.json",
     ];
     for name in TIMELINES_OF_48BA09C.into_iter().chain(later) {
         assert_eq!(RAFT_SIM.stdout(&released(""), &format!("replay {name} --plan")), stored(name), "{name}");

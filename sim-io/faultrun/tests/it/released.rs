@@ -16,9 +16,10 @@ pub const FAULTRUN: Executable = Executable {
     releases: concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released"),
 };
 
-const RELEASES: [&str; 3] = ["48ba09c", "bafe595", "29202fd"];
+const RELEASES: [&str; 4] = ["48ba09c", "bafe595", "29202fd", "89ce7dbb"];
 
 const CORPUS_FILE: &str = "corpus/2cfc7ab9a4f8eb1b-2.json";
+const RACE_FILE: &str = "corpus/0ad0e24d17564847-3.json";
 
 pub fn released(name: &str) -> PathBuf {
     Path::new(FAULTRUN.releases).join(name)
@@ -59,7 +60,12 @@ fn assert_keeps_its_bytes(name: &str) -> PathBuf {
 #[needs(python3)]
 #[test]
 fn timelines_of_python_servers_keep_their_bytes() {
-    for name in ["48ba09c/store/timeline.json", "bafe595/store/timeline.json", "bafe595/first-start.json"] {
+    for name in [
+        "48ba09c/store/timeline.json",
+        "bafe595/store/timeline.json",
+        "bafe595/first-start.json",
+        "89ce7dbb/http/later-pairs.json",
+    ] {
         assert_keeps_its_bytes(name);
     }
 }
@@ -79,10 +85,12 @@ fn clusters_with_every_key_run_their_timelines() {
 #[needs(python3)]
 #[test]
 fn clusters_with_tests_and_requests_pass_their_timelines() {
-    for name in ["timeline.json", "http.json"] {
-        let folder = assert_keeps_its_bytes(&format!("29202fd/every-key/{name}"));
+    for (release, name) in
+        [("29202fd", "timeline.json"), ("29202fd", "http.json"), ("89ce7dbb", "timeline.json")]
+    {
+        let folder = assert_keeps_its_bytes(&format!("{release}/every-key/{name}"));
         let run = FAULTRUN.json(&folder, &format!("replay {name} --json -"));
-        assert_eq!(run["verdict"], "pass", "{name}: {run}");
+        assert_eq!(run["verdict"], "pass", "{release}: {name}: {run}");
     }
 }
 
@@ -129,17 +137,31 @@ fn a_timeline_of_a_corpus_replays() {
     assert_replays(&project, CORPUS_FILE);
 }
 
+#[needs(python3)]
 #[test]
-fn a_timeline_of_a_test_command_replays() {
-    let project = Project::empty()
-        .with("counter.c", &stored("29202fd/test/counter.c"))
-        .with("timeline.json", &stored("29202fd/test/timeline.json"));
+fn a_timeline_of_two_requests_at_once_replays() {
+    let project = Project::empty();
+    fs::create_dir(project.path("corpus")).unwrap();
+    for name in ["compose.yaml", "app.py", RACE_FILE] {
+        fs::copy(released("89ce7dbb/http").join(name), project.path(name)).unwrap();
+    }
+    assert_replays(&project, RACE_FILE);
+}
 
-    let mut compiler = Command::new("cc");
-    compiler.args(["-g", "-O1", "-pthread", "counter.c", "-o", "counter"]).current_dir(project.path("."));
-    assert!(compiler.status().unwrap().success());
+/// That of 89ce7dbb has a date, and names the source line of its hold.
+#[test]
+fn timelines_of_test_commands_replay() {
+    for release in ["29202fd", "89ce7dbb"] {
+        let project = Project::empty()
+            .with("counter.c", &stored(&format!("{release}/test/counter.c")))
+            .with("timeline.json", &stored(&format!("{release}/test/timeline.json")));
 
-    assert_replays(&project, "timeline.json");
+        let mut compiler = Command::new("cc");
+        compiler.args(["-g", "-O1", "-pthread", "counter.c", "-o", "counter"]).current_dir(project.path("."));
+        assert!(compiler.status().unwrap().success());
+
+        assert_replays(&project, "timeline.json");
+    }
 }
 
 #[test]
@@ -162,9 +184,10 @@ fn results_of_campaigns_keep_their_contents() {
         "bafe595/store/campaign.json",
         "bafe595/known.json",
         "29202fd/store/campaign.json",
+        "89ce7dbb/http/campaign.json",
     ] {
         let merged = FAULTRUN.json(&released(""), &format!("merge {name}"));
-        for key in ["failures", "inputs", "coverage", "run_digests", "not_checked", "traffic"] {
+        for key in ["failures", "inputs", "coverage", "run_digests", "not_checked", "traffic", "checks"] {
             assert_eq!(merged[key], parse(&stored(name))[key], "{name}: {key}");
         }
     }

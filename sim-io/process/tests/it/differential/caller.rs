@@ -50,6 +50,8 @@ pub struct Caller {
     random: SplitMix64,
     arguments: Vec<String>,
     description: Vec<String>,
+    /// Errors that all apply to the next call.
+    valid_errors: &'static [c_int],
     buffer: Vec<u8>,
     pub mappings: Vec<Mapping>,
 }
@@ -61,7 +63,14 @@ impl Caller {
             unsafe { libc::close(fd) };
         }
         let random = SplitMix64::seed_from_u64(0);
-        Self { random, arguments: vec![], description: vec![], buffer: vec![0; 16_384], mappings: vec![] }
+        Self {
+            random,
+            arguments: vec![],
+            description: vec![],
+            valid_errors: &[],
+            buffer: vec![0; 16_384],
+            mappings: vec![],
+        }
     }
 
     pub fn run(&mut self, call: Call, seed: u64) -> String {
@@ -71,8 +80,21 @@ impl Caller {
         mem::take(&mut self.description).join("; ")
     }
 
+    /// Gives the next call one description, whichever of these errors it returns. Kernels differ in which they test first.
+    pub fn accept_any_of(&mut self, errors: &'static [c_int]) {
+        self.valid_errors = errors;
+    }
+
     pub fn returned(&mut self, name: &str, result: i64) -> i64 {
-        let text = if result < 0 { io::Error::last_os_error().to_string() } else { result.to_string() };
+        let error = io::Error::last_os_error();
+        let valid_errors = mem::take(&mut self.valid_errors);
+        let is_valid = error.raw_os_error().is_some_and(|number| valid_errors.contains(&number));
+
+        let text = match result {
+            0.. => result.to_string(),
+            _ if is_valid => format!("one of the errors {valid_errors:?}"),
+            _ => error.to_string(),
+        };
         self.description.push(format!("{name}({}) = {text}", mem::take(&mut self.arguments).join(", ")));
         result
     }
@@ -116,11 +138,15 @@ impl Caller {
     }
 
     pub fn path(&mut self) -> *const c_char {
+        self.name().as_ptr()
+    }
+
+    pub fn name(&mut self) -> &'static CStr {
         const PLAIN: [&CStr; 7] = [c"a", c"b", c"d", c"e", c"link", c"d/a", c"d/e"];
         const ODD: [&CStr; 10] =
             [c"", c"a/", c"d/", c"e/", c"link/", c"link/a", c"e/a", c"d/.", c"d/../b", c".//a"];
         let paths: &[&CStr] = if self.below(4) == 0 { &ODD } else { &PLAIN };
-        self.pick(paths).as_ptr()
+        self.pick(paths)
     }
 
     pub fn size(&mut self) -> usize {

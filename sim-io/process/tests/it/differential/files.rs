@@ -6,6 +6,7 @@ use std::{fs, mem};
 use libc::*;
 
 use super::caller::{Call, Caller, Mapping};
+use super::renames;
 
 const MAPPED_BYTES: usize = 8_192;
 
@@ -64,13 +65,8 @@ pub const NAMES: &[Call] = &[
     |c| _ = call!(c, mkdir(c.path(), mode(c))),
     |c| _ = call!(c, rmdir(c.path())),
     |c| _ = call!(c, unlink(c.path())),
-    |c| _ = call!(c, rename(c.path(), c.path())),
-    |c| {
-        _ = call!(
-            c,
-            renameat2(AT_FDCWD, c.path(), AT_FDCWD, c.path(), one_of!(c, RENAME_NOREPLACE, RENAME_EXCHANGE))
-        )
-    },
+    renames::RENAME,
+    renames::RENAME_WITH_FLAGS,
     |c| _ = call!(c, linkat(AT_FDCWD, c.path(), AT_FDCWD, c.path(), some_of!(c, AT_SYMLINK_FOLLOW))),
     |c| _ = call!(c, symlink(target(c), c.path())),
     |c| _ = call!(c, chmod(c.path(), mode(c))),

@@ -8,6 +8,7 @@
 mod caller;
 mod descriptors;
 mod files;
+mod renames;
 mod sockets;
 
 use std::collections::BTreeMap;

@@ -134,12 +134,12 @@ fn add_keys(value: &Value, path: &str, keys: &mut BTreeSet<String>) {
     keys.extend([format!("{path}: {kind}"), format!("{path}: any")]);
 }
 
-/// A checksum of the bytes of timeline files, without the lines that describe the executable and the machine.
+/// A checksum of the bytes of timeline files, without the lines that describe the executable, its version and the machine.
 pub fn checksum(timelines: &str) -> String {
     let (mut hasher, mut key) = (crc32fast::Hasher::new(), "");
     for line in timelines.split_inclusive('\n') {
         key = line.strip_prefix("  \"").and_then(|rest| rest.split('"').next()).unwrap_or(key);
-        if !["program", "inputs", "target", "processor"].contains(&key) {
+        if !["simulator", "program", "inputs", "target", "processor"].contains(&key) {
             hasher.update(line.as_bytes());
         }
     }

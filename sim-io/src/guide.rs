@@ -3,7 +3,7 @@
 //! The manual is a book in the folder `docs` of this crate, `sim-io/docs` in the repository. Begin with its `README.md`, or build it
 //! with `mdbook build sim-io/docs`. Each module here names the pages for one topic.
 
-/// Tests of a tokio service, or of any Linux program: `docs/start/tokio.md`, then `docs/guides/services.md`.
+/// Tests of a tokio service, or of any Linux program: `docs/start/tokio.md`, then `docs/guides/rust_services.md`.
 pub mod your_service {}
 
 /// Tests of a program that is written for `sim-io`: `docs/start/protocol.md`, then `docs/guides/protocols.md`.

@@ -31,7 +31,7 @@ pub struct Probe {
 /// A write and a read of the program, which the simulation makes at every server when an outage begins and when it ends.
 ///
 /// A server can be wrong for a short time only: a former leader until it hears of its successor, a restarted one until it has caught up.
-/// Ordinary clients rarely ask it then. This example is for `sim-io`; the manual's `docs/guides/services.md`
+/// Ordinary clients rarely ask it then. This example is for `sim-io`; the manual's `docs/guides/rust_services.md`
 /// has one for tokio.
 ///
 /// ```

@@ -1,6 +1,6 @@
 //! The verdict on the exit of a server: a failure, the end of a job, or a restart. It is a pure function of the facts of that exit.
 //!
-//! The section "Exits" of `docs/reference/services.md` has these rules as a table, and the tests below follow its rows.
+//! The section "Exits" of `docs/reference/compose_services.md` has these rules as a table, and the tests below follow its rows.
 //!
 //! Not here: collecting the facts, and acting on the verdict (`exits`).
 
@@ -352,7 +352,7 @@ mod tests {
 
     #[test]
     fn each_row_of_the_manual_has_its_verdicts() {
-        let manual = include_str!("../../../docs/reference/services.md");
+        let manual = include_str!("../../../docs/reference/compose_services.md");
         let (_, table) =
             manual.split_once("| a program | result |\n|---|---|\n").expect("the table of exits");
         let lines = Vec::from_iter(table.lines().take_while(|line| line.starts_with('|')));

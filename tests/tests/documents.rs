@@ -109,3 +109,32 @@ fn paths_that_the_manual_names_exist() {
         paths.filter(|path| !repository().join(path).exists()).map(str::to_owned).collect()
     });
 }
+
+/// The old and the new address of each redirect in `book.toml`, as links to Markdown files.
+///
+/// The old one is relative to the folder of the manual, and the new one to the old page.
+fn redirects() -> Vec<(String, String)> {
+    let settings = fs::read_to_string(manual().join("book.toml")).unwrap();
+    let (_, table) = settings.split_once("[output.html.redirect]").expect("the book has redirects");
+    let rows = table.lines().take_while(|line| !line.starts_with('['));
+    let entries = rows.filter(|line| !line.is_empty() && !line.starts_with('#'));
+
+    let as_link = |address: &str| address.trim_matches(['"', '/', ' ']).replace(".html", ".md");
+    let addresses = entries.map(|entry| entry.split_once('=').expect("an entry has a key and a value"));
+    addresses.map(|(old, new)| (as_link(old), as_link(new))).collect()
+}
+
+#[test]
+fn redirects_lead_from_former_pages_to_present_ones() {
+    let redirects = redirects();
+    assert!(!redirects.is_empty());
+
+    for (old, new) in redirects {
+        let present = resolve(&manual().join("SUMMARY.md"), &old);
+        assert!(present.is_none(), "{old} is redirected, but still exists");
+
+        let (old_page, _anchor) = old.split_once('#').unwrap_or((&old, ""));
+        let target = resolve(&manual().join(old_page), &new);
+        assert!(target.is_some(), "{old} is redirected to {new}, which does not exist");
+    }
+}

@@ -2,8 +2,9 @@
 
 use crate::common::{bin, stderr};
 
-const DOCUMENTS: [(&str, &str); 10] = [
+const DOCUMENTS: [(&str, &str); 11] = [
     ("README.md", include_str!("../../../README.md")),
+    ("bin/README.md", include_str!("../../README.md")),
     (
         "sim-io/docs/guides/reading_a_failure.md",
         include_str!("../../../sim-io/docs/guides/reading_a_failure.md"),

@@ -1,49 +1,117 @@
 //! Simulated network and disks with faults, for programs written as ordinary async code.
 //!
-//! To test a program, start with the [manual](guide).
+//! Write your servers and clients with the sockets of [`net`], the files of [`fs`] and the clock of [`time`]. A [`Simulation`] runs
+//! them all on one thread in virtual time, while it kills nodes, cuts their power and disturbs their messages. One number, the *seed*,
+//! determines the whole run, so every failure can be repeated.
+//!
+//! # Example
+//!
+//! This server gives each connection a new id, but does not sync the file that holds the last one. After a power loss, it gives out
+//! the same id again:
+//!
+//! ```
+//! use std::io;
+//! use std::time::Duration;
+//!
+//! use futures::{AsyncReadExt, AsyncWriteExt};
+//! use sim_io::net::{TcpListener, TcpStream};
+//! use sim_io::time::{sleep, timeout};
+//! use sim_io::{FaultKind, PlanConfig, Scenario, Simulation, fs};
+//!
+//! async fn server() -> io::Result<()> {
+//!     let file = fs::File::options().read(true).write(true).create(true).open("last_id").await?;
+//!     fs::sync_dir("/").await?;
+//!     let mut id = [0];
+//!     file.read_at(&mut id, 0).await?;
+//!
+//!     let listener = TcpListener::bind("0.0.0.0:80").await?;
+//!     loop {
+//!         let (mut client, _) = listener.accept().await?;
+//!         id[0] += 1;
+//!         file.write_all_at(&id, 0).await?; // The bug: `file.sync_all().await?` is missing.
+//!         let _ = client.write_all(&id).await;
+//!     }
+//! }
+//!
+//! async fn client() {
+//!     let mut latest = 0;
+//!     let mut id = [0];
+//!     for _ in 0..20 {
+//!         sleep(Duration::from_millis(50)).await;
+//!         let Ok(mut server) = TcpStream::connect("n1:80").await else { continue };
+//!         if let Ok(Ok(())) = timeout(Duration::from_secs(1), server.read_exact(&mut id)).await {
+//!             assert!(id[0] > latest, "id {} was given out after {latest}", id[0]);
+//!             latest = id[0];
+//!         }
+//!     }
+//! }
+//!
+//! let simulation = Simulation::new("ids")
+//!     .processes(1, |_| server())
+//!     .workloads(1, |_| client())
+//!     .faults(PlanConfig::only(&[FaultKind::PowerOff]))
+//!     .duration(Duration::from_secs(2));
+//!
+//! let report = simulation.run_seed(1);
+//! let failure = report.findings.first().expect("seed 1 finds the bug");
+//! assert!(failure.evidence.contains("was given out after"));
+//! ```
+//!
+//! In a test, return the simulation from a function with the attribute [`#[sim_io::test(seeds = 1000)]`](macro@crate::test). It runs the
+//! seeds, and prints a command that repeats the first failure. The [manual](guide) continues this example in `docs/start/protocol.md`,
+//! and defines its terms in `docs/reference/glossary.md`.
+//!
+//! # Modules
+//!
+//! A program and its tests find most of what they need at the root of this crate.
 //!
 //! | module | contents |
 //! |---|---|
 //! | [`guide`] | where the manual is |
-//! | `backend` | the choice between simulated and real sockets and files |
-//! | `descriptors` | the limit of open files and streams of a process |
 //! | [`net`] | UDP and TCP sockets, addresses, links |
 //! | [`fs`] | files and folders, and what a crash leaves of them |
 //! | [`records`] | trace records of network and disks |
-//! | `moments` | the calls of a program at which a fault can strike |
-//! | `plan` | faults and fault plans as data |
-//! | `frozen` | the released forms of plans and timelines, and their encodings |
-//! | `config` | the configuration of a run |
-//! | `draw` | what a seed contains: its configuration and its plan |
-//! | [`nemesis`] | the task that applies a plan; the public names of faults and plans |
+//! | [`nemesis`] | faults, fault plans, and the task that applies a plan |
 //! | [`story`] | explanation of a run |
 //! | [`simulation`] | [`Simulation`]: a program under test with its clients, properties and faults |
 //! | [`sweep`] | every single fault at every moment of one run |
 //! | [`byzantine`] | processes that lie: behaviours, twins, signatures |
 //! | [`checks`] | ready-made checks: unique leaders, at most once, nothing lost, linearizability |
-//!
-//! What decides what, for a reader of the code:
-//!
-//! | question | file |
-//! |---|---|
-//! | How long does a message take, and is it lost? | `net/link.rs` |
-//! | When does a stream deliver its bytes? | `net/tcp/transmit.rs` |
-//! | How long does an fsync take, and does it fail? | `fs/syncs.rs` |
-//! | What does a power loss leave of a write: old, new or torn? | `fs/crash.rs` |
-//! | What does a seed contain, and in which order is it drawn? | `draw/mod.rs` |
-//! | Which faults does a seed have, when, and on which nodes? | `draw/sequences.rs`, `draw/kind.rs` |
-//! | Which faults may rare moments and sweeps add? | `draw/permitted.rs` |
-//! | What can a fault wait for, and what can it do? | `plan/entry.rs`, `plan/action.rs` |
-//! | Who begins and ends a fault? | `nemesis/driver.rs` |
-//! | What does each fault do? | `nemesis/built_in.rs` |
-//! | How does a timeline hold a custom fault, a call or a graceful stop? | `frozen/mod.rs` |
-//! | How is a failing timeline made smaller? | `simulation/reduce.rs`, `plan/simpler.rs`; the search is `sim_runner::shrink` |
-//! | Where is a new kind of fault added? | as a [`CustomFault`]; `plan/table.rs` joins those with the built-in ones |
-//!
-//! A program and its tests find what they need at the root of this crate. The rest of the simulator is in [`runtime`]
-//! (one run: executor, trace, invariants) and [`runner`] (many runs: campaigns, shrinking, checks of determinism).
-//!
-//! The glossary is in the manual: `docs/reference/glossary.md`.
+//! | [`runtime`] | one run: executor, trace, invariants |
+//! | [`runner`] | many runs: campaigns, shrinking, checks of determinism |
+
+// For contributors, the private and hidden modules:
+//
+// | module | contents |
+// |---|---|
+// | `backend` | the choice between simulated and real sockets and files |
+// | `descriptors` | the limit of open files and streams of a process |
+// | `moments` | the calls of a program at which a fault can strike |
+// | `plan` | faults and fault plans as data; `nemesis` exports their public names |
+// | `frozen` | the released forms of plans and timelines, and their encodings |
+// | `config` | the configuration of a run |
+// | `draw` | what a seed contains: its configuration and its plan |
+// | `holds` | pauses of threads |
+// | `circumstances` | what else varies between the runs of a test command, such as the date |
+// | `thread_log` | what the threads of a run did, for its explanation |
+//
+// Where each decision is made:
+//
+// | question | file |
+// |---|---|
+// | How long does a message take, and is it lost? | `net/link.rs` |
+// | When does a stream deliver its bytes? | `net/tcp/transmit.rs` |
+// | How long does an fsync take, and does it fail? | `fs/syncs.rs` |
+// | What does a power loss leave of a write: old, new or torn? | `fs/crash.rs` |
+// | What does a seed contain, and in which order is it drawn? | `draw/mod.rs` |
+// | Which faults does a seed have, when, and on which nodes? | `draw/sequences.rs`, `draw/kind.rs` |
+// | Which faults may rare moments and sweeps add? | `draw/permitted.rs` |
+// | What can a fault wait for, and what can it do? | `plan/entry.rs`, `plan/action.rs` |
+// | Who begins and ends a fault? | `nemesis/driver.rs` |
+// | What does each fault do? | `nemesis/built_in.rs` |
+// | How does a timeline hold a custom fault, a call or a graceful stop? | `frozen/mod.rs` |
+// | How is a failing timeline made smaller? | `simulation/reduce.rs`, `plan/simpler.rs`; the search is `sim_runner::shrink` |
+// | Where is a new kind of fault added? | as a `CustomFault`; `plan/table.rs` joins those with the built-in ones |
 
 #![cfg_attr(
     not(feature = "real"),

@@ -8,7 +8,7 @@ from . import measured
 from .faultrun import matches
 from .manifest import ROOT, Case, CaseError
 
-PAGES = [ROOT / "results" / name for name in ("known_bugs.md", "findings.md", "web_data.md", "requests.md", "fixes.md")]
+PAGES = [ROOT / "results" / f"{name}.md" for name in ("known_bugs", "findings", "surveys", "web_data", "request_races", "fixes")]
 
 # Drawn by lot from the cases of the benchmark `speed`, before the focused seeds were designed.
 SET_ASIDE = ("bull-reconnect", "celery-reconnect", "etcd3-election", "nats-2.9")
@@ -45,6 +45,11 @@ def link(case: Case) -> str:
     return f"[`{case.name}`](../{case.folder.relative_to(ROOT)}/case.toml)"
 
 
+def machines(processors: set[str]) -> str:
+    """The line below a table. The commits of its figures are only in `measured.jsonl`."""
+    return f"\nMachine: {', '.join(sorted(processors))}.\n"
+
+
 def control_in_words(case: Case) -> str:
     figures = measured.of(case, "control")
     if not figures:
@@ -52,8 +57,6 @@ def control_in_words(case: Case) -> str:
     words = f"{case.control['software']}: 0 of {figures['runs']}"
     if figures.get("failed"):
         words += f", and {figures['failed']} with another defect"
-    if figures["commit"] != measured.of(case, "search").get("commit"):
-        words += f" ({figures['commit']})"
     return words
 
 
@@ -73,37 +76,40 @@ def hunt_table(cases: list[Case]) -> str:
     """Each application has a hunt without an upgrade, and then one with."""
     headings = ["application", "CPU s to a finding", "seeds", "CPU s", "upgraded", "seeds, upgraded", "CPU s, upgraded"]
     text = f"| {' | '.join(headings)} |\n|{' --- |' * len(headings)}\n"
-    builds = set()
+    processors = set()
     for _, group in groupby((case for case in cases if case.table == "hunt"), key=lambda case: case.folder):
         plain, upgraded = hunts = list(group)
         figures = [measured.of(case, "hunt") for case in hunts]
-        builds |= {f"{it['commit']}, {it['processor']}" for it in figures if it}
+        processors |= {it["processor"] for it in figures if it}
         before, after = ("{runs} | {cpu_s}".format(**it) if it else "0 | 0" for it in figures)
         text += f"| {plain.software} | {first_finding(hunts, cases)} | {before} | {upgraded.summary} | {after} |\n"
-    return f"{text}\nCommit: {'; '.join(sorted(builds))}.\n"
+    return text + machines(processors)
 
 
 def speed_table(cases: list[Case]) -> str:
     """A search that has found nothing is shown as "over" the time that it had."""
-    text = "| case | CPU s of the three searches | commit |\n| --- | --- | --- |\n"
+    text = "| case | CPU s of the three searches |\n| --- | --- |\n"
+    processors = set()
     for case in sorted(cases, key=lambda case: case.name in SET_ASIDE):
         if figures := measured.of(case, "speed"):
             name = f"`{case.name}`{' (set aside)' * (case.name in SET_ASIDE)}"
             times = ", ".join(f"{'' if it['found'] else 'over '}{it['cpu_s']:.0f}" for it in figures["searches"])
-            text += f"| {name} | {times} | {figures['commit']}, {figures['processor']} |\n"
-    return text
+            text += f"| {name} | {times} |\n"
+            processors.add(figures["processor"])
+    return text + machines(processors)
 
 
 def races_table(cases: list[Case]) -> str:
-    text = "| application | kinds with wrong data | kinds with only 5xx | seeds | CPU s | commit |\n| --- | --- | --- | --- | --- | --- |\n"
+    text = "| application | kinds with wrong data | kinds with only 5xx | seeds | CPU s |\n| --- | --- | --- | --- | --- |\n"
+    processors = set()
     for case in cases:
         if figures := measured.of(case, "races"):
             wrong, errors = (
                 "<br>".join(f"`{kind}` ({seed})" for kind, seed in figures[key].items()) or "none" for key in ("wrong_data", "errors")
             )
-            build = f"{figures['commit']}, {figures['processor']}"
-            text += f"| {case.software} | {wrong} | {errors} | {figures['seeds']} | {figures['cpu_s']} | {build} |\n"
-    return text
+            text += f"| {case.software} | {wrong} | {errors} | {figures['seeds']} | {figures['cpu_s']} |\n"
+            processors.add(figures["processor"])
+    return text + machines(processors)
 
 
 def fixes_table(cases: list[Case]) -> str:
@@ -114,18 +120,18 @@ def fixes_table(cases: list[Case]) -> str:
         "its exit status": "{broken_status}, in the {failed_in}",
         "fixed release": "{fixed}",
         "exit status": "{fixed_status}",
-        "runs that reached the place": "{reached} of {runs}",
+        "runs that reached the place of the failure": "{reached} of {runs}",
         "CPU s of the check": "{cpu_s}",
         "CPU s of one replay": "{replay_cpu_s}",
     }
     text = f"| case | {' | '.join(columns)} |\n|{' --- |' * (len(columns) + 1)}\n"
-    builds = set()
+    processors = set()
     for case in cases:
         if figures := measured.of(case, "fix"):
-            builds.add(f"{figures['commit']}, {figures['processor']}")
+            processors.add(figures["processor"])
             cells = (cell.format_map(vars(case) | figures) for cell in columns.values())
             text += f"| {link(case)} | {' | '.join(cells)} |\n"
-    return f"{text}\nCommit: {'; '.join(sorted(builds))}.\n"
+    return text + machines(processors)
 
 
 def table(name: str, cases: list[Case]) -> str:
@@ -140,16 +146,16 @@ def table(name: str, cases: list[Case]) -> str:
     job, columns = TABLES[name]
     of_this_job = {other for other, (its_job, _) in TABLES.items() if its_job == job}
     listed = [case for case in cases if case.table == name or (measured.of(case, name) and case.table not in of_this_job)]
-    builds = {f"{figures['commit']}, {figures['processor']}" for case in listed if (figures := measured.of(case, job))}
-    if len(builds) > 1:
-        columns = columns | {"commit": "{build}"}
+    processors = {figures["processor"] for case in listed if (figures := measured.of(case, job))}
+    if len(processors) > 1:
+        columns = columns | {"machine": "{processor}"}
     rows = [["case", *columns], ["---"] * (len(columns) + 1)]
     for case in listed:
         values = defaultdict(str, vars(case) | measured.of(case, job), control=control_in_words(case))
-        values["build"] = "{commit}, {processor}".format_map(values) if values["commit"] else "no search was measured"
+        values.setdefault("processor", "no search was measured")
         rows.append([link(case), *(cell.format_map(values).replace("\n", " ") for cell in columns.values())])
     text = "".join(f"| {' | '.join(row)} |\n" for row in rows)
-    return f"{text}\nCommit: {builds.pop()}.\n" if len(builds) == 1 else text
+    return text + machines(processors) if len(processors) == 1 else text
 
 
 def write(cases: list[Case], *, only_check: bool) -> None:

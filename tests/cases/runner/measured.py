@@ -1,24 +1,29 @@
-"""The latest recorded figures of each job on each case."""
+"""The latest recorded figures of each job on each case. They are entries of the ledger."""
 
-import json
-import re
-from pathlib import Path
+import sys
 
-from .manifest import CASES, Case
+from .manifest import ROOT, Case
 
-FILE = CASES / "measured.jsonl"
+sys.path.append(str(ROOT / "results"))
+from lib import entries
 
-
-def read() -> dict[tuple[str, str], dict]:
-    return {(row["case"], row["job"]): row for row in map(json.loads, FILE.read_text().splitlines())}
+SUBJECTS = ["cluster", "nodes", "http"]
 
 
 def of(case: Case, job: str) -> dict:
-    return read().get((case.name, job), {})
+    entry = entries.read().get(f"case/{case.name}/{job}")
+    if not entry:
+        return {}
+    cost = {} if entry.cpu_s is None else {"cpu_s": entry.cpu_s}
+    return {"commit": entry.commit, "processor": entry.machine} | cost | entry.result
 
 
 def record(case: Case, job: str, commit: str, figures: dict) -> None:
-    model = re.search(r"model name\s*: (\S+ \S+)", Path("/proc/cpuinfo").read_text().replace("(R)", ""))
-    rows = read()
-    rows[case.name, job] = {"case": case.name, "job": job, "commit": commit, "processor": model[1] if model else "unknown", **figures}
-    FILE.write_text("".join(json.dumps(rows[key]) + "\n" for key in sorted(rows)))
+    result = {key: value for key, value in figures.items() if key != "cpu_s"}
+    entry = entries.measured(f"case/{case.name}/{job}", f"tests/cases/run {job} {case.name}", result, figures.get("cpu_s"), SUBJECTS)
+
+    # The executable can be a build of another commit, whose fingerprint is not that of this checkout.
+    if not entries.git("rev-parse", "HEAD").startswith(commit):
+        entry.fingerprint = None
+    entry.commit = commit
+    entries.store(entry)

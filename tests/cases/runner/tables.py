@@ -46,7 +46,7 @@ def link(case: Case) -> str:
 
 
 def machines(processors: set[str]) -> str:
-    """The line below a table. The commits of its figures are only in `measured.jsonl`."""
+    """The line below a table. The commits of its figures are only in the ledger."""
     return f"\nMachine: {', '.join(sorted(processors))}.\n"
 
 

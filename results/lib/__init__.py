@@ -1,0 +1,1 @@
+"""The ledger of long suites and figures: `fingerprints` of a checkout, the file of `entries`, and their `status`."""

@@ -1,0 +1,116 @@
+"""Fingerprints: checksums that change when a result may have changed, and that a comment leaves alone.
+
+A result has subjects, a subject has parts, and a fingerprint has one checksum for each part. Where a run is the same on every
+machine, a part is some lines of tests/released/digests.txt, which hold the digests and plans of a few seeds. The runs of real
+programs differ between machines. There a part is the Rust code of some folders, without its comments and layout.
+"""
+
+import re
+import zlib
+from collections.abc import Iterable
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+DIGESTS = "tests/released/digests.txt"
+
+Fingerprint = dict[str, str]
+
+# Each part, with the beginnings of its lines in the file of digests.
+SEEDS = {
+    "runs of the Raft": ("raft: campaign",),
+    "plans of the Raft": ("raft timelines:",),
+    "runs of Paxos": ("paxos:",),
+    "runs of HotStuff": ("hotstuff:",),
+    "sweeps and shrinking": ("raft: sweep", "shrink:"),
+    "runs with every fault": ("service: runs",),
+    "plans of clusters": ("faultrun:",),
+}
+
+# Each part, with its folders.
+CODE = {
+    "code of node processes": ("sim-io/process/src",),
+    "code of the HTTP client": ("sim-io/faultrun/src/load/http", "sim-io/faultrun/src/model/http", "sim-io/faultrun/src/openapi"),
+    "code of test commands": ("sim-io/faultrun/src/flaky",),
+    "code of cluster files": ("sim-io/faultrun/src/file",),
+    "code of images": ("sim-io/images/src",),
+    "code of tokio nodes": ("sim-io/tokio/src",),
+    "code of engines": ("sim-io/engines/src",),
+    "code of checkers": ("oracles/histories/src", "oracles/linearizability/src", "oracles/transactions/src"),
+    "code of the libraries": ("sim-runtime/src", "sim-runtime/runner/src", "sim-io/src", "sim-io/cli/src"),
+}
+
+SUBJECTS = {
+    "raft": ("runs of the Raft", "plans of the Raft"),
+    "paxos": ("runs of Paxos",),
+    "hotstuff": ("runs of HotStuff",),
+    "shrinking": ("sweeps and shrinking",),
+    "simulator": ("runs with every fault",),
+    "cluster": ("runs with every fault", "plans of clusters"),
+    "nodes": ("code of node processes",),
+    "http": ("plans of clusters", "code of the HTTP client"),
+    "test": ("code of node processes", "code of test commands"),
+    "compose": ("code of cluster files",),
+    "images": ("code of images",),
+    "tokio": ("runs with every fault", "code of tokio nodes"),
+    "engine": ("runs with every fault", "code of engines"),
+    "checkers": ("code of checkers",),
+    "build": ("code of the libraries", "code of node processes"),
+}
+
+# Only the group is code. Literals are matched whole, because they can contain `//`.
+RUST_TOKEN = re.compile(
+    r"""
+    //[^\n]* | /\*.*?\*/
+    | (?P<code> [bc]?r(?P<hashes>\#*)".*?"(?P=hashes) | "(?:\\.|[^"\\])*" | '(?:\\.|[^'\\])' | \w+ | \S )
+    """,
+    re.VERBOSE | re.DOTALL,
+)
+
+
+class FingerprintError(Exception):
+    """A part has nothing to check, so its checksum could never change."""
+
+
+def rust_tokens(source: str) -> list[str]:
+    return [match["code"] for match in RUST_TOKEN.finditer(source) if match["code"]]
+
+
+def checksum(lines: Iterable[str]) -> str:
+    text = "\n".join(lines)
+    return f"{zlib.crc32(text.encode()):08x}"
+
+
+class Checkout:
+    """The checksums of a checkout. `digests` replaces the lines of its file of digests."""
+
+    def __init__(self, root: Path = ROOT, digests: Iterable[str] | None = None) -> None:
+        self.root = root
+        self.digests = sorted((root / DIGESTS).read_text().splitlines() if digests is None else digests)
+        self.checksums: Fingerprint = {}
+
+    def fingerprint(self, subjects: Iterable[str]) -> Fingerprint:
+        return {part: self.checksum(part) for subject in subjects for part in SUBJECTS[subject]}
+
+    def changed_parts(self, recorded: Fingerprint) -> list[str]:
+        """A part that was added to a subject later does not count. One that has been removed does."""
+        return [part for part, value in recorded.items() if part not in SEEDS | CODE or self.checksum(part) != value]
+
+    def checksum(self, part: str) -> str:
+        if part not in self.checksums:
+            self.checksums[part] = checksum(self.digests_of(part) if part in SEEDS else self.code_of(part))
+        return self.checksums[part]
+
+    def digests_of(self, part: str) -> list[str]:
+        lines = [line for line in self.digests if line.startswith(SEEDS[part])]
+        if not lines:
+            raise FingerprintError(f"there is no digest for the {part}")
+        return lines
+
+    def code_of(self, part: str) -> list[str]:
+        tokens = []
+        for folder in CODE[part]:
+            files = sorted((self.root / folder).rglob("*.rs"))
+            if not files:
+                raise FingerprintError(f"there is no {part} in {folder}")
+            tokens += [token for file in files for token in rust_tokens(file.read_text(encoding="utf-8"))]
+        return tokens

@@ -81,8 +81,8 @@ fn a_lease_gives_mutual_exclusion_only_if_it_outlasts_the_holds() {
 #[test]
 fn a_long_pause_of_a_holder_outlasts_its_lease() {
     let search = format!(
-        "campaign --faults pause_client,long_outage --seeds {}..200 --fail-fast --jobs 1",
-        quick_or_full(3, 1)
+        "campaign --faults pause_client,long_outage --seeds {}..1000 --fail-fast --jobs 1",
+        quick_or_full(142, 1)
     );
     lock_server("20 clock", "workload: lock, longest_outage: 2m")
         .run(&search)
@@ -93,7 +93,7 @@ fn a_long_pause_of_a_holder_outlasts_its_lease() {
 #[test]
 #[ignore = "slow"]
 fn slow_tokens_and_ids_must_survive_a_restart() {
-    let runs = format!("campaign --seeds {} --faults kill --jobs 1", quick_or_full(1, 20));
+    let runs = format!("campaign --seeds {} --faults kill --jobs 1 --fail-fast", quick_or_full(1, 20));
     for (keys, failure) in [
         ("workload: lock, consistency: fencing", "-token: "),
         ("workload: unique-ids", "a value is duplicated\n  duplicated: "),

@@ -65,7 +65,7 @@ fn slow_the_unhealthy_dependency_is_named_and_not_its_application() {
   app: {command: sleep 1d, healthcheck: {test: ask db}, depends_on: [db]}
   db: {command: sh -c 'mkdir lock && listen; sleep 1d'}
 x-faultrun: {recovery_timeout: 1s}";
-    compose(services).run(KILLS).expect(1, &["db-1 is not healthy"]);
+    compose(services).run(&format!("{KILLS} --fail-fast")).expect(1, &["db-1 is not healthy"]);
 }
 
 #[needs(socat)]
@@ -83,7 +83,7 @@ x-faultrun: {duration: 10s}",
     );
     let faults = "--faults isolate";
     let failed = project
-        .run(&format!("campaign --jobs 1 {faults} --set POLICY=no"))
+        .run(&format!("campaign --jobs 1 --fail-fast {faults} --set POLICY=no"))
         .expect(1, &["a server exited\n  app-1 exits with exit status 1", "set `restart: on-failure`"]);
     project
         .run(&failed.reproduction().replace("POLICY=no", "POLICY=always"))
@@ -106,7 +106,7 @@ fn slow_a_restart_that_comes_before_that_of_the_database_is_tried_again() {
         .run(&format!("{KILLS} --seeds 5..6"))
         .expect(0, &["note: app could not restart while other services were away"]);
     project
-        .run(&format!("{KILLS} --set 'THEN=mkdir lock'"))
+        .run(&format!("{KILLS} --fail-fast --set 'THEN=mkdir lock'"))
         .expect(1, &["app-1 cannot restart", "File exists"]);
 }
 

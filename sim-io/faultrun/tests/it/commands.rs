@@ -118,7 +118,7 @@ fn a_sweep_needs_no_client_and_no_planned_fault() {
 fn a_shrunk_failure_replays_and_notices_a_changed_cluster() {
     let project = Project::new(LOCKING);
     let line = format!(
-        "campaign --faults no_kill_process --shrink --shrink-time 5m --corpus found{}",
+        "campaign --faults no_kill_process --fail-fast --jobs 1 --shrink --shrink-time 5m --corpus found{}",
         quick_or_full(" --shrink-seeds 1", "")
     );
     let ended = project.run(&line).expect(1, &["cannot restart"]);

@@ -58,7 +58,7 @@ x-faultrun:
   http: {{data: [{}]}}",
         Vec::from_iter(data).join(", ")
     );
-    Project::new(&cluster).with("server.py", SERVER).run("campaign --seeds 6 --jobs 1")
+    Project::new(&cluster).with("server.py", SERVER).run("campaign --seeds 6 --jobs 1 --fail-fast")
 }
 
 const OF_WAL: &str = "a write is lost with the unsynced data of /data/notes.db-wal";

@@ -146,7 +146,9 @@ fn slow_an_action_can_be_declared() {
 fn slow_a_known_race_hides_no_other_and_the_later_seeds_run() {
     let known = format!("known: ['{DUPLICATE}']");
     orders("row-locks duplicates", &known).run("campaign --seeds 3").expect(0, &["KNOWN", "data of /orders"]);
-    orders("row-locks duplicates read-fails", &known).run("campaign --seeds 3").expect(1, &[FAILED_READ]);
+    orders("row-locks duplicates read-fails", &known)
+        .run("campaign --seeds 3 --jobs 1 --fail-fast")
+        .expect(1, &[FAILED_READ]);
 }
 
 #[needs(python3)]

@@ -115,8 +115,15 @@ impl Cell {
         };
         let replicas = if *style == "replicas" || defect.starts_with("replica") { 2 } else { 1 };
 
-        let flags = format!("-f cluster.yaml {versions} --set REPLICAS={replicas} --seeds {seeds}");
-        project().run(&format!("campaign --jobs 1 --fail-fast {flags}"))
+        let flags = format!("-f cluster.yaml {versions} --set REPLICAS={replicas}");
+        let project = project();
+        let campaign =
+            |seeds: u64| project.run(&format!("campaign --jobs 1 --fail-fast {flags} --seeds {seeds}"));
+
+        // A campaign begins with its seed of pairs, which costs most and has no restart. If seed 1 fails, so does the whole campaign.
+        let needs_restart = *when == When::Restart && !self.is_correct();
+        let first_seed = needs_restart.then(|| campaign(1));
+        first_seed.filter(|ended| ended.status == 1).unwrap_or_else(|| campaign(seeds))
     }
 
     fn allows(&self, status: i32) -> bool {

@@ -113,6 +113,22 @@ fn slow_the_tutorial_leads_from_init_to_a_checked_fix() {
     assert_eq!(statuses, ["init 0", "campaign 1", "shrink 1", "replay 3", "replay 0", "campaign 0"]);
 }
 
+#[needs(python3)]
+#[test]
+#[ignore = "slow"]
+fn slow_the_readme_shows_the_failure_of_the_example() {
+    let readme = fs::read_to_string(format!("{MANUAL}/../../README.md")).unwrap();
+    let (_, block) = blocks(&readme).find(|(language, _)| *language == "console").expect("an output");
+    let shown = block.strip_prefix("$ faultrun campaign\n").expect(block);
+    let seed = shown.strip_prefix("FAIL  seed ").and_then(|rest| rest.split(':').next()).expect(shown);
+
+    let project = Project::empty();
+    project.run("init").expect(0, &[]);
+    let first_seed = quick_or_full(seed, "1");
+    let ended = project.run(&format!("campaign --seeds {first_seed}..200 --fail-fast --jobs 1"));
+    assert_prints(&ended.expect(1, &[]), shown);
+}
+
 #[test]
 #[ignore = "takes a minute, and needs the packages that the guide names"]
 fn the_guide_for_applications_leads_to_a_checked_fix() {

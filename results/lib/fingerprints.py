@@ -2,7 +2,7 @@
 
 A result has subjects, a subject has parts, and a fingerprint has one checksum for each part. Where a run is the same on every
 machine, a part is some lines of tests/released/digests.txt, which hold the digests and plans of a few seeds. The runs of real
-programs differ between machines. There a part is the Rust code of some folders, without its comments and layout.
+programs differ between machines. There a part is the code of some files and folders, without the comments of Rust and TOML.
 """
 
 import re
@@ -26,10 +26,11 @@ SEEDS = {
     "plans of clusters": ("faultrun:",),
 }
 
-# Each part, with its folders.
+# Each part, with its folders and files.
 CODE = {
     "code of node processes": ("sim-io/process/src",),
     "code of the HTTP client": ("sim-io/faultrun/src/load/http", "sim-io/faultrun/src/model/http", "sim-io/faultrun/src/openapi"),
+    "code that judges clusters": ("sim-io/faultrun/src/judge", "sim-io/faultrun/src/services", "sim-io/faultrun/src/load/workload"),
     "code of test commands": ("sim-io/faultrun/src/flaky",),
     "code of cluster files": ("sim-io/faultrun/src/file",),
     "code of images": ("sim-io/images/src",),
@@ -37,6 +38,7 @@ CODE = {
     "code of engines": ("sim-io/engines/src",),
     "code of checkers": ("oracles/histories/src", "oracles/linearizability/src", "oracles/transactions/src"),
     "code of the libraries": ("sim-runtime/src", "sim-runtime/runner/src", "sim-io/src", "sim-io/cli/src"),
+    "profiles and dependencies": ("Cargo.toml", "Cargo.lock"),
 }
 
 SUBJECTS = {
@@ -46,6 +48,7 @@ SUBJECTS = {
     "shrinking": ("sweeps and shrinking",),
     "simulator": ("runs with every fault",),
     "cluster": ("runs with every fault", "plans of clusters"),
+    "judges": ("code that judges clusters",),
     "nodes": ("code of node processes",),
     "http": ("plans of clusters", "code of the HTTP client"),
     "test": ("code of node processes", "code of test commands"),
@@ -54,7 +57,7 @@ SUBJECTS = {
     "tokio": ("runs with every fault", "code of tokio nodes"),
     "engine": ("runs with every fault", "code of engines"),
     "checkers": ("code of checkers",),
-    "build": ("code of the libraries", "code of node processes"),
+    "build": ("code of the libraries", "code of node processes", "profiles and dependencies"),
 }
 
 # Only the group is code. Literals are matched whole, because they can contain `//`.
@@ -73,6 +76,15 @@ class FingerprintError(Exception):
 
 def rust_tokens(source: str) -> list[str]:
     return [match["code"] for match in RUST_TOKEN.finditer(source) if match["code"]]
+
+
+def code_in(file: Path) -> list[str]:
+    text = file.read_text(encoding="utf-8", errors="replace")
+    if file.suffix == ".rs":
+        return rust_tokens(text)
+    if file.suffix == ".toml":
+        return re.sub(r"(^|\s)#.*", "", text).split()
+    return [text]
 
 
 def checksum(lines: Iterable[str]) -> str:
@@ -108,9 +120,10 @@ class Checkout:
 
     def code_of(self, part: str) -> list[str]:
         tokens = []
-        for folder in CODE[part]:
-            files = sorted((self.root / folder).rglob("*.rs"))
+        for name in CODE[part]:
+            path = self.root / name
+            files = [file for file in [path, *sorted(path.rglob("*"))] if file.is_file()]
             if not files:
-                raise FingerprintError(f"there is no {part} in {folder}")
-            tokens += [token for file in files for token in rust_tokens(file.read_text(encoding="utf-8"))]
+                raise FingerprintError(f"there is no {part} in {name}")
+            tokens += [token for file in files for token in code_in(file)]
         return tokens

@@ -17,6 +17,7 @@ MARK = re.compile(r"<!-- ledger: (.*?) -->")
 class Status:
     never_run: list[str]
     not_passed: list[str]
+    passed_small: list[str]
     # The reason for each stale entry.
     stale: dict[str, str]
     stale_in_readme: list[Entry]
@@ -28,7 +29,7 @@ class Status:
         for name, reason in self.stale.items():
             by_reason[reason].append(name)
 
-        lists = {"never run": self.never_run, "did not pass": self.not_passed}
+        lists = {"never run": self.never_run, "did not pass": self.not_passed, "passed at a small size": self.passed_small}
         lists |= {f"stale, {reason}": names for reason, names in sorted(by_reason.items())}
         lines = [f"{title}:\n{listed(names)}" for title, names in lists.items() if names]
         lines.append(f"{self.current} current, {self.blind} blind, {len(self.stale)} stale, {len(self.never_run)} never run")
@@ -66,10 +67,13 @@ def status(entries: dict[str, Entry], suites: list[str], readme: str, checkout: 
     reasons = {name: reason_to_measure(entry, checkout) for name, entry in entries.items()}
     stale = {name: reason for name, reason in reasons.items() if reason}
     blind = sum(entry.blind for entry in entries.values())
+    have_run = [entries[name] for name in suites if name in entries]
 
     return Status(
         never_run=[name for name in suites if name not in entries],
-        not_passed=[name for name in suites if name in entries and entries[name].result != PASSED],
+        not_passed=[suite.name for suite in have_run if suite.result != PASSED],
+        # A variable before the command sets the size.
+        passed_small=[suite.name for suite in have_run if suite.result == PASSED and "=" in str(suite.command)],
         stale=stale,
         stale_in_readme=[entry for entry in in_readme(readme, entries) if entry.name in stale],
         current=len(entries) - len(stale) - blind,

@@ -90,6 +90,11 @@ class LedgerTest(unittest.TestCase):
         self.assertEqual(found.never_run, ["suite/b"])
         self.assertEqual(found.not_passed, ["suite/a"])
 
+    def test_a_small_run_is_listed_as_that(self):
+        suite = {"readme": "<!-- ledger: suite/a -->", "suites": ["suite/a"], "name": "suite/a", "result": "passed"}
+        self.assertEqual(self.status(**suite, command="SEEDS='2' .ci/long a").passed_small, ["suite/a"])
+        self.assertEqual(self.status(**suite, command=".ci/long a").passed_small, [])
+
     def test_a_check_of_nothing_is_an_error(self):
         self.assertRaises(LedgerError, self.status, readme="no mark")
         self.assertRaises(LedgerError, self.status, readme="<!-- ledger: figure/b -->")

@@ -7,7 +7,7 @@ from .manifest import ROOT, Case
 sys.path.append(str(ROOT / "results"))
 from lib import entries
 
-SUBJECTS = ["cluster", "nodes", "http"]
+SUBJECTS = ["cluster", "judges", "nodes", "http"]
 
 
 def of(case: Case, job: str) -> dict:
@@ -22,8 +22,8 @@ def record(case: Case, job: str, commit: str, figures: dict) -> None:
     result = {key: value for key, value in figures.items() if key != "cpu_s"}
     entry = entries.measured(f"case/{case.name}/{job}", f"tests/cases/run {job} {case.name}", result, figures.get("cpu_s"), SUBJECTS)
 
-    # The executable can be a build of another commit, whose fingerprint is not that of this checkout.
-    if not entries.git("rev-parse", "HEAD").startswith(commit):
+    # The executable can be a build of another commit, or lack uncommitted changes. Its fingerprint is then unknown.
+    if entries.git("rev-parse", "--short", commit) != entry.commit:
         entry.fingerprint = None
     entry.commit = commit
     entries.store(entry)

@@ -71,6 +71,13 @@ impl<'a, 'b> Cycles<'a, 'b> {
         !collection.has_quota && (collection.read.is_some() || self.has_room())
     }
 
+    /// The request that ends a cycle, if a cycle deletes its item.
+    pub(super) fn delete(&self) -> Option<&'b Change> {
+        let collection = &self.store().collection;
+        let may_delete = collection.update.is_none() || collection.deletes_updated;
+        collection.delete.as_ref().filter(|_| may_delete)
+    }
+
     /// Makes a cycle with a new item, or with the `old` one. After an error, or if one `is_suspected`, further cycles follow.
     pub(super) async fn run(&mut self, mut old: Option<Item>, is_suspected: bool) -> Result<(), Trouble> {
         let mut needed = if is_suspected { CYCLES_PER_ERROR } else { 0 };
@@ -102,8 +109,7 @@ impl<'a, 'b> Cycles<'a, 'b> {
             item = self.step(Some(&item), update, State::Updated).await?;
         }
 
-        let may_delete = collection.update.is_none() || collection.deletes_updated;
-        if let Some(delete) = collection.delete.as_ref().filter(|_| may_delete) {
+        if let Some(delete) = self.delete() {
             self.step(Some(&item), delete, State::Absent).await?;
             self.leftovers = self.leftovers.saturating_sub(1);
         }

@@ -59,17 +59,12 @@ pub(super) async fn learn<'a>(store: &mut Store<'a>, sessions: &[Rc<Session<'a>>
             continue;
         }
 
-        let mut cycles = Cycles::new(vec![&mirror, store], PATIENCE);
-        let is_tried = cycles.may_create();
-        // A collection that is full still shows whether the replica can change an item.
-        let old = store.changeable().into_iter().next().filter(|_| !is_tried);
-        let result = cycles.run(old.clone(), false).await;
-        if let Some(old) = old {
-            store.items.borrow_mut().retain(|item| item.marker != old.marker);
-        }
-
-        let takes_writes = match result {
-            Ok(()) => is_tried,
+        let takes_writes = match try_writes(&mirror, store).await {
+            Ok(true) => true,
+            Ok(false) => {
+                gaps.push(gap("only its reads are checked, since there is no room for a further item"));
+                false
+            }
             Err(Trouble::Breach(suspect)) => {
                 gaps.push(
                     gap(&format!("after its writes, {}", suspect.words()))
@@ -88,6 +83,27 @@ pub(super) async fn learn<'a>(store: &mut Store<'a>, sessions: &[Rc<Session<'a>>
         store.collection.replicas.push(Replica { site, takes_writes });
     }
     gaps
+}
+
+/// Takes an item through its life at `mirror`. Returns false if the collection is full, and no new item could be tried.
+async fn try_writes<'a>(mirror: &Store<'a>, store: &Store<'a>) -> Result<bool, Trouble> {
+    let mut cycles = Cycles::new(vec![mirror, store], PATIENCE);
+    if !cycles.may_create() {
+        // An old item still shows whether the replica can change one. Its deletion makes room for a new one.
+        let Some(old) = store.changeable().into_iter().next() else { return Ok(false) };
+        let result = cycles.run(Some(old.clone()), false).await;
+        for view in [mirror, store] {
+            view.items.borrow_mut().retain(|item| item.marker != old.marker);
+        }
+        result?;
+
+        if cycles.delete().is_none() || !cycles.may_create() {
+            return Ok(false);
+        }
+    }
+
+    cycles.run(None, false).await?;
+    Ok(true)
 }
 
 /// What is wrong with the newest item at `mirror`, when that has had time to arrive.

@@ -18,6 +18,13 @@ fn the_second_replica_is_read() {
     run("plain/replica-2-misses/restart").expect(1, &["a created item is lost at web-2:8000"]);
 }
 
+/// Without a read of single items, the pilot run fills the collection before it tries the replicas.
+#[needs(python3)]
+#[test]
+fn writes_are_tried_at_the_replicas_of_a_collection_that_has_only_a_list() {
+    run("https-next/replica-2-write-fails/restart").expect(1, &["at web-2:8000 gets status 500"]);
+}
+
 #[needs(python3)]
 #[test]
 fn a_write_that_needs_a_condition_gets_one() {

@@ -130,7 +130,7 @@ fn slow_the_readme_shows_the_failure_of_the_example() {
 }
 
 #[test]
-#[ignore = "takes a minute, and needs the packages that the guide names"]
+#[ignore = "takes ten minutes, and needs the packages that the guide names"]
 fn the_guide_for_applications_leads_to_a_checked_fix() {
     let page = fs::read_to_string(format!("{MANUAL}/guides/applications.md")).unwrap();
     let (mut project, mut ran) = (Project::empty(), Vec::<Ended>::new());
@@ -141,8 +141,8 @@ fn the_guide_for_applications_leads_to_a_checked_fix() {
             "console" => {
                 let (command, shown) = block.strip_prefix("$ faultrun ").unwrap().split_once('\n').unwrap();
                 let own_seed = ran.get(1).map_or("", Ended::reproduction).trim_start_matches("replay ");
-                let ended =
-                    project.run(&replace_all(command, &BUDGETS).replace(" 5 --", &format!(" {own_seed} --")));
+                // With the guide's own budgets: the search around an unshrunk timeline cannot show that a fix works.
+                let ended = project.run(&command.replace(" 5 --", &format!(" {own_seed} --")));
                 assert_prints(&ended, shown);
                 ran.push(ended);
             }

@@ -1,6 +1,7 @@
 """The latest recorded figures of each job on each case. They are entries of the ledger."""
 
 import sys
+from functools import cache
 
 from .manifest import ROOT, Case
 
@@ -9,9 +10,12 @@ from lib import entries
 
 SUBJECTS = ["cluster", "judges", "nodes", "http"]
 
+# A table asks for hundreds of entries.
+recorded = cache(entries.read)
+
 
 def of(case: Case, job: str) -> dict:
-    entry = entries.read().get(f"case/{case.name}/{job}")
+    entry = recorded().get(f"case/{case.name}/{job}")
     if not entry:
         return {}
     cost = {} if entry.cpu_s is None else {"cpu_s": entry.cpu_s}
@@ -27,3 +31,4 @@ def record(case: Case, job: str, commit: str, figures: dict) -> None:
         entry.fingerprint = None
     entry.commit = commit
     entries.store(entry)
+    recorded.cache_clear()

@@ -62,7 +62,8 @@ pub(super) async fn learn<'a>(store: &mut Store<'a>, sessions: &[Rc<Session<'a>>
         let takes_writes = match try_writes(&mirror, store).await {
             Ok(true) => true,
             Ok(false) => {
-                gaps.push(gap("only its reads are checked, since there is no room for a further item"));
+                let gap = gap("only its reads are checked, since there is no room for a further item");
+                gaps.push(gap.required_if(is_same_service, Reason::Inconclusive));
                 false
             }
             Err(Trouble::Breach(suspect)) => {

@@ -27,6 +27,12 @@ fn writes_are_tried_at_the_replicas_of_a_collection_that_has_only_a_list() {
 
 #[needs(python3)]
 #[test]
+fn a_replica_that_gets_no_write_is_no_pass() {
+    run_seeds("quota/replica-2-write-fails/restart", 1).expect(3, &["no room for a further item"]);
+}
+
+#[needs(python3)]
+#[test]
 fn a_write_that_needs_a_condition_gets_one() {
     run("if-match/undoes-updates/restart").expect(1, &["an update is undone"]);
 }

@@ -76,7 +76,7 @@ pub(super) fn phase_of_process() -> Phase {
 pub(super) async fn process_reaches(phase: Phase) {
     let (tell, told) = oneshot::channel();
     thread::spawn(move || {
-        while phase_of_process() < phase {
+        while phase_of_process() < phase && !tell.is_canceled() {
             thread::sleep(Duration::from_millis(20));
         }
         // Whoever waited may be gone.

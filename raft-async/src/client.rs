@@ -96,6 +96,9 @@ impl Client {
     ///
     /// # Panics
     /// When the configuration names no server.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it never waits.
     pub async fn new(config: ClientConfig) -> io::Result<Self> {
         let connection = Connection::open(&config).await?;
         Ok(Self::with(config, connection))
@@ -110,6 +113,9 @@ impl Client {
     ///
     /// # Panics
     /// When the configuration names no server.
+    ///
+    /// # Cancel safety
+    /// After a dropped call, the cluster may still open a session. Nobody uses it, and it stays until it times out.
     pub async fn open_session(mut config: ClientConfig, time_limit: Duration) -> io::Result<Self> {
         let connection = Connection::open(&config).await?;
         let number = config.session.0;
@@ -139,6 +145,10 @@ impl Client {
     ///
     /// # Errors
     /// [`Unknown`] after `time_limit`, and if the session has ended. There is no definite failure.
+    ///
+    /// # Cancel safety
+    /// Not cancel safe: as after [`Unknown::TimedOut`], the operation may still take effect, at most once. The client stays usable
+    /// and ignores the late reply, but a new call with the same `op` is a second operation.
     pub async fn call(&self, op: Op, time_limit: Duration) -> Result<OpReply, Unknown> {
         Call::begin(self, op).run(time_limit).await
     }

@@ -57,6 +57,9 @@ impl Operator {
     ///
     /// # Panics
     /// When the configuration names no server.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it never waits.
     pub async fn new(config: &ClientConfig) -> io::Result<Self> {
         Ok(Self {
             config: config.clone(),
@@ -72,6 +75,10 @@ impl Operator {
     ///
     /// # Errors
     /// [`NotReached`] with the reason.
+    ///
+    /// # Cancel safety
+    /// Not cancel safe: as after [`NotReached::TimedOut`], the leader may go on with the transfer. The operator stays usable, and the
+    /// next call gets its turn.
     pub async fn transfer_leadership(
         &self,
         server: ServerId,
@@ -84,6 +91,10 @@ impl Operator {
     ///
     /// # Errors
     /// [`NotReached`] with the reason.
+    ///
+    /// # Cancel safety
+    /// Not cancel safe: as after [`NotReached::TimedOut`], the leader may go on with the change. The operator stays usable, and the
+    /// next call gets its turn.
     pub async fn change_voters(&self, voters: Members, time_limit: Duration) -> Result<(), NotReached> {
         self.reach(Goal::Voters(voters), time_limit).await
     }

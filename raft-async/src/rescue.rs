@@ -21,6 +21,9 @@ impl Survivor {
     ///
     /// # Errors
     /// If files are missing or damaged, or the disk fails.
+    ///
+    /// # Cancel safety
+    /// Dropping the future leaves the files as a kill during a start does. They can be opened again.
     pub async fn open(config: &Config) -> Result<Self, Halt> {
         let config = &Config { may_be_new: false, ..config.clone() };
         Ok(Self { id: config.id, files: storage::recover(config, &Handle::current()).await? })
@@ -38,6 +41,9 @@ impl Survivor {
     ///
     /// # Errors
     /// If the disk fails. The files can then be opened for another attempt.
+    ///
+    /// # Cancel safety
+    /// Not cancel safe: a dropped call may have made the change, a part of it, or none. Open the files again for another attempt.
     pub async fn make_sole_voter(self) -> Result<(), Halt> {
         let Recovered { hard_state, mut segments, mut entries, .. } = self.files;
         let term = Term(hard_state.get().term.0 + 1);

@@ -55,6 +55,9 @@ impl Status {
     /// # Errors
     /// [`TimedOut`](io::ErrorKind::TimedOut) after `time_limit`; [`InvalidInput`](io::ErrorKind::InvalidInput) if the server
     /// has no address; when no port can be bound.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: the request changes nothing, and each call has its own socket.
     pub async fn ask(config: &ClientConfig, server: ServerId, time_limit: Duration) -> io::Result<Self> {
         let unknown =
             || io::Error::new(io::ErrorKind::InvalidInput, format!("server {server} has no address"));

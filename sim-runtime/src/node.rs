@@ -258,6 +258,9 @@ pub fn incarnation() -> u32 {
 /// Resolves when the harness asks this incarnation to end by itself ([`crate::Handle::shutdown`]).
 ///
 /// In a program that runs for real, SIGTERM and SIGINT ask for that, from the first call on.
+///
+/// # Cancel safety
+/// Cancel safe: the request stays, so every later call sees it.
 pub fn shutdown_requested() -> impl Future<Output = ()> {
     let handle = context::current();
     #[cfg(feature = "real")]

@@ -280,6 +280,9 @@ impl Handle {
 ///
 /// # Panics
 /// When polled first outside a run.
+///
+/// # Cancel safety
+/// Cancel safe: dropping the future removes its timer. A new call waits for the whole duration again.
 pub fn sleep(duration: Duration) -> Sleep {
     let state = match nanos(duration) {
         0 => SleepState::Yield(Yield::default()),
@@ -289,6 +292,9 @@ pub fn sleep(duration: Duration) -> Sleep {
 }
 
 /// Waits until `deadline` on the caller's node clock.
+///
+/// # Cancel safety
+/// Cancel safe: dropping the future removes its timer.
 pub fn sleep_until(deadline: Instant) -> Sleep {
     Sleep { state: SleepState::Until(deadline) }
 }
@@ -527,6 +533,9 @@ pin_project! {
 ///
 /// # Errors
 /// [`Elapsed`] when the time is up; the future is dropped with the `Timeout`.
+///
+/// # Cancel safety
+/// Cancel safe if `future` is. When the time is up, `future` is cancelled too, unless it was passed by `&mut`.
 pub fn timeout<F: Future>(duration: Duration, future: F) -> Timeout<F> {
     Timeout { future, sleep: Sleep { state: SleepState::After(nanos(duration)) } }
 }
@@ -563,6 +572,9 @@ pub struct Interval {
 
 impl Interval {
     /// Waits for the next tick and returns when it was due.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: a dropped call has used up no tick.
     pub async fn tick(&mut self) -> Instant {
         let due = self.next;
         sleep_until(due).await;

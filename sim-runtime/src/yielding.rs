@@ -32,6 +32,9 @@ use crate::timer::TimerAction;
 ///
 /// # Panics
 /// When polled first outside a run.
+///
+/// # Cancel safety
+/// Cancel safe. The task may still be woken once for a dropped call.
 pub async fn yield_now() {
     sleep(Duration::ZERO).await;
 }

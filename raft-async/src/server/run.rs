@@ -38,6 +38,10 @@ use std::rc::Rc;
 ///
 /// # Panics
 /// Outside a run, and if the configuration is invalid: a server that is not in its own cluster, or a period of zero.
+///
+/// # Cancel safety
+/// Dropping the future aborts the tasks of the server, and leaves its files as a kill does. Its port is free only after the executor
+/// has dropped those tasks.
 pub async fn run<S: StateMachine + 'static>(config: Config, machine: S) -> Halt {
     run_with(config, machine, Limits::default()).await
 }
@@ -45,6 +49,9 @@ pub async fn run<S: StateMachine + 'static>(config: Config, machine: S) -> Halt 
 /// [`run`] within the limits of its machine.
 ///
 /// # Panics
+/// As [`run`].
+///
+/// # Cancel safety
 /// As [`run`].
 pub async fn run_with<S: StateMachine + 'static>(config: Config, machine: S, limits: Limits) -> Halt {
     config.assert_usable();

@@ -38,6 +38,9 @@ impl Session {
     }
 
     /// The next command, which arrives within a millisecond.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: a dropped call has taken no command.
     pub async fn read_line(&mut self) -> String {
         sleep(Duration::from_micros(self.pace.below(1_000))).await;
         let line = self.lines.next().expect("commands have no end");

@@ -50,6 +50,9 @@ impl Memory {
 }
 
 /// The acceptor on the node `me`.
+///
+/// # Cancel safety
+/// Not cancel safe: dropping the future stops the acceptor and closes its socket. The message that it was handling may get no answer.
 pub async fn run(me: Node, planted: Planted) -> io::Result<()> {
     let (mailbox, learners) = (Mailbox::of(Role::Acceptor, me.id).await?, me.processes());
     let (journal, entries) = Journal::open("acceptor").await?;

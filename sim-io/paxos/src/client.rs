@@ -11,6 +11,9 @@ use crate::message::{Mailbox, Message, Role};
 use crate::terms::Command;
 
 /// The client on the node `me`.
+///
+/// # Cancel safety
+/// Not cancel safe: dropping the future stops the client. Its pending command may still be chosen.
 pub async fn run(me: Node) -> io::Result<()> {
     let mailbox = Mailbox::of(Role::Client, me.id).await?;
     let (servers, mut chance) = (me.processes(), rng_named("client", 0));

@@ -18,6 +18,9 @@ pub struct Journal<T> {
 
 impl<T: Serialize + DeserializeOwned> Journal<T> {
     /// Opens or creates the file in the root folder, and reads what is whole.
+    ///
+    /// # Cancel safety
+    /// A dropped call may have created the file or removed a torn entry, but no whole one. The journal can be opened again.
     pub async fn open(name: &str) -> io::Result<(Self, Vec<T>)> {
         let file = File::options().read(true).append(true).create(true).open(name).await?;
         fs::sync_dir("/").await?;
@@ -34,6 +37,9 @@ impl<T: Serialize + DeserializeOwned> Journal<T> {
     }
 
     /// Appends an entry. It is durable after [`Journal::sync`].
+    ///
+    /// # Cancel safety
+    /// Cancel safe: a dropped call has written nothing.
     pub async fn append(&self, entry: &T) -> io::Result<()> {
         let body = serde_json::to_vec(entry)?;
         let head = [(body.len() as u32).to_le_bytes(), crc32fast::hash(&body).to_le_bytes()];
@@ -41,6 +47,9 @@ impl<T: Serialize + DeserializeOwned> Journal<T> {
     }
 
     /// Makes durable what was appended.
+    ///
+    /// # Cancel safety
+    /// Not cancel safe: the sync goes on, but its error is lost, as with [`File::sync_data`].
     pub async fn sync(&self) -> io::Result<()> {
         self.file.sync_data().await
     }

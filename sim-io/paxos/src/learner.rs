@@ -78,6 +78,9 @@ impl Learned {
 }
 
 /// The learner on the node `me`.
+///
+/// # Cancel safety
+/// Not cancel safe: dropping the future stops the learner and closes its socket. The message that it was handling may get no answer.
 pub async fn run(me: Node, learned: Learned, planted: Planted) -> io::Result<()> {
     let mailbox = Mailbox::of(Role::Learner, me.id).await?;
     let servers = me.processes();

@@ -84,6 +84,9 @@ impl Timing {
 }
 
 /// "Each process plays the role of proposer, acceptor, and learner" (§2.5).
+///
+/// # Cancel safety
+/// Not cancel safe: dropping the future stops all three roles, and leaves their files as a kill does.
 pub async fn server(me: Node, planted: Planted) -> io::Result<()> {
     let learned = learner::Learned::default();
     let proposer = proposer::run(me.clone(), learned.clone(), planted);

@@ -61,11 +61,17 @@ pub struct Mailbox(UdpSocket);
 
 impl Mailbox {
     /// That of `role` on the node `me`.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it never waits.
     pub async fn of(role: Role, me: NodeId) -> io::Result<Self> {
         Ok(Self(UdpSocket::bind(addr_of(me, role as u16)).await?))
     }
 
     /// The next message, and from whom.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: a dropped call has taken no message.
     pub async fn receive(&self) -> io::Result<(Message, NodeId)> {
         let mut bytes = Vec::new();
         loop {
@@ -77,6 +83,9 @@ impl Mailbox {
     }
 
     /// The next message, or `None` when there is none until then.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: a dropped call has taken no message.
     pub async fn receive_until(&self, deadline: Instant) -> io::Result<Option<(Message, NodeId)>> {
         let patience = deadline.duration_since(Instant::now());
         timeout(patience, self.receive()).await.map_or(Ok(None), |received| received.map(Some))

@@ -48,6 +48,9 @@ struct Proposer {
 }
 
 /// The proposer on the node `me`.
+///
+/// # Cancel safety
+/// Not cancel safe: dropping the future stops the proposer and closes its socket. Its proposals may still be chosen.
 pub async fn run(me: Node, learned: Learned, planted: Planted) -> io::Result<()> {
     let mailbox = Mailbox::of(Role::Proposer, me.id).await?;
     let (used, numbers) = Journal::open("proposer").await?;

@@ -11,12 +11,18 @@ use sim_io::simulation::Outcome;
 use crate::Explanation;
 
 /// On Linux with glibc: runs `main` as the main function of a process. Here it fails.
+///
+/// # Cancel safety
+/// Here it starts nothing, so there is nothing to cancel.
 pub fn process<T: Outcome>(main: impl FnOnce() -> T + 'static) -> Process {
     drop(main);
     Process
 }
 
 /// On Linux with glibc: runs an executable as the program of a node. Here it fails.
+///
+/// # Cancel safety
+/// Here it starts nothing, so there is nothing to cancel.
 pub fn exec(_command: &mut Command) -> Process {
     Process
 }
@@ -32,6 +38,9 @@ pub fn hold_threads<P>() -> sim_io::CustomFault<P> {
 }
 
 /// The main future of a node that is a process of its own, on Linux.
+///
+/// # Cancel safety
+/// Here it starts nothing, so there is nothing to cancel.
 #[derive(Debug)]
 pub struct Process;
 

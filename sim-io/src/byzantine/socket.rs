@@ -56,6 +56,9 @@ impl Socket {
     ///
     /// # Errors
     /// As [`UdpSocket::bind`].
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it never waits.
     pub async fn bind<P>(run: &Run<P>, port: u16) -> io::Result<Self> {
         let (node, adversary) = (node::id(), Adversary::of(run));
         let endpoint = Rc::new(Endpoint {
@@ -92,10 +95,13 @@ impl Socket {
         endpoint.send(to, message, &endpoint.adversary.actions(endpoint.identity))
     }
 
-    /// Waits for a datagram, and returns it with the identity of its sender. Dropping the future loses no datagram.
+    /// Waits for a datagram, and returns it with the identity of its sender.
     ///
     /// # Errors
     /// As [`UdpSocket::recv`].
+    ///
+    /// # Cancel safety
+    /// Cancel safe: a dropped call has taken no datagram.
     pub async fn recv(&self) -> io::Result<(Vec<u8>, NodeId)> {
         let endpoint = &self.0;
         let (message, from) = endpoint.udp.recv().await?;

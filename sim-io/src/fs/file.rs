@@ -35,6 +35,10 @@ use crate::moments::MomentKind;
 use crate::records::{FileResized, FileWritten};
 
 /// An open file. Clones share the handle and its cursor, as after `dup`.
+///
+/// # Cancel safety
+/// One `read`, `write` or `seek` of `futures::io` is cancel safe: a dropped call has changed neither the file nor the cursor. A
+/// dropped `write_all` may have written a part.
 #[derive(Clone)]
 pub struct File {
     pub(super) backend: Backend,
@@ -205,6 +209,9 @@ impl File {
     ///
     /// # Errors
     /// See [`OpenOptions::open`].
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it never waits.
     pub async fn open(path: impl AsRef<Path>) -> io::Result<Self> {
         OpenOptions::new().read(true).open(path).await
     }
@@ -213,6 +220,9 @@ impl File {
     ///
     /// # Errors
     /// See [`OpenOptions::open`].
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it can wait only before it acts, so a dropped call has not created or cut the file.
     pub async fn create(path: impl AsRef<Path>) -> io::Result<Self> {
         OpenOptions::new().write(true).create(true).truncate(true).open(path).await
     }
@@ -232,6 +242,9 @@ impl File {
     /// # Errors
     /// EIO; EBADF when not opened for reading; `BrokenPipe` from a handle of an incarnation that has ended
     /// (as every call on it).
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it never waits.
     pub async fn read_at(&self, into: &mut [u8], offset: u64) -> io::Result<usize> {
         simulated_or_return!(self, |real| real.read_at(into, offset)).read_at(into, offset)
     }
@@ -240,6 +253,9 @@ impl File {
     ///
     /// # Errors
     /// As [`File::read_at`], and `UnexpectedEof` when the file ends before.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it never waits.
     pub async fn read_exact_at(&self, into: &mut [u8], offset: u64) -> io::Result<()> {
         let count =
             simulated_or_return!(self, |real| real.read_exact_at(into, offset)).read_at(into, offset)?;
@@ -254,6 +270,9 @@ impl File {
     ///
     /// # Errors
     /// EIO, ENOSPC when nothing fits, EFBIG beyond 16 TiB, EBADF when not opened for writing.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it can wait only before it acts, so a dropped call has written nothing.
     pub async fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<usize> {
         let open = simulated_or_return!(self, |real| real.write_at(bytes, offset));
         open.process.turn().await;
@@ -264,6 +283,9 @@ impl File {
     ///
     /// # Errors
     /// As [`File::write_at`]; a part may have been written.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it can wait only before it acts, so a dropped call has written nothing.
     pub async fn write_all_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
         let open = simulated_or_return!(self, |real| real.write_all_at(bytes, offset));
         open.process.turn().await;
@@ -274,6 +296,9 @@ impl File {
     ///
     /// # Errors
     /// As [`File::write_at`]; a part may have been written.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it can wait only before it acts, so a dropped call has written nothing.
     pub async fn append(&self, bytes: &[u8]) -> io::Result<u64> {
         let open = simulated_or_return!(self, |real| real.append(bytes));
         open.process.turn().await;
@@ -287,6 +312,9 @@ impl File {
     ///
     /// # Errors
     /// EIO, EFBIG beyond 16 TiB, EINVAL when not opened for writing.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it can wait only before it acts, so a dropped call has not changed the length.
     pub async fn set_len(&self, len: u64) -> io::Result<()> {
         let open = simulated_or_return!(self, |real| real.set_len(len));
         open.process.turn().await;
@@ -297,6 +325,9 @@ impl File {
     ///
     /// # Errors
     /// EIO.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it never waits.
     pub async fn len(&self) -> io::Result<u64> {
         simulated_or_return!(self, |real| real.len()).len()
     }
@@ -305,6 +336,9 @@ impl File {
     ///
     /// # Errors
     /// EIO.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it never waits.
     pub async fn is_empty(&self) -> io::Result<bool> {
         Ok(self.len().await? == 0)
     }
@@ -318,6 +352,9 @@ impl File {
     ///
     /// # Errors
     /// EIO.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it never waits.
     pub async fn metadata(&self) -> io::Result<Metadata> {
         let open = simulated_or_return!(self, |real| real.metadata());
         open.process.act_on_names(|disk| Ok(metadata_of(disk, open.id)))
@@ -341,6 +378,9 @@ impl File {
     ///
     /// # Errors
     /// ENOTDIR, EIO.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it never waits.
     pub async fn read_dir(&self) -> io::Result<Vec<DirEntry>> {
         let open = simulated_or_return!(self, |real| real.read_dir());
         list(&open.process, Path::new(""), |_| Ok(open.id))
@@ -350,17 +390,24 @@ impl File {
     ///
     /// # Errors
     /// ENOENT when it has no name any more.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it never waits.
     pub async fn path(&self) -> io::Result<PathBuf> {
         let open = simulated_or_return!(self, |real| real.path());
         open.process.act_on_names(|disk| disk.path_of(open.id).ok_or_else(errors::not_found))
     }
 
     /// Makes durable what was written and cut before this call's first poll; of a folder, its names, as
-    /// [`sync_dir`](super::sync_dir) does. Dropping the future does not stop it.
+    /// [`sync_dir`](super::sync_dir) does.
     ///
     /// # Errors
     /// EIO: nothing that it covered is durable, **and the next sync will not try again**: the kernel has
     /// marked the pages clean. What is in doubt must be written anew.
+    ///
+    /// # Cancel safety
+    /// Not cancel safe: a sync that has begun goes on, but its error is lost. The next sync can then succeed although the data is not
+    /// durable.
     pub async fn sync_data(&self) -> io::Result<()> {
         self.sync(Target::Data { all: false }).await
     }
@@ -370,6 +417,9 @@ impl File {
     ///
     /// # Errors
     /// As [`File::sync_data`].
+    ///
+    /// # Cancel safety
+    /// Not cancel safe, as [`File::sync_data`].
     pub async fn sync_all(&self) -> io::Result<()> {
         self.sync(Target::Data { all: true }).await
     }

@@ -108,6 +108,9 @@ impl DirEntry {
 ///
 /// # Errors
 /// `AlreadyExists`, `NotFound` or `NotADirectory` as from the operating system.
+///
+/// # Cancel safety
+/// Cancel safe: it can wait only before it acts, so a dropped call has changed nothing.
 pub async fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
     return_if_real!(std::fs::create_dir(path));
     Turn::ANY.await;
@@ -132,6 +135,9 @@ pub async fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
 ///
 /// # Errors
 /// `AlreadyExists` or `NotADirectory` when a file is in the way.
+///
+/// # Cancel safety
+/// A dropped call may have made some of the folders. Another call makes the rest.
 pub async fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     return_if_real!(std::fs::create_dir_all(path));
     let mut missing = Vec::new();
@@ -154,6 +160,9 @@ pub async fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
 ///
 /// # Errors
 /// `NotFound`, `NotADirectory`.
+///
+/// # Cancel safety
+/// Cancel safe: it never waits.
 pub async fn read_dir(path: impl AsRef<Path>) -> io::Result<Vec<DirEntry>> {
     return_if_real!(super::real::read_dir(path.as_ref(), path.as_ref()));
     let (process, path) = (Process::current(), path.as_ref());
@@ -186,6 +195,9 @@ pub(super) fn list(
 ///
 /// # Errors
 /// `NotFound`, `IsADirectory`.
+///
+/// # Cancel safety
+/// Cancel safe: it can wait only before it acts, so a dropped call has changed nothing.
 pub async fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
     return_if_real!(std::fs::remove_file(path));
     Turn::ANY.await;
@@ -200,6 +212,9 @@ pub async fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
 ///
 /// # Errors
 /// `NotFound`, `NotADirectory`, `DirectoryNotEmpty`.
+///
+/// # Cancel safety
+/// Cancel safe: it can wait only before it acts, so a dropped call has changed nothing.
 pub async fn remove_dir(path: impl AsRef<Path>) -> io::Result<()> {
     return_if_real!(std::fs::remove_dir(path));
     Turn::ANY.await;
@@ -214,6 +229,9 @@ pub async fn remove_dir(path: impl AsRef<Path>) -> io::Result<()> {
 ///
 /// # Errors
 /// `NotFound`, `NotADirectory`.
+///
+/// # Cancel safety
+/// A dropped call may have removed a part of the contents. Another call removes the rest.
 pub async fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     return_if_real!(std::fs::remove_dir_all(path));
     let (folders, files) = all_in(path.as_ref()).await?;
@@ -230,6 +248,9 @@ pub async fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
 ///
 /// # Errors
 /// `NotFound`, `NotADirectory`, and those of a sync.
+///
+/// # Cancel safety
+/// Not cancel safe: the syncs that have begun go on, but their errors are lost, as with [`File::sync_data`].
 pub async fn sync_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     let (folders, files) = all_in(path.as_ref()).await?;
     let sync = async |path| File::open(path).await?.sync_all().await;
@@ -270,6 +291,9 @@ fn remove(path: &Path, may: impl FnOnce(&Disk, FileId) -> io::Result<()>) -> io:
 /// # Errors
 /// `NotFound`; `IsADirectory`, `NotADirectory` or `DirectoryNotEmpty` when the target cannot be replaced by
 /// the source; `InvalidInput` when a folder would move into itself.
+///
+/// # Cancel safety
+/// Cancel safe: it can wait only before it acts, so a dropped call has changed nothing.
 pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
     return_if_real!(std::fs::rename(from, to));
     Turn::ANY.await;
@@ -311,6 +335,9 @@ pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<
 ///
 /// # Errors
 /// `NotFound`, `AlreadyExists`; `PermissionDenied` for a folder.
+///
+/// # Cancel safety
+/// Cancel safe: it can wait only before it acts, so a dropped call has changed nothing.
 pub async fn hard_link(original: impl AsRef<Path>, link: impl AsRef<Path>) -> io::Result<()> {
     return_if_real!(std::fs::hard_link(original, link));
     Turn::ANY.await;
@@ -343,6 +370,9 @@ pub async fn hard_link(original: impl AsRef<Path>, link: impl AsRef<Path>) -> io
 ///
 /// # Errors
 /// `NotFound`, `NotADirectory`; EIO: the changes stay pending.
+///
+/// # Cancel safety
+/// A sync that has begun goes on, but its result is lost. After a dropped call, the names may not be durable.
 pub async fn sync_dir(path: impl AsRef<Path>) -> io::Result<()> {
     return_if_real!(super::real::sync_dir(path.as_ref())?.await);
     Turn::ANY.await;
@@ -365,6 +395,9 @@ pub(super) fn path_hash(path: &Path) -> u64 {
 ///
 /// # Errors
 /// `NotFound`, `NotADirectory`.
+///
+/// # Cancel safety
+/// Cancel safe: it never waits.
 pub async fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
     return_if_real!(std::fs::metadata(path).map(super::real::metadata));
     Process::current().act_on_names(|disk| Ok(metadata_of(disk, disk.find(path.as_ref())?)))
@@ -374,6 +407,9 @@ pub async fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
 ///
 /// # Errors
 /// Those of [`metadata`] but `NotFound`, as `std::fs::exists`.
+///
+/// # Cancel safety
+/// Cancel safe: it never waits.
 pub async fn exists(path: impl AsRef<Path>) -> io::Result<bool> {
     match metadata(path).await {
         Ok(_) => Ok(true),
@@ -386,6 +422,9 @@ pub async fn exists(path: impl AsRef<Path>) -> io::Result<bool> {
 ///
 /// # Errors
 /// See [`OpenOptions::open`](super::OpenOptions::open) and [`File::read_at`].
+///
+/// # Cancel safety
+/// Cancel safe: it never waits.
 pub async fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
     File::open(path).await?.read_all()
 }
@@ -394,6 +433,9 @@ pub async fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
 ///
 /// # Errors
 /// Those of [`read`]; `InvalidData` when it is not UTF-8.
+///
+/// # Cancel safety
+/// Cancel safe: it never waits.
 pub async fn read_to_string(path: impl AsRef<Path>) -> io::Result<String> {
     String::from_utf8(read(path).await?).map_err(|_| errors::not_text())
 }
@@ -402,6 +444,9 @@ pub async fn read_to_string(path: impl AsRef<Path>) -> io::Result<String> {
 ///
 /// # Errors
 /// See [`OpenOptions::open`](super::OpenOptions::open) and [`File::write_at`].
+///
+/// # Cancel safety
+/// Not cancel safe: in a simulation, a dropped call may leave the file empty, with neither the old bytes nor the new.
 pub async fn write(path: impl AsRef<Path>, bytes: impl AsRef<[u8]>) -> io::Result<()> {
     File::create(path).await?.write_all_at(bytes.as_ref(), 0).await
 }

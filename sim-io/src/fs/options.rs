@@ -85,6 +85,9 @@ impl OpenOptions {
     /// # Errors
     /// As from the operating system: `NotFound`, `AlreadyExists`, `IsADirectory`, `NotADirectory`,
     /// `InvalidInput` for options that contradict each other.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it can wait only before it acts, so a dropped call has not created or cut the file.
     pub async fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
         self.check()?;
         return_if_real!(self.open_real(path.as_ref()));

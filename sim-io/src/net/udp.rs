@@ -59,6 +59,9 @@ impl UdpSocket {
     ///
     /// # Panics
     /// Outside a run.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it never waits.
     pub async fn bind(addr: impl ToSocketAddrs) -> io::Result<Self> {
         first_that_works(addr, async |addr| Self::bind_one(addr)).await
     }
@@ -90,6 +93,9 @@ impl UdpSocket {
     /// # Errors
     /// EMSGSIZE above 65,507 bytes, `InvalidInput` for port 0 and from 127.0.0.1 to another node, `NetworkUnreachable`
     /// outside 10.0.0.0/16, `NotConnected` when the incarnation that bound the socket is dead.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it never waits. The first poll sends the datagram.
     // Not `async`, which would add a state to look up at every poll; nor are `recv_from` and `recv`.
     pub fn send_to(&self, bytes: &[u8], to: impl ToSocketAddrs) -> impl Future<Output = io::Result<usize>> {
         let mut socket = Some(self);
@@ -110,6 +116,9 @@ impl UdpSocket {
     ///
     /// # Errors
     /// `NotConnected` when the incarnation that bound the socket is dead.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: a dropped call has taken no datagram.
     pub fn recv_from(&self, buffer: &mut [u8]) -> impl Future<Output = io::Result<(usize, SocketAddr)>> {
         once(self, move |socket, cx| socket.poll_recv_from(cx, buffer))
     }
@@ -118,6 +127,9 @@ impl UdpSocket {
     ///
     /// # Errors
     /// As [`UdpSocket::recv_from`].
+    ///
+    /// # Cancel safety
+    /// Cancel safe: a dropped call has taken no datagram.
     pub fn recv(&self) -> impl Future<Output = io::Result<(Vec<u8>, SocketAddr)>> {
         once(self, |socket, cx| {
             let socket = simulated_or_return!(socket, |real| real.poll_recv(cx));

@@ -99,6 +99,9 @@ impl<P> Run<P> {
     }
 
     /// Waits until `phase` has begun.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: a later call returns also if the phase has begun meanwhile.
     pub async fn until(&self, phase: Phase) {
         if is_exporting() {
             return process_reaches(phase).await;

@@ -114,6 +114,9 @@ impl<T> Sender<T> {
     ///
     /// # Errors
     /// [`Closed`] when the receiver is gone.
+    ///
+    /// # Cancel safety
+    /// Not cancel safe: a dropped call drops `value` without sending it. Other senders still get the room that it was woken for.
     pub async fn send_when_free(&self, value: T) -> Result<(), Closed<T>> {
         poll_fn(|cx| {
             if !self.is_full() || self.is_closed() {
@@ -163,6 +166,9 @@ impl<T> Drop for Sender<T> {
 
 impl<T> Receiver<T> {
     /// The next value, or `None` when all senders are gone and the queue is empty.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: a dropped call has taken no value from the queue.
     pub async fn recv(&mut self) -> Option<T> {
         poll_fn(|cx| self.poll_recv(cx)).await
     }

@@ -21,6 +21,9 @@ impl<T> Mutex<T> {
     }
 
     /// Waits until the lock is free and takes it.
+    ///
+    /// # Cancel safety
+    /// A dropped call loses only its place in the queue. If it was already given the lock, the next waiter gets it.
     pub async fn lock(&self) -> MutexGuard<'_, T> {
         self.free.notified().await;
         MutexGuard { value: Some(self.value.borrow_mut()), free: &self.free }

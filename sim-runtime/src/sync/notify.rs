@@ -113,6 +113,10 @@ impl Notify {
     }
 
     /// Waits for a notification. The place in the queue is taken at the first poll.
+    ///
+    /// # Cancel safety
+    /// A dropped future loses its place in the queue. It passes a notification from [`Notify::notify_one`] on to the next waiter, or
+    /// stores it; one from [`Notify::notify_waiters`] is lost.
     pub fn notified(&self) -> Notified {
         Notified { notify: self.clone(), state: State::New }
     }

@@ -23,6 +23,9 @@ pub struct Sender<T> {
 }
 
 /// The receiving half: a future.
+///
+/// # Cancel safety
+/// Waiting on `&mut receiver` is cancel safe. Dropping the receiver itself closes the channel, and drops a value that was sent.
 #[derive(Debug)]
 pub struct Receiver<T> {
     shared: Rc<RefCell<Shared<T>>>,

@@ -32,6 +32,10 @@ pin_project! {
 
 /// Waits for the first of two futures; when both are done, it is the left one. The other is dropped with the
 /// `Race`, or goes on when it was passed by `&mut`.
+///
+/// # Cancel safety
+/// Cancel safe if both futures are: it never holds a result back. The future that loses is cancelled too, unless it was passed by
+/// `&mut`.
 pub fn race<L: Future, R: Future>(left: L, right: R) -> Race<L, R> {
     Race { left, right }
 }
@@ -63,6 +67,10 @@ impl<L: Future, R: Future> Future for Race<L, R> {
 /// assert_eq!(first, "fast");
 /// # });
 /// ```
+///
+/// # Cancel safety
+/// The branches that lose are cancelled, even if they were woken; so are all if the `select!` itself is dropped. To keep a future
+/// that is not cancel safe, pin it outside and pass it by `&mut`.
 #[macro_export]
 macro_rules! select {
     ($pattern:pat = $future:expr => $arm:expr $(,)?) => {{

@@ -89,6 +89,9 @@ impl<T> Receiver<T> {
     ///
     /// # Errors
     /// [`Closed`] when the sender is gone and there is nothing new.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: a dropped call has not marked the value as seen.
     pub async fn changed(&mut self) -> Result<(), Closed> {
         self.sweep();
         poll_fn(|cx| {

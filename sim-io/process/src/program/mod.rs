@@ -51,6 +51,9 @@ pub use guest::{forget_surroundings, guest};
 /// Runs `main` as the program of a node, in a process of its own.
 ///
 /// Return the result from the closure that is passed to `Simulation::processes` or `Simulation::workloads`.
+///
+/// # Cancel safety
+/// The future is not cancel safe: see [`Process`].
 pub fn process<T: Outcome>(main: impl FnOnce() -> T + 'static) -> Process {
     Process { state: State::New(Some(Box::new(move || main().error()))), settings: Settings::default() }
 }
@@ -69,6 +72,9 @@ pub fn process<T: Outcome>(main: impl FnOnce() -> T + 'static) -> Process {
 /// # use sim_io::simulation::Simulation;
 /// Simulation::new("cache").processes(1, |_| sim_process::exec(Command::new("redis-server").args(["--port", "6379"])));
 /// ```
+///
+/// # Cancel safety
+/// The future is not cancel safe: see [`Process`].
 pub fn exec(command: &mut Command) -> Process {
     let mut copy = Command::new(command.get_program());
     copy.args(command.get_args()).env_clear();
@@ -96,7 +102,10 @@ pub fn exec(command: &mut Command) -> Process {
     node
 }
 
-/// The main future of a node that is a process of its own. Dropping it kills the process and its descendants.
+/// The main future of a node that is a process of its own.
+///
+/// # Cancel safety
+/// Not cancel safe: dropping it kills the process and its descendants. Waiting on `&mut process` is cancel safe.
 pub struct Process {
     state: State,
     settings: Settings,

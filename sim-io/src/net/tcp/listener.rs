@@ -57,6 +57,9 @@ impl TcpListener {
     ///
     /// # Panics
     /// Outside a run.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it never waits.
     pub async fn bind(addr: impl ToSocketAddrs) -> io::Result<Self> {
         first_that_works(addr, async |addr| Self::bind_one(addr)).await
     }
@@ -78,6 +81,9 @@ impl TcpListener {
     ///
     /// # Errors
     /// `NotConnected` when the incarnation that bound the listener is dead.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: a dropped call has taken no connection.
     pub async fn accept(&self) -> io::Result<(TcpStream, SocketAddr)> {
         poll_fn(|cx| self.poll_accept(cx)).await
     }
@@ -100,6 +106,9 @@ impl TcpListener {
     }
 
     /// All connections, one after the other; it never ends.
+    ///
+    /// # Cancel safety
+    /// Waiting for the next connection is cancel safe, as [`TcpListener::accept`] is.
     pub fn incoming(&self) -> Incoming<'_> {
         Incoming { listener: self }
     }

@@ -33,6 +33,10 @@ use crate::net::real;
 use crate::net::resolve::{ToSocketAddrs, first_that_works};
 
 /// A byte stream to another node, or to the own one.
+///
+/// # Cancel safety
+/// One `read` or `write` is cancel safe, also on a half of the stream: a dropped call has moved no bytes. `read_exact` and
+/// `write_all` are not: a dropped call may have moved some bytes, and does not say how many.
 pub struct TcpStream {
     backend: Backend,
 }
@@ -65,6 +69,9 @@ impl TcpStream {
     ///
     /// # Panics
     /// Outside a run.
+    ///
+    /// # Cancel safety
+    /// Dropping the future closes the socket. The server may still accept the connection, and then finds it closed or reset.
     pub async fn connect(addr: impl ToSocketAddrs) -> io::Result<Self> {
         first_that_works(addr, async |addr| Self::connect_within(addr, None).await).await
     }
@@ -72,6 +79,9 @@ impl TcpStream {
     /// [`TcpStream::connect`] with the caller's own patience, for each address if there are several.
     ///
     /// # Errors
+    /// As [`TcpStream::connect`].
+    ///
+    /// # Cancel safety
     /// As [`TcpStream::connect`].
     pub async fn connect_timeout(addr: impl ToSocketAddrs, patience: Duration) -> io::Result<Self> {
         first_that_works(addr, async |addr| Self::connect_within(addr, Some(patience)).await).await
@@ -143,6 +153,9 @@ impl TcpStream {
     ///
     /// # Errors
     /// As reading.
+    ///
+    /// # Cancel safety
+    /// Cancel safe: it takes no bytes.
     pub async fn peek(&self, buffer: &mut [u8]) -> io::Result<usize> {
         poll_fn(|cx| {
             simulated_or_return!(self, |real| real.poll_peek(cx, buffer)).poll_read(cx, buffer, false)

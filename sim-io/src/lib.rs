@@ -72,6 +72,7 @@
 //! | [`fs`] | files and folders, and what a crash leaves of them |
 //! | [`records`] | trace records of network and disks |
 //! | [`nemesis`] | faults, fault plans, and the task that applies a plan |
+//! | [`script`] | faults that a test causes itself, in one line each |
 //! | [`story`] | explanation of a run |
 //! | [`simulation`] | [`Simulation`]: a program under test with its clients, properties and faults |
 //! | [`sweep`] | every single fault at every moment of one run |
@@ -91,6 +92,7 @@
 // | `frozen` | the released forms of plans and timelines, and their encodings |
 // | `config` | the configuration of a run |
 // | `draw` | what a seed contains: its configuration and its plan |
+// | `questions` | what code in a node process asks its run |
 // | `holds` | pauses of threads |
 // | `circumstances` | what else varies between the runs of a test command, such as the date |
 // | `thread_log` | what the threads of a run did, for its explanation |
@@ -108,7 +110,7 @@
 // | Which faults may rare moments and sweeps add? | `draw/permitted.rs` |
 // | What can a fault wait for, and what can it do? | `plan/entry.rs`, `plan/action.rs` |
 // | Who begins and ends a fault? | `nemesis/driver.rs` |
-// | What does each fault do? | `nemesis/built_in.rs` |
+// | What does each fault do? | `nemesis/built_in.rs`; one that a test asks for: `nemesis/scripted.rs` |
 // | How does a timeline hold a custom fault, a call or a graceful stop? | `frozen/mod.rs` |
 // | How is a failing timeline made smaller? | `simulation/reduce.rs`, `plan/simpler.rs`; the search is `sim_runner::shrink` |
 // | Where is a new kind of fault added? | as a `CustomFault`; `plan/table.rs` joins those with the built-in ones |
@@ -131,6 +133,9 @@ mod frozen;
 mod config;
 mod draw;
 pub mod nemesis;
+pub mod script;
+#[doc(hidden)]
+pub mod questions;
 #[doc(hidden)]
 pub mod holds;
 #[doc(hidden)]
@@ -149,7 +154,7 @@ pub use sim_runtime as runtime;
 pub use nemesis::{ActiveFault, FaultName};
 #[cfg(feature = "real")]
 pub use sim_runtime::real;
-pub use sim_runtime::{NodeId, probe, rng, select, spawn, sync, time};
+pub use sim_runtime::{NodeId, cancellable, probe, rng, select, spawn, sync, time, yield_now};
 pub use sim_runtime::{assert_always, assert_sometimes};
 
 // For tests.

@@ -170,3 +170,10 @@ pub(crate) struct FaultDetails {
     /// The automatic moment at which it began.
     pub moment: Option<crate::moments::MomentAim<'static>>,
 }
+
+impl FaultBegan {
+    pub(crate) fn of_nodes(id: u64, kind: &str, nodes: &[NodeId]) -> Self {
+        let mask = nodes.iter().filter(|node| node.0 < 64).fold(0, |mask, node| mask | 1 << node.0);
+        Self { id, kind: sim_runtime::rng::hash_name(kind), nodes: mask }
+    }
+}

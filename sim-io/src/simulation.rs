@@ -26,6 +26,7 @@
 //! | `typed` | the way back to that type, for code that is generic over scenarios |
 //! | `run` | [`Run`] and [`Node`]: what the program may ask |
 //! | `custom_fault` | [`CustomFault`]: a fault that the program defines |
+//! | `scripts` | futures that cause faults, and whether the faults that a test asks for have struck |
 //! | `old_datagrams` | a custom fault that any program can add: late copies of datagrams |
 //! | `probes`, `prober` | [`Probes`]: writes and reads at every server after outages |
 //! | `twin` | a second node with the identity of a process |
@@ -59,6 +60,7 @@ mod typed;
 mod phase;
 mod run;
 mod custom_fault;
+mod scripts;
 mod old_datagrams;
 mod probes;
 mod prober;

@@ -11,6 +11,8 @@ use std::env;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use crate::query::StackFrame;
+
 /// One frame of a backtrace.
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Frame {
@@ -104,6 +106,36 @@ impl Frames {
             frames.push(Frame { function: function.to_owned(), place: None });
         }
         Self(frames)
+    }
+
+    /// Of a stack that was read in another process.
+    pub(crate) fn of_stack(frames: &[StackFrame]) -> Self {
+        let frame = |(function, place): &StackFrame| Frame {
+            function: function.clone(),
+            place: place.clone().map(|(path, line)| Place { path, line, column: 0 }),
+        };
+        Self(frames.iter().map(frame).collect())
+    }
+
+    /// The async functions and blocks that the function `caller` polls, with their lines, innermost first. Those of std and of the
+    /// simulator are left out.
+    pub(crate) fn awaits_above(&self, caller: &str) -> Vec<String> {
+        let end = self.0.iter().rposition(|frame| frame.function.contains(caller)).unwrap_or(0);
+        let is_foreign = |frame: &&Frame| match frame.owner() {
+            Some(owner) => matches!(owner, Owner::Program | Owner::Dependency),
+            None => !["core::", "std::", "sim_"]
+                .iter()
+                .any(|ours| frame.function.trim_start_matches('<').starts_with(ours)),
+        };
+        let text = |frame: &Frame| {
+            let (function, _) = frame.function.split_once("::{").filter(|_| frame.function.ends_with('}'))?;
+            let line = frame.place.as_ref().map(|_| format!(" ({})", frame.line())).unwrap_or_default();
+            Some(format!("`{function}`{line}"))
+        };
+
+        let mut awaits: Vec<String> = self.0[..end].iter().filter(is_foreign).filter_map(text).collect();
+        awaits.dedup();
+        awaits
     }
 
     /// Index of the innermost frame of the program.

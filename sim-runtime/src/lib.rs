@@ -10,6 +10,7 @@
 //! | event | code |
 //! |---|---|
 //! | A task is chosen | `RunQueue::pop` in `executor/run_queue.rs`; the order comes from a [`schedule::Scheduler`] |
+//! | A marked future is dropped | `Watch::poll_watched` in `cancel/watch.rs`; `cancel/fate.rs` chooses it |
 //! | A task is polled | `World::poll` in `executor/mod.rs` |
 //! | Time moves | `World::fire` in `executor/mod.rs`, to the next timer; `blocking.rs`, for code that blocks |
 //! | A device is called | `World::fire` in `executor/mod.rs` calls [`device::Device::fire`] |
@@ -34,6 +35,8 @@
 //! | [`mod@task`] | `spawn`, `JoinHandle`, task identity |
 //! | `yielding` | [`yield_now`]: lets other tasks run |
 //! | [`schedule`] | schedulers: how ready tasks are ranked |
+//! | `cancel` | [`cancellable`]: futures that the seed may drop |
+//! | `decision` | orders of tasks and cancellations as parts of a timeline |
 //! | [`timer`] | timer queue |
 //! | [`time`] | `Instant`, `sleep`, `timeout`, `interval`; a clock for each node |
 //! | `blocking` | virtual time for code that blocks or spins |
@@ -48,6 +51,7 @@
 //! | [`trace`] | trace records and the behaviour digest |
 //! | [`event`] | `tracing` events of the program |
 //! | [`export`] | events, assertions and panics of code in another process |
+//! | `query` | questions of such code |
 //! | `external` | shutdown and hangs of such code |
 //! | `waiting_loops` | loops in which such code waits without a system call |
 //! | [`probe`] | windows and points: moments that faults can aim at |
@@ -87,6 +91,9 @@ pub mod real;
 pub mod task;
 mod yielding;
 pub mod schedule;
+mod cancel;
+#[doc(hidden)]
+pub mod decision;
 pub mod timer;
 pub mod time;
 mod blocking;
@@ -102,6 +109,8 @@ mod record;
 pub mod trace;
 pub mod event;
 pub mod export;
+#[doc(hidden)]
+pub mod query;
 #[doc(hidden)]
 pub mod external;
 mod moment;
@@ -138,6 +147,7 @@ pub mod frames;
 pub mod words;
 mod deprecated;
 
+pub use cancel::cancellable;
 #[doc(hidden)]
 pub use executor::Occasion;
 pub use executor::WAKE_HOLD;

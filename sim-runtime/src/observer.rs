@@ -17,6 +17,7 @@ use std::sync::Arc;
 
 use crate::ambient::{HostCall, HostVariation};
 use crate::assert::Site;
+use crate::decision::DecisionLog;
 use crate::device::DeviceId;
 use crate::event::Event;
 use crate::handle::Handle;
@@ -238,6 +239,7 @@ pub struct RunContext {
     pub(crate) observer: Option<Rc<dyn RunObserver>>,
     pub(crate) host: Option<HostVariation>,
     pub(crate) progress: Option<Arc<RunMonitor>>,
+    pub(crate) decisions: Option<DecisionLog>,
     has_world: Cell<bool>,
 }
 
@@ -258,6 +260,13 @@ impl RunContext {
     #[must_use]
     pub fn with_host(self, host: HostVariation) -> Self {
         Self { host: Some(host), ..self }
+    }
+
+    /// Has the decisions of the run noted in `log`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_decisions(self, log: DecisionLog) -> Self {
+        Self { decisions: Some(log), ..self }
     }
 
     /// A world in which nothing has happened. Everything in it follows from `seed` and `options`.

@@ -14,6 +14,11 @@ use crate::trace::TaskPanicked;
 use crate::verdict::{Category, without_notes};
 use crate::words::{panic_message, without_numbers};
 
+/// A part of tokio's message when its timers, sockets or tasks are used in a task of ours.
+const NO_TOKIO_RUNTIME: &str = "must be called from the context of a Tokio";
+const USE_ON_TOKIO: &str =
+    "tokio code runs in a node of its own: return a `Simulation`, and wrap the future in `on_tokio`";
+
 struct Panic {
     place: String,
     message: String,
@@ -95,6 +100,9 @@ impl Handle {
     pub(crate) fn note_panic(&self, message: &str) -> String {
         let captured = CAPTURED.with(|captured| std::mem::take(&mut *captured.borrow_mut())).pop();
         let place = captured.map_or_else(|| "an unknown place".to_owned(), |panic| panic.place);
+        if message.contains(NO_TOKIO_RUNTIME) {
+            return self.report_panic(&place, &format!("{message}\n  help: {USE_ON_TOKIO}"));
+        }
         self.report_panic(&place, message)
     }
 

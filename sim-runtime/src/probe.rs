@@ -27,6 +27,7 @@ use crate::device::{Coverage, DeviceApi};
 use crate::handle::Handle;
 pub use crate::moment::{Moment, Role};
 use crate::node::{NodeId, Owner};
+use crate::query::{self, Topic};
 use crate::rng::{hash_name, mix};
 use crate::sync::oneshot;
 use crate::trace::WindowHit;
@@ -224,7 +225,7 @@ impl Handle {
         }
     }
 
-    fn pass_point(&self, name: &'static str, node: NodeId) {
+    pub(crate) fn pass_point(&self, name: &'static str, node: NodeId) {
         let opened = Opened { node, opened_ns: self.now_ns(), expected_ns: None };
         let is_awaited = {
             let mut windows = self.core.windows.borrow_mut();
@@ -353,17 +354,27 @@ pub fn window(moment: Moment, expected: Option<Duration>) -> WindowGuard {
 }
 
 /// A moment on the current node: a window that is closed at once. It counts as hit when a fault strikes the node
-/// within 2 ms. Outside a run nothing happens.
+/// within 2 ms. It works in tasks and in tokio nodes. Outside a run nothing happens.
 pub fn point(moment: Moment) {
-    if let Some(handle) = context::try_current() {
-        handle.pass_point(moment.name(), handle.owner().node);
+    match context::try_current() {
+        Some(handle) => handle.pass_point(moment.name(), handle.owner().node),
+        None => point_of_process(moment),
     }
+}
+
+#[cold]
+fn point_of_process(moment: Moment) {
+    query::ask(|| Topic::Point(moment.name().to_owned()));
 }
 
 /// Waits for the next such window or point, on `node` or anywhere.
 ///
 /// # Panics
 /// Outside a run.
+///
+/// # Cancel safety
+/// Not cancel safe: the wait begins at the call, and a dropped future loses the moment that it was told of. A new call waits
+/// for a later one.
 pub fn next(moment: Moment, node: Option<NodeId>) -> impl Future<Output = Opened> + use<> {
     let handle = context::current();
     let (tell, told) = oneshot::channel();

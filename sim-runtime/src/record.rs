@@ -277,4 +277,6 @@ records! {
     EventCaptured = 7 { /** Number of events before it, without those of libraries. */ ordinal, /** Hash of name, level and fields. */ digest }
     /// A `tracing` event of a downloaded package was captured. It is not in the behaviour digest.
     LibraryEvent = 8 { /** Hash of name, level and fields. */ digest }
+    /// A [marked future](crate::cancellable) is about to be dropped.
+    FutureCancelled = 9 { /** The number of its wait, from 1. */ wait }
 }

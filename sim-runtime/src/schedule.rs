@@ -1,7 +1,8 @@
 //! Schedulers: how ready tasks are ranked.
 //!
 //! A [`Scheduler`] gives each ready task a rank. The highest runs first, ties in order of waking. The default rank is a hash
-//! of (task identity, time bucket), so the order of two tasks at one moment does not depend on earlier ones.
+//! of the task, the time bucket, and the number of the task's polls in that bucket. So every order can occur, and the order of two
+//! tasks at one moment does not depend on earlier buckets or on other tasks.
 //!
 //! Not here: the queue of ready tasks (`executor/run_queue.rs`); held wakes (`executor/held_wakes.rs`), without which
 //! two tasks are almost never ready at once.
@@ -9,7 +10,6 @@
 use serde::{Deserialize, Serialize};
 use sim_ordered::CompactSort;
 
-use crate::condition::BUCKET_NS;
 use crate::node::Owner;
 use crate::rng::{Stream, hash_name, mix};
 
@@ -34,7 +34,7 @@ pub trait Scheduler {
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Schedule {
-    /// By hash of (task identity, bucket of 2 ms).
+    /// In any order that is possible: also among the tasks of one loop, and between their steps within one instant.
     #[default]
     #[serde(alias = "field")]
     Shuffled,
@@ -49,9 +49,32 @@ pub enum Schedule {
     },
 }
 
+/// The first nanosecond of the bucket that contains `now_ns`. Buckets have about 2 ms, and a width that takes no division.
+#[inline(always)]
+pub(crate) fn bucket_start_ns(now_ns: u64) -> u64 {
+    now_ns & !((1 << 21) - 1)
+}
+
+/// The number of the next of some events, after the one with the number `latest`. Counting begins anew in each bucket, at the
+/// bucket's start time, so that one more event changes no number in a later bucket.
+#[inline(always)]
+pub(crate) fn next_in_bucket(latest: u64, now_ns: u64) -> u64 {
+    latest.wrapping_add(1).max(bucket_start_ns(now_ns))
+}
+
+/// A ready task, as the given schedulers see it.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Contender {
+    pub(crate) info: TaskInfo,
+    /// Differs also between tasks of one identity.
+    pub(crate) instance: u64,
+    /// The number of its next poll; see [`next_in_bucket`].
+    pub(crate) step: u64,
+}
+
 /// The scheduler in use; the given ones are called directly.
 pub(crate) enum Ranking {
-    Shuffled(u64),
+    Shuffled(Shuffle),
     Fifo,
     Pct(Box<Pct>),
     Custom(Box<dyn Scheduler>),
@@ -60,25 +83,66 @@ pub(crate) enum Ranking {
 impl Ranking {
     pub(crate) fn new(schedule: Schedule, seed: u64) -> Self {
         match schedule {
-            Schedule::Shuffled => Self::Shuffled(mix(seed, hash_name("schedule"))),
+            Schedule::Shuffled => Self::Shuffled(Shuffle::new(seed)),
             Schedule::Fifo => Self::Fifo,
             Schedule::Pct { depth, horizon_ms } => Self::Pct(Box::new(Pct::new(seed, depth, horizon_ms))),
         }
     }
 
-    /// Whether a rank depends on nothing but the task and the bucket, so that it may be asked for later or never.
+    /// Whether a rank depends on nothing but the task and the time, so that it may be asked for later or never.
     #[inline]
     pub(crate) fn is_pure(&self) -> bool {
         matches!(self, Self::Shuffled(_) | Self::Fifo)
     }
 
     #[inline(always)]
-    pub(crate) fn rank(&mut self, task: TaskInfo, now_ns: u64) -> u64 {
+    pub(crate) fn rank(&mut self, task: Contender, now_ns: u64) -> u64 {
         match self {
-            Self::Shuffled(seed) => mix(mix(*seed, task.identity), now_ns / BUCKET_NS),
+            Self::Shuffled(shuffle) => shuffle.rank(task, now_ns),
             Self::Fifo => 0,
-            Self::Pct(pct) => pct.rank(task, now_ns),
-            Self::Custom(scheduler) => scheduler.rank(task, now_ns),
+            Self::Pct(pct) => pct.rank(task.info, now_ns),
+            Self::Custom(scheduler) => scheduler.rank(task.info, now_ns),
+        }
+    }
+}
+
+/// The ranks of [`Schedule::Shuffled`].
+///
+/// A step of a task gets its rank when it is woken, and keeps it until it runs. Each bucket has one of three ways to draw ranks:
+///
+/// | share | the rank of a step | good at |
+/// |---|---|---|
+/// | 5/8 | is random | every order. A step stays behind `k` steps of another task with a chance of 1 in `k + 1` |
+/// | 1/8 | falls with the task's steps so far, give or take three | short delays. Tasks take turns, which `n` random ranks make them do once in `n!` |
+/// | 2/8 | is the same for all steps of the task, and near that of tasks with its identity | long delays. A task and its helpers stay ahead for any number of steps |
+///
+/// The first is that of Yuan, Yang and Gu: "Partial Order Aware Concurrency Sampling", CAV 2018.
+pub(crate) struct Shuffle {
+    seed: u64,
+    /// The bucket that was ranked last, and its random bits.
+    bucket_start_ns: u64,
+    salt: u64,
+}
+
+impl Shuffle {
+    fn new(seed: u64) -> Self {
+        let seed = mix(seed, hash_name("schedule"));
+        Self { seed, bucket_start_ns: 0, salt: mix(seed, 0) }
+    }
+
+    #[inline(always)]
+    fn rank(&mut self, task: Contender, now_ns: u64) -> u64 {
+        let start_ns = bucket_start_ns(now_ns);
+        if start_ns != self.bucket_start_ns {
+            self.bucket_start_ns = start_ns;
+            self.salt = mix(self.seed, start_ns);
+        }
+
+        let random = || mix(self.salt ^ task.instance, task.step);
+        match self.salt & 7 {
+            0 | 1 => mix(self.salt, task.info.identity) << 32 | mix(self.salt, task.instance) >> 32,
+            2 => !(task.step.wrapping_sub(start_ns) << 32).wrapping_add((random() >> 32) * 3),
+            _ => random(),
         }
     }
 }

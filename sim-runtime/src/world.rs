@@ -19,11 +19,13 @@ use crate::ambient::Ambient;
 use crate::assert::Sites;
 use crate::backend::Backend;
 use crate::blocking::Blocking;
+use crate::cancel::Cancellations;
 use crate::check::RunChecks;
 use crate::condition::Conditions;
+use crate::decision::{self, DecisionKind, DecisionLog};
 use crate::device::{AnyDevice, DEVICES};
 use crate::event::Events;
-use crate::executor::{ExecutorState, Holds};
+use crate::executor::{Contests, ExecutorState, Holds};
 pub use crate::handle::Handle;
 use crate::invariant::Invariant;
 use crate::monitor::RunMonitor;
@@ -33,7 +35,7 @@ pub use crate::options::Options;
 use crate::probe::Windows;
 use crate::refused::RefusedCalls;
 use crate::rng::{Draws, Stream, hash_name, mix};
-use crate::schedule::{Ranking, Scheduler, TaskInfo};
+use crate::schedule::{Ranking, Schedule, Scheduler, TaskInfo};
 use crate::secrets::Secrets;
 use crate::status::Status;
 use crate::subscriptions::Subscriptions;
@@ -75,6 +77,8 @@ pub(crate) struct Core {
     pub(crate) limit_ns: Cell<u64>,
     pub(crate) executor: RefCell<ExecutorState>,
     pub(crate) born: Cell<u64>,
+    /// The number of the latest spawn that no task has made, as of a node's main task; see `next_in_bucket`.
+    pub(crate) spawn_outside_tasks: Cell<u64>,
     /// The main task. The run ends with it.
     pub(crate) main: Cell<Option<u32>>,
     last_place: Cell<(Option<&'static Location<'static>>, u64)>,
@@ -95,6 +99,8 @@ pub(crate) struct Core {
     pub(crate) ambient: Ambient,
     pub(crate) blocking: Blocking,
     pub(crate) conditions: Conditions,
+    pub(crate) cancellations: Cancellations,
+    pub(crate) decisions: Option<DecisionLog>,
     pub(crate) trace: RefCell<Trace>,
     pub(crate) events: RefCell<Events>,
     pub(crate) subscriptions: RefCell<Subscriptions>,
@@ -174,12 +180,16 @@ impl World {
             host
         };
         let window_last_step = options.steps_in_window.into();
+        let order = decision::pins(DecisionKind::Order, &options.overrides);
+        let schedule = if order.is_some() { Schedule::Fifo } else { options.schedule };
+        let contests = Contests::new(order.filter(|pins| !pins.is_empty()), context.decisions.clone());
         let core = Core {
             seed,
             now_ns: Cell::new(0),
             limit_ns: Cell::new(options.limit_ns),
-            executor: RefCell::new(ExecutorState::new(Ranking::new(options.schedule, seed), host)),
+            executor: RefCell::new(ExecutorState::new(Ranking::new(schedule, seed), contests, host)),
             born: Cell::new(0),
+            spawn_outside_tasks: Cell::new(0),
             main: Cell::new(None),
             last_place: Cell::new((None, 0)),
             roles_taken: Cell::new(0),
@@ -188,6 +198,8 @@ impl World {
             observing: Cell::new(false),
             nested_waits: NestedWaits::default(),
             conditions: Conditions::new(seed, options.overrides.clone(), draws.clone()),
+            cancellations: Cancellations::new(&options.overrides),
+            decisions: context.decisions.clone(),
             rates_changed: Cell::new(false),
             draws,
             observer,

@@ -29,7 +29,7 @@ use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::mix;
 use sim_runtime::sync::{Either, race};
 use sim_runtime::time::sleep;
-use sim_runtime::{Handle, task};
+use sim_runtime::{Handle, cancellable, task};
 
 use super::operator;
 use super::parameters::{self, Config, Parameters};
@@ -48,6 +48,9 @@ const FOR_EVER: Duration = Duration::from_secs(1 << 32);
 
 /// After so many operations of a client, other registers get the values that repeat.
 const OPERATIONS_PER_REGISTER: u64 = 32;
+
+/// One call in so many may be dropped by the seed. Each drop is an unknown outcome, and those make a history costly to check.
+const CALLS_PER_MARK: u64 = 24;
 
 /// Extends the run after the faults until all clients have finished or given up.
 pub fn allow_recovery(config: &mut Config) {
@@ -234,8 +237,8 @@ impl Lane {
         let sequence = session.next.get();
         let call = self.recorder.begin(self.process, session.client.session(), sequence, op);
         session.next.set(Sequence(sequence.0 + 1));
-        match race(session.client.call(op, FOR_EVER), give_up(&self.shared.me)).await {
-            Either::Left(Ok(reply)) => {
+        match race(self.ask(&session.client, op), give_up(&self.shared.me)).await {
+            Either::Left(Some(Ok(reply))) => {
                 self.recorder.answered(call, &reply);
                 let is_failure = matches!(reply, OpReply::Mismatch(_) | OpReply::Refused);
                 self.world.count(if is_failure { OPERATIONS_FAILED } else { OPERATIONS_OK }, 1);
@@ -246,7 +249,7 @@ impl Lane {
                 self.recorder.given_up(call);
                 self.world.count(OPERATIONS_UNKNOWN, 1);
                 self.process = self.shared.next_process();
-                let has_ended = matches!(unknown, Either::Left(Err(Unknown::SessionEnded)));
+                let has_ended = matches!(unknown, Either::Left(Some(Err(Unknown::SessionEnded))));
                 if has_ended {
                     self.world.count("operations in a session that had ended", 1);
                 }
@@ -255,6 +258,18 @@ impl Lane {
                 }
                 None
             }
+        }
+    }
+
+    /// `None` if the call was dropped. That tests the client only if its session is used afterwards.
+    async fn ask(&self, client: &Client, op: Op) -> Option<Result<OpReply, Unknown>> {
+        let is_marked = self.shared.me.parameters().sessions_outlive_unknowns
+            && self.ordinal.is_multiple_of(CALLS_PER_MARK);
+        if is_marked {
+            // The box keeps the future of the usual call small.
+            Box::pin(cancellable(client.call(op, FOR_EVER))).await
+        } else {
+            Some(client.call(op, FOR_EVER).await)
         }
     }
 

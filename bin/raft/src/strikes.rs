@@ -25,6 +25,9 @@ use super::{RaftTimeline, calm, idle_connections, lost_files, operator, settings
 const OLD_DATAGRAMS: FaultName = FaultName::new("old datagrams");
 
 pub(super) fn draw(draws: &Draws, timeline: &mut RaftTimeline) {
+    if timeline.plan.kinds.is_empty() {
+        return;
+    }
     calm::draw_faults(draws, timeline);
     lost_files::draw(draws, timeline);
     idle_connections::draw(draws, timeline);

@@ -48,7 +48,7 @@ impl Raft {
         let raft = if without.has(Feature::Pursuit) {
             raft.faults(PlanConfig { aims: Vec::new(), ..plans::usual_faults() })
         } else {
-            Pursuit::add_all(raft.faults(plans::usual_faults())).draw_faults(strikes::draw)
+            Pursuit::add_all(raft.faults(plans::usual_faults())).draw_any_faults(strikes::draw)
         };
         let raft = raft
             .network(network())

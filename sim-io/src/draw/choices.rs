@@ -32,8 +32,8 @@ pub(crate) struct Choices {
     pub pursuits: Vec<(&'static str, PlanConfig)>,
     pub draw: Option<Draw>,
     pub draw_faults: Option<DrawFaults>,
-    /// Also in a seed without built-in faults.
-    pub always_draws_faults: bool,
+    /// That function draws faults at random, and no test relies on each to strike.
+    pub is_own_planner: bool,
     pub bad_disks_percent: u32,
     pub lost_disks_percent: u32,
     pub lasting_faults_percent: u32,
@@ -59,7 +59,7 @@ impl Default for Choices {
             pursuits: Vec::new(),
             draw: None,
             draw_faults: None,
-            always_draws_faults: false,
+            is_own_planner: false,
             bad_disks_percent: 0,
             lost_disks_percent: 0,
             lasting_faults_percent: 0,

@@ -146,7 +146,8 @@ fn inserted(config: &PlanConfig, kind: DrawnKind<'_>, node: NodeId, stream: &mut
     let own = Stream::derive(stream.range(0, u64::MAX - 1), "inserted fault");
     let delay_ns = soon_us(stream) * 1_000;
     let mut fault = kind.fault(FaultDraws::new(config, own), 0, delay_ns);
-    let struck = config.servers + if config.clients_struck_per_million > 0 { config.clients } else { 0 };
+    let struck = config.servers
+        + if config.clients_struck_per_million > 0 || config.servers == 0 { config.clients } else { 0 };
     if !fault.trigger.is_aimed() && (1..=struck).contains(&node.0) && stream.chance(500_000) {
         let mut is_first = true;
         fault.action.replace_targets(|_| std::mem::take(&mut is_first), &Target::Hit);

@@ -122,8 +122,9 @@ impl<'a> FaultDraws<'a> {
 
     /// A server; or a client, where clients are struck too.
     fn any(&mut self) -> NodeId {
-        let server = NodeId(self.stream.range(1, u64::from(self.config.servers)) as u16);
-        let PlanConfig { servers, clients, clients_struck_per_million, .. } = *self.config;
+        let (servers, clients) = self.config.targets_and_clients();
+        let server = NodeId(self.stream.range(1, servers.into()) as u16);
+        let clients_struck_per_million = self.config.clients_struck_per_million;
         // No draw where they are not: what follows stays the same.
         if clients == 0 || clients_struck_per_million == 0 || !self.stream.chance(clients_struck_per_million)
         {
@@ -138,13 +139,14 @@ impl<'a> FaultDraws<'a> {
         let several = u64::from(several_per_million);
         let one = self.one();
         let mut servers = self.servers();
-        let how_many = self.stream.range(2, u64::from(self.config.servers).max(3) - 1) as usize;
+        let how_many = self.stream.range(2, (servers.len() as u64).max(3) - 1) as usize;
         if draw < several && servers.len() > 2 {
             servers.truncate(how_many);
             servers.compact_sort();
             Target::Nodes(servers)
         } else if draw < several + u64::from(all_per_million) {
-            Target::AllServers
+            servers.compact_sort();
+            if self.config.servers == 0 { Target::Nodes(servers) } else { Target::AllServers }
         } else {
             one
         }
@@ -161,7 +163,8 @@ impl<'a> FaultDraws<'a> {
 
     /// The servers in random order.
     fn servers(&mut self) -> Vec<NodeId> {
-        let mut servers: Vec<NodeId> = (1..=self.config.servers).map(NodeId).collect();
+        let (servers, _) = self.config.targets_and_clients();
+        let mut servers: Vec<NodeId> = (1..=servers).map(NodeId).collect();
         self.stream.shuffle(&mut servers);
         servers
     }
@@ -169,7 +172,7 @@ impl<'a> FaultDraws<'a> {
     /// Two sides with at least a server each, where there are two; each client on one of them.
     pub(super) fn halves(&mut self) -> Vec<Vec<NodeId>> {
         let mut left = self.servers();
-        let at = self.stream.range(1, u64::from(self.config.servers).max(2) - 1) as usize;
+        let at = self.stream.range(1, (left.len() as u64).max(2) - 1) as usize;
         let right = left.split_off(at);
         self.with_clients(left, right)
     }
@@ -184,7 +187,8 @@ impl<'a> FaultDraws<'a> {
     }
 
     fn with_clients(&mut self, mut left: Vec<NodeId>, mut right: Vec<NodeId>) -> Vec<Vec<NodeId>> {
-        for client in 1..=self.config.clients {
+        let (_, clients) = self.config.targets_and_clients();
+        for client in 1..=clients {
             let side = if self.stream.chance(500_000) { &mut left } else { &mut right };
             side.push(NodeId(self.config.servers + client));
         }

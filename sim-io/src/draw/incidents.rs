@@ -29,7 +29,8 @@ fn faults_of(incident: Incident, seed: u64, config: &PlanConfig) -> Vec<Entry> {
     let mut stream = Stream::derive(seed, &format!("incident: {incident:?}"));
     let end_ns = config.heal_at_ms * MS;
     let mut at_ns = stream.range((config.first_ms * MS).min(end_ns / 2), end_ns / 2);
-    let servers = 1..=config.servers;
+    let (targets, _) = config.targets_and_clients();
+    let servers = 1..=targets;
     let strikes: Vec<(u64, Action, u64)> = match incident {
         Incident::RollingDeploy => {
             let restart = |server| {
@@ -41,7 +42,7 @@ fn faults_of(incident: Incident, seed: u64, config: &PlanConfig) -> Vec<Entry> {
             servers.map(restart).collect()
         }
         Incident::ZoneOutage => {
-            let zone = stream.below(3) as u16 % config.servers.max(1);
+            let zone = stream.below(3) as u16 % targets.max(1);
             let target = nodes(servers.filter(|server| server % 3 == (zone + 1) % 3));
             vec![(at_ns, Action::built_in(PowerOff { target }), end_ns - at_ns)]
         }
@@ -52,12 +53,12 @@ fn faults_of(incident: Incident, seed: u64, config: &PlanConfig) -> Vec<Entry> {
             victim.map(kill).into_iter().collect()
         }
         Incident::DiskFull => {
-            let server = 1 + stream.below(config.servers.max(1).into()) as u16;
+            let server = 1 + stream.below(targets.max(1).into()) as u16;
             let what = DiskFull { target: nodes([server]), room_bytes: stream.below(4_096) };
             vec![(at_ns, Action::built_in(what), end_ns - at_ns)]
         }
         Incident::StartedTwice => {
-            let server = 1 + stream.below(config.servers.max(1).into()) as u16;
+            let server = 1 + stream.below(targets.max(1).into()) as u16;
             let what = StartTwice { target: nodes([server]) };
             vec![(at_ns, Action::built_in(what), stream.range(50 * MS, 1_000 * MS))]
         }

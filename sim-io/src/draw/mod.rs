@@ -18,7 +18,7 @@
 //! | long outage: faults | those with its times | the outage, and the time in which workloads are idle | `swarm: long outage` | `long_outage` |
 //! | targets | all, if kinds are limited or services named | the services that are struck; other targets | `swarm: some services`, .. | `targets` |
 //! | probes | those with rare moments, or the program's choice | nothing: one entry lasts throughout | | `probing` |
-//! | the program's `draw_faults` | those with built-in kinds | any change of the faults | `swarm: NAME` | |
+//! | the program's `draw_faults` | all | any change of the faults | `swarm: NAME` | |
 //!
 //! `faultrun` uses the program's `draw` to fit the times of faults to the measured cluster. It chooses the [`Stages`] of each seed
 //! itself, and adds the faults of its own planners at the end; see its `faults/choices.rs`.
@@ -61,7 +61,7 @@ pub use stages::Stages;
 
 use crate::config::{CoreConfig, CoreTimeline};
 use crate::net::TcpConfig;
-use crate::plan::{PlanConfig, Table};
+use crate::plan::{FullPlan, PlanConfig, Table};
 use long_outage::LongOutage;
 
 /// A seed whose faults are not drawn yet.
@@ -122,6 +122,25 @@ impl Choices {
 
     /// Draws the faults of a seed.
     pub fn timeline(&self, configured: Configured) -> CoreTimeline {
+        let (plan, draws, config) = self.draw_plan(configured);
+        let mut timeline = plan.into_timeline(draws.seed, config);
+        if let Some(draw_faults) = &self.draw_faults {
+            draw_faults(&draws, &mut timeline);
+        }
+        timeline
+    }
+
+    /// Whether the program's `draw_faults` adds faults that a test relies on.
+    pub fn has_script(&self) -> bool {
+        self.draw_faults.is_some() && !self.is_own_planner
+    }
+
+    /// The faults of a seed before the program's `draw_faults`.
+    pub fn drawn_plan(&self, configured: Configured) -> FullPlan {
+        self.draw_plan(configured).0
+    }
+
+    fn draw_plan(&self, configured: Configured) -> (FullPlan, Draws, CoreConfig) {
         let Configured { draws, config, mut table, stages, long_outage } = configured;
         let seed = draws.seed;
         let heal_at_ms = long_outage.map_or(config.faults.heal_at_ms, |long| long.from_ms);
@@ -147,13 +166,7 @@ impl Choices {
         if self.probing.as_ref().is_some_and(|probing| probing.is_wanted(&config, &plan, has_rare_moments)) {
             probe_from(&mut plan, 0, &config);
         }
-        let mut timeline = plan.into_timeline(seed, config);
-        if let Some(draw_faults) =
-            self.draw_faults.as_ref().filter(|_| self.always_draws_faults || !timeline.plan.kinds.is_empty())
-        {
-            draw_faults(&draws, &mut timeline);
-        }
-        timeline
+        (plan, draws, config)
     }
 
     /// A program that switches off the built-in faults also switches off the custom ones.

@@ -22,7 +22,7 @@ use super::fault::FaultDraws;
 use super::incidents;
 use super::kind::DrawnKind;
 use crate::frozen::{Plan, ids};
-use crate::plan::{CustomKind, Entry, FullPlan, PlanConfig, Table};
+use crate::plan::{CustomKind, Entry, FullPlan, Incident, PlanConfig, Table};
 
 const MS: u64 = 1_000_000;
 
@@ -30,7 +30,7 @@ impl Plan {
     /// The plan of `seed`.
     ///
     /// # Panics
-    /// If a kind is switched on and there are no servers, or the shortest time between faults is 0.
+    /// If a kind is switched on and there is no node that it may strike, or the shortest time between faults is 0.
     pub fn derive(seed: u64, config: &PlanConfig) -> Self {
         plain_plan(seed, config, &Table::default()).built_in()
     }
@@ -38,6 +38,7 @@ impl Plan {
 
 /// See [`Plan::derive`].
 pub(super) fn plain_plan(seed: u64, config: &PlanConfig, table: &Table) -> FullPlan {
+    expect_targets(config);
     let mut plan = FullPlan {
         servers: config.servers,
         clients: config.clients,
@@ -50,12 +51,25 @@ pub(super) fn plain_plan(seed: u64, config: &PlanConfig, table: &Table) -> FullP
     plan
 }
 
+/// Without servers, faults of links and custom faults strike the workloads. The others do so only if the test allows it, since a
+/// workload that is killed starts again from its beginning.
+fn expect_targets(config: &PlanConfig) {
+    let has_only_spared_nodes =
+        config.servers == 0 && config.clients > 0 && config.clients_struck_per_million == 0;
+    let needs_machines = config.enabled().any(|kind| !kind.is_of_links())
+        || config.incidents.iter().any(|incident| *incident != Incident::ClientGivesUp);
+    assert!(
+        !(has_only_spared_nodes && needs_machines),
+        "these faults spare workloads, and the simulation has no process: add `.strike_clients()` to its `PlanConfig`"
+    );
+}
+
 fn sequences(seed: u64, config: &PlanConfig, table: &Table) -> Vec<Entry> {
     let (kinds, mut faults) = (DrawnKind::enabled(config, table), Vec::new());
     if kinds.is_empty() {
         return faults;
     }
-    assert!(config.servers > 0, "a plan needs servers to harm");
+    assert!(config.servers + config.clients > 0, "faults need a process or a workload to strike");
     assert!(config.every_min_ms > 0, "faults without any time between them would never end");
     if kinds.iter().any(|(kind, _)| kind.own_ids().is_none()) {
         faults = shared_sequence(seed, config);

@@ -9,6 +9,7 @@
 //! | 1,000,000 × (1,000 + n) | the nth [`Incident`]; the first is the rolling deploy |
 //! | 1,900,000,000 | rare moments, then premises |
 //! | 2,000,000,000 | sweeps |
+//! | 4,000,000,000 | the calls of `crate::script` |
 //!
 //! Invariant: these numbers never change. An id seeds the draws of its fault, and what a power loss leaves of a disk.
 
@@ -19,6 +20,7 @@ use crate::plan::{FaultKind, FullPlan, Incident, Table};
 pub(crate) const FIRST_SHARED: u32 = 1;
 pub(crate) const FIRST_AT_RARE_MOMENTS: u32 = 1_900_000_000;
 pub(crate) const FIRST_OF_SWEEPS: u32 = 2_000_000_000;
+pub(crate) const FIRST_SCRIPTED: u32 = 4_000_000_000;
 
 const BLOCK_SIZE: u32 = 1_000_000;
 const FIRST_CUSTOM_BLOCK: u32 = 100;

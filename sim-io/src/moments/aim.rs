@@ -50,6 +50,7 @@ impl fmt::Display for MomentAim<'_> {
             MomentKind::Connect => "a connect to",
             MomentKind::Send => "a send on",
             MomentKind::Receive => "a receive on",
+            MomentKind::Wait => "a wait of",
         };
         write!(f, "{call} {}", self.object)
     }

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use serde::Serialize;
+use sim_runtime::decision::MarkedWait;
 use sim_runtime::{Handle, NodeId};
 
 use super::{Call, MomentKind};
@@ -76,6 +77,15 @@ impl Classifier {
             place,
             in_flight: activity.windows.into_iter().chain(states).collect(),
         }
+    }
+
+    pub fn class_of_wait(self, wait: &MarkedWait) -> MomentClass {
+        /// The later waits of a future are mostly those of a loop, and share a class.
+        const DISTINCT: u64 = 16;
+        let later = if wait.number >= DISTINCT { " or later" } else { "" };
+        let place =
+            format!("{}{later} of the future at {}", wait.number.min(DISTINCT), file_name(&wait.place));
+        MomentClass { node: self.kind_of(wait.node), kind: MomentKind::Wait, place, in_flight: Vec::new() }
     }
 
     fn kind_of(self, node: NodeId) -> &'static str {

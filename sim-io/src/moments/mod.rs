@@ -71,9 +71,12 @@ pub enum MomentKind {
     Send,
     /// The program took a datagram, or bytes of a stream.
     Receive,
+    /// A [marked future](crate::cancellable) has begun to wait. Only a sweep has these moments.
+    Wait,
 }
 
 impl MomentKind {
+    /// Those that a fault of a plan can wait for.
     pub(crate) const ALL: [Self; 10] = [
         Self::Create,
         Self::Write,
@@ -100,6 +103,7 @@ impl MomentKind {
             Self::Connect => "connect",
             Self::Send => "send",
             Self::Receive => "receive",
+            Self::Wait => "wait",
         }
     }
 

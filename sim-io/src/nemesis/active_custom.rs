@@ -10,7 +10,6 @@
 
 use std::cell::RefCell;
 use std::rc::Rc;
-use std::sync::OnceLock;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -20,9 +19,11 @@ use sim_runtime::rng::hash_name;
 use sim_runtime::{Handle, NodeId};
 
 use super::quiet::Quiet;
+use super::scripted::Script;
 use crate::circumstances::Current;
 use crate::holds::Holds;
 use crate::plan::{CustomKind, FaultName, Values};
+use crate::questions::{self, ANSWER_BYTES, Question};
 use crate::records::FaultDetails;
 use crate::thread_log::ThreadLog;
 
@@ -74,6 +75,7 @@ pub(crate) struct CustomFaults {
     pub twins: RefCell<OrderedMap<NodeId, NodeId>>,
     /// See [`treat_as_client`](super::treat_as_client).
     pub(super) spared: RefCell<Vec<NodeId>>,
+    pub(super) script: Rc<Script>,
     quiet: Rc<Quiet>,
     holds: Rc<Holds>,
     circumstances: Rc<Current>,
@@ -162,12 +164,8 @@ impl FaultName {
     #[track_caller]
     fn ask(self, node: Option<NodeId>) -> Option<ActiveFault> {
         let query = Query { key: hash_name(self.as_str()), node };
-        let answer = match EXCHANGE.get() {
-            Some(exchange) => {
-                let mut message = encode(&query);
-                exchange(&mut message);
-                serde_json::from_slice(&message).expect("the simulation answers a node process")
-            }
+        let answer = match questions::ask(Question::ActiveFault(query)) {
+            Some(answer) => answer,
             None => query.answer(&Handle::try_current()?),
         };
         match answer {
@@ -181,20 +179,20 @@ impl FaultName {
 }
 
 /// Asks for a fault on a node; without one, on the caller's.
-#[derive(Serialize, Deserialize)]
-struct Query {
+#[derive(Copy, Clone, Serialize, Deserialize)]
+pub(crate) struct Query {
     key: u64,
     node: Option<NodeId>,
 }
 
 #[derive(Serialize, Deserialize)]
-enum Refusal {
+pub(crate) enum Refusal {
     Undefined,
     Host,
 }
 
 impl Query {
-    fn answer(&self, world: &Handle) -> Result<Option<ActiveFault>, Refusal> {
+    pub(crate) fn answer(self, world: &Handle) -> Result<Option<ActiveFault>, Refusal> {
         let state = world.device::<CustomFaults>();
         let seen = state.kinds.borrow().get(&self.key).ok_or(Refusal::Undefined)?.seen_counter;
         let caller = Some(world.owner().node).filter(|node| *node != NodeId::HOST);
@@ -207,24 +205,5 @@ impl Query {
     }
 }
 
-/// The size of a query of a node process, and of its answer: JSON, padded with spaces. Escapes can double a name.
-pub const FAULT_QUERY_BYTES: usize = 256 + CustomKind::PARAMETERS * (2 * CustomKind::NAME_BYTES + 24);
-
-static EXCHANGE: OnceLock<fn(&mut [u8])> = OnceLock::new();
-
-/// Sets how this node process has a query replaced by the result of [`answer_fault_query`].
-pub fn query_faults_with(exchange: fn(&mut [u8])) {
-    EXCHANGE.get_or_init(|| exchange);
-}
-
-/// Answers the query of a process on the current node; `None` if the bytes are no query.
-pub fn answer_fault_query(query: &[u8]) -> Option<Vec<u8>> {
-    let query: Query = serde_json::from_slice(query).ok()?;
-    Some(encode(&query.answer(&Handle::current())))
-}
-
-fn encode(message: &impl Serialize) -> Vec<u8> {
-    let mut bytes = vec![b' '; FAULT_QUERY_BYTES];
-    serde_json::to_writer(&mut bytes[..], message).expect("names and parameters are limited");
-    bytes
-}
+// Escapes can double a name.
+const _: () = assert!(256 + CustomKind::PARAMETERS * (2 * CustomKind::NAME_BYTES + 24) <= ANSWER_BYTES);

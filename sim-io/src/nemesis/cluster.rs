@@ -16,6 +16,7 @@ use sim_runtime::device::DeviceApi;
 use sim_runtime::{Handle, NodeId, Owner};
 
 use super::active_custom::CustomFaults;
+use super::scripted::Script;
 use crate::fs::{DiskFault, Disks};
 use crate::moments::MomentAim;
 use crate::net::{LinkFault, Net};
@@ -204,7 +205,8 @@ impl Cluster {
                 take_down(&world, &machines, &running, fault);
                 move || {
                     for Owner { node, incarnation } in processes {
-                        if !world.is_up(node) && world.incarnation(node) == incarnation {
+                        let is_still_down = !world.is_up(node) && world.incarnation(node) == incarnation;
+                        if is_still_down && !Script::of(&world).keeps_down(node) {
                             world.boot(node);
                         }
                     }
@@ -224,7 +226,8 @@ impl Cluster {
                 processes.iter().for_each(|process| stop(&world, process.node));
                 move || {
                     let alive = processes.into_iter().filter(|process| world.is_live(*process));
-                    alive.for_each(|process| world.resume(process.node));
+                    let released = alive.filter(|process| !Script::of(&world).keeps_paused(*process));
+                    released.for_each(|process| world.resume(process.node));
                 }
             })
         })

@@ -64,6 +64,10 @@ const MARKED_EVERYWHERE: [Moment; 2] = [FSYNC_IN_FLIGHT, METADATA_CHANGED];
 ///
 /// # Panics
 /// Outside a run, or if the plan names nodes that do not exist, or two of its faults have the same id.
+///
+/// # Cancel safety
+/// Not cancel safe: the faults have their own tasks, which go on after the future is dropped. Nothing is healed at
+/// `heal_at_ns` then.
 pub async fn run(plan: Plan) -> Plan {
     let (plan, begun) = (FullPlan::from(plan), Begun::default());
     run_full(plan.clone(), Table::default(), Rc::default(), begun.clone(), None, true, Pacing::default())
@@ -221,7 +225,7 @@ impl Striker for Nemesis {
         let mut together = self.at_classes.iter().filter(|(aimed, _)| *aimed == id);
         let (node, peer) = (moment.call.owner.node, moment.call.peer);
         let is_reached = |kind| self.reach.has_call(kind, node, peer);
-        !self.is_client(node)
+        self.is_watched(node)
             && !self.is_quiet()
             && together.all(|(_, fault)| fault.fits(moment) && is_reached(fault.whole()))
             && self.fault(id).action.limited_as().is_none_or(is_reached)
@@ -338,6 +342,11 @@ impl Nemesis {
 
     fn is_client(&self, node: NodeId) -> bool {
         node.0 > self.plan.servers || is_spared(&self.world, node)
+    }
+
+    /// Whether faults wait for the node's calls and premises. Without servers, the clients are the program under test.
+    fn is_watched(&self, node: NodeId) -> bool {
+        !self.is_client(node) || self.plan.servers == 0
     }
 
     fn stops_a_client(&self, action: &Action) -> bool {
@@ -458,7 +467,7 @@ impl Nemesis {
             // An invariant may have noticed a broken premise in a record of a client, which the plan need not strike.
             let is_for_servers = name == probe::PREMISE_BROKEN
                 || MARKED_EVERYWHERE.contains(&name) && node.is_none() && !self.strikes_clients;
-            if is_for_servers && self.is_client(opened.node) {
+            if is_for_servers && !self.is_watched(opened.node) {
                 continue;
             }
             let now_ns = self.world.now_ns();
@@ -484,8 +493,7 @@ impl Nemesis {
         let (from_ns, trigger) = self.call_of(fault).unwrap_or((self.world.now_ns(), Trigger::Time));
         let action = fault.action.concrete(|target| cluster.nodes(target));
         self.begun.0.borrow_mut().push(Entry { from_ns, trigger, action, ..*fault });
-        let mask = nodes.iter().filter(|node| node.0 < 64).fold(0, |mask, node| mask | 1 << node.0);
-        let began = FaultBegan { id, kind: hash_name(kind.name()), nodes: mask };
+        let began = FaultBegan::of_nodes(id, kind.name(), &nodes);
         if self.world.owner() == Owner::HOST {
             self.world.emit(began)
         } else {

@@ -4,7 +4,8 @@
 //!   seed ──► [`Plan`]: faults with times and targets ──► [`run`]: waits, begins each fault, ends it
 //! ```
 //!
-//! [`faults`] has the built-in faults, [`PlanConfig`] chooses among them, and [`PlannedFault`] scripts one.
+//! [`faults`] has the built-in faults, [`PlanConfig`] chooses among them, and [`PlannedFault`] adds one to a
+//! timeline. A test causes a fault at one of its own steps with [`crate::script`].
 //!
 //! The code in this folder only runs a plan. Plans are defined in `crate::plan`, drawn in `crate::draw`, and converted to and
 //! from the types of this module in `crate::frozen`.
@@ -16,6 +17,7 @@
 //! | `cluster` | nodes, links and disks as a fault finds them, and effects that several faults share |
 //! | `built_in`, `custom`, `moment_faults` | the effects of built-in faults, of custom ones, and of those that strike one call or caller |
 //! | `deploy` | graceful stops in a rolling deploy |
+//! | `scripted` | the faults that a test causes itself |
 //! | `pacing` | deadlines and rounds, which a program can ask for |
 //! | `driver` | [`run`]: begins and ends faults |
 //!
@@ -29,12 +31,13 @@ mod built_in;
 mod custom;
 mod moment_faults;
 mod deploy;
+pub(crate) mod scripted;
 mod pacing;
 mod driver;
 
 pub use active_custom::ActiveFault;
 #[doc(hidden)]
-pub use active_custom::{FAULT_QUERY_BYTES, answer_fault_query, query_faults_with, quiet};
+pub use active_custom::quiet;
 #[doc(hidden)]
 pub use cluster::treat_as_client;
 #[doc(hidden)]
@@ -48,7 +51,7 @@ pub use {
     quiet::Quiet,
 };
 
-pub(crate) use active_custom::{Actions, CustomFaults};
+pub(crate) use active_custom::{Actions, CustomFaults, Query as FaultQuery};
 pub(crate) use deploy::Deploy;
 pub(crate) use driver::{Begun, OutageWatch, run_full};
 

@@ -173,10 +173,10 @@ impl Net {
         self.network.borrow().net.links.is_cut(from, to)
     }
 
-    /// Whether that link is cut, or a fault slows it, or loses or duplicates its messages.
+    /// Whether that link is cut or held, or a fault slows it, or loses or duplicates its messages.
     pub(crate) fn is_impaired(&self, from: NodeId, to: NodeId) -> bool {
-        let links = &self.network.borrow().net.links;
-        links.is_cut(from, to) || links.has_fault(from, to)
+        let NetworkState { links, held, .. } = &self.network.borrow().net;
+        links.is_cut(from, to) || links.has_fault(from, to) || held.has((from, to))
     }
 
     /// Whether `node` drops new connections for a reason that its program cannot remove. That can long outlast a partition.
@@ -416,6 +416,9 @@ impl Datagrams {
     #[inline]
     fn arrive(&mut self, world: &Handle, net: &mut NetworkState, slot: u32) -> Woken {
         let Header { from, to, .. } = self.packets.get(slot).header;
+        if !net.held.is_empty() && net.held.keep((from, to), Net::ID, slot.into()) {
+            return Woken::default();
+        }
         if net.links.is_cut(from, to) {
             self.lose(world, slot, Lost::Cut);
             return Woken::default();

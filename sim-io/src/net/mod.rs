@@ -64,6 +64,7 @@ mod sample;
 pub(crate) mod counts;
 mod network_state;
 mod link;
+mod held;
 mod packet;
 mod archive;
 mod socket;

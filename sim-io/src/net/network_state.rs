@@ -14,6 +14,7 @@ use super::addresses::Addresses;
 use super::config::NetConfig;
 use super::contents::Contents;
 use super::device::Datagrams;
+use super::held::HeldLinks;
 use super::link::{Fate, Links};
 use super::posix::BufferMemory;
 use super::sample::Sample;
@@ -37,6 +38,7 @@ pub(super) struct Network {
 pub(super) struct NetworkState {
     pub(super) config: NetConfig,
     pub(super) links: Links,
+    pub(super) held: HeldLinks,
     /// By node: its power failed, and it has not been booted since.
     unpowered: Vec<bool>,
     /// Machines that stand still.

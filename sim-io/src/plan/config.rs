@@ -134,6 +134,12 @@ impl PlanConfig {
         *self == Self { heal_at_ms: self.heal_at_ms, ..Self::none().for_nodes(self.servers, self.clients) }
     }
 
+    /// The numbers of the nodes among which faults choose their targets, and of the clients after them. Without servers, the clients
+    /// are the program under test.
+    pub(crate) fn targets_and_clients(&self) -> (u16, u16) {
+        if self.servers == 0 { (self.clients, 0) } else { (self.servers, self.clients) }
+    }
+
     /// The kinds that are switched on.
     pub(crate) fn enabled(&self) -> impl Iterator<Item = FaultKind> {
         self.kinds.iter().filter(|(_, weight)| **weight > 0).map(|(kind, _)| *kind)

@@ -2,6 +2,7 @@
 
 use sim_ordered::OrderedSet;
 use sim_runtime::condition::{ALL_CONDITIONS, Condition, Override};
+use sim_runtime::decision::DecisionKind;
 use sim_runtime::schedule::Schedule;
 use sim_runtime::{NodeId, WAKE_HOLD};
 
@@ -126,7 +127,9 @@ fn check_override(edit: &Override, conditions: Option<&[Condition]>) -> Result<(
         return Err(format!("the override of `{condition}` ends before it begins"));
     }
     let Some(conditions) = conditions else { return Ok(()) };
-    let mut known = fs::CONDITIONS.iter().chain(&net::CONDITIONS).chain([&WAKE_HOLD]).chain(conditions);
+    let of_decisions = DecisionKind::ALL.map(DecisionKind::condition);
+    let of_runtime = of_decisions.iter().chain([&WAKE_HOLD]);
+    let mut known = fs::CONDITIONS.iter().chain(&net::CONDITIONS).chain(of_runtime).chain(conditions);
     if condition != ALL_CONDITIONS && !known.any(|known| known.name() == condition) {
         return Err(format!("unknown condition `{condition}` in an override"));
     }

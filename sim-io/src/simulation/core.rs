@@ -24,6 +24,7 @@ use sim_runtime::waiting_loops::FoundLoops;
 use sim_runtime::{NodeId, World};
 
 use super::custom_fault::Definitions;
+use super::scripts::HostScript;
 use super::{
     AnyParameters, CoreConfig, CoreTimeline, Node, Phase, Probes, Recorded, Run, SimulationConfig, check,
     deprecated, lasting,
@@ -59,6 +60,7 @@ pub struct Core {
     pub(super) workload: Program,
     pub(super) places: Places,
     pub(super) observers: Vec<Observer>,
+    pub(super) scripts: Vec<HostScript>,
     pub(super) phase_hook: Option<PhaseHook>,
     pub(super) distance: Option<Distance>,
     pub(super) readiness: Option<Readiness>,
@@ -85,6 +87,8 @@ pub struct Core {
     pub(super) premises_fail: bool,
     /// Whether a run takes seconds.
     pub(super) is_costly: bool,
+    /// Whether it runs as a Rust test, which has no report in which to list the faults that never struck.
+    pub(super) is_test: bool,
     pub(super) enabled_faults: Option<Vec<String>>,
     /// Since the Unix epoch.
     pub(super) start_time: Option<Duration>,
@@ -109,6 +113,7 @@ impl Core {
             workload: nothing,
             places: Places { processes: Location::caller(), workloads: Location::caller() },
             observers: Vec::new(),
+            scripts: Vec::new(),
             phase_hook: None,
             distance: None,
             readiness: None,
@@ -133,6 +138,7 @@ impl Core {
             panic_ends_run: true,
             premises_fail: false,
             is_costly: false,
+            is_test: false,
             enabled_faults: None,
             start_time: None,
             shutdown_grace: None,

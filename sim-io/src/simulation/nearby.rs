@@ -1,10 +1,12 @@
 //! Timelines near a given one. The search around a stored failure (`recurrence`) begins with them.
 //!
-//! Invariant: a nearby timeline has the same configuration and the same faults, with the same targets and durations. Faults that
+//! Invariant: a nearby timeline has the same configuration, except for a pinned order of tasks, and the same faults, with the same targets and durations. Faults that
 //! begin together still do, and none passes another.
 
 use sim_ordered::{OrderedMap, OrderedSet};
+use sim_runtime::decision::DecisionKind;
 use sim_runtime::rng::{Stream, mix};
+use sim_runtime::schedule::Schedule;
 
 use super::{
     Core, CoreTimeline, MS, Parameters, Simulation, SimulationTimeline, erase_timeline, typed_timeline,
@@ -57,8 +59,24 @@ impl Core {
         }
         let mut nearby = SimulationTimeline { seed, ..plan.put_in(timeline) };
         nearby.overrides.retain(|edit| !holds::is_selection(edit));
+        unpin(&mut nearby);
         Circumstances::change(&mut nearby.overrides, |circumstances| circumstances.move_nearby(seed));
         nearby
+    }
+}
+
+/// Lets the seed order the tasks and drop futures again, if the failure needs that. A pin names one step of one task, and after an edit
+/// of the program it may name none.
+fn unpin(timeline: &mut CoreTimeline) {
+    for kind in [DecisionKind::Cancellation, DecisionKind::Order] {
+        if kind.pinned_in(&timeline.overrides).is_none_or(|kept| kept.is_empty()) {
+            continue;
+        }
+
+        timeline.overrides.retain(|edit| !kind.has(edit));
+        if kind == DecisionKind::Order {
+            timeline.config.schedule = Schedule::Shuffled;
+        }
     }
 }
 

@@ -16,6 +16,7 @@ use sim_runtime::{Handle, NodeId, Owner};
 
 use super::CoreRun;
 use crate::fs::Disks;
+use crate::nemesis::scripted::Script;
 
 const STOPPED: &str = "processes stopped by a failing disk";
 const STARTED_AGAIN: &str = "processes started again by an operator";
@@ -79,7 +80,8 @@ impl Operator {
 /// Unless it was started since.
 fn start_again(stopped: Owner) {
     let world = Handle::current();
-    if !world.is_up(stopped.node) && world.incarnation(stopped.node) == stopped.incarnation {
+    let is_still_down = !world.is_up(stopped.node) && world.incarnation(stopped.node) == stopped.incarnation;
+    if is_still_down && !Script::of(&world).keeps_down(stopped.node) {
         world.count(STARTED_AGAIN, 1);
         world.boot(stopped.node);
     }

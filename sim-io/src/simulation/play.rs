@@ -22,6 +22,7 @@ use sim_runtime::{Handle, NodeId, Options, World, waiting_loops};
 use super::core::Pacer;
 use super::operator::Operator;
 use super::prober::Prober;
+use super::scripts::HostScript;
 use super::workload_watch::WorkloadWatch;
 use super::{
     Core, CoreRecorded, CoreRun, CoreTimeline, Distance, MS, Node, Parameters, Phase, PhaseHook, Quorum,
@@ -32,6 +33,7 @@ use crate::circumstances::{Circumstances, Current};
 use crate::frozen;
 use crate::fs::Disks;
 use crate::holds::{FunctionSite, Holds, Shift};
+use crate::nemesis::scripted::Script;
 use crate::nemesis::{self, Begun, Deploy, OutageWatch};
 use crate::net::Net;
 use crate::plan::{FullPlan, Table};
@@ -160,6 +162,9 @@ impl Core {
         world.handle().use_waiting_loops(self.found_loops());
         self.publish_settings(&world.handle(), timeline);
         self.custom_faults.install(&world.handle(), &run);
+        let nodes = (1..=config.processes.saturating_add(config.workloads)).map(NodeId);
+        let names = nodes.map(|node| (node, run.node_name(node))).collect();
+        Script::of(&world.handle()).introduce(names, config.processes);
         let holds = Holds::of(&world.handle());
         holds.focus.replace(FunctionSite::all_in(&timeline.overrides));
         holds.shifts.replace(Shift::all_in(&timeline.overrides));
@@ -175,6 +180,7 @@ impl Core {
 
         let has_checks = !world.handle().declared_checks().is_empty();
         let only_check = (!has_checks).then(|| world.handle().check(RUNS_TO_ITS_END));
+        self.scripts.iter().for_each(|script| _ = script.check(&world.handle()));
         BuiltWorld { world, run, deploy, recording, only_check }
     }
 
@@ -209,6 +215,7 @@ impl Core {
             prober,
             unfinished,
             begun: begun.clone(),
+            scripts: self.scripts.clone(),
             phase_hook: self.phase_hook.clone(),
             distance: self.distance.clone(),
             readiness: self.readiness.clone(),
@@ -223,6 +230,11 @@ impl Core {
             check.held((has_ended || !world.handle().has_failures()).into(), "run");
         }
         self.note_unjudged_facts(&world.handle());
+        let struck = begun.in_place_of(planned);
+        if self.is_test {
+            self.check_strikes(&world.handle(), timeline, &struck);
+        }
+        let scripted = Script::of(&world.handle()).struck(world.handle().now_ns());
         let sample = world.handle().device::<Net>().take_sample();
         let traffic = (sample.count, self.in_words().frequent(sample.messages.into()));
         let mut report = world.finish();
@@ -235,8 +247,11 @@ impl Core {
         }
         idle::judge(&mut report, config.processes.saturating_add(config.workloads));
         self.known.mark(&mut report, run.phase() == Phase::End);
-        let struck = begun.in_place_of(planned);
-        let faults = || struck.clone().built_in().faults;
+        let faults = || {
+            let mut all = struck.clone();
+            all.faults.extend(scripted);
+            all.built_in().faults
+        };
         let tape = recording.map(|recording| recording.into_tape(faults())).unwrap_or_default();
         Recorded { timeline: timeline.clone(), report, tape, run, struck }
     }
@@ -285,6 +300,7 @@ impl Core {
             let name = format!("workload {number}");
             let added = world.add_node_from(self.places.workloads, &name, move || {
                 let (workload, run, unfinished) = (workload.clone(), run.clone(), unfinished.clone());
+                let is_copy = Handle::current().copies(id) > 0;
                 async move {
                     let world = Handle::current();
                     // Of a client that is started again, only what is left.
@@ -294,6 +310,10 @@ impl Core {
                     }
                     let error = workload(node(&world, id, &run)).await;
                     note_returned(id, error.as_ref());
+                    if is_copy {
+                        // The workload is finished when its first copy is.
+                        return error.into_iter().for_each(|_| world.count(COPIES_ENDED, 1));
+                    }
                     if let Some(error) = error {
                         world.fail_for_error("a workload failed", format!("{id} returned {error}"));
                     }
@@ -347,9 +367,11 @@ impl Unfinished {
         self.one_less.notify_one();
     }
 
-    async fn none_is_left(&self) {
+    /// Calls `on_change` whenever one has finished.
+    async fn none_is_left(&self, on_change: impl Fn()) {
         while self.workloads.get() > 0 {
             self.one_less.notified().await;
+            on_change();
         }
     }
 }
@@ -361,6 +383,7 @@ struct Director {
     prober: Option<Rc<Prober>>,
     unfinished: Rc<Unfinished>,
     begun: Begun,
+    scripts: Vec<HostScript>,
     phase_hook: Option<PhaseHook>,
     distance: Option<Distance>,
     readiness: Option<Readiness>,
@@ -374,7 +397,9 @@ impl Director {
         let world = Handle::current();
         (1..world.node_count()).for_each(|id| world.boot(NodeId(id)));
         if let Some(ready) = &self.readiness {
+            world.permit_cancellation(false);
             ready(self.run.clone()).await;
+            world.permit_cancellation(true);
             if world.now_ns() >= plan.heal_at_ns {
                 plan.faults.clear();
             }
@@ -383,14 +408,19 @@ impl Director {
         let outages = self.prober.clone().map(|prober| prober as Rc<dyn OutageWatch>);
         let strikes_clients = self.run.config().faults.clients_struck_per_million > 0;
         let pacing = self.pacing.as_ref().map(|pacing| pacing(&self.run)).unwrap_or_default();
+        let scripts: Vec<_> = self.scripts.iter().map(|script| (script, script.start(&self.run))).collect();
         nemesis::run_full(plan, table, deploy, self.begun.clone(), outages, strikes_clients, pacing).await;
+        scripts.iter().for_each(|(script, task)| script.stop(task));
+        world.permit_cancellation(false);
         if !self.run.config().recovers {
             return;
         }
+        let end_scripted_faults = || Script::of(&world).repair(&world);
+        end_scripted_faults();
         self.operator.repair_disks();
         lasting::begin(&self.run, &self.quorum);
         self.begin(Phase::Recovery);
-        self.unfinished.none_is_left().await;
+        self.unfinished.none_is_left(end_scripted_faults).await;
         self.begin(Phase::Settling);
         if self.run.config().settle_ms > 0 {
             sleep(Duration::from_millis(self.run.config().settle_ms)).await;

@@ -21,7 +21,7 @@ use crate::plan::{Edit, FaultKind, FullPlan, Table};
 use crate::story::{Limit, Style};
 
 impl Core {
-    fn configured(&self, seed: u64) -> Configured {
+    pub(super) fn configured(&self, seed: u64) -> Configured {
         self.choices.configure(seed, &self.config, &self.custom_faults.table, &self.custom_faults.candidates)
     }
 
@@ -87,7 +87,12 @@ impl Scenario for Core {
         Some(&self.known)
     }
 
-    fn run_as_test(self, test: &Test) {
+    fn has_cheap_decisions(&self) -> bool {
+        !self.is_costly
+    }
+
+    fn run_as_test(mut self, test: &Test) {
+        self.is_test = true;
         super::debugging::debug_test_if_asked(&self);
         testing::run_seeds(test, self);
     }

@@ -10,9 +10,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use sim_runner::isolation::as_repeat;
-use sim_runtime::NodeId;
+use sim_runner::shrink;
+use sim_runtime::decision::DecisionKind;
 use sim_runtime::observer::RunContext;
-use sim_runtime::verdict::{Failure, RunReport};
+use sim_runtime::verdict::{Category, Failure, RunReport};
+use sim_runtime::{Handle, NodeId};
 
 use super::core::TellState;
 use super::{
@@ -180,6 +182,30 @@ impl Core {
         (report, outline)
     }
 
+    /// The dropped futures and the orders of tasks that the failure needs.
+    fn blame(
+        &self,
+        timeline: &CoreTimeline,
+        report: &RunReport,
+        case: &Case<'_>,
+        name: &dyn Fn(NodeId) -> String,
+    ) -> Vec<String> {
+        // Beside faults, any change can hide a failure by moving them. So only shrinking looks for an order there.
+        let is_suspect = |kind: &DecisionKind| match (kind.pinned_in(&timeline.overrides), kind) {
+            (Some(kept), _) => !kept.is_empty(),
+            (None, DecisionKind::Cancellation) => {
+                Handle::cancelled_in(&report.coverage) > 0 && case.has_few_faults()
+            }
+            (None, _) => case.has_only_tasks_to_blame(),
+        };
+        // A run that hangs takes long, and ends by real time.
+        let is_repeatable = !self.is_costly && report.findings.category() != Category::Hung;
+
+        let mut kinds = vec![DecisionKind::Cancellation, DecisionKind::Order];
+        kinds.retain(|kind| is_repeatable && is_suspect(kind));
+        as_repeat(|| shrink::blame(self, timeline, &kinds, name))
+    }
+
     fn subject(&self, timeline: &CoreTimeline, is_shrunk: bool) -> Subject {
         Subject {
             last_server: NodeId(timeline.config.processes),
@@ -272,6 +298,9 @@ impl Told {
             let race =
                 case.focus().and_then(|focus| core.find_race(&timeline, &report, focus, subject.is_shrunk));
             race.iter().for_each(|race| case.tell_race(race, &mut story.diagnosis));
+
+            let blame = core.blame(&timeline, &report, &case, &|node| story.entries.name(node));
+            story.diagnosis.tell_decisions(blame);
             story.proof.needs = needs;
         }
         (timeline, report, story)

@@ -45,8 +45,9 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
-    /// Faults of the program's own choice: combinations, and faults that fit its parameters. Called for each seed that has
-    /// built-in faults, when these are drawn. It may add and remove faults, and must leave the configuration as it is.
+    /// Faults of the program's own choice: combinations, and faults that fit its parameters. Called for each seed, when
+    /// the random faults are drawn. It may add and remove faults, and must leave the configuration as it is. A test is no pass if
+    /// an added fault strikes in none of its seeds. For a fault at a step of the test, [`script`](crate::script) is shorter.
     ///
     /// ```
     /// # use sim_io::nemesis::{Target, When, faults::Kill, PlannedFault};
@@ -72,14 +73,14 @@ impl<P: Parameters> Simulation<P> {
         self
     }
 
-    /// [`Simulation::draw_faults`], also for seeds without built-in faults.
+    /// [`Simulation::draw_faults`], for a program that draws faults at random, of which some may never strike.
     #[doc(hidden)]
     #[must_use]
     pub fn draw_any_faults(
         mut self,
         draw: impl Fn(&Draws, &mut SimulationTimeline<P>) + Send + Sync + 'static,
     ) -> Self {
-        self.core.choices.always_draws_faults = true;
+        self.core.choices.is_own_planner = true;
         self.draw_faults(draw)
     }
 

@@ -54,6 +54,10 @@ impl<P: Parameters> Scenario for Simulation<P> {
         Some(&self.core.known)
     }
 
+    fn has_cheap_decisions(&self) -> bool {
+        self.core.has_cheap_decisions()
+    }
+
     fn run_as_test(self, test: &Test) {
         self.core.run_as_test(test);
     }

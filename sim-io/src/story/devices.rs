@@ -7,7 +7,9 @@ use std::collections::BTreeMap;
 use sim_ordered::OrderedMap;
 use sim_runtime::NodeId;
 use sim_runtime::probe::Moment;
-use sim_runtime::trace::{Down, NodeDown, NodePaused, NodeUp, Record, TaskPanicked, WindowHit};
+use sim_runtime::trace::{
+    Down, FutureCancelled, NodeDown, NodePaused, NodeUp, Record, TaskPanicked, WindowHit,
+};
 
 use super::connections::Connections;
 use super::description::{Description, Origin, Span, Weight};
@@ -114,6 +116,9 @@ impl<'a> Devices<'a> {
             let text = format!("is hit by a fault during: {name} (for {} us)", open_for_ns / 1_000);
             let down = self.down.get(&record.node).copied();
             Some(Description::new(Weight::Cause, text).after(down))
+        } else if let Some(FutureCancelled { wait }) = record.get() {
+            let text = format!("drops a marked future in its wait {wait}");
+            Some(Description::new(Weight::Turn, text).marked('#').by(Origin::Fault))
         } else {
             record.get::<TaskPanicked>().map(|_| Description::new(Weight::Turn, "panics").marked('!'))
         }

@@ -12,12 +12,13 @@ use sim_runner::scenario::Timeline;
 use sim_runner::shrink::disable_conditions;
 use sim_runtime::NodeId;
 use sim_runtime::condition::{Override, Set};
+use sim_runtime::decision::DecisionKind;
 use sim_runtime::verdict::RunReport;
 
 use super::causal_slice::FEW_FAULTS;
 use super::devices::millis;
 use super::tape::Tape;
-use crate::frozen::Plan;
+use crate::frozen::{Plan, ids};
 use crate::fs::{FATE, NAME_FATE, PowerLossDetails};
 use crate::net::{DUPLICATION, LOSS, NetConfig, REORDERING, SLOWNESS};
 use crate::plan::faults::{Kill, PowerOff};
@@ -76,8 +77,10 @@ pub(crate) fn all_before<C: Clone>(
     if struck.len() > FEW_FAULTS {
         return Vec::new();
     }
-    let struck =
-        struck.into_iter().map(|(id, at_ns, sentence)| without_fault(timeline, tape, (id, at_ns), sentence));
+    let struck = struck.into_iter().filter_map(|(id, at_ns, sentence)| match id {
+        ids::FIRST_SCRIPTED.. => without_scripted(timeline, id, sentence),
+        _ => Some(without_fault(timeline, tape, (id, at_ns), sentence)),
+    });
     struck.chain(others).chain(of_network(timeline, network)).collect()
 }
 
@@ -88,6 +91,19 @@ pub fn condition<T>(what: &str, without: T) -> Removable<T> {
         is_condition: true,
         without: vec![(WITHOUT_IT, without)],
     }
+}
+
+/// `None` unless shrinking has found that the test does not rely on its scripted faults.
+fn without_scripted<C: Clone>(
+    timeline: &Timeline<C, Plan>,
+    id: u32,
+    fault: String,
+) -> Option<Removable<Timeline<C, Plan>>> {
+    let kept = DecisionKind::ScriptedFault.pinned_in(&timeline.overrides)?;
+    let mut without = timeline.clone();
+    DecisionKind::ScriptedFault
+        .pin(&mut without.overrides, kept.into_iter().filter(|it| it.key != u64::from(id)));
+    Some(Removable { fault, is_condition: false, without: vec![(WITHOUT_IT, without)] })
 }
 
 fn without_fault<C: Clone>(

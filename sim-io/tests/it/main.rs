@@ -2,9 +2,11 @@
 
 mod backends;
 mod byzantine;
+mod cancel_safety;
 mod checks;
 mod counters;
 mod custom_faults;
+mod decisions;
 mod deploy;
 mod fs_conformance;
 mod fs_folders;
@@ -29,6 +31,7 @@ mod process_limits;
 mod progress;
 mod rare_moments;
 mod real;
+mod scripts;
 mod services;
 mod shrinking;
 mod spans;
@@ -45,3 +48,4 @@ mod third_party;
 mod time_conformance;
 mod undecided;
 mod vacuous;
+mod without_servers;

@@ -78,11 +78,11 @@ pub use scenario::{Scenario, Timeline};
 /// | argument | meaning |
 /// |---|---|
 /// | `seeds = N` | number of seeds (100) |
-/// | `check_determinism = N` | checks the first N seeds (3 without `= N`) with [`check_determinism`](crate::check_determinism()) |
+/// | `check_determinism = N` | checks the first N seeds (3 without `= N`) with [`check_determinism`](crate::check_determinism()), and up to N more that reach something new |
 /// | `accept = "CAUSE"` | ignores a [known cause](determinism::KnownCause) of differences; may be repeated |
 ///
-/// A failure is reported with its seed and the command that repeats it. `SIM_SEED` and `SIM_SEEDS` set the seed and the number of
-/// seeds.
+/// A failure is reported with its seed and the command that repeats it. `SIM_SEED` sets one seed, and `SIM_SEEDS` their number or
+/// their range.
 ///
 /// ```
 /// use std::time::Duration;

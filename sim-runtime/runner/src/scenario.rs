@@ -240,6 +240,13 @@ pub trait Scenario: Sync {
         isolated(|context| run_in(self, &self.timeline(seed), &context))
     }
 
+    /// Whether its worlds get the overrides of their timelines, and shrinking may spend runs on single
+    /// [decisions](sim_runtime::decision).
+    #[doc(hidden)]
+    fn has_cheap_decisions(&self) -> bool {
+        false
+    }
+
     /// The patterns with which it marks the reports of its runs. `None` if it cannot have any.
     #[doc(hidden)]
     fn known_failures(&self) -> Option<&KnownFailures> {

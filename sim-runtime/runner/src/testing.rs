@@ -5,6 +5,7 @@
 //! |---|---|
 //! | `SIM_SEED=17` | this seed only, with its story when it fails |
 //! | `SIM_SEEDS=5000` | seeds 1 to 5,000 |
+//! | `SIM_SEEDS=100..200` | seeds 100 to 199 |
 //! | `SIM_SHRINK=1` | with `SIM_SEED`: the story of the smallest run found in two minutes that fails in the same way |
 //! | `SIM_SHRINK=600` | the same, in 600 seconds |
 //! | `SIM_HTML=run.html` | write the first failing run, made smaller with `SIM_SHRINK=1`, as an HTML page to this file |
@@ -20,6 +21,7 @@ use std::fmt::Debug;
 use std::fs::OpenOptions;
 use std::future::Future;
 use std::io::Write;
+use std::ops::RangeInclusive;
 use std::panic::{Location, resume_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -31,6 +33,7 @@ use std::time::{Duration, Instant};
 use futures::FutureExt;
 use futures::future::LocalBoxFuture;
 use sim_runtime::Options;
+use sim_runtime::decision::DecisionKind;
 use sim_runtime::observer::RunContext;
 use sim_runtime::status;
 use sim_runtime::verdict::{Category, RunReport};
@@ -39,7 +42,7 @@ use sim_runtime::words::{counted, printable};
 use crate::alone;
 use crate::campaign::{self, FailedRun, Summary, by_seed};
 use crate::conclusion::{Ending, Evidence, HALF_PER_MILLION};
-use crate::determinism::{self, Fresh};
+use crate::determinism::{self, Fresh, Novelty};
 use crate::exercised::{blind_invariants, print_if_asked};
 use crate::isolation::as_repeat;
 use crate::known::{self, KnownFailures};
@@ -112,7 +115,8 @@ impl Scenario for Main {
     fn plan(&self, _seed: u64, _config: &()) {}
 
     fn run(&self, timeline: &Timeline<(), ()>, context: &RunContext) -> RunReport {
-        let mut world = context.world(timeline.seed, Options::default());
+        let options = Options { overrides: timeline.overrides.clone(), ..Options::default() };
+        let mut world = context.world(timeline.seed, options);
         let returned = world.run_from(self.place, (self.make)());
         if let Some(Some(error)) = &returned {
             let evidence = format!("the test returned {error}");
@@ -120,6 +124,15 @@ impl Scenario for Main {
         }
         world.handle().note_output("returned", || format!("{returned:?}"));
         world.finish()
+    }
+
+    fn explain(&self, timeline: &Timeline<(), ()>) -> (RunReport, Vec<String>) {
+        let kinds = [DecisionKind::Cancellation, DecisionKind::Order];
+        (self.replay(timeline), shrink::blame(self, timeline, &kinds, &|node| node.to_string()))
+    }
+
+    fn has_cheap_decisions(&self) -> bool {
+        true
     }
 }
 
@@ -165,10 +178,10 @@ pub fn run_once(test: &Test, main: fn()) {
 }
 
 /// Which seeds a variable asks for.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 enum Wanted {
     One(u64),
-    Many(u64),
+    Many(RangeInclusive<u64>),
 }
 
 /// The value of a variable; an invalid one ends the test.
@@ -180,7 +193,7 @@ fn wanted(test: &Test) -> Wanted {
     match (valid(variables::seed()), valid(variables::seeds())) {
         (Some(seed), _) => Wanted::One(seed),
         (None, Some(seeds)) => Wanted::Many(seeds),
-        (None, None) => Wanted::Many(test.seeds),
+        (None, None) => Wanted::Many(1..=test.seeds),
     }
 }
 
@@ -191,29 +204,31 @@ pub fn run_seeds<S: Scenario<Config: PartialEq, Plan: PartialEq> + Send + 'stati
     valid(variables::check_for_tests());
     let wanted = wanted(test);
     let scenario = Arc::new(scenario);
-    if test.check_determinism > 0 {
-        let seeds: Vec<u64> = match wanted {
-            Wanted::One(seed) => vec![seed],
-            Wanted::Many(seeds) => (1..=seeds.min(test.check_determinism)).collect(),
-        };
-        let accept = test.accept.iter().map(|text| text.parse().unwrap_or_else(|error| panic!("{error}")));
-        let fresh = Fresh::Test(test.path());
-        let settings = determinism::Settings { fresh, accept: accept.collect(), ..Default::default() };
-        let checked = determinism::check(&*scenario, seeds, &settings, |_| {});
-        if let Some(first) = checked.divergences.first() {
-            fail(format!("{checked}  reproduce: {}", test.reproduce(first.seed)));
+    let seeds = match &wanted {
+        Wanted::One(seed) => *seed..=*seed,
+        Wanted::Many(seeds) => seeds.clone(),
+    };
+
+    // The first seeds are checked before any other run, while the program's statics are still unused.
+    let most_checked = usize::try_from(test.check_determinism).unwrap_or(usize::MAX);
+    let first_seeds: Vec<u64> = seeds.clone().take(most_checked).collect();
+    let last_checked = first_seeds.last().copied();
+    if last_checked.is_some() {
+        expect_deterministic(test, &*scenario, first_seeds);
+        if determinism::is_child() {
+            // This process is to make one run of the second check, which brings its own timeline.
+            expect_deterministic(test, &*scenario, Vec::new());
         }
     }
-    let seeds = match wanted {
-        Wanted::One(seed) => seed..=seed,
-        Wanted::Many(seeds) => 1..=seeds,
-    };
+
+    let mut novelty = last_checked.map(|_| Novelty::default());
     let settings = campaign::Settings::default();
     let failed = settings.failed.clone();
     let seeds = seeds.take_while(move |_| !failed.load(Ordering::Relaxed));
     let (mut latest, mut traffic) = (Instant::now(), Traffic::default());
     let summary = campaign::run_confirmed(by_seed(scenario.clone()), seeds, &settings, |report, summary| {
         report.into_iter().for_each(|report| traffic.add(report));
+        novelty.iter_mut().zip(report).for_each(|(novelty, report)| novelty.add(report));
         if latest.elapsed() > PROGRESS {
             latest = Instant::now();
             eprintln!("{}: {}, {} failed", test.path(), counted(summary.runs, "run"), summary.failed());
@@ -224,11 +239,17 @@ pub fn run_seeds<S: Scenario<Config: PartialEq, Plan: PartialEq> + Send + 'stati
     // One seed is run to look at its failure, even if that is known.
     let known = scenario.known_failures().filter(|_| matches!(wanted, Wanted::Many(_)));
     let failing = first_new_failure(test, &summary, known);
-    let is_logged = match (wanted, failing) {
-        (Wanted::One(seed), _) | (_, Some(&FailedRun { seed, .. })) => print_log(&*scenario, seed, failing),
+    let is_logged = match (&wanted, failing) {
+        (&Wanted::One(seed), _) | (_, Some(&FailedRun { seed, .. })) => print_log(&*scenario, seed, failing),
         (Wanted::Many(_), None) => false,
     };
-    let Some(run) = failing else { return expect_pass(test, &summary, scenario.known_failures()) };
+    let Some(run) = failing else {
+        let novel = novelty.zip(last_checked).map(|(novelty, last)| novelty.seeds_after(last, most_checked));
+        if let Some(seeds) = novel.filter(|seeds| !seeds.is_empty()) {
+            expect_deterministic(test, &*scenario, seeds);
+        }
+        return expect_pass(test, &summary, scenario.known_failures());
+    };
     let first = &run.first;
     let what = format!("{}: {}: {}", first.category, first.property, first.evidence);
     let [page, summary] = ["SIM_HTML", "SIM_SUMMARY"].map(file);
@@ -247,6 +268,22 @@ pub fn run_seeds<S: Scenario<Config: PartialEq, Plan: PartialEq> + Send + 'stati
         eprintln!("{}", known::advice_line(&known::advice_for_rust(&pattern)));
     }
     resume_unwind(Box::new(message))
+}
+
+/// Ends a test if the runs of one of these seeds differ.
+fn expect_deterministic<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
+    test: &Test,
+    scenario: &S,
+    seeds: Vec<u64>,
+) {
+    let accept = test.accept.iter().map(|text| text.parse().unwrap_or_else(|error| panic!("{error}")));
+    let fresh = Fresh::Test(test.path());
+    let settings = determinism::Settings { fresh, accept: accept.collect(), ..Default::default() };
+
+    let checked = determinism::check(scenario, seeds, &settings, |_| {});
+    if let Some(first) = checked.divergences.first() {
+        fail(format!("{checked}  reproduce: {}", test.reproduce(first.seed)));
+    }
 }
 
 /// Ends a test that has no new failure, unless its runs are a pass. `known` is `None` if the scenario takes no patterns.

@@ -2,6 +2,7 @@
 //!
 //! An empty variable counts as not set. Not here: their meanings ([`crate::testing`]).
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use sim_runtime::NodeId;
@@ -42,8 +43,16 @@ pub fn seed() -> Result<Option<u64>, String> {
     number("SIM_SEED", 0, "a whole number")
 }
 
-pub(crate) fn seeds() -> Result<Option<u64>, String> {
-    number("SIM_SEEDS", 1, "a whole number, 1 or more")
+/// Reads `SIM_SEEDS`: a number of seeds from 1, or a range without its end, as on the command line.
+pub(crate) fn seeds() -> Result<Option<RangeInclusive<u64>>, String> {
+    let parse = |text: &str| {
+        let seeds = match text.split_once("..") {
+            Some((first, end)) => first.parse().ok()?..=end.parse::<u64>().ok()?.checked_sub(1)?,
+            None => 1..=text.parse().ok()?,
+        };
+        (!seeds.is_empty()).then_some(seeds)
+    };
+    read("SIM_SEEDS", "a whole number, 1 or more, or a range such as `100..200`", parse)
 }
 
 pub(crate) fn shrink() -> Result<Option<u64>, String> {

@@ -13,6 +13,7 @@
 //! |---|---|
 //! | `state.rs` | timers, run queue, task table, nodes |
 //! | `run_queue.rs` | the choice of the next task |
+//! | `contests.rs` | that choice, in a run whose order is pinned or logged |
 //! | `held_wakes.rs` | wakes that are held back for a while |
 //! | `inspection.rs` | stops for a debugger |
 //! | `limits.rs` | runs that are stuck, in a livelock or at the time limit |
@@ -21,6 +22,7 @@
 //! incarnation are dropped before the next step.
 //! Not here: the order of ready tasks (`schedule.rs`), timers (`timer.rs`).
 
+mod contests;
 mod held_wakes;
 mod inspection;
 mod limits;
@@ -33,6 +35,7 @@ use std::panic::{AssertUnwindSafe, Location, catch_unwind};
 use std::rc::Rc;
 use std::thread;
 
+pub(crate) use self::contests::Contests;
 pub(crate) use self::held_wakes::Holds;
 pub use self::held_wakes::WAKE_HOLD;
 pub(crate) use self::inspection::Inspector;
@@ -43,6 +46,7 @@ use crate::device::DeviceApi;
 use crate::node::Owner;
 use crate::observer::{FiredTimer, StepView};
 use crate::panics::capture_panics;
+use crate::schedule::next_in_bucket;
 use crate::task::{JoinHandle, Metadata, OutsideWake, Runnable, is_any_woken_outside, take_woken_outside};
 use crate::timer::TimerAction;
 use crate::trace::ForeignWake;
@@ -259,6 +263,7 @@ impl World {
                     (entry.instant, entry.polls_at_instant) = (self.instants, 0);
                 }
                 entry.polls_at_instant += 1;
+                entry.step = next_in_bucket(entry.step, core.now_ns.get());
                 entry.waiting = UNKNOWN;
                 Some(entry.polls_at_instant)
             }

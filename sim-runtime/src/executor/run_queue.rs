@@ -7,12 +7,13 @@
 //!
 //! Invariants: time does not move while any task is ready, so all ranks that compete belong to one bucket; equal ranks
 //! are first come, first served.
-//! Not here: how tasks are ranked (`schedule.rs`).
+//! Not here: how tasks are ranked (`schedule.rs`, `contests.rs`).
 
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
-use crate::schedule::Ranking;
+use sim_ordered::OrderedSet;
+
 use crate::task::Runnable;
 
 /// A ready task with its rank, and the number of its coming.
@@ -72,59 +73,83 @@ impl RunQueue {
         self.ranked.len() | self.batch.len() == 0
     }
 
-    /// Takes the task of the highest rank.
+    /// Takes the task of the highest rank. `pop_highest` is called unless that is plain without a new rank. A ranking that `is_pure`
+    /// need not see every task.
     #[inline(always)]
-    pub(crate) fn pop(&mut self, ranking: &mut Ranking, now_ns: u64) -> Option<Runnable> {
+    pub(crate) fn pop(
+        &mut self,
+        is_pure: bool,
+        pop_highest: impl FnOnce(&mut Self) -> Option<Runnable>,
+    ) -> Option<Runnable> {
         // Nearly always there is only one. It needs no rank.
-        if self.fresh.len() == 1 && self.none_is_ranked() && ranking.is_pure() {
+        if self.fresh.len() == 1 && self.none_is_ranked() && is_pure {
             return self.fresh.pop();
         }
         if self.fresh.is_empty() && self.ranked.is_empty() {
             return self.batch.pop().map(|entry| entry.task);
         }
-        self.pop_highest(ranking, now_ns)
+        pop_highest(self)
     }
 
-    #[inline(never)]
-    fn pop_highest(&mut self, ranking: &mut Ranking, now_ns: u64) -> Option<Runnable> {
+    /// Ranks the fresh tasks, and takes the highest of all.
+    #[inline(always)]
+    pub(crate) fn pop_highest(
+        &mut self,
+        is_pure: bool,
+        mut rank: impl FnMut(&Runnable) -> u64,
+    ) -> Option<Runnable> {
         if let [task] = &self.fresh[..]
             && self.none_is_ranked()
         {
             // A scheduler with a state sees every task.
-            ranking.rank(task.metadata().info, now_ns);
+            rank(task);
             return self.fresh.pop();
         }
 
-        if self.fresh.len() >= BATCH_FROM && self.batch.is_empty() && ranking.is_pure() {
-            self.sort_fresh(ranking, now_ns);
+        if self.fresh.len() >= BATCH_FROM && self.batch.is_empty() && is_pure {
+            self.sort_fresh(&mut rank);
         }
-        self.rank_fresh(ranking, now_ns);
+        self.rank_fresh(|task, _| rank(task), Self::add);
         let highest =
             if self.batch.last() > self.ranked.peek() { self.batch.pop() } else { self.ranked.pop() };
         highest.map(|entry| entry.task)
     }
 
+    /// The same for a queue whose ranks may [change](Self::change_ranks). `rank` also gets the number of a task's coming, which is
+    /// returned with the task.
+    pub(crate) fn pop_from_heap(
+        &mut self,
+        rank: impl FnMut(&Runnable, u64) -> u64,
+    ) -> Option<(u64, Runnable)> {
+        self.rank_fresh(rank, |queue, entry| queue.ranked.push(entry));
+        self.ranked.pop().map(|entry| (entry.order, entry.task))
+    }
+
+    /// Gives the tasks of the heap with these numbers another rank.
+    pub(crate) fn change_ranks(&mut self, orders: &OrderedSet<u64>, rank: u64) {
+        let mut entries = std::mem::take(&mut self.ranked).into_vec();
+        entries.iter_mut().filter(|entry| orders.contains(&entry.order)).for_each(|entry| entry.rank = rank);
+        self.ranked = entries.into();
+    }
+
     #[inline(never)]
-    fn sort_fresh(&mut self, ranking: &mut Ranking, now_ns: u64) {
-        let entry = |(order, task): (u64, Runnable)| Entry {
-            rank: ranking.rank(task.metadata().info, now_ns),
-            order,
-            task,
-        };
+    fn sort_fresh(&mut self, rank: &mut impl FnMut(&Runnable) -> u64) {
+        let entry = |(order, task): (u64, Runnable)| Entry { rank: rank(&task), order, task };
         self.batch.extend((self.count..).zip(self.fresh.drain(..)).map(entry));
         self.count += self.batch.len() as u64;
         self.batch.sort_unstable();
     }
 
-    fn rank_fresh(&mut self, ranking: &mut Ranking, now_ns: u64) {
+    #[inline(always)]
+    fn rank_fresh(&mut self, mut rank: impl FnMut(&Runnable, u64) -> u64, add: impl Fn(&mut Self, Entry)) {
         self.fresh.reverse();
         while let Some(task) = self.fresh.last() {
             // A scheduler may panic. The task must be in the queue then: its drop would find the queue in use.
-            let rank = ranking.rank(task.metadata().info, now_ns);
             let order = self.count;
+            let rank = rank(task, order);
             self.count += 1;
             if let Some(task) = self.fresh.pop() {
-                self.add(Entry { rank, order, task });
+                add(self, Entry { rank, order, task });
             }
         }
     }
@@ -164,7 +189,7 @@ mod tests {
     use super::*;
     use crate::node::Owner;
     use crate::rng::Stream;
-    use crate::schedule::{Schedule, TaskInfo};
+    use crate::schedule::TaskInfo;
     use crate::task::{Metadata, WorldNumber};
 
     fn task(id: u32, info: TaskInfo) -> Runnable {
@@ -173,13 +198,13 @@ mod tests {
         builder.spawn_local(|_| async {}, drop).0
     }
 
-    /// Bursts of every size reach the short batch, the sorted one and the heap. Few identities make ties.
+    /// Bursts of every size reach the short batch, the sorted one and the heap. Few ranks make ties.
     #[test]
     fn tasks_come_by_rank_and_then_in_order_of_waking() {
-        let schedules = [Schedule::Shuffled, Schedule::Fifo, Schedule::Pct { depth: 1, horizon_ms: 1 }];
-        for (seed, schedule) in (0..30).zip(schedules.into_iter().cycle()) {
+        let rank = |task: &Runnable| task.metadata().info.identity;
+        for seed in 0..30 {
+            let is_pure = seed % 3 > 0;
             let mut stream = Stream::derive(seed, "run queue");
-            let mut ranking = Ranking::new(schedule, seed);
             let mut queue = RunQueue::default();
             let mut model = BinaryHeap::new();
             let mut ids = 0..;
@@ -187,13 +212,14 @@ mod tests {
             for _ in 0..200 {
                 for id in ids.by_ref().take(stream.below(2 + seed) as usize) {
                     let info = TaskInfo { identity: stream.below(8), owner: Owner::HOST };
-                    model.push((ranking.rank(info, 0), Reverse(id)));
+                    model.push((info.identity, Reverse(id)));
                     queue.push(task(id, info));
                 }
 
                 for _ in 0..stream.below(3 + seed) {
-                    let popped = queue.pop(&mut ranking, 0).map(|task| task.metadata().id);
-                    assert_eq!(popped, model.pop().map(|(_, Reverse(id))| id), "seed {seed}");
+                    let popped = queue.pop(is_pure, |queue| queue.pop_highest(is_pure, rank));
+                    let expected = model.pop().map(|(_, Reverse(id))| id);
+                    assert_eq!(popped.map(|task| task.metadata().id), expected, "seed {seed}");
                 }
             }
         }

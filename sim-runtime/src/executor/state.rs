@@ -14,6 +14,7 @@
 
 use std::task::Waker;
 
+use super::contests::Contests;
 use super::held_wakes::{hold, passes_at_once};
 use super::run_queue::RunQueue;
 use crate::node::{Node, NodeId, Owner};
@@ -28,6 +29,7 @@ pub(crate) struct ExecutorState {
     pub(crate) ready: RunQueue,
     pub(crate) yielded: Yielded,
     pub(crate) ranking: Ranking,
+    contests: Option<Box<Contests>>,
     pub(crate) tasks: TaskTable,
     /// Tasks of dead incarnations, to be dropped before the next step.
     pub(crate) dead_tasks: Vec<Runnable>,
@@ -35,12 +37,13 @@ pub(crate) struct ExecutorState {
 }
 
 impl ExecutorState {
-    pub(crate) fn new(ranking: Ranking, host: Node) -> Self {
+    pub(crate) fn new(ranking: Ranking, contests: Option<Box<Contests>>, host: Node) -> Self {
         Self {
             timers: Timers::default(),
             ready: RunQueue::default(),
             yielded: Yielded::default(),
             ranking,
+            contests,
             tasks: TaskTable::new(),
             dead_tasks: Vec::new(),
             nodes: vec![host],
@@ -55,7 +58,26 @@ impl ExecutorState {
     /// Takes the ready task that runs next.
     #[inline(always)]
     pub(crate) fn next_task(&mut self, now_ns: u64) -> Option<Runnable> {
-        self.ready.pop(&mut self.ranking, now_ns)
+        let Self { ready, ranking, contests, tasks, .. } = self;
+        ready.pop(ranking.is_pure(), |ready| Self::next_by_rank(ready, ranking, contests, tasks, now_ns))
+    }
+
+    #[inline(never)]
+    fn next_by_rank(
+        ready: &mut RunQueue,
+        ranking: &mut Ranking,
+        contests: &mut Option<Box<Contests>>,
+        tasks: &TaskTable,
+        now_ns: u64,
+    ) -> Option<Runnable> {
+        if let Some(contests) = contests {
+            return contests.pop(ready, ranking, tasks, now_ns);
+        }
+
+        let is_pure = ranking.is_pure();
+        ready.pop_highest(is_pure, |task| {
+            ranking.rank(tasks[task.metadata().id as usize].contender(now_ns), now_ns)
+        })
     }
 
     /// The tasks that have yielded go on at this instant.

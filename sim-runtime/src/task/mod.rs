@@ -2,7 +2,7 @@
 //!
 //! A task belongs to an incarnation of a node and has an **identity**: a hash of (node, the spawning task's
 //! identity, its name and key). No counter enters it, so a task keeps its identity when others come and go;
-//! two tasks with the same name and key under one parent share it, and are told apart by order of waking.
+//! two tasks with the same name and key under one parent share it. The default scheduler also tells those apart.
 //! Unnamed tasks are named by their spawn place (file, line, column): name what should survive an edit.
 //!
 //! The crate `async-task` stores a task, counts references to it and makes its wakers. Files here: `future.rs` catches
@@ -30,7 +30,7 @@ use crate::handle::Handle;
 use crate::node::Owner;
 use crate::observer::SpawnedTask;
 use crate::rng::{hash_name, mix};
-use crate::schedule::TaskInfo;
+use crate::schedule::{TaskInfo, next_in_bucket};
 pub use crate::yielding::yield_now;
 
 /// Why a task gave no result.
@@ -45,6 +45,10 @@ pub enum JoinError {
 }
 
 /// Waits for the result of a task. Dropping it detaches the task, which then runs on by itself.
+///
+/// # Cancel safety
+/// Waiting on `&mut handle` is cancel safe: the result stays in the handle. Dropping the handle itself loses the result, and
+/// does not stop the task; [`JoinHandle::abort`] does.
 pub struct JoinHandle<T> {
     /// `None` if the task never started, and once the result was taken.
     task: Option<FallibleTask<Result<T, JoinError>, Metadata>>,
@@ -191,6 +195,16 @@ impl Handle {
         let name_hash = if name.is_empty() { core.hash_of_place(place) } else { hash_name(name) };
         let path = mix(u64::from(owner.node.0), self.current_identity());
         let info = TaskInfo { identity: mix(path, mix(name_hash, key)), owner };
+        let instance = match core.current.get().task.and_then(|id| executor.tasks.get_mut(id as usize)) {
+            Some(parent) => {
+                parent.spawn = next_in_bucket(parent.spawn, self.now_ns());
+                mix(info.identity ^ parent.instance, parent.spawn)
+            }
+            None => {
+                core.spawn_outside_tasks.set(next_in_bucket(core.spawn_outside_tasks.get(), self.now_ns()));
+                mix(info.identity, core.spawn_outside_tasks.get())
+            }
+        };
         let entry = executor.tasks.vacant_entry();
         let id = u32::try_from(entry.key()).expect("fewer than 2^32 tasks are alive at once");
         let metadata = Metadata { world: core.number, id, info };
@@ -200,6 +214,10 @@ impl Handle {
         entry.insert(TaskEntry {
             waker: runnable.waker(),
             info,
+            instance,
+            step: 0,
+            spawn: 0,
+            marked_futures: 0,
             born: core.born.replace(core.born.get() + 1),
             name,
             key,
@@ -213,6 +231,9 @@ impl Handle {
         });
         drop(executor);
         core.observed(|observer| observer.on_spawn(id, SpawnedTask { owner, name, key, place }));
+        if let Some(log) = &core.decisions {
+            log.borrow_mut().order.note_spawn(SpawnedTask { owner, name, key, place });
+        }
         core.schedule(runnable);
         JoinHandle { task: Some(task.fallible()), id, handle: self.clone() }
     }

@@ -13,7 +13,8 @@ use std::task::Waker;
 use slab::Slab;
 
 use super::inbox::WorldNumber;
-use crate::schedule::TaskInfo;
+use crate::rng::mix;
+use crate::schedule::{Contender, TaskInfo, next_in_bucket};
 
 /// A task that is to be polled or dropped.
 pub(crate) type Runnable = async_task::Runnable<Metadata>;
@@ -49,6 +50,13 @@ pub(crate) struct TaskEntry {
     /// Without it, `async-task` would drop a detached task that nobody else can wake.
     pub(crate) waker: Waker,
     pub(crate) info: TaskInfo,
+    /// A hash that no other task of the run has: of its identity, its parent's instance, and the number of its spawn by that parent.
+    pub(crate) instance: u64,
+    /// The numbers of its latest poll and of its latest spawn; see [`next_in_bucket`].
+    pub(crate) step: u64,
+    pub(crate) spawn: u64,
+    /// How many [marked futures](crate::cancellable) it has begun.
+    pub(crate) marked_futures: u32,
     /// The number of its spawn in this world.
     pub(crate) born: u64,
     pub(crate) name: &'static str,
@@ -66,4 +74,16 @@ pub(crate) struct TaskEntry {
     pub(crate) is_aborted: bool,
     /// Its `JoinHandle` was dropped.
     pub(crate) is_detached: bool,
+}
+
+impl TaskEntry {
+    #[inline(always)]
+    pub(crate) fn contender(&self, now_ns: u64) -> Contender {
+        Contender { info: self.info, instance: self.instance, step: next_in_bucket(self.step, now_ns) }
+    }
+
+    /// Names its next poll in a timeline.
+    pub(crate) fn key_of_next_step(&self, now_ns: u64) -> u64 {
+        mix(self.instance, next_in_bucket(self.step, now_ns))
+    }
 }

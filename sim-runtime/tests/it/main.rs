@@ -2,11 +2,13 @@
 
 mod ambient;
 mod blocking;
+mod cancel_safety;
 mod checks;
 mod dropping;
 mod executor;
 mod invariants;
 mod joining;
+mod orders;
 mod pct;
 mod waiting;
 mod waking;

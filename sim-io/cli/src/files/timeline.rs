@@ -35,7 +35,7 @@ use crate::background::unless_interrupted;
 use crate::status::{Error, TIMELINE_FORMAT, Unreadable};
 
 /// The version of the simulator. Increase the last number with every change that makes a stored timeline run differently.
-const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+10");
+const SIMULATOR: &str = concat!(env!("CARGO_PKG_VERSION"), "+11");
 
 /// Stands in place of the evidence.
 const WITHHELD: &str = "not recorded, since it may quote a secret";

@@ -19,15 +19,24 @@ pub(crate) enum HostCall {
     Busy,
     /// The stack of the thread that was asked for it.
     Stack,
-    /// A query for a custom fault, which the answer replaces.
-    Fault,
+    /// A question, which the answer replaces: see `sim_io::questions`.
+    Question,
     /// The program is about to read a watched clock.
     Reading,
+    /// A question that does not count as a call of the thread.
+    SilentQuestion,
 }
 
 impl HostCall {
-    const ALL: [Self; 6] =
-        [Self::Exported, Self::Returned, Self::Busy, Self::Stack, Self::Fault, Self::Reading];
+    const ALL: [Self; 7] = [
+        Self::Exported,
+        Self::Returned,
+        Self::Busy,
+        Self::Stack,
+        Self::Question,
+        Self::Reading,
+        Self::SilentQuestion,
+    ];
 
     /// Sends `bytes`.
     pub(crate) fn send(self, bytes: &[u8]) {

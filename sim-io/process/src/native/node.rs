@@ -10,7 +10,7 @@ use std::process;
 use std::ptr::{null, null_mut};
 use std::sync::atomic::{AtomicI32, Ordering};
 
-use sim_io::nemesis::query_faults_with;
+use sim_io::questions::{Manner, ask_with};
 use sim_io::simulation::read_phase_with;
 use sim_runtime::event::export_events;
 use sim_runtime::export::{Exported, export_with};
@@ -39,7 +39,10 @@ pub(crate) fn run(main: Main, listener: &AtomicI32, unsupervised: Unsupervised) 
     }
     sim_guard::set_process_clock(vdso::read_clock);
     read_phase_with(vdso::read_phase);
-    query_faults_with(|query| HostCall::Fault.exchange(query));
+    ask_with(|manner, question| match manner {
+        Manner::Call => HostCall::Question.exchange(question),
+        Manner::Silent => HostCall::SilentQuestion.exchange(question),
+    });
     inherited.register();
     export_with(export);
     // On every thread, whatever subscriber the program sets.

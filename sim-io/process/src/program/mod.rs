@@ -2,6 +2,7 @@
 //!
 //! Not here: how its threads run (`run`).
 
+mod one_error;
 mod activity;
 mod container;
 mod guest;

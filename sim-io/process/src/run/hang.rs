@@ -30,7 +30,9 @@ const MESSAGE_TAKES: Duration = Duration::from_micros(50);
 pub(super) async fn note_event(thread: &Thread, event: Option<&Event>) {
     status::offer_sometimes();
     match event {
-        Some(Event::Call(call)) if HostCall::of(call) == Some(HostCall::Exported) => {
+        Some(Event::Call(call))
+            if matches!(HostCall::of(call), Some(HostCall::Exported | HostCall::SilentQuestion)) =>
+        {
             note_silence(thread, MESSAGE_TAKES).await;
         }
         _ => note_progress(&thread.process.launch),

@@ -77,7 +77,7 @@ pub(super) async fn live(machine: Rc<Machine>, thread: Rc<Thread>, parking: Rc<P
 /// Logging must not change the schedule, and nor must the announcement of a reading.
 fn is_logging(ctx: &Context) -> bool {
     match HostCall::of(&ctx.call) {
-        Some(message) => matches!(message, HostCall::Exported | HostCall::Reading),
+        Some(message) => matches!(message, HostCall::Exported | HostCall::Reading | HostCall::SilentQuestion),
         None => is_tapped_write(ctx, table::row(ctx.call.number)),
     }
 }

@@ -1,11 +1,13 @@
 //! Messages from the simulator's own code in a node process.
 
-use sim_io::nemesis::{FAULT_QUERY_BYTES, answer_fault_query};
+use sim_io::questions;
 use sim_runtime::Handle;
 use sim_runtime::export::Exported;
+use sim_runtime::query::StackFrame;
 
 use super::Context;
 use crate::abi::{Errno, Result};
+use crate::inspect::{Caller, Location};
 use crate::machine::{Ended, diagnosis};
 use crate::native::host_call::HostCall;
 use crate::native::memory::MAX_COPY_BYTES;
@@ -21,9 +23,11 @@ pub(crate) fn receive(ctx: &Context, message: HostCall) -> Result<()> {
             let exported = serde_json::from_slice(&ctx.memory.bytes(address, len)?);
             import(ctx, exported.map_err(|_| Errno(libc::EINVAL))?, len);
         }
-        HostCall::Fault => {
-            let answer = answer_fault_query(&ctx.memory.bytes(address, FAULT_QUERY_BYTES)?);
-            ctx.memory.write(address, &answer.ok_or(Errno(libc::EINVAL))?)?;
+        HostCall::Question | HostCall::SilentQuestion => {
+            let mut buffer = ctx.memory.bytes(address, len.min(MAX_COPY_BYTES))?;
+            let stack = || Location::of(&ctx.thread, false).callers.into_iter().map(frame).collect();
+            questions::answer(&mut buffer, &stack).ok_or(Errno(libc::EINVAL))?;
+            ctx.memory.write(address, &buffer)?;
         }
         HostCall::Returned => {
             let error = ctx.memory.bytes(address, len.min(MAX_COPY_BYTES))?;
@@ -33,6 +37,10 @@ pub(crate) fn receive(ctx: &Context, message: HostCall) -> Result<()> {
         HostCall::Busy | HostCall::Stack | HostCall::Reading => {}
     }
     Ok(())
+}
+
+fn frame(Caller { function, file, line, .. }: Caller) -> StackFrame {
+    (function, (!file.is_empty()).then_some((file, line)))
 }
 
 fn import(ctx: &Context, mut exported: Exported, len: usize) {

@@ -27,7 +27,7 @@ pub(crate) fn delay(ctx: &Context, row: Option<&Row>) -> Option<Duration> {
     let (polling, launch) = (&ctx.thread.polling, &ctx.process.launch);
     let count = |probe| polling.count(probe, ctx.machine.lead());
     let delay = match (HostCall::of(&ctx.call), row.map(|row| row.number)) {
-        (Some(HostCall::Exported | HostCall::Reading), _) => return None,
+        (Some(HostCall::Exported | HostCall::Reading | HostCall::SilentQuestion), _) => return None,
         (Some(HostCall::Busy), _) if !ctx.thread.switches_at_clocks() => count(Probe::FreeReadings),
         (Some(HostCall::Busy), _)
         | (_, Some(Sysno::clock_gettime | Sysno::gettimeofday | Sysno::getrusage | Sysno::times)) => {

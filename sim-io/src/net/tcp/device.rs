@@ -522,6 +522,7 @@ impl Device for Tcp {
     fn fire(&self, world: &Handle, token: u64) {
         let (slot, serial, event, side) = Event::of(token);
         let act = |connection: &mut Connection, out: &mut Outside<'_>| match event {
+            _ if !out.net.held.is_empty() && connection.is_held_back(event, side, out) => {}
             Event::Arrive => connection.arrive(side, out),
             _ => connection.experience(event, side, out),
         };
@@ -592,6 +593,14 @@ impl Connection {
     #[inline(never)]
     pub(super) fn announce_room(&mut self, side: usize, out: &mut Outside<'_>) {
         self.acknowledge(side, out.world.now_ns(), out);
+    }
+
+    /// Keeps a segment of `side` that has arrived over a held link, and returns whether it did. Acknowledgements and probes pass, so
+    /// that no end gives the connection up.
+    #[cold]
+    fn is_held_back(&self, event: Event, side: usize, out: &mut Outside<'_>) -> bool {
+        matches!(event, Event::Arrive | Event::Request | Event::Answer | Event::Reset)
+            && out.net.held.keep(self.way(side), Tcp::ID, self.token(event, side))
     }
 
     /// What is rarer than a flight that arrives.

@@ -39,6 +39,8 @@ pub enum SweepFault {
     CallerGone,
     /// The write or sync fails with `EIO`.
     IoError,
+    /// A [marked future](crate::cancellable) is dropped at this wait.
+    Cancel,
 }
 
 impl SweepFault {
@@ -53,6 +55,7 @@ impl SweepFault {
         Self::Delay,
         Self::CallerGone,
         Self::IoError,
+        Self::Cancel,
     ];
 
     /// Its name on the command line and in reports.
@@ -67,12 +70,13 @@ impl SweepFault {
             Self::Delay => "delay",
             Self::CallerGone => "caller_gone",
             Self::IoError => "io_error",
+            Self::Cancel => "cancel",
         }
     }
 
-    /// Its row in the table of permitted faults.
-    fn added(self) -> Added {
-        match self {
+    /// Its row in the table of permitted faults. Cancellation has none, since a mark permits it.
+    fn added(self) -> Option<Added> {
+        Some(match self {
             Self::Kill => Added::ToNode(FaultKind::Kill),
             Self::PowerOff | Self::PowerOffAll => Added::ToNode(FaultKind::PowerOff),
             Self::Pause => Added::ToNode(FaultKind::Pause),
@@ -81,7 +85,8 @@ impl SweepFault {
             Self::Delay => Added::AtMoment(MomentFault::HeldBack),
             Self::CallerGone => Added::AtMoment(MomentFault::CALLER_GONE),
             Self::IoError => Added::AtMoment(MomentFault::IoError),
-        }
+            Self::Cancel => return None,
+        })
     }
 }
 
@@ -128,7 +133,8 @@ impl Choice {
         let failing_disks = failing_disks(config);
         enabled.extend((config.network.loss_per_million > 0).then_some(Enabled::LossyNetwork));
         enabled.extend((!failing_disks.is_empty()).then_some(Enabled::FailingDisk));
-        let is_enabled = |fault: &SweepFault| Search::Sweep.permits(fault.added(), &enabled);
+        let is_enabled =
+            |fault: &SweepFault| fault.added().is_none_or(|added| Search::Sweep.permits(added, &enabled));
         let is_explicit = named.is_some();
         let writes_fail = is_explicit || enabled.contains(&Enabled::Kind(FaultKind::IoErrors));
         Self {
@@ -156,7 +162,12 @@ impl Choice {
     pub fn ways(&self, fault: SweepFault, moment: &PilotMoment) -> usize {
         let (is_process, kind) = (moment.node.0 <= self.processes, moment.aim.kind);
         let may_stop = is_process || self.strikes_clients;
-        let is_reached = match fault.added() {
+        let added = match (fault.added(), moment.drops) {
+            (Some(added), None) => added,
+            (None, Some(drops)) => return drops.len(),
+            _ => return 0,
+        };
+        let is_reached = match added {
             Added::ToNode(kind) if fault == SweepFault::PowerOffAll => {
                 self.reach.targets(kind, self.processes).len() > 1 || !self.reach.is_limited(kind)
             }
@@ -173,7 +184,7 @@ impl Choice {
                     is_process && self.processes == 1 && self.faults.contains(&SweepFault::PowerOff);
                 self.processes > 0 && !is_power_off
             }
-            SweepFault::Isolate => true,
+            SweepFault::Isolate | SweepFault::Cancel => true,
             SweepFault::Lose | SweepFault::Delay => moment.may_fail && kind.sends(),
             SweepFault::CallerGone => return moment.callers.min(MOST_CALLERS),
             // Nobody restarts a workload that returns an error.

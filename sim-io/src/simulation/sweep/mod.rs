@@ -35,10 +35,11 @@ use sim_ordered::OrderedSet;
 use sim_runner::campaign::{self, Event, Found, MOST_JOBS, Observed, Settings};
 use sim_runner::known;
 use sim_runner::scenario::Scenario;
-use sim_runtime::World;
 use sim_runtime::check::CheckTable;
+use sim_runtime::decision::DecisionKind;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, Failure, RunReport};
+use sim_runtime::{Handle, World};
 
 #[doc(inline)]
 pub use crate::moments::{MomentClass, MomentKind};
@@ -246,21 +247,35 @@ type OnFound<'a> = dyn FnMut(&CoreTimeline, Found<'_>) + 'a;
 impl CoreSweep {
     #[expect(clippy::disallowed_methods, reason = "the budget is one of real time")]
     fn run(
-        self,
+        mut self,
         watch_pilot: &WatchPilot<'_>,
         on_run: &mut dyn FnMut(SweepProgress),
         on_found: &mut OnFound<'_>,
     ) -> SweepReport<AnyParameters> {
         let deadline = self.max_time.and_then(|time| Instant::now().checked_add(time));
         let from_ns = self.from.as_nanos().try_into().unwrap_or(u64::MAX);
+        let mut faults = fault::Choice::new(&self.simulation, &self.timeline, self.faults);
+
+        // A future that the seed drops would not reach its later waits.
+        let mut base = self.timeline.clone();
+        if faults.faults.contains(&SweepFault::Cancel)
+            && DecisionKind::Cancellation.pinned_in(&base.overrides).is_none()
+        {
+            DecisionKind::Cancellation.pin(&mut base.overrides, []);
+        }
+
         let mut pilot = None;
-        watch_pilot(&mut || pilot = Some(Pilot::run(&self.simulation, &self.timeline, from_ns)));
+        watch_pilot(&mut || pilot = Some(Pilot::run(&self.simulation, &base, from_ns)));
         let mut pilot = pilot.expect("the function was called");
+        if pilot.has_marks {
+            self.timeline = base;
+        } else if !faults.is_explicit {
+            faults.faults.remove(&SweepFault::Cancel);
+        }
         if pilot.report.findings.category() != Category::Pass && !pilot.report.findings.is_accepted() {
             // Every strike would be blamed for that.
             (pilot.moments, pilot.classes) = Default::default();
         }
-        let mut faults = fault::Choice::new(&self.simulation, &self.timeline, self.faults);
         if pilot.is_limited && !faults.is_explicit {
             faults.keep_stops();
         }
@@ -336,7 +351,13 @@ fn runner(
         let mut moments = None;
         let watch = |world: &mut World| moments = Some(world.handle().device::<Moments>());
         let mut report = simulation.play(&timeline, context, false, Box::new(watch)).report;
-        if moments.and_then(|moments| moments.struck_at(id)) != Some(strikes.moment(strike).ordinal) {
+        let has_struck = match id {
+            Some(id) => {
+                moments.and_then(|moments| moments.struck_at(id)) == Some(strikes.moment(strike).ordinal)
+            }
+            None => Handle::cancelled_in(&report.coverage) > 0,
+        };
+        if !has_struck {
             missed.lock().unwrap_or_else(PoisonError::into_inner).insert(index);
         }
         // The summary names runs by this.

@@ -7,6 +7,7 @@ use std::rc::Rc;
 
 use sim_ordered::{CompactSort, OrderedMap};
 use sim_runner::isolation::isolated;
+use sim_runtime::decision::{Decision, DecisionLog, Decisions, MarkedWait};
 use sim_runtime::export::interned;
 use sim_runtime::verdict::RunReport;
 use sim_runtime::{Handle, NodeId};
@@ -31,6 +32,8 @@ pub(crate) struct PilotMoment {
     pub callers: usize,
     /// Whether its node has data, and whether it has names, that are not durable.
     pub unsynced: (bool, bool),
+    /// For the wait of a marked future: the ways to drop it there.
+    pub drops: Option<[Decision; 3]>,
 }
 
 pub(crate) struct Pilot {
@@ -40,6 +43,8 @@ pub(crate) struct Pilot {
     pub classes: Vec<MomentClass>,
     /// The program has chosen the moments.
     pub is_limited: bool,
+    /// A marked future has waited, also if that was before the first moment.
+    pub has_marks: bool,
 }
 
 impl Pilot {
@@ -52,9 +57,10 @@ impl Pilot {
                     Recorder { nodes: Classifier { processes, workloads }, from_ns, ..Recorder::default() };
                 let recorder = Rc::new(RefCell::new(recorder));
                 let shared = recorder.clone();
+                let log = DecisionLog::new(Decisions::with_waits().into());
                 let played = simulation.play(
                     timeline,
-                    &context,
+                    &context.with_decisions(log.clone()),
                     false,
                     Box::new(|world| {
                         world
@@ -63,6 +69,7 @@ impl Pilot {
                             .record(move |world, passed| shared.borrow_mut().add(world, passed));
                     }),
                 );
+                log.borrow().waits().iter().for_each(|wait| recorder.borrow_mut().add_wait(wait));
                 let Recorder { moments, classes, is_limited, .. } = recorder.take();
                 let mut classes: Vec<_> = classes.into_iter().collect();
                 classes.compact_sort_by_key(|(_, index)| *index);
@@ -70,6 +77,7 @@ impl Pilot {
                     report: played.report,
                     moments,
                     is_limited,
+                    has_marks: !log.borrow().waits().is_empty(),
                     classes: classes.into_iter().map(|(class, _)| class).collect(),
                 }
             })
@@ -122,6 +130,28 @@ impl Recorder {
             may_fail,
             callers,
             unsynced,
+            drops: None,
+        });
+    }
+
+    /// These moments follow all others, and so change none of their numbers.
+    fn add_wait(&mut self, wait: &MarkedWait) {
+        if wait.at_ns < self.from_ns {
+            return;
+        }
+
+        let next = self.classes.len();
+        self.moments.push(PilotMoment {
+            ordinal: self.moments.last().map_or(0, |last| last.ordinal + 1),
+            node: wait.node,
+            peer: None,
+            at_ns: wait.at_ns,
+            aim: MomentAim { kind: MomentKind::Wait, nth: 1, object: interned(&wait.place) },
+            class: *self.classes.entry(self.nodes.class_of_wait(wait)).or_insert(next),
+            may_fail: false,
+            callers: 0,
+            unsynced: (false, false),
+            drops: Some(wait.drops()),
         });
     }
 }

@@ -193,7 +193,9 @@ impl SweepReport<AnyParameters> {
             moments: *moments,
             faults: BTreeMap::new(),
         };
-        let is_disabled = |fault: &SweepFault| !choice.is_explicit && !choice.faults.contains(fault);
+        let is_disabled = |fault: &SweepFault| {
+            !choice.is_explicit && !choice.faults.contains(fault) && *fault != SweepFault::Cancel
+        };
         let (not_passed, patterns) = (&runs.summary.failures, known::counts(&runs.summary.coverage));
         let describe = |index: &u64| {
             let strike = strikes.order[*index as usize];

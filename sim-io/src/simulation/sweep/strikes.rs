@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use sim_ordered::{CompactSort, OrderedMap};
+use sim_runtime::decision::DecisionKind;
 use sim_runtime::rng::mix;
 
 use super::fault::{Choice, SweepFault};
@@ -27,7 +28,7 @@ pub(super) struct Strike {
     /// Its index in [`Pilot::moments`].
     moment: usize,
     pub fault: SweepFault,
-    /// Which caller is gone.
+    /// Which caller is gone, or when a future is dropped within its wait.
     way: usize,
     /// Without one, the seed decides what a power loss leaves.
     worst_case: Option<WorstCase>,
@@ -99,9 +100,9 @@ impl Strikes {
         &self.pilot.moments[strike.moment]
     }
 
-    /// The timeline with one more fault, and the id of that fault.
-    pub fn timeline(&self, strike: Strike) -> (CoreTimeline, u32) {
-        let PilotMoment { node, at_ns, aim, .. } = *self.moment(strike);
+    /// The timeline with one more fault, and the id of that fault. A dropped future has none.
+    pub fn timeline(&self, strike: Strike) -> (CoreTimeline, Option<u32>) {
+        let PilotMoment { node, at_ns, aim, drops, .. } = *self.moment(strike);
         let target = Target::Nodes(vec![node]);
         let action = match strike.fault {
             SweepFault::Kill => Action::built_in(Kill { target }),
@@ -116,6 +117,13 @@ impl Strikes {
                 Action::AtMoment(MomentFault::CallerGone { nth }, target)
             }
             SweepFault::IoError => Action::AtMoment(MomentFault::IoError, target),
+            SweepFault::Cancel => {
+                let mut timeline = self.base.clone();
+                let kept = DecisionKind::Cancellation.pinned_in(&timeline.overrides).unwrap_or_default();
+                let added = drops.map(|drops| drops[strike.way]);
+                DecisionKind::Cancellation.pin(&mut timeline.overrides, kept.into_iter().chain(added));
+                return (timeline, None);
+            }
         };
         let (id, lasts_us) = (self.free_id(strike), self.lasts_us(strike.fault, at_ns));
         let mut plan = self.plan.clone();
@@ -133,7 +141,7 @@ impl Strikes {
             // The disk is as before. As a bad one, it lets the process end with an error and be restarted.
             config.bad_disks.insert(node, config.disk.clone());
         }
-        (timeline, id)
+        (timeline, Some(id))
     }
 
     /// An id seeds what a power loss leaves of a disk, so each moment has another.
@@ -147,7 +155,7 @@ impl Strikes {
     fn lasts_us(&self, fault: SweepFault, at_ns: u64) -> u64 {
         let plan = &self.base.config.faults;
         let usual_us = match fault {
-            SweepFault::Lose | SweepFault::CallerGone | SweepFault::IoError => return 0,
+            SweepFault::Lose | SweepFault::CallerGone | SweepFault::IoError | SweepFault::Cancel => return 0,
             SweepFault::Kill | SweepFault::PowerOff | SweepFault::PowerOffAll => {
                 DOWN_US.min(plan.lasts_max_us)
             }

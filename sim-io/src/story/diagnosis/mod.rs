@@ -52,7 +52,7 @@ use sim_ordered::{OrderedMap, OrderedSet};
 use sim_runtime::NodeId;
 use sim_runtime::details::Details;
 use sim_runtime::event::Event;
-use sim_runtime::trace::{NodeDown, Record};
+use sim_runtime::trace::{FutureCancelled, NodeDown, Record};
 use sim_runtime::verdict::{Category, Failure, Findings};
 use sim_runtime::words::without_numbers;
 
@@ -345,7 +345,12 @@ impl<'a> Case<'a> {
         self.entries.faults().take_while(|fault| *fault < self.end)
     }
 
-    fn has_few_faults(&self) -> bool {
+    /// Whether no fault has struck, and no node is a process whose threads have an order of their own.
+    pub(crate) fn has_only_tasks_to_blame(&self) -> bool {
+        self.faults().next().is_none() && !self.has_processes()
+    }
+
+    pub(crate) fn has_few_faults(&self) -> bool {
         self.subject.is_shrunk || self.faults().count() <= FEW_FAULTS
     }
 
@@ -394,7 +399,8 @@ impl<'a> Case<'a> {
             });
             faults.for_each(|(at, _)| diagnosis.choose(at, CERTAIN));
         }
-        if self.faults().next().is_none() && self.failure.category.is_failure() {
+        let has_dropped_futures = (0..self.end).any(|at| self.record(at).get::<FutureCancelled>().is_some());
+        if self.faults().next().is_none() && !has_dropped_futures && self.failure.category.is_failure() {
             diagnosis.observe(match needs_conditions {
                 true => "No fault struck before the failure. It needs only the conditions below.",
                 false => "No fault is needed: none struck before the failure.",
@@ -442,6 +448,11 @@ impl Diagnosis {
     /// The two requests, if the failure needs no other explanation.
     pub(super) fn whole_overlap(&self) -> Option<&SideBySide> {
         self.overlap.as_ref().filter(|overlap| overlap.is_whole_story)
+    }
+
+    /// Puts the decisions that the failure needs before all other observations.
+    pub(crate) fn tell_decisions(&mut self, sentences: Vec<String>) {
+        self.observations.splice(0..0, sentences);
     }
 
     fn choose(&mut self, entry: u64, steps: u32) {

@@ -4,7 +4,8 @@
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::time::Duration;
 
-use sim_tokio::{Scenario, Simulation, hold_threads, on_tokio};
+use sim_tokio::probe::{self, Moment};
+use sim_tokio::{Category, Node, Scenario, Simulation, cancellable, hold_threads, on_tokio, script};
 
 #[inline(never)]
 fn give_up_the_log() {
@@ -56,4 +57,83 @@ fn holds_find_a_race_and_repeat() {
         };
         assert!((1..=100).any(is_found));
     }
+}
+
+#[sim_tokio::test(seeds = 2)]
+fn holds_need_no_server() -> Simulation {
+    let simulation = Simulation::new("alone").workloads(1, |_| on_tokio(take_ids(true)));
+    simulation.duration(Duration::from_secs(2)).custom_fault(hold_threads())
+}
+
+/// It loses its permit if it is dropped in its second wait.
+#[inline(never)]
+async fn use_a_permit(permits: &AtomicU32) {
+    tokio::task::yield_now().await;
+    permits.fetch_sub(1, SeqCst);
+    tokio::time::sleep(Duration::from_millis(5)).await;
+    permits.fetch_add(1, SeqCst);
+}
+
+fn permits() -> Simulation {
+    Simulation::new("permits").workloads(1, |_| {
+        on_tokio(async {
+            let user = tokio::spawn(async {
+                let permits = AtomicU32::new(8);
+                for _ in 0..8 {
+                    cancellable(use_a_permit(&permits)).await;
+                }
+                permits.into_inner()
+            });
+            assert_eq!(user.await.unwrap(), 8);
+        })
+    })
+}
+
+#[sim_tokio::test]
+fn a_future_of_a_tokio_task_is_dropped_and_named() {
+    let seed = (1..=20).find(|seed| permits().run_seed(*seed).findings.category() == Category::Crash);
+    let (_, story) = permits().tell(&permits().timeline(seed.expect("a seed fails")));
+    let told = story.observations().join("\n");
+    assert!(
+        told.contains("of `it::use_a_permit` that is marked at") && told.contains("in its wait 2"),
+        "{told}"
+    );
+    assert!(told.contains("at the `.await` in `it::use_a_permit`"), "{told}");
+
+    let swept = permits().sweep(1).run().total;
+    assert_eq!((swept.tried, swept.failed), (8 * 2 * 3, 8 * 3));
+}
+
+#[sim_tokio::test]
+fn a_tokio_node_marks_moments_and_causes_faults() {
+    const READY: Moment = Moment::new("ready");
+    let server = |me: Node| {
+        on_tokio(async move {
+            assert!(me.incarnation < 3, "the server was restarted twice");
+            if me.incarnation == 2 {
+                probe::point(READY);
+            }
+            std::future::pending::<()>().await
+        })
+    };
+    let client = |_| {
+        on_tokio(async {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+            script::restart("n1");
+        })
+    };
+    let simulation = Simulation::new("marks").processes(1, server).workloads(1, client).script(|_| async {
+        script::restart(probe::next(READY, None).await.node);
+    });
+    let report = simulation.run_seed(1);
+    assert!(
+        report.findings.first().is_some_and(|failure| failure.evidence.contains("restarted twice")),
+        "{report:?}"
+    );
+}
+
+#[sim_tokio::test(seeds = 1)]
+#[should_panic(expected = "wrap the future in `on_tokio`")]
+fn tokio_code_in_a_plain_task_is_told_the_cure() -> Simulation {
+    Simulation::new("plain").workloads(1, |_| async { tokio::time::sleep(Duration::from_millis(1)).await })
 }

@@ -18,6 +18,7 @@
 //! | `cause` | the likely cause |
 //! | `known` | causes that the user accepts |
 //! | `report` | the text for people |
+//! | `novelty` | the seeds of a test that are worth a check |
 //! | `confirm` | the second run of a failing timeline |
 
 mod perturbation;
@@ -32,6 +33,7 @@ mod fairness;
 mod cause;
 mod known;
 mod report;
+mod novelty;
 mod confirm;
 
 use std::sync::Arc;
@@ -51,7 +53,9 @@ pub use confirm::confirm;
 pub(crate) use confirm::{Repeater, agree_despite_addresses, place_of_outside_kill};
 pub use divergence::{Divergence, HostCallNote, Side};
 pub use known::KnownCause;
+pub(crate) use novelty::Novelty;
 pub use perturbation::Perturbation;
+pub(crate) use process::is_child;
 pub use process::{Fresh, keep_variables};
 pub use run_log::Line;
 

@@ -128,6 +128,11 @@ pub(super) enum Part {
     Child(Box<Request>, Vec<u64>, PathBuf),
 }
 
+/// Whether a check has started this process, for one run.
+pub(crate) fn is_child() -> bool {
+    env::var_os(REQUEST).is_some()
+}
+
 /// Which part call number `call` plays.
 pub(super) fn part(call: u64) -> Part {
     let Some(path) = env::var_os(REQUEST).map(PathBuf::from) else { return Part::Parent };

@@ -20,11 +20,14 @@
 //! are replaced by faults at a time ([`Scenario::concrete`]). That takes thousands of runs. [`shrink_large_first`] gets most
 //! of the way in a few hundred, before it does the same. `shrink_costly` makes only the large reductions, and ends on a plateau.
 //!
+//! The order of tasks and the dropped futures follow from the seed. At last, the timeline gets the few of them that matter.
+//!
 //! Invariants: the result does not depend on the number of threads (of the candidates that may be kept, the first in order
 //! is). Shrinking a result again changes nothing, unless it has ended on a plateau.
 //! Not here: which timelines are simpler ([`Scenario::reductions`]), the order of large reductions (`large.rs`), running candidates
-//! (`trial.rs`).
+//! (`trial.rs`), the search among decisions (`decisions.rs`).
 
+mod decisions;
 mod disable;
 mod large;
 mod steered;
@@ -37,9 +40,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 
 use sim_ordered::OrderedSet;
+use sim_runtime::decision::DecisionKind;
 use sim_runtime::verdict::{Failure, RunReport};
 
 use crate::scenario::{Scenario, Timeline};
+#[doc(hidden)]
+pub use decisions::blame;
 pub use disable::{disable_conditions, disable_in_part};
 use large::Estimates;
 pub use large::{LargeReduction, Part};
@@ -226,7 +232,7 @@ where
             let steps_before = self.best.steps;
             self.reduce_large();
             self.reduce();
-            let has_moved = self.fix_moments();
+            let has_moved = self.fix_moments() || self.reduce_decisions();
             if self.is_stopped() && self.wanted.is_controlled {
                 return;
             }
@@ -375,6 +381,31 @@ where
             let candidates = Seeded { reductions: &reductions, seeds: 0..1 };
             let Some((place, failure)) = self.first_alike(&candidates, 0..usize::MAX) else { break };
             self.keep(reductions.swap_remove(place), failure);
+        }
+        self.best.steps > steps_before
+    }
+
+    /// Leaves the fewest decisions of each kind. Whether that has changed the timeline.
+    fn reduce_decisions(&mut self) -> bool {
+        let steps_before = self.best.steps;
+        for kind in DecisionKind::ALL {
+            if self.is_stopped() || !self.scenario.has_cheap_decisions() {
+                break;
+            }
+
+            let left = usize::try_from(self.left).unwrap_or(usize::MAX);
+            let mut search = decisions::Search {
+                scenario: self.scenario,
+                runner: &self.runner,
+                wanted: &self.wanted,
+                left,
+                may_move: true,
+            };
+            let reduced = search.reduce(&self.best.timeline, self.best.failure.time_ns, kind);
+            self.left -= (left - search.left) as u64;
+            if let Some((timeline, failed)) = reduced {
+                self.keep(timeline, failed);
+            }
         }
         self.best.steps > steps_before
     }

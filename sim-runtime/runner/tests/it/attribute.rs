@@ -34,6 +34,15 @@ async fn what_is_not_deterministic_fails() {
     tracing::info!(runs, "counted");
 }
 
+#[sim_runner::test(seeds = 200, check_determinism = 1)]
+#[should_panic(expected = "something survives from an earlier run")]
+async fn a_seed_that_reaches_something_new_is_checked_too() {
+    static RETRIES: std::sync::atomic::AtomicU64 = std::sync::atomic::AtomicU64::new(0);
+    if sim_runtime::Handle::current().seed() % 40 == 17 {
+        tracing::info!(number = RETRIES.fetch_add(1, std::sync::atomic::Ordering::Relaxed), "retries");
+    }
+}
+
 #[sim_runner::test(
     seeds = 3,
     check_determinism = 1,
@@ -55,7 +64,7 @@ async fn fails_now_and_then() {
 
 #[test]
 fn variables_say_which_seeds_are_run() {
-    let run = |variable: Option<(&str, u64)>| {
+    let run = |variable: Option<(&str, &dyn ToString)>| {
         let mut command = Command::new(std::env::current_exe().expect("it has a name"));
         command.args(["attribute::fails_now_and_then", "--exact", "--ignored", "--nocapture"]);
         command.env_remove("SIM_SEED").env_remove("SIM_SEEDS");
@@ -70,10 +79,15 @@ fn variables_say_which_seeds_are_run() {
         "reproduce: SIM_SEED={seed} cargo test -p sim-runner --test it attribute::fails_now_and_then -- --exact"
     );
     assert!(!passed && seed > 1 && told.contains(&line), "{told}");
-    let (passed, again) = run(Some(("SIM_SEED", seed)));
+    let (passed, again) = run(Some(("SIM_SEED", &seed)));
     assert!(!passed && again.contains(&format!("seed {seed}: ")), "{again}");
-    assert!(run(Some(("SIM_SEEDS", 1))).0 && run(Some(("SIM_SEED", 1))).0, "the first seed passes");
-    assert!(!run(Some(("SIM_SEEDS", seed))).0);
+    assert!(run(Some(("SIM_SEEDS", &1))).0 && run(Some(("SIM_SEED", &1))).0, "the first seed passes");
+    assert!(!run(Some(("SIM_SEEDS", &seed))).0);
+
+    let in_range = |first: u64, end: u64| run(Some(("SIM_SEEDS", &format!("{first}..{end}"))));
+    assert!(in_range(1, seed).0 && !in_range(seed, seed + 1).0, "the end of a range is no part of it");
+    assert!(!in_range(seed + 1, 300).1.contains(&format!("seed {seed}: ")));
+    assert!(in_range(7, 7).1.contains("invalid SIM_SEEDS `7..7`"));
 }
 
 #[test]

@@ -1,0 +1,154 @@
+//! Counts the waits of a marked future, and says when it is to be dropped.
+//!
+//! A *wait* begins when the future returns `Pending` for the first time, or after it was woken. A task also polls it when something
+//! else has woken the task, as within a `join`. Those polls do not count, so the future gets a waker of its own.
+//!
+//! A future that waits stores a clone of its waker. At that moment, every `.await` that leads to the wait is on the stack. So the
+//! poll that reaches the chosen wait gets a waker that reports its clones, and an explanation can name those lines.
+
+use std::borrow::Cow;
+use std::mem::ManuallyDrop;
+use std::panic::Location;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, RawWaker, RawWakerVTable, Wake, Waker};
+
+use super::fate::{Fate, Reply, Report, Stage, Strike};
+
+/// The name of the function below which a stack has no frame of the marked future.
+pub(super) const MARK_FRAME: &str = "poll_watched";
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Ending {
+    Finished,
+    Dropped,
+}
+
+pub(super) struct Watch {
+    fate: Fate,
+    /// The waits that have begun.
+    waits: u64,
+    relay: Arc<Relay>,
+}
+
+/// Passes wakes on to the task.
+struct Relay {
+    task: Mutex<Waker>,
+    is_woken: AtomicBool,
+}
+
+impl Relay {
+    fn task(&self) -> MutexGuard<'_, Waker> {
+        self.task.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Wake for Relay {
+    fn wake(self: Arc<Self>) {
+        self.is_woken.store(true, Ordering::Release);
+        let task = self.task().clone();
+        task.wake();
+    }
+}
+
+impl Watch {
+    /// Asks the run about a future of this type. `None` if it is spared.
+    pub(super) fn begin(
+        place: &'static Location<'static>,
+        future: &'static str,
+        task: &Waker,
+    ) -> Option<Box<Self>> {
+        let (file, future) = (Cow::Borrowed(place.file()), Cow::Borrowed(future));
+        let Reply::Watch(fate) = Report::Begins { file, line: place.line(), future }.send() else {
+            return None;
+        };
+
+        let relay = Arc::new(Relay { task: Mutex::new(task.clone()), is_woken: AtomicBool::new(true) });
+        Some(Box::new(Self { fate, waits: 0, relay }))
+    }
+
+    #[inline(never)]
+    pub(super) fn poll_watched(
+        &mut self,
+        task: &Waker,
+        poll: &mut dyn FnMut(&mut Context<'_>) -> Poll<()>,
+    ) -> Poll<Ending> {
+        self.relay.task().clone_from(task);
+        let is_woken = self.relay.is_woken.swap(false, Ordering::AcqRel);
+        let is_due = self.stage_at(self.waits).is_some_and(|stage| is_woken || stage == Stage::AfterTurn);
+        if is_due && self.may_drop(is_woken) {
+            return Poll::Ready(Ending::Dropped);
+        }
+
+        let waker = Waker::from(self.relay.clone());
+        let next_stage = self.stage_at(self.waits + 1);
+        let result = match next_stage {
+            Some(_) => Reporting { key: self.fate.key, waker: &waker }.lend(poll),
+            None => poll(&mut Context::from_waker(&waker)),
+        };
+        if result.is_ready() || !is_woken {
+            return result.map(|()| Ending::Finished);
+        }
+
+        self.waits += 1;
+        if self.fate.reports_waits {
+            Report::Waits { key: self.fate.key, wait: self.waits }.send();
+        }
+        match next_stage {
+            Some(Stage::AtOnce) if self.may_drop(false) => return Poll::Ready(Ending::Dropped),
+            Some(Stage::AfterTurn) => task.wake_by_ref(),
+            _ => {}
+        }
+        Poll::Pending
+    }
+
+    /// When the future is dropped within its wait with this number, if it is.
+    fn stage_at(&self, number: u64) -> Option<Stage> {
+        self.fate.strike.filter(|strike| strike.wait == number).map(|Strike { stage, .. }| stage)
+    }
+
+    /// The faults may have ended since the future began.
+    fn may_drop(&mut self, is_woken: bool) -> bool {
+        let Some(strike) = self.fate.strike.take() else { return false };
+        Report::Due { key: self.fate.key, strike, is_woken }.send() == Reply::Drop
+    }
+}
+
+/// A waker that reports each use, and is otherwise `waker`. Its clones are those of `waker`.
+struct Reporting<'a> {
+    key: u64,
+    waker: &'a Waker,
+}
+
+#[allow(unsafe_code, reason = "`Wake` does not show when a waker is cloned")]
+impl Reporting<'_> {
+    const TABLE: RawWakerVTable =
+        RawWakerVTable::new(Self::clone_raw, Self::wake_raw, Self::wake_raw, |_| {});
+
+    fn lend(&self, poll: &mut dyn FnMut(&mut Context<'_>) -> Poll<()>) -> Poll<()> {
+        // SAFETY: the functions of the table only read `self`, which is `Sync`. The waker is only lent and its clones do not refer
+        // to `self`, so nothing uses the pointer after this call.
+        let waker = unsafe { Waker::new(std::ptr::from_ref(self).cast(), &Self::TABLE) };
+        poll(&mut Context::from_waker(&waker))
+    }
+
+    /// # Safety
+    /// `data` is that of the waker in [`Self::lend`].
+    unsafe fn used<'a>(data: *const ()) -> &'a Waker {
+        // SAFETY: by the contract of this function.
+        let this = unsafe { &*data.cast::<Reporting<'a>>() };
+        Report::Stands { key: this.key }.send();
+        this.waker
+    }
+
+    unsafe fn clone_raw(data: *const ()) -> RawWaker {
+        // SAFETY: only that waker has this function in its table.
+        let clone = ManuallyDrop::new(unsafe { Self::used(data) }.clone());
+        RawWaker::new(clone.data(), clone.vtable())
+    }
+
+    unsafe fn wake_raw(data: *const ()) {
+        // SAFETY: as above.
+        unsafe { Self::used(data) }.wake_by_ref();
+    }
+}

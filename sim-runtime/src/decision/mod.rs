@@ -1,0 +1,180 @@
+//! Decisions: the single choices of a run that a timeline can keep or leave out.
+//!
+//! ```text
+//!   run ──log──► Decisions ──some of them, as overrides──► Pins ──► another run, which makes only those
+//! ```
+//!
+//! | kind | a decision | without it |
+//! |---|---|---|
+//! | [`DecisionKind::ScriptedFault`] | a fault that the test has asked for strikes | it is left out |
+//! | [`DecisionKind::Cancellation`] | a marked future is dropped at one of its waits | it runs to its end |
+//! | [`DecisionKind::Order`] | a ready task waits until a task that was woken later has run | tasks run in the order of waking |
+//!
+//! A timeline *pins* a kind with one override that disables its condition, and one more for each decision that it keeps.
+//!
+//! Invariants: a timeline that pins all decisions of a run repeats that run; the log changes nothing in a run.
+//! Not here: the search for the few decisions that matter (`shrink/decisions.rs` in crate `sim-runner`).
+
+mod order;
+
+use std::cell::RefCell;
+use std::rc::Rc;
+
+use sim_ordered::OrderedMap;
+
+pub(crate) use self::order::OrderLog;
+use crate::cancel::CancellationLog;
+pub use crate::cancel::MarkedWait;
+use crate::condition::{Condition, Override, Set};
+use crate::handle::Handle;
+use crate::node::NodeId;
+
+/// What a decision is about.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum DecisionKind {
+    /// The key is the id of the fault.
+    ScriptedFault,
+    /// The key names the future, and the value its wait.
+    Cancellation,
+    /// The key names the step of a task that is overtaken, and the value the last step that overtakes it.
+    Order,
+}
+
+/// One choice of a run.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[allow(missing_docs, reason = "`DecisionKind` describes the fields")]
+pub struct Decision {
+    pub key: u64,
+    pub value: u64,
+}
+
+impl DecisionKind {
+    /// All kinds. Leaving out an earlier one changes more of a run.
+    pub const ALL: [Self; 3] = [Self::ScriptedFault, Self::Cancellation, Self::Order];
+
+    /// The condition under which timelines hold its decisions.
+    pub const fn condition(self) -> Condition {
+        Condition::new(match self {
+            Self::ScriptedFault => "scripted fault",
+            Self::Cancellation => "cancellation",
+            Self::Order => "task order",
+        })
+    }
+
+    /// Whether `edit` belongs to this kind.
+    pub fn has(self, edit: &Override) -> bool {
+        edit.condition == self.condition().name()
+    }
+
+    /// The decisions that `overrides` keep, if they pin this kind.
+    pub fn pinned_in(self, overrides: &[Override]) -> Option<Vec<Decision>> {
+        let of_kind = || overrides.iter().filter(|edit| self.has(edit));
+        of_kind().find(|edit| edit.key.is_none() && edit.set == Set::Disabled)?;
+
+        let kept = |edit: &Override| match (edit.key, edit.set) {
+            (Some(key), Set::Bits(value)) => Some(Decision { key, value }),
+            _ => None,
+        };
+        Some(of_kind().filter_map(kept).collect())
+    }
+
+    /// Changes `overrides` so that a run makes only the `kept` decisions of this kind.
+    pub fn pin(self, overrides: &mut Vec<Override>, kept: impl IntoIterator<Item = Decision>) {
+        let condition = self.condition().name();
+        let set =
+            |key, set| Override { condition: condition.to_owned(), key, from_ns: 0, to_ns: u64::MAX, set };
+
+        overrides.retain(|edit| !self.has(edit));
+        overrides.push(set(None, Set::Disabled));
+        overrides.extend(kept.into_iter().map(|it| set(Some(it.key), Set::Bits(it.value))));
+    }
+}
+
+/// The values of the decisions that a timeline keeps, by their keys.
+pub(crate) type Pins = OrderedMap<u64, u64>;
+
+pub(crate) fn pins(kind: DecisionKind, overrides: &[Override]) -> Option<Pins> {
+    Some(kind.pinned_in(overrides)?.into_iter().map(|it| (it.key, it.value)).collect())
+}
+
+/// The log of a run's decisions. The starter of the run passes it in the [context](crate::observer::RunContext::with_decisions).
+pub type DecisionLog = Rc<RefCell<Decisions>>;
+
+/// The decisions of one run.
+#[derive(Default)]
+pub struct Decisions {
+    /// The time and the id of each.
+    scripted: Vec<(u64, u64)>,
+    pub(crate) cancellations: CancellationLog,
+    pub(crate) order: OrderLog,
+}
+
+impl Decisions {
+    /// An empty log that also lists every wait of every marked future.
+    pub fn with_waits() -> Self {
+        Self { cancellations: CancellationLog::with_waits(), ..Self::default() }
+    }
+
+    /// The waits at which a future could have been dropped, in a log [with waits](Self::with_waits).
+    pub fn waits(&self) -> &[MarkedWait] {
+        self.cancellations.waits()
+    }
+
+    /// The decisions of a kind up to a time, the earliest first.
+    pub fn until(&self, kind: DecisionKind, end_ns: u64) -> Vec<Decision> {
+        match kind {
+            DecisionKind::ScriptedFault => {
+                let in_time = self.scripted.iter().filter(|(at_ns, _)| *at_ns <= end_ns);
+                in_time.map(|(_, id)| Decision { key: *id, value: 1 }).collect()
+            }
+            DecisionKind::Cancellation => self.cancellations.decisions(end_ns),
+            DecisionKind::Order => self.order.decisions(end_ns),
+        }
+    }
+
+    /// Values that would disturb the run less than that of `decision`, the mildest first.
+    pub fn milder(&self, kind: DecisionKind, decision: Decision) -> Vec<u64> {
+        match kind {
+            DecisionKind::ScriptedFault | DecisionKind::Cancellation => Vec::new(),
+            DecisionKind::Order => self.order.earlier_overtakers(decision),
+        }
+    }
+
+    /// Decisions like `decision` at other places of the run. Other decisions may be needed only to lead the run to it.
+    pub fn elsewhere(&self, kind: DecisionKind, decision: Decision) -> Vec<Decision> {
+        match kind {
+            DecisionKind::ScriptedFault | DecisionKind::Order => Vec::new(),
+            DecisionKind::Cancellation => self.cancellations.elsewhere(decision),
+        }
+    }
+
+    /// A sentence about `decision`, and perhaps indented details. Scripted faults have none, since stories tell them as faults.
+    pub fn describe(
+        &self,
+        kind: DecisionKind,
+        decision: Decision,
+        name: &dyn Fn(NodeId) -> String,
+    ) -> Vec<String> {
+        match kind {
+            DecisionKind::ScriptedFault => Vec::new(),
+            DecisionKind::Cancellation => self.cancellations.describe(decision, name),
+            DecisionKind::Order => Vec::from_iter(self.order.describe(decision, name)),
+        }
+    }
+}
+
+#[doc(hidden)]
+impl Handle {
+    /// Decides whether the scripted fault with this id strikes.
+    pub fn admits_scripted_fault(&self, id: u64) -> bool {
+        let kept = DecisionKind::ScriptedFault.pinned_in(&self.core.options.overrides);
+        if kept.is_some_and(|kept| kept.iter().all(|it| it.key != id)) {
+            return false;
+        }
+
+        if let Some(log) = &self.core.decisions {
+            log.borrow_mut().scripted.push((self.now_ns(), id));
+        }
+        true
+    }
+}

@@ -68,6 +68,37 @@ impl Frame {
         })
     }
 
+    /// Whether it is neither of std nor of the simulator.
+    fn is_foreign(&self) -> bool {
+        let is_in =
+            |crates: &[&str]| crates.iter().any(|it| self.function.trim_start_matches('<').starts_with(it));
+        match self.owner() {
+            Some(owner) => matches!(owner, Owner::Program | Owner::Dependency) && !is_in(&["sim_process::"]),
+            None => !is_in(&["core::", "std::", "sim_"]),
+        }
+    }
+
+    /// The function that contains this closure or async body.
+    fn enclosing_function(&self) -> Option<&str> {
+        Some(self.function.split_once("::{").filter(|_| self.function.ends_with('}'))?.0)
+    }
+
+    /// The same if this frame stands at an `.await`. Symbols name closures and async bodies alike, so its `callers` must tell.
+    fn awaiting_function(&self, callers: &[Frame]) -> Option<&str> {
+        let function = self.enclosing_function()?;
+        // An async function has returned before its body runs.
+        let is_closure = callers.iter().any(|caller| caller.function == function);
+
+        // Macros such as `select!` add closures whose lines are in their own files.
+        let outermost = callers.iter().rfind(|caller| caller.enclosing_function() == Some(function));
+        let is_of_macro = outermost.is_some_and(|outermost| outermost.path() != self.path());
+        (!is_closure && !is_of_macro).then_some(function)
+    }
+
+    fn path(&self) -> Option<&str> {
+        self.place.as_ref().map(|place| place.path.as_str())
+    }
+
     fn line(&self) -> String {
         self.place
             .as_ref()
@@ -121,19 +152,14 @@ impl Frames {
     /// simulator are left out.
     pub(crate) fn awaits_above(&self, caller: &str) -> Vec<String> {
         let end = self.0.iter().rposition(|frame| frame.function.contains(caller)).unwrap_or(0);
-        let is_foreign = |frame: &&Frame| match frame.owner() {
-            Some(owner) => matches!(owner, Owner::Program | Owner::Dependency),
-            None => !["core::", "std::", "sim_"]
-                .iter()
-                .any(|ours| frame.function.trim_start_matches('<').starts_with(ours)),
-        };
-        let text = |frame: &Frame| {
-            let (function, _) = frame.function.split_once("::{").filter(|_| frame.function.ends_with('}'))?;
+        let polled = &self.0[..end];
+        let text = |(at, frame): (usize, &Frame)| {
+            let function = frame.awaiting_function(&polled[at + 1..]).filter(|_| frame.is_foreign())?;
             let line = frame.place.as_ref().map(|_| format!(" ({})", frame.line())).unwrap_or_default();
             Some(format!("`{function}`{line}"))
         };
 
-        let mut awaits: Vec<String> = self.0[..end].iter().filter(is_foreign).filter_map(text).collect();
+        let mut awaits: Vec<String> = polled.iter().enumerate().filter_map(text).collect();
         awaits.dedup();
         awaits
     }
@@ -250,6 +276,24 @@ mod tests {
    7: shop::tests::run
              at /home/me/shop/src/lib.rs:99:9
 ";
+
+    #[test]
+    fn closures_are_no_awaits() {
+        let stack = [
+            ("sim_process::native::node::run::{{closure}}", "/sim/process/src/native/node.rs"),
+            ("tokio::Waiter::register::{{closure}}", "/registry/src/index/tokio-1/waiter.rs"),
+            ("tokio::Waiter::register", "/registry/src/index/tokio-1/waiter.rs"),
+            ("shop::load::{{closure}}", "/shop/cache.rs"),
+            ("shop::get::{{closure}}::{{closure}}", "/registry/src/index/futures-1/select.rs"),
+            ("shop::get::{{closure}}", "/shop/cache.rs"),
+            ("poll_watched", "/sim/watch.rs"),
+            ("shop::main::{{closure}}", "/shop/main.rs"),
+        ];
+        let frames = stack.map(|(function, path)| (function.to_owned(), Some((path.to_owned(), 7))));
+
+        let awaits = Frames::of_stack(&frames).awaits_above("poll_watched");
+        assert_eq!(awaits, ["`shop::load` (/shop/cache.rs:7)", "`shop::get` (/shop/cache.rs:7)"]);
+    }
 
     #[test]
     fn the_innermost_line_of_the_program_is_blamed() {

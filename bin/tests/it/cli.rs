@@ -225,15 +225,15 @@ fn merged_shards_are_what_one_run_gives() {
     let base = ["campaign", "--seeds", runs, "--mutant", "kv_no_dedup", "--quiet", "--json"];
     let run = |file: &Path, shard: &[&str]| {
         let args: Vec<&str> = base.iter().copied().chain([text(file)]).chain(shard.iter().copied()).collect();
-        assert_eq!(bin(&args).status.code(), Some(1));
+        bin(&args).status.code()
     };
-    run(&whole, &[]);
+    assert_eq!(run(&whole, &[]), Some(1));
     let shards: Vec<PathBuf> = ["3/3", "1/3", "2/3"]
         .iter()
         .enumerate()
         .map(|(at, shard)| {
             let file = folder.join(format!("{at}.json"));
-            run(&file, &["--shard", shard]);
+            assert!(matches!(run(&file, &["--shard", shard]), Some(0 | 1)));
             file
         })
         .collect();

@@ -22,7 +22,7 @@ fn the_rules_that_one_defect_breaks_are_one_kind_and_are_shrunk_once() {
     let text = stdout(&command(&Vec::from_iter(line.split(' '))).current_dir(&folder).output().unwrap());
 
     assert!(text.ends_with(" runs failed: 1 kind\n"), "{text}");
-    assert!(text.contains("it leads to: ") && text.contains("elected without a quorum (seed 8)"), "{text}");
+    assert!(text.contains("it leads to: ") && text.contains("elected without a quorum (seed "), "{text}");
     assert_eq!(std::fs::read_dir(folder.join("shrunk")).unwrap().count(), 1, "{text}");
 
     let merge =

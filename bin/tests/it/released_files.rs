@@ -155,14 +155,21 @@ fn a_timeline_of_an_engine_keeps_every_value() {
 
 #[test]
 fn a_stored_failure_has_its_digests() {
-    let name = "0502f30/paxos-corpus.json";
-    let (run, old) =
-        (json_of(&["replay", text(&released(name)), "--json", "-"]), &parse(&stored(name))["expected"]);
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/data/paxos-corpus.json");
+    let run = json_of(&["replay", file, "--json", "-"]);
+    let old = &parse(&fs::read_to_string(file).expect("it is there"))["expected"];
     assert_eq!(
         [&run["property"], &run["behaviour_digest"], &run["draw_digest"]],
         [&old["property"], &old["behaviour"], &old["draws"]],
         "if runs are meant to change, increase `SIMULATOR` in sim-cli and pin a new file"
     );
+}
+
+#[test]
+fn a_failure_of_a_release_still_breaks_its_property() {
+    let name = "0502f30/paxos-corpus.json";
+    let run = json_of(&["replay", text(&released(name)), "--json", "-"]);
+    assert_eq!(run["property"], parse(&stored(name))["expected"]["property"]);
 }
 
 #[test]

@@ -56,7 +56,7 @@ fn lines_fit_the_terminal_and_words_stay_whole() {
         ("campaign --seeds 2 --mutant canary", ""),
         ("campaign --seeds 2 --coverage", "verdicts"),
         // Between the events, a wider terminal has room for more.
-        ("replay 1 --mutant kv_no_dedup --trace", "seed 1: invariant"),
+        ("replay 2 --mutant kv_no_dedup --trace", "seed 2: invariant"),
     ] {
         let [narrow, wide] = [80, 120].map(|columns| {
             let text = on_terminal(columns, args);

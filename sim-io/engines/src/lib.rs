@@ -110,7 +110,6 @@ where
         every_max_ms: 100,
         lasts_min_us: 100,
         lasts_max_us: 1_000,
-        aims: vec![Aim::Point(WRITING), Aim::Window(FSYNC_IN_FLIGHT), Aim::Point(METADATA_CHANGED)],
         aimed_per_million: 600_000,
         ..PlanConfig::only(&[FaultKind::PowerOff, FaultKind::Kill])
     };
@@ -135,6 +134,7 @@ where
         })
         .disk(DiskConfig { journalled: true, ..DiskConfig::default() })
         .faults(faults)
+        .also_aiming_at(&[Aim::Point(WRITING), Aim::Window(FSYNC_IN_FLIGHT), Aim::Point(METADATA_CHANGED)])
         .settling(|run| run.shared::<Answered>().missing())
         .invariant(move || Judge::new(options.clients))
 }

@@ -21,8 +21,8 @@
 //! | `program` | [`Process`], the main future of a node, and [`Container`] |
 //! | `faults` | [`kill_process`] and [`hold_threads`] |
 //! | `run` | the loop that runs one thread at a time |
-//! | `inspect` | a read-only view of processes, for stacks, core files and debuggers |
 //! | `syscalls` | the table of system calls, and their handlers |
+//! | `inspect` | a read-only view of processes, for stacks, core files and debuggers |
 //! | `vfs` | path lookup over the disk, `/dev`, `/proc` and readable real files |
 //! | `machine` | the machine of a node, its processes and threads |
 //! | `objects` | the targets of descriptors: files, sockets, pipes |

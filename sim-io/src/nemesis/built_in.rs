@@ -11,6 +11,7 @@ use sim_runtime::time::sleep;
 use sim_runtime::{Handle, NodeId, task};
 
 use super::cluster::{Cluster, Effect, End};
+use super::scripted::Script;
 use crate::fs::DiskFault;
 use crate::net::{LinkFault, Tcp};
 use crate::plan::faults::*;
@@ -130,7 +131,7 @@ fn start_twice(target: &Target, cluster: &Cluster) -> Option<Effect> {
             move || {
                 for process in processes.into_iter().filter(|process| world.is_live(*process)) {
                     world.kill(process.node, fault);
-                    world.boot(process.node);
+                    Script::of(&world).boot(&world, process.node);
                 }
             }
         })

@@ -206,8 +206,8 @@ impl Cluster {
                 move || {
                     for Owner { node, incarnation } in processes {
                         let is_still_down = !world.is_up(node) && world.incarnation(node) == incarnation;
-                        if is_still_down && !Script::of(&world).keeps_down(node) {
-                            world.boot(node);
+                        if is_still_down {
+                            Script::of(&world).boot(&world, node);
                         }
                     }
                 }
@@ -226,7 +226,7 @@ impl Cluster {
                 processes.iter().for_each(|process| stop(&world, process.node));
                 move || {
                     let alive = processes.into_iter().filter(|process| world.is_live(*process));
-                    let released = alive.filter(|process| !Script::of(&world).keeps_paused(*process));
+                    let released = alive.filter(|process| !Script::of(&world).stops(process.node));
                     released.for_each(|process| world.resume(process.node));
                 }
             })

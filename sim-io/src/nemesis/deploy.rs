@@ -18,6 +18,7 @@ use sim_runtime::trace::Down;
 use sim_runtime::{Handle, Owner};
 
 use super::cluster::{Cluster, Effect};
+use super::scripted::Script;
 use crate::plan::Target;
 
 /// As in `docker stop`.
@@ -87,7 +88,7 @@ impl Deploy {
                 for server in servers {
                     // Another fault that has taken the server down also restarts it.
                     if world.end_of(server).is_some_and(|end| end.how == Down::Exit || end.fault == id) {
-                        world.boot(server.node);
+                        Script::of(&world).boot(&world, server.node);
                     }
                 }
             }

@@ -7,7 +7,7 @@
 //! A test ends these faults in parts, and they have no time in advance, so they are no entries of the plan. They leave the same
 //! records as planned faults, and a timeline can leave out each by its id (`sim_runtime::decision`).
 //!
-//! Invariants: a node stays down or paused while a scripted fault names it, also when a planned fault ends; the nth call that
+//! Invariants: a node does not run while a scripted kill or pause names it, whatever planned faults do to it; the nth call that
 //! begins a fault has the same id in each run, whether or not it strikes.
 
 use std::cell::{Cell, RefCell};
@@ -15,7 +15,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use sim_runtime::check::Need;
+use sim_runtime::check::{CheckHandle, Need};
 use sim_runtime::device::DeviceApi;
 use sim_runtime::rng::hash_name;
 use sim_runtime::time::sleep;
@@ -71,7 +71,13 @@ enum Effect {
     Cut(NodeId, NodeId),
     Held(NodeId, NodeId),
     Down(NodeId),
-    Paused(Owner),
+    Paused(NodeId),
+}
+
+impl Effect {
+    fn stops(self, node: NodeId) -> bool {
+        self == Self::Down(node) || self == Self::Paused(node)
+    }
 }
 
 struct Active {
@@ -91,6 +97,8 @@ pub(crate) struct Script {
     processes: Cell<u16>,
     calls: Cell<u32>,
     active: RefCell<Vec<Active>>,
+    /// Nodes that would have started, if no scripted fault had named them.
+    deferred: RefCell<Vec<NodeId>>,
     /// Those of built-in kinds that have begun.
     begun: RefCell<Vec<Entry>>,
 }
@@ -115,14 +123,19 @@ impl Script {
         self.processes.set(processes);
     }
 
-    /// Whether the end of a planned fault must leave the node as it is.
-    pub fn keeps_down(&self, node: NodeId) -> bool {
-        self.has(Effect::Down(node))
+    /// Starts a node at the end of a fault, or when no scripted fault stops it any longer.
+    pub fn boot(&self, world: &Handle, node: NodeId) {
+        self.deferred.borrow_mut().retain(|deferred| *deferred != node);
+        if self.stops(node) {
+            self.deferred.borrow_mut().push(node);
+        } else {
+            world.boot(node);
+        }
     }
 
-    /// The same for a pause.
-    pub fn keeps_paused(&self, process: Owner) -> bool {
-        self.has(Effect::Paused(process))
+    /// Whether a scripted fault keeps the node down or paused.
+    pub fn stops(&self, node: NodeId) -> bool {
+        self.has(Effect::Down(node)) || self.has(Effect::Paused(node))
     }
 
     fn has(&self, effect: Effect) -> bool {
@@ -137,7 +150,9 @@ impl Script {
 
     /// Ends all faults except those of workloads that are still at work.
     pub fn repair(&self, world: &Handle) {
-        self.undo(world, |fault, _| !self.is_workload(fault.caller) || has_exited(world, fault.caller));
+        let is_at_work = |node| self.is_workload(node) && !has_exited(world, node);
+        // A workload that has stopped itself would never finish.
+        self.undo(world, |fault, effect| !is_at_work(fault.caller) || effect.stops(fault.caller));
     }
 
     fn is_workload(&self, node: NodeId) -> bool {
@@ -178,6 +193,13 @@ impl Script {
             }
             Step::Release(from, to) => {
                 let holds = links(&resolve(&from)?, &resolve(&to)?, Effect::Held);
+                let is_held = holds.iter().any(|hold| self.has(*hold));
+                let check = requested_check(world, &format!("the release at {place} ends a hold"));
+                if is_held {
+                    check.held(1, "call");
+                } else {
+                    check.not_applicable("no messages were held in that direction");
+                }
                 self.undo(world, |_, effect| holds.contains(&effect));
                 return Ok(None);
             }
@@ -220,8 +242,14 @@ impl Script {
             match fault {
                 Fault::Kill(_) => nodes.iter().for_each(|node| world.kill(*node, id.into())),
                 Fault::PowerOff(_) => world.power_off(&nodes, id.into()),
-                _ => nodes.iter().for_each(|node| world.pause(*node)),
+                _ => {
+                    return nodes
+                        .iter()
+                        .filter(|node| world.is_up(**node))
+                        .for_each(|node| world.pause(*node));
+                }
             }
+            script.undo(world, |_, effect| matches!(effect, Effect::Paused(node) if nodes.contains(&node)));
             // A caller may have ended its own stop before that began.
             nodes.iter().for_each(|node| script.start_unless_kept(world, *node, id));
         });
@@ -277,8 +305,8 @@ impl Script {
             self.begin(world, fault, effects, place);
         }
 
-        self.undo(world, |_, effect| matches!(effect, Effect::Down(node) if nodes.contains(&node)));
-        nodes.into_iter().filter(|node| !world.is_up(*node)).for_each(|node| world.boot(node));
+        self.undo(world, |_, effect| nodes.iter().any(|node| effect.stops(*node)));
+        nodes.into_iter().filter(|node| !world.is_up(*node)).for_each(|node| self.boot(world, node));
     }
 
     fn end_after(self: Rc<Self>, world: &Handle, id: u32, after: Duration) {
@@ -310,10 +338,7 @@ impl Script {
                 Effect::Cut(from, to) => world.device::<Net>().heal(from, to),
                 Effect::Held(from, to) => world.device::<Net>().release(world, from, to),
                 Effect::Down(node) => self.start_unless_kept(world, node, id),
-                Effect::Paused(process) if world.is_live(process) && !self.keeps_paused(process) => {
-                    world.resume(process.node)
-                }
-                Effect::Paused(_) => {}
+                Effect::Paused(node) => self.end_pause(world, node),
             }
         }
         for Active { id, kind, .. } in ended {
@@ -321,12 +346,21 @@ impl Script {
         }
     }
 
+    fn end_pause(&self, world: &Handle, node: NodeId) {
+        let is_deferred = self.deferred.borrow().contains(&node);
+        match world.is_up(node) {
+            true if !self.stops(node) => world.resume(node),
+            false if is_deferred => self.boot(world, node),
+            _ => {}
+        }
+    }
+
     /// Starts a node that the fault `id` has taken or kept down.
     fn start_unless_kept(&self, world: &Handle, node: NodeId, id: u32) {
         let is_stop = |fault: &Entry| fault.id == id && fault.action.is(crate::plan::FaultKind::takes_down);
         let was_taken_down = self.begun.borrow().iter().any(is_stop);
-        if was_taken_down && !world.is_up(node) && !self.keeps_down(node) {
-            world.boot(node);
+        if was_taken_down && !world.is_up(node) {
+            self.boot(world, node);
         }
     }
 }
@@ -344,11 +378,11 @@ fn links(from: &[NodeId], to: &[NodeId], effect: fn(NodeId, NodeId) -> Effect) -
 
 /// A node that a planned fault has stopped already is taken over, so that it stays so.
 fn stop(world: &Handle, how: Stop, mut nodes: Vec<NodeId>) -> (Told, Vec<Effect>) {
-    nodes.retain(|node| if how == Stop::Pause { world.is_up(*node) } else { !has_exited(world, *node) });
+    nodes.retain(|node| !has_exited(world, *node));
 
     let effect = |node: &NodeId| match how {
         Stop::Kill | Stop::PowerOff => Effect::Down(*node),
-        Stop::Pause => Effect::Paused(Owner { node: *node, incarnation: world.incarnation(*node) }),
+        Stop::Pause => Effect::Paused(*node),
     };
     let effects = nodes.iter().map(effect).collect();
 
@@ -367,10 +401,15 @@ fn has_exited(world: &Handle, node: NodeId) -> bool {
         .is_some_and(|end| end.how == Down::Exit)
 }
 
+fn requested_check(world: &Handle, name: &str) -> CheckHandle {
+    let check = world.check(name);
+    check.need(Need::Requested);
+    check
+}
+
 /// Reports to the check of a call whether it `has_targets`, and returns that.
 fn note_call(world: &Handle, place: &str, has_targets: bool) -> bool {
-    let check = world.check(&format!("the fault at {place} strikes"));
-    check.need(Need::Requested);
+    let check = requested_check(world, &format!("the fault at {place} strikes"));
     if has_targets {
         check.held(1, "fault");
     } else {

@@ -37,7 +37,7 @@
 //! takes longer. Random faults go on meanwhile, and their ends do not undo a scripted one.
 //!
 //! Explanations show scripted faults with the others. Shrinking leaves out those that a failure does not need, unless the test also
-//! fails without all of them. A test is no pass if one of its calls finds nothing to do in all seeds.
+//! fails without all of them. A test is no pass if one of its faults, or a [`release`], finds nothing to do in all seeds.
 //!
 //! # Panics
 //! Each function panics outside a [`Simulation`](crate::Simulation), and for a name that no node has.

@@ -81,8 +81,8 @@ impl Operator {
 fn start_again(stopped: Owner) {
     let world = Handle::current();
     let is_still_down = !world.is_up(stopped.node) && world.incarnation(stopped.node) == stopped.incarnation;
-    if is_still_down && !Script::of(&world).keeps_down(stopped.node) {
+    if is_still_down {
         world.count(STARTED_AGAIN, 1);
-        world.boot(stopped.node);
+        Script::of(&world).boot(&world, stopped.node);
     }
 }

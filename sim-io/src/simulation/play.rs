@@ -233,6 +233,7 @@ impl Core {
         let struck = begun.in_place_of(planned);
         if self.is_test {
             self.check_strikes(&world.handle(), timeline, &struck);
+            self.check_marked_futures(&world.handle());
         }
         let scripted = Script::of(&world.handle()).struck(world.handle().now_ns());
         let sample = world.handle().device::<Net>().take_sample();

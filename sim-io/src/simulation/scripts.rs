@@ -105,9 +105,7 @@ impl Core {
                 let kind = self.custom_faults.table.kind_of(&fault.action).name();
                 (format!("the scripted fault{number} ({kind}{waits_for}) strikes"), Need::Requested)
             } else if mark.is_some_and(|mark| self.is_aim_of_test(&mark, &fault.action)) {
-                // A few seeds of a swarm may all have settings in which the mark does not come.
-                let need = if self.choices.processes.is_empty() { Need::Requested } else { Need::Expected };
-                (format!("faults strike{waits_for}"), need)
+                (format!("faults strike{waits_for}"), self.need_of_marks())
             } else {
                 continue;
             };
@@ -122,6 +120,26 @@ impl Core {
                 );
             }
         }
+    }
+
+    /// Reports whether futures that are marked as cancellable have begun while they might be dropped.
+    pub(super) fn check_marked_futures(&self, world: &Handle) {
+        let Some(is_in_time) = world.has_marked_future_in_time() else { return };
+        let check = world.check("marked futures can be dropped");
+        check.need(self.need_of_marks());
+        if is_in_time {
+            check.held(1, "run");
+        } else {
+            check.not_applicable(Why::with_help(
+                "none began in the phase of faults",
+                "lengthen that phase with `Simulation::duration`",
+            ));
+        }
+    }
+
+    /// A few seeds of a swarm may all have settings in which a mark does not come.
+    fn need_of_marks(&self) -> Need {
+        if self.choices.processes.is_empty() { Need::Requested } else { Need::Expected }
     }
 
     /// Ready-made checks add aims too, which a program need not reach.

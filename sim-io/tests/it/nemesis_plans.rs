@@ -258,7 +258,7 @@ fn when_all_is_healed_everything_is_up_and_every_link_open() {
 
 #[test]
 fn faults_find_windows_points_and_roles() {
-    /// Opens a window of 10 ms at 200 ms, passes a point at 300 ms, leads from 400 ms on.
+    /// Opens a window of 10 ms at 200 ms, passes a point at 300 ms, leads from 398 ms on. Faults look for a role every 5 ms.
     async fn eventful() {
         sleep(Duration::from_millis(200)).await;
         let window = probe::window(FSYNC_IN_FLIGHT, Some(Duration::from_millis(10)));
@@ -266,7 +266,7 @@ fn faults_find_windows_points_and_roles() {
         drop(window);
         sleep(Duration::from_millis(90)).await;
         probe::point(VOTE_GRANTED);
-        sleep(Duration::from_millis(100)).await;
+        sleep(Duration::from_millis(98)).await;
         Handle::current().set_role(LEADER);
         std::future::pending().await
     }

@@ -192,9 +192,43 @@ fn the_end_of_a_random_fault_does_not_undo_a_scripted_one() {
             stop("server");
         }));
     };
-    stays_silent(FaultKind::Kill, script::kill);
-    stays_silent(FaultKind::Pause, script::pause);
+    for kind in
+        [FaultKind::Kill, FaultKind::PowerOff, FaultKind::Pause, FaultKind::SlowNode, FaultKind::StartTwice]
+    {
+        stays_silent(kind, script::kill);
+        stays_silent(kind, script::pause);
+    }
     stays_silent(FaultKind::CutLink, |server| script::partition(server, "client"));
+}
+
+#[test]
+fn a_node_that_was_killed_in_a_pause_starts_at_its_end() {
+    let simulation = with_planned_kills(&[When::At { at_ns: 50_000_000 }]).script(|_| async {
+        let pause = script::pause(SERVER);
+        sleep(100 * MS).await;
+        assert!(!Handle::current().is_up(SERVER));
+        pause.end();
+        assert!(Handle::current().is_up(SERVER));
+    });
+    passes(simulation);
+}
+
+#[test]
+fn a_scripted_kill_ends_a_pause() {
+    passes(with_client(|_| async {
+        script::pause("server");
+        script::kill("server").lasts(MS);
+        sleep(5 * MS).await;
+        assert!(is_answered(1).await);
+    }));
+}
+
+#[test]
+fn a_workload_that_has_paused_itself_goes_on_after_the_faults() {
+    passes(with_client(|me| async move {
+        script::pause(me.id);
+        sleep(MS).await;
+    }));
 }
 
 #[test]
@@ -318,6 +352,25 @@ fn a_script_that_never_ends_is_no_pass() -> Simulation {
 #[should_panic(expected = "it found no running node")]
 fn a_call_that_never_finds_a_target_is_no_pass() -> Simulation {
     idle_server().script(|_| async { _ = script::kill(Role::new("nobody")) })
+}
+
+#[sim_io::test(seeds = 3)]
+#[should_panic(expected = "no messages were held in that direction")]
+fn a_release_of_the_wrong_direction_is_no_pass() -> Simulation {
+    with_client(|_| async {
+        script::hold("client", "server");
+        script::release("server", "client");
+    })
+}
+
+#[sim_io::test(seeds = 3)]
+#[should_panic(expected = "not a pass: the check \"marked futures can be dropped\"")]
+fn futures_that_are_marked_after_the_faults_are_no_pass() -> Simulation {
+    let late = with_client(|_| async {
+        sleep(200 * MS).await;
+        sim_io::cancellable(sleep(MS)).await;
+    });
+    late.duration(100 * MS)
 }
 
 #[sim_io::test(seeds = 1)]

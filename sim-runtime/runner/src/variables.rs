@@ -52,7 +52,11 @@ pub(crate) fn seeds() -> Result<Option<RangeInclusive<u64>>, String> {
         };
         (!seeds.is_empty()).then_some(seeds)
     };
-    read("SIM_SEEDS", "a whole number, 1 or more, or a range such as `100..200`", parse)
+    read(
+        "SIM_SEEDS",
+        "a whole number, 1 or more, or a range such as `100..200` whose end is above its start",
+        parse,
+    )
 }
 
 pub(crate) fn shrink() -> Result<Option<u64>, String> {

@@ -117,6 +117,8 @@ impl Report<'_> {
 pub(crate) struct Cancellations {
     pins: Option<Pins>,
     is_permitted: Cell<bool>,
+    /// Whether a marked future has begun while drops were permitted. `None` before the first.
+    has_begun_in_time: Cell<Option<bool>>,
     /// The marked futures that were polled outside any task.
     outside_tasks: Cell<u64>,
 }
@@ -124,7 +126,12 @@ pub(crate) struct Cancellations {
 impl Cancellations {
     pub(crate) fn new(overrides: &[Override]) -> Self {
         let pins = decision::pins(DecisionKind::Cancellation, overrides);
-        Self { pins, is_permitted: Cell::new(true), outside_tasks: Cell::new(0) }
+        Self {
+            pins,
+            is_permitted: Cell::new(true),
+            has_begun_in_time: Cell::new(None),
+            outside_tasks: Cell::new(0),
+        }
     }
 }
 
@@ -133,6 +140,12 @@ impl Handle {
     #[doc(hidden)]
     pub fn permit_cancellation(&self, is_permitted: bool) {
         self.core.cancellations.is_permitted.set(is_permitted);
+    }
+
+    /// Whether a marked future has begun while it might be dropped. `None` if none has begun at all.
+    #[doc(hidden)]
+    pub fn has_marked_future_in_time(&self) -> Option<bool> {
+        self.core.cancellations.has_begun_in_time.get()
     }
 
     /// How many marked futures were dropped in a run with this coverage.
@@ -147,7 +160,9 @@ impl Handle {
         report: Report<'_>,
         stack: Option<&dyn Fn() -> Vec<StackFrame>>,
     ) -> Reply {
-        if !self.core.cancellations.is_permitted.get() {
+        let Cancellations { is_permitted, has_begun_in_time, .. } = &self.core.cancellations;
+        has_begun_in_time.set(has_begun_in_time.get().max(Some(is_permitted.get())));
+        if !is_permitted.get() {
             // So that the futures of a later phase have the same keys in each run.
             if let Report::Begins { .. } = report {
                 self.next_key();

@@ -752,22 +752,12 @@ fn order_of_a_crowd(mut world: World) -> Vec<u64> {
 
 #[test]
 fn a_crowd_of_ready_tasks_runs_in_the_order_of_their_ranks() {
-    use sim_runtime::rng::{hash_name, mix};
-    use sim_runtime::schedule::{Scheduler, TaskInfo};
+    use sim_runtime::decision::DecisionLog;
+    use sim_runtime::observer::RunContext;
 
-    /// The default ranks. The tasks of a program's own scheduler are ranked one by one.
-    struct Shuffled(u64);
-    impl Scheduler for Shuffled {
-        fn rank(&mut self, task: TaskInfo, now_ns: u64) -> u64 {
-            mix(
-                mix(mix(self.0, hash_name("schedule")), task.identity),
-                now_ns / sim_runtime::condition::BUCKET_NS,
-            )
-        }
-    }
     for seed in 1..=20 {
-        let mut one_by_one = World::new(seed, exact());
-        one_by_one.schedule_with(Shuffled(seed));
+        // A run that logs its decisions ranks its tasks one by one.
+        let one_by_one = RunContext::default().with_decisions(DecisionLog::default()).world(seed, exact());
         let order = order_of_a_crowd(World::new(seed, exact()));
         assert_eq!((order.len(), &order), (240, &order_of_a_crowd(one_by_one)), "seed {seed}");
     }

@@ -54,7 +54,7 @@ fn task(shared: Rc<Shared>, number: usize) -> LocalBoxFuture<'static, ()> {
                 Op::Yield => yield_now().await,
                 Op::Sleep => sleep(Duration::from_micros(100)).await,
                 Op::Helper => spawn(async {}).await.unwrap(),
-                Op::Open => _ = shared.gate.send(true),
+                Op::Open => shared.gate.send(true),
                 Op::AwaitGate => {
                     let mut gate = shared.gate.subscribe();
                     while !gate.get() {

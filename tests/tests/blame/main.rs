@@ -8,6 +8,7 @@ use sim_io::net::{TcpListener, UdpSocket};
 use sim_io::simulation::{Node, Outcome, Simulation};
 use sim_runner::determinism::{Cause, CauseKind, Checked};
 use sim_runtime::NodeId;
+use sim_runtime::schedule::Schedule;
 
 /// Takes what the clients send.
 async fn server(me: Node) {
@@ -51,6 +52,14 @@ fn assert_blamed(program: &str, kind: CauseKind, checked: &Checked) {
     assert!(*found == kind && blamed.contains(place), "{found:?} in {place}, not in {blamed:?}");
 }
 
+/// The order of wakes decides nothing where the seed orders the tasks.
+#[test]
+fn hash_map_of_senders() {
+    let simulation = Simulation::new("blame").workloads(1, |me| causes::hash_map_of_senders(me.id));
+    let checked = simulation.configure(|config| config.schedule = Schedule::Fifo).check_determinism([1]);
+    assert_blamed("hash_map_of_senders", CauseKind::HashOrder, &checked);
+}
+
 macro_rules! causes {
     ($($cause:ident: $kind:ident;)*) => {
         $(
@@ -68,7 +77,6 @@ causes! {
     hash_map_to_file: HashOrder;
     hash_map_to_event: HashOrder;
     second_hash_map: HashOrder;
-    hash_map_of_senders: HashOrder;
     hash_as_value: HashOrder;
     instant_in_module: MonotonicClock;
     system_time: WallClock;

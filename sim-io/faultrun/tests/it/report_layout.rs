@@ -32,7 +32,8 @@ fn report(ended: &Ended) -> Vec<String> {
     let lines = ended.stderr.lines().filter(|line| !is_progress(line)).chain(ended.stdout.lines());
     lines
         .map(|line| {
-            line.replace("cargo run --bin faultrun --", "faultrun")
+            line.replace(" --profile edit", "")
+                .replace("cargo run --bin faultrun --", "faultrun")
                 .replace(env!("CARGO_BIN_EXE_faultrun"), "faultrun")
         })
         .collect()

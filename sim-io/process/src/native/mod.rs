@@ -32,6 +32,7 @@
 //! | `seccomp` | the filter, and system calls of another process |
 //! | `stack` | the position of a thread that hangs |
 //! | `traps`, `operand` | hardware breakpoints and watchpoints, and a debugger's patches |
+//! | `unshared` | a field that the compiler reports only once if it is sent to another thread |
 //! | `policy` | first barrier: the calls that Linux may run for a node |
 //! | `grants` | the real files that a node may read or execute |
 //! | `interpreter` | the interpreters that Linux loads for a program |
@@ -61,6 +62,7 @@ pub(crate) mod spin;
 pub(crate) mod code;
 pub(crate) mod traps;
 pub(crate) mod operand;
+pub(crate) mod unshared;
 mod fresh;
 mod node;
 mod tree;

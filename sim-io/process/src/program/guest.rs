@@ -73,8 +73,8 @@ pub fn guest(
     }
     files.has_tools = files.image.is_some();
     let mut process = exec(command.envs(variables.iter().copied()));
-    let settings = std::mem::take(&mut process.settings);
-    process.settings = Settings { files, user, host_name, effect_listener: Some(on_effect), ..settings };
+    let settings = std::mem::take(&mut *process.settings);
+    *process.settings = Settings { files, user, host_name, effect_listener: Some(on_effect), ..settings };
     Some(process)
 }
 

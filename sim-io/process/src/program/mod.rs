@@ -2,7 +2,6 @@
 //!
 //! Not here: how its threads run (`run`).
 
-mod one_error;
 mod activity;
 mod container;
 mod guest;
@@ -39,6 +38,7 @@ use crate::machine::{CrashListener, Launch, Machine, Role, facts};
 use crate::native::grants::Program;
 use crate::native::requirements::check_machine;
 use crate::native::start::Main;
+use crate::native::unshared::Unshared;
 use crate::objects::pipe::PipeEnd;
 use crate::objects::stdio::Stdin;
 use crate::output::{Sink, Stream};
@@ -56,7 +56,10 @@ pub use guest::{forget_surroundings, guest};
 /// # Cancel safety
 /// The future is not cancel safe: see [`Process`].
 pub fn process<T: Outcome>(main: impl FnOnce() -> T + 'static) -> Process {
-    Process { state: State::New(Some(Box::new(move || main().error()))), settings: Settings::default() }
+    Process {
+        state: Unshared(State::New(Some(Box::new(move || main().error())))),
+        settings: Unshared::default(),
+    }
 }
 
 /// Runs an executable as the program of a node. It can be written in any language.
@@ -108,8 +111,8 @@ pub fn exec(command: &mut Command) -> Process {
 /// # Cancel safety
 /// Not cancel safe: dropping it kills the process and its descendants. Waiting on `&mut process` is cancel safe.
 pub struct Process {
-    state: State,
-    settings: Settings,
+    state: Unshared<State>,
+    settings: Unshared<Settings>,
 }
 
 /// The variables that an executable gets unless its command sets them. They are known just before its process is forked.
@@ -464,7 +467,7 @@ impl Future for Process {
     type Output = Result<(), ProcessError>;
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
-        let running = match &mut self.state {
+        let running = match &mut *self.state {
             State::Running(running) => running,
             State::New(main) => {
                 // An error of the future would be taken for a failure of the program.
@@ -473,8 +476,8 @@ impl Future for Process {
                     return Poll::Pending;
                 }
                 let main = main.take().expect("a future is not polled after its end");
-                let settings = mem::take(&mut self.settings);
-                self.state = State::Running(Box::new(Supervised::new(start(main, settings)?)));
+                let settings = mem::take(&mut *self.settings);
+                *self.state = State::Running(Box::new(Supervised::new(start(main, settings)?)));
                 return self.poll(cx);
             }
         };

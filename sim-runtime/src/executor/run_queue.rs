@@ -45,6 +45,20 @@ impl Ord for Entry {
 /// So many fresh tasks are sorted at once. A shorter batch takes them one by one: a heap of three costs twice as much.
 const BATCH_FROM: usize = 16;
 
+const PRESORT_FROM: usize = 128;
+
+/// Sorts by all but the lowest bits of the ranks, which nearly always leaves nothing to do for a sort. Plain numbers are sorted
+/// faster than entries.
+fn presort(batch: &mut Vec<Entry>) {
+    let low_bits = (batch.len() as u64).next_power_of_two() - 1;
+    let key = |(place, entry): (u64, &Entry)| entry.rank & !low_bits | !place & low_bits;
+    let mut keys: Vec<u64> = (0..).zip(&*batch).map(key).collect();
+    keys.sort_unstable();
+
+    let mut entries: Vec<Option<Entry>> = batch.drain(..).map(Some).collect();
+    batch.extend(keys.iter().filter_map(|key| entries[(!key & low_bits) as usize].take()));
+}
+
 /// The tasks that can run now.
 #[derive(Default)]
 pub(crate) struct RunQueue {
@@ -137,6 +151,9 @@ impl RunQueue {
         let entry = |(order, task): (u64, Runnable)| Entry { rank: rank(&task), order, task };
         self.batch.extend((self.count..).zip(self.fresh.drain(..)).map(entry));
         self.count += self.batch.len() as u64;
+        if self.batch.len() >= PRESORT_FROM {
+            presort(&mut self.batch);
+        }
         self.batch.sort_unstable();
     }
 
@@ -198,7 +215,7 @@ mod tests {
         builder.spawn_local(|_| async {}, drop).0
     }
 
-    /// Bursts of every size reach the short batch, the sorted one and the heap. Few ranks make ties.
+    /// Bursts of every size reach the short batch, the sorted and the presorted one, and the heap. Few ranks make ties.
     #[test]
     fn tasks_come_by_rank_and_then_in_order_of_waking() {
         let rank = |task: &Runnable| task.metadata().info.identity;
@@ -210,13 +227,13 @@ mod tests {
             let mut ids = 0..;
 
             for _ in 0..200 {
-                for id in ids.by_ref().take(stream.below(2 + seed) as usize) {
+                for id in ids.by_ref().take(stream.below(2 + seed * seed / 3) as usize) {
                     let info = TaskInfo { identity: stream.below(8), owner: Owner::HOST };
                     model.push((info.identity, Reverse(id)));
                     queue.push(task(id, info));
                 }
 
-                for _ in 0..stream.below(3 + seed) {
+                for _ in 0..stream.below(3 + seed * seed / 3) {
                     let popped = queue.pop(is_pure, |queue| queue.pop_highest(is_pure, rank));
                     let expected = model.pop().map(|(_, Reverse(id))| id);
                     assert_eq!(popped.map(|task| task.metadata().id), expected, "seed {seed}");

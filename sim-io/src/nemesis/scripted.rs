@@ -87,6 +87,8 @@ struct Active {
     caller: NodeId,
     /// Those that have not been undone.
     effects: Vec<Effect>,
+    /// The test has said how long it lasts.
+    has_end: bool,
 }
 
 /// The scripted faults of a run.
@@ -96,6 +98,8 @@ pub(crate) struct Script {
     names: RefCell<Vec<(NodeId, String)>>,
     processes: Cell<u16>,
     calls: Cell<u32>,
+    /// The phase of faults is over.
+    is_repaired: Cell<bool>,
     active: RefCell<Vec<Active>>,
     /// Nodes that would have started, if no scripted fault had named them.
     deferred: RefCell<Vec<NodeId>>,
@@ -150,6 +154,8 @@ impl Script {
 
     /// Ends all faults except those of workloads that are still at work.
     pub fn repair(&self, world: &Handle) {
+        self.is_repaired.set(true);
+
         let is_at_work = |node| self.is_workload(node) && !has_exited(world, node);
         // A workload that has stopped itself would never finish.
         self.undo(world, |fault, effect| !is_at_work(fault.caller) || effect.stops(fault.caller));
@@ -167,17 +173,20 @@ impl Script {
 
         let (fault, effects) = match step {
             Step::Partition(one, other) => {
-                let (one, other) = (resolve(&one)?, resolve(&other)?);
+                let one = resolve(&one)?;
+                let other = resolve(&other)?;
                 let cuts = [links(&one, &other, Effect::Cut), links(&other, &one, Effect::Cut)].concat();
                 (Told::BuiltIn(CutLink { one: Target::Nodes(one), other: Target::Nodes(other) }.into()), cuts)
             }
             Step::CutOneWay(from, to) => {
-                let (from, to) = (resolve(&from)?, resolve(&to)?);
+                let from = resolve(&from)?;
+                let to = resolve(&to)?;
                 let cuts = links(&from, &to, Effect::Cut);
                 (Told::BuiltIn(CutOneWay { from: Target::Nodes(from), to: Target::Nodes(to) }.into()), cuts)
             }
             Step::Hold(from, to) => {
-                let (from, to) = (resolve(&from)?, resolve(&to)?);
+                let from = resolve(&from)?;
+                let to = resolve(&to)?;
                 let holds = links(&from, &to, Effect::Held);
                 (Told::Hold { from, to }, holds)
             }
@@ -219,7 +228,7 @@ impl Script {
 
         let (kind, nodes) = self.note_begin(world, id, &fault);
         let caller = world.owner().node;
-        self.active.borrow_mut().push(Active { id, kind, caller, effects: effects.clone() });
+        self.active.borrow_mut().push(Active { id, kind, caller, effects: effects.clone(), has_end: false });
 
         let net = world.device::<Net>();
         for effect in effects {
@@ -236,24 +245,28 @@ impl Script {
         let script = self.clone();
         let stops_caller = nodes.contains(&caller);
         now_or_after_poll(world, stops_caller, move |world| {
-            if script.active.borrow().iter().all(|fault| fault.id != id) && matches!(fault, Fault::Pause(_)) {
-                return;
+            script.stop_nodes(world, id, &fault, &nodes);
+
+            // No later repair would come for a caller that can no longer finish.
+            if script.is_repaired.get() {
+                script.undo(world, |fault, effect| fault.id == id && !fault.has_end && effect.stops(caller));
             }
-            match fault {
-                Fault::Kill(_) => nodes.iter().for_each(|node| world.kill(*node, id.into())),
-                Fault::PowerOff(_) => world.power_off(&nodes, id.into()),
-                _ => {
-                    return nodes
-                        .iter()
-                        .filter(|node| world.is_up(**node))
-                        .for_each(|node| world.pause(*node));
-                }
-            }
-            script.undo(world, |_, effect| matches!(effect, Effect::Paused(node) if nodes.contains(&node)));
-            // A caller may have ended its own stop before that began.
-            nodes.iter().for_each(|node| script.start_unless_kept(world, *node, id));
         });
         Some(id)
+    }
+
+    fn stop_nodes(&self, world: &Handle, id: u32, fault: &Fault, nodes: &[NodeId]) {
+        let has_ended = self.active.borrow().iter().all(|fault| fault.id != id);
+        match fault {
+            Fault::Kill(_) => nodes.iter().for_each(|node| world.kill(*node, id.into())),
+            Fault::PowerOff(_) => world.power_off(nodes, id.into()),
+            _ if has_ended => return,
+            _ => return nodes.iter().filter(|node| world.is_up(**node)).for_each(|node| world.pause(*node)),
+        }
+
+        self.undo(world, |_, effect| matches!(effect, Effect::Paused(node) if nodes.contains(&node)));
+        // A caller may have ended its own stop before that began.
+        nodes.iter().for_each(|node| self.start_unless_kept(world, *node, id));
     }
 
     /// Leaves the record and the words of a fault. Returns its kind, and the nodes that reports name.
@@ -312,6 +325,10 @@ impl Script {
     fn end_after(self: Rc<Self>, world: &Handle, id: u32, after: Duration) {
         if after.is_zero() {
             return self.undo(world, |fault, _| fault.id == id);
+        }
+
+        if let Some(fault) = self.active.borrow_mut().iter_mut().find(|fault| fault.id == id) {
+            fault.has_end = true;
         }
         drop(world.spawn_on(Owner::HOST, "fault", id.into(), async move {
             sleep(after).await;

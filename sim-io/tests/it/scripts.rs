@@ -49,7 +49,9 @@ async fn is_answered(byte: u8) -> bool {
 }
 
 /// An echo server, and a client that begins when that listens.
-fn with_client<F: Future<Output = ()> + 'static>(client: fn(Node) -> F) -> Simulation {
+fn with_client<F: Future<Output = ()> + 'static>(
+    client: impl Fn(Node) -> F + Copy + Send + Sync + 'static,
+) -> Simulation {
     Simulation::new("script")
         .network(NetConfig::reliable())
         .configure(|config| config.long_hold_per_million = 0)
@@ -229,6 +231,26 @@ fn a_workload_that_has_paused_itself_goes_on_after_the_faults() {
         script::pause(me.id);
         sleep(MS).await;
     }));
+}
+
+#[test]
+fn a_workload_that_stops_itself_after_the_faults_goes_on() {
+    let stops: [fn(NodeId); 3] =
+        [|node| _ = script::pause(node), |node| _ = script::kill(node), |node| _ = script::power_off(node)];
+    for stop in stops {
+        passes(with_client(move |me| async move {
+            me.until(Phase::Recovery).await;
+            if me.incarnation == 1 {
+                stop(me.id);
+                sleep(MS).await;
+            }
+
+            let before = Instant::now();
+            script::pause(me.id).lasts(100 * MS);
+            sleep(MS).await;
+            assert!(before.elapsed() >= 100 * MS);
+        }));
+    }
 }
 
 #[test]

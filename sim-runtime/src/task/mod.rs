@@ -208,9 +208,12 @@ impl Handle {
         let entry = executor.tasks.vacant_entry();
         let id = u32::try_from(entry.key()).expect("fewer than 2^32 tasks are alive at once");
         let metadata = Metadata { world: core.number, id, info };
-        let (runnable, task) = async_task::Builder::new()
-            .metadata(metadata)
-            .spawn_local(move |_| TaskFuture::new(id, future), inbox::schedule);
+        let builder = async_task::Builder::new().metadata(metadata);
+        #[allow(unsafe_code, reason = "`spawn_local` compares the ids of threads at each poll")]
+        // SAFETY: the future is `'static`. Only its world polls and drops it, since `inbox::schedule` hands a task to no other,
+        // and a world is not `Send`.
+        let (runnable, task) =
+            unsafe { builder.spawn_unchecked(move |_| TaskFuture::new(id, future), inbox::schedule) };
         entry.insert(TaskEntry {
             waker: runnable.waker(),
             info,

@@ -5,6 +5,7 @@
 //! | `bytes` | numbers and strings in bytes that may be damaged |
 //! | `binary` | programs and libraries: their unwind tables, symbols and lines |
 //! | `stack` | [`stack()`] and [`stacks`] |
+//! | `future_names` | [`future_polled_by`] |
 //! | `core_file` | [`write_core`] |
 //! | `sysroot` | [`write_sysroot`]: the files that a debugger needs beside a core file |
 //! | `relay` | [`relay()`]: a program's output on the user's terminal |
@@ -22,6 +23,7 @@
 mod bytes;
 mod binary;
 mod stack;
+mod future_names;
 mod core_file;
 mod sysroot;
 mod relay;
@@ -35,6 +37,7 @@ mod gdb;
 mod tests;
 
 pub use core_file::write_core;
+pub use future_names::future_polled_by;
 pub use relay::relay;
 pub use stack::{Frame, FrameKind, Stack, stack, stacks};
 pub use sysroot::{needs_sysroot, write_sysroot};

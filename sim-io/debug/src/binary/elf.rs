@@ -2,9 +2,11 @@
 //!
 //! Invariant: a damaged file gives `None`, and no allocation exceeds what its bytes can hold or expand to.
 
+use std::ffi::CStr;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
+use std::sync::Arc;
 
 use flate2::bufread::ZlibDecoder;
 use sim_process::elf::{Header, Section, Segment, read};
@@ -19,6 +21,7 @@ const MAX_EXPANDED_BYTES: u64 = 2 << 30;
 pub(crate) struct Elf {
     file: File,
     pub(super) len: u64,
+    pub(crate) entry: u64,
     pub(crate) segments: Vec<Segment>,
     sections: Vec<Section>,
     names: Vec<u8>,
@@ -32,7 +35,7 @@ impl Elf {
         let header = Header::of(&file).filter(|header| header.is_native)?;
         let (segments, sections) = (header.segments(&file), header.sections(&file));
         let names = sections.get(header.names_index).and_then(|it| read(&file, it.offset, it.len));
-        Some(Self { file, len, segments, sections, names: names.unwrap_or_default() })
+        Some(Self { file, len, entry: header.entry, segments, sections, names: names.unwrap_or_default() })
     }
 
     pub(super) fn address_of(&self, section: &str) -> Option<u64> {
@@ -54,6 +57,15 @@ impl Elf {
         (u32_at(&bytes, 0)? == ELFCOMPRESS_ZLIB).then(|| expand(from(&bytes, 24)?))?
     }
 
+    pub(super) fn lazy_section(&self, name: &str) -> Option<LazySection> {
+        Some(match self.header_of(name) {
+            Some(&Section { flags, offset, len, .. }) if flags & SHF_COMPRESSED == 0 => {
+                LazySection::Stored { file: self.file.try_clone().ok()?.into(), offset, len }
+            }
+            _ => LazySection::Expanded(self.section(name)?.into()),
+        })
+    }
+
     /// The path of its separate debug file, by its build id.
     pub(crate) fn debug_path(&self) -> Option<String> {
         let note = self.section(".note.gnu.build-id")?;
@@ -69,6 +81,38 @@ impl Elf {
 
     fn contents(&self, section: &Section) -> Option<Vec<u8>> {
         read(&self.file, section.offset, section.len)
+    }
+}
+
+/// A section that is read in parts, unless it is compressed.
+#[derive(Clone)]
+pub(super) enum LazySection {
+    Stored { file: Arc<File>, offset: u64, len: u64 },
+    Expanded(Arc<[u8]>),
+}
+
+impl LazySection {
+    /// Fewer than `max_len` bytes only at the end of the section.
+    pub(super) fn read(&self, at: u64, max_len: u64) -> Option<Vec<u8>> {
+        match self {
+            Self::Stored { file, offset, len } => {
+                read(file, offset.checked_add(at)?, max_len.min(len.checked_sub(at)?))
+            }
+            Self::Expanded(bytes) => {
+                from(bytes, at).map(|rest| rest[..rest.len().min(max_len as usize)].to_vec())
+            }
+        }
+    }
+
+    /// The text from `at` up to a zero.
+    pub(super) fn text_at(&self, at: u64) -> Option<String> {
+        // Most names are short, but those of nested generic types are very long.
+        for max_len in [1 << 8, 1 << 14, 1 << 20] {
+            if let Ok(text) = CStr::from_bytes_until_nul(&self.read(at, max_len)?) {
+                return Some(text.to_string_lossy().into_owned());
+            }
+        }
+        None
     }
 }
 

@@ -8,6 +8,7 @@
 //! | `symbols` | names from a symbol table, and their demangling |
 //! | `lines` | lines and inlined functions from DWARF |
 //! | `go` | all of these from the table of Go's runtime |
+//! | `units` | functions and types from single units of DWARF |
 //! | `cache` | the binaries that were read before |
 //!
 //! Addresses are those in the file, without the base at which a process has mapped it.
@@ -18,6 +19,7 @@ mod unwind_tables;
 mod symbols;
 mod lines;
 mod go;
+pub(crate) mod units;
 pub(crate) mod cache;
 
 use std::ops::Range;

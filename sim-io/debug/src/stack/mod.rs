@@ -12,7 +12,7 @@ pub(crate) mod walk;
 mod python;
 mod java;
 mod goroutines;
-mod text;
+pub(crate) mod text;
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;

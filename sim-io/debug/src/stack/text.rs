@@ -59,7 +59,7 @@ impl fmt::Display for Frame {
 }
 
 /// Without the folders in which cargo and rustc keep the sources of others.
-fn shortened(path: &str) -> &str {
+pub(crate) fn shortened(path: &str) -> &str {
     let below = path.strip_prefix("/rustc/").or_else(|| Some(path.split_once("/registry/src/")?.1));
     let path = below.and_then(|rest| Some(rest.split_once('/')?.1)).unwrap_or(path);
     let mut starts = path.char_indices().map(|(at, _)| at);

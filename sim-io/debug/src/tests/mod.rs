@@ -3,6 +3,7 @@
 
 mod crashes;
 mod damage;
+mod future_names;
 mod looking;
 mod variable;
 

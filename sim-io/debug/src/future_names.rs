@@ -1,0 +1,119 @@
+//! Names the future of a task, from the debug information of this process.
+//!
+//! ```text
+//!   address ──► poll<Pin<Box<pool::refill::{async_fn_env#0}>>, S> ──► that type's variant `Unresumed` ──► src/pool.rs:40
+//! ```
+//!
+//! The type is taken from the function's name rather than from its parameter, which limited debug information lacks.
+
+use std::path::Path;
+use std::sync::{LazyLock, Mutex, PoisonError};
+
+use crate::binary::elf::Elf;
+use crate::binary::units::Units;
+use crate::bytes::u64_at;
+use crate::stack::text::shortened;
+
+/// Names the future `T` of the instance of tokio's `raw::poll::<T, S>` at `address` in the executable of this process.
+///
+/// | debug information | examples |
+/// |---|---|
+/// | full | "async block at tests/pool.rs:12", "`pool::refill` at src/pool.rs:40" |
+/// | limited | "async block in `pool::start`", "`pool::refill`" |
+///
+/// A future that wraps no async code has the name of its type. `None` for a `dyn Future`, and without debug information.
+#[doc(hidden)]
+pub fn future_polled_by(address: u64) -> Option<String> {
+    static EXECUTABLE: LazyLock<Mutex<Option<Executable>>> = LazyLock::new(|| Mutex::new(Executable::own()));
+
+    sim_guard::unwatched(|| {
+        EXECUTABLE.lock().unwrap_or_else(PoisonError::into_inner).as_mut()?.future(address)
+    })
+}
+
+pub(crate) struct Executable {
+    units: Units,
+    /// The address at which it is loaded.
+    base: u64,
+    futures: Vec<(u64, Option<String>)>,
+}
+
+impl Executable {
+    #[expect(clippy::disallowed_methods, reason = "the process is real")]
+    fn own() -> Option<Self> {
+        Self::new(Path::new("/proc/self/exe"), &std::fs::read("/proc/self/auxv").ok()?)
+    }
+
+    pub(crate) fn new(path: &Path, auxiliary_vector: &[u8]) -> Option<Self> {
+        const AT_ENTRY: u64 = 9;
+
+        let elf = Elf::open(path)?;
+        let entry = auxiliary_vector.chunks(16).find(|pair| u64_at(pair, 0) == Some(AT_ENTRY))?;
+        let base = u64_at(entry, 8)?.checked_sub(elf.entry)?;
+        Some(Self { units: Units::new(elf)?, base, futures: Vec::new() })
+    }
+
+    pub(crate) fn future(&mut self, address: u64) -> Option<String> {
+        if let Some((_, words)) = self.futures.iter().find(|(known, _)| *known == address) {
+            return words.clone();
+        }
+
+        let words = self.describe(address.checked_sub(self.base)?);
+        self.futures.push((address, words.clone()));
+        words
+    }
+
+    fn describe(&mut self, address: u64) -> Option<String> {
+        let unit = self.units.at(address)?;
+        let function = unit.function_name(address)?;
+        let future = first_argument(&function)?;
+
+        let mut paths = future.split(['<', '>', '(', ')', '[', ']', ',', ';', '&', '=', ' ']);
+        let Some(coroutine) = paths.find(|path| is_coroutine(path)) else { return type_name(future) };
+
+        let name = readable(coroutine);
+        let is_function = coroutine.contains("{async_fn_env#");
+        Some(match unit.source_of_first_variant(coroutine) {
+            Some((file, line)) if is_function => format!("`{name}` at {}:{line}", shortened(&file)),
+            Some((file, line)) => format!("async block at {}:{line}", shortened(&file)),
+            None if is_function => format!("`{name}`"),
+            None => format!("async block in `{name}`"),
+        })
+    }
+}
+
+/// The `T` of `name<T, S>`.
+fn first_argument(name: &str) -> Option<&str> {
+    let (_, arguments) = name.split_once('<')?;
+    let mut depth = 0;
+    for (at, letter) in arguments.char_indices() {
+        match letter {
+            '>' if arguments[..at].ends_with('-') => {}
+            ',' | '>' if depth == 0 => return Some(&arguments[..at]),
+            '<' | '(' => depth += 1,
+            '>' | ')' => depth -= 1,
+            _ => {}
+        }
+    }
+    None
+}
+
+fn is_coroutine(path: &str) -> bool {
+    path.rsplit_once(':').is_some_and(|(_, last)| last.starts_with("{async_"))
+}
+
+/// Of a future that is written by hand.
+fn type_name(future: &str) -> Option<String> {
+    match future.split('<').next()? {
+        "core::pin::Pin" | "alloc::boxed::Box" | "tracing::instrument::Instrumented" => {
+            type_name(first_argument(future)?)
+        }
+        path if path.contains("dyn ") => None,
+        path => Some(format!("`{}`", readable(path))),
+    }
+}
+
+/// Without the compiler's segments, such as `{impl#0}`.
+fn readable(path: &str) -> String {
+    path.split("::").filter(|segment| !segment.starts_with('{')).collect::<Vec<_>>().join("::")
+}

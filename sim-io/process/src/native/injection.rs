@@ -83,6 +83,9 @@ impl Tracee {
         if !is_thread {
             self.tree.group.add(id);
         }
+        if flags & libc::CLONE_VM == 0 && self.tree.group.coverage.contains(self.process) {
+            self.tree.group.coverage.begin(id);
+        }
         let child =
             Self::new(self.tree.clone(), if is_thread { self.process } else { id }, id, State::Stopped);
         // The wait for the parent may have consumed the child's first stop.
@@ -95,10 +98,14 @@ impl Tracee {
     pub(crate) fn execute(&self, number: c_long, arguments: [u64; 6], lent: Lent) -> Result<()> {
         self.hold()?;
         let saved = self.registers()?;
+        let was_counting = self.tree.group.coverage.end(self.process);
         self.is_executing.set(true);
         let result = self.run_call(saved, saved.call_address(), number, arguments, lent).and_then(decode);
         self.is_executing.set(false);
         if result.is_err() {
+            if was_counting {
+                self.tree.group.coverage.begin(self.process);
+            }
             self.set_registers(saved)?;
         }
         result.map(drop)

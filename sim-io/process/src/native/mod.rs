@@ -28,6 +28,7 @@
 //! | `spin` | threads that wait without a system call |
 //! | `code` | the instructions before which a thread can be held |
 //! | `fresh` | removes the history of the test process from a fork |
+//! | `coverage` | adds the code coverage of forks to the simulator's |
 //! | `inherited` | removes the descriptors and file mappings that a fork inherits |
 //! | `seccomp` | the filter, and system calls of another process |
 //! | `stack` | the position of a thread that hangs |
@@ -64,6 +65,7 @@ pub(crate) mod traps;
 pub(crate) mod operand;
 pub(crate) mod unshared;
 mod fresh;
+mod coverage;
 mod node;
 mod tree;
 mod injection;

@@ -85,6 +85,7 @@ impl Tracee {
         let call = isolation::outside(|| tree.listener.next()).ok_or(Errno(libc::ESRCH))?;
         ptrace::seize(call.thread)?;
         let process = tree.group.id;
+        tree.group.coverage.begin(process);
         Ok(Self::new(Rc::new(tree), process, call.thread, State::InCall(call)))
     }
 

@@ -13,6 +13,7 @@ use std::io::{self, ErrorKind};
 use sim_ordered::OrderedMap;
 use sim_runner::isolation;
 
+use super::coverage::Coverage;
 use super::policy::Policy;
 use super::seccomp::Listener;
 
@@ -31,6 +32,7 @@ pub(super) struct RealGroup {
     members: RefCell<OrderedMap<c_int, Member>>,
     /// The processes that were reaped although the simulator had not killed them, with their signals.
     pub(super) lost: RefCell<Vec<(c_int, c_int)>>,
+    pub(super) coverage: Coverage,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -44,7 +46,12 @@ impl RealGroup {
     pub(super) fn new(first: c_int) -> Self {
         // SAFETY: only integers.
         unsafe { libc::setpgid(first, first) };
-        Self { id: first, members: RefCell::new([(first, Member::Alive)].into()), lost: RefCell::default() }
+        Self {
+            id: first,
+            members: RefCell::new([(first, Member::Alive)].into()),
+            lost: RefCell::default(),
+            coverage: Coverage::default(),
+        }
     }
 
     pub(super) fn add(&self, process: c_int) {
@@ -66,6 +73,7 @@ impl RealGroup {
     pub(super) fn kill(&self, process: c_int) {
         if let Some(member) = self.members.borrow_mut().get_mut(&process) {
             *member = Member::Killed;
+            self.coverage.end(process);
             // SAFETY: only integers.
             unsafe { libc::kill(process, libc::SIGKILL) };
         }

@@ -3,6 +3,7 @@
 mod call_trace;
 mod confinement;
 mod container;
+mod coverage;
 mod custom_faults;
 mod datagrams;
 mod differential;

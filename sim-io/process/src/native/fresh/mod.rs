@@ -26,7 +26,7 @@ use std::{fs, io};
 use super::exec::AuxiliaryVector;
 use super::limits::STACK_BYTES;
 use super::memory::Memory;
-use super::vdso;
+use super::{coverage, vdso};
 use crate::abi::{Credentials, Result};
 
 unsafe extern "C" {
@@ -77,6 +77,7 @@ impl Prepared {
             // Where the system forbids it, addresses differ.
             #[cfg(target_arch = "x86_64")]
             let _ = redirect::apply();
+            let _ = coverage::disable_writing();
             reset_stacks();
         }
     }

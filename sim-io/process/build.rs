@@ -1,12 +1,13 @@
 //! Sets `cfg(supported)` where node processes can run, and otherwise `NEEDS`, which says what is missing. The build
-//! scripts of dependent crates get that as `DEP_SIM_PROCESS_NEEDS`.
+//! scripts of dependent crates get that as `DEP_SIM_PROCESS_NEEDS`. Where task nodes can run too, it sets `cfg(task_nodes)`
+//! and `DEP_SIM_PROCESS_TASK_NODES`.
 #![allow(clippy::disallowed_methods, reason = "cargo tells build scripts by variables")]
 
 use std::env;
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
-    println!("cargo::rustc-check-cfg=cfg(supported)");
+    println!("cargo::rustc-check-cfg=cfg(supported, task_nodes)");
     let is = |name: &str, value: &str| env::var(name).is_ok_and(|found| found == value);
     let has_glibc = is("CARGO_CFG_TARGET_OS", "linux") && is("CARGO_CFG_TARGET_ENV", "gnu");
     let is_static = env::var("CARGO_CFG_TARGET_FEATURE").is_ok_and(|found| found.contains("crt-static"));
@@ -22,6 +23,10 @@ fn main() {
         "a build without sanitizers, which replace the same functions of libc"
     } else {
         println!("cargo::rustc-cfg=supported");
+        if is("CARGO_CFG_TARGET_ARCH", "x86_64") {
+            println!("cargo::rustc-cfg=task_nodes");
+            println!("cargo::metadata=task_nodes=1");
+        }
         return;
     };
     println!("cargo::rustc-env=NEEDS={needs}");

@@ -29,7 +29,7 @@ thread_local! {
     static EXIT_WATCH: ExitWatch = const { ExitWatch };
 }
 
-fn replace(world: Option<Handle>) -> Option<Handle> {
+pub(crate) fn replace(world: Option<Handle>) -> Option<Handle> {
     CURRENT.with(|slot| slot.replace(world))
 }
 

@@ -10,7 +10,7 @@ use crate::context;
 use crate::device::DeviceApi;
 use crate::handle::Handle;
 use crate::node::{NodeId, Owner};
-use crate::verdict::Category;
+use crate::verdict::{Category, NEEDS_PROCESS};
 use crate::waiting_loops::{self, WaitingLoop};
 
 /// The current task runs an external program, until this is dropped.
@@ -85,6 +85,14 @@ pub fn end_run_undecided(property: &str, evidence: String) {
     let world = Handle::current();
     world.fail(Category::Undecided, property, "node process", evidence);
     world.core.end();
+}
+
+/// Ends the run as `undecided`, because the current node is a task node and does `what`.
+pub fn needs_process(what: &str) {
+    const HELP: &str =
+        "use `on_tokio` in place of `on_tokio_task`, or run an `async fn` test without `SIM_TOKIO=task`";
+    let node = Handle::current().owner().node;
+    end_run_undecided(NEEDS_PROCESS, format!("{node} {what}\n  help: {HELP}"));
 }
 
 /// Tells the watchdog that the run on this thread goes on, although the executor takes no step.

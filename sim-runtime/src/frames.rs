@@ -43,11 +43,13 @@ const DEPENDENCIES: [&str; 3] = ["/registry/src/", "/git/checkouts/", "/vendor/"
 /// These pass a call on to the system: the crate that calls them says more.
 const WRAPPERS: [&str; 2] = ["/getrandom-", "/rand_core-"];
 /// The simulator's packages, each with its folder in a checkout.
-const SIMULATOR: [(&str, &str); 4] = [
+const SIMULATOR: [(&str, &str); 6] = [
     ("sim-runtime", "sim-runtime"),
     ("sim-guard", "sim-runtime/guard"),
     ("sim-runner", "sim-runtime/runner"),
     ("sim-io", "sim-io"),
+    ("sim-process", "sim-io/process"),
+    ("sim-tokio", "sim-io/tokio"),
 ];
 /// The frames below this module started the run.
 const EXECUTOR: &str = "sim_runtime::executor::";

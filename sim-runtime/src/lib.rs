@@ -35,6 +35,7 @@
 //! | [`mod@task`] | `spawn`, `JoinHandle`, task identity |
 //! | `yielding` | [`yield_now`]: lets other tasks run |
 //! | [`schedule`] | schedulers: how ready tasks are ranked |
+//! | `tokio_order` | the same choice among the tasks of a tokio runtime |
 //! | `cancel` | [`cancellable`]: futures that the seed may drop |
 //! | `decision` | orders of tasks and cancellations as parts of a timeline |
 //! | [`timer`] | timer queue |
@@ -54,6 +55,7 @@
 //! | `query` | questions of such code |
 //! | `external` | shutdown and hangs of such code |
 //! | `waiting_loops` | loops in which such code waits without a system call |
+//! | `guest` | threads that run within a task, as those of a task node do |
 //! | [`probe`] | windows and points: moments that faults can aim at |
 //! | [`mod@assert`] | assertions, with a report of those that were never reached |
 //! | [`invariant`] | properties that are checked after every step |
@@ -91,6 +93,8 @@ pub mod real;
 pub mod task;
 mod yielding;
 pub mod schedule;
+#[doc(hidden)]
+pub mod tokio_order;
 mod cancel;
 #[doc(hidden)]
 pub mod decision;
@@ -113,6 +117,8 @@ pub mod export;
 pub mod query;
 #[doc(hidden)]
 pub mod external;
+#[doc(hidden)]
+pub mod guest;
 mod moment;
 pub mod probe;
 mod activity;

@@ -14,6 +14,7 @@
 use std::task::{Context, Poll};
 
 use crate::device::DeviceApi;
+use crate::guest;
 use crate::handle::Handle;
 use crate::moment::Role;
 use crate::node::{NodeId, Owner};
@@ -26,6 +27,10 @@ impl Handle {
     /// # Panics
     /// If it is up.
     pub fn boot(&self, id: NodeId) {
+        guest::as_host(|| self.start_incarnation(id));
+    }
+
+    fn start_incarnation(&self, id: NodeId) {
         let (owner, boot, place, _unheard) = {
             let mut executor = self.core.executor.borrow_mut();
             let node = &mut executor.nodes[id.index()];
@@ -95,7 +100,7 @@ impl Handle {
     /// # Panics
     /// If it is the host, or there is no such node.
     pub fn kill(&self, id: NodeId, fault: u64) {
-        self.take_down(&[id], Down::Kill, fault);
+        guest::as_host(|| self.take_down(&[id], Down::Kill, fault));
     }
 
     /// Cuts the power of all `ids` at one instant: like [`Handle::kill`], and unsynced data is at risk, also that of
@@ -104,7 +109,7 @@ impl Handle {
     /// # Panics
     /// If the host is among them, or a node that does not exist; then none has lost its power.
     pub fn power_off(&self, ids: &[NodeId], fault: u64) {
-        self.take_down(ids, Down::PowerOff, fault);
+        guest::as_host(|| self.take_down(ids, Down::PowerOff, fault));
     }
 
     pub(crate) fn exit(&self, owner: Owner) {

@@ -7,6 +7,7 @@ use std::sync::Once;
 
 use crate::context;
 use crate::export::{Exported, export};
+use crate::guest;
 use crate::handle::Handle;
 use crate::process_exit::{self, CurrentCode};
 use crate::rng::hash_bytes;
@@ -16,10 +17,12 @@ use crate::words::{panic_message, without_numbers};
 
 /// A part of tokio's message when its timers, sockets or tasks are used in a task of ours.
 const NO_TOKIO_RUNTIME: &str = "must be called from the context of a Tokio";
-const USE_ON_TOKIO: &str =
-    "tokio code runs in a node of its own: return a `Simulation`, and wrap the future in `on_tokio`";
+const USE_ON_TOKIO: &str = "tokio code runs in a node of its own: return a `Simulation`, and wrap the future in `on_tokio` or `on_tokio_task`";
 
-struct Panic {
+/// Of the panics that a program has survived, the run remembers so many of the latest.
+const SURVIVED_PANICS: usize = 4;
+
+pub(crate) struct Panic {
     place: String,
     message: String,
 }
@@ -61,6 +64,14 @@ pub(crate) fn capture_panics() {
 fn note(world: &Handle, info: &PanicHookInfo<'_>) {
     let message = panic_message(info.payload());
     let place = place_of(info);
+    if let Some(usher) = guest::usher() {
+        // As in a node process, no task of ours catches it.
+        if !(usher.is_over)() {
+            world.import_panic(&place, message);
+        }
+        return;
+    }
+
     // The slot is gone when the thread ends.
     let _ = CAPTURED.try_with(|captured| {
         let mut captured = captured.borrow_mut();
@@ -75,6 +86,28 @@ fn note(world: &Handle, info: &PanicHookInfo<'_>) {
         }
         captured.push(Panic { place, message: message.to_owned() });
     });
+}
+
+/// Removes the id from each `JoinError` of tokio. Ids count the tasks of all runs in the process, so a failure would not repeat.
+pub(crate) fn without_task_ids(message: &str) -> String {
+    const AROUND_ID: [(&str, &str); 4] = [
+        ("JoinError::Panic(Id(", ")"),
+        ("JoinError::Cancelled(Id(", ")"),
+        ("task ", " panicked"),
+        ("task ", " was cancelled"),
+    ];
+    let mut text = message.to_owned();
+    for (before, after) in AROUND_ID {
+        let mut parts = text.split(before);
+        let mut changed = parts.next().unwrap_or_default().to_owned();
+        for part in parts {
+            let rest = part.trim_start_matches(|letter: char| letter.is_ascii_digit());
+            let has_id = rest.len() < part.len() && rest.starts_with(after);
+            changed.extend(if has_id { [before, "..", rest] } else { [before, "", part] });
+        }
+        text = changed;
+    }
+    text
 }
 
 fn place_of(info: &PanicHookInfo<'_>) -> String {
@@ -108,9 +141,35 @@ impl Handle {
 
     /// A panic in another process. A program that survives panics decides for itself.
     pub(crate) fn import_panic(&self, place: &str, message: &str) {
+        let message = without_task_ids(message);
         if self.core.options.panic_ends_run {
-            self.report_panic(place, message);
+            self.report_panic(place, &message);
+            return;
         }
+
+        let mut survived = self.core.survived_panics.borrow_mut();
+        if survived.len() == SURVIVED_PANICS {
+            survived.remove(0);
+        }
+        survived.push(Panic { place: place.to_owned(), message });
+    }
+
+    /// The program has not survived the panic with this message.
+    pub(crate) fn end_with_imported_panic(&self, message: &str) {
+        if self.core.ended.get() && self.has_failures() {
+            return;
+        }
+
+        let mut message = without_task_ids(message);
+        let mut survived = self.core.survived_panics.take();
+        let fatal = survived.iter().rposition(|panic| panic.message == message).map(|at| survived.remove(at));
+        // A main future often fails only because a task has.
+        if let Some(Panic { place, message: cause }) = survived.last() {
+            message += &format!("\n  note: the panic before it was at {place}: {cause}");
+        }
+
+        self.report_panic(fatal.as_ref().map_or("an unknown place", |panic| &panic.place), &message);
+        self.core.end();
     }
 
     fn report_panic(&self, place: &str, message: &str) -> String {

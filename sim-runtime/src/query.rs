@@ -14,6 +14,9 @@ use serde::{Deserialize, Serialize};
 use crate::cancel::{self, Report};
 use crate::export::interned;
 use crate::handle::Handle;
+use crate::panics::without_task_ids;
+use crate::tokio_order;
+use crate::verdict::Category;
 
 /// A question as data.
 #[derive(Serialize, Deserialize)]
@@ -24,11 +27,21 @@ pub(crate) enum Topic<'a> {
     /// The process has passed the point with this name.
     Point(String),
     Future(Report<'a>),
+    TokioOrder(tokio_order::Request),
+    /// The main future has panicked with this message.
+    FatalPanic(String),
+    /// The body of a test has returned this error.
+    FailedTest(String),
 }
 
 /// Its answer.
 #[derive(Serialize, Deserialize)]
-pub struct Reply(pub(crate) cancel::Reply);
+pub struct Reply {
+    /// For [`Topic::Future`].
+    pub(crate) fate: cancel::Reply,
+    /// For [`Topic::TokioOrder`].
+    pub(crate) number: Option<u64>,
+}
 
 /// One frame of a stack: its function, and its file and line if they are known.
 pub type StackFrame = (String, Option<(String, u32)>);
@@ -47,16 +60,30 @@ pub(crate) fn ask<'a>(topic: impl FnOnce() -> Topic<'a>) -> Option<Reply> {
     ASK.get()?(Question(topic()))
 }
 
+/// The same for code that may also run within the world. `None` outside a run.
+pub(crate) fn ask_anywhere(topic: Topic<'_>) -> Option<Reply> {
+    match Handle::try_current() {
+        Some(world) => Some(world.answer(Question(topic), &Vec::new)),
+        None => ask(|| topic),
+    }
+}
+
 impl Handle {
     /// Answers a process of the current node. `stack` reads the frames of the thread that asks, the innermost first.
     #[doc(hidden)]
     pub fn answer(&self, Question(topic): Question<'_>, stack: &dyn Fn() -> Vec<StackFrame>) -> Reply {
-        Reply(match topic {
-            Topic::Future(report) => self.hear_of_future(report, Some(stack)),
-            Topic::Point(name) => {
-                self.pass_point(interned(&name), self.owner().node);
-                cancel::Reply::GoOn
+        let mut reply = Reply { fate: cancel::Reply::GoOn, number: None };
+        match topic {
+            Topic::Future(report) => reply.fate = self.hear_of_future(report, Some(stack)),
+            Topic::Point(name) => self.pass_point(interned(&name), self.owner().node),
+            Topic::TokioOrder(request) => reply.number = self.order_tokio_tasks(request),
+            Topic::FatalPanic(message) => self.end_with_imported_panic(&message),
+            Topic::FailedTest(error) => {
+                let evidence = format!("the test returned {}", without_task_ids(&error));
+                self.fail(Category::Crash, "the test failed", "", evidence);
+                self.core.end();
             }
-        })
+        }
+        reply
     }
 }

@@ -146,6 +146,10 @@ pub const MEMORY_LIMIT: &str = "a node exceeds the memory limit";
 #[doc(hidden)]
 pub const UNFIT_MACHINE: &str = "node processes cannot start";
 
+/// The property of a run in which a task node has tried something that only a process can do.
+#[doc(hidden)]
+pub const NEEDS_PROCESS: &str = "a task node needs a process";
+
 /// The shape of a failure that is a broken premise.
 const BROKEN_PREMISE: &str = "a premise is broken";
 
@@ -157,7 +161,7 @@ impl Failure {
     /// Whether the real machine has ended the run, at a moment that does not follow from the seed.
     #[doc(hidden)]
     pub fn is_from_machine(&self) -> bool {
-        [KILLED_FROM_OUTSIDE, MEMORY_LIMIT, UNFIT_MACHINE].contains(&self.property.as_str())
+        [KILLED_FROM_OUTSIDE, MEMORY_LIMIT, UNFIT_MACHINE, NEEDS_PROCESS].contains(&self.property.as_str())
     }
 
     /// Whether it is a broken premise, which need not have done harm.

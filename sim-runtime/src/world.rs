@@ -75,6 +75,8 @@ pub(crate) struct Core {
     pub(crate) now_ns: Cell<u64>,
     /// When the run ends, or is extended.
     pub(crate) limit_ns: Cell<u64>,
+    /// The steps that the run had taken when it last reached that time.
+    pub(crate) steps_at_limit: Cell<u64>,
     pub(crate) executor: RefCell<ExecutorState>,
     pub(crate) born: Cell<u64>,
     /// The number of the latest spawn that no task has made, as of a node's main task; see `next_in_bucket`.
@@ -100,6 +102,8 @@ pub(crate) struct Core {
     pub(crate) blocking: Blocking,
     pub(crate) conditions: Conditions,
     pub(crate) cancellations: Cancellations,
+    pub(crate) tokio_queues: RefCell<Vec<crate::tokio_order::Queue>>,
+    pub(crate) survived_panics: RefCell<Vec<crate::panics::Panic>>,
     pub(crate) decisions: Option<DecisionLog>,
     pub(crate) trace: RefCell<Trace>,
     pub(crate) events: RefCell<Events>,
@@ -188,6 +192,7 @@ impl World {
             now_ns: Cell::new(0),
             limit_ns: Cell::new(options.limit_ns),
             executor: RefCell::new(ExecutorState::new(Ranking::new(schedule, seed), contests, host)),
+            steps_at_limit: Cell::new(0),
             born: Cell::new(0),
             spawn_outside_tasks: Cell::new(0),
             main: Cell::new(None),
@@ -199,6 +204,8 @@ impl World {
             nested_waits: NestedWaits::default(),
             conditions: Conditions::new(seed, options.overrides.clone(), draws.clone()),
             cancellations: Cancellations::new(&options.overrides),
+            tokio_queues: RefCell::default(),
+            survived_panics: RefCell::default(),
             decisions: context.decisions.clone(),
             rates_changed: Cell::new(false),
             draws,

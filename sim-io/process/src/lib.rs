@@ -19,6 +19,8 @@
 //! | module | contents |
 //! |---|---|
 //! | `program` | [`Process`], the main future of a node, and [`Container`] |
+//! | `task` | task nodes, which use the same handlers without a process |
+//! | `companion` | statics of libraries that a fork must not inherit |
 //! | `faults` | [`kill_process`] and [`hold_threads`] |
 //! | `run` | the loop that runs one thread at a time |
 //! | `syscalls` | the table of system calls, and their handlers |
@@ -50,6 +52,11 @@ use sim_runtime::probe::Moment;
 
 #[cfg(supported)]
 mod program;
+#[cfg(task_nodes)]
+#[doc(hidden)]
+pub mod task;
+#[doc(hidden)]
+pub mod companion;
 #[cfg(supported)]
 mod run;
 #[doc(hidden)]

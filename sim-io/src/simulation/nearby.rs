@@ -68,13 +68,13 @@ impl Core {
 /// Lets the seed order the tasks and drop futures again, if the failure needs that. A pin names one step of one task, and after an edit
 /// of the program it may name none.
 fn unpin(timeline: &mut CoreTimeline) {
-    for kind in [DecisionKind::Cancellation, DecisionKind::Order] {
+    for kind in [DecisionKind::Cancellation, DecisionKind::Order, DecisionKind::TokioOrder] {
         if kind.pinned_in(&timeline.overrides).is_none_or(|kept| kept.is_empty()) {
             continue;
         }
 
         timeline.overrides.retain(|edit| !kind.has(edit));
-        if kind == DecisionKind::Order {
+        if kind != DecisionKind::Cancellation {
             timeline.config.schedule = Schedule::Shuffled;
         }
     }

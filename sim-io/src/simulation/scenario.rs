@@ -6,7 +6,7 @@ use sim_runner::isolation::isolated;
 use sim_runner::known::KnownFailures;
 use sim_runner::scenario::{Scenario, run_in};
 use sim_runner::shrink::LargeReduction;
-use sim_runner::testing::{self, Test};
+use sim_runner::testing::{self, Supervision, Test};
 use sim_runner::variables::Logged;
 use sim_runtime::NodeId;
 use sim_runtime::counter::{Counter, Section};
@@ -21,6 +21,14 @@ use crate::plan::{Edit, FaultKind, FullPlan, Table};
 use crate::story::{Limit, Style};
 
 impl Core {
+    /// [`Scenario::run_as_test`] under `supervision`.
+    #[doc(hidden)]
+    pub fn run_as_supervised_test(mut self, test: &Test, supervision: &Supervision<'_>) {
+        self.is_test = true;
+        super::debugging::debug_test_if_asked(&self);
+        testing::run_supervised_seeds(test, self, supervision);
+    }
+
     pub(super) fn configured(&self, seed: u64) -> Configured {
         self.choices.configure(seed, &self.config, &self.custom_faults.table, &self.custom_faults.candidates)
     }
@@ -91,10 +99,8 @@ impl Scenario for Core {
         !self.is_costly
     }
 
-    fn run_as_test(mut self, test: &Test) {
-        self.is_test = true;
-        super::debugging::debug_test_if_asked(&self);
-        testing::run_seeds(test, self);
+    fn run_as_test(self, test: &Test) {
+        self.run_as_supervised_test(test, &Supervision::default());
     }
 
     fn explain(&self, timeline: &CoreTimeline) -> (RunReport, Vec<String>) {

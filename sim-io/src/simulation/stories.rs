@@ -196,12 +196,15 @@ impl Core {
             (None, DecisionKind::Cancellation) => {
                 Handle::cancelled_in(&report.coverage) > 0 && case.has_few_faults()
             }
+            (None, DecisionKind::TokioOrder) => {
+                sim_runtime::tokio_order::is_changed_in(&report.coverage) && case.has_no_faults()
+            }
             (None, _) => case.has_only_tasks_to_blame(),
         };
         // A run that hangs takes long, and ends by real time.
         let is_repeatable = !self.is_costly && report.findings.category() != Category::Hung;
 
-        let mut kinds = vec![DecisionKind::Cancellation, DecisionKind::Order];
+        let mut kinds = vec![DecisionKind::Cancellation, DecisionKind::Order, DecisionKind::TokioOrder];
         kinds.retain(|kind| is_repeatable && is_suspect(kind));
         as_repeat(|| shrink::blame(self, timeline, &kinds, name))
     }

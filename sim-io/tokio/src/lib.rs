@@ -1,19 +1,76 @@
-//! Runs unmodified tokio programs as a cluster in a simulation.
+//! Runs unmodified tokio code under many seeds: with virtual time, a simulated network and disk, and other orders of its tasks.
 //!
-//! ```text
-//!   Simulation::processes(3, |me| on_tokio(serve(me.id)))     ──► three processes, each with a tokio runtime
-//!   Simulation::workloads(2, |me| on_tokio(use_it()))         ──► two more
+//! tokio and the crates that use it run as published, without `[patch]`, special features or `--cfg`.
+//!
+//! # Example
+//!
+//! This client relies on the order of two tasks. Seed 1 has tokio's own order, and later seeds have others:
+//!
+//! ```
+//! # if cfg!(not(all(target_os = "linux", target_arch = "x86_64"))) { return; }
+//! use std::sync::{Arc, OnceLock};
+//!
+//! use sim_tokio::{Scenario, Simulation, on_tokio_task};
+//!
+//! async fn client() {
+//!     let setting = Arc::new(OnceLock::new());
+//!     let writer = setting.clone();
+//!     tokio::spawn(async move { writer.set(7) });
+//!
+//!     let reader = tokio::spawn(async move { setting.get().copied() });
+//!     assert_eq!(reader.await.unwrap(), Some(7));
+//! }
+//!
+//! let simulation = Simulation::new("start").workloads(1, |_| on_tokio_task(client()));
+//! let fails = |seed| simulation.run_seed(seed).findings.first().is_some();
+//! assert!(!fails(1));
+//! assert!((2..=20).any(fails));
 //! ```
 //!
-//! tokio and the crates that use it run as published, without `[patch]`, special features or `--cfg`. Each node is a process, and
-//! the simulation answers its system calls: see [`sim_process`].
+//! In a test, it is enough to write [`#[sim_tokio::test]`](macro@test) in place of `#[tokio::test]`.
 //!
-//! The [manual](guide::your_service) shows how to test a service. [`on_tokio`], [`process()`] and [`exec`] create nodes.
+//! # Nodes
+//!
+//! | function | the node is | choose it for |
+//! |---|---|---|
+//! | [`on_tokio_task`] | a runtime within the simulator | speed, and state that is shared with the test |
+//! | [`on_tokio`] | a runtime in a process | threads, signals, child processes, and statics that a kill resets |
+//! | [`process()`] | any function in a process | a program that builds its own runtime |
+//! | [`exec`] | an executable | a server in any language |
+//!
+//! One cluster can have all of them. The [manual](guide::your_service) shows how to test a service.
 
+// For contributors, the private and hidden modules:
+//
+// | module | contents |
+// |---|---|
+// | `attribute` | chooses the kind of node for the body of a test, and runs its seeds |
+// | `native` | task nodes, and the order of tokio's tasks; all unsafe code |
+// | `other_systems` | the same interface where there are no task nodes |
+
+#[doc(hidden)]
+pub mod attribute;
+#[cfg_attr(not(task_nodes), path = "other_systems.rs")]
+mod native;
+
+use std::cell::Cell;
 use std::future::Future;
+use std::pin::pin;
+use std::rc::Rc;
 
 pub use sim_io::*;
-/// A test of a program under many seeds; see [`sim_runner::test`](macro@sim_runner::test).
+/// A test under many seeds. It takes the place of `#[tokio::test]`, and also does all that
+/// [`sim_runner::test`](macro@sim_runner::test) does.
+///
+/// ```
+/// #[sim_tokio::test(seeds = 500)]
+/// async fn a_task_answers() {
+///     assert_eq!(tokio::spawn(async { 7 }).await.unwrap(), 7);
+/// }
+/// ```
+///
+/// It accepts tokio's arguments `flavor`, `worker_threads`, `start_paused` and `crate`. A body that uses a tokio runtime runs as
+/// with [`on_tokio_task`]. If it turns out to need a process, the test says so, and starts again as with [`on_tokio`].
 pub use sim_macros::sim_tokio_test as test;
 pub use sim_process::{
     Container, Image, ImageError, Process, ProcessError, exec, hold_threads, kill_process, process,
@@ -22,20 +79,48 @@ pub use sim_process::{
 // It registers the reader of stacks.
 use sim_debug as _;
 use sim_io::simulation::Outcome;
+use tokio::runtime::Builder;
 
 /// Runs the future `main` as the program of a node, in a process with a tokio runtime.
 ///
-/// The runtime is single-threaded, apart from `spawn_blocking`. For a program that creates its own runtime, for example with
-/// `#[tokio::main]`, use [`process`].
+/// The runtime is single-threaded, apart from `spawn_blocking`, and the seed orders its tasks. For a program that creates its own
+/// runtime, for example with `#[tokio::main]`, use [`process`].
 pub fn on_tokio<F>(main: F) -> Process
 where
     F: Future<Output: Outcome> + 'static,
 {
     process(move || {
-        let runtime = tokio::runtime::Builder::new_current_thread()
-            .enable_all()
-            .build()
-            .expect("the simulation has all that a runtime needs");
-        runtime.block_on(main)
+        let mut output = None;
+        native::run_in_process(Builder::new_current_thread, pin!(async { output = Some(main.await) }));
+        output.expect("the future has ended")
     })
+}
+
+/// Runs the future `main` as a *task node*: on a tokio runtime within the simulator, without a process.
+///
+/// Sockets, timers, host names, files and `spawn_blocking` are simulated as under [`on_tokio`], but many times faster. The node shares
+/// the memory of the test, so it can use an `Arc` of an invariant, or [`Run::shared`](simulation::Run::shared). It also shares all
+/// statics with other nodes and seeds, and a kill runs its destructors.
+///
+/// If the node starts a thread or a program, handles a signal or maps a file, the run ends as `undecided`, and says so.
+///
+/// # Cancel safety
+/// Not cancel safe: dropping the future drops `main` and all its tasks, and closes their sockets and files.
+pub async fn on_tokio_task<F>(main: F) -> F::Output
+where
+    F: Future<Output: 'static> + 'static,
+{
+    let output = Rc::new(Cell::new(None));
+    let slot = output.clone();
+    let main = Box::pin(async move { slot.set(Some(main.await)) });
+
+    native::run_in_task(Builder::new_current_thread, Vec::new(), main).await;
+    output.take().expect("the future has ended")
+}
+
+/// Lets the tasks of the calling node run in tokio's own order from now on, in every seed.
+///
+/// Call it at the start of a test, or of the main future of a node, that may rely on that order. Outside a simulation it does nothing.
+pub fn keep_task_order() {
+    native::keep_order();
 }

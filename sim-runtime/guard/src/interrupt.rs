@@ -84,7 +84,8 @@ mod signal {
         // Two statements: the lock is free while the question runs.
         let asked = replace(&mut *lock(&EXCHANGE), Exchange::Idle);
         if let Exchange::Asked(question) = asked {
-            let answer = question();
+            // Its calls are not those of the code that it interrupts.
+            let answer = crate::unwatched(question);
             *lock(&EXCHANGE) = Exchange::Answered(answer);
         }
     }

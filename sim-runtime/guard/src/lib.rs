@@ -38,6 +38,9 @@ mod interpose;
 mod deprecated;
 
 pub use host_call::{Clock, HostCall, Variable};
+#[cfg(interposed)]
+#[doc(hidden)]
+pub use interpose::{Real, c_name};
 pub use interrupt::ThreadSlot;
 pub use support::GuardSupport;
 pub use watch::{ReadClock, Watcher, set_process_clock, set_thread_hook, unwatched, watched};

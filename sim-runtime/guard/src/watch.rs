@@ -78,6 +78,19 @@ pub fn unwatched<R>(f: impl FnOnce() -> R) -> R {
     f()
 }
 
+/// Has `watcher` answer the host calls of this thread until it ends.
+#[doc(hidden)]
+pub fn watch_thread(watcher: &'static dyn Watcher) {
+    WATCHER.set(Some(watcher.into()));
+}
+
+/// Calls `f` unwatched if the caller is watched, and so is code of a program. Otherwise it returns `None`.
+#[doc(hidden)]
+#[inline(always)]
+pub fn if_watched<R>(f: impl FnOnce() -> R) -> Option<R> {
+    ask(|_| f())
+}
+
 /// Shows the time, in nanoseconds.
 pub type ReadClock = fn(Clock) -> u64;
 
@@ -118,7 +131,6 @@ pub(crate) fn process_clock_ns(clock: Clock) -> Option<u64> {
 
 /// Has the watcher of this thread, if any, answer. It is not watched meanwhile.
 #[inline]
-#[cfg_attr(not(interposed), expect(dead_code, reason = "nobody asks"))]
 pub(crate) fn ask<R>(f: impl FnOnce(&dyn Watcher) -> R) -> Option<R> {
     let pointer = WATCHER.get()?;
     let _restore = Restore(WATCHER.replace(None));

@@ -9,7 +9,14 @@
 //! Attributes of the function go to the outer one, so that `#[ignore]` and `#[should_panic]` mean what they mean on any
 //! test. The tokens of the function stay as they are, so that errors point at them. That little is read by hand.
 
+mod flavor;
+
 use proc_macro::{Delimiter, Group, TokenStream, TokenTree};
+
+use crate::flavor::Flavor;
+
+/// Only with this runner does a test take tokio's arguments.
+const TOKIO_RUNNER: &str = "::sim_tokio::runner";
 
 /// See `sim_runner::test`.
 #[proc_macro_attribute]
@@ -40,7 +47,7 @@ pub fn sim_tokio_test(arguments: TokenStream, item: TokenStream) -> TokenStream 
                    glibc. To run it in a container: \
                    docker run --rm -v $PWD:/work -w /work rust cargo test\")]";
     let ignored: TokenStream = ignored.parse().expect("it is Rust");
-    ignored.into_iter().chain(expand_or_complain("::sim_tokio::runner", arguments, item)).collect()
+    ignored.into_iter().chain(expand_or_complain(TOKIO_RUNNER, arguments, item)).collect()
 }
 
 /// `runner` is the path of the crate `sim-runner`.
@@ -58,13 +65,15 @@ struct Arguments {
     check_determinism: u64,
     /// Literals that name known causes.
     accept: Vec<String>,
+    flavor: Flavor,
 }
 
 /// Seeds that are checked when nothing says how many.
 const CHECKED: u64 = 3;
 
-fn read(arguments: TokenStream) -> Result<Arguments, String> {
-    let mut read = Arguments { seeds: 100, check_determinism: 0, accept: Vec::new() };
+fn read(arguments: TokenStream, is_for_tokio: bool) -> Result<Arguments, String> {
+    let mut read =
+        Arguments { seeds: 100, check_determinism: 0, accept: Vec::new(), flavor: Flavor::default() };
     let tokens: Vec<TokenTree> = arguments.into_iter().collect();
     let is_comma = |token: &TokenTree| matches!(token, TokenTree::Punct(comma) if comma.as_char() == ',');
     for argument in tokens.split(is_comma).filter(|argument| !argument.is_empty()) {
@@ -78,10 +87,12 @@ fn read(arguments: TokenStream) -> Result<Arguments, String> {
             ["check_determinism", "=", value] => read.check_determinism = number(value)?,
             ["check_determinism"] => read.check_determinism = CHECKED,
             ["accept", "=", value] if value.contains('"') => read.accept.push(value.to_owned()),
+            [name, "=", value] if is_for_tokio && read.flavor.read(name, value)? => {}
             _ => {
+                let of_tokio = if is_for_tokio { flavor::ARGUMENTS } else { "" };
                 return Err(format!(
                     "unknown argument `{}`: expected `seeds = N`, `check_determinism`, `check_determinism = N` or \
-                     `accept = \"CAUSE\"`",
+                     `accept = \"CAUSE\"`{of_tokio}",
                     text.join(" ")
                 ));
             }
@@ -95,7 +106,8 @@ fn read(arguments: TokenStream) -> Result<Arguments, String> {
 
 fn expand(runner: &str, arguments: TokenStream, item: TokenStream) -> Result<TokenStream, String> {
     let has_arguments = !arguments.is_empty();
-    let Arguments { seeds, check_determinism, accept } = read(arguments)?;
+    let is_for_tokio = runner == TOKIO_RUNNER;
+    let Arguments { seeds, check_determinism, accept, flavor } = read(arguments, is_for_tokio)?;
     let accept = accept.join(", ");
     let tokens: Vec<TokenTree> = item.into_iter().collect();
     let is_word =
@@ -116,16 +128,21 @@ fn expand(runner: &str, arguments: TokenStream, item: TokenStream) -> Result<Tok
             "`{name}` runs its simulations itself: expected no arguments, or a function that returns a `Simulation`"
         ));
     }
+    if flavor.is_given() && !is_async {
+        return Err(format!("`{name}` has arguments of `tokio::test`: expected an `async fn`"));
+    }
     let run = match (is_async, returns) {
-        (true, _) => "run_main",
-        (false, true) => "run_scenario",
-        (false, false) => "run_once",
+        (true, _) if is_for_tokio => "::sim_tokio::attribute::run".to_owned(),
+        (true, _) => format!("{runner}::testing::run_main"),
+        (false, true) => format!("{runner}::testing::run_scenario"),
+        (false, false) => format!("{runner}::testing::run_once"),
     };
+    let flavor = if is_async && is_for_tokio { flavor.expression()? } else { String::new() };
     let call = format!(
-        "{runner}::testing::{run}(&{runner}::testing::Test {{ \
+        "{run}(&{runner}::testing::Test {{ \
              name: {name:?}, module: ::core::module_path!(), package: ::core::env!(\"CARGO_PKG_NAME\"), \
              file: ::core::file!(), is_integration_test: ::core::option_env!(\"CARGO_TARGET_TMPDIR\").is_some(), \
-             seeds: {seeds}, check_determinism: {check_determinism}, accept: &[{accept}] }}, {name});"
+             seeds: {seeds}, check_determinism: {check_determinism}, accept: &[{accept}] }}, {name}, {flavor});"
     );
     let call: TokenStream = call.parse().map_err(|error| format!("{error:?}"))?;
     let (before, inner) = tokens.split_at(attributes);

@@ -17,6 +17,7 @@ use std::any::Any;
 use std::io::{self, BufRead, BufReader, Read};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::process::{Child, Command, Stdio};
+use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{env, fs, process, thread};
 
@@ -32,6 +33,9 @@ inventory::collect!(Starter);
 /// Names the file for the message of a panic. Set in the process of a test that runs alone.
 const FAILURE: &str = "SIM_ALONE";
 
+/// The exit status of a test that asks for [`start_again`]. Its file then has the variables, as lines `NAME=VALUE`.
+const START_AGAIN: i32 = 75;
+
 static HAS_TESTS: AtomicBool = AtomicBool::new(false);
 
 /// Whether the test harness has started a test here. The path of a copied executable does not show that.
@@ -41,15 +45,45 @@ pub(crate) fn has_tests() -> bool {
 
 /// Whether this process runs one test, or is no test.
 pub fn is_alone() -> bool {
-    env::var_os(FAILURE).is_some() || Fresh::is_command()
+    env::var_os(FAILURE).is_some() || Fresh::is_command() || *IS_DEBUGGED
+}
+
+/// A debugger has started this process for one test, and would not follow it into another.
+static IS_DEBUGGED: LazyLock<bool> = LazyLock::new(|| {
+    let arguments = || env::args_os().skip(1);
+    let names = arguments().filter(|word| !word.as_encoded_bytes().starts_with(b"-"));
+    let is_one_test = arguments().any(|word| word == "--exact") && names.count() == 1;
+
+    let status = || fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let is_tracer = |line: &str| line.strip_prefix("TracerPid:").is_some_and(|id| id.trim() != "0");
+    is_one_test && status().lines().any(is_tracer)
+});
+
+/// Ends this process of a test, and runs the test in a new one, whose environment also has `variables`.
+#[doc(hidden)]
+pub fn start_again(variables: &[(&str, &str)]) -> ! {
+    if let Some(file) = env::var_os(FAILURE) {
+        let lines: Vec<String> = variables.iter().map(|(name, value)| format!("{name}={value}")).collect();
+        fs::write(file, lines.join("\n")).expect("the temporary folder can be written");
+        process::exit(START_AGAIN);
+    }
+
+    let mut command = Command::new(env::current_exe().expect("the executable has a name"));
+    command.args(env::args_os().skip(1)).envs(variables.iter().copied());
+    #[cfg(unix)]
+    let error = std::os::unix::process::CommandExt::exec(&mut command);
+    #[cfg(not(unix))]
+    let error = io::ErrorKind::Unsupported;
+    panic!("cannot start the test anew: {error}")
 }
 
 /// Runs `test`, whose name is `path`: here, or in a process of its own.
-pub(crate) fn run(path: &str, test: impl FnOnce()) {
+#[doc(hidden)]
+pub fn run(path: &str, test: impl FnOnce()) {
     HAS_TESTS.fetch_or(thread::current().name() == Some(path), Ordering::Relaxed);
     let Some(file) = env::var_os(FAILURE) else {
         return match inventory::iter::<Starter>.into_iter().next() {
-            Some(starter) if !is_alone() => run_alone(path, starter),
+            Some(starter) if !is_alone() => run_alone(path, starter, ""),
             _ => test(),
         };
     };
@@ -64,10 +98,11 @@ fn message(payload: &(dyn Any + Send)) -> &str {
     text.or_else(|| payload.downcast_ref::<&str>().copied()).unwrap_or("the test panicked")
 }
 
-fn run_alone(path: &str, Starter(start): &Starter) {
+fn run_alone(path: &str, starter @ Starter(start): &Starter, variables: &str) {
     let file = env::temp_dir().join(format!("sim-alone-{}-{}", process::id(), path.replace("::", "-")));
     let mut command = Command::new(env::current_exe().expect("the executable has a name"));
     command.args([path, "--exact", "--include-ignored", "--nocapture"]).env(FAILURE, &file);
+    command.envs(variables.lines().filter_map(|line| line.split_once('=')));
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     if crate::variables::debug().is_some() {
         // A shell reads commands, and its prompt is no whole line.
@@ -92,6 +127,9 @@ fn run_alone(path: &str, Starter(start): &Starter) {
     let message = fs::read_to_string(&file);
     // There is none when the test passes.
     let _ = fs::remove_file(&file);
+    if let (Some(START_AGAIN), Ok(variables)) = (status.code(), &message) {
+        return run_alone(path, starter, variables);
+    }
     if !status.success() {
         // Otherwise it was printed there.
         let message = message.unwrap_or_else(|_| {

@@ -7,6 +7,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use sim_runtime::check::{CheckTable, Need};
 use sim_runtime::counter::Counter;
 use sim_runtime::device::Coverage;
+use sim_runtime::tokio_order;
 use sim_runtime::words::printable;
 
 use crate::conclusion::why_open;
@@ -44,8 +45,9 @@ pub(crate) fn collect(coverage: &Coverage) {
 }
 
 pub(crate) fn warn(test: &str, coverage: &Coverage, traffic: &Traffic) {
-    let warnings = [coverage.refused_calls_warning(), probes_warning(coverage)].into_iter().flatten();
-    for warning in warnings.chain(traffic.storms()) {
+    let warnings =
+        [coverage.refused_calls_warning(), probes_warning(coverage), tokio_order::warning(coverage)];
+    for warning in warnings.into_iter().flatten().chain(traffic.storms()) {
         print_uncaptured(&format!("{test}: {warning}\n"));
     }
 }
@@ -71,7 +73,9 @@ fn probes_warning(coverage: &Coverage) -> Option<String> {
 
 /// Prints a line from the standard error of the process of `test`.
 pub(crate) fn forward(test: &str, line: &str) {
-    if line.contains(&format!("{test}: warning: ")) { print_uncaptured(line) } else { eprint!("{line}") }
+    let is_for_all_to_see =
+        ["warning", "note"].iter().any(|level| line.contains(&format!("{test}: {level}: ")));
+    if is_for_all_to_see { print_uncaptured(line) } else { eprint!("{line}") }
 }
 
 pub(crate) fn print_uncaptured(line: &str) {

@@ -15,6 +15,7 @@
 //! | `SIM_MEMORY_LIMIT=8g` | let the processes of each node use this much real memory |
 //! | `SIM_STRACE=n1,n3` | print the system calls of these node processes, or of `all` |
 //! | `SIM_DEBUG="--host n1 --gdb"` | with `SIM_SEED`: a shell, stacks, a core file or gdb, with the options of `faultrun debug` |
+//! | `SIM_TOKIO=process` | run the body of each `async fn` with `#[sim_tokio::test]` in a process, or with `task` in a task node |
 //! | `SIM_HUNG_AFTER=60` | the seconds of real time after which a task that never yields is reported (20) |
 
 use std::fmt::Debug;
@@ -35,9 +36,9 @@ use futures::future::LocalBoxFuture;
 use sim_runtime::Options;
 use sim_runtime::decision::DecisionKind;
 use sim_runtime::observer::RunContext;
-use sim_runtime::status;
-use sim_runtime::verdict::{Category, RunReport};
+use sim_runtime::verdict::{Category, Failure, NEEDS_PROCESS, RunReport};
 use sim_runtime::words::{counted, printable};
+use sim_runtime::{status, tokio_order};
 
 use crate::alone;
 use crate::campaign::{self, FailedRun, Summary, by_seed};
@@ -101,7 +102,7 @@ impl<E: Debug> Outcome for Result<(), E> {
 
 /// A scenario that is one future on the host, in a world with the usual options.
 struct Main {
-    make: Box<dyn Fn() -> LocalBoxFuture<'static, Option<String>> + Send + Sync>,
+    make: MakeMain,
     /// The line of the test, for reports.
     place: &'static Location<'static>,
 }
@@ -148,8 +149,33 @@ where
     let place = Location::caller();
     alone::run(&test.path(), || {
         let make = Box::new(move || main().map(Outcome::error).boxed_local());
-        run_seeds(test, Main { make, place });
+        run_main_seeds(test, make, place, &Supervision::default());
     });
+}
+
+/// Makes the main future of a test, whose output is its error.
+#[doc(hidden)]
+pub type MakeMain = Box<dyn Fn() -> LocalBoxFuture<'static, Option<String>> + Send + Sync>;
+
+/// Runs the seeds of such a test in this process. `place` is its line.
+#[doc(hidden)]
+pub fn run_main_seeds(
+    test: &Test,
+    make: MakeMain,
+    place: &'static Location<'static>,
+    supervision: &Supervision<'_>,
+) {
+    run_supervised_seeds(test, Main { make, place }, supervision);
+}
+
+/// What the caller of a test wants of its seeds.
+#[doc(hidden)]
+#[derive(Default)]
+pub struct Supervision<'a> {
+    /// One runs after the other, because the test may use statics.
+    pub is_serial: bool,
+    /// Sees the run that ends the test, before anything is printed. It may [start the test again](alone::start_again).
+    pub before_failure: Option<&'a dyn Fn(&FailedRun)>,
 }
 
 /// Runs a test that is a function which returns a scenario.
@@ -185,7 +211,8 @@ enum Wanted {
 }
 
 /// The value of a variable; an invalid one ends the test.
-fn valid<T>(value: Result<T, String>) -> T {
+#[doc(hidden)]
+pub fn valid<T>(value: Result<T, String>) -> T {
     value.unwrap_or_else(|error| fail(format!("error: {error}")))
 }
 
@@ -199,8 +226,17 @@ fn wanted(test: &Test) -> Wanted {
 
 /// Runs the seeds of a test, and ends it if one fails.
 #[doc(hidden)]
-#[expect(clippy::disallowed_methods, reason = "progress is about real time")]
 pub fn run_seeds<S: Scenario<Config: PartialEq, Plan: PartialEq> + Send + 'static>(test: &Test, scenario: S) {
+    run_supervised_seeds(test, scenario, &Supervision::default());
+}
+
+/// The same under `supervision`.
+#[doc(hidden)]
+#[expect(clippy::disallowed_methods, reason = "progress is about real time")]
+pub fn run_supervised_seeds<S>(test: &Test, scenario: S, supervision: &Supervision<'_>)
+where
+    S: Scenario<Config: PartialEq, Plan: PartialEq> + Send + 'static,
+{
     valid(variables::check_for_tests());
     let wanted = wanted(test);
     let scenario = Arc::new(scenario);
@@ -222,11 +258,17 @@ pub fn run_seeds<S: Scenario<Config: PartialEq, Plan: PartialEq> + Send + 'stati
     }
 
     let mut novelty = last_checked.map(|_| Novelty::default());
-    let settings = campaign::Settings::default();
+    let mut settings = campaign::Settings::default();
+    if supervision.is_serial {
+        settings.jobs = 1;
+    }
     let failed = settings.failed.clone();
     let seeds = seeds.take_while(move |_| !failed.load(Ordering::Relaxed));
     let (mut latest, mut traffic) = (Instant::now(), Traffic::default());
     let summary = campaign::run_confirmed(by_seed(scenario.clone()), seeds, &settings, |report, summary| {
+        if report.is_some_and(|report| report.findings.failures.iter().any(needs_process)) {
+            settings.failed.store(true, Ordering::Relaxed);
+        }
         report.into_iter().for_each(|report| traffic.add(report));
         novelty.iter_mut().zip(report).for_each(|(novelty, report)| novelty.add(report));
         if latest.elapsed() > PROGRESS {
@@ -234,6 +276,11 @@ pub fn run_seeds<S: Scenario<Config: PartialEq, Plan: PartialEq> + Send + 'stati
             eprintln!("{}: {}, {} failed", test.path(), counted(summary.runs, "run"), summary.failed());
         }
     });
+    let refused = summary.failures.iter().find(|run| needs_process(&run.first));
+    if let Some((see, run)) = supervision.before_failure.zip(refused.or(summary.first_failure())) {
+        see(run);
+    }
+
     print_if_asked(&test.path(), &*scenario, &summary);
     refused::warn(&test.path(), &summary.coverage, &traffic);
     // One seed is run to look at its failure, even if that is known.
@@ -252,6 +299,7 @@ pub fn run_seeds<S: Scenario<Config: PartialEq, Plan: PartialEq> + Send + 'stati
     };
     let first = &run.first;
     let what = format!("{}: {}: {}", first.category, first.property, first.evidence);
+    let is_reordered = tokio_order::is_changed_in(&summary.coverage);
     let [page, summary] = ["SIM_HTML", "SIM_SUMMARY"].map(file);
     // A run that hangs would hang again.
     if first.category == Category::Hung {
@@ -259,7 +307,8 @@ pub fn run_seeds<S: Scenario<Config: PartialEq, Plan: PartialEq> + Send + 'stati
     } else if matches!(wanted, Wanted::One(_)) || page.is_some() || summary.is_some() {
         as_repeat(|| explain(&*scenario, run.seed, test, &what, page, summary));
     }
-    let message = format!("seed {}: {what}\n  reproduce: {}", run.seed, test.reproduce(run.seed));
+    let order = if is_reordered && passes_in_tokio_order(&*scenario, run) { UNUSUAL_ORDER } else { "" };
+    let message = format!("seed {}: {what}{order}\n  reproduce: {}", run.seed, test.reproduce(run.seed));
     eprintln!("{}", printable(&message));
     if status::has_run_programs() && !is_logged {
         eprintln!("  logs: SIM_LOGS=1 {}", test.reproduce(run.seed));
@@ -268,6 +317,24 @@ pub fn run_seeds<S: Scenario<Config: PartialEq, Plan: PartialEq> + Send + 'stati
         eprintln!("{}", known::advice_line(&known::advice_for_rust(&pattern)));
     }
     resume_unwind(Box::new(message))
+}
+
+fn needs_process(failure: &Failure) -> bool {
+    failure.property == NEEDS_PROCESS
+}
+
+const UNUSUAL_ORDER: &str = "
+  note: this seed has an unusual order of tasks, and passes with tokio's own. tokio promises no order, and has others with several threads
+  help: if the test may rely on the usual order, call `sim_tokio::keep_task_order()` at its start";
+
+fn passes_in_tokio_order<S: Scenario>(scenario: &S, run: &FailedRun) -> bool {
+    if matches!(run.first.category, Category::Hung | Category::Nondeterministic) {
+        return false;
+    }
+
+    let mut timeline = scenario.timeline(run.seed);
+    DecisionKind::TokioOrder.pin(&mut timeline.overrides, []);
+    as_repeat(|| scenario.replay(&timeline)).findings.category() == Category::Pass
 }
 
 /// Ends a test if the runs of one of these seeds differ.
@@ -465,7 +532,8 @@ fn write(file: &Path, text: &str, options: &mut OpenOptions) {
 
 impl Test {
     /// Its name as the test harness knows it.
-    fn path(&self) -> String {
+    #[doc(hidden)]
+    pub fn path(&self) -> String {
         match self.module.split_once("::") {
             Some((_, module)) => format!("{module}::{}", self.name),
             None => self.name.to_owned(),
@@ -486,8 +554,10 @@ impl Test {
             true => format!(" --test {of}"),
             false => String::new(),
         };
+        let kind = variables::tokio_node().ok().flatten().map(variables::TokioNode::variable);
+        let kind = kind.map(|(name, value)| format!(" {name}={value}")).unwrap_or_default();
         format!(
-            "SIM_SEED={seed} cargo test -p {}{target} {} -- --exact --nocapture",
+            "SIM_SEED={seed}{kind} cargo test -p {}{target} {} -- --exact --nocapture",
             self.package,
             self.path()
         )

@@ -27,7 +27,7 @@ pub fn check_for_runs() -> Result<(), String> {
 
 /// The same with those that only tests read.
 pub(crate) fn check_for_tests() -> Result<(), String> {
-    seed().and(seeds()).and(shrink()).and(check_for_runs())
+    seed().and(seeds()).and(shrink()).and(tokio_node()).and(check_for_runs())
 }
 
 /// Reads `SIM_DEBUG`, whose text the debugger checks.
@@ -57,6 +57,31 @@ pub(crate) fn seeds() -> Result<Option<RangeInclusive<u64>>, String> {
         "a whole number, 1 or more, or a range such as `100..200` whose end is above its start",
         parse,
     )
+}
+
+/// The kinds of node in which the body of a tokio test can run.
+#[doc(hidden)]
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum TokioNode {
+    Task,
+    Process,
+}
+
+impl TokioNode {
+    /// The variable that selects it, with its value.
+    pub fn variable(self) -> (&'static str, &'static str) {
+        ("SIM_TOKIO", if self == Self::Task { "task" } else { "process" })
+    }
+}
+
+/// Reads `SIM_TOKIO`.
+///
+/// # Errors
+/// The message for an invalid value.
+#[doc(hidden)]
+pub fn tokio_node() -> Result<Option<TokioNode>, String> {
+    let kinds = [TokioNode::Task, TokioNode::Process];
+    read("SIM_TOKIO", "`task` or `process`", |text| kinds.into_iter().find(|kind| kind.variable().1 == text))
 }
 
 pub(crate) fn shrink() -> Result<Option<u64>, String> {

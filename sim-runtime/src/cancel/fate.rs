@@ -108,7 +108,7 @@ impl Report<'_> {
         match context::try_current() {
             Some(world) if world.is_real() => Reply::GoOn,
             Some(world) => world.hear_of_future(self, None),
-            None => query::ask(|| Topic::Future(self)).map_or(Reply::GoOn, |reply| reply.0),
+            None => query::ask(|| Topic::Future(self)).map_or(Reply::GoOn, |reply| reply.fate),
         }
     }
 }

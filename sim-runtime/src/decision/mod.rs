@@ -9,6 +9,7 @@
 //! | [`DecisionKind::ScriptedFault`] | a fault that the test has asked for strikes | it is left out |
 //! | [`DecisionKind::Cancellation`] | a marked future is dropped at one of its waits | it runs to its end |
 //! | [`DecisionKind::Order`] | a ready task waits until a task that was woken later has run | tasks run in the order of waking |
+//! | [`DecisionKind::TokioOrder`] | the same among the tasks of a tokio runtime | they run in tokio's own order |
 //!
 //! A timeline *pins* a kind with one override that disables its condition, and one more for each decision that it keeps.
 //!
@@ -16,6 +17,7 @@
 //! Not here: the search for the few decisions that matter (`shrink/decisions.rs` in crate `sim-runner`).
 
 mod order;
+mod tokio_order;
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -23,6 +25,7 @@ use std::rc::Rc;
 use sim_ordered::OrderedMap;
 
 pub(crate) use self::order::OrderLog;
+use self::tokio_order::TokioOrderLog;
 use crate::cancel::CancellationLog;
 pub use crate::cancel::MarkedWait;
 use crate::condition::{Condition, Override, Set};
@@ -38,6 +41,8 @@ pub enum DecisionKind {
     Cancellation,
     /// The key names the step of a task that is overtaken, and the value the last step that overtakes it.
     Order,
+    /// Key and value are as for [`Self::Order`].
+    TokioOrder,
 }
 
 /// One choice of a run.
@@ -50,7 +55,7 @@ pub struct Decision {
 
 impl DecisionKind {
     /// All kinds. Leaving out an earlier one changes more of a run.
-    pub const ALL: [Self; 3] = [Self::ScriptedFault, Self::Cancellation, Self::Order];
+    pub const ALL: [Self; 4] = [Self::ScriptedFault, Self::Cancellation, Self::Order, Self::TokioOrder];
 
     /// The condition under which timelines hold its decisions.
     pub const fn condition(self) -> Condition {
@@ -58,6 +63,7 @@ impl DecisionKind {
             Self::ScriptedFault => "scripted fault",
             Self::Cancellation => "cancellation",
             Self::Order => "task order",
+            Self::TokioOrder => "tokio task order",
         })
     }
 
@@ -107,6 +113,7 @@ pub struct Decisions {
     scripted: Vec<(u64, u64)>,
     pub(crate) cancellations: CancellationLog,
     pub(crate) order: OrderLog,
+    pub(crate) tokio_order: TokioOrderLog,
 }
 
 impl Decisions {
@@ -129,6 +136,7 @@ impl Decisions {
             }
             DecisionKind::Cancellation => self.cancellations.decisions(end_ns),
             DecisionKind::Order => self.order.decisions(end_ns),
+            DecisionKind::TokioOrder => self.tokio_order.decisions(end_ns),
         }
     }
 
@@ -137,13 +145,14 @@ impl Decisions {
         match kind {
             DecisionKind::ScriptedFault | DecisionKind::Cancellation => Vec::new(),
             DecisionKind::Order => self.order.earlier_overtakers(decision),
+            DecisionKind::TokioOrder => self.tokio_order.earlier_overtakers(decision),
         }
     }
 
     /// Decisions like `decision` at other places of the run. Other decisions may be needed only to lead the run to it.
     pub fn elsewhere(&self, kind: DecisionKind, decision: Decision) -> Vec<Decision> {
         match kind {
-            DecisionKind::ScriptedFault | DecisionKind::Order => Vec::new(),
+            DecisionKind::ScriptedFault | DecisionKind::Order | DecisionKind::TokioOrder => Vec::new(),
             DecisionKind::Cancellation => self.cancellations.elsewhere(decision),
         }
     }
@@ -159,6 +168,7 @@ impl Decisions {
             DecisionKind::ScriptedFault => Vec::new(),
             DecisionKind::Cancellation => self.cancellations.describe(decision, name),
             DecisionKind::Order => Vec::from_iter(self.order.describe(decision, name)),
+            DecisionKind::TokioOrder => Vec::from_iter(self.tokio_order.describe(decision, name)),
         }
     }
 }

@@ -98,6 +98,12 @@ impl OrderLog {
     }
 
     pub(super) fn describe(&self, decision: Decision, name: &dyn Fn(NodeId) -> String) -> Option<String> {
+        let overtaking = self.overtaking(decision, &|task| self.label(task, name))?;
+        Some(format!("{overtaking}, which was ready first."))
+    }
+
+    /// "At 3 ms, A ran before B". `label` names tasks.
+    pub(super) fn overtaking(&self, decision: Decision, label: &dyn Fn(usize) -> String) -> Option<String> {
         let at = self.place_of(decision.key)?;
         let late = &self.steps[at];
         let early = self.steps[self.overtakers(at).next()?].task;
@@ -105,10 +111,10 @@ impl OrderLog {
         let steps = self.overtakers(at).filter(|other| self.steps[*other].task == early).count();
         let steps = if steps > 1 { format!(" {steps} steps") } else { String::new() };
         Some(format!(
-            "At {} ms, {} ran{steps} before {}, which was ready first.",
+            "At {} ms, {} ran{steps} before {}",
             millis(late.ready_ns),
-            self.label(early, name),
-            self.label(late.task, name),
+            label(early),
+            label(late.task),
         ))
     }
 

@@ -7,6 +7,7 @@
 
 use super::state::ExecutorState;
 use crate::details::Details;
+use crate::handle::Handle;
 use crate::invariant::AtLimit;
 use crate::node::NodeId;
 use crate::task::TaskEntry;
@@ -14,6 +15,14 @@ use crate::verdict::Category;
 use crate::wait_reasons::{MAIN, WaitingList, waiting_list};
 use crate::words::without_numbers;
 use crate::world::{Core, World};
+
+impl Handle {
+    /// In [`Invariant::at_limit`](crate::invariant::Invariant::at_limit): the polls and timers of the run so far.
+    #[doc(hidden)]
+    pub fn steps_at_limit(&self) -> u64 {
+        self.core.steps_at_limit.get()
+    }
+}
 
 impl World {
     /// Nothing can run: ever again (`is_dry`), or before the time limit.
@@ -32,6 +41,7 @@ impl World {
         // A task that blocked may have moved time beyond the limit.
         let now_ns = core.now_ns.get().max(core.limit_ns.get());
         core.now_ns.set(now_ns);
+        core.steps_at_limit.set(self.steps);
         let mut decided = None;
         self.ask_invariants(|invariant, view, _| {
             if decided.is_none() {

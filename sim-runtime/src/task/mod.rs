@@ -209,7 +209,7 @@ impl Handle {
         let id = u32::try_from(entry.key()).expect("fewer than 2^32 tasks are alive at once");
         let metadata = Metadata { world: core.number, id, info };
         let builder = async_task::Builder::new().metadata(metadata);
-        #[allow(unsafe_code, reason = "`spawn_local` compares the ids of threads at each poll")]
+        #[allow(unsafe_code, reason = "`spawn_local` compares the ids of threads, and a guest has its own")]
         // SAFETY: the future is `'static`. Only its world polls and drops it, since `inbox::schedule` hands a task to no other,
         // and a world is not `Send`.
         let (runnable, task) =

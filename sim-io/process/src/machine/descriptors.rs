@@ -25,6 +25,8 @@ pub(crate) struct Descriptors {
     open: RefCell<OrderedMap<Fd, Descriptor>>,
     /// No lower number is free.
     first_free: Cell<Fd>,
+    /// In a task node, it replaces `RLIMIT_NOFILE`.
+    end: Cell<Option<u64>>,
     /// Shared by the tables of one program and its descendants.
     total: Rc<Cell<usize>>,
 }
@@ -35,7 +37,14 @@ impl Descriptors {
         let (open, total) =
             parent.map(|parent| (parent.open.clone(), parent.total.clone())).unwrap_or_default();
         total.set(total.get() + open.borrow().len());
-        Self { owner, open, first_free: Cell::new(Fd(0)), total }
+        Self { owner, open, first_free: Cell::new(Fd(0)), end: Cell::new(None), total }
+    }
+
+    /// Makes an empty table use only these numbers.
+    #[cfg(task_nodes)]
+    pub(crate) fn confine_to(&self, numbers: std::ops::Range<c_int>) {
+        self.first_free.set(Fd(numbers.start));
+        self.end.set(Some(numbers.end as u64));
     }
 
     /// Fails with `error` if a copy of the table would exceed the limit.
@@ -90,7 +99,7 @@ impl Descriptors {
         if start == self.first_free.get() {
             self.first_free.set(free);
         }
-        require((free.0 as u64) < limit, libc::EMFILE)?;
+        require((free.0 as u64) < self.end.get().unwrap_or(limit), libc::EMFILE)?;
         self.check_room(1, libc::ENFILE).map(|()| free)
     }
 
@@ -119,7 +128,7 @@ impl Descriptors {
         closing.for_each(|fd| drop(self.remove(fd)));
     }
 
-    pub(super) fn close_all(&self) {
+    pub(crate) fn close_all(&self) {
         self.numbers().into_iter().for_each(|fd| drop(self.remove(fd)));
     }
 }

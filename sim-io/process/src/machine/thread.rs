@@ -1,6 +1,7 @@
 //! A thread: its state, and the parts that `clone` and `execve` keep.
 
 use std::cell::{Cell, RefCell};
+use std::ops::Deref;
 use std::rc::Rc;
 use std::task::Waker;
 
@@ -15,11 +16,22 @@ use crate::abi::{Credentials, Ptr, Tid};
 use crate::native::tracee::Tracee;
 use crate::objects::clock::CpuTime;
 
+/// The thread of a task node has none. It is in no list, and makes no call that needs one (`task/support.rs`).
+pub(crate) struct RealThread(Option<Tracee>);
+
+impl Deref for RealThread {
+    type Target = Tracee;
+
+    fn deref(&self) -> &Tracee {
+        self.0.as_ref().expect("only the threads of processes are traced")
+    }
+}
+
 pub(crate) struct Thread {
     id: Cell<Tid>,
     pub(crate) task: Task,
     pub(crate) process: Rc<Process>,
-    pub(crate) real: Tracee,
+    pub(crate) real: RealThread,
     pub(crate) waker: Waker,
     /// At most 15 bytes.
     pub(crate) name: RefCell<Vec<u8>>,
@@ -47,7 +59,23 @@ impl Thread {
     /// Adds a thread to `process`, which the scheduler will start. It inherits from `creator`.
     pub(crate) fn new(process: &Rc<Process>, real: Tracee, creator: Option<&Self>) -> Rc<Self> {
         let id = if process.thread_count() == 0 { Tid(process.id.0) } else { process.machine().new_id() };
-        let thread = Rc::new(Self {
+        let thread = Self::unlisted(process, id, RealThread(Some(real)), creator);
+        if id.0 == process.id.0 {
+            process.credentials.replace(thread.credentials());
+        }
+        creator.inspect(|creator| creator.holds.is_parent.set(true));
+        thread.register();
+        process.launch.queue.push(Work::Start(thread.clone()));
+        thread
+    }
+
+    #[cfg(task_nodes)]
+    pub(crate) fn of_task_node(process: &Rc<Process>) -> Rc<Self> {
+        Self::unlisted(process, Tid(process.id.0), RealThread(None), None)
+    }
+
+    fn unlisted(process: &Rc<Process>, id: Tid, real: RealThread, creator: Option<&Self>) -> Rc<Self> {
+        Rc::new(Self {
             id: Cell::new(id),
             task: Task(id),
             process: process.clone(),
@@ -71,14 +99,7 @@ impl Thread {
             robust_list: Cell::default(),
             stack_bytes: Cell::default(),
             credentials: creator.map_or_else(|| process.credentials(), Self::credentials).into(),
-        });
-        if id.0 == process.id.0 {
-            process.credentials.replace(thread.credentials());
-        }
-        creator.inspect(|creator| creator.holds.is_parent.set(true));
-        thread.register();
-        process.launch.queue.push(Work::Start(thread.clone()));
-        thread
+        })
     }
 
     pub(crate) fn id(&self) -> Tid {

@@ -77,8 +77,20 @@ pub(crate) fn bytes_of<T: Plain>(value: &T) -> &[u8] {
     unsafe { slice::from_raw_parts(std::ptr::from_ref(value).cast(), size_of::<T>()) }
 }
 
+fn copy_own(from: libc::iovec, to: libc::iovec) -> Result<()> {
+    if from.iov_base as usize == 0 || to.iov_base as usize == 0 {
+        return Err(Errno(libc::EFAULT));
+    }
+    // SAFETY: see `Memory::OWN`. A string is read beyond its end, but within its page.
+    unsafe { libc::memmove(to.iov_base, from.iov_base, to.iov_len) };
+    Ok(())
+}
+
 /// Every method fails with EFAULT where the process has no such memory. An address is a [`Ptr`] or a `u64`.
 impl Memory {
+    /// That of a task node, which is the simulator's own. Only null is noticed: its addresses must come from a valid system call.
+    pub(crate) const OWN: Self = Self(-1);
+
     /// Fills `values` from `address` on.
     pub(crate) fn read<T: Plain>(self, address: impl Into<Ptr<T>>, values: &mut [T]) -> Result<()> {
         let len = size_of_val(values);
@@ -87,6 +99,9 @@ impl Memory {
         }
         let to = libc::iovec { iov_base: values.as_mut_ptr().cast(), iov_len: len };
         let from = libc::iovec { iov_base: address.into().address() as *mut c_void, iov_len: len };
+        if self.0 == Self::OWN.0 {
+            return copy_own(from, to);
+        }
         // SAFETY: `to` is a slice that may be written with any bytes, and the kernel checks `from`.
         let count = unsafe { libc::process_vm_readv(self.0, &raw const to, 1, &raw const from, 1, 0) };
         require(count == len as isize, libc::EFAULT)
@@ -127,6 +142,9 @@ impl Memory {
         }
         let from = libc::iovec { iov_base: values.as_ptr().cast_mut().cast(), iov_len: len };
         let to = libc::iovec { iov_base: address.into().address() as *mut c_void, iov_len: len };
+        if self.0 == Self::OWN.0 {
+            return copy_own(from, to);
+        }
         // SAFETY: `from` is a slice, which the kernel only reads; it checks `to`.
         let count = unsafe { libc::process_vm_writev(self.0, &raw const from, 1, &raw const to, 1, 0) };
         require(count == len as isize, libc::EFAULT)

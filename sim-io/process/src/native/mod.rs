@@ -38,6 +38,7 @@
 //! | `grants` | the real files that a node may read or execute |
 //! | `interpreter` | the interpreters that Linux loads for a program |
 //! | `landlock` | second barrier: Linux refuses changes of files, connections and signals |
+//! | `fiber` | the threads of a task node, which has no process |
 //!
 //! Invariant: no call of a node changes a real file, reads a hidden one, or reaches a real socket or a foreign process.
 //! Not here: defence against hostile code. The policy reads a path before Linux does, and a program could change it in between.
@@ -79,3 +80,5 @@ pub(crate) mod policy;
 pub(crate) mod grants;
 pub(crate) mod interpreter;
 pub(crate) mod landlock;
+#[cfg(task_nodes)]
+pub(crate) mod fiber;

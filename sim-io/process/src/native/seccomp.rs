@@ -137,7 +137,7 @@ impl SystemCall {
     }
 
     /// A call that the thread has not made yet.
-    pub(super) fn planned(thread: c_int, number: c_long, arguments: [u64; 6]) -> Self {
+    pub(crate) fn planned(thread: c_int, number: c_long, arguments: [u64; 6]) -> Self {
         Self { id: 0, thread, number, arguments }
     }
 }

@@ -188,7 +188,7 @@ struct Moved(Main);
 unsafe impl Send for Moved {}
 
 /// Variables that are about the real machine. No `TZ` stands for UTC.
-const FOREIGN: [&str; 10] = [
+pub(crate) const FOREIGN: [&str; 10] = [
     "TMPDIR",
     "TZ",
     "http_proxy",

@@ -3,6 +3,7 @@
 //! Not here: how its threads run (`run`).
 
 mod activity;
+mod companions;
 mod container;
 mod guest;
 mod mounts;
@@ -470,6 +471,8 @@ impl Future for Process {
         let running = match &mut *self.state {
             State::Running(running) => running,
             State::New(main) => {
+                #[cfg(task_nodes)]
+                crate::task::refuse_in_task("starts a node process");
                 // An error of the future would be taken for a failure of the program.
                 if let Err(obstacle) = check_machine() {
                     end_run_undecided(UNFIT_MACHINE, obstacle);
@@ -526,7 +529,8 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
             settings
                 .default_variables
                 .replace(home_of_user.map(|home| ("HOME", home)).into_iter().chain(host).collect());
-            Running::start(main, launch, settings.input, settings.input_pipe)
+            let start = |main| Running::start(main, launch, settings.input, settings.input_pipe);
+            if settings.files.program.is_some() { start(main) } else { companions::start(main, start) }
                 .inspect(|running| drop(running.first.folder.replace(home)))
         })
         .inspect(|_| {

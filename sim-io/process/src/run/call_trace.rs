@@ -39,7 +39,7 @@ pub(crate) fn is_wanted(by_setting: bool) -> io::Result<bool> {
 }
 
 /// Runs the `handler` of a call. A call that waits is printed twice: when it begins, and with its result.
-pub(super) async fn call(
+pub(crate) async fn call(
     ctx: &Context,
     row: Option<&Row>,
     handler: impl Future<Output = Result<Answer>>,

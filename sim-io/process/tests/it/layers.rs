@@ -8,6 +8,7 @@ const LAYERS: &[&str] = &[
     "watchpoint",
     "effect",
     "elf",
+    "companion",
     "abi",
     "cause",
     "frozen",
@@ -29,6 +30,7 @@ const LAYERS: &[&str] = &[
     "inspect",
     "syscalls",
     "run",
+    "task",
     "program",
     "other_systems",
 ];

@@ -347,7 +347,11 @@ impl<'a> Case<'a> {
 
     /// Whether no fault has struck, and no node is a process whose threads have an order of their own.
     pub(crate) fn has_only_tasks_to_blame(&self) -> bool {
-        self.faults().next().is_none() && !self.has_processes()
+        self.has_no_faults() && !self.has_processes()
+    }
+
+    pub(crate) fn has_no_faults(&self) -> bool {
+        self.faults().next().is_none()
     }
 
     pub(crate) fn has_few_faults(&self) -> bool {

@@ -1,6 +1,13 @@
 //! What a test gets by linking this crate alone.
 #![cfg(all(target_os = "linux", target_env = "gnu"))]
 
+#[cfg(target_arch = "x86_64")]
+mod attribute;
+#[cfg(target_arch = "x86_64")]
+mod orders;
+#[cfg(target_arch = "x86_64")]
+mod task_nodes;
+
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::time::Duration;
 

@@ -29,13 +29,14 @@ use crate::host_call::{Clock, HostCall};
 use crate::watch::{ask, process_clock_ns};
 
 /// libc's function of a name, found at first use.
-struct Real {
+pub struct Real {
     name: &'static CStr,
     address: AtomicPtr<c_void>,
 }
 
 impl Real {
-    const fn new(name: &'static CStr) -> Self {
+    /// Looks for nothing yet.
+    pub const fn new(name: &'static CStr) -> Self {
         Self { name, address: AtomicPtr::new(std::ptr::null_mut()) }
     }
 
@@ -44,7 +45,7 @@ impl Real {
     /// # Safety
     /// `F` must be the type of a pointer to the C function of that name.
     #[inline]
-    unsafe fn get<F: Copy>(&self) -> F {
+    pub unsafe fn get<F: Copy>(&self) -> F {
         const { assert!(size_of::<F>() == size_of::<*mut c_void>()) };
         let mut address = self.address.load(Ordering::Relaxed);
         if address.is_null() {
@@ -151,7 +152,8 @@ unsafe fn text_at<'a>(name: *const c_char) -> Option<&'a [u8]> {
     (!name.is_null()).then(|| unsafe { CStr::from_ptr(name) }.to_bytes())
 }
 
-const fn c_name(name: &'static str) -> &'static CStr {
+/// Converts a name that ends with a zero.
+pub const fn c_name(name: &'static str) -> &'static CStr {
     match CStr::from_bytes_with_nul(name.as_bytes()) {
         Ok(name) => name,
         Err(_) => panic!("a name ends with its only zero"),

@@ -1,0 +1,76 @@
+//! The calls with which glibc and allocators manage memory and threads.
+//!
+//! They depend on the history of the process, so a run must not see them.
+//!
+//! Invariant: nothing is allocated here, since the caller may be `malloc`.
+
+use std::ffi::{CStr, c_int, c_long};
+
+use super::switch::real_call;
+use super::with_current;
+
+/// `malloc` reads these while it holds a lock, and does without them.
+const FILES_OF_MALLOC: [&CStr; 2] = [c"/proc/sys/vm/overcommit_memory", c"/sys/devices/system/cpu/online"];
+
+/// The four processors that the guard reports.
+const PROCESSORS: u64 = 0b1111;
+
+/// `None` for any other call.
+///
+/// # Safety
+/// The call is valid.
+pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> {
+    let [first, second, third, fourth, ..] = arguments;
+    // SAFETY: says the caller.
+    let real = || unsafe { real_call(number, &arguments) };
+    // SAFETY: it is used for the words that a call writes, unless their address is null.
+    let put = |address: u64, word: u64| {
+        (address != 0).then(|| unsafe { (address as *mut u64).write_unaligned(word) })
+    };
+    // SAFETY: it is used for arguments that are paths.
+    let is_of_malloc =
+        |path: u64| path != 0 && FILES_OF_MALLOC.contains(&unsafe { CStr::from_ptr(path as _) });
+
+    Some(match number {
+        // A thread that ends gives the pages of its stack back, which the next one would fault in again.
+        libc::SYS_madvise if with_current(|fiber, _| fiber.stack.contains(&first)) == Some(true) => 0,
+        libc::SYS_brk | libc::SYS_munmap | libc::SYS_mremap | libc::SYS_mprotect | libc::SYS_madvise => {
+            real()
+        }
+        libc::SYS_membarrier => real(),
+        libc::SYS_mmap if fourth as c_int & libc::MAP_ANONYMOUS != 0 => real(),
+        libc::SYS_prctl if first as c_int == libc::PR_SET_VMA => real(),
+        libc::SYS_futex if is_wake(second as c_int) => real(),
+        libc::SYS_openat if is_of_malloc(second) => -i64::from(libc::ENOENT),
+
+        // These would change the real thread.
+        libc::SYS_rseq | libc::SYS_set_robust_list => 0,
+        libc::SYS_sigaltstack if first != 0 => 0,
+        libc::SYS_sigaltstack => real(),
+        libc::SYS_rt_sigprocmask => {
+            put(third, 0);
+            0
+        }
+        libc::SYS_sched_getaffinity if second >= 8 => {
+            put(third, PROCESSORS);
+            8
+        }
+        // After a fault, std's handler removes itself, so that the process dies of it.
+        libc::SYS_rt_sigaction if [libc::SIGSEGV, libc::SIGBUS].contains(&(first as c_int)) && third == 0 => {
+            real()
+        }
+        _ => return None,
+    })
+}
+
+fn is_wake(operation: c_int) -> bool {
+    matches!(operation & libc::FUTEX_CMD_MASK, libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET)
+}
+
+/// Has Linux run the call if it is a write to the standard output or error.
+pub(crate) fn write_to_terminal(number: c_long, arguments: [u64; 6]) -> Option<i64> {
+    let is_output =
+        matches!(number, libc::SYS_write | libc::SYS_writev) && matches!(arguments[0] as c_int, 1 | 2);
+    // SAFETY: these calls only read memory, and Linux checks their addresses.
+    is_output.then(|| unsafe { real_call(number, &arguments) })
+}

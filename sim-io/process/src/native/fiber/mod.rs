@@ -1,0 +1,229 @@
+//! Fibers: threads of the C library that Linux does not know. They take turns on the thread of the simulation.
+//!
+//! ```text
+//!   pthread_create ──clone, trapped──► Fiber: the new stack and thread-locals, without a real thread
+//!
+//!   simulation ──resume──► fiber ──system call──► Kernel::call ──suspend──► simulation
+//! ```
+//!
+//! glibc makes and frees a fiber as any thread, so only Linux's interface is imitated. Its own thread-locals let a fiber stay inside
+//! tokio's `block_on` while other nodes run. Real threads would do too, but a switch between them takes a hundred times as long.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `switch` | the assembly |
+//! | `dispatch` | traps the system calls of fibers |
+//! | `housekeeping` | the calls with which glibc and allocators manage memory and threads |
+//! | `word` | the word of a futex |
+//!
+//! Invariant: while a fiber runs, no system call reaches Linux except through `switch::real_call`.
+#![allow(unsafe_code, reason = "it switches stacks")]
+
+mod switch;
+mod dispatch;
+mod housekeeping;
+mod word;
+
+use std::cell::{Cell, OnceCell};
+use std::ffi::{c_int, c_long, c_void};
+use std::io;
+use std::mem::{transmute, zeroed};
+use std::ops::Range;
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::ptr::{null, null_mut};
+use std::rc::{Rc, Weak};
+use std::sync::atomic::{AtomicI32, Ordering};
+
+use self::dispatch::Selector;
+pub(crate) use self::housekeeping::write_to_terminal;
+pub(crate) use self::word::Word;
+
+/// Twice that of a test's thread, since the simulator's handlers share it. glibc keeps 40 MiB of stacks for reuse.
+const STACK_BYTES: usize = 4 << 20;
+
+/// What a fiber takes for Linux. All methods are called on the fiber, and may [suspend](Fiber::suspend) it.
+pub(crate) trait Kernel {
+    /// Before anything else.
+    fn begin(&self);
+
+    /// Answers a system call. An error is its negated number.
+    fn call(&self, number: c_long, arguments: [u64; 6]) -> i64;
+
+    /// The fiber wants to start the thread that `make` returns. False if it may not.
+    fn start_thread(&self, make: &dyn Fn() -> Rc<Fiber>) -> bool;
+
+    /// After everything else.
+    fn end(&self);
+}
+
+/// Dropping one that has not ended leaks its stack, and all that it owns.
+pub(crate) struct Fiber {
+    /// Its stack pointer while it is suspended, and that of the simulation while it runs.
+    other_stack: Cell<usize>,
+    stack: Range<u64>,
+    /// glibc reuses the stack when this has been set to 0.
+    id_word: *mut c_int,
+    kernel: OnceCell<Weak<dyn Kernel>>,
+    selector: Cell<Option<Selector>>,
+    /// The argument of [`Fiber::call_outside`].
+    errand: Cell<Option<*mut dyn FnMut()>>,
+    has_ended: Cell<bool>,
+}
+
+thread_local! {
+    /// In the thread-locals of a fiber: itself and its kernel. [`Fiber::resume`] keeps both alive.
+    static CURRENT: Cell<Option<(*const Fiber, *const dyn Kernel)>> = const { Cell::new(None) };
+    /// On the thread of the simulation: the result of the `clone` in [`Fiber::spawn`].
+    static BORN: Cell<*const Fiber> = const { Cell::new(null()) };
+}
+
+/// Calls `use_it` if the caller is a fiber.
+#[inline(always)]
+fn with_current<R>(use_it: impl FnOnce(&Fiber, &dyn Kernel) -> R) -> Option<R> {
+    let (fiber, kernel) = CURRENT.get()?;
+    // SAFETY: see `CURRENT`.
+    Some(unsafe { use_it(&*fiber, &*kernel) })
+}
+
+/// Makes a system call without the cost of a trap, if the caller is the program of a task node. An error is its negated number.
+///
+/// # Safety
+/// As for the real call.
+#[inline(always)]
+pub unsafe fn system_call(number: c_long, arguments: [u64; 6]) -> Option<i64> {
+    let (_, kernel) = CURRENT.get()?;
+    // SAFETY: see `CURRENT`.
+    sim_guard::watch::if_watched(|| unsafe { (*kernel).call(number, arguments) })
+}
+
+impl Fiber {
+    /// A suspended fiber that will call `main`, which must not panic.
+    pub(crate) fn spawn(main: Box<dyn FnOnce()>) -> io::Result<Rc<Self>> {
+        extern "C" fn start(main: *mut c_void) -> *mut c_void {
+            // SAFETY: it is the box from below.
+            unsafe { Box::from_raw(main.cast::<Box<dyn FnOnce()>>())() };
+            null_mut()
+        }
+
+        let selector = Selector::of_this_thread()?;
+        let main = Box::into_raw(Box::new(main));
+        // SAFETY: the attributes are initialised first. `main` need not be `Send`, since it stays on the real thread.
+        unsafe {
+            let mut attributes = zeroed();
+            libc::pthread_attr_init(&raw mut attributes);
+            libc::pthread_attr_setstacksize(&raw mut attributes, STACK_BYTES);
+            libc::pthread_attr_setdetachstate(&raw mut attributes, libc::PTHREAD_CREATE_DETACHED);
+
+            let mut thread = zeroed();
+            selector.trap();
+            let error = sim_guard::unwatched(|| {
+                libc::pthread_create(&raw mut thread, &raw const attributes, start, main.cast())
+            });
+            selector.allow();
+
+            if error != 0 {
+                drop(Box::from_raw(main));
+                return Err(io::Error::from_raw_os_error(error));
+            }
+            Ok(Rc::from_raw(BORN.replace(null())))
+        }
+    }
+
+    /// Does what Linux does for the `clone3` of a thread.
+    ///
+    /// # Safety
+    /// `request` is valid for that call, and `registers` are those of its caller.
+    unsafe fn cloned(request: &libc::clone_args, registers: &switch::Registers, id: c_int) -> Rc<Self> {
+        extern "C" fn begin(fiber: &Fiber) {
+            CURRENT.set(fiber.kernel.get().map(|kernel| (&raw const *fiber, kernel.as_ptr())));
+            with_current(|_, kernel| kernel.begin());
+        }
+
+        let fiber = Rc::new(Self {
+            other_stack: Cell::new(0),
+            stack: request.stack..request.stack + request.stack_size,
+            id_word: request.child_tid as *mut c_int,
+            kernel: OnceCell::new(),
+            selector: Cell::new(None),
+            errand: Cell::new(None),
+            has_ended: Cell::new(false),
+        });
+        // SAFETY: says the caller.
+        unsafe {
+            *(request.parent_tid as *mut c_int) = id;
+            fiber.other_stack.set(switch::first_frame(
+                fiber.stack.end,
+                request.tls,
+                registers,
+                begin,
+                &*fiber,
+            ));
+        }
+        fiber
+    }
+
+    /// Mutexes of C hold the id of their owner. These are above those of Linux, and below its flags.
+    fn new_id() -> c_int {
+        static NEXT: AtomicI32 = AtomicI32::new(0);
+        const FIRST: c_int = 1 << 28;
+        FIRST | NEXT.fetch_add(1, Ordering::Relaxed) & (FIRST - 1)
+    }
+
+    /// Before it first runs.
+    pub(crate) fn attach(&self, kernel: Weak<dyn Kernel>) {
+        self.kernel.get_or_init(|| kernel);
+    }
+
+    pub(crate) fn has_ended(&self) -> bool {
+        self.has_ended.get()
+    }
+
+    /// Whether it is between [`Fiber::resume`] and its return.
+    pub(crate) fn is_running(&self) -> bool {
+        self.selector.get().is_some()
+    }
+
+    /// On the thread of the simulation: runs the fiber until it suspends itself or ends.
+    pub(crate) fn resume(&self) {
+        assert!(!self.has_ended.get() && !self.is_running(), "only a suspended fiber can be resumed");
+        let _kernel = self.kernel.get().and_then(Weak::upgrade).expect("a fiber has a kernel");
+        let selector = Selector::enabled().expect("a fiber is resumed by the thread that has made it");
+
+        self.selector.set(Some(selector));
+        loop {
+            selector.trap();
+            // SAFETY: the fiber is suspended, so that is its stack.
+            unsafe { switch::swap_stacks(self.other_stack.as_ptr()) };
+            selector.allow();
+
+            let Some(errand) = self.errand.take() else { break };
+            // SAFETY: the fiber waits in `call_outside`, which has lent it.
+            unsafe { (*errand)() };
+        }
+        self.selector.set(None);
+
+        if self.has_ended.get() {
+            // SAFETY: the word is in the thread's descriptor, which nobody frees before this.
+            unsafe { AtomicI32::from_ptr(self.id_word) }.store(0, Ordering::Release);
+        }
+    }
+
+    /// On a fiber: returns from [`Fiber::resume`].
+    #[inline(always)]
+    pub(crate) fn suspend() {
+        // SAFETY: the fiber runs, so that is the stack of the simulation.
+        with_current(|fiber, _| unsafe { switch::swap_stacks(fiber.other_stack.as_ptr()) });
+    }
+
+    /// On a fiber: calls `errand` on the thread of the simulation.
+    pub(crate) fn call_outside(errand: &mut dyn FnMut()) {
+        let mut outcome = Ok(());
+        let mut caught = || outcome = catch_unwind(AssertUnwindSafe(&mut *errand));
+        // SAFETY: only the lifetime changes. `resume` takes the pointer before this function goes on.
+        let caught = unsafe { transmute::<*mut (dyn FnMut() + '_), *mut dyn FnMut()>(&raw mut caught) };
+        with_current(|fiber, _| fiber.errand.set(Some(caught)));
+        Self::suspend();
+
+        outcome.unwrap_or_else(|panic| resume_unwind(panic));
+    }
+}

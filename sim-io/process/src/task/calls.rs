@@ -1,0 +1,180 @@
+//! Answers the system calls of a task node, with the handlers of node processes.
+
+use std::cell::Cell;
+use std::ffi::{c_int, c_long};
+use std::rc::Rc;
+use std::time::Duration;
+
+use sim_runtime::time::sleep;
+
+use super::node::FIRST_DESCRIPTOR;
+use super::support::{self, Support};
+use super::thread::{Killed, TaskThread, Wait};
+use crate::abi::{Errno, Result};
+use crate::native::fiber::write_to_terminal;
+use crate::native::seccomp::{Answer, SystemCall};
+use crate::objects::eventfd::EventFd;
+use crate::objects::refuse;
+use crate::run::call_trace;
+use crate::syscalls::table::{Kind, Row};
+use crate::syscalls::{Context, table};
+
+/// So many calls in a row that find nothing take [`SPIN_TAKES`]. Otherwise a loop of `yield_now` would wait for a timer for ever. The
+/// ratio is about the speed of such a loop in reality.
+const CALLS_OF_SPIN: u32 = 250;
+const SPIN_TAKES: Duration = Duration::from_millis(1);
+/// That time doubles after so many spins in a row, so that a long wait ends within seconds.
+const SPINS_UNTIL_DOUBLED: u32 = 100;
+
+/// A killed thread that makes more calls does not mean to end.
+const MOST_FAILED_CALLS: u32 = 1_000;
+
+/// What a thread has done since it last waited.
+#[derive(Default)]
+pub(super) struct Pace {
+    fruitless_calls: Cell<u32>,
+    /// Apart from those, since a lock that another run holds also causes a few.
+    yields: Cell<u32>,
+    spins: Cell<u32>,
+    failed_calls: Cell<u32>,
+}
+
+impl Pace {
+    #[inline]
+    pub(super) fn note_wait(&self) {
+        self.fruitless_calls.set(0);
+        self.yields.set(0);
+        self.spins.set(0);
+    }
+}
+
+const fn error(number: c_int) -> i64 {
+    -(number as i64)
+}
+
+impl TaskThread {
+    /// An error is its negated number.
+    pub(super) fn answer(&self, number: c_long, arguments: [u64; 6]) -> i64 {
+        let result = match number {
+            libc::SYS_futex => {
+                return self.wait_on_futex(arguments).map_or_else(|Errno(number)| error(number), |()| 0);
+            }
+            libc::SYS_write if self.wakes_event_loop(arguments) => return size_of::<u64>() as i64,
+            _ if self.node.is_over.get() => Err(Killed),
+            libc::SYS_sched_yield => self.count_towards_spin(&self.pace.yields, Wait::Call).map(|()| 0),
+            _ => self.answer_alive(number, arguments),
+        };
+        result.unwrap_or_else(|Killed| self.answer_killed(number, arguments))
+    }
+
+    /// Carries out the `write` of a waker, which may be that of another node. False for any other write.
+    fn wakes_event_loop(&self, [descriptor, address, len, ..]: [u64; 6]) -> bool {
+        let adds_one = len == 8 && self.node.context.memory.get::<u64>(address) == Ok(1);
+        adds_one && self.node.all.signal_event(descriptor as c_int).is_some()
+    }
+
+    fn answer_alive(&self, number: c_long, arguments: [u64; 6]) -> std::result::Result<i64, Killed> {
+        let node = &*self.node;
+        let call = SystemCall::planned(0, number, arguments);
+        let Some(row) = table::row(number) else { return Ok(error(refuse(call.name()).0)) };
+        let handler = match (support::of(row, arguments), row.handler) {
+            (Support::NeedsProcess(what), _) => self.refuse(what),
+            (Support::Simulated, Some(handler)) => handler,
+            _ => self.refuse(&format!("makes the system call `{}`", call.name())),
+        };
+
+        let descriptor = arguments[0] as c_int;
+        if matches!(row.arguments, [Kind::Fd, ..])
+            && descriptor >= 0
+            && !node.descriptors.contains(&descriptor)
+        {
+            return Ok(self.answer_for_foreign_descriptor(number, arguments));
+        }
+        if self.names_file(row, arguments)
+            && let Err(Errno(number)) = node.prepare_files()
+        {
+            return Ok(error(number));
+        }
+
+        let is_event_loop = number == libc::SYS_epoll_wait && descriptor == node.descriptors.start;
+        let wait = if is_event_loop { Wait::EventLoop } else { Wait::Call };
+        let ctx = Context { call, ..node.context.clone() };
+        let result = self.wait(wait, async {
+            sim_io::moments::system_call_turn().await;
+            call_trace::call(&ctx, Some(row), handler(ctx.clone())).await
+        })?;
+
+        let value = self.value_of(result, &call);
+        if value == error(libc::EAGAIN) || value == 0 && support::is_poll(number) {
+            self.count_towards_spin(&self.pace.fruitless_calls, wait)?;
+        }
+        Ok(value)
+    }
+
+    fn value_of(&self, result: Result<Answer>, call: &SystemCall) -> i64 {
+        match result {
+            Ok(Answer::Value(value)) => value,
+            Ok(Answer::Error(number)) | Err(Errno(number)) => error(number),
+            Ok(_) => self.refuse(&format!("makes the system call `{}`", call.name())),
+        }
+    }
+
+    fn names_file(&self, row: &Row, arguments: [u64; 6]) -> bool {
+        let is_unix_socket = row.number == syscalls::Sysno::socket && arguments[0] as c_int == libc::AF_UNIX;
+        is_unix_socket || row.number == syscalls::Sysno::getcwd || row.arguments.contains(&Kind::Path)
+    }
+
+    fn count_towards_spin(&self, calls: &Cell<u32>, wait: Wait) -> std::result::Result<(), Killed> {
+        calls.set(calls.get() + 1);
+        if calls.get() >= CALLS_OF_SPIN {
+            let spins = self.pace.spins.get();
+            self.wait(wait, sleep(SPIN_TAKES * (1 << (spins / SPINS_UNTIL_DOUBLED).min(24))))?;
+            self.pace.spins.set(spins + 1);
+        }
+        Ok(())
+    }
+
+    /// The descriptor is a real one, or belongs to another task node.
+    fn answer_for_foreign_descriptor(&self, number: c_long, arguments: [u64; 6]) -> i64 {
+        let descriptor = arguments[0] as c_int;
+        let command = arguments[1] as c_int;
+        match (number, descriptor) {
+            (libc::SYS_read | libc::SYS_readv, 0) => 0,
+            (libc::SYS_ioctl, 0..=2) => error(libc::ENOTTY),
+            (_, 0..=2) => write_to_terminal(number, arguments).unwrap_or(error(libc::EBADF)),
+
+            // Each runtime of tokio listens to a copy of one pipe, for signals. No signal comes here.
+            (libc::SYS_fcntl, _)
+                if command == libc::F_DUPFD_CLOEXEC && self.node.event_loop.get().is_none() =>
+            {
+                let silent = self.node.context.open(Rc::new(EventFd::new(0, false)), libc::O_NONBLOCK);
+                silent.map_or_else(|Errno(number)| error(number), |descriptor| descriptor.0.into())
+            }
+
+            // This node has dropped the last handle to the runtime of another, whose descriptors were closed at its end.
+            (libc::SYS_fcntl, FIRST_DESCRIPTOR..) if command == libc::F_GETFD => 0,
+            (libc::SYS_close, FIRST_DESCRIPTOR..) => 0,
+            _ => self.refuse("uses a file or socket that it has not opened"),
+        }
+    }
+
+    fn answer_killed(&self, number: c_long, arguments: [u64; 6]) -> i64 {
+        // std and tokio panic if these fail.
+        let cannot_fail =
+            matches!(number, libc::SYS_close | libc::SYS_epoll_ctl | libc::SYS_prctl | libc::SYS_gettid);
+        if cannot_fail || number == libc::SYS_fcntl && arguments[1] as c_int == libc::F_GETFD {
+            return 0;
+        }
+
+        self.pace.failed_calls.update(|calls| calls + 1);
+        match number {
+            _ if self.pace.failed_calls.get() > MOST_FAILED_CALLS => self.abandon(),
+            libc::SYS_epoll_wait => {
+                self.node.event_loop.get().inspect(|waker| waker.wake_by_ref());
+                0
+            }
+            libc::SYS_nanosleep | libc::SYS_clock_nanosleep | libc::SYS_exit_group => self.abandon(),
+            _ => write_to_terminal(number, arguments).unwrap_or(error(libc::EIO)),
+        }
+    }
+}

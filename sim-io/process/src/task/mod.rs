@@ -1,0 +1,90 @@
+//! Task nodes: programs that run within tasks of the simulator, and make their system calls without a process. For `sim-tokio`.
+//!
+//! ```text
+//!   task of the simulator ──poll──► fiber: the program ──system call──► the handler that processes use
+//!            ▲                                                               │ has to wait
+//!            └──────────────────────────────Pending──────────────────────────┘
+//! ```
+//!
+//! | module | contents |
+//! |---|---|
+//! | `node` | the state of a task node, and that of all of a run |
+//! | `thread` | a fiber as a task: its waits, and its end |
+//! | `calls` | answers system calls |
+//! | `support` | which calls a task node can make |
+//! | `futex` | waits for locks |
+//! | `watcher` | answers the functions that the guard replaces |
+//!
+//! Invariant: a call is simulated, is harmless (`native/fiber/housekeeping.rs`), or ends the run as undecided.
+
+mod node;
+mod thread;
+mod calls;
+mod support;
+mod futex;
+mod watcher;
+
+use std::ffi::c_int;
+use std::future::pending;
+use std::path::PathBuf;
+use std::sync::LazyLock;
+use std::task::Waker;
+
+use sim_runtime::Handle;
+use sim_runtime::external::needs_process;
+
+pub use self::node::FIRST_DESCRIPTOR;
+use self::node::{TaskNode, TaskNodes};
+use self::thread::{TaskThread, with_current};
+use crate::native::fiber::Fiber;
+pub use crate::native::fiber::system_call;
+
+/// Runs `main`, which must not panic, as a task node. It can read the real files `readable`.
+///
+/// # Cancel safety
+/// Not cancel safe: dropping the future kills the node.
+pub async fn run(readable: Vec<PathBuf>, main: Box<dyn FnOnce()>) {
+    refuse_in_task("starts another task node");
+    LazyLock::force(&watcher::HIDDEN);
+
+    match Fiber::spawn(main) {
+        Ok(fiber) => TaskThread::first(TaskNode::new(readable), fiber).await,
+        Err(error) => {
+            needs_process(&format!("cannot start, because {error}"));
+            pending().await
+        }
+    }
+}
+
+/// In a task node, ends the run because the program does `what`, and never returns.
+pub fn refuse_in_task(what: &str) {
+    with_current(|thread| sim_guard::unwatched(|| thread.refuse(what)));
+}
+
+/// Whether the caller is the code of a task node.
+pub fn is_inside() -> bool {
+    with_current(|_| ()).is_some()
+}
+
+/// Whether the caller is a task node that was killed. All its calls fail, and it should return without further work.
+pub fn is_killed() -> bool {
+    with_current(|thread| thread.node.is_over.get()) == Some(true)
+}
+
+/// The caller has set up its event loop, on the first descriptor that it opened. A kill wakes `waker`.
+pub fn begin_event_loop(waker: &Waker) {
+    with_current(|thread| _ = thread.node.event_loop.set(waker.clone()));
+}
+
+/// Lets the caller start one thread, for a job of its event loop. Only threads that end with their node may run in it: one that a static keeps would be missing in
+/// the next run.
+pub fn permit_thread() {
+    with_current(|thread| thread.may_start_thread.set(thread.node.event_loop.get().is_some()));
+}
+
+/// If `descriptor` is an `eventfd` of a task node in this run, adds to it. Any node may hold a waker that does this.
+pub fn signal_event(descriptor: c_int) {
+    if let Some(world) = Handle::try_current() {
+        world.device::<TaskNodes>().signal_event(descriptor);
+    }
+}

@@ -1,0 +1,159 @@
+//! The state of a task node, and that of all task nodes of a run.
+
+use std::cell::{Cell, OnceCell, RefCell};
+use std::ffi::c_int;
+use std::ops::Range;
+use std::path::PathBuf;
+use std::rc::{Rc, Weak};
+use std::task::Waker;
+
+use sim_runtime::device::{Device, DeviceId};
+use sim_runtime::guest::Invitation;
+use sim_runtime::{Handle, JoinHandle};
+
+use super::futex::Waiters;
+use super::thread::TaskThread;
+use crate::abi::{Fd, Result, SigAction, Signal};
+use crate::machine::{Launch, Machine, Process, Thread};
+use crate::native::memory::Memory;
+use crate::native::seccomp::SystemCall;
+use crate::objects::eventfd::EventFd;
+use crate::run::call_trace;
+use crate::syscalls::Context;
+use crate::vfs::{self, FileSettings};
+
+/// The descriptors of task nodes begin here, above all real ones. Each start of a node has its own range, so a number tells its owner.
+pub const FIRST_DESCRIPTOR: c_int = 1 << 24;
+const DESCRIPTORS_EACH: c_int = 1 << 16;
+
+/// One start of a task node.
+pub(super) struct TaskNode {
+    pub(super) world: Handle,
+    pub(super) all: Rc<TaskNodes>,
+    pub(super) invitation: Invitation,
+    /// For its handlers. To them, all its threads are one.
+    pub(super) context: Context,
+    pub(super) descriptors: Range<c_int>,
+    /// Until it first names a file. Most nodes never do, and preparing a disk takes longer than a short run.
+    unprepared: Cell<Option<Vec<PathBuf>>>,
+    /// See [`super::begin_event_loop`].
+    pub(super) event_loop: OnceCell<Waker>,
+    /// The tasks of its further threads.
+    pub(super) jobs: RefCell<Vec<JoinHandle<()>>>,
+    pub(super) is_over: Cell<bool>,
+}
+
+impl TaskNode {
+    pub(super) fn new(readable: Vec<PathBuf>) -> Rc<Self> {
+        let world = Handle::current();
+        let all = world.device::<TaskNodes>();
+        let place = all.free_place();
+        let first = FIRST_DESCRIPTOR + place as c_int * DESCRIPTORS_EACH;
+        let descriptors = first..first + DESCRIPTORS_EACH;
+
+        let machine = Machine::current();
+        let launch =
+            Launch { traces_calls: call_trace::is_wanted(false).unwrap_or(false), ..Launch::default() };
+        let process = Process::new(&machine, Rc::new(launch), Memory::OWN, Rc::default(), None);
+        // Signals, debuggers and reports look for real processes in the machine's list.
+        process.reap();
+        process.descriptors.confine_to(descriptors.clone());
+        process
+            .actions
+            .set(Signal(libc::SIGPIPE), SigAction { handler: libc::SIG_IGN, ..SigAction::default() });
+
+        let context = Context {
+            machine,
+            thread: Thread::of_task_node(&process),
+            credentials: process.credentials(),
+            process,
+            memory: Memory::OWN,
+            call: SystemCall::planned(0, 0, [0; 6]),
+        };
+        let node = Rc::new(Self {
+            invitation: Invitation::to(world.clone()),
+            world,
+            all,
+            context,
+            descriptors,
+            unprepared: Cell::new(Some(readable)),
+            event_loop: OnceCell::new(),
+            jobs: RefCell::default(),
+            is_over: Cell::new(false),
+        });
+        node.all.nodes.borrow_mut()[place] = Rc::downgrade(&node);
+        node
+    }
+
+    pub(super) fn prepare_files(&self) -> Result<()> {
+        if let Some(readable) = self.unprepared.take() {
+            let home =
+                vfs::prepare(&self.context.machine, &FileSettings { readable, ..FileSettings::default() })?;
+            self.context.process.folder.replace(home);
+        }
+        Ok(())
+    }
+
+    /// Does what Linux does at the end of a process.
+    pub(super) fn release(&self) {
+        self.jobs.take().iter().for_each(JoinHandle::abort);
+        self.context.process.descriptors.close_all();
+    }
+}
+
+/// The task nodes of a world.
+#[derive(Default)]
+pub(super) struct TaskNodes {
+    /// In the order of their descriptors.
+    nodes: RefCell<Vec<Weak<TaskNode>>>,
+    pub(super) waiters: Waiters,
+    /// Threads that were killed in the middle of the program's code.
+    pub(super) interrupted: RefCell<Vec<Rc<TaskThread>>>,
+}
+
+impl TaskNodes {
+    /// A range is used again only when all others have been, since a waker of a dead node may still name it.
+    fn free_place(&self) -> usize {
+        const PLACES: usize = ((c_int::MAX - FIRST_DESCRIPTOR) / DESCRIPTORS_EACH) as usize;
+        let mut nodes = self.nodes.borrow_mut();
+        if nodes.len() == PLACES {
+            return nodes
+                .iter()
+                .position(|node| node.strong_count() == 0)
+                .expect("fewer task nodes run at once");
+        }
+
+        nodes.push(Weak::new());
+        nodes.len() - 1
+    }
+
+    /// `None` unless `descriptor` is an `eventfd`, or its node is gone.
+    pub(super) fn signal_event(&self, descriptor: c_int) -> Option<()> {
+        let place =
+            usize::try_from(descriptor.checked_sub(FIRST_DESCRIPTOR)?).ok()? / DESCRIPTORS_EACH as usize;
+        let node = self.nodes.borrow().get(place)?.upgrade();
+        if let Some(node) = node.filter(|node| !node.is_over.get()) {
+            node.context.process.descriptors.get(Fd(descriptor)).ok()?.downcast::<EventFd>()?.signal();
+        }
+        Some(())
+    }
+}
+
+impl Device for TaskNodes {
+    const ID: DeviceId = DeviceId(13);
+
+    fn new(_world: &Handle) -> Self {
+        Self::default()
+    }
+
+    fn fire(&self, _world: &Handle, _token: u64) {}
+
+    /// A stack cannot be unwound through C, so interrupted threads have to run on to free their memory. Now that changes no verdict.
+    fn clear(&self) {
+        let mut threads = self.interrupted.take();
+        Handle::current().off_the_record(|| {
+            // One may wait for a lock that another holds.
+            while threads.extract_if(.., |thread| thread.run_to_end()).count() > 0 {}
+        });
+    }
+}

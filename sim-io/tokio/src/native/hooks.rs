@@ -1,0 +1,82 @@
+//! The functions that tokio calls in place of those that poll and drop its tasks.
+//!
+//! Invariant: outside nodes they only call the original ones, so a `#[tokio::test]` beside a simulation runs as always.
+
+use std::cell::RefCell;
+use std::mem::ManuallyDrop;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use sim_io::runtime::export::is_exporting;
+use sim_io::runtime::tokio_order::{self, Obstacle};
+use sim_process::task;
+use tokio::runtime::{Runtime, RuntimeMetrics};
+
+use super::order;
+use super::raw_task::{RawTask, replace_functions};
+use super::symbols::Symbols;
+
+/// Only a node process sets these.
+pub(super) static SWITCHES_THREADS: AtomicBool = AtomicBool::new(false);
+static HAS_FOREIGN_RUNTIME: AtomicBool = AtomicBool::new(false);
+
+/// A runtime that is being dropped, and the tasks that it has given up so far.
+struct Teardown {
+    metrics: RuntimeMetrics,
+    tasks: Vec<RawTask>,
+}
+
+thread_local! {
+    /// Without a destructor, since that of another thread-local may drop a runtime.
+    static TEARDOWN: ManuallyDrop<RefCell<Option<Teardown>>> = const { ManuallyDrop::new(RefCell::new(None)) };
+}
+
+pub(super) fn install(symbols: &Symbols) -> bool {
+    replace_functions(symbols, poll, shutdown).is_some()
+}
+
+/// In a process whose runtime has several threads, where a held task could wait behind one that blocks.
+pub(super) fn switch_threads_before_polls() {
+    SWITCHES_THREADS.store(tokio_order::open_queue().is_some(), Ordering::Relaxed);
+}
+
+fn poll(task: RawTask) {
+    if task::is_killed() {
+        return task.shutdown();
+    }
+    let Err(task) = order::offer(task) else { return };
+
+    if is_exporting() && task.owner() != 0 {
+        if !HAS_FOREIGN_RUNTIME.swap(true, Ordering::Relaxed) {
+            tokio_order::note_obstacle(Obstacle::Foreign);
+        }
+        if SWITCHES_THREADS.load(Ordering::Relaxed) {
+            std::thread::yield_now();
+        }
+    }
+    task.poll();
+}
+
+/// Calls `end`, so that it drops the tasks in the order of their spawning. tokio's order depends on their ids, and so on earlier runs.
+pub(super) fn drop_tasks_in_order(runtime: Runtime, end: fn(Runtime)) {
+    TEARDOWN.with(|slot| slot.replace(Some(Teardown { metrics: runtime.metrics(), tasks: Vec::new() })));
+    end(runtime);
+    TEARDOWN.with(|slot| slot.take()).into_iter().for_each(Teardown::finish);
+}
+
+fn shutdown(task: RawTask) {
+    let Some(mut teardown) = TEARDOWN.with(|slot| slot.take()) else { return task.shutdown() };
+
+    teardown.tasks.push(task);
+    if teardown.metrics.num_alive_tasks() == 0 {
+        teardown.finish();
+    } else {
+        TEARDOWN.with(|slot| slot.replace(Some(teardown)));
+    }
+}
+
+impl Teardown {
+    fn finish(mut self) {
+        self.tasks.sort_by_cached_key(RawTask::id);
+        self.tasks.into_iter().for_each(RawTask::shutdown);
+    }
+}

@@ -1,0 +1,172 @@
+//! Replaces functions of libc, as the guard does, for task nodes.
+//!
+//! Most are here only for speed, since a trapped system call takes microseconds. Their arguments are registers, whatever their types
+//! in C.
+
+use std::cell::Cell;
+use std::ffi::{CStr, CString, c_char, c_int, c_long};
+
+use libc::addrinfo;
+use sim_guard::{Real, c_name};
+use sim_io::net::ToSocketAddrs;
+use sim_process::task::{self, FIRST_DESCRIPTOR};
+
+/// Above the descriptors that a test has by chance, and below the usual limit.
+const HIGH_DESCRIPTOR: c_int = 1_000;
+
+/// Defines `real::$name` for each function.
+macro_rules! real_functions {
+    ($($name:ident)*) => {
+        #[allow(non_upper_case_globals, reason = "they are named after the functions")]
+        mod real {
+            use super::{Real, c_name};
+            $(pub(super) static $name: Real = Real::new(c_name(concat!(stringify!($name), "\0")));)*
+        }
+
+        /// Before a fork. Otherwise a node process would search for them, or not, depending on what the test has called.
+        pub(super) fn find_real_functions() {
+            // SAFETY: nothing is called.
+            $(std::hint::black_box((unsafe { real::$name.get::<*const ()>() }, $name as *const ()));)*
+        }
+    };
+}
+
+/// Defines functions that only make a system call. `$outside` answers other callers than task nodes, or returns `None`.
+macro_rules! system_calls {
+    ($($name:ident($($argument:ident),*) = $number:ident[$($register:expr),*] $(or $outside:expr)?;)*) => {
+        real_functions!($($name)* socketpair getaddrinfo exit);
+        $(
+            #[unsafe(no_mangle)]
+            unsafe extern "C" fn $name($($argument: u64),*) -> c_long {
+                // SAFETY: the caller keeps the contract of the function.
+                unsafe {
+                    if let Some(result) = task::system_call(libc::$number, [$($register),*]) {
+                        return with_errno(result);
+                    }
+                    $(if let Some(result) = $outside {
+                        return result;
+                    })?
+                    real::$name.get::<unsafe extern "C" fn($($argument: u64),*) -> c_long>()($($argument),*)
+                }
+            }
+        )*
+    };
+}
+
+// A waker or handle of a node's runtime can be used and dropped anywhere, also after the run. That leads to the last four.
+system_calls! {
+    epoll_wait(fd, events, most, timeout) = SYS_epoll_wait[fd, events, most, timeout, 0, 0];
+    epoll_create1(flags) = SYS_epoll_create1[flags, 0, 0, 0, 0, 0];
+    eventfd(count, flags) = SYS_eventfd2[count, flags, 0, 0, 0, 0];
+    accept4(fd, address, len, flags) = SYS_accept4[fd, address, len, flags, 0, 0];
+    recv(fd, bytes, len, flags) = SYS_recvfrom[fd, bytes, len, flags, 0, 0];
+    recvfrom(fd, bytes, len, flags, from, from_len) = SYS_recvfrom[fd, bytes, len, flags, from, from_len];
+    send(fd, bytes, len, flags) = SYS_sendto[fd, bytes, len, flags, 0, 0];
+    sendto(fd, bytes, len, flags, to, to_len) = SYS_sendto[fd, bytes, len, flags, to, to_len];
+    sendmsg(fd, message, flags) = SYS_sendmsg[fd, message, flags, 0, 0, 0];
+    writev(fd, parts, count) = SYS_writev[fd, parts, count, 0, 0, 0];
+    write(fd, bytes, len) = SYS_write[fd, bytes, len, 0, 0, 0] or wake_task_node(fd, len);
+    epoll_ctl(fd, what, other, event) = SYS_epoll_ctl[fd, what, other, event, 0, 0] or is_of_task_node(fd).then_some(0);
+    close(fd) = SYS_close[fd, 0, 0, 0, 0, 0] or is_of_task_node(fd).then_some(0);
+    fcntl(fd, what, value) = SYS_fcntl[fd, what, value, 0, 0, 0]
+        or (is_of_task_node(fd) && what as c_int == libc::F_GETFD).then_some(0);
+}
+
+#[inline(always)]
+fn with_errno(result: i64) -> c_long {
+    if result >= 0 {
+        return result;
+    }
+    // SAFETY: it is the calling thread's own.
+    unsafe { *libc::__errno_location() = -result as c_int };
+    -1
+}
+
+fn is_of_task_node(descriptor: u64) -> bool {
+    descriptor as c_int >= FIRST_DESCRIPTOR
+}
+
+fn wake_task_node(descriptor: u64, len: u64) -> Option<c_long> {
+    (is_of_task_node(descriptor) && len == 8).then(|| {
+        task::signal_event(descriptor as c_int);
+        8
+    })
+}
+
+/// glibc's own would run the handlers of the test's process first.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn exit(status: c_int) -> ! {
+    task::refuse_in_task("ends its process with `exit`");
+    // SAFETY: the type is that of the C function.
+    unsafe { real::exit.get::<unsafe extern "C" fn(c_int) -> !>()(status) }
+}
+
+/// glibc's own keeps the files that it has read in statics. Here it only gets addresses, for which it reads nothing.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn getaddrinfo(
+    host: *const c_char,
+    service: *const c_char,
+    hints: *const addrinfo,
+    result: *mut *mut addrinfo,
+) -> c_int {
+    type Function =
+        unsafe extern "C" fn(*const c_char, *const c_char, *const addrinfo, *mut *mut addrinfo) -> c_int;
+    // SAFETY: the type is that of the C function, whose contract the caller keeps. Zeros are empty hints.
+    unsafe {
+        let real = real::getaddrinfo.get::<Function>();
+        if !task::is_inside() || host.is_null() {
+            return real(host, service, hints, result);
+        }
+
+        let Some(address) = address_of(CStr::from_ptr(host)) else { return libc::EAI_NONAME };
+        let mut hints = hints.as_ref().copied().unwrap_or(std::mem::zeroed());
+        hints.ai_flags = hints.ai_flags & !libc::AI_ADDRCONFIG | libc::AI_NUMERICHOST;
+        real(address.as_ptr(), service, &raw const hints, result)
+    }
+}
+
+fn address_of(host: &CStr) -> Option<CString> {
+    let host = host.to_str().ok()?;
+    let look_up = |name: &str| (name, 0).to_socket_addrs().ok()?.next();
+    let address = look_up(host).or_else(|| look_up(&host.to_ascii_lowercase()))?;
+    CString::new(address.ip().to_string()).ok()
+}
+
+#[derive(Copy, Clone)]
+enum HighPair {
+    Unwanted,
+    Wanted,
+    Made([c_int; 2]),
+}
+
+thread_local! {
+    static HIGH_PAIR: Cell<HighPair> = const { Cell::new(HighPair::Unwanted) };
+}
+
+/// Calls `code`. If that makes a pair of sockets, it gets numbers that are the same in each start of the test, which are returned.
+pub(super) fn with_high_socket_pair<T>(code: impl FnOnce() -> T) -> (T, Option<[c_int; 2]>) {
+    HIGH_PAIR.set(HighPair::Wanted);
+    let result = code();
+    match HIGH_PAIR.replace(HighPair::Unwanted) {
+        HighPair::Made(pair) => (result, Some(pair)),
+        HighPair::Unwanted | HighPair::Wanted => (result, None),
+    }
+}
+
+#[unsafe(no_mangle)]
+unsafe extern "C" fn socketpair(family: c_int, kind: c_int, protocol: c_int, pair: *mut [c_int; 2]) -> c_int {
+    type Function = unsafe extern "C" fn(c_int, c_int, c_int, *mut [c_int; 2]) -> c_int;
+    // SAFETY: the type is that of the C function, whose contract the caller keeps. Nobody else has the new descriptors yet.
+    unsafe {
+        let result = real::socketpair.get::<Function>()(family, kind, protocol, pair);
+        if result == 0 && matches!(HIGH_PAIR.get(), HighPair::Wanted) {
+            for end in &mut *pair {
+                if let high @ 0.. = libc::fcntl(*end, libc::F_DUPFD_CLOEXEC, HIGH_DESCRIPTOR) {
+                    libc::close(std::mem::replace(end, high));
+                }
+            }
+            HIGH_PAIR.set(HighPair::Made(*pair));
+        }
+        result
+    }
+}

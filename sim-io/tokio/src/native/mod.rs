@@ -1,0 +1,171 @@
+//! Runs a tokio runtime in a task node or a process, so that a seed decides all that it does.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `order` | holds ready tasks back, and polls the one that the run chooses |
+//! | `hooks` | our functions in the tables of tokio's tasks |
+//! | `raw_task` | those tables, and the fields of a task |
+//! | `statics` | tokio's counters and its pipe for signals |
+//! | `symbols` | finds tokio's private functions and statics in the executable |
+//! | `libc_calls` | the functions of libc that a task node calls most |
+//!
+//! Invariant: nothing is assumed of tokio's private types. Their layout is measured, and reordering is tried before it is used.
+#![allow(unsafe_code, reason = "it calls private functions of tokio, and replaces some of libc")]
+
+mod order;
+mod hooks;
+mod raw_task;
+mod statics;
+mod symbols;
+mod libc_calls;
+
+use std::cell::Cell;
+use std::future::{pending, poll_fn};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
+use std::pin::{Pin, pin};
+use std::rc::Rc;
+use std::sync::LazyLock;
+use std::task::Poll;
+use std::thread;
+use std::time::Duration;
+
+use futures::future::LocalBoxFuture;
+use sim_io::runtime::external::{needs_process, without_watchdog};
+use sim_io::runtime::guest;
+use sim_io::runtime::tokio_order::{self, Obstacle};
+use sim_io::runtime::words::panic_message;
+use sim_process::companion::Companion;
+use sim_process::task;
+pub(crate) use sim_process::task::run as run_confined;
+use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
+
+pub(crate) use self::order::keep as keep_order;
+use self::statics::Statics;
+use self::symbols::Symbols;
+
+type Main<'a> = Pin<&'a mut dyn Future<Output = ()>>;
+
+/// What this process has found out about its tokio.
+struct Prepared {
+    statics: Statics,
+    can_reorder: bool,
+}
+
+static PREPARED: LazyLock<Prepared> = LazyLock::new(|| {
+    let prepare = || {
+        libc_calls::find_real_functions();
+        tokio_order::NAME_OF_CODE.get_or_init(|| |_| None);
+
+        let symbols = Symbols::of_executable().unwrap_or_default();
+        let statics = Statics::find(&symbols);
+        Prepared { statics, can_reorder: hooks::install(&symbols) && order::works() }
+    };
+    // On another thread, so that the first run has the same thread-locals as later ones.
+    let on_new_thread = || thread::scope(|scope| scope.spawn(prepare).join());
+    without_watchdog(|| sim_guard::unwatched(on_new_thread)).expect("tokio can build a runtime")
+});
+
+inventory::submit! {
+    Companion { before_fork: || PREPARED.statics.signal_pipe, after_fork: || PREPARED.statics.reset() }
+}
+
+/// In a node process.
+pub(crate) fn run_in_process(builder: fn() -> Builder, main: Main<'_>) {
+    let runtime = build(&mut builder());
+    if runtime.handle().runtime_flavor() == RuntimeFlavor::CurrentThread {
+        return block_on(&runtime, main);
+    }
+
+    hooks::switch_threads_before_polls();
+    runtime.block_on(main);
+}
+
+/// Returns only if `main` does. The node can read the real files `readable`.
+pub(crate) async fn run_in_task(
+    builder: fn() -> Builder,
+    readable: Vec<PathBuf>,
+    main: LocalBoxFuture<'static, ()>,
+) {
+    task::refuse_in_task("starts another task node");
+    if !PREPARED.statics.can_seed() {
+        needs_process(
+            "cannot repeat `tokio::select!`: this executable is stripped, or its tokio is not supported",
+        );
+        return pending().await;
+    }
+
+    let has_returned = Rc::new(Cell::new(false));
+    let flag = has_returned.clone();
+    let program = move || flag.set(report_panic(|| host_runtime(builder, main)) == Some(true));
+    task::run(readable, Box::new(program)).await;
+    if !has_returned.get() {
+        pending().await
+    }
+}
+
+/// The program of a task node. Returns whether `main` has returned.
+fn host_runtime(builder: fn() -> Builder, mut main: LocalBoxFuture<'static, ()>) -> bool {
+    let statics = &PREPARED.statics;
+    let mut builder = statics.seeded(builder);
+    builder
+        // A new thread costs less than the wait of an idle one, and none is left at a kill.
+        .thread_keep_alive(Duration::ZERO)
+        // tokio asks for a name just before it starts a thread.
+        .thread_name_fn(|| {
+            task::permit_thread();
+            "tokio-rt-worker".to_owned()
+        })
+        .on_thread_start(|| statics.seed_thread(&Handle::current()));
+    let runtime = build(&mut builder);
+    statics.seed_thread(runtime.handle());
+
+    let has_returned = report_panic(|| block_on(&runtime, main.as_mut())).is_some() && !task::is_killed();
+
+    // Destructors may spawn.
+    let entered = runtime.enter();
+    drop(main);
+    drop(entered);
+    hooks::drop_tasks_in_order(runtime, if has_returned { drop } else { Runtime::shutdown_background });
+    has_returned
+}
+
+fn report_panic<T>(code: impl FnOnce() -> T) -> Option<T> {
+    let result = catch_unwind(AssertUnwindSafe(code));
+    if let Err(panic) = &result
+        && !task::is_killed()
+    {
+        guest::end_with_panic(panic_message(&**panic));
+    }
+    result.ok()
+}
+
+fn build(builder: &mut Builder) -> Runtime {
+    builder.enable_all().build().expect("the simulation has all that a runtime needs")
+}
+
+/// Runs a runtime of one thread in the seed's order, until `main` returns or its task node is killed.
+fn block_on(runtime: &Runtime, main: Main<'_>) {
+    if !PREPARED.can_reorder {
+        tokio_order::note_obstacle(Obstacle::NotFound);
+    }
+
+    let chooser = PREPARED.can_reorder.then(order::Chooser::of_run).flatten();
+    order::with_order(runtime, chooser, main, &mut |mut main| {
+        let mut is_first_poll = true;
+        runtime.block_on(pin!(poll_fn(|cx| {
+            if std::mem::take(&mut is_first_poll) {
+                task::begin_event_loop(cx.waker());
+            }
+            if task::is_killed() { Poll::Ready(()) } else { main.as_mut().poll(cx) }
+        })));
+    });
+}
+
+/// Makes the choices of `tokio::select!` on the thread of a run follow from its seed.
+pub(crate) fn seed_this_thread() {
+    let statics = &PREPARED.statics;
+    if let Ok(runtime) = statics.seeded(Builder::new_current_thread).build() {
+        statics.seed_thread(runtime.handle());
+    }
+}

@@ -1,0 +1,76 @@
+//! The statics of tokio through which one run would affect the next.
+//!
+//! | static | effect | cure |
+//! |---|---|---|
+//! | the number of seeds drawn | decides which branch `select!` polls first | it is reset before each seed is drawn |
+//! | the next id of a task | decides the order in which a runtime drops its tasks | `hooks.rs` orders them; a process begins at 1 |
+//! | the pipe for signals | each runtime copies its descriptor, which a later node lacks | it is made once, under numbers that each node provides |
+
+use std::ffi::c_int;
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
+
+use tokio::runtime::{Builder, Handle};
+
+use super::libc_calls;
+use super::symbols::Symbols;
+
+pub(super) struct Statics {
+    seed_counter: Option<&'static AtomicU32>,
+    next_task_id: Option<&'static AtomicU64>,
+    /// `None` without tokio's feature `signal`, or if the test has run a runtime of its own before.
+    pub(super) signal_pipe: Option<[c_int; 2]>,
+}
+
+impl Statics {
+    pub(super) fn find(symbols: &Symbols) -> Self {
+        // SAFETY: the symbols are statics of these sizes. They are written only if they count as expected.
+        let counters = symbols.seed_counter.iter().map(|at| unsafe { AtomicU32::from_ptr(*at as *mut u32) });
+        // SAFETY: as above.
+        let ids = symbols.next_task_id.iter().map(|at| unsafe { AtomicU64::from_ptr(*at as *mut u64) });
+
+        let (runtime, signal_pipe) =
+            libc_calls::with_high_socket_pair(|| Builder::new_current_thread().enable_all().build());
+        let counts_seeds = |counter: &&AtomicU32| {
+            let before = counter.load(Ordering::Relaxed);
+            drop(Builder::new_current_thread());
+            counter.load(Ordering::Relaxed) != before
+        };
+        let counts_tasks = |id: &&AtomicU64| {
+            let before = id.load(Ordering::Relaxed);
+            runtime.iter().for_each(|runtime| drop(runtime.spawn(async {})));
+            id.load(Ordering::Relaxed) != before
+        };
+        Self {
+            seed_counter: counters.into_iter().find(counts_seeds),
+            next_task_id: ids.into_iter().find(counts_tasks),
+            signal_pipe,
+        }
+    }
+
+    pub(super) fn can_seed(&self) -> bool {
+        self.seed_counter.is_some()
+    }
+
+    /// Calls `draw`, in which tokio draws a seed. That then depends only on the keys of hash maps, which come from the run.
+    pub(super) fn seeded<T>(&self, draw: impl FnOnce() -> T) -> T {
+        static DRAWING: Mutex<()> = Mutex::new(());
+        let owner = sim_io::runtime::Handle::current().owner();
+        let of_node = u32::from(owner.node.0) << 16 ^ owner.incarnation;
+
+        let _alone = DRAWING.lock().unwrap_or_else(PoisonError::into_inner);
+        self.seed_counter.inspect(|counter| counter.store(of_node, Ordering::Relaxed));
+        draw()
+    }
+
+    /// A thread draws a seed of its own when it first enters a runtime.
+    pub(super) fn seed_thread(&self, runtime: &Handle) {
+        self.seeded(|| runtime.block_on(async {}));
+    }
+
+    /// In a new node process.
+    pub(super) fn reset(&self) {
+        self.seed_counter.inspect(|counter| counter.store(1, Ordering::Relaxed));
+        self.next_task_id.inspect(|id| id.store(1, Ordering::Relaxed));
+    }
+}

@@ -1,0 +1,212 @@
+//! The attribute on the body of a `#[tokio::test]`. Each test here starts one of `user`, and reads its output.
+
+use std::process::{Command, Stdio};
+
+const AS_PROCESS: &str = "each seed runs as a process";
+
+/// The output of a test, which must pass or fail as given.
+#[track_caller]
+fn output(test: &str, variables: &[(&str, &str)], passes: bool) -> String {
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command
+        .args([&format!("attribute::user::{test}"), "--exact", "--ignored"])
+        .envs(variables.iter().copied());
+    let output = command.stdin(Stdio::null()).output().unwrap();
+
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert!(text.contains("running 1 test") && output.status.success() == passes, "{test}: {text}");
+    text
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    parts.iter().for_each(|part| assert!(text.contains(part), "`{part}` is missing in {text}"));
+}
+
+#[test]
+fn usual_bodies_need_no_process() {
+    for test in ["sockets_and_files", "paused", "long_sleep", "joined_panic", "late_tokio", "without_tokio"] {
+        let text = output(test, &[], true);
+        assert!(!text.contains(AS_PROCESS) && !text.contains("warning"), "{text}");
+    }
+}
+
+#[test]
+fn a_body_that_needs_a_process_gets_one_and_says_so_once() {
+    for (test, why) in [("thread", "starts a thread"), ("once", "statics"), ("workers", "has threads")] {
+        let text = output(test, &[], true);
+        assert!(text.matches(AS_PROCESS).count() == 1 && text.contains(why), "{text}");
+    }
+    assert_has(&output("thread", &[("SIM_TOKIO", "task")], false), &["a task node needs a process"]);
+    assert_has(&output("thread", &[("SIM_TOKIO", "x")], false), &["expected `task` or `process`"]);
+    output("sockets_and_files", &[("SIM_TOKIO", "process")], true);
+}
+
+#[test]
+fn a_failure_names_its_order_and_repeats_in_the_same_kind_of_node() {
+    for (test, kind) in [("order", "task"), ("order_beside_thread", "process")] {
+        let text = output(test, &[], false);
+        assert_has(&text, &["unusual order", "keep_task_order", &format!("SIM_TOKIO={kind} cargo test")]);
+
+        let seed = text.split("SIM_SEED=").nth(1).and_then(|rest| rest.split(' ').next()).unwrap();
+        let again = output(test, &[("SIM_SEED", seed), ("SIM_TOKIO", kind)], false);
+        assert_has(&again, &["the second task was first", "ran before"]);
+    }
+    assert_has(&output("order_with_workers", &[], false), &["the second task was first", "not covered"]);
+}
+
+#[test]
+fn each_way_to_fail_is_a_failure_in_both_kinds_of_node() {
+    let cases = [
+        ("error", "the test returned \"broken\""),
+        ("unwrapped_panic", "the panic before it was at"),
+        ("deadlock", "stuck"),
+        ("cancelled", "a permit is lost"),
+    ];
+    for (test, words) in cases {
+        let text = output(test, &[], false);
+        assert_has(&text, &[words, "SIM_TOKIO=task"]);
+        assert!(!text.contains("unusual order"), "{text}");
+
+        assert_has(&output(test, &[("SIM_TOKIO", "process")], false), &[words]);
+    }
+}
+
+#[allow(clippy::disallowed_methods, reason = "users call these")]
+mod user {
+    use std::sync::OnceLock;
+    use std::sync::atomic::AtomicU32;
+    use std::time::Duration;
+    use std::{io, thread};
+
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::{TcpListener, TcpStream};
+    use tokio::runtime::Handle;
+    use tokio::time::{Instant, sleep};
+
+    const DAY: Duration = Duration::from_secs(86_400);
+
+    #[sim_tokio::test(seeds = 3, check_determinism = 1)]
+    #[ignore = "its caller runs it"]
+    async fn sockets_and_files() -> io::Result<()> {
+        let listener = TcpListener::bind("localhost:0").await?;
+        let mut client = TcpStream::connect(listener.local_addr()?).await?;
+        client.write_all(&tokio::fs::read("Cargo.toml").await?).await?;
+        assert_eq!(listener.accept().await?.0.read_u8().await?, b'[');
+
+        tokio::fs::File::create_new("new in each seed").await.map(drop)
+    }
+
+    #[sim_tokio::test(seeds = 3, flavor = "current_thread", start_paused = true, crate = "tokio")]
+    #[ignore = "its caller runs it"]
+    async fn paused() {
+        let began = Instant::now();
+        tokio::time::advance(DAY).await;
+        tokio::spawn(sleep(DAY)).await.unwrap();
+        assert_eq!(began.elapsed(), 2 * DAY);
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn long_sleep() {
+        let began = Instant::now();
+        sleep(30 * DAY).await;
+        assert_eq!(began.elapsed().as_secs(), 30 * DAY.as_secs());
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn joined_panic() {
+        assert!(tokio::spawn(async { panic!("expected") }).await.is_err_and(|error| error.is_panic()));
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn late_tokio() {
+        sim_tokio::time::sleep(DAY).await;
+        tokio::spawn(async {}).await.unwrap();
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn without_tokio() {
+        let real = thread::spawn(|| std::fs::exists("../Cargo.toml"));
+        assert!(real.join().unwrap().unwrap() && Handle::try_current().is_err());
+        sim_tokio::spawn(sim_tokio::time::sleep(DAY)).await.unwrap();
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn thread() {
+        let runtime = Handle::current();
+        assert_eq!(thread::spawn(move || runtime.spawn(async { 7 })).join().unwrap().await.unwrap(), 7);
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn once() {
+        static LOGGER: OnceLock<()> = OnceLock::new();
+        LOGGER.set(()).unwrap();
+        sleep(DAY).await;
+    }
+
+    #[sim_tokio::test(seeds = 2, flavor = "multi_thread", worker_threads = 3)]
+    #[ignore = "its caller runs it"]
+    async fn workers() {
+        assert_eq!(Handle::current().metrics().num_workers(), 3);
+    }
+
+    async fn rely_on_order() {
+        let (first, mut receiver) = tokio::sync::mpsc::unbounded_channel();
+        let second = first.clone();
+        tokio::spawn(async move { first.send(0) });
+        tokio::spawn(async move { second.send(1) });
+        assert_eq!(receiver.recv().await, Some(0), "the second task was first");
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "its caller runs it"]
+    async fn order() {
+        rely_on_order().await;
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "its caller runs it"]
+    async fn order_beside_thread() {
+        thread::spawn(|| {}).join().unwrap();
+        rely_on_order().await;
+    }
+
+    #[sim_tokio::test(flavor = "multi_thread")]
+    #[ignore = "its caller runs it"]
+    async fn order_with_workers() {
+        rely_on_order().await;
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "its caller runs it"]
+    async fn error() -> Result<(), &'static str> {
+        tokio::spawn(async { Err("broken") }).await.unwrap()
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "its caller runs it"]
+    async fn unwrapped_panic() {
+        tokio::spawn(async { panic!("broken") }).await.unwrap()
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "its caller runs it"]
+    async fn deadlock() {
+        tokio::spawn(std::future::pending::<()>()).await.unwrap();
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "its caller runs it"]
+    async fn cancelled() {
+        sleep(DAY).await;
+        let permits = AtomicU32::new(1);
+        sim_tokio::cancellable(crate::use_a_permit(&permits)).await;
+        assert_eq!(permits.into_inner(), 1, "a permit is lost");
+    }
+}

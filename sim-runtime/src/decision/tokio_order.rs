@@ -1,0 +1,61 @@
+//! The order in which tokio's tasks ran: one log for each of their queues, since only the tasks of one queue compete.
+
+use sim_ordered::OrderedMap;
+
+use super::{Decision, OrderLog};
+use crate::node::NodeId;
+use crate::tokio_order::{NAME_OF_CODE, Step};
+
+struct QueueLog {
+    node: NodeId,
+    order: OrderLog,
+    /// The [`Step::code`] of each task.
+    codes: OrderedMap<u64, u64>,
+}
+
+#[derive(Default)]
+pub(crate) struct TokioOrderLog(Vec<QueueLog>);
+
+impl TokioOrderLog {
+    pub(crate) fn open(&mut self, node: NodeId) {
+        self.0.push(QueueLog { node, order: OrderLog::default(), codes: OrderedMap::new() });
+    }
+
+    pub(crate) fn note_ready(&mut self, queue: usize, key: u64, step: Step, now_ns: u64) {
+        self.0[queue].codes.insert(step.task, step.code);
+        self.0[queue].order.note_ready(key, step.task, now_ns);
+    }
+
+    pub(crate) fn note_run(&mut self, queue: usize, arrival: u64) {
+        self.0[queue].order.note_run(arrival);
+    }
+
+    pub(super) fn decisions(&self, end_ns: u64) -> Vec<Decision> {
+        self.0.iter().flat_map(|queue| queue.order.decisions(end_ns)).collect()
+    }
+
+    pub(super) fn earlier_overtakers(&self, decision: Decision) -> Vec<u64> {
+        self.0.iter().flat_map(|queue| queue.order.earlier_overtakers(decision)).collect()
+    }
+
+    pub(super) fn describe(&self, decision: Decision, name: &dyn Fn(NodeId) -> String) -> Option<String> {
+        self.0.iter().find_map(|queue| {
+            let label = |task| queue.label(task as u64, &name(queue.node));
+            let overtaking = queue.order.overtaking(decision, &label)?;
+            Some(format!("{overtaking}, which tokio usually runs first."))
+        })
+    }
+}
+
+impl QueueLog {
+    /// "tokio task 2 of n1 (async block at src/pool.rs:12)".
+    fn label(&self, task: u64, node: &str) -> String {
+        if task == 0 {
+            return format!("the main future of {node}");
+        }
+
+        let future = NAME_OF_CODE.get().zip(self.codes.get(&task)).and_then(|(name, code)| name(*code));
+        let future = future.map(|future| format!(" ({future})")).unwrap_or_default();
+        format!("tokio task {task} of {node}{future}")
+    }
+}

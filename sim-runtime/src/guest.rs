@@ -1,0 +1,93 @@
+//! Guest threads: code that runs within a poll of a task, but with a stack and thread-locals of its own.
+//!
+//! The threads of a task node (crate `sim-process`) are such guests. They use the world directly, as a task does.
+//!
+//! Invariant: a guest runs only while the thread of its world waits for it.
+//! Not here: how the two take turns.
+
+use std::cell::Cell;
+
+use sim_guard::Watcher;
+use tracing_core::{Dispatch, dispatcher};
+
+use crate::context;
+use crate::handle::Handle;
+use crate::query::{self, Topic};
+
+/// What the world needs from the owner of a guest thread.
+pub struct Usher {
+    /// Calls a function on the thread of the world.
+    pub call_outside: fn(&mut dyn FnMut()),
+    /// Whether the guest's program is over, so that it only runs to free its memory.
+    pub is_over: fn() -> bool,
+}
+
+thread_local! {
+    static USHER: Cell<Option<&'static Usher>> = const { Cell::new(None) };
+}
+
+/// Gives guest threads access to a world.
+pub struct Invitation {
+    world: Handle,
+    /// All threads of a run share its spans.
+    dispatch: Dispatch,
+}
+
+impl Invitation {
+    /// To be called on the thread of `world`.
+    pub fn to(world: Handle) -> Self {
+        Self { world, dispatch: dispatcher::get_default(Dispatch::clone) }
+    }
+
+    /// Makes the calling thread a guest, until [`leave`].
+    pub fn accept(&self, usher: &'static Usher) {
+        USHER.set(Some(usher));
+        context::replace(Some(self.world.clone()));
+        std::mem::forget(dispatcher::set_default(&self.dispatch));
+    }
+}
+
+/// The calling guest will not run again.
+pub fn leave() {
+    context::replace(None);
+}
+
+/// `None` unless the caller is a guest.
+pub(crate) fn usher() -> Option<&'static Usher> {
+    USHER.get()
+}
+
+/// Calls `work`, which may run the code of other nodes, with the thread-locals of the world.
+pub fn as_host(mut work: impl FnMut()) {
+    match usher() {
+        Some(usher) => (usher.call_outside)(&mut work),
+        None => work(),
+    }
+}
+
+/// The main future of the calling guest or node process has panicked. That ends the run, also if the program survives other panics.
+pub fn end_with_panic(message: &str) {
+    query::ask_anywhere(Topic::FatalPanic(message.to_owned()));
+}
+
+/// The body of a test, in the calling guest or node process, has returned this error.
+pub fn end_with_error(error: &str) {
+    query::ask_anywhere(Topic::FailedTest(error.to_owned()));
+}
+
+#[doc(hidden)]
+impl Handle {
+    /// Answers the calls of libc that tasks of this world make.
+    pub fn watcher(&self) -> &dyn Watcher {
+        &*self.core
+    }
+
+    /// Calls `code`, whose events and failures do not count.
+    pub fn off_the_record(&self, code: impl FnOnce()) {
+        let before = self.core.observing.replace(true);
+        let failures = self.core.findings.borrow().failures.len();
+        code();
+        self.core.findings.borrow_mut().failures.truncate(failures);
+        self.core.observing.set(before);
+    }
+}

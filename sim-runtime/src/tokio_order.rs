@@ -1,0 +1,295 @@
+//! Chooses which ready task of a tokio runtime is polled next.
+//!
+//! ```text
+//!   runtime in a task node or a process ──Turn: its newly ready steps──► its Queue ──the task to poll──► runtime
+//! ```
+//!
+//! Steps are ranked, pinned and logged as those of our own tasks are (`schedule.rs`, `executor/contests.rs`). They are numbered in
+//! the order in which tokio would run them, so a run without decisions has tokio's own order.
+//!
+//! Invariant: no step is overtaken without end.
+//! Not here: how tokio's tasks are held back (crate `sim-tokio`).
+
+use std::cmp::Reverse;
+use std::sync::OnceLock;
+
+use serde::{Deserialize, Serialize};
+use sim_ordered::{OrderedMap, OrderedSet};
+
+use crate::decision::{self, DecisionKind, Pins};
+use crate::device::Coverage;
+use crate::handle::Handle;
+use crate::node::Owner;
+use crate::query::{self, Topic};
+use crate::rng::mix;
+use crate::schedule::{Contender, Ranking, Schedule, TaskInfo, bucket_start_ns};
+
+/// One seed in so many, from seed 1 on, keeps tokio's own order. Production has it most often, and chance hardly ever.
+const OWN_ORDER_EVERY: u64 = 8;
+
+/// tokio promises that each ready task runs in the end. A step waits for at most so many turns, and two for each ready step.
+const LONGEST_WAIT: u64 = 128;
+
+const REORDERED: &str = "tokio tasks that overtook others";
+const NOT_FOUND: &str = "tokio runtimes whose tasks were not found";
+const FOREIGN: &str = "tokio runtimes with threads, or of the program's own";
+crate::declare_counters!(Nodes: REORDERED, NOT_FOUND, FOREIGN);
+
+/// One poll of a task.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Step {
+    /// The tasks of a runtime count from 1. Its main future has 0.
+    pub task: u64,
+    /// How often the task was ready before.
+    pub polls: u64,
+    /// The address of the function that polls it. Only explanations use it.
+    pub code: u64,
+}
+
+/// The question which task to poll.
+#[derive(Serialize, Deserialize)]
+pub struct Turn {
+    /// From [`open_queue`].
+    pub queue: u64,
+    /// The steps that have become ready since the last turn.
+    pub arrived: Vec<Step>,
+    /// The main future, if it is woken and tokio would run all tasks first, also later ones.
+    pub last: Option<Step>,
+}
+
+/// Why the tasks of a runtime keep their order.
+#[derive(Copy, Clone, Serialize, Deserialize)]
+pub enum Obstacle {
+    /// The executable has no symbols, or tokio's private functions have changed.
+    NotFound,
+    /// The program has built the runtime, or it has several threads.
+    Foreign,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Request {
+    Open,
+    Choose(Turn),
+    Note(Obstacle),
+}
+
+/// Makes a queue for one scheduler of the calling node. `None` if this run keeps tokio's order.
+pub fn open_queue() -> Option<u64> {
+    ask(Request::Open)
+}
+
+/// Returns the task that runs next.
+pub fn choose(turn: Turn) -> u64 {
+    ask(Request::Choose(turn)).expect("a queue is open, and has a step")
+}
+
+/// Reports a runtime whose orders are not covered.
+pub fn note_obstacle(obstacle: Obstacle) {
+    ask(Request::Note(obstacle));
+}
+
+fn ask(request: Request) -> Option<u64> {
+    query::ask_anywhere(Topic::TokioOrder(request))?.number
+}
+
+/// Turns [`Step::code`] into words, such as "async block at src/pool.rs:12".
+pub static NAME_OF_CODE: OnceLock<fn(u64) -> Option<String>> = OnceLock::new();
+
+/// Whether a task has overtaken another in these runs.
+pub fn is_changed_in(coverage: &Coverage) -> bool {
+    coverage.get(REORDERED) > 0
+}
+
+/// The warning for runs that had an [`Obstacle`].
+pub fn warning(coverage: &Coverage) -> Option<String> {
+    let reasons = [
+        (NOT_FOUND, "this executable is stripped, or its version of tokio is not supported"),
+        (
+            FOREIGN,
+            "in a runtime with several threads or of the program's own, only the order of threads varies",
+        ),
+    ];
+    let (_, reason) = reasons.into_iter().find(|(counter, _)| coverage.get(counter) > 0)?;
+    Some(format!("warning: not covered: all orders of tokio's tasks: {reason}"))
+}
+
+/// The ranks in a pinned order.
+const WAITING: u64 = 0;
+const LAST: u64 = 1;
+const FREE: u64 = 2;
+
+struct Ready {
+    step: Step,
+    rank: u64,
+    since_turn: u64,
+}
+
+/// The ready steps of one runtime or `LocalSet`.
+pub(crate) struct Queue {
+    owner: Owner,
+    /// Tells its steps from those of other queues.
+    salt: u64,
+    ranking: Ranking,
+    pins: Option<Pins>,
+    /// By the number of their arrival.
+    ready: OrderedMap<u64, Ready>,
+    by_rank: OrderedSet<(Reverse<u64>, u64)>,
+    /// By the key of a step: the arrivals that are pinned behind it.
+    waiting: OrderedMap<u64, Vec<u64>>,
+    /// The latest [`Turn::last`], with its rank.
+    last: Option<(Step, u64)>,
+    arrivals: u64,
+    turns: u64,
+    /// Tasks and steps are counted anew in each bucket of time, so that ranks do not depend on earlier buckets.
+    contenders: OrderedMap<u64, Contender>,
+    bucket_start_ns: u64,
+}
+
+impl Queue {
+    fn key(&self, step: Step) -> u64 {
+        mix(mix(self.salt, step.task), step.polls)
+    }
+
+    fn draw_rank(&mut self, step: Step, now_ns: u64) -> u64 {
+        let start_ns = bucket_start_ns(now_ns);
+        if std::mem::replace(&mut self.bucket_start_ns, start_ns) != start_ns {
+            self.contenders = OrderedMap::new();
+        }
+
+        let instance = mix(self.salt, self.contenders.len() as u64);
+        let info = TaskInfo { identity: instance, owner: self.owner };
+        let contender =
+            self.contenders.entry(step.task).or_insert_with(|| Contender { info, instance, step: start_ns });
+        contender.step += 1;
+        self.ranking.rank(*contender, now_ns)
+    }
+
+    fn rank_of_arrival(&mut self, step: Step, now_ns: u64) -> u64 {
+        let Some(pins) = &self.pins else { return self.draw_rank(step, now_ns) };
+        let Some(awaited) = pins.get(&self.key(step)) else { return FREE };
+
+        self.waiting.entry(*awaited).or_default().push(self.arrivals);
+        WAITING
+    }
+
+    /// The rank of [`Turn::last`], if that is above all others.
+    fn winning_rank(&mut self, step: Step, now_ns: u64) -> Option<u64> {
+        let rank = match self.last {
+            _ if self.pins.is_some() => LAST,
+            Some((known, rank)) if known == step => rank,
+            _ => self.draw_rank(step, now_ns),
+        };
+        self.last = Some((step, rank));
+
+        let is_highest = self.by_rank.first().is_none_or(|(Reverse(other), _)| rank > *other);
+        (is_highest && self.overdue().is_none()).then_some(rank)
+    }
+
+    fn push(&mut self, step: Step, rank: u64) {
+        self.ready.insert(self.arrivals, Ready { step, rank, since_turn: self.turns });
+        self.by_rank.insert((Reverse(rank), self.arrivals));
+        self.arrivals += 1;
+    }
+
+    fn overdue(&self) -> Option<u64> {
+        let (arrival, oldest) = self.ready.first_key_value()?;
+        (self.turns - oldest.since_turn > LONGEST_WAIT + 2 * self.ready.len() as u64).then_some(*arrival)
+    }
+
+    /// The next step, with the number of its arrival.
+    fn pop(&mut self) -> Option<(u64, Step)> {
+        let arrival = self.overdue().or_else(|| self.by_rank.first().map(|(_, arrival)| *arrival))?;
+        let Ready { step, rank, .. } = self.ready.remove(&arrival)?;
+        self.by_rank.remove(&(Reverse(rank), arrival));
+        self.turns += 1;
+
+        for freed in self.waiting.remove(&self.key(step)).unwrap_or_default() {
+            let Some(ready) = self.ready.get_mut(&freed) else { continue };
+            ready.rank = FREE;
+            self.by_rank.remove(&(Reverse(WAITING), freed));
+            self.by_rank.insert((Reverse(FREE), freed));
+        }
+        Some((arrival, step))
+    }
+}
+
+impl Handle {
+    pub(crate) fn order_tokio_tasks(&self, request: Request) -> Option<u64> {
+        let counter = match request {
+            Request::Open => return self.open_tokio_queue(),
+            Request::Choose(turn) => return self.choose_tokio_task(turn),
+            Request::Note(Obstacle::NotFound) => NOT_FOUND,
+            Request::Note(Obstacle::Foreign) => FOREIGN,
+        };
+        self.count(counter, 1);
+        self.count(REORDERED, 0);
+        None
+    }
+
+    fn open_tokio_queue(&self) -> Option<u64> {
+        let options = &self.core.options;
+        let pins = decision::pins(DecisionKind::TokioOrder, &options.overrides);
+        let keeps_order = match &pins {
+            Some(pins) => pins.is_empty(),
+            None => self.seed() % OWN_ORDER_EVERY == 1 || options.schedule == Schedule::Fifo,
+        };
+        if keeps_order {
+            return None;
+        }
+
+        let owner = self.owner();
+        let mut queues = self.core.tokio_queues.borrow_mut();
+        let earlier_of_owner = queues.iter().filter(|queue| queue.owner == owner).count();
+        queues.push(Queue {
+            owner,
+            salt: mix(owner.bits(), earlier_of_owner as u64),
+            ranking: Ranking::new(Schedule::Shuffled, self.seed()),
+            pins,
+            ready: OrderedMap::new(),
+            by_rank: OrderedSet::new(),
+            waiting: OrderedMap::new(),
+            last: None,
+            arrivals: 0,
+            turns: 0,
+            contenders: OrderedMap::new(),
+            bucket_start_ns: 0,
+        });
+        if let Some(log) = &self.core.decisions {
+            log.borrow_mut().tokio_order.open(owner.node);
+        }
+        Some(queues.len() as u64 - 1)
+    }
+
+    fn choose_tokio_task(&self, turn: Turn) -> Option<u64> {
+        let place = turn.queue as usize;
+        let now_ns = self.now_ns();
+        let mut queues = self.core.tokio_queues.borrow_mut();
+        let queue = queues.get_mut(place)?;
+        let log = self.core.decisions.as_ref();
+
+        let push = |queue: &mut Queue, step, rank| {
+            if let Some(log) = log {
+                log.borrow_mut().tokio_order.note_ready(place, queue.key(step), step, now_ns);
+            }
+            queue.push(step, rank);
+        };
+        for step in turn.arrived {
+            let rank = queue.rank_of_arrival(step, now_ns);
+            push(queue, step, rank);
+        }
+        if let Some(step) = turn.last
+            && let Some(rank) = queue.winning_rank(step, now_ns)
+        {
+            push(queue, step, rank);
+        }
+
+        let (arrival, step) = queue.pop()?;
+        if let Some(log) = log {
+            log.borrow_mut().tokio_order.note_run(place, arrival);
+        }
+        let overtakes = queue.ready.first_key_value().is_some_and(|(oldest, _)| *oldest < arrival);
+        self.count(REORDERED, overtakes.into());
+        self.core.draws.note_choice(step.task);
+        Some(step.task)
+    }
+}

@@ -226,6 +226,17 @@ impl Core {
         self.ambient.alarm.set(self.ambient.policy == Policy::Forbid);
     }
 
+    #[inline]
+    fn read_clock_ns(&self, clock: Clock) -> u64 {
+        self.note_reading();
+        let now_ns = self.now_ns.get();
+        let node_clock = self.clock_of_current_node();
+        match clock {
+            Clock::Monotonic => BOOT_NS.saturating_add(node_clock.local_ns(now_ns)),
+            Clock::Wall => node_clock.wall_ns(now_ns),
+        }
+    }
+
     fn fill_random(&self, host_call: HostCall, variation: &HostVariation, buffer: &mut [u8]) {
         // Between runs that are compared the bytes may differ, and only what the program makes of them counts.
         let draws = || if self.ambient.is_compared { Draws::default() } else { self.draws.clone() };
@@ -257,15 +268,8 @@ impl Watcher for Core {
     fn clock_ns(&self, clock: Clock) -> u64 {
         let host_call = if clock == Clock::Wall { HostCall::WallClock } else { HostCall::Monotonic };
         let HostVariation { monotonic, wall, .. } = *self.note_host_call(host_call, b"");
-        self.note_reading();
-        let now_ns = self.now_ns.get();
-        let node_clock = self.clock_of_current_node();
-        match clock {
-            Clock::Monotonic => {
-                BOOT_NS.saturating_add(node_clock.local_ns(now_ns)) + self.ambient.creep(monotonic, SHIFT_NS)
-            }
-            Clock::Wall => node_clock.wall_ns(now_ns) + self.ambient.creep(wall, SHIFT_NS),
-        }
+        let salt = if clock == Clock::Wall { wall } else { monotonic };
+        self.read_clock_ns(clock) + self.ambient.creep(salt, SHIFT_NS)
     }
 
     fn passed(&self, host_call: HostCall, what: &[u8]) {
@@ -315,6 +319,12 @@ impl Handle {
     pub fn fill_with_entropy(&self, host_call: HostCall, buffer: &mut [u8]) {
         // As for calls that are intercepted: what happens here is not the program's.
         sim_guard::unwatched(|| self.core.fill_random(host_call, &UNVARIED, buffer));
+    }
+
+    /// What a clock shows to the code that runs now. Checks of determinism do not vary it.
+    #[doc(hidden)]
+    pub fn read_clock_ns(&self, clock: Clock) -> u64 {
+        self.core.read_clock_ns(clock)
     }
 
     /// A host call was made under [`Policy::Forbid`]: the run ends.

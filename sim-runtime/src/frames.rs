@@ -53,6 +53,8 @@ const SIMULATOR: [(&str, &str); 6] = [
 ];
 /// The frames below this module started the run.
 const EXECUTOR: &str = "sim_runtime::executor::";
+/// The stack of a task node ends with this function of glibc instead.
+const THREAD_START: &str = "start_thread";
 
 impl Frame {
     /// `None` without debug information.
@@ -133,7 +135,7 @@ impl Frames {
                 Some((number, function)) if number.parse::<u32>().is_ok() => function,
                 _ => line,
             };
-            if function.contains(EXECUTOR) {
+            if function.contains(EXECUTOR) || function == THREAD_START {
                 break;
             }
             frames.push(Frame { function: function.to_owned(), place: None });

@@ -7,11 +7,11 @@
 
 use std::cell::Cell;
 
-use sim_guard::Watcher;
 use tracing_core::{Dispatch, dispatcher};
 
 use crate::context;
 use crate::handle::Handle;
+use crate::process_exit;
 use crate::query::{self, Topic};
 
 /// What the world needs from the owner of a guest thread.
@@ -77,9 +77,9 @@ pub fn end_with_error(error: &str) {
 
 #[doc(hidden)]
 impl Handle {
-    /// Answers the calls of libc that tasks of this world make.
-    pub fn watcher(&self) -> &dyn Watcher {
-        &*self.core
+    /// Ends the process as failed, because a guest has called `function`.
+    pub fn end_process(&self, function: &str, is_in_signal_handler: bool) -> ! {
+        process_exit::end_process(&self.core, function, is_in_signal_handler)
     }
 
     /// Calls `code`, whose events and failures do not count.

@@ -1,6 +1,7 @@
 //! Answers the functions of libc that the guard replaces, for a task node.
 //!
-//! Clocks and random bytes come from the world, as for any task. Files, sockets and waits go on to their system calls.
+//! Clocks and random bytes come from the world, and are no causes of nondeterminism, as in a process. Files, sockets and waits
+//! go on to their system calls.
 
 use std::env;
 use std::ffi::CString;
@@ -11,6 +12,7 @@ use sim_runtime::Handle;
 
 use super::thread::with_current;
 use crate::HOME;
+use crate::native::fiber::PROCESSORS;
 use crate::native::start::FOREIGN;
 
 /// With these, errors would carry backtraces, and printing one maps the executable.
@@ -28,11 +30,11 @@ pub(super) struct TaskWatcher;
 
 impl Watcher for TaskWatcher {
     fn entropy(&self, host_call: HostCall, buffer: &mut [u8]) {
-        Handle::current().watcher().entropy(host_call, buffer);
+        Handle::current().fill_with_entropy(host_call, buffer);
     }
 
     fn clock_ns(&self, clock: Clock) -> u64 {
-        Handle::current().watcher().clock_ns(clock)
+        Handle::current().read_clock_ns(clock)
     }
 
     fn passed(&self, _host_call: HostCall, _what: &[u8]) {}
@@ -41,16 +43,16 @@ impl Watcher for TaskWatcher {
         match name {
             b"HOME" => Some(Variable::Set(&HOME_IN_C)),
             _ if HIDDEN.iter().any(|hidden| hidden.as_bytes() == name) => Some(Variable::Unset),
-            _ => Handle::current().watcher().variable(name),
+            _ => None,
         }
     }
 
     fn processors(&self) -> usize {
-        Handle::current().watcher().processors()
+        PROCESSORS
     }
 
     fn process_id(&self) -> u32 {
-        Handle::current().watcher().process_id()
+        with_current(|thread| thread.node.context.process.id.0.unsigned_abs()).unwrap_or_default()
     }
 
     fn block(&self, _clock: Clock, _duration_ns: u64) -> bool {
@@ -65,6 +67,6 @@ impl Watcher for TaskWatcher {
         if !is_in_signal_handler {
             with_current(|thread| thread.refuse(&format!("ends its process with `{function}`")));
         }
-        Handle::current().watcher().ends_process(function, is_in_signal_handler);
+        Handle::current().end_process(function, is_in_signal_handler);
     }
 }

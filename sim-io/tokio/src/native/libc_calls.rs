@@ -93,10 +93,17 @@ fn wake_task_node(descriptor: u64, len: u64) -> Option<c_long> {
     })
 }
 
-/// glibc's own would run the handlers of the test's process first.
+/// It cannot only end the run: std lets no second thread exit, so the test would never end.
 #[unsafe(no_mangle)]
 unsafe extern "C" fn exit(status: c_int) -> ! {
-    task::refuse_in_task("ends its process with `exit`");
+    if task::is_inside() {
+        sim_guard::unwatched(|| {
+            eprintln!(
+                "help: a task node cannot exit; return from its future, or use `on_tokio` or `SIM_TOKIO=process`"
+            );
+            sim_io::runtime::Handle::current().end_process("exit", false)
+        });
+    }
     // SAFETY: the type is that of the C function.
     unsafe { real::exit.get::<unsafe extern "C" fn(c_int) -> !>()(status) }
 }

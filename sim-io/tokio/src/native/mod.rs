@@ -55,7 +55,7 @@ struct Prepared {
 static PREPARED: LazyLock<Prepared> = LazyLock::new(|| {
     let prepare = || {
         libc_calls::find_real_functions();
-        tokio_order::NAME_OF_CODE.get_or_init(|| |_| None);
+        tokio_order::NAME_OF_CODE.get_or_init(|| sim_debug::future_polled_by);
 
         let symbols = Symbols::of_executable().unwrap_or_default();
         let statics = Statics::find(&symbols);

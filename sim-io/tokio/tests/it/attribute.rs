@@ -72,6 +72,11 @@ fn each_way_to_fail_is_a_failure_in_both_kinds_of_node() {
     }
 }
 
+#[test]
+fn an_exit_in_a_task_node_is_no_pass() {
+    assert_has(&output("exit", &[], false), &["the program called `exit`", "SIM_TOKIO=process"]);
+}
+
 #[allow(clippy::disallowed_methods, reason = "users call these")]
 mod user {
     use std::sync::OnceLock;
@@ -86,7 +91,7 @@ mod user {
 
     const DAY: Duration = Duration::from_secs(86_400);
 
-    #[sim_tokio::test(seeds = 3, check_determinism = 1)]
+    #[sim_tokio::test(seeds = 3)]
     #[ignore = "its caller runs it"]
     async fn sockets_and_files() -> io::Result<()> {
         let listener = TcpListener::bind("localhost:0").await?;
@@ -106,7 +111,7 @@ mod user {
         assert_eq!(began.elapsed(), 2 * DAY);
     }
 
-    #[sim_tokio::test(seeds = 3)]
+    #[sim_tokio::test(seeds = 3, check_determinism = 1)]
     #[ignore = "its caller runs it"]
     async fn long_sleep() {
         let began = Instant::now();
@@ -193,6 +198,13 @@ mod user {
     #[ignore = "its caller runs it"]
     async fn unwrapped_panic() {
         tokio::spawn(async { panic!("broken") }).await.unwrap()
+    }
+
+    #[sim_tokio::test]
+    #[ignore = "its caller runs it"]
+    async fn exit() {
+        sleep(DAY).await;
+        std::process::exit(0);
     }
 
     #[sim_tokio::test]

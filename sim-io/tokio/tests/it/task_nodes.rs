@@ -324,13 +324,12 @@ fn what_needs_a_process_ends_the_run_and_names_the_cure() {
     static REAL_FILE: Mutex<Option<std::fs::File>> = Mutex::new(None);
     *REAL_FILE.lock().unwrap() = std::fs::File::create("/dev/null").ok();
 
-    let cases: [(&str, fn()); 6] = [
+    let cases: [(&str, fn()); 5] = [
         ("starts a thread", || drop(thread::spawn(|| {}))),
         ("handles a signal", || drop(tokio::signal::unix::signal(tokio::signal::unix::SignalKind::hangup()))),
         ("ends its process", || std::process::abort()),
         ("has not opened", || drop(REAL_FILE.lock().unwrap().take().unwrap().write(b"x"))),
         ("starts a program", || drop(std::process::Command::new("true").status())),
-        ("ends its process", || std::process::exit(0)),
     ];
     for (words, act) in cases {
         let report = alone(move || async move { act() }).run_seed(1);

@@ -252,7 +252,9 @@ impl Children<'_> {
 /// Takes away every variable that no process needs in order to start, and adds some.
 fn change_variables(command: &mut Command) {
     let needed = |name: &str| {
-        ["LD_", "DYLD_", "LLVM_", "SystemRoot", "SIM_ALONE"].iter().any(|prefix| name.starts_with(prefix))
+        ["LD_", "DYLD_", "LLVM_", "SystemRoot", "SIM_ALONE", "SIM_TOKIO"]
+            .iter()
+            .any(|prefix| name.starts_with(prefix))
             || ["PATH", "TMPDIR", "TZ", "SIM_HUNG_AFTER"].contains(&name)
     };
     for (name, _) in env::vars_os() {

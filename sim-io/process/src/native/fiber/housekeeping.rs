@@ -12,8 +12,8 @@ use super::with_current;
 /// `malloc` reads these while it holds a lock, and does without them.
 const FILES_OF_MALLOC: [&CStr; 2] = [c"/proc/sys/vm/overcommit_memory", c"/sys/devices/system/cpu/online"];
 
-/// The four processors that the guard reports.
-const PROCESSORS: u64 = 0b1111;
+/// As many as a node process has by default.
+pub(crate) const PROCESSORS: usize = 4;
 
 /// `None` for any other call.
 ///
@@ -52,7 +52,7 @@ pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> 
             0
         }
         libc::SYS_sched_getaffinity if second >= 8 => {
-            put(third, PROCESSORS);
+            put(third, (1 << PROCESSORS) - 1);
             8
         }
         // After a fault, std's handler removes itself, so that the process dies of it.

@@ -35,7 +35,7 @@ use std::rc::{Rc, Weak};
 use std::sync::atomic::{AtomicI32, Ordering};
 
 use self::dispatch::Selector;
-pub(crate) use self::housekeeping::write_to_terminal;
+pub(crate) use self::housekeeping::{PROCESSORS, write_to_terminal};
 pub(crate) use self::word::Word;
 
 /// Twice that of a test's thread, since the simulator's handlers share it. glibc keeps 40 MiB of stacks for reuse.

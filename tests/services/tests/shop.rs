@@ -1,4 +1,4 @@
-//! A shop on axum and its customers, who use reqwest: the example of the README and of the guide.
+//! A shop on axum and its customers, who use reqwest: the example of the README and of the tutorial.
 //!
 //! A request without an answer may have been carried out. Customers who repeat it pay twice, unless the shop remembers it.
 
@@ -8,9 +8,33 @@ use std::{io, time::Duration};
 
 use axum::extract::State;
 use axum::{Router, extract::Path, routing::post};
-use sim_tokio::{PlanConfig, Simulation, checks, on_tokio};
+use sim_tokio::{PlanConfig, Simulation, checks, on_tokio_task};
 use tokio::net::TcpListener;
 use tokio::time::sleep;
+
+async fn store(price: Arc<Mutex<u32>>, cents: u32) {
+    *price.lock().unwrap() = cents;
+}
+
+#[sim_tokio::test]
+#[should_panic(expected = "passes with tokio's own")]
+async fn the_last_price_counts() {
+    let price = Arc::new(Mutex::new(0));
+    let regular = tokio::spawn(store(price.clone(), 100));
+    let sale = tokio::spawn(store(price.clone(), 80));
+
+    regular.await.unwrap();
+    sale.await.unwrap();
+    assert!(*price.lock().unwrap() == 80, "the old price is back");
+}
+
+#[sim_tokio::test]
+async fn the_last_price_counts_if_each_update_is_awaited() {
+    let price = Arc::new(Mutex::new(0));
+    tokio::spawn(store(price.clone(), 100)).await.unwrap();
+    tokio::spawn(store(price.clone(), 80)).await.unwrap();
+    assert!(*price.lock().unwrap() == 80, "the old price is back");
+}
 
 async fn charge(Path(order): Path<String>) {
     tracing::info!(order, "charged");
@@ -35,8 +59,8 @@ async fn customer(name: u16) {
 #[should_panic(expected = "at most once")]
 fn nobody_pays_twice() -> Simulation {
     Simulation::new("shop")
-        .processes(1, |_| on_tokio(shop()))
-        .workloads(2, |me| on_tokio(customer(me.id.0)))
+        .processes(1, |_| on_tokio_task(shop()))
+        .workloads(2, |me| on_tokio_task(customer(me.id.0)))
         .invariant(|| checks::at_most_once("charged", "order"))
         .faults(PlanConfig::all())
 }
@@ -58,8 +82,8 @@ async fn shop_that_remembers() -> io::Result<()> {
 #[sim_tokio::test(seeds = 200)]
 fn nobody_pays_a_shop_that_remembers_twice() -> Simulation {
     Simulation::new("shop")
-        .processes(1, |_| on_tokio(shop_that_remembers()))
-        .workloads(2, |me| on_tokio(customer(me.id.0)))
+        .processes(1, |_| on_tokio_task(shop_that_remembers()))
+        .workloads(2, |me| on_tokio_task(customer(me.id.0)))
         .invariant(|| checks::at_most_once("charged", "order"))
         .faults(PlanConfig::all())
 }
@@ -68,8 +92,8 @@ fn nobody_pays_a_shop_that_remembers_twice() -> Simulation {
 #[ignore = "a measurement: see results/raft.md"]
 fn a_sweep_tries_every_fault_in_every_class() {
     let shop = Simulation::new("shop")
-        .processes(1, |_| on_tokio(shop()))
-        .workloads(2, |me| on_tokio(customer(me.id.0)))
+        .processes(1, |_| on_tokio_task(shop()))
+        .workloads(2, |me| on_tokio_task(customer(me.id.0)))
         .invariant(|| checks::at_most_once("charged", "order"))
         .faults(PlanConfig::all());
     let report = shop.sweep(1).max_runs(200).run();

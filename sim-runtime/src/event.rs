@@ -316,13 +316,18 @@ struct Capture {
 
 impl Subscriber for Capture {
     fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
+        let is_detail_of_library = *metadata.level() > EXPORTED_LEVEL && is_of_library(metadata.file());
+        if is_detail_of_library && metadata.is_event() && !is_exporting() {
+            // The answer is kept for all threads, but a guest has another.
+            return Interest::sometimes();
+        }
         if self.enabled(metadata) { Interest::always() } else { Interest::never() }
     }
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
         let is_detail = *metadata.level() > EXPORTED_LEVEL;
-        let is_span_of_library = || metadata.is_span() && is_of_library(metadata.file());
-        (metadata.is_event() || metadata.is_span())
-            && !(is_detail && (is_exporting() || is_span_of_library()))
+        let is_noise =
+            || (metadata.is_span() || crate::guest::usher().is_some()) && is_of_library(metadata.file());
+        (metadata.is_event() || metadata.is_span()) && !(is_detail && (is_exporting() || is_noise()))
     }
     fn new_span(&self, span: &Attributes<'_>) -> Id {
         self.spans.open(span, Collect::of_span(|collect| span.record(collect)))

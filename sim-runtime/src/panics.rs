@@ -4,9 +4,11 @@ use std::cell::RefCell;
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::path::Path;
 use std::sync::Once;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::context;
 use crate::export::{Exported, export};
+use crate::external::needs_process;
 use crate::guest;
 use crate::handle::Handle;
 use crate::process_exit::{self, CurrentCode};
@@ -65,11 +67,7 @@ fn note(world: &Handle, info: &PanicHookInfo<'_>) {
     let message = panic_message(info.payload());
     let place = place_of(info);
     if let Some(usher) = guest::usher() {
-        // As in a node process, no task of ours catches it.
-        if !(usher.is_over)() {
-            world.import_panic(&place, message);
-        }
-        return;
+        return note_in_guest(world, usher, &place, message);
     }
 
     // The slot is gone when the thread ends.
@@ -86,6 +84,23 @@ fn note(world: &Handle, info: &PanicHookInfo<'_>) {
         }
         captured.push(Panic { place, message: message.to_owned() });
     });
+}
+
+/// As in a node process, no task of ours catches this panic.
+fn note_in_guest(world: &Handle, usher: &guest::Usher, place: &str, message: &str) {
+    /// A guest that was killed gets errors, at which it may panic with a lock that outlives it.
+    static MAY_HAVE_POISONED: AtomicBool = AtomicBool::new(false);
+
+    if (usher.is_over)() {
+        MAY_HAVE_POISONED.store(true, Ordering::Relaxed);
+    } else if message.contains("PoisonError")
+        && MAY_HAVE_POISONED.load(Ordering::Relaxed)
+        && !world.has_failures()
+    {
+        needs_process(&format!("takes a lock that a killed node may have poisoned, at {place}"));
+    } else {
+        world.import_panic(place, message);
+    }
 }
 
 /// Removes the id from each `JoinError` of tokio. Ids count the tasks of all runs in the process, so a failure would not repeat.

@@ -16,7 +16,8 @@
 use std::any::Any;
 use std::io::{self, BufRead, BufReader, Read};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
-use std::process::{Child, Command, Stdio};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::{env, fs, process, thread};
@@ -33,7 +34,7 @@ inventory::collect!(Starter);
 /// Names the file for the message of a panic. Set in the process of a test that runs alone.
 const FAILURE: &str = "SIM_ALONE";
 
-/// The exit status of a test that asks for [`start_again`]. Its file then has the variables, as lines `NAME=VALUE`.
+/// The exit status of a test that asks for [`start_again`].
 const START_AGAIN: i32 = 75;
 
 static HAS_TESTS: AtomicBool = AtomicBool::new(false);
@@ -49,7 +50,7 @@ pub fn is_alone() -> bool {
 }
 
 /// A debugger has started this process for one test, and would not follow it into another.
-static IS_DEBUGGED: LazyLock<bool> = LazyLock::new(|| {
+pub(crate) static IS_DEBUGGED: LazyLock<bool> = LazyLock::new(|| {
     let arguments = || env::args_os().skip(1);
     let names = arguments().filter(|word| !word.as_encoded_bytes().starts_with(b"-"));
     let is_one_test = arguments().any(|word| word == "--exact") && names.count() == 1;
@@ -59,12 +60,41 @@ static IS_DEBUGGED: LazyLock<bool> = LazyLock::new(|| {
     is_one_test && status().lines().any(is_tracer)
 });
 
+/// Should this process of a test crash, `note` is printed, and the test starts again as with [`start_again`].
+#[doc(hidden)]
+pub fn start_again_after_crash(note: &str, variables: &[(&str, &str)]) {
+    let Some(file) = env::var_os(FAILURE) else { return };
+    let request = serde_json::to_vec(&(note, variables)).expect("it is plain data");
+    fs::write(request_file(file.as_ref()), request).expect("the temporary folder can be written");
+}
+
+fn request_file(failure: &Path) -> PathBuf {
+    failure.with_extension("again")
+}
+
+fn take_request(failure: &Path) -> Option<(String, Vec<(String, String)>)> {
+    let request = fs::read(request_file(failure)).ok()?;
+    let _ = fs::remove_file(request_file(failure));
+    serde_json::from_slice(&request).ok()
+}
+
+/// Whether the process has died of its own fault, and was not stopped by somebody.
+fn has_crashed(status: ExitStatus) -> bool {
+    /// SIGILL, SIGABRT, SIGBUS and SIGSEGV.
+    #[cfg(target_os = "linux")]
+    const FAULTS: [i32; 4] = [4, 6, 7, 11];
+    #[cfg(target_os = "linux")]
+    return std::os::unix::process::ExitStatusExt::signal(&status)
+        .is_some_and(|signal| FAULTS.contains(&signal));
+    #[cfg(not(target_os = "linux"))]
+    status.code().is_none()
+}
+
 /// Ends this process of a test, and runs the test in a new one, whose environment also has `variables`.
 #[doc(hidden)]
 pub fn start_again(variables: &[(&str, &str)]) -> ! {
-    if let Some(file) = env::var_os(FAILURE) {
-        let lines: Vec<String> = variables.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        fs::write(file, lines.join("\n")).expect("the temporary folder can be written");
+    if env::var_os(FAILURE).is_some() {
+        start_again_after_crash("", variables);
         process::exit(START_AGAIN);
     }
 
@@ -83,7 +113,7 @@ pub fn run(path: &str, test: impl FnOnce()) {
     HAS_TESTS.fetch_or(thread::current().name() == Some(path), Ordering::Relaxed);
     let Some(file) = env::var_os(FAILURE) else {
         return match inventory::iter::<Starter>.into_iter().next() {
-            Some(starter) if !is_alone() => run_alone(path, starter, ""),
+            Some(starter) if !is_alone() => run_alone(path, starter, Vec::new()),
             _ => test(),
         };
     };
@@ -98,11 +128,11 @@ fn message(payload: &(dyn Any + Send)) -> &str {
     text.or_else(|| payload.downcast_ref::<&str>().copied()).unwrap_or("the test panicked")
 }
 
-fn run_alone(path: &str, starter @ Starter(start): &Starter, variables: &str) {
+fn run_alone(path: &str, starter @ Starter(start): &Starter, variables: Vec<(String, String)>) {
     let file = env::temp_dir().join(format!("sim-alone-{}-{}", process::id(), path.replace("::", "-")));
     let mut command = Command::new(env::current_exe().expect("the executable has a name"));
     command.args([path, "--exact", "--include-ignored", "--nocapture"]).env(FAILURE, &file);
-    command.envs(variables.lines().filter_map(|line| line.split_once('=')));
+    command.envs(variables);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     if crate::variables::debug().is_some() {
         // A shell reads commands, and its prompt is no whole line.
@@ -127,7 +157,9 @@ fn run_alone(path: &str, starter @ Starter(start): &Starter, variables: &str) {
     let message = fs::read_to_string(&file);
     // There is none when the test passes.
     let _ = fs::remove_file(&file);
-    if let (Some(START_AGAIN), Ok(variables)) = (status.code(), &message) {
+    let may_start_again = status.code() == Some(START_AGAIN) || has_crashed(status);
+    if let Some((note, variables)) = take_request(&file).filter(|_| may_start_again) {
+        refused::print_uncaptured(&note);
         return run_alone(path, starter, variables);
     }
     if !status.success() {

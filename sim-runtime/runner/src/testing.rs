@@ -174,6 +174,10 @@ pub fn run_main_seeds(
 pub struct Supervision<'a> {
     /// One runs after the other, because the test may use statics.
     pub is_serial: bool,
+    /// In place of many seeds.
+    pub only_seed: Option<u64>,
+    /// The test has no simulation of its own, to which it could add known failures.
+    pub is_body: bool,
     /// Sees the run that ends the test, before anything is printed. It may [start the test again](alone::start_again).
     pub before_failure: Option<&'a dyn Fn(&FailedRun)>,
 }
@@ -242,7 +246,7 @@ where
     let scenario = Arc::new(scenario);
     let seeds = match &wanted {
         Wanted::One(seed) => *seed..=*seed,
-        Wanted::Many(seeds) => seeds.clone(),
+        Wanted::Many(seeds) => supervision.only_seed.map_or(seeds.clone(), |seed| seed..=seed),
     };
 
     // The first seeds are checked before any other run, while the program's statics are still unused.
@@ -284,7 +288,8 @@ where
     print_if_asked(&test.path(), &*scenario, &summary);
     refused::warn(&test.path(), &summary.coverage, &traffic);
     // One seed is run to look at its failure, even if that is known.
-    let known = scenario.known_failures().filter(|_| matches!(wanted, Wanted::Many(_)));
+    let known =
+        scenario.known_failures().filter(|_| matches!(wanted, Wanted::Many(_)) && !supervision.is_body);
     let failing = first_new_failure(test, &summary, known);
     let is_logged = match (&wanted, failing) {
         (&Wanted::One(seed), _) | (_, Some(&FailedRun { seed, .. })) => print_log(&*scenario, seed, failing),

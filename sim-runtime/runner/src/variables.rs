@@ -91,8 +91,10 @@ pub(crate) fn shrink() -> Result<Option<u64>, String> {
 /// How long a run may go without a step, in real time.
 pub(crate) fn hung_after() -> Result<Duration, String> {
     let seconds = number("SIM_HUNG_AFTER", 1, "a number of seconds without a unit, 1 or more")?;
+    // A run that stands at a breakpoint is not hung.
+    let default = if *crate::alone::IS_DEBUGGED { u64::MAX } else { 20 };
     // More could overflow an instant.
-    Ok(Duration::from_secs(seconds.unwrap_or(20).min(u32::MAX.into())))
+    Ok(Duration::from_secs(seconds.unwrap_or(default).min(u32::MAX.into())))
 }
 
 /// The real time after which a command first shows its progress, if the user has set it.

@@ -42,6 +42,13 @@ type Handler = extern "C" fn(c_int, *mut libc::siginfo_t, *mut c_void);
 
 #[inline(never)]
 extern "C" fn on_signal(signal: c_int, info: *mut libc::siginfo_t, context: *mut c_void) {
+    #[cfg(task_nodes)]
+    super::fiber::with_real_thread_locals(&|| note_signal(signal, info, context));
+    #[cfg(not(task_nodes))]
+    note_signal(signal, info, context);
+}
+
+fn note_signal(signal: c_int, info: *mut libc::siginfo_t, context: *mut c_void) {
     // SAFETY: only Linux reads this field, and there is no reference to the buffer.
     BUFFER.with(|buffer| unsafe { (&raw mut (*buffer.get()).flags).write_volatile(1) });
     // SAFETY: Linux passes a valid structure, and a handler that calls this one passes that or null.

@@ -224,7 +224,8 @@ impl Drop for Life {
         node.is_over.set(true);
         node.release();
         if thread.wait.get().is_some() {
-            guest::as_host(|| thread.fiber.resume());
+            // A killed process would say nothing more, so the events of its destructors must not reach a check.
+            node.world.off_the_record(|| guest::as_host(|| thread.fiber.resume()));
             node.all.waiters.wake_changed();
         }
         if !thread.fiber.has_ended() {

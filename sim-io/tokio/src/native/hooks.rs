@@ -16,8 +16,8 @@ use super::raw_task::{RawTask, replace_functions};
 use super::symbols::Symbols;
 
 /// Only a node process sets these.
-pub(super) static SWITCHES_THREADS: AtomicBool = AtomicBool::new(false);
-static HAS_FOREIGN_RUNTIME: AtomicBool = AtomicBool::new(false);
+static SWITCHES_THREADS: AtomicBool = AtomicBool::new(false);
+static NEEDS_NO_WARNING: AtomicBool = AtomicBool::new(false);
 
 /// A runtime that is being dropped, and the tasks that it has given up so far.
 struct Teardown {
@@ -39,6 +39,14 @@ pub(super) fn switch_threads_before_polls() {
     SWITCHES_THREADS.store(tokio_order::open_queue().is_some(), Ordering::Relaxed);
 }
 
+/// The node wants no other orders.
+pub(super) fn leave_foreign_runtimes_alone() {
+    if is_exporting() {
+        SWITCHES_THREADS.store(false, Ordering::Relaxed);
+        NEEDS_NO_WARNING.store(true, Ordering::Relaxed);
+    }
+}
+
 fn poll(task: RawTask) {
     if task::is_killed() {
         return task.shutdown();
@@ -46,7 +54,7 @@ fn poll(task: RawTask) {
     let Err(task) = order::offer(task) else { return };
 
     if is_exporting() && task.owner() != 0 {
-        if !HAS_FOREIGN_RUNTIME.swap(true, Ordering::Relaxed) {
+        if !NEEDS_NO_WARNING.swap(true, Ordering::Relaxed) {
             tokio_order::note_obstacle(Obstacle::Foreign);
         }
         if SWITCHES_THREADS.load(Ordering::Relaxed) {

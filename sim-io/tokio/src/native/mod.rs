@@ -40,7 +40,6 @@ use sim_process::task;
 pub(crate) use sim_process::task::run as run_confined;
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 
-pub(crate) use self::order::keep as keep_order;
 use self::statics::Statics;
 use self::symbols::Symbols;
 
@@ -168,4 +167,10 @@ pub(crate) fn seed_this_thread() {
     if let Ok(runtime) = statics.seeded(Builder::new_current_thread).build() {
         statics.seed_thread(runtime.handle());
     }
+}
+
+/// See [`crate::keep_task_order`].
+pub(crate) fn keep_order() {
+    order::keep();
+    hooks::leave_foreign_runtimes_alone();
 }

@@ -195,8 +195,7 @@ pub(super) fn offer(task: RawTask) -> Result<(), RawTask> {
 }
 
 /// See [`crate::keep_task_order`].
-pub(crate) fn keep() {
-    super::hooks::SWITCHES_THREADS.store(false, Ordering::Relaxed);
+pub(super) fn keep() {
     if let Mode::Chosen(order) = MODE.get() {
         // SAFETY: `with_order` has not returned.
         unsafe { &*order }.is_kept.set(true);

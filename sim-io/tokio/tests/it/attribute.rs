@@ -25,7 +25,15 @@ fn assert_has(text: &str, parts: &[&str]) {
 
 #[test]
 fn usual_bodies_need_no_process() {
-    for test in ["sockets_and_files", "paused", "long_sleep", "joined_panic", "late_tokio", "without_tokio"] {
+    for test in [
+        "sockets_and_files",
+        "paused",
+        "long_sleep",
+        "joined_panic",
+        "late_tokio",
+        "polite_request",
+        "without_tokio",
+    ] {
         let text = output(test, &[], true);
         assert!(!text.contains(AS_PROCESS) && !text.contains("warning"), "{text}");
     }
@@ -33,7 +41,12 @@ fn usual_bodies_need_no_process() {
 
 #[test]
 fn a_body_that_needs_a_process_gets_one_and_says_so_once() {
-    for (test, why) in [("thread", "starts a thread"), ("once", "statics"), ("workers", "has threads")] {
+    for (test, why) in [
+        ("thread", "starts a thread"),
+        ("once", "statics"),
+        ("once_without_runtime", "statics"),
+        ("workers", "has threads"),
+    ] {
         let text = output(test, &[], true);
         assert!(text.matches(AS_PROCESS).count() == 1 && text.contains(why), "{text}");
     }
@@ -73,8 +86,26 @@ fn each_way_to_fail_is_a_failure_in_both_kinds_of_node() {
 }
 
 #[test]
+fn a_body_that_begins_with_a_thread_writes_no_real_file() {
+    let file = format!("/tmp/sim-tokio-early-{}", std::process::id());
+    assert_has(&output("early_thread", &[("FILE", &file)], true), &[AS_PROCESS]);
+    assert!(std::fs::remove_file(file).is_err());
+}
+
+#[test]
+fn a_segmentation_fault_gets_its_seed() {
+    assert_has(
+        &output("fault", &[], false),
+        &["a task node has crashed", "SIGSEGV", "SIM_SEED=1 SIM_TOKIO=process"],
+    );
+}
+
+#[test]
 fn an_exit_in_a_task_node_is_no_pass() {
-    assert_has(&output("exit", &[], false), &["the program called `exit`", "SIM_TOKIO=process"]);
+    assert_has(
+        &output("exit", &[("SIM_TOKIO", "task")], false),
+        &["the program called `exit`", "SIM_TOKIO=process"],
+    );
 }
 
 #[allow(clippy::disallowed_methods, reason = "users call these")]
@@ -159,6 +190,40 @@ mod user {
     #[ignore = "its caller runs it"]
     async fn workers() {
         assert_eq!(Handle::current().metrics().num_workers(), 3);
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn polite_request() {
+        Handle::try_current()
+            .ok()
+            .map(|runtime| runtime.spawn(async {}))
+            .expect("no executor")
+            .await
+            .unwrap();
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn once_without_runtime() {
+        static LOGGER: OnceLock<()> = OnceLock::new();
+        LOGGER.set(()).unwrap();
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn early_thread() {
+        thread::spawn(|| {}).join().unwrap();
+        std::fs::write(std::env::var("FILE").unwrap(), "").unwrap();
+        sleep(DAY).await;
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    #[allow(unsafe_code, reason = "the defect")]
+    async fn fault() {
+        sleep(DAY).await;
+        unsafe { std::ptr::dangling_mut::<u8>().write_volatile(0) };
     }
 
     async fn rely_on_order() {

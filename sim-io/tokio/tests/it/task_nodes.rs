@@ -341,3 +341,51 @@ fn what_needs_a_process_ends_the_run_and_names_the_cure() {
         );
     }
 }
+
+/// Leaves eight tasks that wait.
+async fn leave_tasks(port_of: fn(u16) -> u16) {
+    for farewell in (0..8).map(port_of).map(Farewell) {
+        tokio::spawn(async move { (pending::<()>().await, farewell) });
+    }
+    tokio::spawn(sleep(MS)).await.unwrap();
+}
+
+#[test]
+fn tasks_are_dropped_in_the_same_order_in_each_run() {
+    let simulation = alone(|| leave_tasks(|number| number));
+    let first = simulation.run_seed(2).digest();
+    assert!((0..4).all(|_| simulation.run_seed(2).digest() == first));
+}
+
+#[test]
+fn checks_see_the_destructors_of_a_node_that_ends_but_not_of_a_killed_one() {
+    let verdict = |is_killed: bool| {
+        let server = move |me: Node| async move {
+            leave_tasks(|_| 7).await;
+            if is_killed {
+                script::kill(me.id);
+                pending().await
+            }
+        };
+        let simulation = Simulation::new("kill").processes(1, move |me| on_tokio_task(server(me)));
+        simulation
+            .invariant(|| sim_tokio::checks::at_most_once("dropped", "port"))
+            .run_seed(1)
+            .findings
+            .category()
+    };
+    assert_eq!(verdict(false), Category::Invariant);
+    assert!(!verdict(true).is_failure());
+}
+
+#[sim_tokio::test]
+fn a_static_that_the_end_of_a_run_has_poisoned_is_no_failure() {
+    static LOCK: Mutex<()> = Mutex::new(());
+    let server = || async {
+        let _held = LOCK.lock().unwrap();
+        std::net::TcpListener::bind("0.0.0.0:7").unwrap().accept().unwrap();
+    };
+    let simulation = Simulation::new("poison").processes(1, move |_| on_tokio_task(server()));
+    let verdicts = [1, 2].map(|seed| simulation.run_seed(seed).findings.category());
+    assert_eq!(verdicts, [Category::Pass, Category::Undecided]);
+}

@@ -73,6 +73,8 @@ pub(crate) struct Fiber {
 thread_local! {
     /// In the thread-locals of a fiber: itself and its kernel. [`Fiber::resume`] keeps both alive.
     static CURRENT: Cell<Option<(*const Fiber, *const dyn Kernel)>> = const { Cell::new(None) };
+    /// In those of a fiber: the thread pointer of the real thread. It is set before the fiber first runs, since a signal can come then.
+    static HOST: Cell<u64> = const { Cell::new(0) };
     /// On the thread of the simulation: the result of the `clone` in [`Fiber::spawn`].
     static BORN: Cell<*const Fiber> = const { Cell::new(null()) };
 }
@@ -94,6 +96,15 @@ pub unsafe fn system_call(number: c_long, arguments: [u64; 6]) -> Option<i64> {
     let (_, kernel) = CURRENT.get()?;
     // SAFETY: see `CURRENT`.
     sim_guard::watch::if_watched(|| unsafe { (*kernel).call(number, arguments) })
+}
+
+/// Calls a signal handler of the simulator with the thread-locals of the real thread, also if it has interrupted a fiber.
+pub(crate) fn with_real_thread_locals(handler: &dyn Fn()) {
+    match HOST.get() {
+        0 => handler(),
+        // SAFETY: the real thread waits in `resume`, where a signal could have interrupted it too.
+        host => unsafe { switch::call_with_thread_pointer(host, handler) },
+    }
 }
 
 impl Fiber {
@@ -148,8 +159,12 @@ impl Fiber {
             errand: Cell::new(None),
             has_ended: Cell::new(false),
         });
-        // SAFETY: says the caller.
+        let own = switch::thread_pointer();
+        let host = if HOST.get() == 0 { own } else { HOST.get() };
+        let offset_of_host = (HOST.with(Cell::as_ptr) as u64).wrapping_sub(own);
+        // SAFETY: says the caller. A thread-local of the executable has the same offset in all threads.
         unsafe {
+            *(request.tls.wrapping_add(offset_of_host) as *mut u64) = host;
             *(request.parent_tid as *mut c_int) = id;
             fiber.other_stack.set(switch::first_frame(
                 fiber.stack.end,
@@ -225,5 +240,45 @@ impl Fiber {
         Self::suspend();
 
         outcome.unwrap_or_else(|panic| resume_unwind(panic));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct FakeKernel;
+
+    impl Kernel for FakeKernel {
+        fn begin(&self) {}
+
+        fn call(&self, _: c_long, _: [u64; 6]) -> i64 {
+            unreachable!("the fiber is not watched")
+        }
+
+        fn start_thread(&self, _: &dyn Fn() -> Rc<Fiber>) -> bool {
+            false
+        }
+
+        fn end(&self) {}
+    }
+
+    #[test]
+    fn a_fiber_has_its_own_thread_locals_and_a_signal_handler_the_real_ones() {
+        thread_local!(static MARK: Cell<u32> = const { Cell::new(0) });
+        let main = || {
+            MARK.set(1);
+            Fiber::suspend();
+            with_real_thread_locals(&|| MARK.set(2));
+            MARK.set(3);
+        };
+        let kernel: Rc<dyn Kernel> = Rc::new(FakeKernel);
+        let fiber = Fiber::spawn(Box::new(main)).unwrap();
+        fiber.attach(Rc::downgrade(&kernel));
+
+        for expected in [(0, false), (2, true)] {
+            fiber.resume();
+            assert_eq!((MARK.get(), fiber.has_ended()), expected);
+        }
     }
 }

@@ -1,6 +1,6 @@
 //! The assembly of fibers, for x86-64.
 
-use std::arch::global_asm;
+use std::arch::{asm, global_asm};
 use std::ffi::c_long;
 use std::ops::Range;
 
@@ -55,6 +55,26 @@ unsafe extern "C" {
     fn sim_fiber_birth();
     fn sim_fiber_return();
     fn sim_fiber_end();
+}
+
+/// The address by which the caller finds its thread-locals.
+pub(super) fn thread_pointer() -> u64 {
+    let pointer;
+    // SAFETY: the instruction only reads.
+    unsafe { asm!("mov {}, fs:0", out(reg) pointer) };
+    pointer
+}
+
+/// # Safety
+/// `function` may use the thread-locals at `pointer`, and does not panic.
+pub(super) unsafe fn call_with_thread_pointer(pointer: u64, function: &dyn Fn()) {
+    let own = thread_pointer();
+    // SAFETY: says the caller. The function is not inlined, so it finds its thread-locals between the two changes.
+    unsafe {
+        asm!("wrfsbase {}", in(reg) pointer);
+        std::hint::black_box(function)();
+        asm!("wrfsbase {}", in(reg) own);
+    }
 }
 
 /// The address of an `rt_sigreturn` that is never trapped.

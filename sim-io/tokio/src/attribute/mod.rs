@@ -1,0 +1,174 @@
+//! Runs an `async fn` with the attribute [`test`](macro@crate::test). Each arrow starts the test again, in a new process:
+//!
+//! ```text
+//!   trial ──needs no runtime──► plain ──needs one after all──┐
+//!     └──needs a runtime──► tasks ◄──────────────────────────┘
+//!                             ├──needs a process, crashes, or does not repeat──► processes
+//!                             └──a seed fails──► that seed alone ──passes──────► processes
+//! ```
+//!
+//! Invariant: the failure of a task node is reported only if its seed also fails with fresh statics.
+
+mod trial;
+mod node;
+
+use std::env;
+use std::panic::Location;
+use std::sync::Arc;
+
+use futures::FutureExt;
+use sim_io::Category;
+use sim_io::runtime::verdict::NEEDS_PROCESS;
+use sim_io::runtime::words::printable;
+use sim_runner::alone;
+use sim_runner::campaign::FailedRun;
+use sim_runner::testing::{self, Outcome, Supervision, Test};
+use sim_runner::variables::{self, TokioNode};
+pub use tokio::runtime::Builder;
+
+use self::node::Body;
+use self::trial::Reach;
+use crate::native;
+
+/// These carry the [`Stage`] into the next process, and the seed that it is to run alone.
+const STAGE: &str = "SIM_TOKIO_STAGE";
+const SUSPECT: &str = "SIM_TOKIO_SUSPECT";
+
+const USES_STATICS: &str = "the test depends on statics, which its seeds would share";
+
+/// The arguments of `#[tokio::test]`.
+#[derive(Copy, Clone)]
+pub struct Flavor {
+    /// It is written in the test's crate, whose features of tokio it may need.
+    pub builder: fn() -> Builder,
+    pub has_threads: bool,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Stage {
+    /// The first trial has needed a process.
+    SecondTrial,
+    /// The body runs on our executor, as with `sim_io::test`.
+    Plain,
+    /// The same for a body that has passed its trial without any executor, and so can move to processes.
+    PlainForNow,
+    Tasks,
+}
+
+impl Stage {
+    const ALL: [Self; 4] = [Self::SecondTrial, Self::Plain, Self::PlainForNow, Self::Tasks];
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::SecondTrial => "second trial",
+            Self::Plain => "plain",
+            Self::PlainForNow => "plain for now",
+            Self::Tasks => "tasks",
+        }
+    }
+
+    fn current() -> Option<Self> {
+        let name = env::var_os(STAGE)?;
+        Self::ALL.into_iter().find(|stage| name == stage.name())
+    }
+
+    fn start(self, suspect: Option<u64>) -> ! {
+        let suspect = suspect.map(|seed| seed.to_string()).unwrap_or_default();
+        let mut variables = vec![(STAGE, self.name()), (SUSPECT, &suspect)];
+        variables.extend((self == Self::Tasks).then_some(TokioNode::Task.variable()));
+        alone::start_again(&variables)
+    }
+}
+
+/// Runs the seeds of a test. `flavor` is `None` if it has none of tokio's arguments.
+#[track_caller]
+pub fn run<F>(test: &Test, main: fn() -> F, flavor: Option<Flavor>)
+where
+    F: Future<Output: Outcome> + 'static,
+{
+    run_body(test, Arc::new(move || main().map(Outcome::error).boxed_local()), flavor);
+}
+
+#[track_caller]
+fn run_body(test: &Test, body: Body, flavor: Option<Flavor>) {
+    let place = Location::caller();
+    let kind = testing::valid(variables::check_for_runs().and(variables::tokio_node()));
+    let builder = flavor.map_or(Builder::new_current_thread as fn() -> Builder, |flavor| flavor.builder);
+    let simulation =
+        node::simulation(test, body.clone(), kind.unwrap_or(TokioNode::Task), builder).into_core();
+    let usual =
+        Supervision { is_serial: kind == Some(TokioNode::Task), is_body: true, ..Supervision::default() };
+
+    alone::run(&test.path(), || match (kind, Stage::current()) {
+        (None, None) => first_stage(test, &body, flavor).start(None),
+        (None, Some(Stage::SecondTrial)) if trial::needs_runtime_in_process(test, body.clone()) => {
+            Stage::Tasks.start(None)
+        }
+        (None, Some(Stage::SecondTrial)) => Stage::Plain.start(None),
+        (None, Some(stage)) => supervise(test, stage, usual, |supervision| {
+            let make = move || with_seeded_select(body()).boxed_local();
+            testing::run_main_seeds(test, Box::new(make), place, supervision);
+        }),
+        (Some(TokioNode::Task), Some(stage)) => {
+            alone::start_again_after_crash(
+                &note(test, "a task node has crashed"),
+                &[TokioNode::Process.variable()],
+            );
+            supervise(test, stage, usual, |supervision| simulation.run_as_supervised_test(test, supervision));
+        }
+        // Processes are the last resort, and a user who asks for task nodes gets no others.
+        (Some(_), _) => simulation.run_as_supervised_test(test, &usual),
+    });
+}
+
+/// `tokio::select!` needs no runtime.
+async fn with_seeded_select<F: Future>(main: F) -> F::Output {
+    native::seed_this_thread();
+    main.await
+}
+
+fn first_stage(test: &Test, body: &Body, flavor: Option<Flavor>) -> Stage {
+    match flavor {
+        Some(Flavor { has_threads: true, .. }) => start_as_processes(test, "its runtime has threads"),
+        Some(_) => Stage::Tasks,
+        None => match trial::in_task(test, body) {
+            Reach::NeedsRuntime => Stage::Tasks,
+            Reach::NeedsProcess => Stage::SecondTrial,
+            Reach::Passes => Stage::PlainForNow,
+            Reach::Fails | Reach::Waits => Stage::Plain,
+        },
+    }
+}
+
+/// Calls `run_seeds`, and starts the test again if its failure may be due to this `stage`.
+fn supervise(test: &Test, stage: Stage, usual: Supervision<'_>, run_seeds: impl FnOnce(&Supervision<'_>)) {
+    let suspect = env::var_os(SUSPECT).and_then(|seed| seed.to_str()?.parse().ok());
+    let before_failure = |FailedRun { seed, first, .. }: &FailedRun| match first.category {
+        _ if stage != Stage::Tasks && trial::lacks_runtime(&first.evidence) => Stage::Tasks.start(None),
+        _ if stage == Stage::Plain => {}
+        _ if first.property == NEEDS_PROCESS => {
+            start_as_processes(test, first.evidence.lines().next().unwrap_or_default())
+        }
+        Category::Nondeterministic => start_as_processes(test, USES_STATICS),
+        Category::Hung if stage == Stage::Tasks => {
+            start_as_processes(test, "a task never yields, and may wait for a thread")
+        }
+        Category::Hung => {}
+        _ if suspect.is_none() => stage.start(Some(*seed)),
+        _ => {}
+    };
+
+    run_seeds(&Supervision { only_seed: suspect, before_failure: Some(&before_failure), ..usual });
+    if suspect.is_some() {
+        start_as_processes(test, USES_STATICS);
+    }
+}
+
+fn note(test: &Test, why: &str) -> String {
+    format!("{}: note: each seed runs as a process, which is slower: {}\n", test.path(), printable(why))
+}
+
+fn start_as_processes(test: &Test, why: &str) -> ! {
+    eprint!("{}", note(test, why));
+    alone::start_again(&[TokioNode::Process.variable()])
+}

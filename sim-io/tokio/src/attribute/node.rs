@@ -1,0 +1,100 @@
+//! The simulation around the body of a test.
+
+use std::future::{pending, poll_fn};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use futures::FutureExt;
+use futures::future::LocalBoxFuture;
+use sim_io::runtime::invariant::AtLimit;
+use sim_io::runtime::words::panic_message;
+use sim_io::runtime::{Handle, guest};
+use sim_io::{Findings, Invariant, Simulation, View};
+use sim_runner::testing::Test;
+use sim_runner::variables::TokioNode;
+use tokio::runtime::Builder;
+
+use crate::native;
+
+/// Makes the future of a test, whose output is its error.
+pub(super) type Body = Arc<dyn Fn() -> LocalBoxFuture<'static, Option<String>> + Send + Sync>;
+
+/// Tests read their fixtures from the folder of their package.
+pub(super) fn readable() -> Vec<PathBuf> {
+    vec![PathBuf::from(".")]
+}
+
+/// The body as the only node.
+#[track_caller]
+pub(super) fn simulation(test: &Test, body: Body, kind: TokioNode, builder: fn() -> Builder) -> Simulation {
+    undisturbed(test).workloads(1, move |_| {
+        let mut main = with_fatal_failures(body()).boxed_local();
+        match kind {
+            TokioNode::Task => native::run_in_task(builder, readable(), main).map(Ok).boxed_local(),
+            TokioNode::Process => {
+                let process = crate::process(move || native::run_in_process(builder, main.as_mut()));
+                readable().into_iter().fold(process, |process, path| process.reads(path)).boxed_local()
+            }
+        }
+    })
+}
+
+/// A machine as `#[tokio::test]` expects it: without faults or stalls, and the panic of a task is only that task's result.
+pub(super) fn undisturbed(test: &Test) -> Simulation {
+    Simulation::new(test.name)
+        .duration(Duration::ZERO)
+        .survive_panics()
+        .configure(|config| {
+            config.hold_per_million = 0;
+            config.long_hold_per_million = 0;
+        })
+        .at_phase(|_, _| Handle::current().permit_cancellation(true))
+        .observe(|_, world| world.attach(TimeLimit))
+}
+
+async fn with_fatal_failures(mut main: LocalBoxFuture<'static, Option<String>>) {
+    let poll = |cx: &mut Context<'_>| match catch_unwind(AssertUnwindSafe(|| main.poll_unpin(cx))) {
+        Ok(poll) => poll.map(Ok),
+        Err(panic) => Poll::Ready(Err(panic)),
+    };
+    match poll_fn(poll).await {
+        Ok(None) => return,
+        Ok(Some(error)) => guest::end_with_error(&error),
+        Err(panic) => guest::end_with_panic(panic_message(&*panic)),
+    }
+    pending().await
+}
+
+/// Lets a test wait for as long as that costs little. It cannot set a limit, as a simulation can.
+struct TimeLimit;
+
+impl Invariant for TimeLimit {
+    fn name(&self) -> &'static str {
+        "time limit"
+    }
+
+    fn concerns(&self, _kind: sim_io::runtime::trace::Kind) -> bool {
+        false
+    }
+
+    fn observe(&mut self, _view: &View<'_>, _found: &mut Findings) {}
+
+    fn at_limit(&mut self, view: &View<'_>) -> Option<AtLimit> {
+        const MOST_STEPS: u64 = 50_000;
+        const LONGEST: Duration = Duration::from_secs(10 * 365 * 86_400);
+
+        let now = Duration::from_nanos(view.now_ns());
+        let steps = Handle::current().steps_at_limit();
+        Some(if steps < MOST_STEPS && now < LONGEST {
+            AtLimit::Extend { until_ns: 2 * view.now_ns() }
+        } else {
+            AtLimit::Stuck(format!(
+                "the test has not ended after {} s of virtual time and {steps} steps",
+                now.as_secs()
+            ))
+        })
+    }
+}

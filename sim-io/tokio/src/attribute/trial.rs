@@ -1,0 +1,103 @@
+//! Finds out whether the body of a test needs a tokio runtime, by polling it without one.
+//!
+//! That happens in a node. On the real machine, the body would write files and connect sockets before tokio misses its runtime.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Arc, OnceLock};
+use std::task::{Context, Poll, Waker};
+
+use futures::FutureExt;
+use sim_io::Scenario;
+use sim_io::runtime::Handle;
+use sim_io::runtime::verdict::NEEDS_PROCESS;
+use sim_io::runtime::words::panic_message;
+use sim_runner::testing::Test;
+use tokio::runtime::Builder;
+
+use super::node::{Body, readable, undisturbed};
+use crate::native;
+
+/// Parts of the messages with which tokio panics without a runtime.
+const WITHOUT_RUNTIME: [&str; 2] = ["the context of a Tokio", "outside the Tokio runtime"];
+
+/// For a body that begins by yielding.
+const POLLS: usize = 100;
+
+/// How far a body has come.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Reach {
+    NeedsRuntime,
+    NeedsProcess,
+    Passes,
+    Fails,
+    Waits,
+}
+
+pub(super) fn lacks_runtime(message: &str) -> bool {
+    WITHOUT_RUNTIME.iter().any(|words| message.contains(words))
+}
+
+pub(super) fn in_task(test: &Test, body: &Body) -> Reach {
+    let reach = poll_in_task(test, body.clone(), false);
+
+    // A crate that calls `Handle::try_current` fails in its own words.
+    let is_cured = || matches!(poll_in_task(test, body.clone(), true), Reach::Passes | Reach::Waits);
+    if reach == Reach::Fails && is_cured() { Reach::NeedsRuntime } else { reach }
+}
+
+fn poll_in_task(test: &Test, body: Body, has_runtime: bool) -> Reach {
+    let reach = Arc::new(OnceLock::new());
+    let slot = reach.clone();
+    let node = move |_| {
+        let slot = slot.clone();
+        let body = body.clone();
+        let trial = move || {
+            slot.get_or_init(|| poll(&body));
+            Handle::current().end_run();
+        };
+        if has_runtime {
+            native::run_in_task(Builder::new_current_thread, readable(), Box::pin(async move { trial() }))
+                .boxed_local()
+        } else {
+            native::run_confined(readable(), Box::new(trial)).boxed_local()
+        }
+    };
+
+    let failures = undisturbed(test).workloads(1, node).run_seed(1).findings.failures;
+    let is_refused = failures.iter().any(|failure| failure.property == NEEDS_PROCESS);
+    if is_refused { Reach::NeedsProcess } else { reach.get().copied().unwrap_or(Reach::Waits) }
+}
+
+pub(super) fn needs_runtime_in_process(test: &Test, body: Body) -> bool {
+    const NEEDS_RUNTIME: u8 = 77;
+    let status = Arc::new(OnceLock::new());
+    let slot = status.clone();
+    let node = move |_| {
+        let slot = slot.clone();
+        let body = body.clone();
+        let process = crate::process(move || {
+            if poll(&body) == Reach::NeedsRuntime {
+                std::process::exit(NEEDS_RUNTIME.into());
+            }
+        });
+        let process = readable().into_iter().fold(process, |process, path| process.reads(path));
+        process.map(move |result| _ = slot.set(result.err().and_then(|error| error.status())))
+    };
+
+    undisturbed(test).workloads(1, node).run_seed(1);
+    status.get() == Some(&Some(NEEDS_RUNTIME))
+}
+
+fn poll(body: &Body) -> Reach {
+    // It is never dropped, since its destructors could panic or block.
+    let main = Box::leak(Box::new(body()));
+    let mut context = Context::from_waker(Waker::noop());
+    let polls = || (0..POLLS).map(|_| main.poll_unpin(&mut context)).find(Poll::is_ready);
+
+    match catch_unwind(AssertUnwindSafe(polls)) {
+        Err(panic) if lacks_runtime(panic_message(&*panic)) => Reach::NeedsRuntime,
+        Ok(Some(Poll::Ready(None))) => Reach::Passes,
+        Ok(None) => Reach::Waits,
+        Ok(Some(_)) | Err(_) => Reach::Fails,
+    }
+}

@@ -90,7 +90,7 @@ impl Core {
     }
 
     /// Moves time during a poll. Fails where the simulation itself is at work, and beyond the end of time.
-    fn pass_until(&self, until_ns: u64) -> bool {
+    pub(crate) fn pass_until(&self, until_ns: u64) -> bool {
         if until_ns > END_NS || self.observing.get() {
             return false;
         }

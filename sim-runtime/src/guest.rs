@@ -82,6 +82,11 @@ impl Handle {
         process_exit::end_process(&self.core, function, is_in_signal_handler)
     }
 
+    /// Lets virtual time pass within the current poll, while nothing else runs.
+    pub fn take_time(&self, duration_ns: u64) {
+        self.core.pass_until(self.now_ns() + duration_ns);
+    }
+
     /// Calls `code`, whose events and failures do not count.
     pub fn off_the_record(&self, code: impl FnOnce()) {
         let before = self.core.observing.replace(true);

@@ -140,6 +140,8 @@ pub(crate) struct Queue {
     last: Option<(Step, u64)>,
     arrivals: u64,
     turns: u64,
+    /// When it was last empty. Steps that compete count as simultaneous, although polls can take time.
+    busy_since_ns: u64,
     /// Tasks and steps are counted anew in each bucket of time, so that ranks do not depend on earlier buckets.
     contenders: OrderedMap<u64, Contender>,
     bucket_start_ns: u64,
@@ -251,6 +253,7 @@ impl Handle {
             last: None,
             arrivals: 0,
             turns: 0,
+            busy_since_ns: 0,
             contenders: OrderedMap::new(),
             bucket_start_ns: 0,
         });
@@ -266,10 +269,13 @@ impl Handle {
         let mut queues = self.core.tokio_queues.borrow_mut();
         let queue = queues.get_mut(place)?;
         let log = self.core.decisions.as_ref();
+        if queue.ready.is_empty() {
+            queue.busy_since_ns = now_ns;
+        }
 
         let push = |queue: &mut Queue, step, rank| {
             if let Some(log) = log {
-                log.borrow_mut().tokio_order.note_ready(place, queue.key(step), step, now_ns);
+                log.borrow_mut().tokio_order.note_ready(place, queue.key(step), step, queue.busy_since_ns);
             }
             queue.push(step, rank);
         };

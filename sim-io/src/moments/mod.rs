@@ -33,7 +33,7 @@ pub use changes::{ChangeCounts, FileChange, count_changes};
 pub(crate) use class::Classifier;
 pub use class::MomentClass;
 pub(crate) use turn::Turn;
-pub use turn::system_call_turn;
+pub use turn::{NodeTurns, system_call_turn};
 pub(crate) use watch::{Moments, Passed, Striker, Timing};
 
 /// Whether this is the pilot run of a sweep, to which faults are added later.

@@ -5,9 +5,10 @@
 
 use std::future::{Future, poll_fn};
 use std::pin::Pin;
+use std::rc::Rc;
 use std::task::{Context, Poll};
 
-use sim_runtime::Handle;
+use sim_runtime::{Handle, NodeId};
 
 use super::Moments;
 
@@ -51,4 +52,22 @@ pub async fn system_call_turn() {
     let world = Handle::current();
     let (moments, node) = (world.device::<Moments>(), world.owner().node);
     poll_fn(|cx| moments.poll_turn(node, cx.waker())).await;
+}
+
+/// Tells cheaply whether a node has to wait for [`system_call_turn`].
+pub struct NodeTurns {
+    moments: Rc<Moments>,
+    node: NodeId,
+}
+
+impl NodeTurns {
+    /// For the node whose code runs now.
+    pub fn of_current_node(world: &Handle) -> Self {
+        Self { moments: world.device(), node: world.owner().node }
+    }
+
+    /// Whether a fault is due on it.
+    pub fn is_due(&self) -> bool {
+        self.moments.holds(self.node)
+    }
 }

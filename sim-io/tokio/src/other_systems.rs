@@ -26,3 +26,5 @@ pub(crate) async fn run_confined(_: Vec<PathBuf>, _: Box<dyn FnOnce()>) {
 pub(crate) fn keep_order() {}
 
 pub(crate) fn seed_this_thread() {}
+
+pub(crate) fn let_polls_take_time() {}

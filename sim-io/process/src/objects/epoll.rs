@@ -186,7 +186,7 @@ impl Epoll {
         let next =
             |from| self.ready.borrow().range(from..).find_map(|(at, it)| Some((at + 1, it.upgrade()?)));
         let (mut found, mut from) = (Vec::new(), 0);
-        while found.len() < limit
+        while found.len() < limit.min(self.ready.borrow().len())
             && let Some((after, interest)) = next(from)
         {
             from = after;
@@ -204,6 +204,10 @@ impl Epoll {
         limit: usize,
         store: impl FnOnce(&[libc::epoll_event]) -> Result<()>,
     ) -> Result<usize> {
+        if self.ready.borrow().is_empty() {
+            return Ok(0);
+        }
+
         let found = self.first_ready(limit);
         let events = found
             .iter()

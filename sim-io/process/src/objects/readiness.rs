@@ -68,8 +68,22 @@ impl WaitQueue {
 
     /// Reports one edge. Without events it only wakes the waiting threads.
     pub(crate) fn notify(&self, events: Events) {
-        self.wakers.take().into_iter().for_each(Waker::wake);
-        let watchers: Vec<_> = self.watchers.borrow().iter().filter_map(Weak::upgrade).collect();
-        watchers.iter().for_each(|watcher| watcher.notify(events));
+        // Nearly all queues have at most one waker and one watcher, which need no list.
+        let count = self.wakers.borrow().len();
+        if count > 1 {
+            self.wakers.take().into_iter().for_each(Waker::wake);
+        } else if count == 1 {
+            let waker = self.wakers.borrow_mut().swap_remove(0);
+            waker.wake();
+        }
+
+        let count = self.watchers.borrow().len();
+        if count > 1 {
+            let watchers: Vec<_> = self.watchers.borrow().iter().filter_map(Weak::upgrade).collect();
+            watchers.iter().for_each(|watcher| watcher.notify(events));
+        } else if count == 1 {
+            let watcher = self.watchers.borrow()[0].upgrade();
+            watcher.inspect(|watcher| watcher.notify(events));
+        }
     }
 }

@@ -5,6 +5,7 @@ use std::ffi::{c_int, c_long};
 use std::rc::Rc;
 use std::time::Duration;
 
+use futures::FutureExt;
 use sim_runtime::time::sleep;
 
 use super::node::FIRST_DESCRIPTOR;
@@ -75,6 +76,30 @@ impl TaskThread {
 
     fn answer_alive(&self, number: c_long, arguments: [u64; 6]) -> std::result::Result<i64, Killed> {
         let node = &*self.node;
+        let is_event_loop = number == libc::SYS_epoll_wait && arguments[0] as c_int == node.descriptors.start;
+        let shortcut = match (number, node.epoll.get()) {
+            (libc::SYS_sendto | libc::SYS_recvfrom, _) => self.transfer_at_once(number, arguments),
+            (_, Some(epoll)) if is_event_loop => Some(self.wait_for_events(epoll, arguments)?),
+            _ => None,
+        };
+        let value = match shortcut {
+            Some(value) => value,
+            None => self.call_handler(number, arguments)?,
+        };
+        if node.context.process.launch.traces_calls && shortcut.is_some() {
+            self.trace_shortcut(number, arguments, value);
+        }
+
+        let has_no_events = value == 0 && support::is_poll(number);
+        if has_no_events || value == error(libc::EAGAIN) {
+            let wait = if is_event_loop { Wait::EventLoop } else { Wait::Call };
+            self.count_towards_spin(&self.pace.fruitless_calls, wait)?;
+        }
+        Ok(value)
+    }
+
+    fn call_handler(&self, number: c_long, arguments: [u64; 6]) -> std::result::Result<i64, Killed> {
+        let node = &*self.node;
         let call = SystemCall::planned(0, number, arguments);
         let Some(row) = table::row(number) else { return Ok(error(refuse(call.name()).0)) };
         let handler = match (support::of(row, arguments), row.handler) {
@@ -96,19 +121,28 @@ impl TaskThread {
             return Ok(error(number));
         }
 
-        let is_event_loop = number == libc::SYS_epoll_wait && descriptor == node.descriptors.start;
-        let wait = if is_event_loop { Wait::EventLoop } else { Wait::Call };
-        let ctx = Context { call, ..node.context.clone() };
-        let result = self.wait(wait, async {
-            sim_io::moments::system_call_turn().await;
-            call_trace::call(&ctx, Some(row), handler(ctx.clone())).await
-        })?;
-
-        let value = self.value_of(result, &call);
-        if value == error(libc::EAGAIN) || value == 0 && support::is_poll(number) {
-            self.count_towards_spin(&self.pace.fruitless_calls, wait)?;
+        if node.turns.is_due() {
+            self.wait(Wait::Call, sim_io::moments::system_call_turn())?;
         }
-        Ok(value)
+        let context = || Context { call, ..node.context.clone() };
+        let result = if node.context.process.launch.traces_calls {
+            let ctx = context();
+            self.wait(
+                Wait::Call,
+                async move { call_trace::call(&ctx, Some(row), handler(ctx.clone())).await },
+            )
+        } else {
+            self.wait(Wait::Call, handler(context()))
+        };
+        Ok(self.value_of(result?, &call))
+    }
+
+    /// A traced call takes its shortcut too, so that the run stays the same.
+    #[cold]
+    fn trace_shortcut(&self, number: c_long, arguments: [u64; 6], value: i64) {
+        let ctx = Context { call: SystemCall::planned(0, number, arguments), ..self.node.context.clone() };
+        let answer = if value < 0 { Answer::Error(-value as c_int) } else { Answer::Value(value) };
+        call_trace::call(&ctx, table::row(number), async { Ok(answer) }).now_or_never();
     }
 
     fn value_of(&self, result: Result<Answer>, call: &SystemCall) -> i64 {

@@ -42,6 +42,9 @@ impl Waiters {
     /// After the code of a task node has run.
     #[inline]
     pub(super) fn wake_changed(&self) {
+        if self.0.borrow().is_empty() {
+            return;
+        }
         self.0.borrow_mut().retain(|waiter| {
             let Some(waiter) = waiter.upgrade() else { return false };
             if waiter.word.has_changed() {

@@ -11,6 +11,7 @@
 //! | `node` | the state of a task node, and that of all of a run |
 //! | `thread` | a fiber as a task: its waits, and its end |
 //! | `calls` | answers system calls |
+//! | `shortcuts` | the three most frequent ones |
 //! | `support` | which calls a task node can make |
 //! | `futex` | waits for locks |
 //! | `watcher` | answers the functions that the guard replaces |
@@ -20,6 +21,7 @@
 mod node;
 mod thread;
 mod calls;
+mod shortcuts;
 mod support;
 mod futex;
 mod watcher;
@@ -73,7 +75,7 @@ pub fn is_killed() -> bool {
 
 /// The caller has set up its event loop, on the first descriptor that it opened. A kill wakes `waker`.
 pub fn begin_event_loop(waker: &Waker) {
-    with_current(|thread| _ = thread.node.event_loop.set(waker.clone()));
+    with_current(|thread| thread.node.begin_event_loop(waker));
 }
 
 /// Lets the caller start one thread, for a job of its event loop. Only threads that end with their node may run in it: one that a static keeps would be missing in

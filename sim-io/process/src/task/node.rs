@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::rc::{Rc, Weak};
 use std::task::Waker;
 
+use sim_io::moments::NodeTurns;
 use sim_runtime::device::{Device, DeviceId};
 use sim_runtime::guest::Invitation;
 use sim_runtime::{Handle, JoinHandle};
@@ -17,6 +18,7 @@ use crate::abi::{Fd, Result, SigAction, Signal};
 use crate::machine::{Launch, Machine, Process, Thread};
 use crate::native::memory::Memory;
 use crate::native::seccomp::SystemCall;
+use crate::objects::epoll::Epoll;
 use crate::objects::eventfd::EventFd;
 use crate::run::call_trace;
 use crate::syscalls::Context;
@@ -38,6 +40,8 @@ pub(super) struct TaskNode {
     unprepared: Cell<Option<Vec<PathBuf>>>,
     /// See [`super::begin_event_loop`].
     pub(super) event_loop: OnceCell<Waker>,
+    pub(super) epoll: OnceCell<Rc<Epoll>>,
+    pub(super) turns: NodeTurns,
     /// The tasks of its further threads.
     pub(super) jobs: RefCell<Vec<JoinHandle<()>>>,
     pub(super) is_over: Cell<bool>,
@@ -71,6 +75,8 @@ impl TaskNode {
             call: SystemCall::planned(0, 0, [0; 6]),
         };
         let node = Rc::new(Self {
+            epoll: OnceCell::new(),
+            turns: NodeTurns::of_current_node(&world),
             invitation: Invitation::to(world.clone()),
             world,
             all,
@@ -83,6 +89,13 @@ impl TaskNode {
         });
         node.all.nodes.borrow_mut()[place] = Rc::downgrade(&node);
         node
+    }
+
+    pub(super) fn begin_event_loop(&self, waker: &Waker) {
+        self.event_loop.get_or_init(|| waker.clone());
+        if let Ok(epoll) = self.context.object(Fd(self.descriptors.start), libc::EINVAL) {
+            self.epoll.get_or_init(|| epoll);
+        }
     }
 
     pub(super) fn prepare_files(&self) -> Result<()> {

@@ -4,6 +4,7 @@
 //! acknowledgement had arrived just after the call.
 
 use std::io;
+use std::task::Poll;
 use std::time::Duration;
 
 use super::connection::{Connection, Outside, Phase};
@@ -139,6 +140,40 @@ impl TcpSocket {
         });
     }
 
+    /// [`Self::room`] and [`Self::send`] in one step. Returns false, and sends nothing, unless the bytes are one segment that fits.
+    pub fn send_segment(&self, bytes: &[u8]) -> bool {
+        let send = |connection: &mut Connection, side: usize, out: &mut Outside<'_>| {
+            let half = &connection.sides[side].half;
+            let fits =
+                connection.is_undisturbed(side) && half.room(half.buffer(&out.net.config.tcp)) >= bytes.len();
+            if fits {
+                out.net.sample.note(bytes);
+                connection.write(side, bytes, out);
+            }
+            fits
+        };
+        bytes.len() <= SEGMENT_BYTES && matches!(self.with(send), Some(true))
+    }
+
+    /// [`Self::peek`] and [`Self::consume`] in one step, for a `limit` above 0. `None` if the read could fail or be short.
+    pub fn receive_segment(&self, limit: usize, take: impl FnOnce(&[u8])) -> Option<Poll<usize>> {
+        let available = self.ask(|connection, side, _| {
+            let inbound = &connection.sides[1 - side].half;
+            (connection.is_undisturbed(side) && !inbound.is_ended()).then_some(inbound.available())
+        })??;
+
+        match available.min(limit) {
+            0 => Some(Poll::Pending),
+            count @ ..=SEGMENT_BYTES => self.with(|connection, side, out| {
+                connection.reveal(side, count);
+                take(&connection.sides[1 - side].half.bytes.rest()[..count]);
+                connection.consume(1 - side, count, out);
+                Poll::Ready(count)
+            }),
+            _ => None,
+        }
+    }
+
     /// `recv` with `MSG_OOB`.
     pub fn receive_urgent(&self, is_taken: bool) -> io::Result<u8> {
         let byte = self.with(|connection, side, _| {
@@ -210,6 +245,14 @@ impl TcpSocket {
 }
 
 impl Connection {
+    /// Whether `side` is open both ways, without an error or urgent data.
+    fn is_undisturbed(&self, side: usize) -> bool {
+        let end = &self.sides[side].end;
+        let socket = self.socket(side);
+        let is_open = matches!(end.phase, Phase::Open) && !socket.shut.read && !socket.shut.write;
+        is_open && end.error.is_none() && socket.urgent.is_none()
+    }
+
     /// How many unread bytes precede the urgent one.
     fn before_mark(&self, side: usize) -> Option<usize> {
         self.urgent(side).map(|urgent| (urgent.place - self.sides[1 - side].half.read) as usize)

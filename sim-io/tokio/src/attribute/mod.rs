@@ -52,17 +52,21 @@ enum Stage {
     Plain,
     /// The same for a body that has passed its trial without any executor, and so can move to processes.
     PlainForNow,
+    /// The same for a body that starts threads or programs, for which our executor does not wait.
+    PlainWithThreads,
     Tasks,
 }
 
 impl Stage {
-    const ALL: [Self; 4] = [Self::SecondTrial, Self::Plain, Self::PlainForNow, Self::Tasks];
+    const ALL: [Self; 5] =
+        [Self::SecondTrial, Self::PlainWithThreads, Self::Plain, Self::PlainForNow, Self::Tasks];
 
     fn name(self) -> &'static str {
         match self {
             Self::SecondTrial => "second trial",
             Self::Plain => "plain",
             Self::PlainForNow => "plain for now",
+            Self::PlainWithThreads => "plain with threads",
             Self::Tasks => "tasks",
         }
     }
@@ -101,10 +105,7 @@ fn run_body(test: &Test, body: Body, flavor: Option<Flavor>) {
 
     alone::run(&test.path(), || match (kind, Stage::current()) {
         (None, None) => first_stage(test, &body, flavor).start(None),
-        (None, Some(Stage::SecondTrial)) if trial::needs_runtime_in_process(test, body.clone()) => {
-            Stage::Tasks.start(None)
-        }
-        (None, Some(Stage::SecondTrial)) => Stage::Plain.start(None),
+        (None, Some(Stage::SecondTrial)) => second_stage(test, body).start(None),
         (None, Some(stage)) => supervise(test, stage, usual, |supervision| {
             let make = move || with_seeded_select(body()).boxed_local();
             testing::run_main_seeds(test, Box::new(make), place, supervision);
@@ -140,12 +141,21 @@ fn first_stage(test: &Test, body: &Body, flavor: Option<Flavor>) -> Stage {
     }
 }
 
+fn second_stage(test: &Test, body: Body) -> Stage {
+    match trial::in_process(test, body) {
+        Reach::NeedsRuntime => Stage::Tasks,
+        Reach::Passes | Reach::Waits => Stage::PlainWithThreads,
+        Reach::Fails | Reach::NeedsProcess => Stage::Plain,
+    }
+}
+
 /// Calls `run_seeds`, and starts the test again if its failure may be due to this `stage`.
 fn supervise(test: &Test, stage: Stage, usual: Supervision<'_>, run_seeds: impl FnOnce(&Supervision<'_>)) {
     let suspect = env::var_os(SUSPECT).and_then(|seed| seed.to_str()?.parse().ok());
     let before_failure = |FailedRun { seed, first, .. }: &FailedRun| match first.category {
         _ if stage != Stage::Tasks && trial::lacks_runtime(&first.evidence) => Stage::Tasks.start(None),
         _ if stage == Stage::Plain => {}
+        _ if stage == Stage::PlainWithThreads => start_as_processes(test, "it starts a thread or a program"),
         _ if first.property == NEEDS_PROCESS => {
             start_as_processes(test, first.evidence.lines().next().unwrap_or_default())
         }

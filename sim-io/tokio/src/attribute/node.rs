@@ -33,7 +33,10 @@ pub(super) fn simulation(test: &Test, body: Body, kind: TokioNode, builder: fn()
     undisturbed(test).workloads(1, move |_| {
         let mut main = with_fatal_failures(body()).boxed_local();
         match kind {
-            TokioNode::Task => native::run_in_task(builder, readable(), main).map(Ok).boxed_local(),
+            TokioNode::Task => {
+                native::let_polls_take_time();
+                native::run_in_task(builder, readable(), main).map(Ok).boxed_local()
+            }
             TokioNode::Process => {
                 let process = crate::process(move || native::run_in_process(builder, main.as_mut()));
                 readable().into_iter().fold(process, |process, path| process.reads(path)).boxed_local()

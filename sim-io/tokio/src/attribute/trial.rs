@@ -2,7 +2,7 @@
 //!
 //! That happens in a node. On the real machine, the body would write files and connect sockets before tokio misses its runtime.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{self, AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, Waker};
 
@@ -23,10 +23,10 @@ const WITHOUT_RUNTIME: [&str; 2] = ["the context of a Tokio", "outside the Tokio
 /// For a body that begins by yielding.
 const POLLS: usize = 100;
 
-/// How far a body has come.
+/// How far a body has come. A process reports it as its exit status.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum Reach {
-    NeedsRuntime,
+    NeedsRuntime = 80,
     NeedsProcess,
     Passes,
     Fails,
@@ -68,24 +68,32 @@ fn poll_in_task(test: &Test, body: Body, has_runtime: bool) -> Reach {
     if is_refused { Reach::NeedsProcess } else { reach.get().copied().unwrap_or(Reach::Waits) }
 }
 
-pub(super) fn needs_runtime_in_process(test: &Test, body: Body) -> bool {
-    const NEEDS_RUNTIME: u8 = 77;
+pub(super) fn in_process(test: &Test, body: Body) -> Reach {
+    fn exit(reach: Reach) {
+        std::process::exit(reach as i32)
+    }
+
     let status = Arc::new(OnceLock::new());
     let slot = status.clone();
     let node = move |_| {
         let slot = slot.clone();
         let body = body.clone();
         let process = crate::process(move || {
-            if poll(&body) == Reach::NeedsRuntime {
-                std::process::exit(NEEDS_RUNTIME.into());
-            }
+            // A destructor may abort before the panic is caught.
+            panic::set_hook(Box::new(|info| {
+                if lacks_runtime(panic_message(info.payload())) {
+                    exit(Reach::NeedsRuntime);
+                }
+            }));
+            exit(poll(&body));
         });
         let process = readable().into_iter().fold(process, |process, path| process.reads(path));
         process.map(move |result| _ = slot.set(result.err().and_then(|error| error.status())))
     };
 
     undisturbed(test).workloads(1, node).run_seed(1);
-    status.get() == Some(&Some(NEEDS_RUNTIME))
+    let is_reported = |reach: &Reach| status.get() == Some(&Some(*reach as u8));
+    [Reach::NeedsRuntime, Reach::Passes, Reach::Waits].into_iter().find(is_reported).unwrap_or(Reach::Fails)
 }
 
 fn poll(body: &Body) -> Reach {

@@ -19,6 +19,10 @@ use super::symbols::Symbols;
 static SWITCHES_THREADS: AtomicBool = AtomicBool::new(false);
 static NEEDS_NO_WARNING: AtomicBool = AtomicBool::new(false);
 
+/// Only the process of a test sets this.
+static POLLS_TAKE_TIME: AtomicBool = AtomicBool::new(false);
+const POLL_TAKES_NS: u64 = 1_000;
+
 /// A runtime that is being dropped, and the tasks that it has given up so far.
 struct Teardown {
     metrics: RuntimeMetrics,
@@ -47,8 +51,22 @@ pub(super) fn leave_foreign_runtimes_alone() {
     }
 }
 
+/// For a node that is alone in its runs. Tests expect that some time has passed after an `.await`, and a sleep to last a little longer.
+pub(crate) fn let_polls_take_time() {
+    POLLS_TAKE_TIME.store(true, Ordering::Relaxed);
+}
+
+/// Returns whether the poll may take place, which it may not in a node that was killed.
+pub(super) fn begin_poll() -> bool {
+    let is_alive = !task::is_killed();
+    if is_alive && POLLS_TAKE_TIME.load(Ordering::Relaxed) && task::is_inside() {
+        sim_io::runtime::Handle::current().take_time(POLL_TAKES_NS);
+    }
+    is_alive
+}
+
 fn poll(task: RawTask) {
-    if task::is_killed() {
+    if !begin_poll() {
         return task.shutdown();
     }
     let Err(task) = order::offer(task) else { return };

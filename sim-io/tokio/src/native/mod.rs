@@ -40,6 +40,7 @@ use sim_process::task;
 pub(crate) use sim_process::task::run as run_confined;
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
 
+pub(crate) use self::hooks::let_polls_take_time;
 use self::statics::Statics;
 use self::symbols::Symbols;
 
@@ -156,7 +157,7 @@ fn block_on(runtime: &Runtime, main: Main<'_>) {
             if std::mem::take(&mut is_first_poll) {
                 task::begin_event_loop(cx.waker());
             }
-            if task::is_killed() { Poll::Ready(()) } else { main.as_mut().poll(cx) }
+            if hooks::begin_poll() { main.as_mut().poll(cx) } else { Poll::Ready(()) }
         })));
     });
 }

@@ -225,12 +225,24 @@ impl Order<'_> {
         }
 
         let step = self.next_step(&task);
+        if self.has_no_rival() {
+            drop(ready);
+            return task.poll();
+        }
+
         ready.arrived.push(step);
         if ready.carrier.is_none() {
             ready.send_carrier(step.task, task);
         } else {
             ready.held.insert(step.task, task);
         }
+    }
+
+    /// Whether the offered task is the only one, and the main future sleeps.
+    fn has_no_rival(&self) -> bool {
+        self.metrics.num_alive_tasks() == 1
+            && self.main_state.get() == MainState::Waiting
+            && !self.is_main_woken()
     }
 
     /// Tasks are numbered as they are first offered, which is the order of their spawning.

@@ -31,6 +31,8 @@ fn usual_bodies_need_no_process() {
         "long_sleep",
         "joined_panic",
         "late_tokio",
+        "elapsed",
+        "strict_mock",
         "polite_request",
         "without_tokio",
     ] {
@@ -44,6 +46,7 @@ fn a_body_that_needs_a_process_gets_one_and_says_so_once() {
     for (test, why) in [
         ("thread", "starts a thread"),
         ("once", "statics"),
+        ("only_thread", "starts a thread"),
         ("once_without_runtime", "statics"),
         ("workers", "has threads"),
     ] {
@@ -224,6 +227,44 @@ mod user {
     async fn fault() {
         sleep(DAY).await;
         unsafe { std::ptr::dangling_mut::<u8>().write_volatile(0) };
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn elapsed() {
+        let began = Instant::now();
+        sleep(DAY).await;
+        assert!(began.elapsed() > DAY);
+
+        let began = Instant::now();
+        tokio::spawn(async {}).await.unwrap();
+        assert!(began.elapsed().as_micros() > 0);
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn strict_mock() {
+        struct Unused;
+        impl Drop for Unused {
+            fn drop(&mut self) {
+                panic!("the mock was not used");
+            }
+        }
+
+        let mock = Unused;
+        sleep(DAY).await;
+        std::mem::forget(mock);
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn only_thread() {
+        let (sender, receiver) = tokio::sync::oneshot::channel();
+        thread::spawn(move || {
+            thread::sleep(DAY);
+            sender.send(7)
+        });
+        assert_eq!(receiver.await, Ok(7));
     }
 
     async fn rely_on_order() {

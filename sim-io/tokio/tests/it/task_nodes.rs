@@ -135,6 +135,35 @@ fn datagrams_and_unknown_names_are_simulated() {
 }
 
 #[test]
+fn a_stream_is_exact_for_small_and_large_transfers() {
+    fn bytes() -> Vec<u8> {
+        (0..300_000_u32).map(|number| (number % 251) as u8).collect()
+    }
+    let server = |_| {
+        on_tokio_task(async {
+            let (mut stream, _) = TcpListener::bind("0.0.0.0:7").await?.accept().await?;
+            for (part, size) in bytes().chunks(100_000).zip([1_000, 1_449, 100_000]) {
+                for piece in part.chunks(size) {
+                    stream.write_all(piece).await?;
+                }
+            }
+            io::Result::Ok(())
+        })
+    };
+    let client = || async {
+        sleep(100 * MS).await;
+        let mut stream = TcpStream::connect("n1:7").await.unwrap();
+        let mut received = vec![0; 70_000];
+        for piece in received.chunks_mut(700) {
+            stream.read_exact(piece).await.unwrap();
+        }
+        stream.read_to_end(&mut received).await.unwrap();
+        assert!(received == bytes());
+    };
+    passes(&alone(client).processes(1, server).network(NetConfig::reliable()));
+}
+
+#[test]
 fn a_power_loss_takes_only_unsynced_data() {
     let server = |me: Node, syncs| async move {
         if me.incarnation > 1 {

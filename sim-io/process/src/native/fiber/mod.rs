@@ -14,7 +14,7 @@
 //! | `switch` | the assembly |
 //! | `dispatch` | traps the system calls of fibers |
 //! | `housekeeping` | the calls with which glibc and allocators manage memory and threads |
-//! | `word` | the word of a futex |
+//! | `arguments` | the memory that a call names |
 //!
 //! Invariant: while a fiber runs, no system call reaches Linux except through `switch::real_call`.
 #![allow(unsafe_code, reason = "it switches stacks")]
@@ -22,7 +22,7 @@
 mod switch;
 mod dispatch;
 mod housekeeping;
-mod word;
+mod arguments;
 
 use std::cell::{Cell, OnceCell};
 use std::ffi::{c_int, c_long, c_void};
@@ -34,9 +34,9 @@ use std::ptr::{null, null_mut};
 use std::rc::{Rc, Weak};
 use std::sync::atomic::{AtomicI32, Ordering};
 
+pub(crate) use self::arguments::{Buffer, Word};
 use self::dispatch::Selector;
 pub(crate) use self::housekeeping::{PROCESSORS, write_to_terminal};
-pub(crate) use self::word::Word;
 
 /// Twice that of a test's thread, since the simulator's handlers share it. glibc keeps 40 MiB of stacks for reuse.
 const STACK_BYTES: usize = 4 << 20;

@@ -186,6 +186,11 @@ impl Socket {
         }
     }
 
+    #[cfg(task_nodes)]
+    pub(crate) fn plain_stream(&self) -> Option<std::cell::Ref<'_, sim_io::net::tcp::TcpSocket>> {
+        self.protocol.plain_stream()
+    }
+
     pub(crate) fn is_unix(&self) -> bool {
         self.identity.family == AF_UNIX
     }

@@ -49,6 +49,12 @@ pub(super) trait Protocol {
     /// The same.
     fn receive(&self, transfer: &mut Transfer, flags: c_int, message: &mut Incoming) -> Result<()>;
 
+    /// The TCP socket behind it, unless the simulator itself serves the other end.
+    #[cfg(task_nodes)]
+    fn plain_stream(&self) -> Option<std::cell::Ref<'_, sim_io::net::tcp::TcpSocket>> {
+        None
+    }
+
     fn options(&self) -> Rc<Options>;
     fn apply(&self, options: Rc<Options>);
 

@@ -221,6 +221,11 @@ impl Protocol for Tcp {
         }
     }
 
+    #[cfg(task_nodes)]
+    fn plain_stream(&self) -> Option<std::cell::Ref<'_, TcpSocket>> {
+        self.name_server.is_none().then(|| self.socket.borrow())
+    }
+
     fn options(&self) -> Rc<Options> {
         let record = self.socket.borrow().options().record.clone();
         record.and_then(|record| record.downcast().ok()).expect("`for_network` has stored them")

@@ -1,4 +1,4 @@
-//! The word of a futex in this process.
+//! The memory that a system call of a fiber names.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -38,5 +38,26 @@ impl Word {
 
         // SAFETY: the call only reads memory.
         unsafe { real_call(libc::SYS_futex, &arguments) != -i64::from(libc::ETIMEDOUT) }
+    }
+}
+
+/// The buffer of a call, which is not null. It is valid until that call returns.
+pub(crate) struct Buffer {
+    pub(crate) address: u64,
+    pub(crate) len: usize,
+}
+
+impl Buffer {
+    /// In a call that sends it.
+    pub(crate) fn bytes(&self) -> &[u8] {
+        // SAFETY: see the type.
+        unsafe { std::slice::from_raw_parts(self.address as *const u8, self.len) }
+    }
+
+    /// In a call that receives into it.
+    pub(crate) fn fill(&self, bytes: &[u8]) {
+        assert!(bytes.len() <= self.len, "{} bytes do not fit into {}", bytes.len(), self.len);
+        // SAFETY: see the type.
+        unsafe { libc::memcpy(self.address as _, bytes.as_ptr().cast(), bytes.len()) };
     }
 }

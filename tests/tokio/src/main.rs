@@ -1,46 +1,81 @@
 //! Runs tokio's own tests, as they were published, on the real kernel and in a node, and compares the results.
 //!
 //! ```text
-//!   cargo run --manifest-path tests/tokio/Cargo.toml [-- FILTER]
+//!   cargo run --manifest-path tests/tokio/Cargo.toml [-- [--tasks | --seeds] [FILTER]]
 //!
-//!   published: builds the tests ──► main: runs each of them in two processes ──► table, exceptions
-//!                                                └──► node: in a simulation
+//!   published, swapped: build the tests ──► main: runs each of them in two processes ──► table, exceptions
+//!                                                   └──► node, or `#[sim_tokio::test]`: in a simulation
 //! ```
 //!
-//! It fails when a test that passes on the real kernel fails in a node, unless `exceptions.txt` has it; and when one that is in
-//! that file passes. `FILTER` is a part of `FILE::TEST`.
+//! It fails when a test that passes on the real kernel fails in a node, unless it is an exception of the [`Mode`]; and when an
+//! exception passes. `FILTER` is a part of `FILE::TEST`.
+
+#![allow(clippy::disallowed_methods, reason = "this program runs outside the simulation")]
 
 mod node;
 mod published;
+mod swapped;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode, Stdio};
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 use std::{env, fs, io, thread};
 
 use published::Binary;
+use sim_io::runtime::verdict::NEEDS_PROCESS;
 
 /// What the files are about whose tests are run.
 const TOPICS: [&str; 10] = ["fs", "io_", "net_", "rt_", "signal_", "sync_", "task_", "tcp_", "time_", "ud"];
 
-/// One a line: `FILE::TEST: REASON`.
-const EXCEPTIONS: &str = include_str!("../exceptions.txt");
+/// The topics for task nodes. `ud` is UDP and Unix sockets.
+const TASK_TOPICS: [&str; 5] = ["net_lookup_host", "sync_", "tcp_", "time_", "ud"];
 
 /// Tests that take longer hang, even on a busy machine.
 const LONGEST: Duration = Duration::from_secs(600);
 
-struct Test {
-    binary: Binary,
-    name: String,
+/// How the tests run in the simulation.
+#[derive(Clone, Copy)]
+enum Mode {
+    /// The unchanged executable is a process node.
+    Processes,
+    /// `--tasks`: the body of a test is a task node, under seed 1, which keeps tokio's order of tasks.
+    Tasks,
+    /// `--seeds`: the same under 20 seeds, most of which reorder the tasks.
+    Seeds,
 }
 
-impl Test {
-    fn full_name(&self) -> String {
-        format!("{}::{}", self.binary.name, self.name)
+impl Mode {
+    /// Known differences: names of tests, and reasons.
+    fn exceptions(self) -> BTreeMap<&'static str, &'static str> {
+        let of_tasks = include_str!("../task_exceptions.txt");
+        let files: &[&str] = match self {
+            Self::Processes => &[include_str!("../exceptions.txt")],
+            Self::Tasks => &[of_tasks],
+            Self::Seeds => &[of_tasks, include_str!("../seed_exceptions.txt")],
+        };
+
+        let lines = files.iter().flat_map(|file| file.lines());
+        let entries = lines.filter(|line| !line.is_empty() && !line.starts_with('#'));
+        entries.map(|line| line.split_once(": ").expect("a line is `FILE::TEST: REASON`")).collect()
     }
+
+    fn build(self) -> io::Result<Vec<Test>> {
+        match self {
+            Self::Processes => process_tests(),
+            Self::Tasks => task_tests(1),
+            Self::Seeds => task_tests(20),
+        }
+    }
+}
+
+/// A test, and the two commands that run it.
+struct Test {
+    /// `FILE::TEST`.
+    name: String,
+    really: Command,
+    in_node: Command,
 }
 
 /// How a test ended.
@@ -51,19 +86,26 @@ struct Ended {
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = env::args().skip(1).collect();
-    match &arguments[..] {
-        [command, executable, name] if command == "node" => node::run(executable.clone(), name.clone()),
-        [] => report(""),
-        [filter] => report(filter),
+    let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    let (mode, rest) = match &arguments[..] {
+        &["node", executable, name] => return node::run(executable.to_owned(), name.to_owned()),
+        ["--tasks", rest @ ..] => (Mode::Tasks, rest),
+        ["--seeds", rest @ ..] => (Mode::Seeds, rest),
+        rest => (Mode::Processes, rest),
+    };
+
+    match rest {
+        [] => report(mode, ""),
+        [filter] if !filter.starts_with('-') => report(mode, filter),
         _ => {
-            eprintln!("error: unexpected arguments: expected at most a part of a test's name");
+            eprintln!("error: unexpected arguments: expected `[--tasks | --seeds] [FILTER]`");
             ExitCode::FAILURE
         }
     }
 }
 
-fn report(filter: &str) -> ExitCode {
-    match compare_all(filter) {
+fn report(mode: Mode, filter: &str) -> ExitCode {
+    match compare_all(mode, filter) {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(error) => {
@@ -74,15 +116,54 @@ fn report(filter: &str) -> ExitCode {
 }
 
 /// The tests of an executable that are not ignored.
-fn tests_of(binary: &Binary) -> io::Result<Vec<Test>> {
+fn tests_of(binary: &Binary) -> io::Result<Vec<String>> {
     let list = |more: &[&str]| -> io::Result<Vec<String>> {
         let output = Command::new(&binary.path).args(["--list", "--format=terse"]).args(more).output()?;
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
         Ok(text.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned).collect())
     };
     let ignored = list(&["--ignored"])?;
-    let names = list(&[])?.into_iter().filter(|name| !ignored.contains(name));
-    Ok(names.map(|name| Test { binary: binary.clone(), name }).collect())
+    Ok(list(&[])?.into_iter().filter(|name| !ignored.contains(name)).collect())
+}
+
+/// The command that runs one test of an executable.
+fn command_for(binary: &Binary, name: &str) -> Command {
+    let mut command = Command::new(&binary.path);
+    command.args(["--exact", name, "--test-threads=1", "--nocapture"]);
+    command
+}
+
+fn process_tests() -> io::Result<Vec<Test>> {
+    let mut tests = Vec::new();
+    for binary in published::build(&TOPICS)? {
+        for name in tests_of(&binary)? {
+            let really = command_for(&binary, &name);
+            let mut in_node = Command::new(env::current_exe()?);
+            in_node.arg("node").arg(&binary.path).arg(&name);
+
+            tests.push(Test { name: format!("{}::{name}", binary.name), really, in_node });
+        }
+    }
+    Ok(tests)
+}
+
+fn task_tests(seeds: u64) -> io::Result<Vec<Test>> {
+    let [native, swapped] = swapped::build(&TASK_TOPICS)?;
+    let names = tests_of(&native)?;
+
+    // The command for a missing or ignored test would succeed.
+    if tests_of(&swapped)? != names {
+        return Err(io::Error::other("swapping the attribute has changed the list of tests"));
+    }
+
+    let tests = names.into_iter().map(|name| {
+        let really = command_for(&native, &name);
+        let mut in_node = command_for(&swapped, &name);
+        in_node.env("SIM_TOKIO", "task").env("SIM_SEEDS", seeds.to_string()).env_remove("SIM_SEED");
+
+        Test { name, really, in_node }
+    });
+    Ok(tests.collect())
 }
 
 /// Runs a command to its end, or to its time limit.
@@ -108,15 +189,10 @@ fn run(command: &mut Command) -> io::Result<Ended> {
     if status.is_none() {
         output += "\nit hangs\n";
     }
-    Ok(Ended { passed: status.is_some_and(|status| status.success()), output })
-}
 
-fn run_really(test: &Test) -> io::Result<Ended> {
-    run(Command::new(&test.binary.path).args(["--exact", &test.name, "--test-threads=1", "--nocapture"]))
-}
-
-fn run_in_node(test: &Test) -> io::Result<Ended> {
-    run(Command::new(env::current_exe()?).arg("node").arg(&test.binary.path).arg(&test.name))
+    // A refused run must not count as the panic that `#[should_panic]` expects.
+    let is_refused = output.contains(NEEDS_PROCESS);
+    Ok(Ended { passed: status.is_some_and(|status| status.success()) && !is_refused, output })
 }
 
 /// A test on the real kernel and in a node.
@@ -132,15 +208,18 @@ impl Compared {
 }
 
 /// Runs all tests, as many at once as there are processors. The results are in the order of the tests' names.
-fn run_all(tests: &[Test]) -> io::Result<BTreeMap<String, Compared>> {
-    let (next, results) = (AtomicUsize::new(0), Mutex::new(BTreeMap::new()));
+fn run_all(tests: Vec<Test>) -> io::Result<BTreeMap<String, Compared>> {
+    let queue = Mutex::new(tests.into_iter());
+    let next = || queue.lock().expect("nobody panics").next();
+    let results = Mutex::new(BTreeMap::new());
+
     thread::scope(|scope| {
         for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
             scope.spawn(|| {
-                while let Some(test) = tests.get(next.fetch_add(1, Ordering::Relaxed)) {
-                    let both = run_really(test)
-                        .and_then(|really| Ok(Compared { really, in_node: run_in_node(test)? }));
-                    results.lock().expect("nobody panics").insert(test.full_name(), both);
+                while let Some(mut test) = next() {
+                    let both = run(&mut test.really)
+                        .and_then(|really| Ok(Compared { really, in_node: run(&mut test.in_node)? }));
+                    results.lock().expect("nobody panics").insert(test.name, both);
                 }
             });
         }
@@ -149,22 +228,18 @@ fn run_all(tests: &[Test]) -> io::Result<BTreeMap<String, Compared>> {
     results.into_iter().map(|(name, both)| Ok((name, both?))).collect()
 }
 
-/// Known differences: names of tests, and reasons.
-fn exceptions() -> BTreeMap<&'static str, &'static str> {
-    let lines = EXCEPTIONS.lines().filter(|line| !line.is_empty() && !line.starts_with('#'));
-    lines.map(|line| line.split_once(": ").expect("a line is `FILE::TEST: REASON`")).collect()
-}
-
 /// Compares the tests whose names contain `filter`. Whether everything is as expected.
-fn compare_all(filter: &str) -> io::Result<bool> {
-    let binaries = published::build(&TOPICS)?;
-    let tests: Vec<Vec<Test>> = binaries.iter().map(tests_of).collect::<io::Result<_>>()?;
-    let tests: Vec<Test> =
-        tests.into_iter().flatten().filter(|test| test.full_name().contains(filter)).collect();
-    let results = run_all(&tests)?;
+fn compare_all(mode: Mode, filter: &str) -> io::Result<bool> {
+    let mut tests = mode.build()?;
+    tests.retain(|test| test.name.contains(filter));
+    if tests.is_empty() {
+        return Err(io::Error::other(format!("no test matches `{filter}`")));
+    }
+
+    let results = run_all(tests)?;
     print_table(&results);
 
-    let mut exceptions = exceptions();
+    let mut exceptions = mode.exceptions();
     let mut problems = Vec::new();
     for (name, compared) in &results {
         let is_exception = exceptions.remove(name.as_str()).is_some();

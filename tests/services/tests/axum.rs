@@ -1,8 +1,10 @@
 //! An axum service and its clients, which use reqwest.
 
+mod repeats;
+
 use std::time::Duration;
 
-use sim_tokio::{PlanConfig, Simulation, on_tokio};
+use sim_tokio::{PlanConfig, Simulation, on_tokio, on_tokio_task};
 
 async fn serve() -> std::io::Result<()> {
     let greet = |axum::extract::Path(name): axum::extract::Path<String>| async move {
@@ -47,4 +49,21 @@ fn without_faults_every_request_is_answered() -> Simulation {
     Simulation::new("calm greetings")
         .processes(1, |_| on_tokio(serve()))
         .workloads(3, |me| on_tokio(ask(me.id.0)))
+}
+
+fn task_nodes() -> Simulation {
+    Simulation::new("greetings")
+        .processes(1, |_| on_tokio_task(serve()))
+        .workloads(3, |me| on_tokio_task(ask(me.id.0)))
+        .faults(PlanConfig::all())
+}
+
+#[sim_tokio::test(seeds = 100, check_determinism = 5)]
+fn task_nodes_answer_every_request() -> Simulation {
+    task_nodes()
+}
+
+#[sim_tokio::test]
+fn seeds_of_task_nodes_repeat() {
+    repeats::assert_seeds_repeat(&task_nodes());
 }

@@ -1,12 +1,14 @@
 //! QUIC: streams of quinn over UDP, whose datagrams are lost, duplicated, delayed and reordered.
 
+mod repeats;
+
 use std::error::Error;
 use std::sync::Arc;
 
 use quinn::rustls::RootCertStore;
 use quinn::rustls::pki_types::{CertificateDer, PrivatePkcs8KeyDer};
 use quinn::{ClientConfig, Connection, Endpoint, ServerConfig};
-use sim_tokio::{PlanConfig, Simulation, on_tokio};
+use sim_tokio::{PlanConfig, Simulation, on_tokio, on_tokio_task};
 use test_needs::quick;
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
@@ -37,8 +39,8 @@ async fn serve() -> Result<()> {
     Ok(())
 }
 
-/// Sends 100 kB on each of twenty streams, two at a time, and compares what comes back.
-async fn transfer() -> Result<()> {
+/// Sends `stream_bytes` on each of twenty streams, two at a time, and compares what comes back.
+async fn transfer(stream_bytes: u32) -> Result<()> {
     let mut roots = RootCertStore::empty();
     roots.add(certificate()?.0)?;
     let mut endpoint = Endpoint::client("0.0.0.0:0".parse()?)?;
@@ -47,7 +49,8 @@ async fn transfer() -> Result<()> {
     while !transfers.is_empty() {
         let Ok(connection) = endpoint.connect("10.0.0.1:443".parse()?, "server")?.await else { continue };
         while let Some(number) = transfers.next() {
-            let (one, another) = (echo(&connection, number), echo(&connection, number + 100));
+            let one = echo(&connection, number, stream_bytes);
+            let another = echo(&connection, number + 100, stream_bytes);
             if let Err(error) = tokio::try_join!(one, another) {
                 tracing::info!(%error, "tries again");
                 transfers.start = number;
@@ -58,9 +61,9 @@ async fn transfer() -> Result<()> {
     Ok(())
 }
 
-async fn echo(connection: &Connection, byte: u8) -> Result<()> {
+async fn echo(connection: &Connection, byte: u8, stream_bytes: u32) -> Result<()> {
     let (mut request, mut answer) = connection.open_bi().await?;
-    let bytes: Vec<u8> = (0..100_000_u32).map(|at| (at / 251) as u8 ^ byte).collect();
+    let bytes: Vec<u8> = (0..stream_bytes).map(|at| (at / 251) as u8 ^ byte).collect();
     let write = async { Ok::<_, Box<dyn Error>>((request.write_all(&bytes).await?, request.finish()?)) };
     let read = async { Ok(answer.read_to_end(1_000_000).await?) };
     let (_, returned) = tokio::try_join!(write, read)?;
@@ -73,6 +76,25 @@ async fn echo(connection: &Connection, byte: u8) -> Result<()> {
 fn streams_survive_loss_and_duplication() -> Simulation {
     Simulation::new("transfers")
         .processes(1, |_| on_tokio(serve()))
-        .workloads(2, |_| on_tokio(transfer()))
+        .workloads(2, |_| on_tokio(transfer(100_000)))
         .faults(PlanConfig::all())
+}
+
+fn task_nodes(stream_bytes: u32) -> Simulation {
+    Simulation::new("transfers")
+        .processes(1, |_| on_tokio_task(serve()))
+        .workloads(2, move |_| on_tokio_task(transfer(stream_bytes)))
+        .faults(PlanConfig::all())
+}
+
+#[quick(seeds = 5)]
+#[sim_tokio::test(seeds = 50)]
+fn streams_of_task_nodes_survive_loss_and_duplication() -> Simulation {
+    task_nodes(100_000)
+}
+
+/// Each stream has only three datagrams, so that hundreds of seeds are cheap.
+#[sim_tokio::test]
+fn seeds_of_task_nodes_repeat() {
+    repeats::assert_seeds_repeat(&task_nodes(3_000));
 }

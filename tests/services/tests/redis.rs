@@ -1,14 +1,17 @@
-//! Cancelled commands of the Redis client `redis`, on the server of mini-redis.
+//! Cancelled commands of the Redis client `redis`, on the server of mini-redis and on `redis-server`.
 //!
 //! <https://github.com/redis-rs/redis-rs/issues/325>: a command on an `aio::Connection` is cancelled, as by a timeout, after it was
 //! sent. The next command gets its answer. So it is up to redis 0.29.5; from 0.30 on there is no `aio::Connection`.
 
+mod repeats;
+
+use std::process::Command;
 use std::time::Duration;
 
 use redis::aio::ConnectionLike;
 use redis::{AsyncCommands, Client, RedisResult};
-use sim_tokio::{PlanConfig, Simulation, on_tokio};
-use test_needs::quick;
+use sim_tokio::{PlanConfig, Process, Simulation, exec, on_tokio, on_tokio_task};
+use test_needs::{needs, quick};
 use tokio::time::timeout;
 
 async fn serve() -> mini_redis::Result<()> {
@@ -35,7 +38,16 @@ async fn look_up_users<C: ConnectionLike + Send + Sync>(connect: impl AsyncFn(&C
     }
 }
 
-fn cache(workload: fn() -> sim_tokio::Process) -> Simulation {
+#[expect(deprecated, reason = "it is the one with the defect")]
+async fn plain_client() {
+    look_up_users(async |client| client.get_async_connection().await).await
+}
+
+async fn multiplexed_client() {
+    look_up_users(async |client| client.get_multiplexed_async_connection().await).await
+}
+
+fn cache(workload: fn() -> Process) -> Simulation {
     Simulation::new("cache")
         .processes(1, |_| on_tokio(serve()))
         .workloads(1, move |_| workload())
@@ -45,12 +57,39 @@ fn cache(workload: fn() -> sim_tokio::Process) -> Simulation {
 #[sim_tokio::test]
 #[should_panic(expected = "the data of another user")]
 fn a_plain_connection_mixes_up_answers_after_a_timeout() -> Simulation {
-    #[expect(deprecated, reason = "it is the one with the defect")]
-    cache(|| on_tokio(look_up_users(async |client| client.get_async_connection().await)))
+    cache(|| on_tokio(plain_client()))
 }
 
 #[quick(seeds = 20)]
 #[sim_tokio::test]
 fn a_multiplexed_connection_does_not() -> Simulation {
-    cache(|| on_tokio(look_up_users(async |client| client.get_multiplexed_async_connection().await)))
+    cache(|| on_tokio(multiplexed_client()))
+}
+
+fn redis_server() -> Process {
+    let options = ["--protected-mode", "no", "--save", ""];
+    exec(Command::new("redis-server").args(options).env("PATH", "/usr/local/bin:/usr/bin:/bin"))
+}
+
+/// The server is a process, and its client is a task node.
+fn mixed_cluster<F: Future<Output = ()> + 'static>(client: fn() -> F) -> Simulation {
+    Simulation::new("cache")
+        .processes(1, |_| redis_server())
+        .workloads(1, move |_| on_tokio_task(client()))
+        .faults(PlanConfig::all())
+        // The client is soon done, and later faults would only restart an idle server.
+        .duration(Duration::from_secs(1))
+}
+
+#[needs(redis)]
+#[sim_tokio::test]
+#[should_panic(expected = "the data of another user")]
+fn a_plain_connection_mixes_up_answers_in_a_task_node() -> Simulation {
+    mixed_cluster(plain_client)
+}
+
+#[needs(redis)]
+#[sim_tokio::test]
+fn seeds_of_task_nodes_repeat() {
+    repeats::assert_seeds_repeat(&mixed_cluster(multiplexed_client));
 }

@@ -1,8 +1,10 @@
 //! A gRPC service and its clients, which use tonic: a call with one answer, and one with a stream of answers.
 
+mod repeats;
+
 use std::time::Duration;
 
-use sim_tokio::{PlanConfig, Simulation, on_tokio};
+use sim_tokio::{PlanConfig, Simulation, on_tokio, on_tokio_task};
 use test_needs::quick;
 use tokio_stream::StreamExt;
 use tokio_stream::wrappers::ReceiverStream;
@@ -91,6 +93,10 @@ fn endpoint() -> Endpoint {
     Endpoint::from_static("http://10.0.0.1:50051").connect_timeout(Duration::from_secs(1))
 }
 
+fn keep_alive_endpoint() -> Endpoint {
+    endpoint().http2_keep_alive_interval(Duration::from_secs(1)).keep_alive_timeout(Duration::from_secs(1))
+}
+
 /// The server loses power, and the client, which only waits for numbers, never learns that its connection is dead.
 #[sim_tokio::test]
 #[should_panic(expected = "stuck")]
@@ -101,8 +107,24 @@ fn a_stream_without_keep_alive_may_wait_for_ever() -> Simulation {
 #[quick(seeds = 20)]
 #[sim_tokio::test]
 fn a_stream_with_keep_alive_recovers() -> Simulation {
-    numbers(|| {
-        let keep_alive = endpoint().http2_keep_alive_interval(Duration::from_secs(1));
-        keep_alive.keep_alive_timeout(Duration::from_secs(1))
-    })
+    numbers(keep_alive_endpoint)
+}
+
+fn task_nodes(server: fn() -> Endpoint) -> Simulation {
+    Simulation::new("numbers")
+        .processes(1, |_| on_tokio_task(serve()))
+        .workloads(2, move |_| on_tokio_task(read_numbers(server())))
+        .faults(PlanConfig::all())
+}
+
+/// A power loss must not close the connections of a task node either.
+#[sim_tokio::test]
+#[should_panic(expected = "stuck")]
+fn task_nodes_without_keep_alive_may_wait_for_ever() -> Simulation {
+    task_nodes(endpoint)
+}
+
+#[sim_tokio::test]
+fn seeds_of_task_nodes_repeat() {
+    repeats::assert_seeds_repeat(&task_nodes(keep_alive_endpoint));
 }

@@ -15,18 +15,21 @@ use openraft::alias::{EntryOf, LogIdOf, VoteOf};
 use openraft::entry::RaftEntry;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use serde::{Deserialize, Serialize};
+use sim_tokio::NodeId;
 
-use crate::Types;
+use crate::{Types, report};
 
 #[derive(Copy, Clone, PartialEq)]
 pub enum Durability {
     Synced,
     /// A mistake: a power loss takes what the server has promised to keep.
     Unsynced,
+    /// A subtler mistake: the server trusts what it reads at its start. After a kill, the last change may be in the page cache only.
+    UnsyncedAtStart,
 }
 
 #[derive(Serialize, Deserialize)]
-enum Change {
+pub enum Change {
     Vote(VoteOf<Types>),
     Committed(Option<LogIdOf<Types>>),
     Append(Vec<EntryOf<Types>>),
@@ -38,59 +41,84 @@ enum Change {
 pub struct FileLog(Arc<Mutex<State>>);
 
 struct State {
+    me: NodeId,
     file: File,
     durability: Durability,
     contents: Contents,
 }
 
 #[derive(Default)]
-struct Contents {
+pub struct Contents {
     vote: Option<VoteOf<Types>>,
+    /// Only the oracles need it: see `report.rs`.
+    pub first_vote_of_term: Option<VoteOf<Types>>,
     committed: Option<LogIdOf<Types>>,
     entries: BTreeMap<u64, EntryOf<Types>>,
 }
 
 impl Contents {
-    fn apply(&mut self, change: Change) {
+    pub fn last_id(&self) -> Option<LogIdOf<Types>> {
+        self.entries.last_key_value().map(|(_, entry)| entry.log_id())
+    }
+
+    fn apply(&mut self, change: &Change) {
         match change {
-            Change::Vote(vote) => self.vote = Some(vote),
-            Change::Committed(committed) => self.committed = committed,
-            Change::Append(entries) => {
-                self.entries.extend(entries.into_iter().map(|entry| (entry.index(), entry)))
+            Change::Vote(vote) => {
+                if self.vote.is_none_or(|old| old.leader_id.term != vote.leader_id.term) {
+                    self.first_vote_of_term = Some(*vote);
+                }
+                self.vote = Some(*vote);
             }
-            Change::Truncate(from) => drop(self.entries.split_off(&from)),
+            Change::Committed(committed) => self.committed = *committed,
+            Change::Append(entries) => {
+                self.entries.extend(entries.iter().map(|entry| (entry.index(), entry.clone())))
+            }
+            Change::Truncate(from) => drop(self.entries.split_off(from)),
         }
     }
 }
 
 impl FileLog {
-    pub fn open(path: &str, durability: Durability) -> io::Result<Self> {
+    pub fn open(me: NodeId, path: &str, durability: Durability) -> io::Result<Self> {
         let mut file = File::options().create(true).read(true).append(true).open(path)?;
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes)?;
-        let (mut contents, mut len) = (Contents::default(), 0);
+
+        let mut contents = Contents::default();
+        let mut len = 0;
         for line in bytes.split_inclusive(|byte| *byte == b'\n') {
             // A power loss may leave anything of a change that was not synced. It is the last one.
-            let Ok(change) = serde_json::from_slice(line) else { break };
-            contents.apply(change);
+            let Some(json) = line.strip_suffix(b"\n") else { break };
+            let Ok(change) = serde_json::from_slice(json) else { break };
+            contents.apply(&change);
             len += line.len();
         }
+        report::recovered(&contents);
+
         file.set_len(len as u64)?;
-        file.sync_all()?;
+        if durability != Durability::UnsyncedAtStart {
+            file.sync_all()?;
+        }
         // The name of the file.
         File::open(Path::new(path).parent().unwrap_or(Path::new("/")))?.sync_all()?;
-        Ok(Self(Arc::new(Mutex::new(State { file, durability, contents }))))
+        report::persisted(&contents);
+
+        Ok(Self(Arc::new(Mutex::new(State { me, file, durability, contents }))))
     }
 
     fn write(&self, change: Change) -> io::Result<()> {
         let mut state = self.0.lock().unwrap();
+        state.contents.apply(&change);
+        report::changed(state.me, &change, &state.contents);
+
         let mut line = serde_json::to_vec(&change)?;
         line.push(b'\n');
         state.file.write_all(&line)?;
-        if state.durability == Durability::Synced {
+        if state.durability != Durability::Unsynced {
             state.file.sync_data()?;
         }
-        state.contents.apply(change);
+
+        report::persisted(&state.contents);
         Ok(())
     }
 }
@@ -112,8 +140,7 @@ impl RaftLogStorage<Types> for FileLog {
     type LogReader = Self;
 
     async fn get_log_state(&mut self) -> io::Result<LogState<Types>> {
-        let state = self.0.lock().unwrap();
-        let last_log_id = state.contents.entries.last_key_value().map(|(_, entry)| entry.log_id());
+        let last_log_id = self.0.lock().unwrap().contents.last_id();
         Ok(LogState { last_purged_log_id: None, last_log_id })
     }
 

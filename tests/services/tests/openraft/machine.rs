@@ -9,7 +9,7 @@ use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, OptionalSend};
 use tokio_stream::{Stream, StreamExt};
 
-use crate::Types;
+use crate::{Types, report};
 
 #[derive(Clone, Default)]
 pub struct Machine(Arc<Mutex<State>>);
@@ -42,6 +42,8 @@ impl RaftStateMachine<Types> for Machine {
     {
         while let Some(entry) = entries.next().await {
             let (entry, responder) = entry?;
+            report::applied(&entry);
+
             let mut state = self.0.lock().unwrap();
             state.applied = Some(entry.log_id);
             match entry.payload {

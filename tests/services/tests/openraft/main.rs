@@ -1,9 +1,10 @@
 //! A key-value store of three servers: openraft with a log on disk, axum and reqwest. The answers to its clients have to be
-//! linearizable.
+//! linearizable. In task nodes, the Raft oracles also check each step of the servers, which `report.rs` tells them.
 
 mod log;
 mod machine;
 mod network;
+mod report;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,16 +14,21 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::routing::{get, post};
 use axum::{Json, Router};
+use openraft::errors::RaftError;
+use openraft::impls::leader_id_std;
+use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
 use openraft::{Config, Raft, ReadPolicy, SnapshotPolicy};
+use oracles::RaftOracles;
 use sim_tokio::checks::linearizability::models::kv::{Input, Kv, Output, Value};
 use sim_tokio::checks::{self, ReportedOperation};
-use sim_tokio::{PlanConfig, Simulation, on_tokio};
+use sim_tokio::{NodeId, PlanConfig, Simulation, on_tokio, on_tokio_task};
 
 use log::{Durability, FileLog};
 use machine::Machine;
 use network::Network;
 
-openraft::declare_raft_types!(pub Types: Node = ());
+// By default, openraft allows several leaders in a term. The oracles check the Raft of the paper, which has one.
+openraft::declare_raft_types!(pub Types: Node = (), LeaderId = leader_id_std::LeaderId<u64, u64>);
 
 /// Who answers reads.
 #[derive(Copy, Clone, PartialEq)]
@@ -58,26 +64,37 @@ async fn read(
     Ok(Json(server.machine.get(&key)))
 }
 
-async fn serve(id: u64, durability: Durability, reads: Reads) -> Result<(), Box<dyn std::error::Error>> {
+async fn append(
+    State(server): State<Server>,
+    Json(request): Json<AppendEntriesRequest<Types>>,
+) -> Json<Result<AppendEntriesResponse<Types>, RaftError<Types>>> {
+    let answer = server.raft.append_entries(request.clone()).await;
+    if answer.as_ref().is_ok_and(AppendEntriesResponse::is_success) {
+        report::acknowledged(&request);
+    }
+    Json(answer)
+}
+
+async fn serve(me: NodeId, durability: Durability, reads: Reads) -> Result<(), Box<dyn std::error::Error>> {
     let config = Config {
         heartbeat_interval: 50,
         election_timeout_min: 150,
         election_timeout_max: 300,
         snapshot_policy: SnapshotPolicy::Never,
+        // In the paper, a leader that restarts must win a new term.
+        enable_leader_restore: Some(false),
         ..Default::default()
     };
-    let (log, machine) = (FileLog::open("/raft", durability)?, Machine::default());
+
+    let id = me.0.into();
+    let log = FileLog::open(me, "/raft", durability)?;
+    let machine = Machine::default();
     let raft = Raft::new(id, Arc::new(config.validate()?), Network::new()?, log, machine.clone()).await?;
     if id == 1 && !raft.is_initialized().await? {
         raft.initialize(BTreeSet::from([1, 2, 3])).await?;
     }
     let app = Router::new()
-        .route(
-            "/append",
-            post(async |State(server): State<Server>, Json(request)| {
-                Json(server.raft.append_entries(request).await)
-            }),
-        )
+        .route("/append", post(append))
         .route(
             "/vote",
             post(async |State(server): State<Server>, Json(request)| Json(server.raft.vote(request).await)),
@@ -128,7 +145,7 @@ fn store(durability: Durability, reads: Reads) -> Simulation {
     // Fills tables of 25 MB that openraft uses. The servers share them; otherwise each start would take 15 ms more.
     base2histogram::Histogram::<()>::new();
     Simulation::new("store")
-        .processes(3, move |me| on_tokio(serve(me.id.0.into(), durability, reads)))
+        .processes(3, move |me| on_tokio(serve(me.id, durability, reads)))
         .workloads(2, |me| on_tokio(use_store(me.id.0.into())))
         .invariant(checks::linearizable::<Kv>)
         .faults(PlanConfig::all())
@@ -152,4 +169,29 @@ fn a_log_without_fsync_loses_writes() -> Simulation {
 #[should_panic(expected = "linearizability")]
 fn reads_from_followers_are_stale() -> Simulation {
     store(Durability::Synced, Reads::Anyone)
+}
+
+fn store_with_oracles(durability: Durability) -> Simulation {
+    Simulation::new("store")
+        .processes(3, move |me| on_tokio_task(serve(me.id, durability, Reads::Leader)))
+        .workloads(2, |me| on_tokio_task(use_store(me.id.0.into())))
+        .invariant(checks::linearizable::<Kv>)
+        // A server that learns of a newer term copies the vote of its informant, whatever their logs. openraft compares the logs
+        // before it grants a vote, but the storage cannot tell a granted vote from a copied one.
+        .raft_oracles_without(&["vote for a log that is not up to date"])
+        .faults(PlanConfig::all())
+        .duration(Duration::from_secs(2))
+}
+
+#[test_needs::quick(seeds = 15)]
+#[sim_tokio::test]
+fn task_nodes_follow_the_rules_of_raft() -> Simulation {
+    store_with_oracles(Durability::Synced)
+}
+
+/// The oracles need only a kill between a write and its sync. Clients would notice nothing unless a power loss followed at once.
+#[sim_tokio::test]
+#[should_panic(expected = "persisted but not durable")]
+fn the_oracles_find_a_missing_sync_at_the_start() -> Simulation {
+    store_with_oracles(Durability::UnsyncedAtStart)
 }

@@ -103,7 +103,7 @@ fn note_in_guest(world: &Handle, usher: &guest::Usher, place: &str, message: &st
     }
 }
 
-/// Removes the id from each `JoinError` of tokio. Ids count the tasks of all runs in the process, so a failure would not repeat.
+/// In a guest, removes the id from each `JoinError` of tokio. Those ids count the tasks of all runs, so a failure would not repeat.
 pub(crate) fn without_task_ids(message: &str) -> String {
     const AROUND_ID: [(&str, &str); 4] = [
         ("JoinError::Panic(Id(", ")"),
@@ -112,6 +112,10 @@ pub(crate) fn without_task_ids(message: &str) -> String {
         ("task ", " was cancelled"),
     ];
     let mut text = message.to_owned();
+    if guest::usher().is_none() {
+        return text;
+    }
+
     for (before, after) in AROUND_ID {
         let mut parts = text.split(before);
         let mut changed = parts.next().unwrap_or_default().to_owned();

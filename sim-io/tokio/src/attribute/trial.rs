@@ -12,9 +12,10 @@ use sim_io::runtime::Handle;
 use sim_io::runtime::verdict::NEEDS_PROCESS;
 use sim_io::runtime::words::panic_message;
 use sim_runner::testing::Test;
+use sim_runner::variables::TokioNode;
 use tokio::runtime::Builder;
 
-use super::node::{Body, readable, undisturbed};
+use super::node::{Body, readable, simulation, undisturbed};
 use crate::native;
 
 /// Parts of the messages with which tokio panics without a runtime.
@@ -42,7 +43,12 @@ pub(super) fn in_task(test: &Test, body: &Body) -> Reach {
 
     // A crate that calls `Handle::try_current` fails in its own words.
     let is_cured = || matches!(poll_in_task(test, body.clone(), true), Reach::Passes | Reach::Waits);
-    if reach == Reach::Fails && is_cured() { Reach::NeedsRuntime } else { reach }
+    // A body that tests tokio's budget for polls must also be woken by the runtime.
+    let passes = || {
+        let simulation = simulation(test, body.clone(), TokioNode::Task, Builder::new_current_thread);
+        simulation.run_seed(1).findings.first().is_none()
+    };
+    if reach == Reach::Fails && (is_cured() || passes()) { Reach::NeedsRuntime } else { reach }
 }
 
 fn poll_in_task(test: &Test, body: Body, has_runtime: bool) -> Reach {

@@ -31,6 +31,7 @@ fn usual_bodies_need_no_process() {
         "long_sleep",
         "joined_panic",
         "late_tokio",
+        "deferred_wake",
         "elapsed",
         "strict_mock",
         "polite_request",
@@ -118,6 +119,8 @@ mod user {
     use std::time::Duration;
     use std::{io, thread};
 
+    use futures::stream::FuturesUnordered;
+    use futures::{FutureExt, StreamExt};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::{TcpListener, TcpStream};
     use tokio::runtime::Handle;
@@ -265,6 +268,17 @@ mod user {
             sender.send(7)
         });
         assert_eq!(receiver.await, Ok(7));
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn deferred_wake() {
+        let mut futures = FuturesUnordered::from_iter([tokio::task::yield_now()]);
+        for _ in 0..2 {
+            assert_eq!(futures.next().now_or_never(), None);
+        }
+        tokio::task::yield_now().await;
+        assert_eq!(futures.next().now_or_never(), Some(Some(())));
     }
 
     async fn rely_on_order() {

@@ -23,8 +23,8 @@ pub(super) unsafe fn answer(number: c_long, arguments: [u64; 6]) -> Option<i64> 
     let [first, second, third, fourth, ..] = arguments;
     // SAFETY: says the caller.
     let real = || unsafe { real_call(number, &arguments) };
-    // SAFETY: it is used for the words that a call writes, unless their address is null.
     let put = |address: u64, word: u64| {
+        // SAFETY: it is used for the words that a call writes, unless their address is null.
         (address != 0).then(|| unsafe { (address as *mut u64).write_unaligned(word) })
     };
     // SAFETY: it is used for arguments that are paths.

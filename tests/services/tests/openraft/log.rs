@@ -24,8 +24,8 @@ pub enum Durability {
     Synced,
     /// A mistake: a power loss takes what the server has promised to keep.
     Unsynced,
-    /// A subtler mistake: the server trusts what it reads at its start. After a kill, the last change may be in the page cache only.
-    UnsyncedAtStart,
+    /// A subtler mistake: a vote waits for the sync of the next change. After a power loss, the server could vote twice in a term.
+    UnsyncedVotes,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -96,9 +96,7 @@ impl FileLog {
         report::recovered(&contents);
 
         file.set_len(len as u64)?;
-        if durability != Durability::UnsyncedAtStart {
-            file.sync_all()?;
-        }
+        file.sync_all()?;
         // The name of the file.
         File::open(Path::new(path).parent().unwrap_or(Path::new("/")))?.sync_all()?;
         report::persisted(&contents);
@@ -114,7 +112,13 @@ impl FileLog {
         let mut line = serde_json::to_vec(&change)?;
         line.push(b'\n');
         state.file.write_all(&line)?;
-        if state.durability != Durability::Unsynced {
+
+        let is_synced = match state.durability {
+            Durability::Synced => true,
+            Durability::Unsynced => false,
+            Durability::UnsyncedVotes => !matches!(change, Change::Vote(_)),
+        };
+        if is_synced {
             state.file.sync_data()?;
         }
 

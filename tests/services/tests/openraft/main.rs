@@ -189,9 +189,9 @@ fn task_nodes_follow_the_rules_of_raft() -> Simulation {
     store_with_oracles(Durability::Synced)
 }
 
-/// The oracles need only a kill between a write and its sync. Clients would notice nothing unless a power loss followed at once.
+/// The oracles object to the first vote. Clients would notice nothing without a power loss in an election with two candidates.
 #[sim_tokio::test]
 #[should_panic(expected = "persisted but not durable")]
-fn the_oracles_find_a_missing_sync_at_the_start() -> Simulation {
-    store_with_oracles(Durability::UnsyncedAtStart)
+fn the_oracles_find_a_vote_that_is_not_synced() -> Simulation {
+    store_with_oracles(Durability::UnsyncedVotes)
 }

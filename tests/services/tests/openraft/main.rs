@@ -148,6 +148,8 @@ fn store(durability: Durability, reads: Reads) -> Simulation {
         .processes(3, move |me| on_tokio(serve(me.id, durability, reads)))
         .workloads(2, |me| on_tokio(use_store(me.id.0.into())))
         .invariant(checks::linearizable::<Kv>)
+        // These tests show what clients alone can notice, so nothing checks the facts.
+        .known_failure("undecided: Raft facts")
         .faults(PlanConfig::all())
         .duration(Duration::from_secs(2))
 }

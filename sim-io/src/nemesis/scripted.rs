@@ -89,6 +89,8 @@ struct Active {
     effects: Vec<Effect>,
     /// The test has said how long it lasts.
     has_end: bool,
+    /// The file and line of its call.
+    place: String,
 }
 
 /// The scripted faults of a run.
@@ -100,6 +102,8 @@ pub(crate) struct Script {
     calls: Cell<u32>,
     /// The phase of faults is over.
     is_repaired: Cell<bool>,
+    /// The latest end that a workload has given to a fault.
+    last_end_ns: Cell<u64>,
     active: RefCell<Vec<Active>>,
     /// Nodes that would have started, if no scripted fault had named them.
     deferred: RefCell<Vec<NodeId>>,
@@ -157,8 +161,20 @@ impl Script {
         self.is_repaired.set(true);
 
         let is_at_work = |node| self.is_workload(node) && !has_exited(world, node);
-        // A workload that has stopped itself would never finish.
-        self.undo(world, |fault, effect| !is_at_work(fault.caller) || effect.stops(fault.caller));
+        for fault in self.active.borrow().iter().filter(|it| it.has_end && !self.is_workload(it.caller)) {
+            check_of_duration(world, &fault.place).not_applicable(
+                "the phase of faults has ended first; lengthen it with `Simulation::duration`",
+            );
+        }
+
+        // A workload that has stopped itself for ever would never finish.
+        let is_endless_stop = |fault: &Active, effect: Effect| !fault.has_end && effect.stops(fault.caller);
+        self.undo(world, |fault, effect| !is_at_work(fault.caller) || is_endless_stop(fault, effect));
+    }
+
+    /// Workloads need not make progress before this time.
+    pub fn last_end_ns(&self) -> u64 {
+        self.last_end_ns.get()
     }
 
     fn is_workload(&self, node: NodeId) -> bool {
@@ -228,7 +244,14 @@ impl Script {
 
         let (kind, nodes) = self.note_begin(world, id, &fault);
         let caller = world.owner().node;
-        self.active.borrow_mut().push(Active { id, kind, caller, effects: effects.clone(), has_end: false });
+        self.active.borrow_mut().push(Active {
+            id,
+            kind,
+            caller,
+            effects: effects.clone(),
+            has_end: false,
+            place: place.to_owned(),
+        });
 
         let net = world.device::<Net>();
         for effect in effects {
@@ -249,6 +272,12 @@ impl Script {
 
             // No later repair would come for a caller that can no longer finish.
             if script.is_repaired.get() {
+                let is_endless_pause =
+                    |it: &&Active| it.id == id && !it.has_end && it.effects.contains(&Effect::Paused(caller));
+                if let Some(pause) = script.active.borrow().iter().find(is_endless_pause) {
+                    check_of_duration(world, &pause.place)
+                        .not_applicable("after the phase of faults, a node that pauses itself needs `lasts`");
+                }
                 script.undo(world, |fault, effect| fault.id == id && !fault.has_end && effect.stops(caller));
             }
         });
@@ -329,10 +358,19 @@ impl Script {
 
         if let Some(fault) = self.active.borrow_mut().iter_mut().find(|fault| fault.id == id) {
             fault.has_end = true;
+            if self.is_workload(fault.caller) {
+                let end_ns = world.now_ns().saturating_add(after.as_nanos().try_into().unwrap_or(u64::MAX));
+                self.last_end_ns.update(|last_ns| last_ns.max(end_ns));
+            }
         }
         drop(world.spawn_on(Owner::HOST, "fault", id.into(), async move {
             sleep(after).await;
-            self.undo(&Handle::current(), |fault, _| fault.id == id);
+
+            let world = Handle::current();
+            if let Some(fault) = self.active.borrow().iter().find(|fault| fault.id == id) {
+                check_of_duration(&world, &fault.place).held(1, "fault");
+            }
+            self.undo(&world, |fault, _| fault.id == id);
         }));
     }
 
@@ -422,6 +460,11 @@ fn requested_check(world: &Handle, name: &str) -> CheckHandle {
     let check = world.check(name);
     check.need(Need::Requested);
     check
+}
+
+/// A test is no pass if a fault is cut short in all its seeds.
+fn check_of_duration(world: &Handle, place: &str) -> CheckHandle {
+    requested_check(world, &format!("the fault at {place} lasts its time"))
 }
 
 /// Reports to the check of a call whether it `has_targets`, and returns that.

@@ -25,6 +25,7 @@ use sim_runtime::verdict::Findings;
 
 use super::{CoreRun, MS, Phase};
 use crate::nemesis::Deploy;
+use crate::nemesis::scripted::Script;
 use crate::records::{DatagramDelivered, FlightDelivered};
 
 /// How many times the grace a run may take after the faults.
@@ -125,6 +126,7 @@ impl Invariant for WorkloadWatch {
     }
 
     fn at_limit(&mut self, view: &View<'_>) -> Option<AtLimit> {
+        self.from_ns = self.from_ns.max(Script::of(&sim_runtime::Handle::current()).last_end_ns());
         self.observe(view, &mut Findings::default());
         let grace_ns = self.grace_ns;
         let most_ns = self.from_ns.saturating_add(grace_ns.saturating_mul(MOST_GRACES));

@@ -254,6 +254,33 @@ fn a_workload_that_stops_itself_after_the_faults_goes_on() {
 }
 
 #[test]
+fn the_pause_of_a_workload_lasts_beyond_the_faults_and_the_grace() {
+    let simulation = with_client(|me| async move {
+        let before = Instant::now();
+        script::pause(me.id).lasts(90_000 * MS);
+        sleep(MS).await;
+        assert!(before.elapsed() >= 90_000 * MS);
+    });
+    passes(simulation.duration(100 * MS));
+}
+
+#[sim_io::test(seeds = 2)]
+#[should_panic(expected = "the phase of faults has ended first")]
+fn a_fault_of_a_script_that_is_cut_short_is_no_pass() -> Simulation {
+    with_client(|_| async {}).duration(100 * MS).script(|_| async { script::pause("server").lasts(200 * MS) })
+}
+
+#[sim_io::test(seeds = 2)]
+#[should_panic(expected = "a node that pauses itself needs `lasts`")]
+fn a_late_pause_that_ends_at_once_is_no_pass() -> Simulation {
+    with_client(|me| async move {
+        me.until(Phase::Recovery).await;
+        script::pause(me.id);
+        sleep(MS).await;
+    })
+}
+
+#[test]
 fn a_fault_ends_with_the_faults_or_with_its_workload() {
     let simulation = with_client(|_| async {
         script::partition("server", "client");

@@ -2,12 +2,12 @@
 //!
 //! Invariant: paths come from the program. Nothing is written outside the given folder, and no file is replaced.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use sim_guard::unwatched;
+use sim_ordered::OrderedMap;
 use sim_process::elf::{SEGMENT_BYTES, Segment};
 use sim_process::inspect::ProcessView;
 
@@ -36,7 +36,7 @@ pub fn write_sysroot(process: &ProcessView, folder: &Path) -> io::Result<()> {
         files.extend(
             debug_paths.iter().filter_map(|path| Some((PathBuf::from(path), process.file_of_image(path)?))),
         );
-        let mut copies: BTreeMap<PathBuf, &Path> = BTreeMap::new();
+        let mut copies: OrderedMap<PathBuf, &Path> = OrderedMap::new();
         for (path, real) in &files {
             let Some(place) = prepare_place(folder, path)?.filter(|it| !copies.contains_key(it)) else {
                 continue;
@@ -67,10 +67,10 @@ fn prepare_place(root: &Path, path: &Path) -> io::Result<Option<PathBuf>> {
 }
 
 /// The real file for each path by which a debugger looks for a mapped file.
-pub(crate) fn files(process: &ProcessView) -> BTreeMap<PathBuf, PathBuf> {
+pub(crate) fn files(process: &ProcessView) -> OrderedMap<PathBuf, PathBuf> {
     let mut mappings = process.mappings();
     mappings.retain(is_backed);
-    let mut files: BTreeMap<_, _> =
+    let mut files: OrderedMap<_, _> =
         mappings.iter().filter_map(|it| it.path.clone().zip(it.real.clone())).collect();
     // The dynamic linker knows a library by the link through which it has found it.
     for (name, address) in libraries(process).unwrap_or_default() {

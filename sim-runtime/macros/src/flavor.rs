@@ -7,6 +7,7 @@ pub(crate) const ARGUMENTS: &str = ", or tokio's `flavor`, `worker_threads`, `st
 pub(crate) struct Flavor {
     is_given: bool,
     has_threads: bool,
+    is_local: bool,
     worker_threads: Option<usize>,
     starts_paused: bool,
 }
@@ -18,7 +19,8 @@ impl Flavor {
         match (name, value) {
             ("flavor", "\"current_thread\"") => self.has_threads = false,
             ("flavor", "\"multi_thread\"") => self.has_threads = true,
-            ("flavor", _) => return Err(invalid("\"current_thread\" or \"multi_thread\"")),
+            ("flavor", "\"local\"") => self.is_local = true,
+            ("flavor", _) => return Err(invalid("\"current_thread\", \"local\" or \"multi_thread\"")),
             ("worker_threads", _) => {
                 let count = value.parse().ok().filter(|count| *count > 0);
                 self.worker_threads = Some(count.ok_or_else(|| invalid("a number above 0"))?);
@@ -40,7 +42,7 @@ impl Flavor {
 
     /// The last argument of `sim_tokio::attribute::run`.
     pub(crate) fn expression(&self) -> Result<String, String> {
-        let Self { is_given, has_threads, worker_threads, starts_paused } = *self;
+        let Self { is_given, has_threads, is_local, worker_threads, starts_paused } = *self;
         if !is_given {
             return Ok("::core::option::Option::None".to_owned());
         }
@@ -58,6 +60,7 @@ impl Flavor {
         Ok(format!(
             "::core::option::Option::Some(::sim_tokio::attribute::Flavor {{
                 has_threads: {has_threads},
+                is_local: {is_local},
                 builder: || {{
                     let mut builder = ::sim_tokio::attribute::Builder::{new}();
                     builder.enable_all(){setting};

@@ -144,8 +144,14 @@ fn expand(runner: &str, arguments: TokenStream, item: TokenStream) -> Result<Tok
              file: ::core::file!(), is_integration_test: ::core::option_env!(\"CARGO_TARGET_TMPDIR\").is_some(), \
              seeds: {seeds}, check_determinism: {check_determinism}, accept: &[{accept}] }}, {name}, {flavor});"
     );
-    let call: TokenStream = call.parse().map_err(|error| format!("{error:?}"))?;
     let (before, inner) = tokens.split_at(attributes);
+    let is_should_panic = |token: &TokenTree| matches!(token, TokenTree::Group(group) if group.stream().to_string() == "should_panic");
+    let call = if before.iter().any(is_should_panic) {
+        format!("{runner}::testing::expect_failure(|| {{ {call} }});")
+    } else {
+        call
+    };
+    let call: TokenStream = call.parse().map_err(|error| format!("{error:?}"))?;
     let body: TokenStream = inner.iter().cloned().chain(call).collect();
     let outer = format!("#[::core::prelude::v1::test] fn {name}()");
     let outer: TokenStream = outer.parse().map_err(|error| format!("{error:?}"))?;

@@ -23,7 +23,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::{env, fs, process, thread};
 
 use crate::determinism::Fresh;
-use crate::refused;
+use crate::{refused, should_panic};
 
 /// Starts the process of a test. An executable that has one runs each test with the attribute [`test`](macro@crate::test) in a
 /// process of its own.
@@ -36,6 +36,9 @@ const FAILURE: &str = "SIM_ALONE";
 
 /// The exit status of a test that asks for [`start_again`].
 const START_AGAIN: i32 = 75;
+
+/// The exit status of a test whose panic a plain `#[should_panic]` must not accept.
+const REJECTED: i32 = 3;
 
 static HAS_TESTS: AtomicBool = AtomicBool::new(false);
 
@@ -120,7 +123,7 @@ pub fn run(path: &str, test: impl FnOnce()) {
     let Err(payload) = catch_unwind(AssertUnwindSafe(test)) else { process::exit(0) };
     // Without a message the parent says that there is none.
     let _ = fs::write(file, message(&*payload));
-    process::exit(1);
+    process::exit(if should_panic::is_rejected() { REJECTED } else { 1 });
 }
 
 fn message(payload: &(dyn Any + Send)) -> &str {
@@ -163,6 +166,10 @@ fn run_alone(path: &str, starter @ Starter(start): &Starter, variables: Vec<(Str
         return run_alone(path, starter, variables);
     }
     if !status.success() {
+        if status.code() == Some(REJECTED) || message.is_err() {
+            should_panic::reject_next();
+        }
+
         // Otherwise it was printed there.
         let message = message.unwrap_or_else(|_| {
             let message = format!("the process of the test ended with {status}");

@@ -59,6 +59,7 @@ pub mod summary;
 #[doc(hidden)]
 pub mod page;
 pub mod testing;
+mod should_panic;
 pub mod shrink;
 pub mod explore;
 pub mod determinism;

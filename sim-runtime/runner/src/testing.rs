@@ -50,6 +50,9 @@ use crate::known::{self, KnownFailures};
 use crate::page::is_page;
 use crate::refused::{self, Collector};
 use crate::scenario::{Scenario, Timeline};
+use crate::should_panic;
+#[doc(hidden)]
+pub use crate::should_panic::expect_failure;
 use crate::shrink;
 use crate::summary::FailureSummary;
 use crate::traffic::Traffic;
@@ -178,6 +181,8 @@ pub struct Supervision<'a> {
     pub only_seed: Option<u64>,
     /// The test has no simulation of its own, to which it could add known failures.
     pub is_body: bool,
+    /// The test is written for `#[tokio::test]`, under which it does not panic if it never ends.
+    pub is_for_tokio: bool,
     /// Sees the run that ends the test, before anything is printed. It may [start the test again](alone::start_again).
     pub before_failure: Option<&'a dyn Fn(&FailedRun)>,
 }
@@ -217,7 +222,7 @@ enum Wanted {
 /// The value of a variable; an invalid one ends the test.
 #[doc(hidden)]
 pub fn valid<T>(value: Result<T, String>) -> T {
-    value.unwrap_or_else(|error| fail(format!("error: {error}")))
+    value.unwrap_or_else(|error| end_without_verdict(format!("error: {error}")))
 }
 
 fn wanted(test: &Test) -> Wanted {
@@ -321,6 +326,11 @@ where
     if let Some(pattern) = known.and(known::pattern_of(first)) {
         eprintln!("{}", known::advice_line(&known::advice_for_rust(&pattern)));
     }
+
+    let never_ends = matches!(first.category, Category::Stuck | Category::Livelock | Category::Hung);
+    if supervision.is_for_tokio && never_ends {
+        should_panic::reject_next();
+    }
     resume_unwind(Box::new(message))
 }
 
@@ -361,7 +371,10 @@ fn expect_deterministic<S: Scenario<Config: PartialEq, Plan: PartialEq>>(
 /// Ends a test that has no new failure, unless its runs are a pass. `known` is `None` if the scenario takes no patterns.
 fn expect_pass(test: &Test, summary: &Summary, known: Option<&KnownFailures>) {
     if let Some(run) = summary.failures.iter().find(|run| run.first.is_from_machine()) {
-        fail(format!("seed {}: undecided: {}: {}", run.seed, run.first.property, run.first.evidence));
+        end_without_verdict(format!(
+            "seed {}: undecided: {}: {}",
+            run.seed, run.first.property, run.first.evidence
+        ));
     }
 
     let evidence =
@@ -378,7 +391,7 @@ fn expect_pass(test: &Test, summary: &Summary, known: Option<&KnownFailures>) {
     let mut examples = conclusion.open_checks.iter().filter_map(|row| row.example.as_ref());
     let undecided_run = examples.find(|example| example.reason.is_some());
     lines.extend(undecided_run.map(|run| format!("  reproduce: {}", test.reproduce(run.seed))));
-    fail(lines.join("\n"))
+    end_without_verdict(lines.join("\n"))
 }
 
 /// Prints the log of a seed, and returns whether `SIM_LOGS` asks for that.
@@ -422,6 +435,13 @@ fn first_new_failure<'a>(
 fn fail(message: String) -> ! {
     eprintln!("{}", printable(&message));
     resume_unwind(Box::new(message))
+}
+
+/// Ends a test that has neither passed nor found a failure.
+#[doc(hidden)]
+pub fn end_without_verdict(message: String) -> ! {
+    should_panic::reject_next();
+    fail(message)
 }
 
 /// The file that a variable names.

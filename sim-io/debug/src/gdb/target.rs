@@ -1,6 +1,5 @@
 //! One program as the target of `gdbstub`. It can be read and not written, so the run stays the recorded one.
 
-use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::os::unix::ffi::OsStrExt;
 
@@ -21,6 +20,7 @@ use gdbstub::target::ext::host_io::HostIoOps;
 use gdbstub::target::ext::monitor_cmd::{ConsoleOutput, MonitorCmd, MonitorCmdOps};
 use gdbstub::target::ext::thread_extra_info::{ThreadExtraInfo, ThreadExtraInfoOps};
 use gdbstub::target::{Target, TargetError, TargetResult};
+use sim_ordered::OrderedMap;
 use sim_process::inspect::{ThreadView, Watchpoint};
 use sim_runtime::words::escaped;
 
@@ -45,9 +45,9 @@ pub(super) struct Debuggee {
     pub(super) traps: Traps,
     pub(super) motion: Motion,
     /// The contents of the files that gdb has open.
-    pub(super) open_files: BTreeMap<u32, Vec<u8>>,
+    pub(super) open_files: OrderedMap<u32, Vec<u8>>,
     /// The code at all breakpoints so far. Going back can come to a time before its library was loaded.
-    known_code: BTreeMap<u64, [u8; 4]>,
+    known_code: OrderedMap<u64, [u8; 4]>,
 }
 
 impl Debuggee {
@@ -57,8 +57,8 @@ impl Debuggee {
             traveller,
             traps: Traps::default(),
             motion,
-            open_files: BTreeMap::new(),
-            known_code: BTreeMap::new(),
+            open_files: OrderedMap::new(),
+            known_code: OrderedMap::new(),
         }
     }
 

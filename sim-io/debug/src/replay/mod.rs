@@ -20,6 +20,7 @@ mod orders;
 mod course;
 mod director;
 
+use std::any::Any;
 use std::cell::RefCell;
 use std::panic::resume_unwind;
 use std::rc::Rc;
@@ -102,9 +103,13 @@ impl Replay {
         &self,
         look: impl FnOnce(&mut Scene<'_>) -> T + Send + 'static,
     ) -> T {
-        let (result, received) = channel();
-        let _ = self.messages.send(Message::Look(Box::new(move |scene| drop(result.send(look(scene))))));
-        received.recv().expect("a run that has stopped answers")
+        // Each type of message would compile its own copy of std's channels.
+        let (result, received) = channel::<Box<dyn Any + Send>>();
+        let answer = move |scene: &mut Scene<'_>| drop(result.send(Box::new(look(scene))));
+        let _ = self.messages.send(Message::Look(Box::new(answer)));
+
+        let answer = received.recv().expect("a run that has stopped answers");
+        *answer.downcast().expect("it is the result of `look`")
     }
 
     /// During a stop: lets the run go on to its end.

@@ -1,7 +1,6 @@
 //! The programs that run at a moment. A process has a new one after each `execve`.
 
-use std::collections::BTreeMap;
-
+use sim_ordered::OrderedMap;
 use sim_process::inspect::{ProcessView, processes};
 use sim_runtime::NodeId;
 
@@ -18,7 +17,7 @@ pub(crate) struct Program {
     pub(crate) process: ProcessId,
     pub(crate) stretches: u64,
     /// For each thread, its last stretch that has ended.
-    pub(crate) finished: BTreeMap<u32, u64>,
+    pub(crate) finished: OrderedMap<u32, u64>,
 }
 
 impl Program {
@@ -36,14 +35,14 @@ impl Program {
 pub(crate) struct Programs {
     /// The number of the latest stretch of the run.
     pub(crate) stretch: u64,
-    living: BTreeMap<ProcessId, Program>,
+    living: OrderedMap<ProcessId, Program>,
 }
 
 impl Programs {
     pub(crate) fn begin_stretch(&mut self, process: ProcessId) {
         self.stretch += 1;
         let id = ProgramId(self.stretch);
-        let new = || Program { id, process, stretches: 0, finished: BTreeMap::new() };
+        let new = || Program { id, process, stretches: 0, finished: OrderedMap::new() };
         self.living.entry(process).or_insert_with(new).stretches += 1;
     }
 

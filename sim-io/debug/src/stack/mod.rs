@@ -15,12 +15,12 @@ mod goroutines;
 pub(crate) mod text;
 
 use std::cell::{OnceCell, RefCell};
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use sim_guard::unwatched;
+use sim_ordered::OrderedMap;
 use sim_process::inspect::{
     Caller, Fault, FrameReader, Frames, FunctionFinder, InterpretedFunction, Location, Mapping, Object,
     ProcessView, ThreadView,
@@ -169,10 +169,10 @@ struct ProcessSpace<'a> {
     process: &'a ProcessView,
     mappings: Vec<Mapping>,
     /// Each with the first word of the next page.
-    pages: RefCell<BTreeMap<u64, Vec<u8>>>,
+    pages: RefCell<OrderedMap<u64, Vec<u8>>>,
     cache: RefCell<std::sync::MutexGuard<'static, cache::Cache>>,
     /// By the start of a mapping. Finding a key takes a dozen system calls.
-    keys: RefCell<BTreeMap<u64, Option<cache::Key>>>,
+    keys: RefCell<OrderedMap<u64, Option<cache::Key>>>,
     java: OnceCell<Option<java::Structures>>,
 }
 

@@ -1,8 +1,8 @@
 //! Stacks as text. Names come from the program, so their control characters are escaped.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
+use sim_ordered::OrderedMap;
 use sim_process::inspect::{ProcessView, ThreadView};
 use sim_runtime::words::{counted, escaped};
 
@@ -87,7 +87,7 @@ pub fn stacks(process: &ProcessView) -> String {
         text += &format!("{noun} {}{more}{call}:\n", names.join(", "));
         lines.iter().for_each(|line| text += &format!("  {line}\n"));
     }
-    let mut counts = BTreeMap::new();
+    let mut counts = OrderedMap::new();
     for stack in sim_guard::unwatched(|| goroutines::blocked(process)).unwrap_or_default() {
         *counts.entry(stack.lines().join("\n  ")).or_insert(0) += 1;
     }

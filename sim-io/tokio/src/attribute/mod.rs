@@ -7,7 +7,8 @@
 //!                             └──a seed fails──► that seed alone ──passes──────► processes
 //! ```
 //!
-//! Invariant: the failure of a task node is reported only if its seed also fails with fresh statics.
+//! Invariants: the failure of a task node is reported only if its seed also fails with fresh statics; a test that has crashed does
+//! not pass.
 
 mod trial;
 mod node;
@@ -25,6 +26,7 @@ use sim_runner::campaign::FailedRun;
 use sim_runner::testing::{self, Outcome, Supervision, Test};
 use sim_runner::variables::{self, TokioNode};
 pub use tokio::runtime::Builder;
+use tokio::task::LocalSet;
 
 use self::node::Body;
 use self::trial::Reach;
@@ -36,12 +38,17 @@ const SUSPECT: &str = "SIM_TOKIO_SUSPECT";
 
 const USES_STATICS: &str = "the test depends on statics, which its seeds would share";
 
+const CRASH_IS_UNEXPLAINED: &str = "not a pass: the test crashes in a task node, but in no process
+  note: an error in unsafe code can depend on the layout of memory, or on statics that earlier seeds have used
+  help: `SIM_TOKIO=task` repeats the crash, also in a debugger, and `SIM_TOKIO=process` runs only processes";
+
 /// The arguments of `#[tokio::test]`.
 #[derive(Copy, Clone)]
 pub struct Flavor {
     /// It is written in the test's crate, whose features of tokio it may need.
     pub builder: fn() -> Builder,
     pub has_threads: bool,
+    pub is_local: bool,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -55,11 +62,19 @@ enum Stage {
     /// The same for a body that starts threads or programs, for which our executor does not wait.
     PlainWithThreads,
     Tasks,
+    /// A task node has ended the test's process. Node processes may show the seed and the stack.
+    AfterCrash,
 }
 
 impl Stage {
-    const ALL: [Self; 5] =
-        [Self::SecondTrial, Self::PlainWithThreads, Self::Plain, Self::PlainForNow, Self::Tasks];
+    const ALL: [Self; 6] = [
+        Self::SecondTrial,
+        Self::PlainWithThreads,
+        Self::Plain,
+        Self::PlainForNow,
+        Self::Tasks,
+        Self::AfterCrash,
+    ];
 
     fn name(self) -> &'static str {
         match self {
@@ -68,6 +83,7 @@ impl Stage {
             Self::PlainForNow => "plain for now",
             Self::PlainWithThreads => "plain with threads",
             Self::Tasks => "tasks",
+            Self::AfterCrash => "after a crash",
         }
     }
 
@@ -96,12 +112,17 @@ where
 #[track_caller]
 fn run_body(test: &Test, body: Body, flavor: Option<Flavor>) {
     let place = Location::caller();
+    let body = if flavor.is_some_and(|flavor| flavor.is_local) { with_local_set(body) } else { body };
     let kind = testing::valid(variables::check_for_runs().and(variables::tokio_node()));
     let builder = flavor.map_or(Builder::new_current_thread as fn() -> Builder, |flavor| flavor.builder);
     let simulation =
         node::simulation(test, body.clone(), kind.unwrap_or(TokioNode::Task), builder).into_core();
-    let usual =
-        Supervision { is_serial: kind == Some(TokioNode::Task), is_body: true, ..Supervision::default() };
+    let usual = Supervision {
+        is_serial: kind == Some(TokioNode::Task),
+        is_body: true,
+        is_for_tokio: kind.is_some(),
+        ..Supervision::default()
+    };
 
     alone::run(&test.path(), || match (kind, Stage::current()) {
         (None, None) => first_stage(test, &body, flavor).start(None),
@@ -113,13 +134,29 @@ fn run_body(test: &Test, body: Body, flavor: Option<Flavor>) {
         (Some(TokioNode::Task), Some(stage)) => {
             alone::start_again_after_crash(
                 &note(test, "a task node has crashed"),
-                &[TokioNode::Process.variable()],
+                &[TokioNode::Process.variable(), (STAGE, Stage::AfterCrash.name())],
             );
             supervise(test, stage, usual, |supervision| simulation.run_as_supervised_test(test, supervision));
+        }
+        (Some(TokioNode::Process), Some(Stage::AfterCrash)) => {
+            simulation.run_as_supervised_test(test, &usual);
+            testing::end_without_verdict(CRASH_IS_UNEXPLAINED.to_owned());
         }
         // Processes are the last resort, and a user who asks for task nodes gets no others.
         (Some(_), _) => simulation.run_as_supervised_test(test, &usual),
     });
+}
+
+/// Lets every task call `spawn_local`, as tokio's `LocalRuntime` does. Our oldest tokio has no stable one.
+fn with_local_set(body: Body) -> Body {
+    Arc::new(move || {
+        let main = body();
+        Box::pin(async {
+            let tasks = LocalSet::new();
+            let _entered = tasks.enter();
+            tasks.run_until(main).await
+        })
+    })
 }
 
 /// `tokio::select!` needs no runtime.

@@ -28,6 +28,7 @@ fn usual_bodies_need_no_process() {
     for test in [
         "sockets_and_files",
         "paused",
+        "local",
         "long_sleep",
         "joined_panic",
         "late_tokio",
@@ -105,6 +106,44 @@ fn a_segmentation_fault_gets_its_seed() {
 }
 
 #[test]
+fn a_crash_that_no_process_repeats_is_no_pass() {
+    assert_has(&output("late_fault", &[], false), &["not a pass: the test crashes in a task node"]);
+    output("late_fault", &[("SIM_TOKIO", "process")], true);
+}
+
+#[test]
+fn should_panic_accepts_only_a_failure() {
+    output("panic_beside_thread", &[], true);
+
+    for (test, variable) in [
+        ("panic_beside_thread", ("SIM_TOKIO", "task")),
+        ("panic_beside_thread", ("SIM_SEEDS", "many")),
+        ("deadlock_for_panic", ("SIM_SEEDS", "1")),
+        ("refusal_for_panic", ("SIM_SEEDS", "1")),
+    ] {
+        assert_has(&output(test, &[variable], false), &["not the panic that `#[should_panic]` expects"]);
+    }
+}
+
+#[test_needs::needs(gdb)]
+#[test]
+fn gdb_stops_in_a_task_node_as_the_manual_says() {
+    let mut gdb = Command::new("gdb");
+    gdb.args(["-batch", "-nx", "-iex", "set debuginfod enabled off"]);
+    for command in
+        ["handle SIGSYS nostop noprint pass", "break it::attribute::user::double", "run", "continue"]
+    {
+        gdb.args(["-ex", command]);
+    }
+    gdb.arg("--args").arg(std::env::current_exe().unwrap());
+    gdb.args(["attribute::user::local", "--exact", "--ignored"])
+        .envs([("SIM_SEED", "2"), ("SIM_TOKIO", "task")]);
+
+    let output = gdb.stdin(Stdio::null()).output().unwrap();
+    assert_has(&String::from_utf8_lossy(&output.stdout), &["double (number=7)", "1 passed"]);
+}
+
+#[test]
 fn an_exit_in_a_task_node_is_no_pass() {
     assert_has(
         &output("exit", &[("SIM_TOKIO", "task")], false),
@@ -121,9 +160,11 @@ mod user {
 
     use futures::stream::FuturesUnordered;
     use futures::{FutureExt, StreamExt};
+    use sim_tokio::{Simulation, on_tokio_task};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::{TcpListener, TcpStream};
     use tokio::runtime::Handle;
+    use tokio::task::spawn_local;
     use tokio::time::{Instant, sleep};
 
     const DAY: Duration = Duration::from_secs(86_400);
@@ -279,6 +320,54 @@ mod user {
         }
         tokio::task::yield_now().await;
         assert_eq!(futures.next().now_or_never(), Some(Some(())));
+    }
+
+    #[inline(never)]
+    fn double(number: u32) -> u32 {
+        2 * number
+    }
+
+    #[sim_tokio::test(seeds = 10, flavor = "local")]
+    #[ignore = "its caller runs it"]
+    async fn local() {
+        let number = std::rc::Rc::new(7);
+        assert_eq!(spawn_local(async move { double(*number) }).await.unwrap(), 14);
+
+        let nested = tokio::spawn(async { spawn_local(sleep(DAY)).await });
+        nested.await.unwrap().unwrap();
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    #[allow(unsafe_code, reason = "the defect")]
+    async fn late_fault() {
+        static FREED: OnceLock<()> = OnceLock::new();
+        sleep(DAY).await;
+        if FREED.set(()).is_err() {
+            unsafe { std::ptr::dangling_mut::<u8>().write_volatile(0) };
+        }
+    }
+
+    #[should_panic]
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn panic_beside_thread() {
+        sleep(DAY).await;
+        thread::spawn(|| panic!("expected")).join().unwrap()
+    }
+
+    #[sim_tokio::test]
+    #[should_panic]
+    #[ignore = "its caller runs it"]
+    async fn deadlock_for_panic() {
+        tokio::spawn(std::future::pending::<()>()).await.unwrap();
+    }
+
+    #[sim_tokio::test]
+    #[should_panic]
+    #[ignore = "its caller runs it"]
+    fn refusal_for_panic() -> Simulation {
+        Simulation::new("thread").workloads(1, |_| on_tokio_task(async { drop(thread::spawn(|| {})) }))
     }
 
     async fn rely_on_order() {

@@ -1,6 +1,6 @@
 //! The tables in which HotSpot describes its own structures, and its compressed numbers.
 
-use std::collections::BTreeMap;
+use sim_ordered::OrderedMap;
 
 use crate::binary::registers::ReadWord;
 
@@ -9,7 +9,7 @@ const MAX_NAME_BYTES: u64 = 200;
 
 /// By `Type::field`, the offset of a field or the address of a static one. By `Type`, its size.
 #[derive(Clone)]
-pub(crate) struct Structures(pub(super) BTreeMap<String, u64>);
+pub(crate) struct Structures(pub(super) OrderedMap<String, u64>);
 
 impl Structures {
     /// From the addresses of `gHotSpotVMStructs` and `gHotSpotVMTypes`.

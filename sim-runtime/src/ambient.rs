@@ -227,7 +227,7 @@ impl Core {
     }
 
     #[inline]
-    fn read_clock_ns(&self, clock: Clock) -> u64 {
+    pub(crate) fn read_clock_ns(&self, clock: Clock) -> u64 {
         self.note_reading();
         let now_ns = self.now_ns.get();
         let node_clock = self.clock_of_current_node();
@@ -319,12 +319,6 @@ impl Handle {
     pub fn fill_with_entropy(&self, host_call: HostCall, buffer: &mut [u8]) {
         // As for calls that are intercepted: what happens here is not the program's.
         sim_guard::unwatched(|| self.core.fill_random(host_call, &UNVARIED, buffer));
-    }
-
-    /// What a clock shows to the code that runs now. Checks of determinism do not vary it.
-    #[doc(hidden)]
-    pub fn read_clock_ns(&self, clock: Clock) -> u64 {
-        self.core.read_clock_ns(clock)
     }
 
     /// A host call was made under [`Policy::Forbid`]: the run ends.

@@ -326,7 +326,7 @@ impl Subscriber for Capture {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
         let is_detail = *metadata.level() > EXPORTED_LEVEL;
         let is_noise =
-            || (metadata.is_span() || crate::guest::usher().is_some()) && is_of_library(metadata.file());
+            || (metadata.is_span() || crate::guest::hooks().is_some()) && is_of_library(metadata.file());
         (metadata.is_event() || metadata.is_span()) && !(is_detail && (is_exporting() || is_noise()))
     }
     fn new_span(&self, span: &Attributes<'_>) -> Id {

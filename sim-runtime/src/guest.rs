@@ -7,6 +7,7 @@
 
 use std::cell::Cell;
 
+use sim_guard::Clock;
 use tracing_core::{Dispatch, dispatcher};
 
 use crate::context;
@@ -15,7 +16,7 @@ use crate::process_exit;
 use crate::query::{self, Topic};
 
 /// What the world needs from the owner of a guest thread.
-pub struct Usher {
+pub struct GuestHooks {
     /// Calls a function on the thread of the world.
     pub call_outside: fn(&mut dyn FnMut()),
     /// Whether the guest's program is over, so that it only runs to free its memory.
@@ -23,25 +24,25 @@ pub struct Usher {
 }
 
 thread_local! {
-    static USHER: Cell<Option<&'static Usher>> = const { Cell::new(None) };
+    static HOOKS: Cell<Option<&'static GuestHooks>> = const { Cell::new(None) };
 }
 
 /// Gives guest threads access to a world.
-pub struct Invitation {
+pub struct WorldAccess {
     world: Handle,
     /// All threads of a run share its spans.
     dispatch: Dispatch,
 }
 
-impl Invitation {
+impl WorldAccess {
     /// To be called on the thread of `world`.
     pub fn to(world: Handle) -> Self {
         Self { world, dispatch: dispatcher::get_default(Dispatch::clone) }
     }
 
     /// Makes the calling thread a guest, until [`leave`].
-    pub fn accept(&self, usher: &'static Usher) {
-        USHER.set(Some(usher));
+    pub fn enter(&self, hooks: &'static GuestHooks) {
+        HOOKS.set(Some(hooks));
         context::replace(Some(self.world.clone()));
         std::mem::forget(dispatcher::set_default(&self.dispatch));
     }
@@ -53,16 +54,21 @@ pub fn leave() {
 }
 
 /// `None` unless the caller is a guest.
-pub(crate) fn usher() -> Option<&'static Usher> {
-    USHER.get()
+pub(crate) fn hooks() -> Option<&'static GuestHooks> {
+    HOOKS.get()
 }
 
 /// Calls `work`, which may run the code of other nodes, with the thread-locals of the world.
 pub fn as_host(mut work: impl FnMut()) {
-    match usher() {
-        Some(usher) => (usher.call_outside)(&mut work),
+    match hooks() {
+        Some(hooks) => (hooks.call_outside)(&mut work),
         None => work(),
     }
+}
+
+/// What a clock shows to the calling guest. Checks of determinism do not vary it.
+pub fn read_clock_ns(clock: Clock) -> u64 {
+    context::with(|world| world.core.read_clock_ns(clock)).expect("the caller is a guest")
 }
 
 /// The main future of the calling guest or node process has panicked. That ends the run, also if the program survives other panics.
@@ -88,7 +94,7 @@ impl Handle {
     }
 
     /// Calls `code`, whose events and failures do not count.
-    pub fn off_the_record(&self, code: impl FnOnce()) {
+    pub fn unobserved(&self, code: impl FnOnce()) {
         let before = self.core.observing.replace(true);
         let failures = self.core.findings.borrow().failures.len();
         code();

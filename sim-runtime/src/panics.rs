@@ -66,8 +66,8 @@ pub(crate) fn capture_panics() {
 fn note(world: &Handle, info: &PanicHookInfo<'_>) {
     let message = panic_message(info.payload());
     let place = place_of(info);
-    if let Some(usher) = guest::usher() {
-        return note_in_guest(world, usher, &place, message);
+    if let Some(hooks) = guest::hooks() {
+        return note_in_guest(world, hooks, &place, message);
     }
 
     // The slot is gone when the thread ends.
@@ -87,11 +87,11 @@ fn note(world: &Handle, info: &PanicHookInfo<'_>) {
 }
 
 /// As in a node process, no task of ours catches this panic.
-fn note_in_guest(world: &Handle, usher: &guest::Usher, place: &str, message: &str) {
+fn note_in_guest(world: &Handle, hooks: &guest::GuestHooks, place: &str, message: &str) {
     /// A guest that was killed gets errors, at which it may panic with a lock that outlives it.
     static MAY_HAVE_POISONED: AtomicBool = AtomicBool::new(false);
 
-    if (usher.is_over)() {
+    if (hooks.is_over)() {
         MAY_HAVE_POISONED.store(true, Ordering::Relaxed);
     } else if message.contains("PoisonError")
         && MAY_HAVE_POISONED.load(Ordering::Relaxed)
@@ -112,7 +112,7 @@ pub(crate) fn without_task_ids(message: &str) -> String {
         ("task ", " was cancelled"),
     ];
     let mut text = message.to_owned();
-    if guest::usher().is_none() {
+    if guest::hooks().is_none() {
         return text;
     }
 

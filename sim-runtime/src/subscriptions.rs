@@ -16,7 +16,7 @@ use std::fmt;
 use sim_ordered::{CompactSort, OrderedMap, OrderedSet};
 
 use crate::check::CheckTable;
-use crate::trace::{EventCaptured, Kind, LibraryEvent, OPEN_KINDS, Payload};
+use crate::trace::{EventCaptured, Kind, LibraryEvent, OPEN_KINDS, Payload, kinds_of_concern};
 use crate::words::counted;
 use crate::world::World;
 
@@ -74,11 +74,13 @@ impl Subscriptions {
         invariant: &'static str,
         concerns: impl Fn(Kind) -> bool,
     ) {
-        let (wanted, others): (Vec<Kind>, Vec<Kind>) =
-            (0..OPEN_KINDS).map(Kind).partition(|kind| concerns(*kind));
-        let is_event = |kind: &Kind| [EventCaptured::KIND, LibraryEvent::KIND].contains(kind);
-        let wanted: Vec<Kind> = wanted.into_iter().filter(|kind| !is_event(kind)).collect();
-        if !wanted.is_empty() && !others.is_empty() {
+        let mut wanted = kinds_of_concern(concerns);
+        if wanted.len() == usize::from(OPEN_KINDS) {
+            return;
+        }
+
+        wanted.retain(|kind| ![EventCaptured::KIND, LibraryEvent::KIND].contains(kind));
+        if !wanted.is_empty() {
             self.0.push(Subscription { place, invariant, subject: Subject::Records(wanted) });
         }
     }

@@ -131,7 +131,7 @@ impl Default for Timers {
             batch: Vec::new(),
             late: BinaryHeap::new(),
             dead: 0,
-            heads: vec![NIL; LISTS].try_into().expect("the lengths are equal"),
+            heads: Box::new([NIL; LISTS]),
             occupied: [0; WORDS],
             near_words: 0,
             current_tick: 0,

@@ -52,6 +52,20 @@ impl Kinds {
     }
 }
 
+/// The kinds below [`OPEN_KINDS`] for which `concerns` is true.
+pub(crate) fn kinds_of_concern(concerns: impl Fn(Kind) -> bool) -> Vec<Kind> {
+    // Each run asks each invariant. In a debug build, an iterator would make that a tenth of a short run.
+    let mut kinds = Vec::new();
+    let mut kind = 0;
+    while kind < OPEN_KINDS {
+        if concerns(Kind(kind)) {
+            kinds.push(Kind(kind));
+        }
+        kind += 1;
+    }
+    kinds
+}
+
 /// The records of one run.
 #[derive(Debug)]
 pub(crate) struct Trace {
@@ -99,11 +113,14 @@ impl Digests {
 impl Trace {
     pub(crate) fn new(keep: bool) -> Self {
         let records = Vec::with_capacity(MOST_HELD);
+        let mut interests = [0; OPEN_KINDS as usize + 1];
+        interests[usize::from(OPEN_KINDS)] = USUAL;
+
         Self {
             records,
             base: 0,
             seen: 0,
-            interests: std::array::from_fn(|kind| if kind == OPEN_KINDS.into() { USUAL } else { 0 }),
+            interests,
             occurred: Kinds::NONE,
             wants_look: 0,
             look_due: MOST_HELD,
@@ -144,9 +161,9 @@ impl Trace {
 
     /// From now on records of these kinds are looked at after the step that leaves them.
     pub(crate) fn look_at(&mut self, list: u8, concerns: impl Fn(Kind) -> bool) {
-        (0..OPEN_KINDS)
-            .filter(|kind| concerns(Kind(*kind)))
-            .for_each(|kind| self.interests[usize::from(kind)] |= list);
+        for Kind(kind) in kinds_of_concern(concerns) {
+            self.interests[usize::from(kind)] |= list;
+        }
     }
 
     /// How many records there have been.

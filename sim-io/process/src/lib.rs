@@ -20,7 +20,7 @@
 //! |---|---|
 //! | `program` | [`Process`], the main future of a node, and [`Container`] |
 //! | `task` | task nodes, which use the same handlers without a process |
-//! | `companion` | statics of libraries that a fork must not inherit |
+//! | `fork_hooks` | statics of libraries that a fork must not inherit |
 //! | `faults` | [`kill_process`] and [`hold_threads`] |
 //! | `run` | the loop that runs one thread at a time |
 //! | `syscalls` | the table of system calls, and their handlers |
@@ -56,7 +56,7 @@ mod program;
 #[doc(hidden)]
 pub mod task;
 #[doc(hidden)]
-pub mod companion;
+pub mod fork_hooks;
 #[cfg(supported)]
 mod run;
 #[doc(hidden)]

@@ -209,7 +209,8 @@ impl Moments {
 
     /// Whether a fault is due on `node`.
     pub(super) fn holds(&self, node: NodeId) -> bool {
-        self.holds.borrow().iter().any(|hold| hold.node == node)
+        let holds = &*self.holds.borrow();
+        !holds.is_empty() && holds.iter().any(|hold| hold.node == node)
     }
 
     /// `Pending` while a fault is due on `node`.

@@ -87,9 +87,10 @@ impl OutgoingDatagram<'_> {
 impl Net {
     /// Sets how harsh the links are from now on.
     pub fn configure(&self, config: NetConfig) {
-        let net = &mut self.network.borrow_mut().net;
+        let Network { net, streams, .. } = &mut *self.network.borrow_mut();
         net.config = config;
         net.links.forget_conditions();
+        streams.note_new_settings();
     }
 
     /// How harsh the links are.

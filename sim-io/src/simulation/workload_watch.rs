@@ -107,7 +107,7 @@ impl Invariant for WorkloadWatch {
 
     /// Deliveries are many, and are looked at together with what comes later.
     fn concerns(&self, kind: Kind) -> bool {
-        [NodeDown::KIND, EventCaptured::KIND].contains(&kind)
+        matches!(kind, NodeDown::KIND | EventCaptured::KIND)
     }
 
     fn observe(&mut self, view: &View<'_>, _found: &mut Findings) {

@@ -132,8 +132,8 @@ pub(crate) fn process_clock_ns(clock: Clock) -> Option<u64> {
 /// Has the watcher of this thread, if any, answer. It is not watched meanwhile.
 #[inline]
 pub(crate) fn ask<R>(f: impl FnOnce(&dyn Watcher) -> R) -> Option<R> {
-    let pointer = WATCHER.get()?;
-    let _restore = Restore(WATCHER.replace(None));
+    let pointer = WATCHER.replace(None)?;
+    let _restore = Restore(Some(pointer));
     // SAFETY: a pointer in the slot belongs to a call of `watched` on this thread that has not returned, so what it
     // points to is alive and borrowed shared.
     Some(f(unsafe { pointer.as_ref() }))

@@ -66,7 +66,9 @@ pub fn isolated<R: Send>(run: impl FnOnce(RunContext) -> R + Send) -> R {
     let hung_after = hung_after();
     let limit = Limit::of(1);
     let progress = Arc::new(RunMonitor::with_limit(hung_after));
-    on_new_thread(&progress, run, |ended| end_process_if_hung(&progress, hung_after, limit, ended))
+    on_new_thread(&progress, run, &mut |ended| {
+        end_process_if_hung(&progress, hung_after, limit.as_ref(), ended)
+    })
 }
 
 /// The same, where the caller has a watchdog that looks at `progress`.
@@ -74,14 +76,25 @@ pub(crate) fn isolated_with<R: Send>(
     progress: &Arc<RunMonitor>,
     run: impl FnOnce(RunContext) -> R + Send,
 ) -> R {
-    on_new_thread(progress, run, |_| {})
+    on_new_thread(progress, run, &mut |_| {})
 }
 
 fn on_new_thread<R: Send>(
     progress: &Arc<RunMonitor>,
     run: impl FnOnce(RunContext) -> R + Send,
-    watch: impl FnOnce(&Receiver<()>),
+    watch: &mut dyn FnMut(&Receiver<()>),
 ) -> R {
+    let mut result = None;
+    run_on_new_thread(progress, Box::new(|context| result = Some(run(context))), watch);
+    result.expect("the run has returned")
+}
+
+/// Not generic, since each caller would compile its own copy of std's threads.
+fn run_on_new_thread(
+    progress: &Arc<RunMonitor>,
+    run: Box<dyn FnOnce(RunContext) + Send + '_>,
+    watch: &mut dyn FnMut(&Receiver<()>),
+) {
     let is_repeat = is_repeat();
     // The caller may be a run itself.
     outside(|| {
@@ -108,7 +121,7 @@ fn on_new_thread<R: Send>(
 fn end_process_if_hung(
     progress: &Arc<RunMonitor>,
     hung_after: Duration,
-    limit: Option<Limit>,
+    limit: Option<&Limit>,
     ended: &Receiver<()>,
 ) {
     // Checks are counted, not seconds: a process that was stopped, as by a debugger, is not hung.
@@ -119,7 +132,7 @@ fn end_process_if_hung(
     while ended.recv_timeout(EVERY) == Err(RecvTimeoutError::Timeout) {
         interruption::act_if_overdue();
         age += EVERY;
-        if let Some(limit) = &limit {
+        if let Some(limit) = limit {
             limit.end_process_if_overdue(age);
         }
 

@@ -20,6 +20,7 @@ mod words;
 mod tests;
 
 use sim_io::story::output::Severity;
+use sim_ordered::CompactSort;
 use sim_runtime::details::Cause;
 use sim_runtime::rng::hash_bytes;
 
@@ -59,7 +60,7 @@ pub(crate) fn read<'a>(lines: impl Iterator<Item = &'a Line>, status: i32, exit_
     let mut messages = traces::messages(&stdout);
     messages.extend(traces::messages(&stderr));
     messages.retain(|message| !message.is_routine());
-    messages.sort_by_key(|message| message.line.number);
+    messages.compact_sort_by_key(|message| message.line.number);
     match messages.iter().rposition(|message| message.severity == Severity::Fatal) {
         // A handler of the signal may print a long report.
         Some(fatal) if is_crash => messages.truncate(fatal + 1 + usize::from(messages[fatal].is_vague())),
@@ -94,7 +95,7 @@ fn choose(messages: &[Message<'_>]) -> Vec<usize> {
     if messages[statement].severity < Severity::Fatal {
         chosen.extend((statement + 1..messages.len()).take(MOST_VAGUE));
     }
-    chosen.sort_unstable();
+    chosen.compact_sort();
     chosen
 }
 

@@ -64,7 +64,10 @@ impl Descriptors {
     }
 
     pub(crate) fn get(&self, fd: Fd) -> Result<Rc<OpenFile>> {
-        self.with(fd, |descriptor| descriptor.file.clone())
+        match self.open.borrow().get(&fd) {
+            Some(descriptor) => Ok(descriptor.file.clone()),
+            None => Err(Errno(libc::EBADF)),
+        }
     }
 
     pub(crate) fn closes_on_exec(&self, fd: Fd) -> Result<bool> {
@@ -88,14 +91,14 @@ impl Descriptors {
     /// The lowest free number from `least` on, if that is below `limit`.
     pub(crate) fn lowest_free(&self, least: Fd, limit: u64) -> Result<Fd> {
         let start = least.max(self.first_free.get());
-        let used = self
-            .open
-            .borrow()
-            .range(start..)
-            .zip(start.0..)
-            .take_while(|((fd, _), next)| fd.0 == *next)
-            .count();
-        let free = Fd(start.0 + used as c_int);
+        let open = self.open.borrow();
+        let mut free = start;
+        for (used, _) in open.range(start..) {
+            if *used != free {
+                break;
+            }
+            free.0 += 1;
+        }
         if start == self.first_free.get() {
             self.first_free.set(free);
         }

@@ -15,7 +15,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 use std::process::Command;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 use std::{env, fs};
 
 use sim_ordered::OrderedMap;
@@ -96,7 +96,7 @@ struct Entry {
 
 /// The grants of one machine. Keys are absolute, without `.` and `..`. Methods that add or find read the real file system.
 #[derive(Clone, Default, Debug)]
-pub(crate) struct Grants(OrderedMap<OsString, Entry>);
+pub(crate) struct Grants(Arc<OrderedMap<OsString, Entry>>);
 
 static SYSTEM: LazyLock<Grants> = LazyLock::new(|| {
     let mut grants = Grants::default();
@@ -180,7 +180,9 @@ impl Grants {
 
     fn insert(&mut self, path: &Path, mut grant: Grant, is_listed: bool) {
         for path in path.ancestors() {
-            let entry = self.0.entry(path.into()).or_insert(Entry { grant: Grant::Ancestor, is_listed });
+            let entry = Arc::make_mut(&mut self.0)
+                .entry(path.into())
+                .or_insert(Entry { grant: Grant::Ancestor, is_listed });
             entry.is_listed |= is_listed;
             if grant > entry.grant {
                 entry.grant = grant;

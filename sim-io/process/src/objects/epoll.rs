@@ -9,6 +9,7 @@
 //! and its open file, and lasts until that file is closed everywhere.
 
 use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
 use std::ffi::c_int;
 use std::path::PathBuf;
 use std::rc::{Rc, Weak};
@@ -36,8 +37,8 @@ struct Interest {
     request: Cell<libc::epoll_event>,
     /// Empty after a one-shot interest was reported.
     wanted: Cell<Events>,
-    /// Its key in the ready list.
-    ticket: Cell<Option<u64>>,
+    /// Whether it is in the ready list, or is being reported.
+    is_listed: Cell<bool>,
     _charge: Charge,
 }
 
@@ -55,17 +56,11 @@ impl Interest {
 
 impl Watcher for Interest {
     fn notify(&self, events: Events) {
-        if let Some(epoll) = self.epoll.upgrade().filter(|_| events.intersects(self.wanted.get())) {
+        if let Some(epoll) = self.epoll.upgrade()
+            && events.intersects(self.wanted.get())
+        {
             epoll.enqueue(self);
             epoll.queue.notify(Events::IN);
-        }
-    }
-}
-
-impl Drop for Interest {
-    fn drop(&mut self) {
-        if let Some(epoll) = self.epoll.upgrade() {
-            epoll.dequeue(self);
         }
     }
 }
@@ -74,8 +69,7 @@ impl Drop for Interest {
 pub(crate) struct Epoll {
     /// Interests in closed files are removed when their number is next used.
     interests: RefCell<OrderedMap<Fd, Vec<Rc<Interest>>>>,
-    ready: RefCell<OrderedMap<u64, Weak<Interest>>>,
-    tickets: Cell<u64>,
+    ready: RefCell<VecDeque<Weak<Interest>>>,
     /// Its interests in other instances, and theirs in it.
     children: RefCell<Vec<Weak<Interest>>>,
     parents: RefCell<Vec<Weak<Interest>>>,
@@ -129,7 +123,7 @@ impl Epoll {
             file: Rc::downgrade(file),
             request: Cell::new(request),
             wanted: Cell::default(),
-            ticket: Cell::default(),
+            is_listed: Cell::default(),
             _charge: memory.charge(2 * size_of::<Interest>()),
         });
         if let Some(nested) = file.downcast::<Self>() {
@@ -168,53 +162,68 @@ impl Epoll {
     }
 
     fn enqueue(&self, interest: &Interest) {
-        if interest.ticket.get().is_none() {
-            let ticket = self.tickets.replace(self.tickets.get() + 1);
-            interest.ticket.set(Some(ticket));
-            self.ready.borrow_mut().insert(ticket, interest.this.clone());
+        if interest.is_listed.replace(true) {
+            return;
         }
+
+        let ready = &mut *self.ready.borrow_mut();
+        if ready.len() == ready.capacity() {
+            // Otherwise the removed interests of a program that never waits would fill the memory.
+            ready.retain(|interest| interest.strong_count() > 0);
+            ready.reserve(ready.len());
+        }
+        ready.push_back(interest.this.clone());
     }
 
-    fn dequeue(&self, interest: &Interest) {
-        if let Some(ticket) = interest.ticket.take() {
-            self.ready.borrow_mut().remove(&ticket);
-        }
-    }
-
-    /// The first `limit` interests that have events. Those before them leave the ready list.
-    fn first_ready(&self, limit: usize) -> Vec<(Rc<Interest>, Events)> {
-        let next =
-            |from| self.ready.borrow().range(from..).find_map(|(at, it)| Some((at + 1, it.upgrade()?)));
-        let (mut found, mut from) = (Vec::new(), 0);
-        while found.len() < limit.min(self.ready.borrow().len())
-            && let Some((after, interest)) = next(from)
-        {
-            from = after;
-            match interest.events() {
-                events if events.is_empty() => self.dequeue(&interest),
-                events => found.push((interest, events)),
+    /// Takes the first interest that has events. Those before it leave the ready list.
+    fn take_ready(&self) -> Option<(Rc<Interest>, libc::epoll_event)> {
+        loop {
+            let Some(interest) = self.ready.borrow_mut().pop_front()?.upgrade() else { continue };
+            let event = libc::epoll_event { events: interest.events().bits(), ..interest.request.get() };
+            if event.events != 0 {
+                return Some((interest, event));
             }
+            interest.is_listed.set(false);
         }
-        found
     }
 
-    /// Passes at most `limit` events to `store`, and returns their number. They stay ready if it fails.
+    /// Undoes [`Epoll::take_ready`].
+    fn put_back(&self, interest: &Interest) {
+        self.ready.borrow_mut().push_front(interest.this.clone());
+    }
+
+    /// Passes at most `limit` events to `store`, and returns their number. They stay ready if it fails. `limit` is not 0.
     pub(crate) fn report(
         &self,
         limit: usize,
         store: impl FnOnce(&[libc::epoll_event]) -> Result<()>,
     ) -> Result<usize> {
+        let Some((interest, event)) = self.take_ready() else { return Ok(0) };
+        // Most waits end with one event, which needs no allocation.
         if self.ready.borrow().is_empty() {
-            return Ok(0);
+            return self.conclude(&[interest], store(&[event]));
         }
 
-        let found = self.first_ready(limit);
-        let events = found
-            .iter()
-            .map(|(interest, events)| libc::epoll_event { events: events.bits(), ..interest.request.get() });
-        store(&events.collect::<Vec<_>>())?;
-        for (interest, _) in &found {
-            self.dequeue(interest);
+        let mut interests = vec![interest];
+        let mut events = vec![event];
+        while events.len() < limit
+            && let Some((interest, event)) = self.take_ready()
+        {
+            interests.push(interest);
+            events.push(event);
+        }
+        self.conclude(&interests, store(&events))
+    }
+
+    /// Returns the number of the `taken` interests, after those that stay ready have joined the list again.
+    fn conclude(&self, taken: &[Rc<Interest>], stored: Result<()>) -> Result<usize> {
+        if let Err(error) = stored {
+            taken.iter().rev().for_each(|interest| self.put_back(interest));
+            return Err(error);
+        }
+
+        for interest in taken {
+            interest.is_listed.set(false);
             let flags = interest.request.get().events as c_int;
             if flags & libc::EPOLLONESHOT != 0 {
                 interest.wanted.set(Events::empty());
@@ -222,7 +231,7 @@ impl Epoll {
                 self.enqueue(interest);
             }
         }
-        Ok(found.len())
+        Ok(taken.len())
     }
 }
 
@@ -245,7 +254,7 @@ impl Object for Epoll {
     }
 
     fn events(&self) -> Events {
-        Events::IN.when(!self.first_ready(1).is_empty())
+        Events::IN.when(self.take_ready().inspect(|(interest, _)| self.put_back(interest)).is_some())
     }
 
     fn wait_queue(&self) -> Option<&WaitQueue> {

@@ -41,8 +41,8 @@ pub(crate) struct WaitQueue {
 impl WaitQueue {
     /// Wakes `waker` at the next edge.
     pub(crate) fn wait(&self, waker: &Waker) {
-        let mut wakers = self.wakers.borrow_mut();
-        if !wakers.iter().any(|known| known.will_wake(waker)) {
+        let wakers = &mut *self.wakers.borrow_mut();
+        if wakers.is_empty() || !wakers.iter().any(|known| known.will_wake(waker)) {
             wakers.push(waker.clone());
         }
     }
@@ -77,13 +77,19 @@ impl WaitQueue {
             waker.wake();
         }
 
-        let count = self.watchers.borrow().len();
-        if count > 1 {
-            let watchers: Vec<_> = self.watchers.borrow().iter().filter_map(Weak::upgrade).collect();
-            watchers.iter().for_each(|watcher| watcher.notify(events));
-        } else if count == 1 {
-            let watcher = self.watchers.borrow()[0].upgrade();
-            watcher.inspect(|watcher| watcher.notify(events));
+        let watchers = self.watchers.borrow();
+        match watchers.as_slice() {
+            [] => {}
+            [only] => {
+                let Some(watcher) = only.upgrade() else { return };
+                drop(watchers);
+                watcher.notify(events);
+            }
+            all => {
+                let alive: Vec<_> = all.iter().filter_map(Weak::upgrade).collect();
+                drop(watchers);
+                alive.iter().for_each(|watcher| watcher.notify(events));
+            }
         }
     }
 }

@@ -3,7 +3,7 @@
 //! Not here: how its threads run (`run`).
 
 mod activity;
-mod companions;
+mod library_statics;
 mod container;
 mod guest;
 mod mounts;
@@ -530,7 +530,7 @@ fn start(main: Main, settings: Settings) -> Result<Running, ProcessError> {
                 .default_variables
                 .replace(home_of_user.map(|home| ("HOME", home)).into_iter().chain(host).collect());
             let start = |main| Running::start(main, launch, settings.input, settings.input_pipe);
-            if settings.files.program.is_some() { start(main) } else { companions::start(main, start) }
+            if settings.files.program.is_some() { start(main) } else { library_statics::start(main, start) }
                 .inspect(|running| drop(running.first.folder.replace(home)))
         })
         .inspect(|_| {

@@ -9,7 +9,7 @@ use std::task::Waker;
 
 use sim_io::moments::NodeTurns;
 use sim_runtime::device::{Device, DeviceId};
-use sim_runtime::guest::Invitation;
+use sim_runtime::guest::WorldAccess;
 use sim_runtime::{Handle, JoinHandle};
 
 use super::futex::Waiters;
@@ -32,7 +32,7 @@ const DESCRIPTORS_EACH: c_int = 1 << 16;
 pub(super) struct TaskNode {
     pub(super) world: Handle,
     pub(super) all: Rc<TaskNodes>,
-    pub(super) invitation: Invitation,
+    pub(super) access: WorldAccess,
     /// For its handlers. To them, all its threads are one.
     pub(super) context: Context,
     pub(super) descriptors: Range<c_int>,
@@ -77,7 +77,7 @@ impl TaskNode {
         let node = Rc::new(Self {
             epoll: OnceCell::new(),
             turns: NodeTurns::of_current_node(&world),
-            invitation: Invitation::to(world.clone()),
+            access: WorldAccess::to(world.clone()),
             world,
             all,
             context,
@@ -164,7 +164,7 @@ impl Device for TaskNodes {
     /// A stack cannot be unwound through C, so interrupted threads have to run on to free their memory. Now that changes no verdict.
     fn clear(&self) {
         let mut threads = self.interrupted.take();
-        Handle::current().off_the_record(|| {
+        Handle::current().unobserved(|| {
             // One may wait for a lock that another holds.
             while threads.extract_if(.., |thread| thread.run_to_end()).count() > 0 {}
         });

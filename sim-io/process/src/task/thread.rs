@@ -17,14 +17,14 @@ use std::task::{Context, Poll, Waker};
 use sim_runtime::device::DeviceApi;
 use sim_runtime::external::{needs_process, without_watchdog};
 use sim_runtime::frames::Frames;
-use sim_runtime::guest::{self, Usher};
+use sim_runtime::guest::{self, GuestHooks};
 
 use super::calls::Pace;
 use super::node::TaskNode;
 use super::watcher::TaskWatcher;
 use crate::native::fiber::{Fiber, Kernel};
 
-static USHER: Usher = Usher { call_outside: Fiber::call_outside, is_over: super::is_killed };
+static HOOKS: GuestHooks = GuestHooks { call_outside: Fiber::call_outside, is_over: super::is_killed };
 
 thread_local! {
     /// Without a destructor, since those of other thread-locals still make calls.
@@ -76,12 +76,12 @@ pub(super) struct TaskThread {
 
 impl TaskThread {
     /// The node ends with this thread.
-    pub(super) fn first(node: Rc<TaskNode>, fiber: Rc<Fiber>) -> Life {
-        Self::life(node, fiber, true)
+    pub(super) fn first(node: Rc<TaskNode>, fiber: Rc<Fiber>) -> ThreadFuture {
+        Self::future(node, fiber, true)
     }
 
-    fn life(node: Rc<TaskNode>, fiber: Rc<Fiber>, is_first: bool) -> Life {
-        Life(Rc::new_cyclic(|this: &Weak<Self>| {
+    fn future(node: Rc<TaskNode>, fiber: Rc<Fiber>, is_first: bool) -> ThreadFuture {
+        ThreadFuture(Rc::new_cyclic(|this: &Weak<Self>| {
             fiber.attach(this.clone());
             Self {
                 this: this.clone(),
@@ -161,7 +161,7 @@ impl TaskThread {
 impl Kernel for TaskThread {
     fn begin(&self) {
         CURRENT.with(|current| current.replace(self.this.upgrade()));
-        self.node.invitation.accept(&USHER);
+        self.node.access.enter(&HOOKS);
         sim_guard::watch::watch_thread(&TaskWatcher);
     }
 
@@ -177,7 +177,7 @@ impl Kernel for TaskThread {
             self.refuse("starts a thread");
         }
 
-        let job = sim_runtime::task("spawn_blocking").spawn(Self::life(self.node.clone(), make(), false));
+        let job = sim_runtime::task("spawn_blocking").spawn(Self::future(self.node.clone(), make(), false));
         let mut jobs = self.node.jobs.borrow_mut();
         jobs.retain(|job| !job.is_finished());
         jobs.push(job);
@@ -191,9 +191,9 @@ impl Kernel for TaskThread {
 }
 
 /// Runs a thread to its end. Dropping it earlier kills its node.
-pub(super) struct Life(Rc<TaskThread>);
+pub(super) struct ThreadFuture(Rc<TaskThread>);
 
-impl Future for Life {
+impl Future for ThreadFuture {
     type Output = ();
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
@@ -213,7 +213,7 @@ impl Future for Life {
     }
 }
 
-impl Drop for Life {
+impl Drop for ThreadFuture {
     fn drop(&mut self) {
         let thread = &self.0;
         let node = &thread.node;
@@ -225,7 +225,7 @@ impl Drop for Life {
         node.release();
         if thread.wait.get().is_some() {
             // A killed process would say nothing more, so the events of its destructors must not reach a check.
-            node.world.off_the_record(|| guest::as_host(|| thread.fiber.resume()));
+            node.world.unobserved(|| guest::as_host(|| thread.fiber.resume()));
             node.all.waiters.wake_changed();
         }
         if !thread.fiber.has_ended() {

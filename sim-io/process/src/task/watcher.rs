@@ -8,7 +8,7 @@ use std::ffi::CString;
 use std::sync::LazyLock;
 
 use sim_guard::{Clock, HostCall, Variable, Watcher};
-use sim_runtime::Handle;
+use sim_runtime::{Handle, guest};
 
 use super::thread::with_current;
 use crate::HOME;
@@ -34,7 +34,7 @@ impl Watcher for TaskWatcher {
     }
 
     fn clock_ns(&self, clock: Clock) -> u64 {
-        Handle::current().read_clock_ns(clock)
+        guest::read_clock_ns(clock)
     }
 
     fn passed(&self, _host_call: HostCall, _what: &[u8]) {}

@@ -8,7 +8,7 @@ const LAYERS: &[&str] = &[
     "watchpoint",
     "effect",
     "elf",
-    "companion",
+    "fork_hooks",
     "abi",
     "cause",
     "frozen",

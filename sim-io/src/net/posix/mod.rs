@@ -42,20 +42,35 @@ pub trait Observer {
 /// Changes that are reported when the network is no longer borrowed.
 #[derive(Debug, Default)]
 #[must_use]
-pub(super) struct Notices(Vec<(Weak<dyn Observer>, Change)>);
+pub(super) struct Notices {
+    /// Most calls cause one, which needs no allocation.
+    first: Option<Notice>,
+    others: Option<Vec<Notice>>,
+}
+
+type Notice = (Weak<dyn Observer>, Change);
 
 impl Notices {
     pub(super) fn add(&mut self, observer: &Weak<dyn Observer>, change: Change) {
-        self.0.push((observer.clone(), change));
+        let notice = (observer.clone(), change);
+        match self.first {
+            None => self.first = Some(notice),
+            Some(_) => self.others.get_or_insert_default().push(notice),
+        }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.first.is_none()
     }
 
     pub(super) fn send(self) {
-        self.0.into_iter().for_each(|(observer, change)| notify(&observer, change));
+        if let Some((observer, change)) = &self.first {
+            notify(observer, *change);
+        }
+        if let Some(others) = &self.others {
+            others.iter().for_each(|(observer, change)| notify(observer, *change));
+        }
     }
 }
 

@@ -30,10 +30,12 @@ impl ByteQueue {
 
     /// Frees a large buffer that is empty. Returns the size of the buffer.
     pub(super) fn trim(&mut self) -> usize {
-        if self.bytes.is_empty() && self.bytes.capacity() > 4_096 {
+        let capacity = self.bytes.capacity();
+        if capacity > 4_096 && self.bytes.is_empty() {
             self.bytes = Vec::new();
+            return 0;
         }
-        self.bytes.capacity()
+        capacity
     }
 
     /// All that is not consumed.

@@ -232,7 +232,7 @@ impl Connection {
 
     /// Whether neither kernel nor program has anything to do with it any more.
     pub(super) fn is_over(&self) -> bool {
-        self.sides.iter().all(|side| side.end.is_over())
+        self.sides[CLIENT].end.is_over() && self.sides[SERVER].end.is_over()
     }
 
     /// The program lets go of its end, as `close` does: unread bytes make it a reset, else the end of the

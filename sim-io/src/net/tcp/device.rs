@@ -357,9 +357,7 @@ impl Tcp {
         key: Key,
         act: impl FnOnce(&mut Connection, &mut Outside<'_>) -> R,
     ) -> Option<R> {
-        self.act(world, key.slot, act, |connection| {
-            connection.serial == key.serial && connection.sides[usize::from(key.side)].end.held
-        })
+        self.act(world, key.slot, act, |connection| connection.is_held(key))
     }
 
     /// Looks at an end that somebody holds.
@@ -370,11 +368,12 @@ impl Tcp {
         ask: impl FnOnce(&Connection, &Outside<'_>) -> R,
     ) -> Option<R> {
         let Network { net, streams, .. } = &mut *self.network.borrow_mut();
-        streams.held(key)?;
-        Some(ask(
-            &streams.connections[key.slot as usize],
-            &Outside { world, net, kernel: &mut streams.kernel },
-        ))
+        match streams.connections.get(key.slot as usize) {
+            Some(connection) if connection.is_held(key) => {
+                Some(ask(connection, &Outside { world, net, kernel: &mut streams.kernel }))
+            }
+            _ => None,
+        }
     }
 
     /// Gives a node that has no open sockets a new address, for `sim-process`. Its kernel forgets all connections.
@@ -445,12 +444,15 @@ impl Tcp {
         let (result, is_over, wakes) = {
             let Network { net, streams: Streams { connections, kernel }, .. } =
                 &mut *self.network.borrow_mut();
-            let connection = connections.get_mut(slot as usize).filter(|connection| is_meant(connection))?;
+            let connection = match connections.get_mut(slot as usize) {
+                Some(connection) if is_meant(connection) => connection,
+                _ => return None,
+            };
             let result = act(connection, &mut Outside { world, net, kernel });
             if connection.has_socket {
                 connection.update_sockets(&mut Outside { world, net, kernel });
             }
-            (result, connection.is_over(), connection.has_socket || !kernel.woken.is_empty())
+            (result, connection.is_over(), !kernel.woken.is_empty() || !kernel.notices.is_empty())
         };
         if is_over {
             self.forget(slot);
@@ -498,6 +500,12 @@ impl Tcp {
 }
 
 impl Streams {
+    /// The sizes of buffers may have changed.
+    pub(in crate::net) fn note_new_settings(&mut self) {
+        let sides = self.connections.iter_mut().flat_map(|(_, connection)| &mut connection.sides);
+        sides.filter_map(|side| side.end.socket.as_mut()).for_each(|socket| socket.note_new_settings());
+    }
+
     /// Whether unfinished handshakes alone fill the `backlog` of a listener of `node`. In a node process, they do not count.
     pub(in crate::net) fn is_full_of_handshakes(&self, node: NodeId, backlog: u32) -> bool {
         let mut listeners = self.kernel.listeners.iter();
@@ -505,9 +513,7 @@ impl Streams {
     }
 
     fn held(&mut self, key: Key) -> Option<&mut Connection> {
-        let connection = self.connections.get_mut(key.slot as usize)?;
-        (connection.serial == key.serial && connection.sides[usize::from(key.side)].end.held)
-            .then_some(connection)
+        self.connections.get_mut(key.slot as usize).filter(|connection| connection.is_held(key))
     }
 }
 
@@ -563,6 +569,12 @@ impl Device for Tcp {
 }
 
 impl Connection {
+    /// Whether `key` still means this connection, and a program holds that end.
+    #[inline(always)]
+    fn is_held(&self, key: Key) -> bool {
+        self.serial == key.serial && self.sides[key.side as usize].end.held
+    }
+
     /// How many of the bytes that a read of the half stream of `side` could have it gets: nearly always all.
     #[inline]
     pub(super) fn granted_read(&mut self, side: usize, there: usize, out: &mut Outside<'_>) -> usize {

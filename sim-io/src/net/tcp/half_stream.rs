@@ -155,13 +155,19 @@ impl HalfStream {
     /// The size of the sender's buffer.
     #[inline]
     pub(super) fn buffer(&self, tcp: &TcpConfig) -> usize {
-        self.buffer_bytes.map_or(tcp.send_buffer_bytes.max(1), NonZeroUsize::get)
+        match self.buffer_bytes {
+            Some(bytes) => bytes.get(),
+            None => tcp.send_buffer_bytes.max(1),
+        }
     }
 
     /// The size of the receiver's buffer.
     #[inline]
     pub(super) fn window(&self, tcp: &TcpConfig) -> usize {
-        self.window_bytes.map_or(tcp.receive_buffer_bytes.max(1), NonZeroUsize::get)
+        match self.window_bytes {
+            Some(bytes) => bytes.get(),
+            None => tcp.receive_buffer_bytes.max(1),
+        }
     }
 
     /// The place after all that is to be sent so far.

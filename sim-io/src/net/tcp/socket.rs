@@ -106,6 +106,7 @@ impl TcpSocket {
     pub fn set_options(&mut self, options: Options) {
         let lease_of_end = self.with(|connection, side, _| {
             connection.socket_mut(side).options = options.clone();
+            connection.socket_mut(side).note_new_settings();
             connection.socket(side).lease
         });
         self.ports(|ports| {

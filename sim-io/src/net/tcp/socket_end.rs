@@ -7,6 +7,7 @@
 use std::rc::Weak;
 
 use super::connection::{CLIENT, Connection, Outside, Phase, SERVER};
+use super::half_stream::HalfStream;
 use super::leases::{Lease, LeaseKey, Purpose};
 use super::timeouts::Timeouts;
 use crate::net::posix::{BoundIp, Change, Charge, Observer, Options, Ready, Shut};
@@ -55,12 +56,23 @@ pub(super) struct SocketEnd {
     closed_first: bool,
     previous: Snapshot,
     charge: Charge,
+    /// The size of its queue of bytes, if it was established, with buffers of their full size and without a timeout.
+    steady_bytes: Option<usize>,
+}
+
+impl SocketEnd {
+    /// Its options or the network's settings have changed, which the next update must apply.
+    pub(super) fn note_new_settings(&mut self) {
+        self.steady_bytes = None;
+    }
 }
 
 #[derive(Copy, Clone, Debug, Default)]
 struct Snapshot {
     state: TcpState,
     arrived: u64,
+    written: u64,
+    acked: u64,
     can_write: bool,
 }
 
@@ -81,44 +93,89 @@ impl Connection {
             closed_first: false,
             previous: Snapshot::default(),
             charge: out.net.memory(end.owner.node).charge(0),
+            steady_bytes: None,
         }));
         self.has_socket = true;
     }
 
+    #[inline(always)]
     pub(super) fn socket(&self, side: usize) -> &SocketEnd {
-        self.sides[side].end.socket.as_ref().expect("the end belongs to a socket")
+        let Some(socket) = &self.sides[side].end.socket else { panic!("the end belongs to no socket") };
+        socket
     }
 
+    #[inline(always)]
     pub(super) fn socket_mut(&mut self, side: usize) -> &mut SocketEnd {
-        self.sides[side].end.socket.as_mut().expect("the end belongs to a socket")
+        let Some(socket) = &mut self.sides[side].end.socket else { panic!("the end belongs to no socket") };
+        socket
     }
 
     /// Delivers the segments that take no time, and draws the consequences of all changes.
     #[inline(never)]
     pub(super) fn update_sockets(&mut self, out: &mut Outside<'_>) {
         loop {
-            for side in [CLIENT, SERVER] {
-                if self.sides[side].end.socket.is_some() {
-                    self.size_buffers(side, out);
-                    self.report_changes(side, out);
-                    self.arm_timeout(side, out);
-                }
-            }
+            self.update_socket(CLIENT, out);
+            self.update_socket(SERVER, out);
+
             let Some((event, side)) = out.kernel.due.pop_front() else { return };
             self.experience(event, side, out);
         }
     }
 
-    fn size_buffers(&mut self, side: usize, out: &Outside<'_>) {
+    #[inline(always)]
+    fn update_socket(&mut self, side: usize, out: &mut Outside<'_>) {
+        if self.sides[side].end.socket.is_none() {
+            return;
+        }
+        if !self.is_steady(side) {
+            return self.update_fully(side, out);
+        }
+
+        let outbound = &self.sides[side].half;
+        let arrived = self.sides[1 - side].half.delivered;
+        let before = &self.socket(side).previous;
+        if arrived != before.arrived || outbound.written != before.written || outbound.acked != before.acked {
+            self.report_edges(side, TcpState::Established, out);
+            self.note_progress(side, out);
+        }
+    }
+
+    /// Whether nothing but the flow of bytes can have changed for `side` since [`Connection::update_fully`].
+    #[inline(always)]
+    fn is_steady(&mut self, side: usize) -> bool {
+        let held_bytes = self.sides[side].half.bytes.trim();
+        let own = &self.sides[side];
+        let socket = self.socket(side);
+
+        let is_open = matches!(own.end.phase, Phase::Open) && !own.half.fin && !self.sides[1 - side].half.fin;
+        let has_same_buffer = matches!(socket.steady_bytes, Some(bytes) if bytes == held_bytes);
+        is_open && has_same_buffer && !socket.shut.write && !socket.charge.memory().is_exhausted()
+    }
+
+    #[inline(never)]
+    fn update_fully(&mut self, side: usize, out: &mut Outside<'_>) {
+        let held_bytes = self.sides[side].half.bytes.trim();
+        self.size_buffers(side, held_bytes, out);
+        self.report_changes(side, out);
+        self.note_progress(side, out);
+        self.arm_timeout(side, out);
+
+        let socket = self.socket_mut(side);
+        let has_timeout = socket.options.keepalive.is_some() || socket.options.user_timeout.is_some();
+        let is_usual =
+            socket.previous.state == TcpState::Established && !socket.charge.memory().is_exhausted();
+        socket.steady_bytes = (is_usual && !has_timeout).then_some(held_bytes);
+    }
+
+    fn size_buffers(&mut self, side: usize, held_bytes: usize, out: &Outside<'_>) {
         let tcp = &out.net.config.tcp;
         let (send, receive) = if self.is_immediate {
             (LOOPBACK_SEND_BUFFER_BYTES, LOOPBACK_RECEIVE_BUFFER_BYTES)
         } else {
             (tcp.send_buffer_bytes, tcp.receive_buffer_bytes)
         };
-        let held = self.sides[side].half.bytes.trim();
         let SocketEnd { options, charge, .. } = self.socket_mut(side);
-        charge.set(held + size_of::<Self>());
+        charge.set(held_bytes + size_of::<Self>());
         let size =
             |chosen: Option<usize>, usual| charge.memory().allow(chosen.unwrap_or(usual)).try_into().ok();
         let sizes = (size(options.send_buffer_bytes, send), size(options.receive_buffer_bytes, receive));
@@ -129,13 +186,10 @@ impl Connection {
         if self.sides[side].half.fin && !self.sides[1 - side].half.is_ended() {
             self.socket_mut(side).closed_first = true;
         }
-        let (state, ready) = (self.state(side), self.ready(side, out));
-        let now =
-            Snapshot { state, arrived: self.sides[1 - side].half.delivered, can_write: ready.can_write };
+        let state = self.state(side);
         let end = &self.sides[side].end;
         let (node, is_orderly) = (end.owner.node, end.phase != Phase::Gone);
         let socket = self.socket_mut(side);
-        let before = std::mem::replace(&mut socket.previous, now);
         if let Some(lease) = socket.lease.take_if(|_| state == TcpState::Closed) {
             let leases = out.kernel.listeners.leases(node);
             if is_orderly && socket.closed_first {
@@ -144,6 +198,16 @@ impl Connection {
                 leases.release(lease);
             }
         }
+        self.report_edges(side, state, out);
+    }
+
+    fn report_edges(&mut self, side: usize, state: TcpState, out: &mut Outside<'_>) {
+        let HalfStream { written, acked, .. } = self.sides[side].half;
+        let arrived = self.sides[1 - side].half.delivered;
+        let now = Snapshot { state, arrived, written, acked, can_write: self.can_write(side, out) };
+        let socket = self.socket_mut(side);
+        let before = std::mem::replace(&mut socket.previous, now);
+
         let Some(observer) = &socket.observer else { return };
         if state != before.state {
             return out.kernel.notices.add(observer, Change::State);
@@ -196,20 +260,32 @@ impl Connection {
         self.is_at_mark(side) && !self.socket(side).options.urgent_inline
     }
 
+    #[inline(always)]
+    fn can_write(&self, side: usize, out: &Outside<'_>) -> bool {
+        let own = &self.sides[side];
+        let buffer_bytes = own.half.buffer(&out.net.config.tcp);
+        match own.end.phase {
+            Phase::SynSent | Phase::SynReceived => false,
+            Phase::Done | Phase::Gone => true,
+            // Linux reports room when a third of the buffer is free.
+            Phase::Open => {
+                self.socket(side).shut.write || own.half.room(buffer_bytes) >= buffer_bytes.div_ceil(3)
+            }
+        }
+    }
+
     pub(super) fn ready(&self, side: usize, out: &Outside<'_>) -> Ready {
         let (end, socket, tcp) = (&self.sides[side].end, self.socket(side), &out.net.config.tcp);
         if matches!(end.phase, Phase::SynSent | Phase::SynReceived) {
             return Ready::default();
         }
-        let (outbound, inbound) = (&self.sides[side].half, &self.sides[1 - side].half);
+        let inbound = &self.sides[1 - side].half;
         let is_read_closed = socket.shut.read || inbound.is_ended() || end.phase != Phase::Open;
         let is_write_closed = socket.shut.write || end.phase != Phase::Open;
         let enough = socket.options.low_water_bytes.min(inbound.window(tcp) / 2).max(1);
-        let buffer_bytes = outbound.buffer(tcp);
         Ready {
             can_read: is_read_closed || inbound.available() >= enough + usize::from(self.skips_next(side)),
-            // Linux reports room when a third of the buffer is free.
-            can_write: is_write_closed || outbound.room(buffer_bytes) >= buffer_bytes.div_ceil(3),
+            can_write: self.can_write(side, out),
             has_urgent: self.urgent(side).is_some_and(|urgent| urgent.byte.is_some()),
             has_failed: end.error.is_some(),
             is_read_closed,

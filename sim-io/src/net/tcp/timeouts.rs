@@ -50,22 +50,35 @@ fn after(since_ns: u64, time: Duration) -> u64 {
 }
 
 impl Connection {
-    /// Notes the progress of `side`, and makes sure that its timer fires by its deadline.
+    /// Notes when `side` has last heard its peer, and since when it waits for an acknowledgement.
+    pub(super) fn note_progress(&mut self, side: usize, out: &Outside<'_>) {
+        let now_ns = out.world.now_ns();
+        let arrived = self.sides[1 - side].half.delivered;
+        let acked = self.sides[side].half.acked;
+        let is_outstanding = acked < self.sides[side].half.end();
+
+        let timeouts = &mut self.socket_mut(side).timeouts;
+        if arrived != timeouts.arrived || acked != timeouts.acked {
+            timeouts.hear(now_ns);
+        }
+        timeouts.stalled_ns = match timeouts.stalled_ns {
+            _ if !is_outstanding => None,
+            Some(since_ns) if acked == timeouts.acked => Some(since_ns),
+            _ => Some(now_ns),
+        };
+        timeouts.arrived = arrived;
+        timeouts.acked = acked;
+    }
+
+    /// Makes sure that the timer of `side` fires by its deadline.
     pub(super) fn arm_timeout(&mut self, side: usize, out: &mut Outside<'_>) {
         let now_ns = out.world.now_ns();
-        let (outbound, arrived) = (&self.sides[side].half, self.sides[1 - side].half.delivered);
-        let (acked, is_outstanding) = (outbound.acked, outbound.acked < outbound.end());
         let is_orphan = !self.sides[side].end.held && self.state(side) == TcpState::FinWait2;
         let has_keepalive = self.socket(side).options.keepalive.is_some();
         let timeouts = &mut self.socket_mut(side).timeouts;
-        if (arrived, acked) != (timeouts.arrived, timeouts.acked) {
-            timeouts.hear(now_ns);
-        }
         let since = |holds: bool, since_ns: Option<u64>| holds.then(|| since_ns.unwrap_or(now_ns));
-        timeouts.stalled_ns = since(is_outstanding, timeouts.stalled_ns.filter(|_| acked == timeouts.acked));
         timeouts.orphaned_ns = since(is_orphan, timeouts.orphaned_ns);
         timeouts.keepalive_ns = since(has_keepalive, timeouts.keepalive_ns);
-        (timeouts.arrived, timeouts.acked) = (arrived, acked);
 
         let (deadline_ns, token) = (self.deadline_ns(side, out), self.token(Event::Timeout, side));
         let timer = &mut self.socket_mut(side).timeouts.timer;

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use sim_io::runtime::export::is_exporting;
 use sim_io::runtime::tokio_order::{self, Obstacle};
+use sim_ordered::CompactSort;
 use sim_process::task;
 use tokio::runtime::{Runtime, RuntimeMetrics};
 
@@ -102,7 +103,7 @@ fn shutdown(task: RawTask) {
 
 impl Teardown {
     fn finish(mut self) {
-        self.tasks.sort_by_cached_key(RawTask::id);
+        self.tasks.compact_sort_by_key(RawTask::id);
         self.tasks.into_iter().for_each(RawTask::shutdown);
     }
 }

@@ -58,6 +58,10 @@ system_calls! {
     epoll_wait(fd, events, most, timeout) = SYS_epoll_wait[fd, events, most, timeout, 0, 0];
     epoll_create1(flags) = SYS_epoll_create1[flags, 0, 0, 0, 0, 0];
     eventfd(count, flags) = SYS_eventfd2[count, flags, 0, 0, 0, 0];
+    bind(fd, address, len) = SYS_bind[fd, address, len, 0, 0, 0];
+    listen(fd, backlog) = SYS_listen[fd, backlog, 0, 0, 0, 0];
+    setsockopt(fd, level, name, value, len) = SYS_setsockopt[fd, level, name, value, len, 0];
+    getsockopt(fd, level, name, value, len) = SYS_getsockopt[fd, level, name, value, len, 0];
     accept4(fd, address, len, flags) = SYS_accept4[fd, address, len, flags, 0, 0];
     recv(fd, bytes, len, flags) = SYS_recvfrom[fd, bytes, len, flags, 0, 0];
     recvfrom(fd, bytes, len, flags, from, from_len) = SYS_recvfrom[fd, bytes, len, flags, from, from_len];

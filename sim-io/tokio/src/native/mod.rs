@@ -35,7 +35,7 @@ use sim_io::runtime::external::{needs_process, without_watchdog};
 use sim_io::runtime::guest;
 use sim_io::runtime::tokio_order::{self, Obstacle};
 use sim_io::runtime::words::panic_message;
-use sim_process::companion::Companion;
+use sim_process::fork_hooks::ForkHooks;
 use sim_process::task;
 pub(crate) use sim_process::task::run as run_confined;
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor};
@@ -67,7 +67,7 @@ static PREPARED: LazyLock<Prepared> = LazyLock::new(|| {
 });
 
 inventory::submit! {
-    Companion { before_fork: || PREPARED.statics.signal_pipe, after_fork: || PREPARED.statics.reset() }
+    ForkHooks { before_fork: || PREPARED.statics.signal_pipe, after_fork: || PREPARED.statics.reset() }
 }
 
 /// In a node process.

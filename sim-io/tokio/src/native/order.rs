@@ -1,17 +1,17 @@
 //! Holds the ready tasks of a runtime back, and polls the one that the run chooses.
 //!
 //! ```text
-//!   tokio's queue ──offer──► held ──the carrier has come round: a turn──► the chosen task is polled
+//!   tokio's queue ──offer──► held ──the sentinel has come round: a turn──► the chosen task is polled
 //!         ▲                    │
-//!         └────the carrier─────┘
+//!         └────the sentinel────┘
 //! ```
 //!
-//! tokio's queue cannot be read. So one held task, the *carrier*, goes to its end again. When it comes round, all tasks that were ready
-//! before have been offered. The carrier also keeps the runtime from going to sleep, or from moving a paused clock.
+//! tokio's queue cannot be read. So one held task, the *sentinel*, goes to its end again. When it comes round, all tasks that were ready
+//! before have been offered. The sentinel also keeps the runtime from going to sleep, or from moving a paused clock.
 //!
 //! The main future takes part as task 0. Each `LocalSet` has turns of its own, within the poll of the main future.
 //!
-//! Invariant: while a scheduler has held tasks, one of its tasks is being polled or is its carrier.
+//! Invariant: while a scheduler has held tasks, one of its tasks is being polled or is its sentinel.
 //! Not here: the choice (`tokio_order.rs` in crate `sim-runtime`).
 
 use std::cell::{Cell, OnceCell, RefCell};
@@ -60,10 +60,10 @@ impl Chooser {
 /// The ready tasks of a runtime or of a `LocalSet`.
 struct Scheduler {
     chooser: Chooser,
-    /// By their numbers, without the carrier.
+    /// By their numbers, without the sentinel.
     held: OrderedMap<u64, RawTask>,
     /// Its number and its address.
-    carrier: Option<(u64, usize)>,
+    sentinel: Option<(u64, usize)>,
     /// The steps that the chooser has not heard of, and the number of those that it has.
     arrived: Vec<Step>,
     announced: usize,
@@ -74,7 +74,7 @@ impl Scheduler {
         RefCell::new(Self {
             chooser,
             held: OrderedMap::new(),
-            carrier: None,
+            sentinel: None,
             arrived: Vec::new(),
             announced: 0,
         })
@@ -98,8 +98,8 @@ impl Scheduler {
         chosen
     }
 
-    fn send_carrier(&mut self, number: u64, task: RawTask) {
-        self.carrier = Some((number, task.address()));
+    fn send_sentinel(&mut self, number: u64, task: RawTask) {
+        self.sentinel = Some((number, task.address()));
         task.schedule();
     }
 }
@@ -215,7 +215,7 @@ impl Order<'_> {
 
     fn offer_to(&self, scheduler: &RefCell<Scheduler>, task: RawTask) {
         let mut ready = scheduler.borrow_mut();
-        if let Some((number, _)) = ready.carrier.take_if(|(_, address)| *address == task.address()) {
+        if let Some((number, _)) = ready.sentinel.take_if(|(_, address)| *address == task.address()) {
             drop(ready);
             return self.take_turn(scheduler, number, task);
         }
@@ -231,8 +231,8 @@ impl Order<'_> {
         }
 
         ready.arrived.push(step);
-        if ready.carrier.is_none() {
-            ready.send_carrier(step.task, task);
+        if ready.sentinel.is_none() {
+            ready.send_sentinel(step.task, task);
         } else {
             ready.held.insert(step.task, task);
         }
@@ -262,18 +262,18 @@ impl Order<'_> {
         step
     }
 
-    fn take_turn(&self, scheduler: &RefCell<Scheduler>, number: u64, carrier: RawTask) {
+    fn take_turn(&self, scheduler: &RefCell<Scheduler>, number: u64, sentinel: RawTask) {
         let mut ready = scheduler.borrow_mut();
         if self.main_state.get() == MainState::Returned {
-            ready.held.insert(number, carrier);
+            ready.held.insert(number, sentinel);
             return;
         }
 
         let chosen = ready.choose(self.is_main_woken().then(|| self.main_step()));
         let task = if chosen == number {
-            Some(carrier)
+            Some(sentinel)
         } else {
-            ready.held.insert(number, carrier);
+            ready.held.insert(number, sentinel);
             ready.held.remove(&chosen)
         };
         drop(ready);
@@ -284,7 +284,7 @@ impl Order<'_> {
 
         let mut ready = scheduler.borrow_mut();
         if let Some((number, task)) = ready.held.pop_first() {
-            ready.send_carrier(number, task);
+            ready.send_sentinel(number, task);
         }
         if let (MainState::Ready | MainState::Returned, Some((waker, _))) =
             (self.main_state.get(), self.main_waker.get())
@@ -313,12 +313,12 @@ impl Order<'_> {
             if self.is_kept.get() || self.metrics.num_alive_tasks() == 0 {
                 self.poll_main();
             } else {
-                // It is its own carrier: tokio offers it again after the tasks that are ready.
+                // It is its own sentinel: tokio offers it again after the tasks that are ready.
                 self.runtime.borrow_mut().arrived.push(self.main_step());
                 self.main_state.set(MainState::Ready);
                 cx.waker().wake_by_ref();
             }
-        } else if self.main_state.get() == MainState::Ready && self.runtime.borrow().carrier.is_none() {
+        } else if self.main_state.get() == MainState::Ready && self.runtime.borrow().sentinel.is_none() {
             self.runtime.borrow_mut().choose(None);
             self.poll_main();
         }

@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::ops::Range;
 
+use sim_ordered::CompactSort;
 use sim_process::elf::{self, Header};
 
 const SHT_SYMTAB: u64 = 2;
@@ -57,7 +58,7 @@ impl Symbols {
         }
 
         for addresses in [&mut symbols.poll, &mut symbols.schedule, &mut symbols.shutdown] {
-            addresses.sort_unstable();
+            addresses.compact_sort();
         }
         Some(symbols)
     }

@@ -66,7 +66,7 @@ pub(crate) struct Fiber {
     kernel: OnceCell<Weak<dyn Kernel>>,
     selector: Cell<Option<Selector>>,
     /// The argument of [`Fiber::call_outside`].
-    errand: Cell<Option<*mut dyn FnMut()>>,
+    outside_call: Cell<Option<*mut dyn FnMut()>>,
     has_ended: Cell<bool>,
 }
 
@@ -156,7 +156,7 @@ impl Fiber {
             id_word: request.child_tid as *mut c_int,
             kernel: OnceCell::new(),
             selector: Cell::new(None),
-            errand: Cell::new(None),
+            outside_call: Cell::new(None),
             has_ended: Cell::new(false),
         });
         let own = switch::thread_pointer();
@@ -211,9 +211,9 @@ impl Fiber {
             unsafe { switch::swap_stacks(self.other_stack.as_ptr()) };
             selector.allow();
 
-            let Some(errand) = self.errand.take() else { break };
+            let Some(outside_call) = self.outside_call.take() else { break };
             // SAFETY: the fiber waits in `call_outside`, which has lent it.
-            unsafe { (*errand)() };
+            unsafe { (*outside_call)() };
         }
         self.selector.set(None);
 
@@ -230,13 +230,13 @@ impl Fiber {
         with_current(|fiber, _| unsafe { switch::swap_stacks(fiber.other_stack.as_ptr()) });
     }
 
-    /// On a fiber: calls `errand` on the thread of the simulation.
-    pub(crate) fn call_outside(errand: &mut dyn FnMut()) {
+    /// On a fiber: calls `outside_call` on the thread of the simulation.
+    pub(crate) fn call_outside(outside_call: &mut dyn FnMut()) {
         let mut outcome = Ok(());
-        let mut caught = || outcome = catch_unwind(AssertUnwindSafe(&mut *errand));
+        let mut caught = || outcome = catch_unwind(AssertUnwindSafe(&mut *outside_call));
         // SAFETY: only the lifetime changes. `resume` takes the pointer before this function goes on.
         let caught = unsafe { transmute::<*mut (dyn FnMut() + '_), *mut dyn FnMut()>(&raw mut caught) };
-        with_current(|fiber, _| fiber.errand.set(Some(caught)));
+        with_current(|fiber, _| fiber.outside_call.set(Some(caught)));
         Self::suspend();
 
         outcome.unwrap_or_else(|panic| resume_unwind(panic));

@@ -130,7 +130,7 @@ const HARMLESS: &[Row] = &[
 
 /// The kind and the default of an option.
 fn find(name: Name) -> Option<(Kind, c_int)> {
-    MODELLED.iter().chain(HARMLESS).find(|row| (row.0, row.1) == name).map(|row| (row.2, row.3))
+    MODELLED.iter().chain(HARMLESS).find(|row| row.0 == name.0 && row.1 == name.1).map(|row| (row.2, row.3))
 }
 
 /// Reports an option or a control message that is not simulated.

@@ -168,12 +168,15 @@ impl Observer for WaitQueue {
 }
 
 impl From<Ready> for Events {
+    /// Without the operators of `bitflags`, each of which is several calls in a debug build.
     fn from(ready: Ready) -> Self {
-        Self::IN.when(ready.can_read)
-            | Self::OUT.when(ready.can_write)
-            | Self::PRI.when(ready.has_urgent)
-            | Self::ERR.when(ready.has_failed)
-            | Self::RDHUP.when(ready.is_read_closed)
-            | Self::HUP.when(ready.is_closed)
+        Self::from_bits_retain(
+            const { Self::IN.bits() } * ready.can_read as u32
+                + const { Self::OUT.bits() } * ready.can_write as u32
+                + const { Self::PRI.bits() } * ready.has_urgent as u32
+                + const { Self::ERR.bits() } * ready.has_failed as u32
+                + const { Self::RDHUP.bits() } * ready.is_read_closed as u32
+                + const { Self::HUP.bits() } * ready.is_closed as u32,
+        )
     }
 }

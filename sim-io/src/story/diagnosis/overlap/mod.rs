@@ -11,6 +11,7 @@ mod words;
 
 use std::ops::Range;
 
+use sim_ordered::CompactSort;
 use sim_runtime::NodeId;
 
 use super::{Case, Diagnosis};
@@ -43,7 +44,7 @@ pub(super) fn tell(case: &Case<'_>, diagnosis: &mut Diagnosis) {
     let is_named = case.details.overlap_from_ns.is_some();
     let Some(pair) = named_pair(case).or_else(|| last_pair(case)) else { return };
     let mut pair = behind_proxies(case, pair);
-    pair.sort_by_key(|served| served.during.start);
+    pair.compact_sort_by_key(|served| served.during.start);
 
     let steps = steps_during(case, &pair);
     let (owners, method) = match owners::by_threads(case, &pair, &steps) {
@@ -148,6 +149,6 @@ fn steps_during<'a>(case: &'a Case<'_>, pair: &[Served<'a>; 2]) -> Vec<Step<'a>>
     let mut steps = Vec::from_iter(calls.map(|call| step(call.at, Some(call))));
     steps.extend(changes.map(|(at, _)| step(*at, None)));
     steps.retain(|step| pair.iter().any(|served| served.node == step.node));
-    steps.sort_by_key(|step| step.at);
+    steps.compact_sort_by_key(|step| step.at);
     steps
 }

@@ -1,5 +1,7 @@
 //! The rows for two requests: their steps in few words, and of many steps those that can conflict.
 
+use sim_ordered::CompactSort;
+
 use super::super::calls::without_ids;
 use super::{Case, Served, Step, first_line};
 use crate::story::description::without_middle;
@@ -52,7 +54,7 @@ pub(super) fn rows<'a>(
         }
     }
 
-    entries.sort_by_key(|entry| entry.at);
+    entries.compact_sort_by_key(|entry| entry.at);
     entries.dedup_by(|later, earlier| (later.side, &later.text) == (earlier.side, &earlier.text));
     if entries.len() > MANY_ROWS {
         keep_conflicting(&mut entries);

@@ -3,7 +3,7 @@
 use std::ffi::c_int;
 
 /// Looks after the statics of one library. It is registered with `inventory`.
-pub struct Companion {
+pub struct ForkHooks {
     /// In the simulation, before each fork. Returns the descriptors of a pair of sockets that a static holds. The node gets a pair of
     /// its own under these numbers.
     pub before_fork: fn() -> Option<[c_int; 2]>,
@@ -11,4 +11,4 @@ pub struct Companion {
     pub after_fork: fn(),
 }
 
-inventory::collect!(Companion);
+inventory::collect!(ForkHooks);

@@ -1,18 +1,18 @@
-//! Starts a function of the test as a process, with the help of each [`Companion`].
+//! Starts a function of the test as a process, and calls the [`ForkHooks`] of each library.
 
 use std::io;
 
 use crate::abi::{Fd, Ucred};
-use crate::companion::Companion;
+use crate::fork_hooks::ForkHooks;
 use crate::native::start::Main;
 use crate::objects::OpenFile;
 use crate::run::Running;
 
 pub(super) fn start(main: Main, fork: impl FnOnce(Main) -> io::Result<Running>) -> io::Result<Running> {
-    let companions = || inventory::iter::<Companion>.into_iter();
-    let pairs: Vec<_> = companions().filter_map(|companion| (companion.before_fork)()).collect();
+    let libraries = || inventory::iter::<ForkHooks>.into_iter();
+    let pairs: Vec<_> = libraries().filter_map(|hooks| (hooks.before_fork)()).collect();
     let running = fork(Box::new(move || {
-        companions().for_each(|companion| (companion.after_fork)());
+        libraries().for_each(|hooks| (hooks.after_fork)());
         main()
     }))?;
 

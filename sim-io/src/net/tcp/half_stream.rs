@@ -176,6 +176,12 @@ impl HalfStream {
         self.written + u64::from(self.fin)
     }
 
+    /// Whether nothing was written or closed. In Linux the hello is an acknowledgement, for whose answer no timeout waits.
+    #[inline]
+    pub(super) fn has_only_hello(&self) -> bool {
+        self.end() == 1
+    }
+
     /// How many bytes the receiving program could read now.
     #[inline]
     pub(super) fn available(&self) -> usize {
@@ -236,7 +242,7 @@ impl HalfStream {
     /// When the user timeout ends the retries that are under way.
     pub(super) fn gives_up_ns(&self) -> Option<u64> {
         self.user_timeout_ns
-            .filter(|_| self.retries > 0)
+            .filter(|_| self.retries > 0 && !self.has_only_hello())
             .map(|limit_ns| self.stalled_ns.saturating_add(limit_ns))
     }
 

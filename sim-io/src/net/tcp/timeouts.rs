@@ -55,7 +55,8 @@ impl Connection {
         let now_ns = out.world.now_ns();
         let arrived = self.sides[1 - side].half.delivered;
         let acked = self.sides[side].half.acked;
-        let is_outstanding = acked < self.sides[side].half.end();
+        let is_idle = self.sides[side].half.has_only_hello() && self.sides[side].end.phase == Phase::Open;
+        let is_outstanding = acked < self.sides[side].half.end() && !is_idle;
 
         let timeouts = &mut self.socket_mut(side).timeouts;
         if arrived != timeouts.arrived || acked != timeouts.acked {

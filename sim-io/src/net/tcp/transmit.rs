@@ -223,6 +223,15 @@ impl Connection {
         let socket = self.sides[side].end.socket.as_ref();
         let has_own_limit = socket.is_some_and(|socket| socket.options.user_timeout.is_some());
         let (tcp, now_ns) = (&out.net.config.tcp, out.world.now_ns());
+        if half.has_only_hello() && half.retries >= tcp.retries {
+            // The server has long given up. The client learns that when it sends something.
+            half.hole = false;
+            half.retries = 0;
+            if self.sides[1 - side].end.phase == Phase::SynReceived {
+                self.finish(1 - side, Ended::TimedOut, None, out);
+            }
+            return;
+        }
         let gives_up = match half.gives_up_ns() {
             Some(at_ns) => now_ns >= at_ns,
             None => half.retries >= tcp.retries && !has_own_limit,

@@ -418,3 +418,25 @@ fn a_static_that_the_end_of_a_run_has_poisoned_is_no_failure() {
     let verdicts = [1, 2].map(|seed| simulation.run_seed(seed).findings.category());
     assert_eq!(verdicts, [Category::Pass, Category::Undecided]);
 }
+
+#[sim_tokio::test]
+fn after_a_cut_in_the_handshake_only_keepalive_ends_a_read() {
+    const HOUR: Duration = Duration::from_secs(3_600);
+    let client = |has_keepalive| async move {
+        sleep(100 * MS).await;
+        let socket = tokio::net::TcpSocket::new_v4()?;
+        socket.set_keepalive(has_keepalive)?;
+        let mut stream = socket.connect(([10, 0, 0, 1], 7).into()).await?;
+        script::partition("n1", "n2");
+
+        // By default, the first probe is sent after two hours.
+        assert!(timeout(2 * HOUR, stream.read_u8()).await.is_err());
+        assert_eq!(timeout(HOUR, stream.read_u8()).await.is_ok(), has_keepalive);
+        io::Result::Ok(())
+    };
+
+    for has_keepalive in [false, true] {
+        let cluster = Simulation::new("cut").grace(4 * HOUR).processes(1, |_| on_tokio_task(store()));
+        passes(&cluster.workloads(1, move |_| on_tokio_task(client(has_keepalive))));
+    }
+}

@@ -81,8 +81,23 @@ pub fn end_with_error(error: &str) {
     query::ask_anywhere(Topic::FailedTest(error.to_owned()));
 }
 
+/// The body of a test has returned without an error. The status of a process does not show that, since it can exit earlier.
+pub fn note_pass() {
+    query::ask_anywhere(Topic::PassedTest);
+}
+
 #[doc(hidden)]
 impl Handle {
+    /// Whether [`note_pass`] was called.
+    pub fn has_passed_test(&self) -> bool {
+        self.core.has_passed_test.get()
+    }
+
+    /// How many tasks this world has had, with the main one.
+    pub fn spawned_tasks(&self) -> u64 {
+        self.core.born.get()
+    }
+
     /// Ends the process as failed, because a guest has called `function`.
     pub fn end_process(&self, function: &str, is_in_signal_handler: bool) -> ! {
         process_exit::end_process(&self.core, function, is_in_signal_handler)

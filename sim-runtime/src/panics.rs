@@ -14,7 +14,7 @@ use crate::handle::Handle;
 use crate::process_exit::{self, CurrentCode};
 use crate::rng::hash_bytes;
 use crate::trace::TaskPanicked;
-use crate::verdict::{Category, without_notes};
+use crate::verdict::{Category, PANIC, without_notes};
 use crate::words::{panic_message, without_numbers};
 
 /// A part of tokio's message when its timers, sockets or tasks are used in a task of ours.
@@ -196,7 +196,7 @@ impl Handle {
         let text = format!("{}: panicked at {place}: {message}", CurrentCode(core));
         self.emit(TaskPanicked { digest: hash_bytes(0, without_notes(&text).as_bytes()) });
         let shape = format!("{place}: {}", without_numbers(message));
-        self.fail(Category::Crash, "panic", &shape, text.clone());
+        self.fail(Category::Crash, PANIC, &shape, text.clone());
         if core.options.panic_ends_run {
             core.end();
         }

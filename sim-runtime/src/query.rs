@@ -32,6 +32,8 @@ pub(crate) enum Topic<'a> {
     FatalPanic(String),
     /// The body of a test has returned this error.
     FailedTest(String),
+    /// It has returned without one.
+    PassedTest,
 }
 
 /// Its answer.
@@ -78,6 +80,7 @@ impl Handle {
             Topic::Point(name) => self.pass_point(interned(&name), self.owner().node),
             Topic::TokioOrder(request) => reply.number = self.order_tokio_tasks(request),
             Topic::FatalPanic(message) => self.end_with_imported_panic(&message),
+            Topic::PassedTest => self.core.has_passed_test.set(true),
             Topic::FailedTest(error) => {
                 let evidence = format!("the test returned {}", without_task_ids(&error));
                 self.fail(Category::Crash, "the test failed", "", evidence);

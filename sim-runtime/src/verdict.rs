@@ -150,6 +150,14 @@ pub const UNFIT_MACHINE: &str = "node processes cannot start";
 #[doc(hidden)]
 pub const NEEDS_PROCESS: &str = "a task node needs a process";
 
+/// What such a node does that calls `abort` or `_exit`.
+#[doc(hidden)]
+pub const ENDS_ITS_PROCESS: &str = "ends its process";
+
+/// The property of a failure that is a panic.
+#[doc(hidden)]
+pub const PANIC: &str = "panic";
+
 /// The shape of a failure that is a broken premise.
 const BROKEN_PREMISE: &str = "a premise is broken";
 

@@ -105,6 +105,7 @@ impl Output {
     fn end_line(&mut self, stream: Stream) {
         let bytes = mem::take(&mut self.unfinished[stream as usize]);
         let line = String::from_utf8_lossy(bytes.trim_ascii_end());
+        let line = without_real_thread_id(&line).map_or(line, Into::into);
         let line = &*sim_runtime::secrets::current().masked(&line);
         if line.is_empty() || stream == Stream::Stderr && self.is_of_backtrace(line) {
             return;
@@ -134,4 +135,10 @@ impl Output {
         self.is_in_backtrace = line == "stack backtrace:" || was_in_backtrace && line.starts_with(' ');
         self.is_in_backtrace || was_in_backtrace && line.starts_with("note: ")
     }
+}
+
+/// For a stack overflow, std prints the id that the thread had at its start. In a fork of the test, that is a real one.
+fn without_real_thread_id(line: &str) -> Option<String> {
+    let (thread, _id) = line.strip_suffix(") has overflowed its stack")?.rsplit_once(" (")?;
+    Some(format!("{thread} has overflowed its stack"))
 }

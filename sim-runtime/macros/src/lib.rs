@@ -145,11 +145,9 @@ fn expand(runner: &str, arguments: TokenStream, item: TokenStream) -> Result<Tok
              seeds: {seeds}, check_determinism: {check_determinism}, accept: &[{accept}] }}, {name}, {flavor});"
     );
     let (before, inner) = tokens.split_at(attributes);
-    let is_should_panic = |token: &TokenTree| matches!(token, TokenTree::Group(group) if group.stream().to_string() == "should_panic");
-    let call = if before.iter().any(is_should_panic) {
-        format!("{runner}::testing::expect_failure(|| {{ {call} }});")
-    } else {
-        call
+    let call = match before.iter().find_map(expected_panic) {
+        Some(expected) => format!("{runner}::should_panic::run({expected}, || {{ {call} }});"),
+        None => call,
     };
     let call: TokenStream = call.parse().map_err(|error| format!("{error:?}"))?;
     let body: TokenStream = inner.iter().cloned().chain(call).collect();
@@ -166,4 +164,19 @@ fn attributes_of(tokens: &[TokenTree]) -> usize {
             if hash.as_char() == '#' && group.delimiter() == Delimiter::Bracket)
     };
     2 * tokens.chunks(2).take_while(|pair| is_attribute(pair)).count()
+}
+
+/// If `token` is the brackets of `#[should_panic]`: the literal that it expects, or an empty one.
+fn expected_panic(token: &TokenTree) -> Option<String> {
+    let TokenTree::Group(brackets) = token else { return None };
+    let mut tokens = brackets.stream().into_iter();
+    tokens.next().filter(|name| name.to_string() == "should_panic")?;
+
+    let literal = match tokens.last() {
+        Some(TokenTree::Group(arguments)) if arguments.delimiter() == Delimiter::Parenthesis => {
+            arguments.stream().into_iter().nth(2)
+        }
+        after_equals_sign => after_equals_sign,
+    };
+    Some(literal.map_or_else(|| "\"\"".to_owned(), |literal| literal.to_string()))
 }

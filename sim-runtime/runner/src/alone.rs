@@ -37,7 +37,7 @@ const FAILURE: &str = "SIM_ALONE";
 /// The exit status of a test that asks for [`start_again`].
 const START_AGAIN: i32 = 75;
 
-/// The exit status of a test whose panic a plain `#[should_panic]` must not accept.
+/// The exit status of a test whose panic `#[should_panic]` must not accept.
 const REJECTED: i32 = 3;
 
 static HAS_TESTS: AtomicBool = AtomicBool::new(false);
@@ -166,14 +166,15 @@ fn run_alone(path: &str, starter @ Starter(start): &Starter, variables: Vec<(Str
         return run_alone(path, starter, variables);
     }
     if !status.success() {
-        if status.code() == Some(REJECTED) || message.is_err() {
-            should_panic::reject_next();
+        if status.code() == Some(REJECTED) {
+            should_panic::reject();
         }
 
         // Otherwise it was printed there.
         let message = message.unwrap_or_else(|_| {
             let message = format!("the process of the test ended with {status}");
             eprintln!("{message}");
+            should_panic::reject_unless_named();
             message
         });
         resume_unwind(Box::new(message));

@@ -59,7 +59,8 @@ pub mod summary;
 #[doc(hidden)]
 pub mod page;
 pub mod testing;
-mod should_panic;
+#[doc(hidden)]
+pub mod should_panic;
 pub mod shrink;
 pub mod explore;
 pub mod determinism;

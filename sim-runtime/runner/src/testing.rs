@@ -51,8 +51,6 @@ use crate::page::is_page;
 use crate::refused::{self, Collector};
 use crate::scenario::{Scenario, Timeline};
 use crate::should_panic;
-#[doc(hidden)]
-pub use crate::should_panic::expect_failure;
 use crate::shrink;
 use crate::summary::FailureSummary;
 use crate::traffic::Traffic;
@@ -181,8 +179,6 @@ pub struct Supervision<'a> {
     pub only_seed: Option<u64>,
     /// The test has no simulation of its own, to which it could add known failures.
     pub is_body: bool,
-    /// The test is written for `#[tokio::test]`, under which it does not panic if it never ends.
-    pub is_for_tokio: bool,
     /// Sees the run that ends the test, before anything is printed. It may [start the test again](alone::start_again).
     pub before_failure: Option<&'a dyn Fn(&FailedRun)>,
 }
@@ -295,7 +291,9 @@ where
     // One seed is run to look at its failure, even if that is known.
     let known =
         scenario.known_failures().filter(|_| matches!(wanted, Wanted::Many(_)) && !supervision.is_body);
-    let failing = first_new_failure(test, &summary, known);
+    // A refused node stands still, maybe with a lock for which the nodes of other seeds wait.
+    let follows_refusal = |run: &FailedRun| refused.is_some() && run.first.category == Category::Stuck;
+    let failing = first_new_failure(test, &summary, known).filter(|run| !follows_refusal(run));
     let is_logged = match (&wanted, failing) {
         (&Wanted::One(seed), _) | (_, Some(&FailedRun { seed, .. })) => print_log(&*scenario, seed, failing),
         (Wanted::Many(_), None) => false,
@@ -326,11 +324,7 @@ where
     if let Some(pattern) = known.and(known::pattern_of(first)) {
         eprintln!("{}", known::advice_line(&known::advice_for_rust(&pattern)));
     }
-
-    let never_ends = matches!(first.category, Category::Stuck | Category::Livelock | Category::Hung);
-    if supervision.is_for_tokio && never_ends {
-        should_panic::reject_next();
-    }
+    should_panic::reject_match_of(&test.path(), &message);
     resume_unwind(Box::new(message))
 }
 
@@ -391,7 +385,11 @@ fn expect_pass(test: &Test, summary: &Summary, known: Option<&KnownFailures>) {
     let mut examples = conclusion.open_checks.iter().filter_map(|row| row.example.as_ref());
     let undecided_run = examples.find(|example| example.reason.is_some());
     lines.extend(undecided_run.map(|run| format!("  reproduce: {}", test.reproduce(run.seed))));
-    end_without_verdict(lines.join("\n"))
+
+    let message = lines.join("\n");
+    should_panic::reject_match_of(&test.path(), &message);
+    conclusion.open_checks.iter().for_each(|check| should_panic::reject_match_of(&check.name, &message));
+    end_without_verdict(message)
 }
 
 /// Prints the log of a seed, and returns whether `SIM_LOGS` asks for that.
@@ -440,7 +438,7 @@ fn fail(message: String) -> ! {
 /// Ends a test that has neither passed nor found a failure.
 #[doc(hidden)]
 pub fn end_without_verdict(message: String) -> ! {
-    should_panic::reject_next();
+    should_panic::reject_unless_named();
     fail(message)
 }
 

@@ -17,7 +17,7 @@ async fn store(price: Arc<Mutex<u32>>, cents: u32) {
 }
 
 #[sim_tokio::test]
-#[should_panic(expected = "passes with tokio's own")]
+#[should_panic(expected = "the old price is back")]
 async fn the_last_price_counts() {
     let price = Arc::new(Mutex::new(0));
     let regular = tokio::spawn(store(price.clone(), 100));

@@ -2,6 +2,7 @@
 
 use std::ffi::{c_int, c_long};
 
+use sim_runtime::verdict::ENDS_ITS_PROCESS;
 use syscalls::Sysno::{self, *};
 
 use crate::syscalls::table::Row;
@@ -43,7 +44,7 @@ pub(super) fn of(row: &Row, arguments: [u64; 6]) -> Support {
         rt_sigaction | signalfd | signalfd4 => Support::NeedsProcess("handles a signal"),
         kill | tkill | tgkill => Support::NeedsProcess("sends a signal"),
         mmap | shmat => Support::NeedsProcess("maps a file into memory"),
-        exit_group => Support::NeedsProcess("ends its process"),
+        exit_group => Support::NeedsProcess(ENDS_ITS_PROCESS),
         _ => Support::Unlisted,
     }
 }

@@ -8,6 +8,7 @@ use std::ffi::CString;
 use std::sync::LazyLock;
 
 use sim_guard::{Clock, HostCall, Variable, Watcher};
+use sim_runtime::verdict::ENDS_ITS_PROCESS;
 use sim_runtime::{Handle, guest};
 
 use super::thread::with_current;
@@ -65,7 +66,7 @@ impl Watcher for TaskWatcher {
 
     fn ends_process(&self, function: &'static str, is_in_signal_handler: bool) {
         if !is_in_signal_handler {
-            with_current(|thread| thread.refuse(&format!("ends its process with `{function}`")));
+            with_current(|thread| thread.refuse(&format!("{ENDS_ITS_PROCESS} with `{function}`")));
         }
         Handle::current().end_process(function, is_in_signal_handler);
     }

@@ -14,17 +14,21 @@ mod trial;
 mod node;
 
 use std::env;
+use std::future::poll_fn;
 use std::panic::Location;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures::FutureExt;
+use futures::future::LocalBoxFuture;
 use sim_io::Category;
-use sim_io::runtime::verdict::NEEDS_PROCESS;
+use sim_io::runtime::Handle;
+use sim_io::runtime::verdict::{ENDS_ITS_PROCESS, NEEDS_PROCESS, PANIC};
 use sim_io::runtime::words::printable;
-use sim_runner::alone;
 use sim_runner::campaign::FailedRun;
 use sim_runner::testing::{self, Outcome, Supervision, Test};
 use sim_runner::variables::{self, TokioNode};
+use sim_runner::{alone, should_panic};
 pub use tokio::runtime::Builder;
 use tokio::task::LocalSet;
 
@@ -41,6 +45,9 @@ const USES_STATICS: &str = "the test depends on statics, which its seeds would s
 const CRASH_IS_UNEXPLAINED: &str = "not a pass: the test crashes in a task node, but in no process
   note: an error in unsafe code can depend on the layout of memory, or on statics that earlier seeds have used
   help: `SIM_TOKIO=task` repeats the crash, also in a debugger, and `SIM_TOKIO=process` runs only processes";
+
+/// Whether the body of this process's test has used tasks or timers of `sim-io`.
+static USES_SIMULATOR: AtomicBool = AtomicBool::new(false);
 
 /// The arguments of `#[tokio::test]`.
 #[derive(Copy, Clone)]
@@ -120,26 +127,24 @@ fn run_body(test: &Test, body: Body, flavor: Option<Flavor>) {
     let usual = Supervision {
         is_serial: kind == Some(TokioNode::Task),
         is_body: true,
-        is_for_tokio: kind.is_some(),
-        ..Supervision::default()
+        before_failure: Some(if kind.is_some() { &accept_only_panics } else { &reject_plain_deadlock }),
+        only_seed: None,
     };
 
     alone::run(&test.path(), || match (kind, Stage::current()) {
         (None, None) => first_stage(test, &body, flavor).start(None),
         (None, Some(Stage::SecondTrial)) => second_stage(test, body).start(None),
         (None, Some(stage)) => supervise(test, stage, usual, |supervision| {
-            let make = move || with_seeded_select(body()).boxed_local();
+            let make = move || run_plain(body()).boxed_local();
             testing::run_main_seeds(test, Box::new(make), place, supervision);
         }),
         (Some(TokioNode::Task), Some(stage)) => {
-            alone::start_again_after_crash(
-                &note(test, "a task node has crashed"),
-                &[TokioNode::Process.variable(), (STAGE, Stage::AfterCrash.name())],
-            );
+            alone::start_again_after_crash(&note(test, "a task node has crashed"), &after_crash());
             supervise(test, stage, usual, |supervision| simulation.run_as_supervised_test(test, supervision));
         }
         (Some(TokioNode::Process), Some(Stage::AfterCrash)) => {
             simulation.run_as_supervised_test(test, &usual);
+            should_panic::reject();
             testing::end_without_verdict(CRASH_IS_UNEXPLAINED.to_owned());
         }
         // Processes are the last resort, and a user who asks for task nodes gets no others.
@@ -159,10 +164,33 @@ fn with_local_set(body: Body) -> Body {
     })
 }
 
-/// `tokio::select!` needs no runtime.
-async fn with_seeded_select<F: Future>(main: F) -> F::Output {
+/// Runs a body without a runtime.
+async fn run_plain(mut main: LocalBoxFuture<'static, Option<String>>) -> Option<String> {
+    // `tokio::select!` needs no runtime.
     native::seed_this_thread();
-    main.await
+
+    let world = Handle::current();
+    poll_fn(|cx| {
+        let poll = main.poll_unpin(cx);
+        USES_SIMULATOR.fetch_or(world.now_ns() > 0 || world.spawned_tasks() > 1, Ordering::Relaxed);
+        poll
+    })
+    .await
+}
+
+/// Under `#[tokio::test]`, a body that hangs or crashes does not satisfy `#[should_panic]`. Our assertions count as panics.
+fn accept_only_panics(run: &FailedRun) {
+    if run.first.property != PANIC && run.first.category != Category::Invariant {
+        should_panic::reject();
+    }
+}
+
+/// A body may be written for tokio although it needs no runtime, as one that only uses `tokio::sync`.
+fn reject_plain_deadlock(run: &FailedRun) {
+    let never_ends = matches!(run.first.category, Category::Stuck | Category::Livelock | Category::Hung);
+    if never_ends && !USES_SIMULATOR.load(Ordering::Relaxed) {
+        should_panic::reject_unless_named();
+    }
 }
 
 fn first_stage(test: &Test, body: &Body, flavor: Option<Flavor>) -> Stage {
@@ -189,10 +217,14 @@ fn second_stage(test: &Test, body: Body) -> Stage {
 /// Calls `run_seeds`, and starts the test again if its failure may be due to this `stage`.
 fn supervise(test: &Test, stage: Stage, usual: Supervision<'_>, run_seeds: impl FnOnce(&Supervision<'_>)) {
     let suspect = env::var_os(SUSPECT).and_then(|seed| seed.to_str()?.parse().ok());
-    let before_failure = |FailedRun { seed, first, .. }: &FailedRun| match first.category {
+    let start_again_if_due = |FailedRun { seed, first, .. }: &FailedRun| match first.category {
         _ if stage != Stage::Tasks && trial::lacks_runtime(&first.evidence) => Stage::Tasks.start(None),
         _ if stage == Stage::Plain => {}
         _ if stage == Stage::PlainWithThreads => start_as_processes(test, "it starts a thread or a program"),
+        _ if first.property == NEEDS_PROCESS && first.evidence.contains(ENDS_ITS_PROCESS) => {
+            eprint!("{}", note(test, first.evidence.lines().next().unwrap_or_default()));
+            alone::start_again(&after_crash())
+        }
         _ if first.property == NEEDS_PROCESS => {
             start_as_processes(test, first.evidence.lines().next().unwrap_or_default())
         }
@@ -204,11 +236,19 @@ fn supervise(test: &Test, stage: Stage, usual: Supervision<'_>, run_seeds: impl 
         _ if suspect.is_none() => stage.start(Some(*seed)),
         _ => {}
     };
+    let before_failure = |run: &FailedRun| {
+        start_again_if_due(run);
+        usual.before_failure.inspect(|see| see(run));
+    };
 
     run_seeds(&Supervision { only_seed: suspect, before_failure: Some(&before_failure), ..usual });
     if suspect.is_some() {
         start_as_processes(test, USES_STATICS);
     }
+}
+
+fn after_crash() -> [(&'static str, &'static str); 2] {
+    [TokioNode::Process.variable(), (STAGE, Stage::AfterCrash.name())]
 }
 
 fn note(test: &Test, why: &str) -> String {

@@ -7,12 +7,13 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use futures::FutureExt;
 use futures::future::LocalBoxFuture;
+use futures::{FutureExt, TryFutureExt};
 use sim_io::runtime::invariant::AtLimit;
 use sim_io::runtime::words::panic_message;
 use sim_io::runtime::{Handle, guest};
-use sim_io::{Findings, Invariant, Simulation, View};
+use sim_io::{Category, Findings, Invariant, Simulation, View};
+use sim_runner::should_panic;
 use sim_runner::testing::Test;
 use sim_runner::variables::TokioNode;
 use tokio::runtime::Builder;
@@ -30,8 +31,9 @@ pub(super) fn readable() -> Vec<PathBuf> {
 /// The body as the only node.
 #[track_caller]
 pub(super) fn simulation(test: &Test, body: Body, kind: TokioNode, builder: fn() -> Builder) -> Simulation {
+    let expected_panic = should_panic::expected().unwrap_or_default();
     undisturbed(test).workloads(1, move |_| {
-        let mut main = with_fatal_failures(body()).boxed_local();
+        let mut main = with_fatal_failures(body(), expected_panic).boxed_local();
         match kind {
             TokioNode::Task => {
                 native::let_polls_take_time();
@@ -39,7 +41,8 @@ pub(super) fn simulation(test: &Test, body: Body, kind: TokioNode, builder: fn()
             }
             TokioNode::Process => {
                 let process = crate::process(move || native::run_in_process(builder, main.as_mut()));
-                readable().into_iter().fold(process, |process, path| process.reads(path)).boxed_local()
+                let process = readable().into_iter().fold(process, |process, path| process.reads(path));
+                process.map_ok(|()| fail_if_unfinished()).boxed_local()
             }
         }
     })
@@ -58,15 +61,27 @@ pub(super) fn undisturbed(test: &Test) -> Simulation {
         .observe(|_, world| world.attach(TimeLimit))
 }
 
-async fn with_fatal_failures(mut main: LocalBoxFuture<'static, Option<String>>) {
+fn fail_if_unfinished() {
+    let world = Handle::current();
+    if !world.has_passed_test() {
+        let evidence = "the process exited with status 0 before the body of the test had ended";
+        world.fail(Category::Crash, "the test failed", "", evidence.to_owned());
+    }
+}
+
+/// A panic is reported as such only if it has the text `expected_panic`.
+async fn with_fatal_failures(mut main: LocalBoxFuture<'static, Option<String>>, expected_panic: &str) {
     let poll = |cx: &mut Context<'_>| match catch_unwind(AssertUnwindSafe(|| main.poll_unpin(cx))) {
         Ok(poll) => poll.map(Ok),
         Err(panic) => Poll::Ready(Err(panic)),
     };
     match poll_fn(poll).await {
-        Ok(None) => return,
+        Ok(None) => return guest::note_pass(),
         Ok(Some(error)) => guest::end_with_error(&error),
-        Err(panic) => guest::end_with_panic(panic_message(&*panic)),
+        Err(panic) => match panic_message(&*panic) {
+            message if message.contains(expected_panic) => guest::end_with_panic(message),
+            message => guest::end_with_error(&format!("the panic {message:?}: expected {expected_panic:?}")),
+        },
     }
     pending().await
 }
@@ -95,7 +110,8 @@ impl Invariant for TimeLimit {
             AtLimit::Extend { until_ns: 2 * view.now_ns() }
         } else {
             AtLimit::Stuck(format!(
-                "the test has not ended after {} s of virtual time and {steps} steps",
+                "the test has not ended after {} s of virtual time and {steps} steps\n  \
+                 help: if it needs longer, add `start_paused = true`, or return a `Simulation` with a longer `grace`",
                 now.as_secs()
             ))
         })

@@ -107,19 +107,42 @@ fn a_segmentation_fault_gets_its_seed() {
 
 #[test]
 fn a_crash_that_no_process_repeats_is_no_pass() {
-    assert_has(&output("late_fault", &[], false), &["not a pass: the test crashes in a task node"]);
-    output("late_fault", &[("SIM_TOKIO", "process")], true);
+    for test in ["late_fault", "late_abort"] {
+        assert_has(&output(test, &[], false), &["not a pass: the test crashes in a task node"]);
+        output(test, &[("SIM_TOKIO", "process")], true);
+    }
+}
+
+#[test]
+fn a_stack_overflow_repeats() {
+    assert_has(
+        &output("recursion", &[], false),
+        &["seed 1: crash", "thread 'main' has overflowed its stack"],
+    );
+}
+
+#[test]
+fn a_refusal_is_reported_although_other_seeds_wait_for_its_lock() {
+    assert_has(&output("signal", &[], false), &["handles a signal"]);
 }
 
 #[test]
 fn should_panic_accepts_only_a_failure() {
-    output("panic_beside_thread", &[], true);
+    for test in ["panic_beside_thread", "expected_panic", "deadlock_of_our_tasks"] {
+        output(test, &[], true);
+    }
 
     for (test, variable) in [
         ("panic_beside_thread", ("SIM_TOKIO", "task")),
         ("panic_beside_thread", ("SIM_SEEDS", "many")),
         ("deadlock_for_panic", ("SIM_SEEDS", "1")),
         ("refusal_for_panic", ("SIM_SEEDS", "1")),
+        ("deadlock_without_runtime", ("SIM_SEEDS", "1")),
+        ("abort_for_panic", ("SIM_SEEDS", "1")),
+        ("panic_of_task", ("SIM_TOKIO", "task")),
+        ("panic_of_task", ("SIM_TOKIO", "process")),
+        ("named_overflow", ("SIM_SEEDS", "1")),
+        ("blind_check", ("SIM_SEEDS", "3")),
     ] {
         assert_has(&output(test, &[variable], false), &["not the panic that `#[should_panic]` expects"]);
     }
@@ -144,7 +167,11 @@ fn gdb_stops_in_a_task_node_as_the_manual_says() {
 }
 
 #[test]
-fn an_exit_in_a_task_node_is_no_pass() {
+fn an_early_exit_is_no_pass() {
+    assert_has(
+        &output("exit", &[("SIM_TOKIO", "process")], false),
+        &["before the body of the test had ended"],
+    );
     assert_has(
         &output("exit", &[("SIM_TOKIO", "task")], false),
         &["the program called `exit`", "SIM_TOKIO=process"],
@@ -368,6 +395,84 @@ mod user {
     #[ignore = "its caller runs it"]
     fn refusal_for_panic() -> Simulation {
         Simulation::new("thread").workloads(1, |_| on_tokio_task(async { drop(thread::spawn(|| {})) }))
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn late_abort() {
+        static USED: OnceLock<()> = OnceLock::new();
+        sleep(DAY).await;
+        USED.set(()).unwrap_or_else(|()| std::process::abort());
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    async fn recursion() {
+        fn depth(level: u64) -> u64 {
+            if level == 0 { 0 } else { std::hint::black_box(depth(level + 1)) }
+        }
+
+        sleep(DAY).await;
+        depth(1);
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[ignore = "its caller runs it"]
+    fn signal() -> Simulation {
+        Simulation::new("signal").workloads(1, |_| on_tokio_task(tokio::signal::ctrl_c()))
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[should_panic = "is full"]
+    #[ignore = "its caller runs it"]
+    async fn expected_panic() {
+        sleep(DAY).await;
+        panic!("the queue is full");
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[should_panic]
+    #[ignore = "its caller runs it"]
+    async fn deadlock_of_our_tasks() {
+        sim_tokio::spawn(std::future::pending::<()>()).await.unwrap();
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[should_panic]
+    #[ignore = "its caller runs it"]
+    async fn deadlock_without_runtime() {
+        tokio::sync::Notify::new().notified().await;
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[should_panic]
+    #[ignore = "its caller runs it"]
+    async fn abort_for_panic() {
+        sleep(DAY).await;
+        std::process::abort();
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[should_panic(expected = "is full")]
+    #[ignore = "its caller runs it"]
+    async fn panic_of_task() {
+        assert!(tokio::spawn(async { panic!("the queue is full") }).await.is_ok(), "another text");
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[should_panic(expected = "overflow")]
+    #[ignore = "its caller runs it"]
+    async fn named_overflow() {
+        panic!("another text");
+    }
+
+    #[sim_tokio::test(seeds = 3)]
+    #[should_panic(expected = "never twice")]
+    #[ignore = "its caller runs it"]
+    fn blind_check() -> Simulation {
+        Simulation::new("blind")
+            .workloads(1, |_| on_tokio_task(async {}))
+            .invariant(|| sim_tokio::checks::never_twice("charged", "order"))
     }
 
     async fn rely_on_order() {

@@ -388,7 +388,11 @@ fn expect_pass(test: &Test, summary: &Summary, known: Option<&KnownFailures>) {
 
     let message = lines.join("\n");
     should_panic::reject_match_of(&test.path(), &message);
-    conclusion.open_checks.iter().for_each(|check| should_panic::reject_match_of(&check.name, &message));
+    // The name of an invariant begins with the property that such a test expects to be violated.
+    let names_check = |text| conclusion.open_checks.iter().any(|check| check.name.starts_with(text));
+    if should_panic::expected().is_some_and(names_check) {
+        should_panic::reject();
+    }
     end_without_verdict(message)
 }
 

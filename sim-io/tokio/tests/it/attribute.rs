@@ -142,7 +142,7 @@ fn should_panic_accepts_only_a_failure() {
         ("panic_of_task", ("SIM_TOKIO", "task")),
         ("panic_of_task", ("SIM_TOKIO", "process")),
         ("named_overflow", ("SIM_SEEDS", "1")),
-        ("blind_check", ("SIM_SEEDS", "3")),
+        ("blind_check", ("SIM_SEEDS", "10")),
     ] {
         assert_has(&output(test, &[variable], false), &["not the panic that `#[should_panic]` expects"]);
     }

@@ -67,6 +67,7 @@ impl NodeTurns {
     }
 
     /// Whether a fault is due on it.
+    #[inline]
     pub fn is_due(&self) -> bool {
         self.moments.holds(self.node)
     }

@@ -208,6 +208,7 @@ impl Moments {
     }
 
     /// Whether a fault is due on `node`.
+    #[inline]
     pub(super) fn holds(&self, node: NodeId) -> bool {
         let holds = &*self.holds.borrow();
         !holds.is_empty() && holds.iter().any(|hold| hold.node == node)

@@ -63,6 +63,7 @@ impl Descriptors {
         self.open.borrow_mut().get_mut(&fd).map(access).ok_or(Errno(libc::EBADF))
     }
 
+    #[inline]
     pub(crate) fn get(&self, fd: Fd) -> Result<Rc<OpenFile>> {
         match self.open.borrow().get(&fd) {
             Some(descriptor) => Ok(descriptor.file.clone()),

@@ -176,6 +176,7 @@ impl Epoll {
     }
 
     /// Takes the first interest that has events. Those before it leave the ready list.
+    #[inline(always)]
     fn take_ready(&self) -> Option<(Rc<Interest>, libc::epoll_event)> {
         loop {
             let Some(interest) = self.ready.borrow_mut().pop_front()?.upgrade() else { continue };
@@ -216,6 +217,7 @@ impl Epoll {
     }
 
     /// Returns the number of the `taken` interests, after those that stay ready have joined the list again.
+    #[inline(always)]
     fn conclude(&self, taken: &[Rc<Interest>], stored: Result<()>) -> Result<usize> {
         if let Err(error) = stored {
             taken.iter().rev().for_each(|interest| self.put_back(interest));

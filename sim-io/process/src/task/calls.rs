@@ -86,7 +86,7 @@ impl TaskThread {
             Some(value) => value,
             None => self.call_handler(number, arguments)?,
         };
-        if node.context.process.launch.traces_calls && shortcut.is_some() {
+        if node.traces_calls && shortcut.is_some() {
             self.trace_shortcut(number, arguments, value);
         }
 
@@ -98,6 +98,8 @@ impl TaskThread {
         Ok(value)
     }
 
+    /// Apart from the shortcuts, which would pay for its large frame.
+    #[inline(never)]
     fn call_handler(&self, number: c_long, arguments: [u64; 6]) -> std::result::Result<i64, Killed> {
         let node = &*self.node;
         let call = SystemCall::planned(0, number, arguments);
@@ -125,7 +127,7 @@ impl TaskThread {
             self.wait(Wait::Call, sim_io::moments::system_call_turn())?;
         }
         let context = || Context { call, ..node.context.clone() };
-        let result = if node.context.process.launch.traces_calls {
+        let result = if node.traces_calls {
             let ctx = context();
             self.wait(
                 Wait::Call,
@@ -192,6 +194,7 @@ impl TaskThread {
         }
     }
 
+    #[cold]
     fn answer_killed(&self, number: c_long, arguments: [u64; 6]) -> i64 {
         // std and tokio panic if these fail.
         let cannot_fail =

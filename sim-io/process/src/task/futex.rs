@@ -80,6 +80,7 @@ impl Waiters {
 
 impl TaskThread {
     /// The caller may be `malloc`, or code that has borrowed the world. Their locks are never those of a suspended thread.
+    #[cold]
     pub(super) fn wait_on_futex(&self, [address, operation, expected, time, ..]: [u64; 6]) -> Result<()> {
         let operation = operation as c_int;
         let word = Word { address, expected: expected as u32 };

@@ -41,6 +41,8 @@ pub(super) struct TaskNode {
     /// See [`super::begin_event_loop`].
     pub(super) event_loop: OnceCell<Waker>,
     pub(super) epoll: OnceCell<Rc<Epoll>>,
+    /// As in its [`Launch`], but nearer for each call.
+    pub(super) traces_calls: bool,
     pub(super) turns: NodeTurns,
     /// The tasks of its further threads.
     pub(super) jobs: RefCell<Vec<JoinHandle<()>>>,
@@ -56,8 +58,8 @@ impl TaskNode {
         let descriptors = first..first + DESCRIPTORS_EACH;
 
         let machine = Machine::current();
-        let launch =
-            Launch { traces_calls: call_trace::is_wanted(false).unwrap_or(false), ..Launch::default() };
+        let traces_calls = call_trace::is_wanted(false).unwrap_or(false);
+        let launch = Launch { traces_calls, ..Launch::default() };
         let process = Process::new(&machine, Rc::new(launch), Memory::OWN, Rc::default(), None);
         // Signals, debuggers and reports look for real processes in the machine's list.
         process.reap();
@@ -76,6 +78,7 @@ impl TaskNode {
         };
         let node = Rc::new(Self {
             epoll: OnceCell::new(),
+            traces_calls,
             turns: NodeTurns::of_current_node(&world),
             access: WorldAccess::to(world.clone()),
             world,

@@ -196,6 +196,7 @@ pub(super) struct ThreadFuture(Rc<TaskThread>);
 impl Future for ThreadFuture {
     type Output = ();
 
+    #[inline(always)]
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         let thread = &*self.0;
         if thread.is_abandoned.get() || thread.node.is_over.get() {

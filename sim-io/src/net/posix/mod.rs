@@ -51,6 +51,7 @@ pub(super) struct Notices {
 type Notice = (Weak<dyn Observer>, Change);
 
 impl Notices {
+    #[inline]
     pub(super) fn add(&mut self, observer: &Weak<dyn Observer>, change: Change) {
         let notice = (observer.clone(), change);
         match self.first {
@@ -64,6 +65,7 @@ impl Notices {
         self.first.is_none()
     }
 
+    #[inline]
     pub(super) fn send(self) {
         if let Some((observer, change)) = &self.first {
             notify(observer, *change);

@@ -361,6 +361,7 @@ impl Tcp {
     }
 
     /// Looks at an end that somebody holds.
+    #[inline(always)]
     pub(super) fn inspect<R>(
         &self,
         world: &Handle,

@@ -84,6 +84,7 @@ impl TcpSocket {
     }
 
     /// As [`Self::with`], for a question: it changes nothing and notifies nobody.
+    #[inline(always)]
     pub(super) fn ask<R>(&self, ask: impl FnOnce(&Connection, usize, &Outside<'_>) -> R) -> Option<R> {
         let (Stage::Connecting(key) | Stage::Connected(key) | Stage::Abandoned(key)) = self.stage else {
             return None;

@@ -246,6 +246,7 @@ impl TcpSocket {
 
 impl Connection {
     /// Whether `side` is open both ways, without an error or urgent data.
+    #[inline]
     fn is_undisturbed(&self, side: usize) -> bool {
         let end = &self.sides[side].end;
         let socket = self.socket(side);
@@ -265,6 +266,7 @@ impl Connection {
     }
 
     /// The program learns that the next `count` bytes have arrived.
+    #[inline]
     fn reveal(&mut self, side: usize, count: usize) {
         let until = self.sides[1 - side].half.read + count as u64;
         let socket = self.socket_mut(side);

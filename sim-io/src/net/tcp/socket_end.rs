@@ -201,6 +201,7 @@ impl Connection {
         self.report_edges(side, state, out);
     }
 
+    #[inline(always)]
     fn report_edges(&mut self, side: usize, state: TcpState, out: &mut Outside<'_>) {
         let HalfStream { written, acked, .. } = self.sides[side].half;
         let arrived = self.sides[1 - side].half.delivered;

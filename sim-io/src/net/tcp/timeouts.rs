@@ -51,6 +51,7 @@ fn after(since_ns: u64, time: Duration) -> u64 {
 
 impl Connection {
     /// Notes when `side` has last heard its peer, and since when it waits for an acknowledgement.
+    #[inline(always)]
     pub(super) fn note_progress(&mut self, side: usize, out: &Outside<'_>) {
         let now_ns = out.world.now_ns();
         let arrived = self.sides[1 - side].half.delivered;

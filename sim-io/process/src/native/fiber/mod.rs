@@ -199,6 +199,9 @@ impl Fiber {
     }
 
     /// On the thread of the simulation: runs the fiber until it suspends itself or ends.
+    ///
+    /// After a switch of stacks, the processor mispredicts each return. So the functions around a switch are inlined.
+    #[inline(always)]
     pub(crate) fn resume(&self) {
         assert!(!self.has_ended.get() && !self.is_running(), "only a suspended fiber can be resumed");
         let _kernel = self.kernel.get().and_then(Weak::upgrade).expect("a fiber has a kernel");

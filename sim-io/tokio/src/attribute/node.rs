@@ -110,8 +110,8 @@ impl Invariant for TimeLimit {
             AtLimit::Extend { until_ns: 2 * view.now_ns() }
         } else {
             AtLimit::Stuck(format!(
-                "the test has not ended after {} s of virtual time and {steps} steps\n  \
-                 help: if it needs longer, add `start_paused = true`, or return a `Simulation` with a longer `grace`",
+                "the test has not ended after {} s of virtual time and {steps} steps \
+                 (if it needs longer, add `start_paused = true`, or return a `Simulation` with a longer `grace`)",
                 now.as_secs()
             ))
         })

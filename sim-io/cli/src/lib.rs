@@ -49,6 +49,7 @@
 //! | `invocation` | the command that reproduces a run |
 //! | `status` | exit statuses and errors |
 //! | [`signals`], `background` | ending a command early |
+//! | `native` | starting programs outside the simulation |
 //! | `watch` | the state of the nodes of a slow or interrupted run |
 //! | [`files`] | writing results; the formats of timelines, corpora and results |
 //! | `conventions` | how a program marks failures, and changes the flags of a timeline |
@@ -74,6 +75,8 @@ mod invocation;
 mod status;
 pub mod signals;
 mod background;
+#[doc(hidden)]
+pub mod native;
 #[doc(hidden)]
 pub mod watch;
 pub mod files;

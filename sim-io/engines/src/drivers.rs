@@ -3,9 +3,10 @@
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::{env, fmt, fs, io};
 
+use sim_cli::native::{self, Tool, TrustedFolder};
 use sim_process::{Process, exec};
 use sim_runtime::rng::hash_bytes;
 
@@ -112,11 +113,13 @@ impl Driver {
         let arguments = words.collect();
         let (name, version) =
             first.split_once('@').map_or((&*first, None), |(name, version)| (name, Some(version)));
-        let readable = match KNOWN.iter().find(|engine| engine.name == name) {
+        let known = KNOWN.iter().find(|engine| engine.name == name);
+        let readable = match known {
             Some(engine) => engine.build(version)?,
             None => executable(&first)?,
         };
-        let program = if readable.is_dir() { readable.join(PROGRAM) } else { readable.clone() };
+        let is_folder = known.is_some_and(|engine| matches!(engine.kind, Kind::Package { .. }));
+        let program = if is_folder { readable.join(PROGRAM) } else { readable.clone() };
         Ok(Self { program, readable, arguments })
     }
 
@@ -158,9 +161,16 @@ impl KnownEngine {
                 return Err(DriverError(text));
             }
         };
+
+        // It can come from a timeline, and becomes part of a path, a manifest and a requirement of pip.
+        if !version.chars().all(|letter| letter.is_ascii_alphanumeric() || ".+-".contains(letter)) {
+            let version = version.escape_debug();
+            return Err(DriverError(format!("invalid version `{version}`: expected one such as 4.1.0")));
+        }
+
         let digest = hash_bytes(0, [MANIFEST, self.source].concat().as_bytes());
         let driver = env::temp_dir().join(format!("sim-engines-{}-{version}-{digest:x}", self.name));
-        if driver.exists() {
+        if driver.exists() || native::is_only_reading() {
             return Ok(driver);
         }
         // Another process may compile it at the same time.
@@ -177,14 +187,18 @@ impl KnownEngine {
     /// Compiles the driver in `folder`, and returns where it is.
     #[expect(clippy::disallowed_methods, reason = "compilers read real files")]
     fn compile(&self, version: &str, folder: &Path) -> io::Result<PathBuf> {
-        fs::create_dir_all(folder)?;
+        // A killed process with the same id may have left it.
+        _ = fs::remove_dir_all(folder);
+        let trusted = TrustedFolder::create(folder)?;
+        let folder = trusted.path();
+
         let mut command;
         let (driver, help) = match self.kind {
             Kind::Library { compiler, library, package } => {
                 let source = folder.join(if compiler == "cc" { "driver.c" } else { "driver.cc" });
                 fs::write(&source, self.source)?;
                 let driver = folder.join(PROGRAM);
-                command = Command::new(compiler);
+                command = Tool::on_path(compiler);
                 command.args(["-O1", "-w", "-o"]).args([&driver, &source]);
                 command.args([format!("-D{}", self.name.to_uppercase()), format!("-l{library}")]);
                 (driver, format!("install {package}"))
@@ -194,21 +208,21 @@ impl KnownEngine {
                 fs::write(folder.join("Cargo.toml"), format!("{MANIFEST}{name} = \"={version}\"\n"))?;
                 fs::create_dir(folder.join("src"))?;
                 fs::write(folder.join("src/main.rs"), self.source)?;
-                command = Command::new("cargo");
-                command.args(["build", "--quiet", "--target-dir", "target"]).current_dir(folder);
+                command = Tool::on_path("cargo");
+                command.args(["build", "--quiet", "--target-dir", "target"]);
                 (folder.join("target/debug/driver"), format!("{name} {version} is downloaded from crates.io"))
             }
             Kind::Package { .. } => {
                 let program = folder.join(PROGRAM);
                 fs::write(&program, self.source)?;
                 fs::set_permissions(&program, Permissions::from_mode(0o755))?;
-                command = Command::new("python3");
+                command = Tool::on_path("python3");
                 command.args(["-m", "pip", "install", "--quiet", "--target"]).arg(folder);
                 command.arg(format!("{}=={version}", self.name));
                 (folder.to_owned(), "install python3-pip".to_owned())
             }
         };
-        let output = command.stdin(Stdio::null()).output()?;
+        let output = command.run(&trusted)?;
         if output.status.success() {
             return Ok(driver);
         }

@@ -10,6 +10,7 @@ use sim_runner::variables;
 
 use crate::command::report_files;
 use crate::files::{Outputs, is_stdout};
+use crate::native::only_reading;
 use crate::out::Out;
 use crate::status::{Diagnostic, Error};
 
@@ -29,7 +30,8 @@ pub(crate) fn parse(
     match commands.clone().try_get_matches_from(args) {
         Err(error) if error.kind() == ErrorKind::MissingRequiredArgument => {
             let all: Vec<_> = args.iter().cloned().chain(saved().into_iter().map(OsString::from)).collect();
-            commands.try_get_matches_from(&all[..]).map_err(|_| error)
+            // A command that runs the file parses its flags again.
+            only_reading(|| commands.try_get_matches_from(&all[..])).map_err(|_| error)
         }
         parsed => parsed,
     }

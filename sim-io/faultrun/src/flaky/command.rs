@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use sim_cli::native;
 use sim_io::Scenario;
 use sim_io::fs::Side;
 use sim_runtime::verdict::Failure;
@@ -29,7 +30,12 @@ pub(super) fn prepare(
     reads: &[PathBuf],
     has_holds: bool,
 ) -> Result<TestCommand, String> {
-    let program = find_program(&recording.real_program(&typed.words[0])?, &typed.folder, &typed.environment)?;
+    let will_run = !native::is_only_reading();
+    let program = if will_run {
+        find_program(&recording.real_program(&typed.words[0])?, &typed.folder, &typed.environment)?
+    } else {
+        typed.folder.join(&typed.words[0])
+    };
     let mut view = View::new(recording, &program, typed, reads)?;
     let command = |steps: Vec<Step>, view, seeds| TestCommand {
         is_built: steps[0].words != typed.words,
@@ -46,9 +52,12 @@ pub(super) fn prepare(
     let Some(date) = recording.date.map(Duration::from_secs) else {
         return Ok(command(vec![typed.clone()], view, Seeds::OnlyHolds { has_holds }));
     };
+    if !will_run {
+        return Ok(command(vec![typed.clone()], view, Seeds::Varied { date, has_holds }));
+    }
     view.add_files(without_cached_results(&typed.environment));
 
-    let built = builds::build(typed, recording)?;
+    let built = builds::build(typed)?;
     let steps = built.as_ref().map_or_else(|| vec![typed.clone()], |built| built.steps(typed));
     steps.iter().for_each(|step| view.add_step(step));
     view.go_build = built.as_ref().and_then(|built| built.go_build.clone()).or(view.go_build);

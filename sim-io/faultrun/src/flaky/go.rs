@@ -6,10 +6,10 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
+use sim_cli::native::{Tool, TrustedFolder};
 use sim_runtime::rng::hash_name;
 
 const SWITCHES: [&str; 2] = ["race", "trimpath"];
@@ -93,25 +93,29 @@ impl GoBuild {
     }
 
     /// Builds the test of the package in `folder` as `program`, unless this process has done so.
-    pub(super) fn renew(&self, folder: &Path, program: &Path) -> Result<(), String> {
+    pub(super) fn renew(&self, folder: &TrustedFolder, program: &Path) -> Result<(), String> {
         if CURRENT.lock().unwrap_or_else(PoisonError::into_inner).contains(program) {
             return Ok(());
         }
 
         // `go test -c` would link another program, with symbols.
         let unfinished = program.with_extension(std::process::id().to_string());
-        let mut command = Command::new("go");
+        let mut command = Tool::on_path("go");
         command.args(["test", "-count=1", "-vet=off", "-exec", r#"sh -c 'cp "$0" "$FAULTRUN_PROGRAM"'"#]);
-        command.args(&self.0).env("FAULTRUN_PROGRAM", &unfinished).current_dir(folder);
+        command.args(&self.0).env("FAULTRUN_PROGRAM", &unfinished);
 
         let output =
-            command.output().map_err(|error| format!("cannot start `go` to build the test: {error}"))?;
+            command.run(folder).map_err(|error| format!("cannot start `go` to build the test: {error}"))?;
         if fs::rename(&unfinished, program).is_err() {
             let printed = [output.stderr, output.stdout].concat();
             let printed = String::from_utf8_lossy(&printed).replace('\t', " ");
             let lines =
                 Vec::from_iter(printed.lines().filter(|line| !line.starts_with('#')).take(MOST_LINES));
-            return Err(format!("`go test` has built no test in {}: {}", folder.display(), lines.join("; ")));
+            return Err(format!(
+                "`go test` has built no test in {}: {}",
+                folder.path().display(),
+                lines.join("; ")
+            ));
         }
         note_as_current(program);
         Ok(())

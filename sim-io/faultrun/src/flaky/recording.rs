@@ -9,6 +9,7 @@ use std::{fs, io};
 
 use serde::{Deserialize, Serialize};
 use sim_cli::files::is_output;
+use sim_cli::native::TrustedFolder;
 use sim_cli::out::print_error;
 use sim_runtime::rng::hash_bytes;
 
@@ -78,7 +79,6 @@ impl Recording {
         let entries = fs::read_dir(&folder).map_err(unreadable)?.flatten();
         let names = entries.filter(|entry| !is_own(&entry.path()));
         let program = find_program(&words[0], &folder, &shell)?;
-        let chosen = Programs::new(&folder, &[])?.behind_shim(&program);
         let go_build = program.parent().filter(|_| is_of_go_test(&program)).map(Path::to_owned);
         if let Some(real) = &go_build {
             replace(words, &real.to_string_lossy(), GO_BUILD);
@@ -89,7 +89,7 @@ impl Recording {
             file_times: FileTimes::default(),
             variables: Variables::record(&shell),
             quoted: quote_secrets(words, &shell),
-            first_on_path: chosen.and_then(|program| Some(program.parent()?.to_str()?.to_owned())),
+            first_on_path: None,
             go_test: go_build.as_ref().and_then(|_| GoBuild::of_parent()),
             go_build,
             is_lean: false,
@@ -99,6 +99,13 @@ impl Recording {
             moved_from: None,
             folder,
         })
+    }
+
+    /// If the program `name` is a shim of one of the user's version managers, asks that which version it selects.
+    pub(super) fn select_version(&mut self, name: &str) {
+        let shim = find_program(name, &self.folder, &variables::of_shell()).ok();
+        let chosen = shim.and_then(|shim| Programs::new(&self.folder, &[]).ok()?.behind_shim(&shim));
+        self.first_on_path = chosen.and_then(|program| Some(program.parent()?.to_str()?.to_owned()));
     }
 
     /// The top folder of the project.
@@ -116,6 +123,9 @@ impl Recording {
         let recorded: Self = serde_json::from_str(text)?;
         if recorded.date.is_some_and(|date| date > u32::MAX.into()) {
             return Err(serde::de::Error::custom("the date is after the year 2106"));
+        }
+        if !recorded.folder.is_absolute() {
+            return Err(serde::de::Error::custom("the folder is not an absolute path"));
         }
         if recorded.folder.is_dir() {
             return Ok(recorded);
@@ -143,16 +153,6 @@ impl Recording {
         environment
     }
 
-    /// Creates the folder for timelines and their programs, and returns it.
-    pub(super) fn create_saved(&self) -> io::Result<PathBuf> {
-        let saved = self.folder.join(SAVED);
-        if !saved.exists() {
-            fs::create_dir_all(&saved)?;
-            fs::write(saved.join(".gitignore"), "*\n")?;
-        }
-        Ok(saved)
-    }
-
     /// Returns the real path of the program that the command has as `name`. That of a saved Go test is built again.
     pub(super) fn real_program(&self, name: &str) -> Result<String, String> {
         let Some(build) = &self.go_build else { return Ok(name.to_owned()) };
@@ -175,14 +175,15 @@ impl Recording {
             return Err(format!("the program of a Go test cannot be `{}`", real.escape_debug()));
         }
 
-        let created = self.create_saved().and_then(|_| fs::create_dir_all(build));
+        let package = trusted(&self.folder)?;
+        let created = create_saved(&package).and_then(|_| fs::create_dir_all(build));
         created.map_err(|error| format!("cannot write {}: {error}", saved.display()))?;
-        test.renew(&self.folder, &program).map(|()| real)
+        test.renew(&package, &program).map(|()| real)
     }
 
     /// Creates the folder for timelines, with a copy of `program` if `go test` will remove that.
     pub(super) fn make_lasting(&mut self, program: &Path) -> io::Result<()> {
-        let saved = self.create_saved()?;
+        let saved = create_saved(&trusted(&self.folder).map_err(io::Error::other)?)?;
         if let Some((build, name)) = self.go_build.as_mut().zip(program.file_name()) {
             let real = build.join(name);
             *build = saved.join(match &self.go_test {
@@ -198,6 +199,24 @@ impl Recording {
         }
         Ok(())
     }
+}
+
+/// Checks that a build may run and write in `folder`. A build runs programs of its project, so a timeline must not choose that.
+pub(super) fn trusted(folder: &Path) -> Result<TrustedFolder, String> {
+    TrustedFolder::check(folder).ok_or_else(|| {
+        let folder = folder.display();
+        format!("the command builds {folder} outside the simulation; if you trust that project, start faultrun there")
+    })
+}
+
+/// Creates the folder for timelines and their programs, and returns it.
+pub(super) fn create_saved(folder: &TrustedFolder) -> io::Result<PathBuf> {
+    let saved = folder.path().join(SAVED);
+    if !saved.exists() {
+        fs::create_dir_all(&saved)?;
+        fs::write(saved.join(".gitignore"), "*\n")?;
+    }
+    Ok(saved)
 }
 
 /// The file that a shell in `folder` starts for `name`.

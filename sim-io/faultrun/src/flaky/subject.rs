@@ -97,7 +97,12 @@ impl TestFlags {
 
     fn simulation(&self) -> Result<Simulation, String> {
         sim_process::check_machine()?;
-        let ((mut words, recording), set) = (self.recorded()?, self.set.iter().cloned().collect());
+        let (mut words, mut recording) = self.recorded()?;
+        if self.recording.is_none() {
+            recording.select_version(&words[0]);
+        }
+
+        let set = self.set.iter().cloned().collect();
         let folder = recording.folder.clone();
         if let Some(old) = &recording.moved_from {
             print_error(&escaped(&format!(
@@ -157,7 +162,8 @@ fn relocate(recorded: &[String], file: &Path) -> Words {
 
 fn record(matches: &ArgMatches) -> Result<Words, String> {
     let TestArgs { settings, mut words } = TestArgs::from_arg_matches(matches).expect("they were parsed");
-    let recording = Recording::new(&mut words)?;
+    let mut recording = Recording::new(&mut words)?;
+    recording.select_version(&words[0]);
 
     // Only then does a test program of Go tell skipped tests from passed ones. A later flag of the user overrides it.
     let is_go_test = recording.go_build.is_some() && words[0].ends_with(".test");

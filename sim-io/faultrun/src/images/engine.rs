@@ -1,10 +1,9 @@
 //! Takes an image from the local `docker` or `podman` command. The command finds its engine itself.
 
 use std::io::ErrorKind;
-use std::process::Stdio;
 
+use sim_cli::native::{Tool, TrustedFolder};
 use sim_cli::out::escaped;
-use sim_cli::signals;
 use sim_images::{Digest, Image, ImageName, Saved};
 
 use super::Fallible;
@@ -26,7 +25,9 @@ impl<'a> Local<'a> {
     /// Fails with the command's own words if it does not have the image. `None` if it is not installed.
     pub(super) fn find(command: &'static str, name: &'a ImageName) -> Option<Fallible<Self>> {
         let inspect = ["image", "inspect", "--format", "{{.Id}}", &name.to_string()];
-        Some(match signals::child(command).args(inspect).stdin(Stdio::null()).output() {
+        let answer =
+            TrustedFolder::current().and_then(|here| Tool::on_path(command).args(inspect).run(&here));
+        Some(match answer {
             Err(error) if error.kind() == ErrorKind::NotFound => return None,
             Err(error) => Err(error.into()),
             Ok(output) if output.status.success() => Ok(Self { command, name, id: output.stdout }),
@@ -53,12 +54,10 @@ impl<'a> Local<'a> {
     fn save(&self, store: &Store) -> Fallible<Archive> {
         // A file, since a full pipe would block the command.
         let messages = store.cache.temporary()?;
-        let mut child = signals::child(self.command)
+        let mut child = Tool::on_path(self.command)
             .args(["save", &self.name.to_string()])
-            .stdin(Stdio::null())
-            .stdout(Stdio::piped())
             .stderr(messages.file().try_clone()?)
-            .spawn()?;
+            .start(&TrustedFolder::current()?)?;
         // Closing the pipe ends the command if the archive is refused. Then it has no exit code.
         let archive = Archive::read(&mut child.stdout.take().expect("it is piped"), store);
         let status = child.wait()?;

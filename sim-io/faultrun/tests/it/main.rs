@@ -30,6 +30,7 @@ mod manual;
 mod help;
 mod http;
 mod matrix;
+mod native_starts;
 mod networks;
 mod own_settings;
 mod files;

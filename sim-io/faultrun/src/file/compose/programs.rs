@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 use std::env::split_paths;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::process::Command;
+use std::sync::Once;
+
+use sim_cli::native::{Tool, TrustedFolder};
+use sim_cli::out::{escaped, print_error};
 
 use crate::file::Environment;
 use crate::model::cluster::{CLUSTER_FOLDER, Contents, Service, Volume, Words};
@@ -134,12 +137,22 @@ impl Programs {
     /// The program that the shim of a version manager would start in the folder of the cluster file. The shim itself does not
     /// work in a node, which sees neither the manager nor its settings.
     pub(crate) fn behind_shim(&self, shim: &Path) -> Option<PathBuf> {
-        let root = shim.parent().filter(|folder| folder.ends_with("shims"))?.parent()?;
-        let name = root.file_name()?.to_str()?.trim_start_matches('.');
+        static WARNING: Once = Once::new();
+
+        let shims = shim.parent().filter(|folder| folder.ends_with("shims"))?;
+        let name = shims.parent()?.file_name()?.to_str()?.trim_start_matches('.');
         let name = VERSION_MANAGERS.into_iter().find(|manager| *manager == name)?;
-        let own = Some(root.join("bin").join(name)).filter(|manager| is_program(manager));
-        let mut which = Command::new(own.or_else(|| self.on_user_path(name))?);
-        let output = which.arg("which").arg(shim.file_name()?).current_dir(&self.folder).output().ok()?;
+        let mut manager = Tool::of_shims(name, shims)?;
+
+        // The settings of a manager can contain commands, and a timeline can name any cluster file.
+        let folder = TrustedFolder::check(&self.folder).or_else(|| {
+            let other = self.folder.display();
+            let warning = format!("warning: {name} selects the versions of the current folder; for those of {other}, start faultrun there");
+            WARNING.call_once(|| print_error(&escaped(&warning)));
+            TrustedFolder::current().ok()
+        })?;
+
+        let output = manager.arg("which").arg(shim.file_name()?).run(&folder).ok()?;
         Some(PathBuf::from(str::from_utf8(&output.stdout).ok()?.trim_end())).filter(|real| is_program(real))
     }
 

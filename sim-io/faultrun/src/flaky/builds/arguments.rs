@@ -35,16 +35,16 @@ const CARGO_TARGETS: &str =
 
 /// A command, in the parts that its build needs.
 #[derive(PartialEq, Debug)]
-pub(super) enum Tool {
+pub(super) enum Build {
     /// The arguments after `go test`.
     Go(Words),
     /// The arguments of `cargo test` before and from `--`, and whether they select its documentation tests.
     Cargo { own: Words, of_tests: Words, has_doc_tests: bool },
-    /// A command that builds or installs, and runs no test.
-    Other(Words),
+    /// A tool, and the arguments with which it builds or installs, and starts no test executable.
+    Other(&'static str, Words),
 }
 
-impl Tool {
+impl Build {
     pub(super) fn of(words: &[String]) -> Option<Self> {
         let texts = Vec::from_iter(words.iter().map(String::as_str));
         let before = |end: &str, from: usize| {
@@ -73,16 +73,15 @@ impl Tool {
             ["cargo", "nextest", "run", ..] => {
                 let (own, _) = before("--", 3);
                 CARGO.others(own)?;
-                // They conflict with `--no-run`.
-                let own = own.iter().filter(|word| !is_in("--no-fail-fast --no-capture --nocapture", word));
-                Some(Self::Other(
-                    words[..3].iter().chain(own).cloned().chain(["--no-run".to_owned()]).collect(),
-                ))
+                Some(Self::Other("cargo", nextest_build(own)))
             }
             ["uv", "run", ..] => {
                 let program = (3..=words.len())
                     .find(|end| UV.others(&words[2..*end]).is_some_and(|it| !it.is_empty()))?;
-                Some(Self::Other(words[..program - 1].iter().cloned().chain(["true".to_owned()]).collect()))
+                Some(Self::Other(
+                    "uv",
+                    words[1..program - 1].iter().cloned().chain(["true".to_owned()]).collect(),
+                ))
             }
             _ => None,
         }
@@ -110,6 +109,23 @@ impl Flags {
     }
 }
 
+/// The arguments of cargo that build for `cargo nextest run`. `run --no-run` would start each test executable to list its tests, and one
+/// without a harness would then run.
+fn nextest_build(of_run: &[String]) -> Words {
+    const ONLY_OF_RUN: &str = "--no-fail-fast --no-capture --nocapture --jobs -j --test-threads";
+
+    let mut build = Vec::from(["nextest", "list", "--list-type=binaries-only"].map(str::to_owned));
+    let mut words = of_run.iter();
+    while let Some(word) = words.next() {
+        if !is_in(ONLY_OF_RUN, word.split('=').next().unwrap_or(word)) {
+            build.push(word.clone());
+        } else if is_in(CARGO.with_name, word) {
+            words.next();
+        }
+    }
+    build
+}
+
 fn is_in(list: &str, word: &str) -> bool {
     list.split_whitespace().any(|known| known == word)
 }
@@ -131,17 +147,23 @@ mod tests {
 
     #[test]
     fn usual_commands_are_read() {
-        let tool = |line| Tool::of(&words(line));
+        let tool = |line| Build::of(&words(line));
         let cargo = |own, of_tests, has_doc_tests| {
-            Some(Tool::Cargo { own: words(own), of_tests: words(of_tests), has_doc_tests })
+            Some(Build::Cargo { own: words(own), of_tests: words(of_tests), has_doc_tests })
         };
 
-        assert_eq!(tool("go test -run ^A$ ./... -args -x"), Some(Tool::Go(words("-run ^A$ ./... -args -x"))));
+        assert_eq!(
+            tool("go test -run ^A$ ./... -args -x"),
+            Some(Build::Go(words("-run ^A$ ./... -args -x")))
+        );
         assert_eq!(tool("cargo test -p a -- --exact b"), cargo("-p a", "-- --exact b", true));
         assert_eq!(tool("cargo test --test=a"), cargo("--test=a", "", false));
         assert_eq!(tool("cargo test a::b"), cargo("a::b", "", false));
-        assert_eq!(tool("cargo nextest run -r"), Some(Tool::Other(words("cargo nextest run -r --no-run"))));
-        assert_eq!(tool("uv run --group a pytest -x"), Some(Tool::Other(words("uv run --group a true"))));
+        assert_eq!(
+            tool("cargo nextest run -j 2 -r --test-threads=1 --no-capture a"),
+            Some(Build::Other("cargo", words("nextest list --list-type=binaries-only -r a")))
+        );
+        assert_eq!(tool("uv run --group a pytest -x"), Some(Build::Other("uv", words("run --group a true"))));
     }
 
     #[test]
@@ -158,16 +180,16 @@ mod tests {
             line.push((*random.pick(&HARMFUL)).to_owned());
             line.extend((0..random.below(3)).map(|_| (*random.pick(&harmless)).to_owned()));
 
-            match Tool::of(&line) {
+            match Build::of(&line) {
                 // It is an argument of the program that `uv run` starts.
-                Some(Tool::Other(native)) => {
+                Some(Build::Other(_, native)) => {
                     assert!(!native.iter().any(|word| HARMFUL.contains(&&**word)), "{line:?}")
                 }
                 tool => assert_eq!(tool, None, "{line:?}"),
             }
         }
         for line in ["./go test", "go test /etc", "go test ../other", "go test a@v1", "go test -mod=mod"] {
-            assert_eq!(Tool::of(&words(line)), None, "{line}");
+            assert_eq!(Build::of(&words(line)), None, "{line}");
         }
     }
 }

@@ -7,16 +7,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::sync::{Mutex, PoisonError};
 
 use serde_json::Value;
+use sim_cli::native::{Tool, TrustedFolder};
 use sim_runtime::rng::hash_name;
 
 use super::Step;
-use super::arguments::Tool;
-use crate::flaky::checkout::root_of;
-use crate::flaky::recording::{GO_BUILD, Recording};
+use super::arguments::Build;
+use crate::flaky::recording::{GO_BUILD, create_saved, trusted};
 use crate::flaky::variables;
 use crate::model::cluster::{Environment, Words};
 
@@ -40,29 +40,20 @@ pub(in crate::flaky) struct Built {
 }
 
 /// Builds `command`, unless this process has done so. `None` if it is not one of the known tools.
-pub(in crate::flaky) fn build(command: &Step, recording: &Recording) -> Result<Option<Built>, String> {
-    let Some(tool) = Tool::of(&command.words) else { return Ok(None) };
+pub(in crate::flaky) fn build(command: &Step) -> Result<Option<Built>, String> {
+    let Some(tool) = Build::of(&command.words) else { return Ok(None) };
     let key = (command.folder.clone(), command.words.clone());
     let mut done = DONE.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(built) = done.get(&key) {
         return Ok(Some(built.clone()));
     }
 
-    // A build runs programs of its project, so a timeline must not choose that.
-    let here = std::env::current_dir().unwrap_or_default();
-    let is_own = |folder: PathBuf| folder.starts_with(root_of(&here).unwrap_or(&here));
-    if !command.folder.canonicalize().is_ok_and(is_own) {
-        let folder = command.folder.display();
-        return Err(format!(
-            "the command builds {folder} outside the simulation; if you trust that project, start faultrun there"
-        ));
-    }
-
+    let folder = &trusted(&command.folder)?;
     let built = match tool {
-        Tool::Go(arguments) => of_go(&arguments, recording)?,
-        Tool::Cargo { own, of_tests, has_doc_tests } => of_cargo(&own, &of_tests, has_doc_tests, recording)?,
-        Tool::Other(words) => {
-            run(Command::new(&words[0]).args(&words[1..]), recording).map(|_| Built::default())?
+        Build::Go(arguments) => of_go(&arguments, folder)?,
+        Build::Cargo { own, of_tests, has_doc_tests } => of_cargo(&own, &of_tests, has_doc_tests, folder)?,
+        Build::Other(name, arguments) => {
+            run(Tool::on_path(name).args(arguments), folder).map(|_| Built::default())?
         }
     };
     Ok(Some(done.entry(key).or_insert(built).clone()))
@@ -92,14 +83,14 @@ impl Built {
     }
 }
 
-fn of_go(arguments: &[String], recording: &Recording) -> Result<Built, String> {
-    let mut command = Command::new("go");
+fn of_go(arguments: &[String], folder: &TrustedFolder) -> Result<Built, String> {
+    let mut command = Tool::on_path("go");
     command.args(["test", "-exec", &format!("sh -c '{NOTE_START}'")]).args(arguments);
 
     let name = format!("go-{:08x}", hash_name(&arguments.join(" ")) as u32);
-    let real = recording.create_saved().map_err(|error| unwritable(&error))?.join(name);
+    let real = create_saved(folder).map_err(|error| unwritable(&error))?.join(name);
     let mut steps = Vec::new();
-    noting_starts(&mut command, recording, |mut step, noted| {
+    noting_starts(&mut command, folder, |mut step, noted| {
         let name = Path::new(&step.words[0]).file_name().unwrap_or_default();
         let within = Path::new(&steps.len().to_string()).join(name);
         fs::create_dir_all(real.join(steps.len().to_string()))?;
@@ -118,23 +109,23 @@ fn of_cargo(
     own: &[String],
     of_tests: &[String],
     has_doc_tests: bool,
-    recording: &Recording,
+    folder: &TrustedFolder,
 ) -> Result<Built, String> {
-    let mut compile = Command::new("cargo");
+    let mut compile = Tool::on_path("cargo");
     compile.args(["test", "--no-run", "--message-format=json-render-diagnostics"]).args(own);
-    let messages = run(&mut compile, recording)?;
+    let messages = run(&mut compile, folder)?;
 
     let artifacts =
         Vec::from_iter(messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()));
 
     // A runner for a target's own name takes precedence over any other. Only another target than the host is in the paths.
-    let version = run(Command::new("cargo").arg("-vV"), recording)?;
+    let version = run(Tool::on_path("cargo").arg("-vV"), folder)?;
     let host =
         version.lines().find_map(|line| line.strip_prefix("host: ")).ok_or("`cargo -vV` names no host")?;
     let in_paths = artifacts.iter().filter_map(|it| it["executable"].as_str()?.rsplit('/').nth(3));
     let targets = BTreeSet::from_iter(in_paths.filter(|name| name.contains('-')).chain([host]));
 
-    let mut command = Command::new("cargo");
+    let mut command = Tool::on_path("cargo");
     command.args(["test", "--quiet"]);
     for target in targets {
         command.arg("--config").arg(format!("target.{target:?}.runner = ['sh', '-c', '{NOTE_START}']"));
@@ -144,7 +135,7 @@ fn of_cargo(
         .args(own.iter().filter(|word| !["--quiet", "-q", "--verbose", "-v"].contains(&word.as_str())))
         .args(of_tests);
     let mut steps = Vec::new();
-    noting_starts(&mut command, recording, |mut step, _| {
+    noting_starts(&mut command, folder, |mut step, _| {
         // It has come from the flag above.
         step.words.retain(|word| word != "--quiet");
         steps.push(step);
@@ -159,7 +150,7 @@ fn of_cargo(
             .collect();
         steps.push(Step {
             words,
-            folder: recording.folder.clone(),
+            folder: folder.path().to_owned(),
             environment: Environment::new(),
             is_doc_tests: true,
         });
@@ -177,15 +168,15 @@ fn has_documented_library(artifacts: &[Value]) -> bool {
 
 /// Runs `command`, and calls `take` with each start of a test executable and the folder of its notes, in a fixed order.
 fn noting_starts(
-    command: &mut Command,
-    recording: &Recording,
+    command: &mut Tool,
+    folder: &TrustedFolder,
     mut take: impl FnMut(Step, &Path) -> std::io::Result<()>,
 ) -> Result<(), String> {
-    let saved = recording.create_saved().map_err(|error| unwritable(&error))?;
+    let saved = create_saved(folder).map_err(|error| unwritable(&error))?;
     let starts = saved.join(format!("starts-{}", std::process::id()));
     fs::create_dir_all(&starts).map_err(|error| unwritable(&error))?;
 
-    let result = run(command.env(STARTS, &starts), recording).and_then(|_| {
+    let result = run(command.env(STARTS, &starts), folder).and_then(|_| {
         let mut all = Vec::new();
         for noted in fs::read_dir(&starts).map_err(|error| unwritable(&error))?.flatten() {
             all.push((read_start(&noted.path()).map_err(|error| unwritable(&error))?, noted.path()));
@@ -218,13 +209,14 @@ fn read_start(noted: &Path) -> std::io::Result<Step> {
 }
 
 /// Returns its standard output. A person at a terminal sees its progress.
-fn run(command: &mut Command, recording: &Recording) -> Result<String, String> {
-    let name = command.get_program().to_string_lossy().into_owned();
-    let errors = if std::io::stderr().is_terminal() { Stdio::inherit() } else { Stdio::piped() };
-    command.current_dir(&recording.folder).env("PWD", &recording.folder).stdin(Stdio::null()).stderr(errors);
+fn run(command: &mut Tool, folder: &TrustedFolder) -> Result<String, String> {
+    let name = command.name();
+    if std::io::stderr().is_terminal() {
+        command.stderr(Stdio::inherit());
+    }
 
     let output =
-        command.output().map_err(|error| format!("cannot start `{name}` to build the tests: {error}"))?;
+        command.run(folder).map_err(|error| format!("cannot start `{name}` to build the tests: {error}"))?;
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
     if output.status.success() {
         return Ok(printed);

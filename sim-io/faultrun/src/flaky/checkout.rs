@@ -4,7 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::recording::Recording;
+use super::recording::{Recording, SAVED};
 use super::variables;
 
 /// The top folder of the repository that contains `folder`.
@@ -30,6 +30,8 @@ pub(super) fn relocate(recording: &mut Recording, texts: &mut [&mut String], fil
     {
         *path = moved(&path.to_string_lossy(), &old, &new).into();
     }
+    let first_checkout = recording.first_checkout.take().unwrap_or_else(|| old_root.clone());
+    recording.first_checkout = Some(first_checkout).filter(|first| *first != new_root);
     recording.first_on_path.take_if(|folder| !Path::new(folder).is_dir());
 
     recording.variables.change_values(|value| moved(value, &old, &new));
@@ -44,20 +46,25 @@ pub(super) fn relocate(recording: &mut Recording, texts: &mut [&mut String], fil
 fn find_root(recording: &Recording, old_root: &Path, file: &Path) -> Option<PathBuf> {
     let within = recording.folder.strip_prefix(old_root).ok()?;
     let is_repository = recording.root.is_some();
+    let file = file.canonicalize().ok();
     let looks_alike = |root: &&Path| {
         let folder = root.join(within);
+        if recording.names.is_empty() {
+            return file.as_ref().is_some_and(|file| file.starts_with(folder.join(SAVED)));
+        }
+
         let present = recording.names.iter().filter(|name| folder.join(name).exists()).count();
         // A fresh clone lacks the folders of builds and caches, which can be most of the names.
         let least = if is_repository && root.join(".git").exists() { 3 } else { 2 };
         least * present > recording.names.len()
     };
 
-    let starts = [file.canonicalize().ok(), std::env::current_dir().ok().filter(|_| !old_root.is_dir())];
+    let starts = [file.clone(), std::env::current_dir().ok().filter(|_| !old_root.is_dir())];
     starts.iter().flatten().flat_map(|start| start.ancestors()).find(looks_alike).map(Path::to_owned)
 }
 
 /// `text` with `new` in place of each path `old`. `/work/shop` is no part of `/work/shop2` or `/net/work/shop`.
-fn moved(text: &str, old: &str, new: &str) -> String {
+pub(super) fn moved(text: &str, old: &str, new: &str) -> String {
     let is_of_name = |letter: char| letter.is_alphanumeric() || "._-".contains(letter);
     let mut result = String::new();
     let mut copied = 0;

@@ -62,6 +62,12 @@ pub(super) fn prepare(
     steps.iter().for_each(|step| view.add_step(step));
     view.go_build = built.as_ref().and_then(|built| built.go_build.clone()).or(view.go_build);
 
+    // cargo and uv write the real path into their products.
+    let is_runner_of_cargo = typed.environment.contains_key("CARGO_MANIFEST_DIR");
+    if is_runner_of_cargo || built.as_ref().is_some_and(|built| built.go_build.is_none()) {
+        view.alias = None;
+    }
+
     let is_compiled = built.is_some() && typed.words[0] != "uv";
     if !is_compiled && may_compile(&program) {
         let mut compiled = COMPILED.lock().unwrap_or_else(PoisonError::into_inner);

@@ -8,6 +8,7 @@
 //! | `go` | builds the present code of a test from `go test -exec` again |
 //! | `checkout` | fits a recording to the checkout in which its timeline lies |
 //! | `builds` | builds the code of other commands once |
+//! | `alias` | shows another checkout at the recorded path |
 //! | `view` | the real files that the command sees |
 //! | `seeds` | what each seed contains |
 //! | `simulation` | a run, and its verdict |
@@ -23,6 +24,7 @@ mod recording;
 mod go;
 mod checkout;
 mod builds;
+mod alias;
 mod view;
 mod seeds;
 mod simulation;

@@ -39,6 +39,9 @@ pub(super) struct Recording {
     /// The top folder of its repository.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) root: Option<PathBuf>,
+    /// The path of the checkout in which the failure was found, if this is another one. The command still sees that path.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) first_checkout: Option<PathBuf>,
     #[serde(skip)]
     pub(super) moved_from: Option<PathBuf>,
     /// The entries that it had. Python and test runners list it, so a new log file would change their runs.
@@ -96,6 +99,7 @@ impl Recording {
             root: root_of(&folder).map(Path::to_owned),
             focus: None,
             is_about_doc_test: false,
+            first_checkout: None,
             moved_from: None,
             folder,
         })
@@ -132,13 +136,26 @@ impl Recording {
         }
         let [old, new] =
             [&recorded.folder, &std::env::current_dir().unwrap_or_default()].map(serde_json::to_string);
-        let moved = serde_json::from_str(&text.replace(old?.trim_matches('"'), new?.trim_matches('"')))?;
+        let mut moved: Self =
+            serde_json::from_str(&text.replace(old?.trim_matches('"'), new?.trim_matches('"')))?;
+
+        if recorded.checkout() == recorded.folder {
+            moved.first_checkout.get_or_insert_with(|| recorded.folder.clone());
+        }
+        moved.variables.take_tools_from(&variables::of_shell(), &moved.folder);
         Ok(Self { moved_from: Some(recorded.folder), ..moved })
     }
 
     /// Gives `words` their secrets back, and returns the environment.
     pub(super) fn restore(&self, words: &mut Words, set: &Environment) -> Environment {
-        let mut environment = self.variables.restore(&variables::of_shell());
+        let shell = variables::of_shell();
+        let mut environment = self.variables.restore(&shell);
+
+        let is_missing =
+            !words[0].contains('/') && find_program(&words[0], &self.folder, &environment).is_err();
+        if let Some((recorded, present)) = environment.get_mut("PATH").zip(shell.get("PATH")) {
+            variables::complete_path(recorded, present, is_missing);
+        }
         if let Some((first, path)) = self.first_on_path.as_ref().zip(environment.get_mut("PATH")) {
             *path = format!("{first}:{path}");
         }

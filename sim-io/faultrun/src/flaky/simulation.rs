@@ -101,6 +101,9 @@ impl TestCommand {
     }
 
     fn process(&self, step: &Step, rules: &Arc<CopyRules>) -> Process {
+        let translated = self.view.alias.as_ref().map(|alias| alias.step_in_node(step));
+        let step = translated.as_ref().unwrap_or(step);
+
         let mut command = Command::new(&step.words[0]);
         command
             .args(&step.words[1..])

@@ -81,6 +81,19 @@ pub(super) fn is_volatile(name: &str) -> bool {
     is_in(VOLATILE, name)
 }
 
+/// Appends the folders of the `present` `PATH` if the `recorded` one lacks the command, or has lost a folder. Otherwise it stays, since
+/// any change can alter the run.
+pub(super) fn complete_path(recorded: &mut String, present: &str, lacks_command: bool) {
+    let has = |path: &str, folder: &str| path.split(':').any(|entry| entry == folder);
+    let is_lost =
+        |folder: &str| folder.starts_with('/') && !Path::new(folder).is_dir() && !has(present, folder);
+
+    if lacks_command || recorded.split(':').any(is_lost) {
+        let added = Vec::from_iter(present.split(':').filter(|folder| !has(recorded, folder)));
+        recorded.extend(added.into_iter().flat_map(|folder| [":", folder]));
+    }
+}
+
 fn is_in(list: &str, name: &str) -> bool {
     list.split(' ').any(|it| it.strip_suffix('*').map_or(it == name, |start| name.starts_with(start)))
 }
@@ -133,7 +146,8 @@ impl Variables {
         for (name, value) in self.values_mut().filter(|(_, value)| value.starts_with('/')) {
             let (own, others): (Vec<&str>, Vec<&str>) =
                 value.split(':').partition(|path| Path::new(path).starts_with(checkout));
-            if let Some(present) = shell.get(name).filter(|_| !others.is_empty()) {
+            if let Some(present) = shell.get(name).filter(|present| !others.is_empty() && **present != *value)
+            {
                 let added = present.split(':').filter(|path| !own.contains(path));
                 *value = Vec::from_iter(own.iter().copied().chain(added)).join(":");
             }

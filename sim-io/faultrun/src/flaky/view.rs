@@ -1,8 +1,8 @@
 //! The real files that a command sees: its repository, and the folders that its arguments and variables name, such as `HOME`.
 //!
-//! They are working copies at their real paths. Only the system's folders are read-only.
+//! They are working copies at their real paths, and the checkout may also have an [`Alias`]. Only the system's folders are read-only.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -10,6 +10,7 @@ use std::sync::Arc;
 use sim_process::Process;
 use sim_process::copy_rules::{AddedFile, CopyRules};
 
+use super::alias::Alias;
 use super::builds::Step;
 use super::recording::{GO_BUILD, Recording, SAVED};
 use crate::file::Programs;
@@ -41,6 +42,7 @@ pub(super) struct View {
     temporary: Option<PathBuf>,
     /// The real folder behind [`GO_BUILD`].
     pub(super) go_build: Option<PathBuf>,
+    pub(super) alias: Option<Alias>,
     recording: Recording,
     added: Vec<(PathBuf, AddedFile)>,
 }
@@ -60,6 +62,7 @@ impl View {
             writable: ["HOME", "TMPDIR"].into_iter().filter_map(named).collect(),
             temporary: named("TMPDIR"),
             go_build: recording.go_build.clone(),
+            alias: Alias::of(recording),
             recording: recording.clone(),
             added: Vec::new(),
         };
@@ -68,13 +71,18 @@ impl View {
                 .iter()
                 .any(|it| above.join(it).exists())
         };
-        folder.ancestors().filter(is_root).for_each(|root| view.add(root));
+        for root in folder.ancestors().filter(is_root) {
+            view.add(root);
+            // Without a repository, the alias would show only a part of the project.
+            view.alias.take_if(|alias| recording.root.is_none() && root != alias.real);
+        }
         for path in reads {
             folder
                 .join(path)
                 .metadata()
                 .map_err(|error| format!("cannot read {}: {error}", path.display()))?;
             view.readable.insert(folder.join(path));
+            view.keep_reachable(folder, path);
         }
         let mut programs = Programs::new(folder, &[])?;
         programs.set_path(&mut environment.clone());
@@ -83,11 +91,29 @@ impl View {
             view.add(program);
         }
         for part in programs.readable {
-            editable_installs(&part).iter().for_each(|source| view.add(source));
+            for source in editable_installs(&part) {
+                view.add(&source);
+                // Python would find each module under two paths.
+                view.alias.take_if(|alias| source.starts_with(&alias.real));
+            }
             view.add(&part);
         }
         view.add_named(&command.words[1..], command);
+
+        view.keep_reachable(folder, Path::new(&command.words[0]));
+        view.alias.take_if(|alias| {
+            let hides_files =
+                view.copied.iter().chain(&view.readable).any(|path| path.starts_with(&alias.in_node));
+            hides_files || !view.copied.contains(&alias.real) || !may_be_copied(&alias.in_node)
+        });
         Ok(view)
+    }
+
+    /// Gives up the alias if the relative `path` leads from `folder` out of the checkout, since its neighbours do not move with it.
+    fn keep_reachable(&mut self, folder: &Path, path: &Path) {
+        let steps_up = path.iter().take_while(|name| *name == "..").count();
+        let top = folder.ancestors().nth(steps_up);
+        self.alias.take_if(|alias| !top.is_some_and(|top| top.starts_with(&alias.real)));
     }
 
     /// Shows the paths of a test executable that a tool has built.
@@ -98,7 +124,10 @@ impl View {
 
     /// They replace the real files at their paths.
     pub(super) fn add_files(&mut self, files: impl IntoIterator<Item = (PathBuf, AddedFile)>) {
-        self.added.extend(files);
+        for (path, file) in files {
+            let real = self.alias.as_ref().map(|alias| alias.real_path(&path));
+            self.added.push((real.unwrap_or(path), file));
+        }
     }
 
     /// Shows the paths in `words` and in the variables of `step`.
@@ -108,6 +137,7 @@ impl View {
         for word in parts.flat_map(|part| part.split([' ', '"', '\'', ';']).chain([part])) {
             if word.starts_with('/') || word.starts_with("..") {
                 self.add(&step.folder.join(word));
+                self.keep_reachable(&step.folder, Path::new(word));
             }
         }
     }
@@ -140,8 +170,18 @@ impl View {
     pub(super) fn apply(&self, mut process: Process, rules: &Arc<CopyRules>) -> Process {
         let is_outermost =
             |path: &&PathBuf| !path.ancestors().skip(1).any(|above| self.copied.contains(above));
-        for folder in self.copied.iter().filter(is_outermost) {
-            process = process.working_copy(folder, folder, rules.clone());
+        let mut copies =
+            BTreeMap::from_iter(self.copied.iter().filter(is_outermost).map(|real| (real, real)));
+        if let Some(Alias { real, in_node }) = &self.alias {
+            copies.remove(real);
+            copies.insert(in_node, real);
+            // The scripts of a virtual environment name the real path. A second copy there would change the numbers of all
+            // later inodes, and so the order in which folders list them.
+            process = process.reads(real);
+        }
+
+        for (in_node, real) in copies {
+            process = process.working_copy(in_node, real, rules.clone());
         }
         if let Some(real) = &self.go_build {
             let unlisted =

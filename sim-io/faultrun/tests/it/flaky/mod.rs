@@ -5,7 +5,9 @@ mod causes;
 mod fixes;
 mod holds;
 mod runners;
+mod strangers;
 mod surroundings;
+mod travel;
 
 use std::path::Path;
 use std::process::Command;

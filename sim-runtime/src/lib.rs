@@ -74,6 +74,7 @@
 //! | `status` | the state of the nodes of a slow run, for the person who waits |
 //! | `remark` | facts for the log of a run that are no records |
 //! | `secrets` | texts that the results of a run must not show |
+//! | `shell` | the words of printed commands |
 //! | `process_exit` | report when the process exits during a run |
 //! | [`frames`] | finds the program's own line in a backtrace |
 //! | [`words`] | text of reports |
@@ -148,6 +149,8 @@ pub mod status;
 pub mod remark;
 #[doc(hidden)]
 pub mod secrets;
+#[doc(hidden)]
+pub mod shell;
 mod process_exit;
 pub mod frames;
 pub mod words;

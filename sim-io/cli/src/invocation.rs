@@ -11,7 +11,7 @@
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use sim_runtime::status;
+use sim_runtime::{shell, status};
 
 /// The commands of the first release lack `logs`.
 static HAS_LOGS: AtomicBool = AtomicBool::new(false);
@@ -39,9 +39,9 @@ pub(crate) fn logs_of(reproduce: &str) -> Option<String> {
 pub fn command_line(arguments: &[&str], flags: &[String]) -> String {
     let executable = std::env::current_exe().ok().filter(|_| !IS_NAMED_AS_STARTED.load(Ordering::Relaxed));
     let start = executable.as_deref().filter(|executable| is_in_project(executable)).and_then(with_cargo);
-    let start = start.unwrap_or_else(|| quoted(&std::env::args().next().unwrap_or_default()));
+    let start = start.unwrap_or_else(|| shell::word(&std::env::args().next().unwrap_or_default()));
     let flags = flags.iter().map(String::as_str);
-    arguments.iter().copied().chain(flags).fold(start, |line, argument| line + " " + &quoted(argument))
+    arguments.iter().copied().chain(flags).fold(start, |line, argument| line + " " + &shell::word(argument))
 }
 
 /// The command that reproduces `seed`.
@@ -82,7 +82,7 @@ fn with_cargo(executable: &Path) -> Option<String> {
         other => format!(" --profile {other}"),
     };
     let kind = if is_example { "example" } else { "bin" };
-    Some(format!("cargo run{profile} --{kind} {} --", quoted(name)))
+    Some(format!("cargo run{profile} --{kind} {} --", shell::word(name)))
 }
 
 /// Whether Cargo has put an executable where it is: it links NAME to a file in `deps`, and `cargo build` lists its sources in
@@ -93,16 +93,6 @@ fn is_of_cargo(executable: &Path) -> bool {
     #[cfg(not(unix))]
     let is_linked = false;
     is_linked || executable.with_extension("d").exists()
-}
-
-/// `word` as a word of a shell's command line.
-fn quoted(word: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-./=,:+".contains(c);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        word.to_owned()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
-    }
 }
 
 #[cfg(test)]
@@ -131,8 +121,8 @@ mod tests {
 
     #[test]
     fn words_survive_a_shell() {
-        assert_eq!(quoted("a/b-1.json"), "a/b-1.json");
-        assert_eq!(quoted("it's"), r"'it'\''s'");
-        assert_eq!(quoted(""), "''");
+        assert_eq!(shell::word("a/b-1.json"), "a/b-1.json");
+        assert_eq!(shell::word("it's"), r"'it'\''s'");
+        assert_eq!(shell::word(""), "''");
     }
 }

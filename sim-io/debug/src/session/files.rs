@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use sim_io::simulation::debugging::Request;
 use sim_process::inspect::{Ending, ProcessView, ThreadView};
+use sim_runtime::shell;
 use sim_runtime::words::escaped;
 
 use super::{Moment, say};
@@ -77,7 +78,7 @@ pub(super) fn save_core(moment: &Moment, request: &Request, path: &Path) -> Resu
     });
     let command = command.map_err(|error| cannot_write(path, &error))?;
     say(&format!("written: {}", path.display()));
-    say(&format!("open it: {command} --core {}", quoted(&path.to_string_lossy())));
+    say(&format!("open it: {command} --core {}", shell::word(&path.to_string_lossy())));
     Ok(())
 }
 
@@ -89,12 +90,6 @@ pub(crate) fn gdb_command(process: &ProcessView, root: &Path) -> io::Result<Stri
         sysroot = std::path::absolute(root)?;
         program = sysroot.join(program.strip_prefix("/").unwrap_or(&program));
     }
-    let setting = quoted(&format!("set sysroot {}", sysroot.display()));
-    Ok(format!("gdb -iex {setting} {}", quoted(&program.to_string_lossy())))
-}
-
-/// One word for a shell.
-fn quoted(word: &str) -> String {
-    let is_plain = word.chars().all(|it| it.is_ascii_alphanumeric() || "/._-+".contains(it));
-    if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
+    let setting = shell::word(&format!("set sysroot {}", sysroot.display()));
+    Ok(format!("gdb -iex {setting} {}", shell::word(&program.to_string_lossy())))
 }

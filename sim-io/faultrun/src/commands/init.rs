@@ -191,10 +191,7 @@ impl InitArgs {
         if self.folder == Path::new(".") {
             return String::new();
         }
-        format!(
-            " -f {}",
-            shlex::try_quote(&self.folder.join(CLUSTER_FILE).display().to_string()).unwrap_or_default()
-        )
+        format!(" -f {}", sim_runtime::shell::word(&self.folder.join(CLUSTER_FILE).display().to_string()))
     }
 }
 

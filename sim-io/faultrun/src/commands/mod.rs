@@ -336,7 +336,7 @@ impl Subjects {
 
     /// Runs the cluster without faults. A campaign ends if it does not serve then.
     fn measure_pace(&self, flags: &ClusterFlags, words: &[String]) -> Result<Forecast, String> {
-        let words = shlex::try_join(words.iter().map(String::as_str)).unwrap_or_default();
+        let words = sim_runtime::shell::line(words.iter().map(String::as_str));
         let with_help = |error| format!("{error}\nhelp: for all logs: faultrun logs 1 {words}");
         let subject = self.get(flags)?;
         let pace = subject.pace().map_err(with_help)?;

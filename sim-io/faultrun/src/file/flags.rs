@@ -81,8 +81,7 @@ impl ClusterFlags {
         let upgrades =
             self.upgrade.iter().map(|(name, image)| ["--upgrade".to_owned(), format!("{name}={image}")]);
         let flags: Vec<_> = files.chain(variables).chain(profiles).chain(upgrades).flatten().collect();
-        shlex::try_join(["faultrun", "pull"].into_iter().chain(flags.iter().map(String::as_str)))
-            .unwrap_or_default()
+        sim_runtime::shell::line(["faultrun", "pull"].into_iter().chain(flags.iter().map(String::as_str)))
     }
 }
 

@@ -192,7 +192,7 @@ impl Wanted {
             return Some(found);
         }
         if let Some(service) = self.builder() {
-            let service = shlex::try_quote(service).unwrap_or_default();
+            let service = sim_runtime::shell::word(service);
             reasons.push(format!("help: build it first: docker compose build {service}"));
             reasons
                 .push(format!("help: or load an archive of it: faultrun load ARCHIVE --name {}", self.name));

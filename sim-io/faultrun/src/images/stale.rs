@@ -30,7 +30,7 @@ pub(super) fn warn(image: &NeededImage, cache: &Cache, flags: &ClusterFlags) {
     let Some(file) = search.changed_file() else { return };
     let (name, digest, service) = (&image.name, short(search.image.digest()), &search.build.service);
     let file = file.strip_prefix(std::env::current_dir().unwrap_or_default()).unwrap_or(&file).display();
-    let service = shlex::try_quote(service).unwrap_or_default();
+    let service = sim_runtime::shell::word(service);
     for line in [
         format!("warning: the image {name} ({digest}) is older than {file} in its build context"),
         format!(

@@ -195,7 +195,7 @@ fn mistakes_in_the_flag_are_explained() {
         ("web=", "expected SERVICE=IMAGE"),
         ("web=shop:2 --faults no_upgrade", "`no_upgrade` turns `--upgrade` off"),
         ("wbe=shop:2", "unknown service `wbe` in `--upgrade`"),
-        ("web=shop:3", "`faultrun pull --upgrade 'web=shop:3'`"),
+        ("web=shop:3", "`faultrun pull --upgrade web=shop:3`"),
     ] {
         project.run(&format!("campaign --upgrade {flag}")).expect(2, &[error]);
     }

@@ -160,7 +160,10 @@ fn wrapped_line(line: &str, columns: usize) -> String {
     let content = line.trim_start();
     let is_command = ["reproduce: ", "logs: ", "explain: "].iter().any(|start| content.starts_with(start));
     // Within quotes, a backslash would be part of the argument.
-    if line.chars().count() <= columns || is_command && line.contains('\'') {
+    let has_quotes = is_command && line.contains('\'');
+    // After a line break, a shell would take a server's text in such a command for the name of a program.
+    let has_request = line.contains("curl ") && line.contains("'http://");
+    if line.chars().count() <= columns || has_quotes || has_request {
         return line.to_owned();
     }
     let (room, line_break) = if is_command { (columns.saturating_sub(2), " \\\n") } else { (columns, "\n") };

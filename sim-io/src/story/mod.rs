@@ -7,7 +7,7 @@
 //! | [`tape`] | all records, events and messages of a run |
 //! | [`description`] | what a record says in words; what a program adds to that ([`Program`]) |
 //! | `labels` | the labels and tracks that stories interpret |
-//! | [`frames`] | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `resp`: those of Redis; `postgres`, `mysql`: those of these databases |
+//! | [`frames`] | messages in byte streams: HTTP/1, lines of text, length-prefixed frames; `resp`: those of Redis; `postgres`, `mysql`: those of these databases; `sql`: their statements |
 //! | `plain` | the words for a program that says nothing of itself |
 //! | `output`, `operations` | the words for printed lines, and for operations of clients |
 //! | `devices`, `files`, `connections` | the words for what runtime, network, disks and nemesis record |
@@ -41,6 +41,7 @@ pub mod description;
 mod labels;
 pub mod frames;
 mod resp;
+mod sql;
 mod postgres;
 mod mysql;
 mod plain;

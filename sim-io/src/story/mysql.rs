@@ -10,7 +10,8 @@
 use sim_ordered::OrderedMap;
 use sim_runtime::words::counted;
 
-use super::postgres::{Item, Meaning, Transaction, one_line, statement};
+use super::postgres::{Item, Meaning, Transaction};
+use super::sql::{Dialect, one_line};
 
 /// The first byte of a server's greeting.
 const VERSION: u8 = 10;
@@ -64,11 +65,11 @@ pub(super) fn read(requests: &[u8], answers: &[u8]) -> Option<[Vec<Item>; 2]> {
         item.meaning = match command {
             QUIT => Meaning::Words("logs out".to_owned()),
             // MySQL 8 begins a query with the number of its attributes.
-            QUERY => Meaning::Words(statement(rest.strip_prefix(&[0, 1]).unwrap_or(rest))),
+            QUERY => Meaning::Words(Dialect::Mysql.statement(rest.strip_prefix(&[0, 1]).unwrap_or(rest))),
             PREPARE => {
                 let ids = body.strip_prefix(&[OK]).and_then(statement_id).into_iter().chain([LATEST]);
-                statements.extend(ids.map(|id| (id, statement(rest))));
-                Meaning::Statement(statement(rest))
+                statements.extend(ids.map(|id| (id, Dialect::Mysql.statement(rest))));
+                Meaning::Statement(Dialect::Mysql.statement(rest))
             }
             EXECUTE => statement_id(rest)
                 .and_then(|id| statements.get(&id).cloned())

@@ -13,6 +13,7 @@ use sim_runtime::words::counted;
 
 use super::description::without_middle;
 use super::frames::{as_text, describe as describe_bytes};
+use super::sql::{Dialect, one_line};
 
 const VERSION: u32 = 3;
 const CANCEL: u32 = 80_877_102;
@@ -136,34 +137,6 @@ pub(super) fn decode(items: &[Item]) -> Decoded {
     Decoded { brief, full: full.join("; "), transaction }
 }
 
-pub(super) fn one_line(text: &[u8]) -> String {
-    String::from_utf8_lossy(text).split_whitespace().collect::<Vec<_>>().join(" ")
-}
-
-/// SQL in one line, without its comments. In one line, a comment would seem to include the statement that follows it.
-pub(super) fn statement(sql: &[u8]) -> String {
-    let mut kept = Vec::new();
-    let mut rest = sql;
-    while let Some(first) = rest.first() {
-        let length_until = |end: &[u8], from: usize| {
-            let found = rest[from..].windows(end.len()).position(|window| window == end);
-            found.map_or(rest.len(), |at| from + at + end.len())
-        };
-        let (length, is_comment) = match rest {
-            [b'-', b'-', ..] => (length_until(b"\n", 2), true),
-            // MySQL runs a comment that begins with `!`.
-            [b'/', b'*', third, ..] if *third != b'!' => (length_until(b"*/", 2), true),
-            [b'\'' | b'"', ..] => (length_until(&[*first], 1), false),
-            _ => (1, false),
-        };
-        kept.extend_from_slice(if is_comment { &b" "[..] } else { &rest[..length] });
-        rest = &rest[length..];
-    }
-
-    let line = one_line(&kept);
-    if line.is_empty() { one_line(sql) } else { line }
-}
-
 /// The rest of a message.
 struct Fields<'a>(&'a [u8]);
 
@@ -190,7 +163,7 @@ impl<'a> Fields<'a> {
 
     /// The same for SQL.
     fn statement(&mut self) -> Option<String> {
-        self.until_zero().map(statement)
+        self.until_zero().map(|sql| Dialect::Postgres.statement(sql))
     }
 
     fn until_zero(&mut self) -> Option<&'a [u8]> {
@@ -451,18 +424,6 @@ mod tests {
         let unknown = Column { oid: 0, is_binary: true };
         assert_eq!(unknown.show(&7_u64.to_be_bytes()), "7");
         assert_eq!(unknown.show(b"frq10049"), "frq10049");
-    }
-
-    #[test]
-    fn comments_are_left_out_but_texts_that_look_like_them_are_not() {
-        for (sql, expected) in [
-            ("-- Add it\nALTER /* soon */ TABLE t; -- end", "ALTER TABLE t;"),
-            ("select '--', \"/*\" /* open", "select '--', \"/*\""),
-            ("/* ping */", "/* ping */"),
-            ("select 'open", "select 'open"),
-        ] {
-            assert_eq!(statement(sql.as_bytes()), expected);
-        }
     }
 
     #[test]

@@ -5,8 +5,8 @@ use sim_ordered::CompactSort;
 use super::super::calls::without_ids;
 use super::{Case, Served, Step, first_line};
 use crate::story::description::without_middle;
-use crate::story::postgres::one_line;
 use crate::story::side_by_side::Row;
+use crate::story::sql::{one_line, without_columns};
 use crate::story::traffic::Message;
 
 /// With more rows, the statements that only read other tables are left out.
@@ -14,8 +14,6 @@ const MANY_ROWS: usize = 20;
 const MOST_ROWS: usize = 30;
 const LONGEST_REQUEST: usize = 240;
 const LONGEST_ANSWER: usize = 130;
-/// A longer list of the columns that a statement reads says little.
-const LONGEST_COLUMNS: usize = 60;
 /// An answer that takes longer has waited, probably for a lock, and gets a row of its own.
 const WAITED_NS: u64 = 5_000_000;
 
@@ -120,20 +118,6 @@ fn of_call(case: &Case<'_>, call: &Message<'_>, side: usize) -> Vec<Entry> {
     }
 }
 
-/// `statement` with `..` for a long list of the columns that it reads or inserts.
-fn without_columns(statement: &str) -> String {
-    let lower = statement.to_ascii_lowercase();
-    let [before, after] = if lower.starts_with("insert ") { ["(", ")"] } else { ["select ", " from "] };
-
-    let start = lower.find(before).map(|at| at + before.len());
-    match start.and_then(|start| Some((start, lower[start..].find(after)?))) {
-        Some((start, length)) if length > LONGEST_COLUMNS => {
-            format!("{}..{}", &statement[..start], &statement[start + length..])
-        }
-        _ => statement.to_owned(),
-    }
-}
-
 fn words_of(sql: &str) -> impl Iterator<Item = &str> {
     sql.split(|letter: char| !letter.is_alphanumeric() && letter != '_').filter(|word| !word.is_empty())
 }
@@ -178,12 +162,5 @@ mod tests {
         ] {
             assert_eq!(changed_tables(sql), tables, "{sql}");
         }
-    }
-
-    #[test]
-    fn a_long_list_of_columns_is_left_out() {
-        let long = format!("SELECT {}é FROM t WHERE id = 1", "t.name, ".repeat(9));
-        assert_eq!(without_columns(&long), "SELECT .. FROM t WHERE id = 1");
-        assert_eq!(without_columns("select id from t"), "select id from t");
     }
 }

@@ -126,20 +126,22 @@ impl Reader<'_> {
                 }
             }
         }
-        let optional: BTreeSet<_> =
-            dependencies.iter().filter(|known| !known.is_required).map(|known| known.name.clone()).collect();
-        for link in
-            ["links", "volumes_from"].into_iter().filter_map(|key| service.get(key)).flat_map(Value::items)
-        {
-            let text = link.text()?;
-            if link.key == "volumes_from" && text.starts_with("container:") {
-                continue;
+
+        // As in Compose's loader, the first mention of a service decides, and only `volumes_from` implies no restart.
+        for key in ["links", "network_mode", "volumes_from"] {
+            for item in service.get(key).map(Value::items).unwrap_or_default() {
+                let text = item.text()?;
+                let name = match (key, text.split_once(':')) {
+                    ("network_mode", Some(("service", name))) => name,
+                    ("network_mode", _) | ("volumes_from", Some(("container", _))) => continue,
+                    (_, Some((name, _))) => name,
+                    (_, None) => &text,
+                };
+
+                if dependencies.iter().all(|known| known.name != name) {
+                    dependencies.push(Dependency { restarts: key != "volumes_from", ..plain(name, item) });
+                }
             }
-            let name = text.split(':').next().unwrap_or_default();
-            dependencies.push(Dependency { is_required: !optional.contains(name), ..plain(name, link) });
-        }
-        if let Some(mode) = service.get("network_mode") {
-            dependencies.extend(mode.text()?.strip_prefix("service:").map(|name| plain(name, mode)));
         }
         Ok(dependencies)
     }

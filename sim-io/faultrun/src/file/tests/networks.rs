@@ -67,3 +67,22 @@ fn impossible_connections_are_errors() {
         expect_mistake(&text, 3, cause, help);
     }
 }
+
+/// The rules are those of `Normalize` in compose-go.
+#[test]
+fn links_and_a_shared_network_imply_a_restart_unless_the_dependency_is_written_out() {
+    for (keys, restarts) in [
+        ("links: [db]", true),
+        ("links: ['db:other'], volumes_from: [db]", true),
+        ("network_mode: 'service:db', volumes_from: [db]", true),
+        ("volumes_from: ['db:ro']", false),
+        ("links: [db], depends_on: [db]", false),
+        ("network_mode: 'service:db', depends_on: {db: {condition: service_started}}", false),
+    ] {
+        let text = format!("services: {{db: {{command: sh}}, web: {{command: sh, {keys}}}}}\n{CLIENT}");
+        let web = &cluster(&text).unwrap().services[1];
+
+        assert_eq!(web.depends_on.len(), 1, "{keys}");
+        assert_eq!(web.restarts_with == [0], restarts, "{keys}");
+    }
+}

@@ -121,6 +121,16 @@ impl Event {
         &self.fields
     }
 
+    /// Masks `secrets` in its fields. A server can print a token before the run knows it as a secret.
+    #[doc(hidden)]
+    pub fn mask(&mut self, secrets: &crate::secrets::Secrets) {
+        for (_, value) in &mut self.fields {
+            if let Value::Text(text) = value {
+                secrets.mask(text);
+            }
+        }
+    }
+
     /// The fields of the spans around it, innermost first.
     pub fn span_fields(&self) -> &[(&'static str, Value)] {
         &self.span_fields

@@ -158,6 +158,9 @@ impl Handle {
     /// The last few lines that the programs of `node` have printed, shortened.
     #[doc(hidden)]
     pub fn last_lines(&self, node: NodeId) -> Vec<String> {
-        self.core.status.last_lines.borrow().get(&node).into_iter().flatten().cloned().collect()
+        // A line can be older than the knowledge of a secret in it.
+        let secrets = self.core.secrets.borrow();
+        let lines = self.core.status.last_lines.borrow();
+        lines.get(&node).into_iter().flatten().map(|line| secrets.masked(line).into_owned()).collect()
     }
 }

@@ -74,6 +74,10 @@ impl Output {
     pub(crate) fn finish(&mut self) {
         self.end_line(Stream::Stdout);
         self.end_line(Stream::Stderr);
+
+        // A server can print a token before the run knows it as a secret.
+        let secrets = sim_runtime::secrets::current();
+        self.recent.iter_mut().flatten().for_each(|line| secrets.mask(&mut line.text));
     }
 
     /// Counts an event with `len` bytes of text. Returns false if it exceeds the limit, which is reported once.

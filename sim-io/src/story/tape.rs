@@ -107,7 +107,11 @@ impl Invariant for Recording {
     fn finish(&mut self, view: &View<'_>, _found: &mut Findings) {
         let (first, records) = view.held();
         assert_eq!(first, 0, "a run whose story is told keeps its trace");
-        let events = view.events(&mut Cursor::default()).to_vec();
+
+        let secrets = sim_runtime::secrets::current();
+        let mut events = view.events(&mut Cursor::default()).to_vec();
+        events.iter_mut().for_each(|event| event.mask(&secrets));
+
         let mut contents = view.device::<Net>().take_contents();
         contents.custom_faults = view.device::<CustomFaults>().begun();
         contents.disks = view.device::<Disks>().take_details();

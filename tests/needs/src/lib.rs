@@ -24,6 +24,7 @@ const REQUIREMENTS: &[Requirement] = &[
         description: "chromium",
         is_met: || succeeds("chromium", &["--version"]),
     },
+    Requirement { name: "curl", description: "curl", is_met: || succeeds("curl", &["--version"]) },
     Requirement { name: "ext4", description: "root, mkfs.ext4 and loop devices", is_met: can_mount_ext4 },
     Requirement { name: "gdb", description: "gdb", is_met: || succeeds("gdb", &["--version"]) },
     Requirement { name: "go", description: "golang-go", is_met: || succeeds("go", &["version"]) },

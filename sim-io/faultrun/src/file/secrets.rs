@@ -9,8 +9,8 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD, URL_SAFE_NO_PAD};
+use percent_encoding::percent_decode_str;
 use serde_json::Value;
 use sim_runtime::secrets::Secrets;
 
@@ -31,7 +31,6 @@ const COMMON_WORDS: &str =
 
 /// Docker's limit for a secret is half of this.
 const MAX_FILE_BYTES: u64 = 1 << 20;
-const ESCAPED_IN_URLS: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 #[derive(Default)]
 pub(super) struct Candidates {
@@ -189,19 +188,27 @@ fn looks_random(text: &str) -> bool {
     text.len() >= 12 && text.bytes().filter(u8::is_ascii_digit).count() >= 3 && changes >= 2
 }
 
-/// The secret itself, and as a part of JSON, of a URL and of Base64.
+/// The secret itself, and those of its encoded forms that [`Secrets`] does not find by undoing escapes.
 fn spellings(secret: &str) -> Vec<String> {
-    let json = Value::from(secret).to_string();
-    let json = &json[1..json.len() - 1];
-    let json_of_go = json.replace('&', "\\u0026").replace('<', "\\u003c").replace('>', "\\u003e");
-    let in_url = utf8_percent_encode(secret, ESCAPED_IN_URLS).to_string();
-    let mut all = vec![secret.to_owned(), json.to_owned(), json_of_go, in_url, STANDARD.encode(secret)];
+    let hexadecimal = String::from_iter(secret.bytes().map(|byte| format!("{byte:02x}")));
+    let mut all = vec![secret.to_owned(), STANDARD.encode(secret), hexadecimal.to_uppercase(), hexadecimal];
+
+    // Forms and the text of a page change spaces. SQL, CSV and shells change quotes.
+    all.push(Vec::from_iter(secret.split_whitespace()).join(" "));
+    let changes = [(' ', "+"), ('\'', "''"), ('"', "\"\""), ('\'', r"'\''"), ('\'', r#"'"'"'"#)];
+    all.extend(changes.map(|(letter, written)| secret.replace(letter, written)));
+
+    // Some encoders leave `%` or `&` as it is, so a decoder also undoes what only looks like an escape in the secret.
+    let in_ascii = |c: char| if c.is_ascii() { c.to_string() } else { format!("&#{};", u32::from(c)) };
+    all.push(secret.chars().map(in_ascii).collect());
+    all.extend(percent_decode_str(secret).decode_utf8().map(String::from));
+
     // Base64 encodes groups of three bytes, which can begin anywhere in the secret.
-    all.extend(
-        (0..3)
-            .map(|start| STANDARD.encode(secret.as_bytes()[start..].as_chunks::<3>().0.as_flattened()))
-            .filter(|text| text.len() >= 8),
-    );
+    let groups = [0, 1, 2].map(|start| secret.as_bytes()[start..].as_chunks::<3>().0.as_flattened());
+    for alphabet in [STANDARD_NO_PAD, URL_SAFE_NO_PAD] {
+        all.push(alphabet.encode(secret));
+        all.extend(groups.iter().map(|bytes| alphabet.encode(bytes)).filter(|text| text.len() >= 8));
+    }
     all
 }
 
@@ -237,11 +244,33 @@ mod tests {
             ("URL=pg://me:a%40bc@db/x?token=lion", "", "me:a%40bc@db a@bc lion", "me:***@db *** ***"),
             ("HOOK=https://a.test/T0a1B2c3D4e5", "", "a.test/T0a1B2c3D4e5", "a.test/***"),
             ("A_SECRET=a\"b&c", "", r#"a\"b&c a\"b\u0026c a%22b%26c"#, "*** *** ***"),
+            ("A_SECRET=a%41<bc", "", "a%41%3Cbc a%2541%3cbc", "*** ***"),
             ("A_PASS=swordfish", "", "Basic Ym9iOnN3b3JkZmlzaA==", "Basic Ym9iOnN3***aA=="),
             ("", "first line\r\npassword: 'lion'\n", "first line, lion", "***, ***"),
             ("", r#"{"a":[{"private_key":"lion\ntiger"}]}"#, "tiger", "***"),
         ] {
             assert_eq!(masked(variables, file, text), expected);
+        }
+    }
+
+    #[test]
+    fn a_password_that_is_a_word_leaves_paths_readable() {
+        let paths = "unleash-server at /unleash/node_modules/unleash-server/lib/unleash.js";
+        assert_eq!(masked("A_PASS=unleash", "", paths), paths);
+
+        let uses = "pg://me:unleash@db/x redis://unleash@db /a?p=unleash&b /in/unleash -punleash is unleash.";
+        assert_eq!(masked("A_PASS=unleash", "", uses), uses.replace("unleash", "***"));
+        assert_eq!(masked("A_PASS=unleash7", "", "/a/unleash7/b"), "/a/***/b");
+    }
+
+    #[test]
+    fn an_encoded_secret_is_masked_wherever_it_is_cut() {
+        let secrets = secrets_of(&[("A_PASS".to_owned(), "a!bc d&e".to_owned())].into());
+        let text = b"p=a%21bc+d%26e";
+        for length in "p=a%21bc".len()..=text.len() {
+            let mut bytes = text[..length].to_vec();
+            secrets.overwrite_beginning(&mut bytes);
+            assert_eq!(bytes, format!("{:*<length$}", "p=").as_bytes());
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+use sim_runtime::rng::Stream;
 use test_needs::needs;
 
 use crate::project::{Ended, Project};
@@ -78,4 +79,51 @@ x-faultrun: {client: sh client.sh, clients: 1, faults: none, environment: [DB_PA
     let ended = project.run("replay 1 --trace --html out/page --perfetto out/trace --json out/json");
     assert_masked(&project, &ended.expect(1, &["***"]));
     assert!(project.read("out/page").contains("AUTH ***"));
+}
+
+#[needs(python3)]
+#[test]
+fn awkward_secrets_and_issued_tokens_reach_no_report_in_any_encoding() {
+    // Each secret begins with `Zq9`. The other two are that in hexadecimal and in Base64.
+    const TRACES: [&str; 3] = ["Zq9", "5a7139", "WnE5"];
+    let mut random = Stream::derive(1, "awkward secrets");
+    let pieces = Vec::from_iter(r#"*| |+|%|%41|&|&lt;|<|>|"|'|\|\n|/|=|;|#|?|~|!|$|é|😀|a"#.split('|'));
+    let mut secret = || format!("Zq9{}x", String::from_iter((0..6).map(|_| *random.pick(&pieces))));
+    let mut variables = Vec::from_iter((0..40).map(|number| (format!("FUZZ{number}_SECRET"), secret())));
+    variables.push(("ADMIN_PASSWORD".to_owned(), secret() + "* \"x"));
+
+    let names = Vec::from_iter(variables.iter().map(|(name, _)| name.as_str())).join(", ");
+    let cluster = "
+services:
+  web: {command: python3 -IS /cluster/app.py, environment: [NAMES, CONTROL=no*secret]}
+x-faultrun:
+  faults: [kill]
+  duration: 3s
+  settle: 1s
+  recovery_timeout: 5s
+  operations: 6
+  http:
+    login: {post: /login, form: {password: $ADMIN_PASSWORD}, token: $.ticket}
+    data: [{create: {post: /notes, json: {title: '{marker}'}}, list: /notes}]";
+    let project = Project::new(&cluster.replace("NAMES", &names)).with("app.py", include_str!("secrets.py"));
+    std::fs::create_dir(project.path("out")).unwrap();
+    let run = |line: &str, parts: &[&str]| {
+        let ended = Ended::from(project.command(line).envs(variables.clone()).output().unwrap());
+        for printed in ended.stdout.lines().chain(ended.stderr.lines()) {
+            assert!(!TRACES.iter().any(|trace| printed.contains(trace)), "{line}: {printed}");
+        }
+        ended.expect(1, parts)
+    };
+
+    let found = run(&format!("campaign --seeds 1 --jobs 1 --fail-fast {REPORTS}"), &["*** *** ***"]);
+    let replay = found.reproduction().replace(" --trace", "");
+    run(&replay.replacen("replay", "logs", 1), &["issued *** *** ***", "no%2Asecret"]);
+    run(&format!("{replay} --trace --all --html out/run --perfetto out/trace"), &["password=***"]);
+
+    let mut grep = Command::new("grep");
+    grep.arg("-roE")
+        .arg(format!("({}).{{0,60}}", TRACES.join("|")))
+        .args([project.path("out"), project.cache()]);
+    let leaks = grep.output().unwrap();
+    assert_eq!(leaks.status.code(), Some(1), "{leaks:?}");
 }

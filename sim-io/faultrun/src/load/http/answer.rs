@@ -130,7 +130,7 @@ impl Answer {
     pub(super) fn receipt(&self, marker: &str) -> Option<String> {
         let outline = match (self.status, self.json()) {
             (201 | 204, _) => return Some(self.status.to_string()),
-            (200, Value::String(text)) if !self.is_markup() => without_numbers(&text.replace(marker, "")),
+            (200, Value::String(text)) if !self.is_markup() => wording(&text.replace(marker, "")),
             (200, json) if !json.is_string() => outline("", json, 0),
             _ => return None,
         };
@@ -150,18 +150,25 @@ fn is_set(value: &Value) -> bool {
     !["null", "false", "0", "\"\"", "[]", "{}"].contains(&value.to_string().as_str())
 }
 
+/// `text` without its numbers, and without secrets, since a receipt is saved with the pilot run.
+fn wording(text: &str) -> String {
+    without_numbers(&secrets::current().masked(text))
+}
+
 /// The outer members, with the values of those that can report a failure.
 fn outline(name: &str, value: &Value, level: usize) -> String {
     match value {
         Value::Object(members) if level < 3 => members
             .iter()
-            .map(|(name, member)| format!("{name}({})", outline(name, member, level + 1)))
+            .map(|(name, member)| {
+                format!("{}({})", secrets::current().masked(name), outline(name, member, level + 1))
+            })
             .collect(),
         Value::Array(items) if level < 3 => {
             items.iter().take(1).map(|item| outline(name, item, level + 1)).collect()
         }
         Value::String(_) | Value::Number(_) if ["status", "result", "code", "message"].contains(&name) => {
-            value.as_str().map_or_else(|| value.to_string(), without_numbers)
+            value.as_str().map_or_else(|| value.to_string(), wording)
         }
         // A duration is 0 by chance.
         Value::Number(_) if has_word(name, "time qtime took ms duration elapsed") => String::new(),

@@ -8,9 +8,9 @@ use sim_io::NodeId;
 use sim_runtime::secrets;
 
 use super::answer::{Answer, Silence};
-use super::wire;
+use super::curl;
 use crate::model::http::is_secret;
-use crate::model::http::request::{Body, Field, Method, Request};
+use crate::model::http::request::{Body, Field, Request};
 
 const EXCERPT_CHARS: usize = 200;
 pub(super) const MASK: &str = "***";
@@ -112,7 +112,8 @@ impl Call {
         let colon = if excerpt.is_empty() { "" } else { ": " };
         let is_redirected = self.outcome.as_ref().is_ok_and(|answer| answer.path != self.shown.path);
         let follow = if is_redirected { " -L" } else { "" };
-        format!("at {sent}: {}{follow}\n    {}{colon}{excerpt}", curl(&self.shown), self.result())
+        let command = curl::command(&without_secrets(&self.shown));
+        format!("at {sent}: {command}{follow}\n    {}{colon}{excerpt}", self.result())
     }
 }
 
@@ -125,10 +126,10 @@ fn masked(name: &str, text: &str) -> String {
 pub(super) fn masked_json(name: &str, json: &Value) -> Value {
     match json {
         Value::String(text) => masked(name, text).into(),
-        Value::Number(_) if is_secret(name) => MASK.into(),
+        Value::Number(number) if masked(name, &number.to_string()) == MASK => MASK.into(),
         Value::Array(items) => items.iter().map(|item| masked_json(name, item)).collect(),
         Value::Object(members) => {
-            members.iter().map(|(name, member)| (name, masked_json(name, member))).collect()
+            members.iter().map(|(name, member)| (masked("", name), masked_json(name, member))).collect()
         }
         other => other.clone(),
     }
@@ -149,37 +150,14 @@ pub(super) fn without_secrets(request: &Request) -> Request {
                 .map_or_else(|_| pairs(text), |json| masked_json("", &json).to_string())
         }
         Body::Json(json) => *json = masked_json("", json),
-        Body::Form { fields, .. } => fields.iter_mut().for_each(|it| it.value = masked(&it.name, &it.value)),
+        Body::Form { fields, .. } => {
+            for Field { name, value, file_name } in fields {
+                *value = masked(name, value);
+                file_name.iter_mut().chain([name]).for_each(|text| secrets::current().mask(text));
+            }
+        }
     }
     request
-}
-
-/// A command for a shell.
-fn curl(request: &Request) -> String {
-    let Request { method, path, mut headers, body, .. } = without_secrets(request);
-    let is = |header: &(String, String), name| header.0.eq_ignore_ascii_case(name);
-    let authority = headers.extract_if(.., |header| is(header, "host")).last().unwrap_or_default().1;
-    let mut command = "curl".to_owned();
-    if method != Method::Get || body != Body::None {
-        command += &format!(" -X {}", method.name());
-    }
-    let url = format!("http://{authority}{}", wire::escaped(&path).replace('[', "%5B").replace(']', "%5D"));
-    let mut options = vec![("", url)];
-    options.extend(headers.iter().map(|(name, value)| (" -H", format!("{name}: {value}"))));
-    if let Body::Form { fields, is_multipart: true } = &body {
-        options.extend(fields.iter().map(|Field { name, value, file_name }| match file_name {
-            Some(file) => (" -F", format!("{name}={value:?};filename={file:?}")),
-            None => (" --form-string", format!("{name}={value}")),
-        }));
-    } else if let Some((media_type, text)) = wire::encode(&body) {
-        if !matches!(body, Body::Form { .. }) && !headers.iter().any(|header| is(header, "content-type")) {
-            options.push((" -H", format!("Content-Type: {media_type}")));
-        }
-        options.push((" --data-raw", text));
-    }
-    options
-        .iter()
-        .fold(command, |command, (flag, text)| format!("{command}{flag} '{}'", text.replace('\'', r"'\''")))
 }
 
 /// A power loss can leave hundreds of zero bytes in a file, which would fill the excerpt of an answer.

@@ -2,8 +2,8 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `wire`, `html`, `answer`, `call` | one request and its answer |
-//! | `cookies`, `session`, `departure`, `setup`, `waiting` | the requests to one server, with its login |
+//! | `wire`, `html`, `answer`, `curl`, `call` | one request and its answer |
+//! | `cookies`, `tokens`, `session`, `departure`, `setup`, `waiting` | the requests to one server, with its login |
 //! | `record`, `item`, `fields`, `ids`, `listing`, `store` | the items of a collection, and their rules |
 //! | `lookups`, `fixtures`, `cycles`, `replicas` | existing parents, items of `setup`, and writes one at a time at each server |
 //! | `ports`, `document`, `account`, `exploration` | the first start finds what could be requested |
@@ -18,8 +18,10 @@
 mod wire;
 mod html;
 mod answer;
+mod curl;
 mod call;
 mod cookies;
+mod tokens;
 mod session;
 mod departure;
 mod waiting;

@@ -9,18 +9,17 @@ use futures::lock::Mutex;
 use sim_io::time::{Instant, sleep, timeout};
 use sim_runtime::Handle;
 use sim_runtime::check::Why;
-use sim_runtime::secrets::Secrets;
 use sim_runtime::words::shortened;
 
 use super::answer::{Answer, Silence};
 use super::call::{Call, MASK};
 use super::cookies::Cookies;
 use super::html::{resolve, without_query};
-use super::{account, note, wire};
+use super::{account, note, tokens, wire};
 use crate::load::Context;
 use crate::model::http::plan::Site;
 use crate::model::http::request::{Body, Headers, Method, Request, Values};
-use crate::model::http::{Http, Login, Server, has_word, is_secret};
+use crate::model::http::{Http, Login, Server, has_word};
 use crate::services::deploy::Stage;
 use crate::services::peers;
 use crate::services::state::{since, work};
@@ -119,7 +118,7 @@ impl<'a> Session<'a> {
     /// The beginning of the answer to `call`, unless that is empty.
     pub(super) fn quote(&self, call: &Call) -> Option<String> {
         let body = call.body();
-        (!body.is_empty()).then(|| shortened(&self.context.cluster.masked.masked(&body), QUOTED_CHARS))
+        (!body.is_empty()).then(|| shortened(&body, QUOTED_CHARS))
     }
 
     /// For a check that cannot judge, since the server keeps refusing `call`.
@@ -250,6 +249,9 @@ impl<'a> Session<'a> {
     }
 
     async fn perform(&self, template: &Request, values: &Values, login: &Headers) -> Call {
+        // The values can be those of an earlier run.
+        self.mask_saved_tokens();
+
         let mut request = template.filled(values).filled(&self.values.borrow());
         if !self.context.study().begin(format!("{template} at {}", self.name())) {
             return self.call(request, Err(Silence::Invalid("a service has failed after it".to_owned())), 0);
@@ -268,7 +270,10 @@ impl<'a> Session<'a> {
         let mut call = self.fetch(request, login).await;
         for (name, path) in &template.saves {
             match call.answer().filter(|_| call.is_accepted()).map(|answer| path.find(answer.json())) {
-                Some(Some(value)) => _ = self.values.borrow_mut().insert(name.clone(), value),
+                Some(Some(value)) => {
+                    self.values.borrow_mut().insert(name.clone(), value);
+                    self.mask_saved_tokens();
+                }
                 Some(None) => call.flaw = Some(format!("an answer without `{path}`")),
                 None => {}
             }
@@ -372,7 +377,6 @@ impl<'a> Session<'a> {
             (shown.clone(), [login.clone(), self.cookies.borrow().headers_for(request)].concat());
         shown.headers.extend(secret.iter().map(|(name, _)| (name.clone(), MASK.to_owned())));
         sent.headers.extend(secret);
-        self.mask_tokens(&mut shown);
         let sent = sent.filled(&self.values.borrow());
         let limit =
             cluster.test.operation_timeout.max(if self.is_calm() { CALM_TIMEOUT } else { Duration::ZERO });
@@ -383,6 +387,7 @@ impl<'a> Session<'a> {
             timeout(limit, wire::exchange(address, &sent)).await.unwrap_or(Err(Silence::TimedOut(limit)));
         if let Ok(answer) = &outcome {
             self.cookies.borrow_mut().keep_from(answer);
+            tokens::mask_issued(sent.method, answer);
             self.context.study().count_request(work(self.context.run.processes()).saturating_sub(before));
         }
         let call = self.call(shown, outcome, sent_ns);
@@ -408,15 +413,8 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Those that the login has saved, and a request has as placeholders.
-    fn mask_tokens(&self, request: &mut Request) {
-        let (values, saves) = (self.values.borrow(), self.login_steps().iter().flat_map(|step| &step.saves));
-        let tokens =
-            saves.filter(|(name, _)| is_secret(name)).filter_map(|(name, _)| values.get(name)?.as_str());
-        let tokens = Secrets::new(tokens.map(str::to_owned).collect());
-        for text in request.headers.iter_mut().map(|(_, value)| value).chain([&mut request.path]) {
-            *text = tokens.masked(text).into_owned();
-        }
+    fn mask_saved_tokens(&self) {
+        tokens::mask_saved(&self.login, &self.http.setup, &self.values.borrow());
     }
 
     fn call(&self, shown: Request, outcome: Result<Answer, Silence>, sent_ns: u64) -> Call {

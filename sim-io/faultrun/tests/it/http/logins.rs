@@ -61,7 +61,6 @@ fn slow_no_output_of_a_failure_has_a_secret() {
         let secrets = [PASSWORD, "YW5uOlpxN3B3NEt4OXY"];
         let report = with_late_kill(&project).expect(1, &["a created item is lost", masked]);
         assert_lacks(&report, &secrets);
-        // Traces have the tokens of the server, which are valid only in the simulation.
         assert_lacks(&report, &["t0ken"]);
         assert_lacks(&project.run("logs timeline.json").expect(1, &["/login"]), &secrets);
         let traced = project.run("replay timeline.json --trace --all --json run.json --html run.html");

@@ -48,7 +48,7 @@ pub(super) fn conclude(reported: &Reported, disabled: Names, view: &View<'_>, fo
         } else if needs_logs && reported.has_lost_track {
             let text = "a server has restarted without a report of its log";
             let help = "call `facts::recover` first at each start";
-            check.undecided(Reason::Inconclusive, Why::with_help(text, help));
+            check.undecided(Reason::Incomplete, Why::with_help(text, help));
         } else {
             reported.judged().conclude(topic, &check);
         }
@@ -130,7 +130,7 @@ pub(super) fn conclude_progress(
     let sentence = format!("{} s after the faults and the workloads have ended, {complaint}", time.as_secs());
     if *was_advancing {
         let help = "it was still catching up; give the simulation a longer `grace`";
-        return check.undecided(Reason::Inconclusive, Why::with_help(sentence, help));
+        return check.undecided(Reason::Incomplete, Why::with_help(sentence, help));
     }
     let evidence = [vec![sentence], super::servers::lines(reported)].concat().join("\n");
     found.failure(Category::Stuck, Property::Liveness.name(), shape, evidence);

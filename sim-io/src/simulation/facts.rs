@@ -27,7 +27,7 @@ impl Core {
         if self.last_check_of_facts.is_none() && world.has_facts() {
             let text = "the servers call `oracles::facts`, but nothing checks what they report";
             let help = "add `.raft_oracles()` to the simulation";
-            world.check("Raft facts").undecided(Reason::Inconclusive, Why::with_help(text, help));
+            world.check("Raft facts").undecided(Reason::Incomplete, Why::with_help(text, help));
         }
     }
 }

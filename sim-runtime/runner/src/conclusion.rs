@@ -53,7 +53,7 @@ pub enum Ending {
     Passed,
     /// A run has failed.
     Failed,
-    /// Nothing has failed, but too little was judged.
+    /// Nothing has failed, but too little was judged, or a run is suspicious.
     NotAPass,
 }
 
@@ -108,7 +108,8 @@ impl Evidence {
         let is_binding = |row: &&CheckRow| !self.has_failure && row.need > Need::Optional && !row.is_accepted;
         let is_open = |row: &&CheckRow| {
             let explains_verdicts = has_undecided_runs && row.undecided > 0;
-            explains_verdicts || self.is_mostly_undecided(row) || self.is_missed(row)
+            let is_suspicious = row.suspicious_run().is_some();
+            explains_verdicts || is_suspicious || self.is_mostly_undecided(row) || self.is_missed(row)
         };
         let open_checks: Vec<_> =
             self.checks.rows().iter().filter(is_binding).filter(is_open).cloned().collect();

@@ -383,7 +383,8 @@ fn expect_pass(test: &Test, summary: &Summary, known: Option<&KnownFailures>) {
     lines.extend(blind_invariants(summary));
 
     let mut examples = conclusion.open_checks.iter().filter_map(|row| row.example.as_ref());
-    let undecided_run = examples.find(|example| example.reason.is_some());
+    let suspicious_run = conclusion.open_checks.iter().find_map(|row| row.suspicious_run());
+    let undecided_run = suspicious_run.or_else(|| examples.find(|example| example.reason.is_some()));
     lines.extend(undecided_run.map(|run| format!("  reproduce: {}", test.reproduce(run.seed))));
 
     let message = lines.join("\n");

@@ -68,10 +68,15 @@ impl CheckHandle {
         }
     }
 
-    /// The check applies, but cannot judge all that it should. The first reason stays.
+    /// The check applies, but cannot judge all that it should. The first suspicious reason stays, or else the first of all.
     pub fn undecided(&self, reason: Reason, why: impl Into<Why>) {
         let state = &mut self.entry().state;
-        if !matches!(state, Some(State::Undecided(..))) {
+        let says_more = match state {
+            Some(State::Undecided(earlier, _)) => reason.is_suspicious() && !earlier.is_suspicious(),
+            _ => true,
+        };
+
+        if says_more {
             *state = Some(State::Undecided(reason, self.masked_why(why.into())));
         }
     }

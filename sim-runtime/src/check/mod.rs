@@ -58,7 +58,8 @@ pub enum State {
 pub enum Need {
     /// The check was only guessed, and has not worked without faults. It is listed, and changes no status.
     Optional,
-    /// The check must judge in at least half of the runs in which it applies. This is the default.
+    /// The check must judge in at least half of the runs in which it applies, and none may be
+    /// [suspicious](Reason::is_suspicious). This is the default.
     Required,
     /// The check must also apply in some run, unless the runs are so few that they may lack its subject by chance.
     Expected,
@@ -87,14 +88,27 @@ reasons! {
     NotReached,
     /// The program did nothing that the check could judge: no operation succeeded, or no test ran.
     NothingToJudge,
-    /// What the run shows fits both a correct and a broken program.
+    /// The check saw nothing wrong, but the run lacks a part of what it needs.
+    Incomplete,
+    /// The check saw something that looks wrong, but has no proof.
     Inconclusive,
     /// The search for a verdict used up its budget.
     OverBudget,
     /// A server refused the requests that the check needs, or had left.
     Refused,
-    /// A rate limit stopped the requests that the check needs.
+    /// A rate limit kept stopping the requests that the check needs.
     RateLimited,
+}
+
+impl Reason {
+    /// Whether the run has a symptom of a bug. Most bugs show in few runs, so no number of good runs makes up for such a run.
+    pub fn is_suspicious(self) -> bool {
+        match self {
+            Self::NotReached | Self::NothingToJudge | Self::Incomplete => false,
+            // A search takes longest if the history is wrong.
+            Self::Inconclusive | Self::OverBudget | Self::Refused | Self::RateLimited => true,
+        }
+    }
 }
 
 /// Tells a user why a check has not judged.

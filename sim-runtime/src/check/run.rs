@@ -98,7 +98,8 @@ fn apply(failure: &Failure, state: &mut State) {
     } else if *state != State::Broken && !has_own_reason {
         let reason = match failure.category {
             Category::Idle => Reason::NothingToJudge,
-            _ => Reason::Inconclusive,
+            // Runs with the verdict `undecided` have a rule of their own, which allows for known failures that end them early.
+            _ => Reason::Incomplete,
         };
         *state = State::Undecided(reason, Why::from(failure.evidence.lines().next().unwrap_or_default()));
     }

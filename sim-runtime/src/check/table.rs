@@ -53,9 +53,15 @@ pub struct Example {
 }
 
 impl Example {
-    /// A specific reason explains most, and a run without the check least.
+    fn is_suspicious(&self) -> bool {
+        self.reason.is_some_and(Reason::is_suspicious)
+    }
+
+    /// A suspicious run comes first, since the result depends on it. Of the others, a specific reason explains most, and a run
+    /// without the check least.
     fn order(&self) -> impl Ord {
-        (self.reason.is_none(), self.reason == Some(Reason::NotReached), self.seed, self.reason, &self.why)
+        let rank = (!self.is_suspicious(), self.reason.is_none(), self.reason == Some(Reason::NotReached));
+        (rank, self.seed, self.reason, &self.why)
     }
 }
 
@@ -90,6 +96,11 @@ impl CheckRow {
     /// The runs in which the check came to a verdict.
     pub fn judged(&self) -> u64 {
         self.held.saturating_add(self.broken)
+    }
+
+    /// The run with the lowest seed among those that are [suspicious](Reason::is_suspicious).
+    pub fn suspicious_run(&self) -> Option<&Example> {
+        self.example.as_ref().filter(|example| example.is_suspicious())
     }
 
     /// The counts saturate, because they can come from files.

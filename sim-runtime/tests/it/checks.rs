@@ -81,7 +81,7 @@ fn a_failure_without_a_check_gets_its_own() {
 #[test]
 fn an_idle_or_undecided_verdict_outranks_evidence() {
     for (verdict, expected) in
-        [(Category::Idle, Reason::NothingToJudge), (Category::Undecided, Reason::Inconclusive)]
+        [(Category::Idle, Reason::NothingToJudge), (Category::Undecided, Reason::Incomplete)]
     {
         let found = findings(|world| {
             world.check("data").held(1, "item");

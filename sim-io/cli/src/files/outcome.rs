@@ -34,6 +34,7 @@ pub use super::failed::Failed;
 pub(crate) use super::failed::{FailedTest, RunSize, ShrunkRun, further_failures};
 use super::faults;
 use super::inputs::Inputs;
+use super::suspicion;
 use crate::invocation::reproduce;
 use crate::numbers::per_second;
 use crate::seeds::Seeds;
@@ -148,6 +149,9 @@ pub struct Outcome {
     /// The checks of the runs. Releases up to 29202fd did not write them.
     #[serde(default, skip_serializing_if = "CheckTable::is_empty")]
     pub(crate) checks: CheckTable,
+    /// The commands that repeat the suspicious runs which `checks` names, by seed.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) suspicious_runs: BTreeMap<u64, String>,
     /// What the runs checked, in words.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) checked: Vec<String>,
@@ -249,6 +253,10 @@ impl Outcome {
             coverage: summary.coverage.clone(),
             refused_calls: refused_calls(&summary.coverage),
             checks: summary.checks().clone(),
+            suspicious_runs: suspicion::seeds(summary.checks())
+                .into_iter()
+                .map(|seed| (seed, reproduce(seed, flags)))
+                .collect(),
             checked: checked(summary.checks(), &summary.coverage),
             not_checked: not_checked(summary.checks(), &summary.coverage),
             distributions: distributions
@@ -300,6 +308,9 @@ impl Outcome {
         self.coverage.merge(&other.coverage);
         self.refused_calls = refused_calls(&self.coverage);
         self.checks.merge(&other.checks);
+        let suspicious_seeds = suspicion::seeds(&self.checks);
+        self.suspicious_runs.extend(other.suspicious_runs);
+        self.suspicious_runs.retain(|seed, _| suspicious_seeds.contains(seed));
         self.checked = checked(&self.checks, &self.coverage);
         self.not_checked = not_checked(&self.checks, &self.coverage);
         for (name, theirs) in other.distributions {

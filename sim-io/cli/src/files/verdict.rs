@@ -2,11 +2,14 @@
 //!
 //! Not here: the rules for a pass (`conclusion` in crate `sim-runner`), which get their evidence from here.
 
+use std::collections::BTreeMap;
+
 use sim_runner::conclusion::{Conclusion, Evidence};
 use sim_runner::known;
 use sim_runtime::verdict::Category;
 
 use super::outcome::Outcome;
+use super::suspicion;
 use crate::numbers::{counted, grouped, seed_list};
 use crate::status::Status;
 
@@ -18,9 +21,16 @@ pub(crate) struct Verdict {
     /// What else a reader of only this line should know.
     pub(crate) remarks: Vec<String>,
     pub(crate) conclusion: Conclusion,
+    /// Those of the outcome.
+    suspicious_runs: BTreeMap<u64, String>,
 }
 
 impl Verdict {
+    /// Explains the checks that keep the campaign from passing. `marking` says how the user accepts one.
+    pub(crate) fn explanation(&self, marking: Option<fn(&str) -> String>) -> Vec<String> {
+        suspicion::explanation(&self.conclusion, &self.suspicious_runs, marking)
+    }
+
     /// The headline with its remarks.
     pub(crate) fn line(&self) -> String {
         self.remarks.iter().fold(self.headline.clone(), |line, remark| line + "; " + remark)
@@ -53,7 +63,13 @@ impl Outcome {
             Status::Clean => self.words_for_pass(),
             _ => [self.failure_counts(), conclusion.gaps.clone()].concat().join("; "),
         };
-        Verdict { status, headline, remarks: self.remarks(status), conclusion }
+        Verdict {
+            status,
+            headline,
+            remarks: self.remarks(status),
+            conclusion,
+            suspicious_runs: self.suspicious_runs.clone(),
+        }
     }
 
     fn words_for_pass(&self) -> String {

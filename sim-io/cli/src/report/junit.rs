@@ -40,7 +40,7 @@ pub(crate) fn of(outcome: &Outcome, verdict: &Verdict) -> String {
     let details = [
         vec![verdict.line()],
         checks::table_lines(&outcome.checks),
-        verdict.conclusion.explanation(None),
+        verdict.explanation(None),
         summary::untested(outcome),
         summary::totals(outcome),
     ];

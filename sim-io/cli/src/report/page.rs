@@ -17,7 +17,7 @@ use crate::status::Status;
 
 pub(crate) fn of(outcome: &Outcome, verdict: &Verdict) -> String {
     let mut body = banner(verdict.status, &verdict.headline);
-    let explanation = verdict.conclusion.explanation(None);
+    let explanation = verdict.explanation(None);
     if !explanation.is_empty() {
         body += &list("ul", &explanation);
     }

@@ -26,7 +26,7 @@ pub(crate) fn summary(simulation: &Core, outcome: &Outcome, verdict: &Verdict) -
     text.extend(Grid::of(&outcome.checks).map(|grid| table_of_checks(&grid)));
 
     let remarks = [
-        verdict.conclusion.explanation(None),
+        verdict.explanation(None),
         outcome.known_lines(),
         summary::untested(outcome),
         notes::event_lines(&outcome.coverage, &outcome.first_seed_by_note),

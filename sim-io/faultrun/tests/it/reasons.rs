@@ -5,7 +5,8 @@ use sim_io::checks::histories::{Model, Options};
 use sim_io::checks::{self, Invocation};
 use sim_io::runner::conclusion::{Ending, Evidence};
 use sim_io::{Scenario, Simulation};
-use sim_runtime::check::Reason;
+use sim_runtime::Handle;
+use sim_runtime::check::{CheckTable, Reason};
 use test_needs::needs;
 
 use crate::project::Project;
@@ -24,7 +25,8 @@ fn test_broken_program(reason: Reason) -> Tested {
     match reason {
         Reason::NotReached => campaign(crash_before_the_final_check()),
         Reason::NothingToJudge => campaign(suite_that_skips_everything()),
-        Reason::Inconclusive => campaign(open_lock_with_one_client()),
+        Reason::Incomplete => campaign(open_lock_with_one_client()),
+        Reason::Inconclusive => campaign(suite_that_hides_a_failure()),
         Reason::OverBudget => simulate(register_that_flickers()),
         Reason::Refused => campaign(server_that_refuses_each_create()),
         Reason::RateLimited => campaign(server_that_throttles_after_a_kill()),
@@ -40,6 +42,32 @@ fn each_reason_is_reached_by_a_broken_program_and_is_no_pass() {
 
         let has_reason = |row: &Value| row["need"] != "optional" && row["example"]["reason"] == json!(reason);
         assert!(checks.as_array().unwrap().iter().any(has_reason), "{reason:?}: {checks:#}");
+    }
+}
+
+#[test]
+fn good_runs_make_up_only_for_a_run_that_saw_nothing() {
+    for &reason in Reason::ALL {
+        // A harmless reason comes first, both in the campaign and in the run.
+        let simulation = Simulation::new("rare").workloads(1, move |_| async move {
+            let world = Handle::current();
+            let check = world.check("data");
+            check.held(1, "item");
+
+            if world.seed() <= 2 {
+                check.undecided(Reason::NothingToJudge, "no items");
+            }
+            if world.seed() == 2 {
+                check.undecided(reason, "the symptom");
+            }
+        });
+        let mut checks = CheckTable::default();
+        (1..=5).for_each(|seed| checks.add(seed, &simulation.run_seed(seed).findings));
+
+        let conclusion = Evidence { runs: 5, checks, ..Evidence::default() }.conclude();
+        let saw_nothing = [Reason::NotReached, Reason::NothingToJudge, Reason::Incomplete].contains(&reason);
+        assert_eq!(conclusion.ending == Ending::Passed, saw_nothing, "{reason:?}");
+        assert_eq!(conclusion.explanation(None).concat().contains("the symptom"), !saw_nothing, "{reason:?}");
     }
 }
 
@@ -79,6 +107,10 @@ fn crash_before_the_final_check() -> Project {
 
 fn suite_that_skips_everything() -> Project {
     cluster("sleep 1d", "tests: echo 2 skipped in 0.01s")
+}
+
+fn suite_that_hides_a_failure() -> Project {
+    cluster("sleep 1d", "tests: sh suite.sh").with("suite.sh", "echo '--- FAIL: TestGet (0.00s)'")
 }
 
 /// The lock is granted to whoever asks, which a single client cannot notice.

@@ -24,7 +24,7 @@ fn table(
         if seed < held {
             check.held(1, "item");
         } else if seed < held + undecided {
-            check.undecided(Reason::Refused, "POST gets 403");
+            check.undecided(Reason::NothingToJudge, "no test ran");
         } else {
             check.not_applicable("no items");
         }
@@ -110,7 +110,7 @@ fn one_timeline_may_lack_a_check_if_another_one_judges() {
 fn the_explanation_proposes_the_line_that_accepts_only_that_check() {
     let conclusion = runs(Required, [1, 19, 0]).conclude();
     let explanation = conclusion.explanation(Some(str::to_owned)).join("\n");
-    for part in ["POST gets 403", "19 of 20 runs", &acceptance("data")] {
+    for part in ["no test ran", "19 of 20 runs", &acceptance("data")] {
         assert!(explanation.contains(part), "{explanation}");
     }
 

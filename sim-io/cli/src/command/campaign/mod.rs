@@ -37,7 +37,7 @@ use crate::conventions::Conventions;
 use crate::files::corpus::{CorpusOutcome, UnreadableFile, file_name};
 use crate::files::outcome::{Direction, Outcome, Stopped};
 use crate::files::timeline::{Origin, program_version};
-use crate::files::{Kind, Outputs, check_folder, resume, write_json, write_text};
+use crate::files::{Kind, Outputs, check_folder, resume, suspicion, write_json, write_text};
 use crate::forecast::Forecast;
 use crate::numbers::{counted, seed_list};
 use crate::out::{Out, escaped, print_error, print_news};
@@ -122,7 +122,7 @@ pub(crate) fn run(
 
     failures::print(&outcome, out);
     if let Some(finds) = finds {
-        campaign.keep_failures(&summary, finds, out)?;
+        campaign.keep_failures(&summary, &outcome, finds, out)?;
     }
     if options.shrink {
         campaign.shrink_failures(&summary, &mut outcome, shrink_time, out)?;
@@ -330,12 +330,23 @@ impl<'a> Campaign<'a> {
         (summary, outlines.complete(per_seed.complete(outcome)))
     }
 
-    /// Adds the lowest seed of each kind of failure to the corpus. Known failures are left out.
-    fn keep_failures(&self, summary: &Summary, mut finds: Finds<'_>, out: &mut Out) -> Result<(), Error> {
+    /// Adds the lowest seed of each kind of failure to the corpus, or else the suspicious runs. Known failures are left out.
+    fn keep_failures(
+        &self,
+        summary: &Summary,
+        outcome: &Outcome,
+        mut finds: Finds<'_>,
+        out: &mut Out,
+    ) -> Result<(), Error> {
+        let is_new = |run: &&FailedRun| {
+            run.first.category.is_failure() && !self.simulation.known().contains(&run.first)
+        };
+        let failed = summary.failures.iter().filter(is_new).map(|run| (&run.seed, &run.first));
+        let suspicious = suspicion::runs_to_save(&outcome.conclusion(self.options.idle_allowed));
+
         let mut kinds = BTreeSet::new();
-        for FailedRun { seed, first, .. } in &summary.failures {
-            let is_new = first.category.is_failure() && !self.simulation.known().contains(first);
-            if is_new && kinds.insert(first.fingerprint()) {
+        for (seed, first) in failed.chain(&suspicious) {
+            if kinds.insert(first.fingerprint()) {
                 let name = file_name(first.fingerprint(), &self.origin.arguments, *seed);
                 let kept = finds.keep(&name, &self.simulation.timeline(*seed), first)?;
                 say!(out, "saved: {}", escaped(&kept.display().to_string()));

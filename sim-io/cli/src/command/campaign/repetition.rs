@@ -13,7 +13,9 @@ use clap::{ArgMatches, Args, FromArgMatches};
 use sim_io::simulation::Core;
 use sim_io::{circumstances, holds};
 use sim_runner::campaign::FailedRun;
+use sim_runner::conclusion::Conclusion;
 use sim_runner::scenario::Scenario;
+use sim_runtime::check::{Check, State};
 use sim_runtime::verdict::{Category, Failure, RunReport};
 
 use super::{Campaign, CampaignOptions};
@@ -23,7 +25,7 @@ use crate::command::time_limit;
 use crate::configured::{Configured, given};
 use crate::files::outcome::{FailedTest, Outcome};
 use crate::files::timeline::Origin;
-use crate::files::{Kind, Outputs, write_json};
+use crate::files::{Kind, Outputs, suspicion, write_json};
 use crate::invocation::{self, command_line, reproduce_file};
 use crate::numbers::{counted, grouped, rounded, seed_list};
 use crate::out::{Out, escaped, escaped_lines, print_error};
@@ -132,11 +134,7 @@ impl Repetition {
             is_lean_enough: None,
         };
         for (place, kind) in tally.into_kinds(outcome.runs).into_iter().enumerate() {
-            let saved = (place < SAVED_KINDS).then(|| saver.save(&kind));
-            let saved = saved.transpose().unwrap_or_else(|error| {
-                print_error(&escaped(&format!("warning: no timeline is saved: {error}")));
-                None
-            });
+            let saved = (place < SAVED_KINDS).then(|| saver.save_or_warn(&kind)).flatten();
             kind.print(outcome.runs, place < SAVED_KINDS, saved.as_deref(), out);
             kind.add_to(&mut outcome, saved);
         }
@@ -146,7 +144,11 @@ impl Repetition {
         if !outcome.abandoned_seeds.is_empty() {
             say!(out, "begun, but not finished: {}", seed_list(&outcome.abandoned_seeds));
         }
-        outcome.conclusion(0).explanation(None).iter().for_each(|line| say!(out, "{line}"));
+        let conclusion = outcome.conclusion(0);
+        outcome.suspicious_runs = saver.save_suspicious(&conclusion);
+        suspicion::explanation(&conclusion, &outcome.suspicious_runs, None)
+            .iter()
+            .for_each(|line| say!(out, "{line}"));
         let (status, verdict) = conclude(&mut outcome);
         if !options.quiet || options.time.is_some() || status != Status::Clean {
             say!(out, "{verdict}");
@@ -170,6 +172,26 @@ struct Saver<'a> {
 impl Saver<'_> {
     /// The seed of a command that has no holds.
     const UNDISTURBED_SEED: u64 = 1;
+
+    /// Returns the commands that repeat the saved runs, by seed.
+    fn save_suspicious(&mut self, conclusion: &Conclusion) -> BTreeMap<u64, String> {
+        let save = |(seed, failure)| {
+            let example = Example { holds: 0, delays: 0, seed };
+            let file = self.save_or_warn(&Tallied {
+                failure,
+                example,
+                seeds: BTreeSet::from([seed]),
+                is_suspicion: true,
+            })?;
+            Some((seed, reproduce_file(&file)))
+        };
+        suspicion::runs_to_save(conclusion).into_iter().filter_map(save).collect()
+    }
+
+    fn save_or_warn(&mut self, kind: &Tallied) -> Option<PathBuf> {
+        let warn = |error: &Error| print_error(&escaped(&format!("warning: no timeline is saved: {error}")));
+        self.save(kind).inspect_err(warn).ok()
+    }
 
     fn save(&mut self, kind: &Tallied) -> Result<PathBuf, Error> {
         let Configured { definition, words, .. } = self.program;
@@ -197,15 +219,26 @@ impl Saver<'_> {
 
     fn fails_alike(&mut self, lean: &Core, kind: &Tallied) -> bool {
         // A run that hangs would take this process with it.
-        if !kind.failure.category.is_failure() || kind.failure.category == Category::Hung {
+        let may_hang = kind.failure.category == Category::Hung;
+        if may_hang || !(kind.failure.category.is_failure() || kind.is_suspicion) {
             return false;
         }
         let is_enough = self.is_lean_enough.get_or_insert_with(|| {
             let failures = lean.run_seed(Self::UNDISTURBED_SEED).findings.failures;
             failures.iter().all(|failure| self.seen.contains(&failure.fingerprint()))
         });
-        let is_alike = |failure: &Failure| failure.evidence == kind.failure.evidence;
-        *is_enough && lean.run_seed(kind.example.seed).findings.first().is_some_and(is_alike)
+        if !*is_enough {
+            return false;
+        }
+
+        let evidence = &kind.failure.evidence;
+        let findings = lean.run_seed(kind.example.seed).findings;
+        let has_same_doubt =
+            |check: &Check| matches!(&check.state, State::Undecided(_, why) if why.text == *evidence);
+        match findings.first() {
+            Some(failure) => failure.evidence == *evidence,
+            None => findings.checks().iter().any(has_same_doubt),
+        }
     }
 }
 
@@ -222,6 +255,8 @@ struct Tallied {
     failure: Failure,
     example: Example,
     seeds: BTreeSet<u64>,
+    /// Whether `failure` only stands for a suspicious check of a run that has not failed.
+    is_suspicion: bool,
 }
 
 #[derive(Default)]
@@ -242,7 +277,8 @@ impl Tally {
     }
 
     fn count(&mut self, failure: &Failure, example: Example) {
-        let new = || Tallied { failure: failure.clone(), example, seeds: Default::default() };
+        let new =
+            || Tallied { failure: failure.clone(), example, seeds: Default::default(), is_suspicion: false };
         let kind = self.kinds.entry(failure.fingerprint()).or_insert_with(new);
         kind.seeds.insert(example.seed);
         if example < kind.example {

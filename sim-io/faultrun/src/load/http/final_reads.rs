@@ -158,7 +158,7 @@ pub(super) async fn judge<'a>(context: &Context, stores: &[Store<'a>], sessions:
             }
             // The loss of a parent says more.
             (Err(_), None) if has_broken_parent => {
-                Review::Undecided(Reason::Inconclusive, "its parents are lost".into())
+                Review::Undecided(Reason::Incomplete, "its parents are lost".into())
             }
             (Err(call), None) => return end_as_unreadable(store, &call),
         };

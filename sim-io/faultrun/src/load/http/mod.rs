@@ -252,7 +252,7 @@ async fn open<'a>(session: &Rc<Session<'a>>, collection: &Collection) -> Option<
     let check = scope::check_of_data(collection);
     let has_parents = collection.parents.iter().all(|key| session.values.borrow().contains_key(key));
     if !has_parents && !session.is_gone() {
-        check.undecided(Reason::Refused, "its parents could not be created before the faults");
+        check.undecided(Reason::Incomplete, "its parents could not be created before the faults");
         return None;
     }
 
@@ -265,7 +265,9 @@ async fn open<'a>(session: &Rc<Session<'a>>, collection: &Collection) -> Option<
             return Some(store);
         }
         Err(NoItem::ServerGone) => session.report_absence(&check),
-        Err(NoItem::Refused(call)) => check.undecided(scope::reason_of(&call), session.why_refused(&call)),
+        Err(NoItem::Refused(call)) => {
+            check.undecided(scope::reason_before_faults(&call), session.why_refused(&call))
+        }
     }
     None
 }

@@ -100,7 +100,7 @@ impl<'a> Pages<'a> {
         let is_needed = |page: &Page| self.chosen.is_empty() || self.session.declares(&page.path);
         if let Some((_, call)) = left_out.iter().find(|(page, _)| is_needed(page)) {
             let why = self.session.why_refused(call);
-            Handle::current().check(scope::PAGES).undecided(scope::reason_of(call), why);
+            Handle::current().check(scope::PAGES).undecided(scope::reason_before_faults(call), why);
         }
     }
 

@@ -143,7 +143,10 @@ async fn report(store: &Store<'_>, trouble: Trouble) {
         Trouble::Refused(template, call)
             if template == collection.create.request.to_string() && !call.is_accepted() =>
         {
-            check.undecided(Reason::Refused, session.why_refused(&call));
+            let may_be_full = store.items.borrow().len() + CHEAP_CYCLES >= collection.capacity;
+            let reason =
+                if may_be_full || collection.has_quota { Reason::Incomplete } else { Reason::Refused };
+            check.undecided(reason, session.why_refused(&call));
         }
         Trouble::Failing(template, call) | Trouble::Refused(template, call) => {
             end_as_stuck(store, &template, &call).await

@@ -65,6 +65,11 @@ pub(super) fn reason_of(call: &Call) -> Reason {
     if call.is_throttled() { Reason::RateLimited } else { Reason::Refused }
 }
 
+/// The same at the beginning of a run, which has no time to wait until a correct rate limit ends.
+pub(super) fn reason_before_faults(call: &Call) -> Reason {
+    if call.is_throttled() { Reason::Incomplete } else { Reason::Refused }
+}
+
 /// `template` with `{parent}` for the keys of parents, whose numbers change with the document.
 pub(super) fn with_plain_keys(template: &str) -> String {
     let keys = braced_words(template).map(|(_, name)| name).filter(|name| name.starts_with("{#"));

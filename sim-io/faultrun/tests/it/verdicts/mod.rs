@@ -1,5 +1,7 @@
 //! Each way in which a service can be broken or only slow, under each kind of load. The load never changes the verdict.
 
+mod one_in_five;
+
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
 use std::process::Command;

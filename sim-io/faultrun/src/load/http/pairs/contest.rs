@@ -165,7 +165,7 @@ impl<'a, 'b> Contest<'a, 'b> {
             _ if self.judged == 0 => "sent at once, but its outcome could not be judged",
             _ if self.doubts > MOST_DOUBTS => {
                 let why = format!("the item often seemed wrong, but not after a wait: {}", self.name());
-                return super::check().undecided(Reason::Inconclusive, why);
+                return super::check().undecided(Reason::Incomplete, why);
             }
             Stage::Racing(moves) if !has_receipts && !moves[0].role.is_view() => {
                 "a lost write would not be seen, since its answers do not say whether it has succeeded"

@@ -116,7 +116,7 @@ fn report(context: &Context, contests: Vec<Contest<'_, '_>>, plan: &Pairs) {
     }
     match judged {
         0 if plan.only.is_some() => {
-            check().undecided(Reason::Inconclusive, "the pair of the timeline does not work any more")
+            check().undecided(Reason::Incomplete, "the pair of the timeline does not work any more")
         }
         0 => check().not_applicable("no pair of requests has worked one after the other"),
         _ => check().held(judged, "pair"),

@@ -241,7 +241,11 @@ impl<'a> Composer<'a> {
                 None if has_last_command(template) => "no other test command had started".into(),
                 None => format!("the template `{}` has none", template.name).into(),
             };
-            Handle::current().check(LAST_COMMANDS).not_applicable(why);
+            let check = Handle::current().check(LAST_COMMANDS);
+            if has_last_command(template) {
+                check.need(Need::Expected);
+            }
+            check.not_applicable(why);
         }
     }
 

@@ -17,6 +17,8 @@ pub(crate) struct Engine {
     pub(super) order_of_addresses: RefCell<Stream>,
     /// A node, and a stopped peer that its last lookup did not find.
     pub(super) failed_lookups: RefCell<BTreeSet<(NodeId, NodeId)>>,
+    /// The times at which a program has looked up a domain outside the cluster.
+    pub(super) outside_lookups_ns: RefCell<BTreeSet<u64>>,
 }
 
 impl Engine {
@@ -38,7 +40,12 @@ impl Device for Engine {
 
     fn new(world: &Handle) -> Self {
         let order_of_addresses = Stream::derive(world.seed(), "order of addresses").into();
-        Self { services: RefCell::default(), order_of_addresses, failed_lookups: RefCell::default() }
+        Self {
+            services: RefCell::default(),
+            order_of_addresses,
+            failed_lookups: RefCell::default(),
+            outside_lookups_ns: RefCell::default(),
+        }
     }
 
     fn fire(&self, _world: &Handle, _token: u64) {}

@@ -19,7 +19,7 @@ pub(crate) mod host;
 pub(crate) mod state;
 pub(crate) mod engine;
 mod dns;
-mod resolver;
+pub(crate) mod resolver;
 mod stop_faults;
 pub(crate) mod launch;
 pub(crate) mod antithesis;

@@ -3,6 +3,7 @@
 //! Not here: the names (`model::names`), the format of messages (`dns`), and their transport (`sim_process`).
 
 use std::net::Ipv4Addr;
+use std::ops::RangeInclusive;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -38,6 +39,11 @@ pub(super) fn missed_peers(node: NodeId) -> Vec<NodeId> {
     lookups.iter().filter(|(asker, _)| *asker == node).map(|(_, peer)| *peer).collect()
 }
 
+/// Whether a program has looked up a domain outside the cluster during `span_ns`. The simulation has no such hosts.
+pub(crate) fn has_looked_outside(span_ns: RangeInclusive<u64>) -> bool {
+    Engine::current().outside_lookups_ns.borrow().range(span_ns).next().is_some()
+}
+
 /// A new program starts on `node`.
 pub(super) fn forget(node: NodeId) {
     Engine::current().failed_lookups.borrow_mut().retain(|(asker, _)| *asker != node);
@@ -64,6 +70,11 @@ impl Resolver {
 impl Zone for Resolver {
     fn addresses(&self, name: &str) -> Vec<Ipv4Addr> {
         let (engine, groups) = (Engine::current(), self.names.candidates(self.asker, name));
+        // An unknown name without a dot is more likely a misspelt service.
+        if groups.iter().all(Vec::is_empty) && name.trim_end_matches('.').contains('.') {
+            engine.outside_lookups_ns.borrow_mut().insert(Handle::current().now_ns());
+        }
+
         let listed = |group: &Vec<Attachment>| {
             group.iter().filter(|it| self.is_listed(it.node)).map(|it| it.ip).collect::<Vec<_>>()
         };

@@ -2,7 +2,7 @@
 //!
 //! | items that are missing | meaning |
 //! |---|---|
-//! | the oldest | a limit, or expiry |
+//! | the oldest | a limit, or expiry, unless newer items have their ids |
 //! | others, from a list or after an answer that promises nothing | a limit if they are the newest; otherwise nothing can be told |
 //! | others, although they were acknowledged and are read one by one | a defect |
 
@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use sim_io::time::sleep;
 use sim_runtime::check::Reason;
+use sim_runtime::words::counted;
 
 use super::call::Call;
 use super::final_reads::SETTLE;
@@ -20,9 +21,9 @@ use super::item::{Anomaly, Item, Suspect};
 use super::store::{Reading, Store};
 use super::trial::rule_gap;
 use super::waiting::Waiting;
-use super::{history, scope, stability};
+use super::{history, scope, server_errors, stability};
 use crate::model::http::gaps::{Defect, Gap, Topic};
-use crate::model::http::request::text_of;
+use crate::model::http::request::{ID, text_of};
 
 /// The items that a run creates before and after the faults.
 pub(super) const FURTHER_ITEMS: usize = 4;
@@ -37,7 +38,7 @@ pub(super) enum Flaw {
 
 /// Creates items until it has `count`, or one is refused. Without faults, each that is accepted must appear.
 ///
-/// Returns a gap if the server has failed, which no quota explains.
+/// Returns the gap for a refusal. A pass needs it if the server has failed, which no quota explains.
 pub(super) async fn fill(store: &mut Store<'_>, count: usize) -> Option<Gap> {
     let mut refused: Option<Rc<Call>> = None;
     while refused.is_none() && store.items.borrow().len() < count {
@@ -49,9 +50,16 @@ pub(super) async fn fill(store: &mut Store<'_>, count: usize) -> Option<Gap> {
     items.iter_mut().for_each(|item| item.writes[0].is_acknowledged = true);
     (store.collection.capacity, store.collection.has_quota) = (items.len(), items.len() < count);
 
+    let failed = refused?;
     // nginx has status 503 for its rate limit, and status 507 is a quota.
-    let failed =
-        refused.filter(|call| call.is_server_error() && !matches!(call.status(), Some(503 | 507)))?;
+    if !failed.is_server_error() || matches!(failed.status(), Some(503 | 507)) {
+        let cause = format!(
+            "a further create gets {} even without faults, which is taken for a quota",
+            failed.result()
+        );
+        return Some(limit_gap(store, cause).answer(store.session.quote(&failed)));
+    }
+
     let cause = format!("after some items, a create gets {} even without faults", failed.result());
     let gap = rule_gap("create", &store.collection, cause).answer(store.session.quote(&failed));
     Some(gap.required_if(true, Reason::Refused))
@@ -67,6 +75,10 @@ pub(super) async fn confirm(store: &mut Store<'_>) -> Result<Vec<Gap>, Flaw> {
 
     let suspects = match settled_suspects(store, &items).await {
         Ok(suspects) => suspects,
+        Err(call) if server_errors::is_unexplained(&store.session, &call) => {
+            let name = &store.collection.name;
+            return Err(Flaw::Gap(server_errors::gap(&store.session, Topic::Collection, name, &call)));
+        }
         Err(call) => {
             let gap = gap(format!("a read gets {}", call.result()), scope::reason_of(&call));
             return Err(Flaw::Gap(gap.answer(store.session.quote(&call))));
@@ -76,6 +88,13 @@ pub(super) async fn confirm(store: &mut Store<'_>) -> Result<Vec<Gap>, Flaw> {
     let proven = if losses.is_empty() { copies(store, &suspects).await } else { losses };
     if !proven.is_empty() {
         return Err(Flaw::Defect(history::defect(store, &proven)));
+    }
+
+    if let Some(id) = reused_id(store, &items, &suspects) {
+        let cause =
+            format!("even without faults, a create gets the id {id} of an earlier item, which is then gone");
+        let gap = Gap::new(Topic::Collection, &store.collection.name, cause);
+        return Err(Flaw::Gap(gap.required_if(true, Reason::Inconclusive)));
     }
 
     let missing = Vec::from_iter(items.iter().map(|item| is_missing(item, &suspects)));
@@ -90,9 +109,38 @@ pub(super) async fn confirm(store: &mut Store<'_>) -> Result<Vec<Gap>, Flaw> {
     }
 
     store.collection.capacity = capacity;
-    store.collection.mentions.take_if(|_| suspects.iter().any(|it| it.anomaly == Anomaly::Duplicated));
+    let mut gaps = Vec::new();
+    if capacity < items.len() {
+        let cause = format!(
+            "it shows only {capacity} of {} items even without faults, which is taken for a limit",
+            items.len()
+        );
+        gaps.push(limit_gap(store, cause));
+    }
+
+    let has_repetitions = suspects.iter().any(|it| it.anomaly == Anomaly::Duplicated);
+    if store.collection.mentions.take_if(|_| has_repetitions).is_some() {
+        gaps.push(rule_gap("duplicates", &store.collection, "the list repeats items even without faults"));
+    }
+
     store.items.get_mut().retain(|item| !is_missing(item, &suspects));
-    Ok(stability::forget_unstable(store, &suspects))
+    gaps.extend(stability::forget_unstable(store, &suspects));
+    Ok(gaps)
+}
+
+/// Tells the user that seeds stay within the capacity of the collection.
+fn limit_gap(store: &Store<'_>, cause: String) -> Gap {
+    let items = counted(store.collection.capacity as u64, "item");
+    rule_gap(&format!("more than {items}"), &store.collection, cause)
+}
+
+/// The id of a missing item under which another one is found. Ids that wrap around remove the oldest items, as a limit does.
+fn reused_id(store: &Store<'_>, items: &[Item], suspects: &[Suspect]) -> Option<String> {
+    store.collection.read.as_ref().filter(|read| read.request.has(ID))?;
+
+    let (missing, found): (Vec<_>, Vec<_>) = items.iter().partition(|item| is_missing(item, suspects));
+    let replaced = missing.iter().find(|item| found.iter().any(|other| other.ids == item.ids))?;
+    replaced.ids.first().map(text_of)
 }
 
 /// The items that break a rule, when caches and queues have had their time.

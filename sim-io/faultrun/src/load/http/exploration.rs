@@ -12,7 +12,7 @@ use sim_runtime::details::Details;
 use super::call::Call;
 use super::session::Session;
 use super::waiting::Waiting;
-use super::{ADD_A_LOGIN, account, document, needing_login, ports, refusal, setup};
+use super::{ADD_A_LOGIN, account, document, needing_login, ports, refusal, server_errors, setup};
 use crate::load::Context;
 use crate::model::cluster::Cluster;
 use crate::model::http::access::Account;
@@ -118,7 +118,7 @@ async fn explore(
 
     let links = root.as_ref().map(|root| links_of(session, root)).unwrap_or_default();
     let mut calls = Vec::from_iter(root.map(|call| ("/".to_owned(), call)));
-    for paths in [links, api.pages] {
+    for paths in [links, api.pages.clone()] {
         let (budget, known) = (Waiting::endless(session.context), calls.len());
         for path in paths.into_iter().filter(|path| !may_harm(path) && !session.skips(path)) {
             let most = if budget.is_cheap() { MOST_TRIED.1 } else { MOST_TRIED.0 };
@@ -132,6 +132,10 @@ async fn explore(
         check_credentials(session, &calls, &site.pages).await?;
     }
     calls.retain(|(path, _)| !session.declares(path));
+    // A file that names its requests has said what matters.
+    if http.document.is_some() || (http.pages.is_empty() && http.data.is_empty()) {
+        plan.gaps.extend(failing_operations(session, &api, &mut calls).await);
+    }
     choose_pages(session, http, &calls, site, plan);
     // Status 501 means that the server has no `GET`.
     let error =
@@ -139,6 +143,23 @@ async fn explore(
     let serves =
         site.pages.iter().any(|page| page.usual.is_success()) || site.is_main && !http.data.is_empty();
     Ok(error.filter(|_| !serves))
+}
+
+/// Repeats the `calls` of documented pages that have got 5xx. Returns the gaps for those that keep getting it.
+async fn failing_operations(session: &Session<'_>, api: &Api, calls: &mut [(String, Call)]) -> Vec<Gap> {
+    let is_failing = |(path, call): &&mut (String, Call)| {
+        path != "/" && api.pages.contains(path) && server_errors::is_unexplained(session, call)
+    };
+    let mut failing = Vec::from_iter(calls.iter_mut().filter(is_failing));
+
+    let waiting = Waiting::new(session.context, WARM_UP, WARM_UP);
+    while !failing.is_empty() && waiting.pause().await {
+        for (path, call) in &mut failing {
+            *call = session.get(path).await;
+        }
+        failing.retain(is_failing);
+    }
+    failing.iter().map(|(path, call)| server_errors::gap(session, Topic::Page, path, call)).collect()
 }
 
 /// Only if the file says nothing about logins, and the client is going to write at this server or at a replica.

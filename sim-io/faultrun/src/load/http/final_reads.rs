@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use sim_io::Category;
 use sim_io::time::sleep;
-use sim_runtime::check::{Reason, Why};
+use sim_runtime::check::{Need, Reason, Why};
 use sim_runtime::details::Details;
 
 use super::call::Call;
@@ -312,7 +312,11 @@ async fn read_items(store: &Store<'_>, process: u64) -> Reading<Review> {
     };
     let of_missing = match control.explain(store).await {
         Absence::Lost => return Ok(Review::Judged(suspects)),
-        Absence::Expired => Review::Excused("its items have expired, as they do without faults"),
+        Absence::Expired => {
+            // Expiry excuses a run, but not a campaign in which no item was ever judged.
+            scope::check_of_data(&store.collection).need(Need::Expected);
+            Review::Excused("its items have expired, as they do without faults")
+        }
         Absence::Unclear => Review::Undecided(
             Reason::Inconclusive,
             "items are missing, and a new one disappears too, but none did so at that age without faults"

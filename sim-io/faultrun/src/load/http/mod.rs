@@ -6,7 +6,7 @@
 //! | `cookies`, `tokens`, `session`, `departure`, `setup`, `waiting` | the requests to one server, with its login |
 //! | `record`, `item`, `fields`, `ids`, `listing`, `store` | the items of a collection, and their rules |
 //! | `lookups`, `fixtures`, `cycles`, `replicas` | existing parents, items of `setup`, and writes one at a time at each server |
-//! | `ports`, `document`, `account`, `exploration` | the first start finds what could be requested |
+//! | `ports`, `document`, `account`, `server_errors`, `exploration` | the first start finds what could be requested |
 //! | `repairs`, `learning`, `trial`, `changes`, `contradictions`, `capacity`, `stability`, `expiry`, `rehearsal` | the pilot run keeps what works without faults |
 //! | `new_version` | a first start of the new version shows what an upgrade may drop |
 //! | `pages`, `operations`, `final_reads`, `history`, `causes`, `progress`, `retrial` | a seed with faults |
@@ -39,6 +39,7 @@ mod replicas;
 mod ports;
 mod document;
 mod account;
+mod server_errors;
 mod exploration;
 mod repairs;
 mod learning;

@@ -17,7 +17,7 @@ use super::trial::LONGEST_LAG;
 use super::waiting::Waiting;
 use super::{Client, capacity, document, fixtures, learning, lookups, setup, stability};
 use crate::model::http::plan::{Collection, NewCreate, NewList, NewPage, NewPort, Page, Plan, Site};
-use crate::model::http::{Api, Http, Paging, has_word};
+use crate::model::http::{Api, Candidate, Document, Http, Paging, has_word};
 use crate::services::ports;
 
 /// A fresh installation has no faults, so a write that is refused for this long always is.
@@ -47,7 +47,7 @@ pub(super) async fn run(client: &Client<'_>, plan: &mut Plan) -> Result<(), Deta
         let mut api = None;
         for index in 0..site.collections.len() {
             let mut store = Store::new(session, site.collections[index].clone());
-            let new_create = try_create(&mut store, site).await;
+            let new_create = try_create(&mut store, client.http, site, &mut api).await;
             if new_create == NewCreate::Accepted {
                 try_items(&mut store, client.http, site, &mut api).await;
             }
@@ -114,7 +114,7 @@ fn classify(session: &Session<'_>, page: &Page, call: &Call, is_catch_all: bool)
 }
 
 /// `site` has the results for the parents of the collection.
-async fn try_create(store: &mut Store<'_>, site: &Site) -> NewCreate {
+async fn try_create(store: &mut Store<'_>, http: &Http, site: &Site, api: &mut Option<Api>) -> NewCreate {
     let parents = site.collections.iter().filter(|other| store.collection.parents.contains(&other.key));
     match parents.map(|parent| parent.new_create).find(|create| *create != NewCreate::Accepted) {
         Some(NewCreate::Dropped) => return NewCreate::Dropped,
@@ -130,14 +130,49 @@ async fn try_create(store: &mut Store<'_>, site: &Site) -> NewCreate {
     let call = item.writes[0].call.clone();
     if call.is_accepted() {
         store.set_witness(item);
-        NewCreate::Accepted
-    } else if call.is_outage() || call.is_throttled() || call.is_preliminary {
+        return NewCreate::Accepted;
+    }
+
+    let described = newly_described(store, http, site, api).await;
+    let is_still_offered = described.is_some_and(|new| new.creates == store.collection.offered.creates);
+    if is_still_offered || !objects_to_form(&call) {
         NewCreate::Unknown
     } else if call.is_unknown_to_server() {
         NewCreate::Dropped
     } else {
         NewCreate::Refused
     }
+}
+
+/// Whether the server says that it has no such request, or wants it in another form. A conflict or a ban is no change of its API.
+fn objects_to_form(call: &Call) -> bool {
+    let wants_other_form = matches!(call.status(), Some(400 | 415 | 422 | 428)) || call.flaw.is_some();
+    !call.is_preliminary && !call.is_outage() && (wants_other_form || call.is_unknown_to_server())
+}
+
+/// The collection in the document of the new version. A document that the file names is the same for both versions, so it says nothing.
+async fn newly_described<'a>(
+    store: &Store<'_>,
+    http: &Http,
+    site: &Site,
+    api: &'a mut Option<Api>,
+) -> Option<&'a Candidate> {
+    if store.collection.is_declared || matches!(http.document, Some(Document::OfFile(_))) {
+        return None;
+    }
+    described(store, http, site, api).await
+}
+
+async fn described<'a>(
+    store: &Store<'_>,
+    http: &Http,
+    site: &Site,
+    api: &'a mut Option<Api>,
+) -> Option<&'a Candidate> {
+    if api.is_none() {
+        *api = document::find(&store.session, http, site, &mut Plan::default()).await.ok();
+    }
+    api.as_ref()?.candidates.iter().find(|candidate| candidate.name == store.collection.name)
 }
 
 /// Learns the fields, the list and the changes of a collection that has its first item. `api` keeps the document of the new version.
@@ -149,7 +184,13 @@ async fn try_items(store: &mut Store<'_>, http: &Http, site: &Site, api: &mut Op
     let result = Cycles::new(vec![store], PATIENCE).run(None, false).await;
     store.collection.new_changes = match result {
         Ok(()) => NewCreate::Accepted,
-        Err(Trouble::Refused(_, call)) if !call.is_accepted() => NewCreate::Refused,
+        Err(Trouble::Refused(_, call)) if objects_to_form(&call) => {
+            let old = &store.collection.offered;
+            let described = newly_described(store, http, site, api).await;
+            let is_still_offered =
+                described.is_some_and(|new| new.updates == old.updates && new.delete == old.delete);
+            if is_still_offered { NewCreate::Unknown } else { NewCreate::Refused }
+        }
         Err(_) => NewCreate::Unknown,
     };
 
@@ -190,10 +231,7 @@ async fn try_list(store: &Store<'_>, http: &Http, site: &Site, api: &mut Option<
         return NewList::Complete(full.collection.paging);
     }
 
-    if api.is_none() {
-        *api = document::find(&store.session, http, site, &mut Plan::default()).await.ok();
-    }
-    let described = api.iter().flat_map(|api| &api.candidates).find(|it| it.name == store.collection.name);
+    let described = described(store, http, site, api).await;
     for paging in described.map(|it| it.paging.clone()).into_iter().chain([Paging::Guess]) {
         full.collection.paging = paging;
         if missing_in_list(&full).await.is_some_and(|missing| !missing.contains(&true)) {

@@ -184,6 +184,8 @@ impl<'a> Pages<'a> {
         }
 
         let check = Handle::current().check(scope::PAGES);
+        check.need(Need::Expected);
+
         let replies = match self.until_recovered(0).await {
             _ if self.session.is_gone() => return self.session.report_absence(&check),
             Err(call) => return check.undecided(Reason::RateLimited, self.session.why_refused(&call)),

@@ -18,6 +18,7 @@ use super::store::Store;
 use super::trial::{Rejection, Trial};
 use super::{
     ADD_A_LOGIN, Client, expiry, fixtures, lookups, needing_login, pages, progress, replicas, scope,
+    server_errors,
 };
 use crate::load::Context;
 use crate::model::http::gaps::{Gap, Topic};
@@ -242,8 +243,13 @@ async fn trials<'a>(
                         .context
                         .study()
                         .change(|it| it.has_failed_creates |= calls.iter().any(|call| call.is_outage()));
-                    let needs_login = calls.iter().any(|call| session.lacks_login(call));
+                    if let Some(call) = calls.iter().find(|call| server_errors::is_unexplained(session, call))
+                    {
+                        plan.gaps.push(server_errors::gap(session, Topic::Collection, &name, call));
+                        continue;
+                    }
 
+                    let needs_login = calls.iter().any(|call| session.lacks_login(call));
                     let answer = calls.last().and_then(|call| session.quote(call));
                     let gap = Gap::new(Topic::Collection, name, reason).answer(answer);
                     plan.gaps.push(if needs_login { needing_login(gap) } else { gap.help(DECLARE_IT) });

@@ -31,8 +31,7 @@ pub(super) const REQUESTS: &str = "requests";
 
 const MOST_NAMES: usize = 4;
 /// The gaps of one topic take at most so many rows.
-const MOST_ROWS: [(Topic, usize); 4] =
-    [(Topic::Other, 4), (Topic::Collection, 3), (Topic::Rule, 1), (Topic::Page, 1)];
+const MOST_ROWS: [(Topic, usize); 3] = [(Topic::Other, 4), (Topic::Collection, 3), (Topic::Page, 1)];
 
 /// The name of the check for which the client waits.
 #[derive(Default)]
@@ -129,6 +128,11 @@ fn declare_data(plan: &Plan, world: &Handle) {
 
         let need = if must_apply { Need::Expected } else { Need::Required };
         world.check(&name_of_data(&collection.name)).need(need).scope(&rules_of(collection));
+
+        if collection.retention.expires {
+            let name = format!("old items of {}", short_name(&collection.name));
+            leave_out(world, &name, "an item disappears even without faults, which is taken for expiry");
+        }
     }
 }
 
@@ -181,6 +185,11 @@ fn declare_gaps(plan: &Plan, world: &Handle) {
     if plan.has_requests() && !has_data && !is_data_explained && !has_required_data {
         let help = "name an `openapi` document, or declare requests that write under `data` in `http`";
         leave_out(world, DATA, Why::with_help("no request writes any", help));
+    }
+
+    // Each of these weakens a check that is reported as held, so none may hide in the row of another.
+    for gap in gaps.iter().filter(|gap| gap.topic == Topic::Rule && gap.undecided.is_none()) {
+        leave_out(world, &name_of(gap), why_of(gap));
     }
 
     for (topic, most_rows) in MOST_ROWS {
@@ -265,13 +274,15 @@ fn list_dropped(cluster: &Cluster, plan: &Plan, world: &Handle) {
             .flat_map(|view| &view.fields)
             .filter(|it| it.in_new_version == NewField::Dropped);
         names.extend(fields.map(|field| format!("the field `{}` of {name}", field.name)));
-        names.extend((collection.new_create == NewCreate::Dropped).then(|| collection.name.clone()));
+        let has_other_create = matches!(collection.new_create, NewCreate::Refused | NewCreate::Dropped);
+        names.extend(has_other_create.then(|| collection.name.clone()));
         names
             .extend((collection.new_changes == NewCreate::Refused).then(|| format!("the changes of {name}")));
     }
 
     if !names.is_empty() {
-        let why = format!("a fresh installation of the new version lacks {}", some(names.into_iter()));
+        let why =
+            format!("a fresh installation of the new version lacks {}", Vec::from_iter(names).join(", "));
         leave_out(world, "dropped requests", why);
     }
 }

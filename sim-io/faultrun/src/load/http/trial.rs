@@ -79,6 +79,7 @@ pub(super) fn rule_gap(rule: &str, collection: &Collection, cause: impl ToString
 
 impl<'a> Trial<'a> {
     pub(super) async fn run(session: &Rc<Session<'a>>, candidate: Candidate) -> Result<Self, Rejection> {
+        let offered = Box::new(candidate.clone());
         let mut trial = Self::new(session, candidate.clone());
         trial.check_placeholders()?;
         _ = trial.store.listing(Some(&[])).await;
@@ -99,6 +100,7 @@ impl<'a> Trial<'a> {
         }
 
         let items = trial.items();
+        trial.store.collection.offered = offered;
         trial.store.set_witness(items[0].clone());
         let tried = changes::run(&mut trial.store, &trial.candidate, &items[1], &items[2]).await;
         trial.gaps.extend(tried.gaps);
@@ -166,6 +168,8 @@ impl<'a> Trial<'a> {
         'bodies: for (index, mut request) in self.candidate.creates.clone().into_iter().enumerate() {
             for _ in 0..=MOST_REPAIRS {
                 let Err(call) = self.try_create(&request).await else { return Ok(index) };
+                // A body that passes the validation and then fails says more than one that does not pass it.
+                refused.take_if(|first: &mut Rc<Call>| call.is_server_error() && !first.is_server_error());
                 refused.get_or_insert(call.clone());
                 if call.has_no_effect() || matches!(call.status(), None | Some(401 | 405)) {
                     break 'bodies;

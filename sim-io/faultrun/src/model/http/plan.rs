@@ -198,6 +198,9 @@ pub(crate) struct Collection {
     /// The other servers that have the same items.
     pub(crate) replicas: Vec<Replica>,
     pub(crate) fixtures: Vec<Fixture>,
+    /// What the old version has offered, to compare with the document of the new one.
+    #[serde(default)]
+    pub(crate) offered: Box<Candidate>,
     pub(crate) new_create: NewCreate,
     /// The same for its update and its delete together.
     pub(crate) new_changes: NewCreate,

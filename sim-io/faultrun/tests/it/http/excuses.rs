@@ -18,10 +18,19 @@ fn documented(names: &[&str]) -> Project {
 #[needs(python3)]
 #[test]
 fn items_may_expire_as_in_the_pilot_run() {
-    campaign(&with_data("", "expiring"), "").expect(
+    let project = with_data("", "expiring");
+    campaign(&project, "").expect(
         0,
-        &["[not_applicable] data of /api/expiring: its items have expired, as they do without faults"],
+        &[
+            "[not_applicable] data of /api/expiring: its items have expired, as they do without faults",
+            "[not_applicable] old items of /api/expiring: ",
+        ],
     );
+
+    // With this need, ten such runs are no pass.
+    let result: serde_json::Value = serde_json::from_str(&project.read("result.json")).unwrap();
+    let row = result["checks"].as_array().unwrap().iter().find(|row| row["name"] == "data of /api/expiring");
+    assert_eq!(row.unwrap()["need"], "expected");
 }
 
 #[needs(python3)]
@@ -57,7 +66,7 @@ fn a_guessed_collection_that_works_hides_no_defect_of_another() {
 #[needs(python3)]
 #[test]
 fn a_store_may_keep_only_its_newest_items() {
-    campaign(&with_data("", "recent"), "").expect(0, &[&checked("recent")]);
+    campaign(&with_data("", "recent"), "").expect(0, &[&checked("recent"), "which is taken for a limit"]);
 }
 
 #[needs(python3)]
@@ -103,4 +112,25 @@ fn a_job_that_removes_old_items_at_long_intervals_loses_nothing() {
     let project = with_data("", "cleaned");
     let ended = replay(&project, &outage(&project, 1, WEB, 3..110));
     assert!([0, 3].contains(&ended.status), "{ended:?}");
+}
+
+#[needs(python3)]
+#[test]
+fn a_documented_operation_may_keep_failing_only_for_lack_of_the_internet() {
+    let run = |options: &str| {
+        let project = web(&format!("document {options}"), "operations: 4");
+        campaign(&project.with("openapi.json", &document(&["notes", "orders"])), "--faults none")
+    };
+
+    let of_create = "[refused] data of /api/orders: POST /api/orders at web-1:8000 gets status 500";
+    let of_page = "[refused] page /api/orders: GET /api/orders at web-1:8000 gets status 500";
+    run("fails:/api/orders").expect(3, &[of_create, of_page, "no such table", &checked("notes")]);
+    run("calls-out:/api/orders").expect(0, &["no exchange rates"]);
+}
+
+#[needs(python3)]
+#[test]
+fn ids_that_wrap_around_are_no_limit() {
+    campaign(&with_data("", "wrapping"), "--faults none")
+        .expect(3, &["of an earlier item, which is then gone"]);
 }

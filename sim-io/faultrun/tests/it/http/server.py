@@ -148,6 +148,8 @@ def create(request, name):
     if "picky" in words:
         return 400, {"error": "choose a zebra first"}
     key = max(items, default=0) + 1 if "reused" in words else time.time_ns() // 1000
+    if "wrapping" in words:
+        key = creates.get(name, 0) % 8 + 1
     item = {**request.fields, "id": key, "time": time.time()}
     creates[name] = creates.get(name, 0) + 1
     if "leaky" in words and creates[name] % 5 == 0 or "sieve" in words and creates[name] % 3 == 0:
@@ -271,6 +273,16 @@ def answer(request):
     """Returns the status, the body, and any headers."""
     if "failing" in OPTIONS or "database" in OPTIONS and not reaches_database():
         return 500, "no database"
+    if is_below("calls-out:", request):
+        try:
+            _socket.gethostbyname("rates.invalid")
+        except OSError:
+            return 500, "no exchange rates"
+    if is_below("fails:", request):
+        return 500, "no such table"
+    for status in [409, 422]:
+        if f"{request.method}:{status}" in OPTIONS:
+            return status, {"error": "not this one"}
     if is_below("drops:", request) or has_run and is_below("breaks:", request):
         return 404, {"error": "no such path"}
     if is_below("moves:", request) and request.path != "/app":

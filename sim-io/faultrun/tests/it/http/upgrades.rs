@@ -1,6 +1,6 @@
 //! Pages and data after an upgrade.
 
-use super::{assert_lacks, campaign, checked, declared, stack, web};
+use super::{assert_lacks, campaign, checked, declared, document, stack, web};
 use crate::project::Ended;
 
 const CAUSE: &str = "the upgrade fails even without a fault";
@@ -107,4 +107,14 @@ fn the_items_of_the_setup_must_stay_with_their_values() {
     upgraded(&http, "ascii").expect(1, &["POST /api/notes: an item of `setup` is lost", "Zoë"]);
     upgraded(&http, "erases-extra")
         .expect(1, &["an item of `setup` has changed", "`extra` should be 7, but is null"]);
+}
+
+#[test]
+fn a_fresh_installation_excuses_a_refusal_only_if_the_request_may_have_changed() {
+    after_upgrade("notes", "POST:422").expect(0, &["new version lacks POST /api/notes"]);
+    after_upgrade("notes", "POST:409").expect(3, &["POST /api/notes gets status 409"]);
+
+    let keys = "operations: 4, upgrade: {web: {command: 'SERVER document PATCH:422'}}";
+    let same_document = web("document", keys).with("openapi.json", &document(&["notes"]));
+    campaign(&same_document, "").expect(3, &["after the upgrade, PATCH /api/notes/"]);
 }

@@ -25,7 +25,7 @@ mod schedule;
 use std::rc::Rc;
 
 use sim_runtime::Handle;
-use sim_runtime::check::{CheckHandle, Reason};
+use sim_runtime::check::{CheckHandle, Need, Reason};
 
 use super::call::Call;
 use super::final_reads::settling;
@@ -113,6 +113,9 @@ fn report(context: &Context, contests: Vec<Contest<'_, '_>>, plan: &Pairs) {
     let judged: u64 = contests.iter().map(|contest| contest.judged).sum();
     for contest in &contests {
         contest.note_gaps();
+    }
+    if !contests.is_empty() {
+        check().need(Need::Expected);
     }
     match judged {
         0 if plan.only.is_some() => {

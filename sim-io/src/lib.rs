@@ -94,6 +94,7 @@
 // | `draw` | what a seed contains: its configuration and its plan |
 // | `questions` | what code in a node process asks its run |
 // | `holds` | pauses of threads |
+// | `test_results` | the tests that a runner has reported |
 // | `circumstances` | what else varies between the runs of a test command, such as the date |
 // | `thread_log` | what the threads of a run did, for its explanation |
 //
@@ -138,6 +139,8 @@ pub mod script;
 pub mod questions;
 #[doc(hidden)]
 pub mod holds;
+#[doc(hidden)]
+pub mod test_results;
 #[doc(hidden)]
 pub mod circumstances;
 #[doc(hidden)]

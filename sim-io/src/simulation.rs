@@ -44,6 +44,7 @@
 //! | `reduce` | simpler timelines, for shrinking |
 //! | `causes` | shrinks the failure of a test command, and names its cause |
 //! | `nearby` | similar timelines, for checking a fix |
+//! | `broken_check` | whether a run has made the check that a stored failure broke |
 //! | `snapshot` | the disks at one moment of a run |
 //! | `scenario` | many runs: what campaigns, shrinking and searches ask |
 //! | `search` | shortcuts for searches and checks of determinism |
@@ -84,6 +85,8 @@ pub mod causes;
 mod nearby;
 #[doc(hidden)]
 pub mod struck;
+#[doc(hidden)]
+pub mod broken_check;
 #[doc(hidden)]
 pub mod recurrence;
 mod scenario;

@@ -14,6 +14,7 @@
 //! | `Edit::Insert` of these three | JSON with `{"custom": ..}` in place of a built-in fault | `edit` |
 //!
 //! [`active_conditions`] and `deprecated` are further released paths of [`crate::nemesis`].
+//! `broken_check` reads the failure in a released timeline.
 //!
 //! Invariants: no other module knows an encoding; a timeline that is converted and converted back is unchanged.
 //! A new fault is a custom fault, and needs no further encoding.
@@ -24,6 +25,7 @@ mod built_in;
 mod custom;
 mod timeline;
 mod edit;
+mod broken_check;
 pub mod active_conditions;
 pub(crate) mod deprecated;
 #[cfg(test)]

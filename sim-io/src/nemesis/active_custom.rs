@@ -25,6 +25,7 @@ use crate::holds::Holds;
 use crate::plan::{CustomKind, FaultName, Values};
 use crate::questions::{self, ANSWER_BYTES, Question};
 use crate::records::FaultDetails;
+use crate::test_results::TestLog;
 use crate::thread_log::ThreadLog;
 
 /// A custom fault on one node, between its beginning and its end.
@@ -78,6 +79,7 @@ pub(crate) struct CustomFaults {
     pub(super) script: Rc<Script>,
     quiet: Rc<Quiet>,
     holds: Rc<Holds>,
+    tests: Rc<TestLog>,
     circumstances: Rc<Current>,
     pub thread_log: Rc<ThreadLog>,
 }
@@ -91,6 +93,20 @@ impl Holds {
     /// Those of a world.
     pub fn of(world: &Handle) -> Rc<Self> {
         world.device::<CustomFaults>().holds.clone()
+    }
+}
+
+impl TestLog {
+    /// The log of a world.
+    pub fn of(world: &Handle) -> Rc<Self> {
+        world.device::<CustomFaults>().tests.clone()
+    }
+
+    /// Asks the run in `world` to fill its log.
+    pub(crate) fn request(world: &Handle) -> Rc<Self> {
+        let log = Self::of(world);
+        log.is_wanted.set(true);
+        log
     }
 }
 

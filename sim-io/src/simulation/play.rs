@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use sim_runner::isolation::isolated;
 use sim_runner::scenario::Scenario;
-use sim_runtime::check::{Check, CheckHandle};
+use sim_runtime::check::{Check, CheckHandle, Reason, State};
 use sim_runtime::observer::RunContext;
 use sim_runtime::remark::Topic;
 use sim_runtime::sync::Notify;
@@ -71,12 +71,21 @@ pub struct Recorded<P = ()> {
     pub run: Run<P>,
     /// The faults as they struck.
     pub(super) struck: FullPlan,
+    /// The checks that had not judged yet when a timeline without a recovery ended.
+    pub(super) cut_off: Vec<String>,
 }
 
 impl<P> Recorded<P> {
     /// The same with another type of parameters.
     pub(super) fn with<Q>(self, timeline: SimulationTimeline<Q>, run: Run<Q>) -> Recorded<Q> {
-        Recorded { timeline, report: self.report, tape: self.tape, run, struck: self.struck }
+        Recorded {
+            timeline,
+            report: self.report,
+            tape: self.tape,
+            run,
+            struck: self.struck,
+            cut_off: self.cut_off,
+        }
     }
 }
 
@@ -243,7 +252,10 @@ impl Core {
         if self.premises_fail {
             report.findings.fail_for_premises();
         }
+        let mut cut_off = Vec::new();
         if !config.recovers {
+            let is_open = |check: &Check| matches!(check.state, State::Undecided(Reason::NotReached, _));
+            cut_off.extend(report.findings.checks().into_iter().filter(is_open).map(|check| check.name));
             report.findings.excuse_early_end();
         }
         idle::judge(&mut report, config.processes.saturating_add(config.workloads));
@@ -254,7 +266,7 @@ impl Core {
             all.built_in().faults
         };
         let tape = recording.map(|recording| recording.into_tape(faults())).unwrap_or_default();
-        Recorded { timeline: timeline.clone(), report, tape, run, struck }
+        Recorded { timeline: timeline.clone(), report, tape, run, struck, cut_off }
     }
 
     fn add_nodes(

@@ -11,11 +11,13 @@
 use std::num::NonZeroU32;
 
 use sim_ordered::{CompactSort, OrderedMap};
+use sim_runner::scenario::Scenario;
 use sim_runtime::World;
 use sim_runtime::observer::RunContext;
 use sim_runtime::rng::Stream;
 use sim_runtime::verdict::{Category, RunReport};
 
+use super::broken_check::{BrokenCheck, LaterRun};
 use super::fewer_holds::hold_faults;
 use super::struck::{Struck, is_hold, must_strike};
 use super::sweep::pilot::{Pilot, PilotMoment};
@@ -25,6 +27,7 @@ use crate::frozen::ids::FIRST_OF_SWEEPS;
 use crate::fs::WorstCase;
 use crate::holds::{FunctionSite, HIT, HeldLine, Holds, LONGEST_US, PATTERN, SHIFT, Shift};
 use crate::plan::{Action, Entry, FaultKind, FullPlan, PlanConfig, Trigger};
+use crate::test_results::TestLog;
 
 /// Each swept fault costs a pilot run.
 const MOST_SWEPT_FAULTS: usize = 2;
@@ -51,6 +54,17 @@ pub struct Search {
     has_lost_aim: bool,
     /// A run has reached the place if so many of its faults have struck.
     least_struck: usize,
+    check: BrokenCheck,
+}
+
+/// One run of a search.
+pub struct SearchRun {
+    /// Its result.
+    pub report: RunReport,
+    /// Whether its faults and holds have struck, and it has a verdict.
+    pub has_struck: bool,
+    /// Whether the check that the stored failure broke has held.
+    pub has_held: bool,
 }
 
 /// A fault of the stored timeline at another moment.
@@ -67,6 +81,7 @@ impl Core {
         stored: &CoreTimeline,
         lines: Option<&[HeldLine]>,
         struck: Option<&Struck>,
+        check: BrokenCheck,
     ) -> Search {
         let plan = FullPlan::of(stored);
         let has_missed = |fault: &Entry| {
@@ -89,6 +104,7 @@ impl Core {
         // Many faults of a whole seed wait for moments that come only after its load has ended.
         let in_replay = struck.map_or(0, |struck| struck.faults.iter().filter(|it| it.has_struck).count());
         Search {
+            check,
             stored: stored.clone(),
             lines: lines.map(<[_]>::to_vec),
             moves: ranked.into_iter().map(|(_, it)| it).collect(),
@@ -279,13 +295,28 @@ impl Search {
         }
     }
 
-    /// Makes the run with this number, and says whether it has reached the place of the failure.
-    pub fn run(&self, simulation: &Core, number: u64, context: &RunContext) -> (RunReport, bool) {
+    /// The check that a run must make.
+    pub fn check(&self) -> &BrokenCheck {
+        &self.check
+    }
+
+    /// Whether shrinking has shown that the failure needs no operation.
+    pub fn lacks_operations(&self, simulation: &Core) -> bool {
+        self.stored.config.operations == 0 && simulation.config(self.stored.seed).operations > 0
+    }
+
+    /// Makes the run with this number.
+    pub fn run(&self, simulation: &Core, number: u64, context: &RunContext) -> SearchRun {
         let timeline = self.timeline(simulation, number);
         let mut holds = None;
-        let observe = |world: &mut World| holds = Some(Holds::of(&world.handle()));
+        let mut tests = None;
+        let observe = |world: &mut World| {
+            holds = Some(Holds::of(&world.handle()));
+            tests = Some(TestLog::request(&world.handle()));
+        };
         let played = simulation.play(&timeline, context, false, Box::new(observe));
         let holds = holds.expect("the function was called").all.take();
+        let tests = tests.expect("the function was called").commands.take();
 
         let plan = FullPlan::of(&timeline);
         let faults = plan.faults.iter().filter(|fault| must_strike(fault));
@@ -296,7 +327,14 @@ impl Search {
         let has_holds = lines.is_empty() || holds.iter().filter_map(|hold| hold.site).any(is_named);
 
         let is_judged = played.report.findings.category() != Category::Undecided;
-        let has_reached = begun.count() >= self.least_struck && has_holds && is_judged && !self.lacks_place();
-        (played.report, has_reached)
+        let has_struck = begun.count() >= self.least_struck && has_holds && is_judged && !self.lacks_place();
+
+        let has_held = self.check.has_held_in(&LaterRun {
+            report: &played.report,
+            tests: &tests,
+            cut_off: &played.cut_off,
+            lacks_operations: self.lacks_operations(simulation),
+        });
+        SearchRun { report: played.report, has_struck, has_held }
     }
 }

@@ -7,6 +7,7 @@ use sim_runtime::{NodeId, World};
 use super::{Core, CoreTimeline};
 use crate::holds::{HOLD_THREADS, HeldLine, Holds};
 use crate::plan::{self, Action, Entry, FullPlan};
+use crate::test_results::{TestLog, TestResults};
 
 /// A lookup reads a stack, which takes up to a millisecond.
 const MOST_LOOKUPS: u32 = 500;
@@ -24,6 +25,8 @@ pub struct Struck {
     pub lines: Vec<HeldLine>,
     /// Whether those are all, and are few enough to say where the failure has its cause.
     pub are_lines_telling: bool,
+    /// What the test commands of the run have reported.
+    pub tests: Vec<TestResults>,
 }
 
 /// One fault of a timeline.
@@ -46,12 +49,15 @@ impl Core {
     ) -> (RunReport, Struck) {
         isolated(|context| {
             let mut holds = None;
+            let mut tests = None;
             let observe = |world: &mut World| {
                 holds.insert(Holds::of(&world.handle())).lookups_left.set(MOST_LOOKUPS);
+                tests = Some(TestLog::request(&world.handle()));
                 observe(world);
             };
             let played = self.play(timeline, &context, false, Box::new(observe));
             let holds = holds.expect("the function was called");
+            let tests = tests.expect("the function was called").commands.take();
 
             let plan = FullPlan::of(timeline);
             let name = |node: NodeId| played.run.node_name(node);
@@ -70,7 +76,7 @@ impl Core {
                 !holds.lacks_lines.get() && if lines.is_empty() { count } else { lines.len() } <= MOST_LINES;
 
             let holds = plan.faults.iter().any(is_hold).then_some(count as u64);
-            (played.report, Struck { faults, holds, lines, are_lines_telling })
+            (played.report, Struck { faults, holds, lines, are_lines_telling, tests })
         })
     }
 }

@@ -5,6 +5,7 @@
 //! | one fails | it still fails, and that run is saved | 1 |
 //! | none fails, and enough have reached the place | not found | 0 |
 //! | none fails, but their faults and holds have missed, or their checks could not judge | undecided | 3 |
+//! | none fails, but the check that broke has not held: its test is skipped, or its collection is gone | undecided | 3 |
 //!
 //! Not here: which runs are made (`recurrence` in crate `sim-io`).
 
@@ -14,17 +15,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use sim_io::simulation::Core;
-use sim_io::simulation::recurrence::Search;
+use sim_io::simulation::recurrence::{Search, SearchRun};
 use sim_io::simulation::struck::Struck;
 use sim_runner::campaign::{self, FailedRun, Settings, Summary};
 use sim_runner::conclusion::{Conclusion, Evidence};
-use sim_runner::scenario::Scenario;
 use sim_runtime::observer::RunContext;
 use sim_runtime::verdict::{Category, RunReport};
 
 use crate::files::timeline::{CoreFile, Origin, free_path};
 use crate::files::{Kind, save};
 use crate::numbers::{counted, grouped};
+use crate::out::escaped;
 use crate::progress::Progress;
 use crate::status::Error;
 
@@ -47,8 +48,10 @@ pub(super) struct Stored<'a> {
 pub(super) struct Recurrence {
     search: Arc<Search>,
     pub(super) summary: Summary,
-    /// The runs in which the faults and holds have struck, and the checks could judge.
+    /// The runs in which the faults and holds have struck, and the check that broke has judged.
     pub(super) reached: u64,
+    /// Whether the search is undecided because too few runs have made that check.
+    pub(super) lacks_check: bool,
     /// The runs whose failure counts, those with the failure in question first.
     pub(super) failed: Vec<FailedRun>,
     pub(super) failed_alike: u64,
@@ -57,13 +60,27 @@ pub(super) struct Recurrence {
     pub(super) conclusion: Conclusion,
 }
 
+/// The runs that count as evidence.
+#[derive(Clone, Default)]
+struct RunNumbers {
+    /// The runs that have reached the place of the failure.
+    reached: BTreeSet<u64>,
+    /// The runs in which the check that broke has held, whatever has struck.
+    held: BTreeSet<u64>,
+}
+
 impl Stored<'_> {
     /// Makes `count` runs. Without a number, it makes the usual ones, and ends with the first failure.
     pub(super) fn search(&self, count: Option<u64>, settings: &Settings) -> Recurrence {
         let Self { simulation, file, kind, struck } = *self;
         let timeline = file.timeline_for_search(simulation);
-        let search = Arc::new(simulation.search_around(&timeline, file.held_lines.as_deref(), struck));
-        let (mut summary, mut reached) = self.run_all(&search, count, settings);
+        let mut check = file.broken_check();
+        if let (Some(test), Some(struck), Some(was)) = (&mut check.test, struck, &file.expected) {
+            simulation.look_for_test(test, &timeline, &struck.tests, (&was.property, was.fingerprint));
+        }
+
+        let search = Arc::new(simulation.search_around(&timeline, file.held_lines.as_deref(), struck, check));
+        let (mut summary, RunNumbers { mut reached, held }) = self.run_all(&search, count, settings);
 
         let is_alike = |run: &FailedRun| Some(run.first.fingerprint()) == kind;
         // A known failure counts only if it is the one in question.
@@ -83,20 +100,26 @@ impl Stored<'_> {
 
         let reached = reached.len() as u64;
         let planned = count.unwrap_or(USUAL_RUNS);
+        let enough = ENOUGH_REACHED.min(planned.div_ceil(4));
+        let held = held.len() as u64;
+        let lacks_check = failed.is_empty() && summary.runs == planned && held < enough;
+
         let gap = if summary.interrupted {
             Some("interrupted".to_owned())
         } else if !failed.is_empty() {
             None
         } else if summary.runs < planned {
             Some(format!("only {} of {} ended in time", summary.runs, counted(planned, "run")))
+        } else if lacks_check {
+            let check = escaped(&search.check().to_string());
+            Some(format!("only {} showed that {check} was judged and held", grouped(held)))
         } else if search.lacks_place() {
             Some(
                 "the timeline does not say which holds of threads matter; it may not have been shrunk"
                     .to_owned(),
             )
         } else {
-            let is_enough = reached >= ENOUGH_REACHED.min(planned.div_ceil(4));
-            (!is_enough).then(|| format!("only {} reached the place of the failure", grouped(reached)))
+            (reached < enough).then(|| format!("only {} reached the place of the failure", grouped(reached)))
         };
         let evidence = Evidence {
             runs: summary.runs,
@@ -111,29 +134,36 @@ impl Stored<'_> {
 
         let failed_alike = failed.iter().filter(|run| is_alike(run)).count() as u64;
         let conclusion = evidence.conclude();
-        Recurrence { search, summary, reached, failed, failed_alike, known: known.len() as u64, conclusion }
+        Recurrence {
+            search,
+            summary,
+            reached,
+            lacks_check,
+            failed,
+            failed_alike,
+            known: known.len() as u64,
+            conclusion,
+        }
     }
 
-    /// Returns the runs, and the numbers of those that have reached the place.
+    /// Returns the runs, and the numbers of those that count.
     fn run_all(
         &self,
         search: &Arc<Search>,
         count: Option<u64>,
         settings: &Settings,
-    ) -> (Summary, BTreeSet<u64>) {
+    ) -> (Summary, RunNumbers) {
         let simulation = self.simulation.clone();
         let search = search.clone();
         let kind = self.kind;
-        let timeline = self.file.timeline();
-        let lacks_operations =
-            timeline.config.operations == 0 && simulation.config(timeline.seed).operations > 0;
-        let reached = Arc::new(Mutex::new(BTreeSet::new()));
+        let lacks_operations = search.lacks_operations(&simulation);
+        let counting = Arc::new(Mutex::new(RunNumbers::default()));
         let has_failed = Arc::new(AtomicBool::new(false));
 
-        let of_workers = reached.clone();
+        let of_workers = counting.clone();
         let is_over = has_failed.clone();
         let run_one = move |number: u64, context: &RunContext| {
-            let (mut report, has_reached) = search.run(&simulation, number, context);
+            let SearchRun { mut report, has_struck, has_held } = search.run(&simulation, number, context);
             if lacks_operations {
                 // Shrinking has shown that the failure needs no operation.
                 report.findings.excuse_idleness();
@@ -144,9 +174,13 @@ impl Stored<'_> {
                     Some(failure.fingerprint()) != kind && simulation.known().contains(failure)
                 });
             }
-            if has_reached && report.findings.category() != Category::Idle {
-                of_workers.lock().unwrap_or_else(PoisonError::into_inner).insert(number);
-            }
+
+            let is_judged = has_held || report.findings.has_new_failure();
+            let has_reached = has_struck && is_judged && report.findings.category() != Category::Idle;
+            let mut counting = of_workers.lock().unwrap_or_else(PoisonError::into_inner);
+            counting.reached.extend(has_reached.then_some(number));
+            counting.held.extend(has_held.then_some(number));
+
             if report.findings.has_new_failure() && !sim_runtime::waiting_loops::has_found(&report) {
                 has_failed.store(true, Ordering::Relaxed);
             }
@@ -164,8 +198,8 @@ impl Stored<'_> {
         });
         progress.finish();
 
-        let reached = reached.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        (summary, reached)
+        let counting = counting.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        (summary, counting)
     }
 
     /// Saves the first failed run of `result` as `path`, or under a further name if that file has another timeline or

@@ -1,7 +1,7 @@
 //! Timeline files: a timeline and its expected result.
 //!
 //!   { format, simulator, program, inputs, files_read, target, processor, arguments, expected { verdict, property, fingerprint, digests,
-//!     milestones }, seed, config, plan, custom_faults, overrides, held_lines, search_parameters }
+//!     milestones }, seed, config, plan, custom_faults, overrides, held_lines, search_parameters, broken_check }
 //!
 //! A file contains everything that the run depends on, so it needs no options. `expected` is missing in files that
 //! were not run yet, such as the output of `replay SEED --plan`.
@@ -17,6 +17,7 @@ use std::sync::OnceLock;
 use serde::{Deserialize, Serialize};
 use sim_io::holds::HeldLine;
 use sim_io::nemesis::{Plan, PlannedCustomFault};
+use sim_io::simulation::broken_check::BrokenCheck;
 use sim_io::simulation::{
     AnyParameters, Core, CoreTimeline, Parameters, SimulationConfig, SimulationTimeline,
 };
@@ -95,6 +96,9 @@ pub struct TimelineFile<P> {
     /// The parameters that the failure has proposed for a smaller run. A search uses them in place of those of `config`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     search_parameters: Option<serde_json::Value>,
+    /// What a run must judge to show that the failure is fixed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    broken_check: Option<BrokenCheck>,
 }
 
 /// A file as the commands hold it, for any program.
@@ -170,6 +174,7 @@ impl<P: Parameters> TimelineFile<P> {
             waiting_loops: Vec::new(),
             held_lines: None,
             search_parameters: None,
+            broken_check: None,
         }
     }
 
@@ -179,7 +184,8 @@ impl<P: Parameters> TimelineFile<P> {
         if self.has_secrets() && !expected.evidence.is_empty() {
             WITHHELD.clone_into(&mut expected.evidence);
         }
-        Self { expected: Some(expected), simulator: Some(SIMULATOR.to_owned()), ..self }
+        let broken_check = BrokenCheck::of(report, &[]);
+        Self { broken_check, expected: Some(expected), simulator: Some(SIMULATOR.to_owned()), ..self }
     }
 
     /// The same file with another type of parameters.
@@ -204,6 +210,7 @@ impl<P: Parameters> TimelineFile<P> {
             waiting_loops: self.waiting_loops,
             held_lines: self.held_lines,
             search_parameters: self.search_parameters,
+            broken_check: self.broken_check,
         }
     }
 
@@ -283,8 +290,33 @@ impl CoreFile {
         let search_parameters = proposed.and_then(|json| serde_json::from_str(&json).ok());
         let search_parameters =
             search_parameters.filter(|it| *it != serde_json::json!(self.config.parameters));
-        Self { files_read, waiting_loops: loops.of_seed(self.seed), held_lines, search_parameters, ..self }
-            .with_report(&report, milestones)
+        let file = Self {
+            files_read,
+            waiting_loops: loops.of_seed(self.seed),
+            held_lines,
+            search_parameters,
+            ..self
+        }
+        .with_report(&report, milestones);
+
+        let mut broken_check = BrokenCheck::of(&report, &struck.tests);
+        if let Some(test) =
+            broken_check.as_mut().and_then(|check| check.test.as_mut()).filter(|_| file.has_secrets())
+        {
+            // The parameters in a name can quote a secret, as the evidence can.
+            test.name = None;
+        }
+        Self { broken_check, ..file }
+    }
+
+    /// The check that the recorded failure has broken. It demands nothing if the file records no failure.
+    pub(crate) fn broken_check(&self) -> BrokenCheck {
+        let Some(was) = self.expected.as_ref().filter(|_| self.is_failure()) else {
+            return BrokenCheck::default();
+        };
+        let derived =
+            || BrokenCheck::of_released(&self.simulation, was.verdict, &was.property, &was.evidence);
+        self.broken_check.clone().unwrap_or_else(derived)
     }
 }
 
@@ -319,6 +351,14 @@ impl Origin {
         let mut file = self.file(simulation, timeline).with_report(report, Milestones::default());
         if let Some(expected) = file.expected.as_mut().filter(|_| self.watch.can_trace()) {
             WITHHELD.clone_into(&mut expected.evidence);
+        }
+
+        // The run has not kept the results of its tests, so only its property says that a test has failed.
+        let stored = file.broken_check.take();
+        let test = file.broken_check().test;
+        file.broken_check = stored;
+        if let Some(check) = &mut file.broken_check {
+            check.test = test;
         }
         file
     }

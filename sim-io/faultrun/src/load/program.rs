@@ -5,7 +5,7 @@
 use sim_io::{Category, Phase};
 use sim_runtime::Handle;
 
-use super::tests::{self, Success, Tests, report};
+use super::tests::{self, Success, Tests, report, results};
 use super::{Context, Stage, Steps, note};
 use crate::model::Node;
 use crate::services::launch::{error_text, on_client};
@@ -30,7 +30,7 @@ impl Steps for Program<'_> {
         context.services.state.change_quietly(|state| state.is_in_use = true);
         let cluster = &context.cluster;
         let command = &cluster.program_of(me.id).command;
-        let Err(error) = on_client(cluster, me.id, command).await else {
+        let Err(error) = on_client(cluster, me.id, &results::with_names(command)).await else {
             return context.state.change_quietly(|state| state.succeeded_clients.push(me.id));
         };
         let error = error_text(&error);
@@ -53,15 +53,19 @@ impl Steps for Program<'_> {
         let details = (details.notes(devices::slow_settings(&context.services)))
             .advice(report.failed_test().map(|_| advice.to_owned()))
             .formerly(Category::Invariant, PROPERTY, &cluster.with_kind(&error.former_cause(), me.id));
-        give_up(Category::Invariant, PROPERTY, &cluster.with_kind(&error.kind(), me.id), details);
+
+        let shape = cluster.with_kind(&error.kind(), me.id);
+        results::record(CHECK, &report.lines, Some(&shape));
+        give_up(Category::Invariant, PROPERTY, &shape, details);
     }
 
     /// Judges the output here, because the last lines of a program are kept only after the step in which it exits.
     async fn finish(&mut self) {
         let Self(context) = self;
         for client in context.state.read(|state| state.succeeded_clients.clone()) {
-            let success = Success::of_output(&report::take_kept_lines(context, client));
-            success.report(&Handle::current().check(CHECK));
+            let lines = report::take_kept_lines(context, client);
+            results::record(CHECK, &lines, None);
+            Success::of_output(&lines).report(&Handle::current().check(CHECK));
         }
     }
 }

@@ -97,3 +97,31 @@ fn a_replay_names_the_files_that_its_run_reads_and_that_have_changed() {
         .map(|name| format!("{name} has changed"));
     assert_eq!(changes(&project, 3), expected);
 }
+
+/// `timeline` as release 89ce7dbb has written it.
+pub(crate) fn without_broken_check(timeline: &str) -> String {
+    let mut old: Value = serde_json::from_str(timeline).unwrap();
+    old.as_object_mut().unwrap().remove("broken_check").unwrap();
+    old.to_string()
+}
+
+#[test]
+fn a_final_check_that_is_removed_is_not_fixed() {
+    let cluster = |check: &str| {
+        format!(
+            "services: {{s: {{command: sleep 1d}}}}\nx-faultrun: {{faults: none, recovery_timeout: 1s, client: 'true', {check}}}"
+        )
+    };
+    let project = Project::new(&cluster("check: 'false'"));
+    project.run("campaign --seeds 1 --corpus found").expect(1, &[]);
+    let saved = project.path("found").read_dir().unwrap().next().unwrap().unwrap();
+    let saved = fs::read_to_string(saved.path()).unwrap();
+    let mut project = project.with("bug.json", &saved).with("old.json", &without_broken_check(&saved));
+
+    for (check, status, says) in [("", 3, "the check \"final check\""), ("check: 'true'", 0, "not found")] {
+        project = project.with("cluster.yaml", &cluster(check));
+        for file in ["bug.json", "old.json"] {
+            project.run(&format!("replay {file} --nearby 1")).expect(status, &[says]);
+        }
+    }
+}

@@ -9,7 +9,9 @@
 //! Any other lasting failure leaves the check undecided. So does a pass that skips tests which ran without faults.
 
 mod counts;
+mod failed_totals;
 pub(crate) mod report;
+pub(crate) mod results;
 pub(crate) mod runners;
 mod success;
 mod totals;
@@ -133,10 +135,15 @@ impl<'a> Tests<'a> {
     }
 
     async fn run_once(&self, limit: Duration) -> Result<Success, Box<Report>> {
-        let ended = timeout(limit, on_client(&self.context.cluster, self.node, self.command)).await;
+        self.output_of_run(limit).await.map(|lines| Success::of_output(&lines))
+    }
+
+    async fn output_of_run(&self, limit: Duration) -> Result<Vec<String>, Box<Report>> {
+        let command = results::with_names(self.command);
+        let ended = timeout(limit, on_client(&self.context.cluster, self.node, &command)).await;
         let has_passed = matches!(ended, Ok(Ok(())));
         let report = self.report(ended.ok().and_then(Result::err).map(|error| error_text(&error))).await;
-        if has_passed { Ok(Success::of_output(&report.lines)) } else { Err(report.into()) }
+        if has_passed { Ok(report.lines) } else { Err(report.into()) }
     }
 
     pub(crate) async fn report(&self, exit: Option<sim_process::Explanation>) -> Report {
@@ -163,17 +170,21 @@ impl<'a> Tests<'a> {
     async fn judge(&self) {
         let (began, mut failures) = (Instant::now(), Vec::<Box<Report>>::new());
         loop {
-            let last = match self.run_once(self.limit()).await {
+            let ended = self.output_of_run(self.limit()).await;
+            let last = match ended.map(|lines| (Success::of_output(&lines), lines)) {
                 Err(last) => last,
                 // Tests often skip themselves while a service is out of reach.
-                Ok(success)
+                Ok((success, _))
                     if self.newly_skipped(success.totals) > 0
                         && began.elapsed() < self.context.patience() =>
                 {
                     self.pause(began).await;
                     continue;
                 }
-                Ok(success) => return self.report_pass(&success),
+                Ok((success, lines)) => {
+                    results::record(self.check, &lines, None);
+                    return self.report_pass(&success);
+                }
             };
 
             // A dead connection of a pool can interrupt a test, too. Without output, all failures look alike.
@@ -235,6 +246,7 @@ impl<'a> Tests<'a> {
             return Handle::current().check(self.check).undecided(Reason::Inconclusive, why);
         };
         let details = last.details(&moment).on(self.node).notes([reason.to_owned()]);
+        results::record(self.check, &last.lines, Some(&last.kind()));
         give_up(Category::Stuck, PROPERTY, &last.kind(), details);
     }
 

@@ -81,7 +81,7 @@ pub(crate) fn take_kept_lines(context: &Context, client: NodeId) -> Vec<String> 
 pub(crate) struct Report {
     /// `None` if it did not end in time.
     pub(crate) exit: Option<Explanation>,
-    pub(super) lines: Vec<String>,
+    pub(crate) lines: Vec<String>,
 }
 
 /// The test that stands for a failed run.

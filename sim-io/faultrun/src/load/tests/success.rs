@@ -3,6 +3,7 @@
 use sim_runtime::check::{CheckHandle, Reason, Why};
 use sim_runtime::words::counted;
 
+use super::failed_totals::counts_failure;
 use super::{runners, totals};
 use crate::load::note;
 use crate::model::prepared::TestTotals;
@@ -13,6 +14,8 @@ pub(crate) struct Success {
     pub(crate) totals: Option<TestTotals>,
     /// A shell can hide the exit status of a runner.
     failed_test: Option<String>,
+    /// A line of totals that counts a failure. A runner need not print names.
+    failed_totals: Option<String>,
     has_cached_package: bool,
 }
 
@@ -20,13 +23,18 @@ impl Success {
     pub(crate) fn of_output(lines: &[impl AsRef<str>]) -> Self {
         let lines: Vec<&str> = lines.iter().map(AsRef::as_ref).collect();
         let failed_test = runners::failed_tests(&lines).into_iter().next().map(|test| test.name);
+        let failed_totals = runners::own_lines(&lines).find(|line| counts_failure(line));
+        let failed_totals = failed_totals.map(|line| line.trim_matches(['=', ' ']).to_owned());
         let has_cached_package = lines.iter().any(|line| totals::is_cached_package(line));
-        Self { totals: totals::of_output(&lines), failed_test, has_cached_package }
+        Self { totals: totals::of_output(&lines), failed_test, failed_totals, has_cached_package }
     }
 
     pub(crate) fn report(&self, check: &CheckHandle) {
-        if let Some(name) = &self.failed_test {
-            let text = format!("the command exits with 0, but prints that the test `{name}` has failed");
+        let named = self.failed_test.as_ref().map(|name| format!("prints that the test `{name}` has failed"));
+        let in_totals =
+            self.failed_totals.as_ref().map(|line| format!("its totals count a failure: `{line}`"));
+        if let Some(failure) = named.or(in_totals) {
+            let text = format!("the command exits with 0, but {failure}");
             let help = "pass on the exit status of the test runner; a pipe or a later command can hide it";
             return check.undecided(Reason::Inconclusive, Why::with_help(text, help));
         }

@@ -1,4 +1,4 @@
-//! Reads from the output of a test runner that has succeeded how many tests it has run, and how many it has skipped.
+//! Reads from the output of a test runner how many tests it has run, and how many it has skipped. A failed test has run.
 //!
 //! Only the exact forms of known runners count, so that a plain program is never taken for an empty suite.
 
@@ -65,7 +65,7 @@ fn empty_suite(output: &Output<'_>, at: usize) -> Option<TestTotals> {
 
 /// `== 1 passed, 2 skipped in 0.12s ==`
 fn pytest(output: &Output<'_>, at: usize) -> Option<TestTotals> {
-    const RAN: [&str; 3] = ["passed", "xfailed", "xpassed"];
+    const RAN: [&str; 4] = ["passed", "failed", "xfailed", "xpassed"];
     const NOT_RUN: [&str; 3] = ["skipped", "deselected", "collected"];
     const OTHERS: [&str; 4] = ["warning", "warnings", "test", "tests"];
 
@@ -84,8 +84,10 @@ fn pytest(output: &Output<'_>, at: usize) -> Option<TestTotals> {
 /// `Ran 3 tests in 0.001s`, and then `OK (skipped=2)`.
 fn unittest(output: &Output<'_>, at: usize) -> Option<TestTotals> {
     let all = before(output.lines[at].strip_prefix("Ran ")?, &["test", "tests"])?;
-    let verdict =
-        output.lines.get(at + 1).filter(|line| line.starts_with("OK") || line.starts_with("NO TESTS"))?;
+    let verdict = output
+        .lines
+        .get(at + 1)
+        .filter(|line| ["OK", "NO TESTS", "FAILED ("].iter().any(|it| line.starts_with(it)))?;
     let skipped = after(verdict, "skipped").unwrap_or(0);
 
     // A skipped class or subtest counts as skipped, but not as a test. The marks above the rule show whether another has passed.
@@ -108,7 +110,8 @@ fn tap(output: &Output<'_>, at: usize) -> Option<TestTotals> {
     if tap_plan(line) == Some(0) {
         return Some(NONE);
     }
-    line.strip_prefix("ok ").filter(|_| output.has_tap_plan)?.split(' ').next()?.parse::<u64>().ok()?;
+    let result = line.strip_prefix("not ").unwrap_or(line);
+    result.strip_prefix("ok ").filter(|_| output.has_tap_plan)?.split(' ').next()?.parse::<u64>().ok()?;
 
     let is_skipped = ["# skip", "# todo"].iter().any(|directive| line.to_lowercase().contains(directive));
     let follows_subtests = output.has_tap_subtests && at > 0 && tap_plan(output.lines[at - 1]).is_some();
@@ -120,7 +123,7 @@ fn tap(output: &Output<'_>, at: usize) -> Option<TestTotals> {
 fn go_result(line: &str) -> Option<(&str, bool)> {
     let (outcome, rest) = line.strip_prefix("--- ")?.split_once(": ")?;
     let (name, _) = rest.split_once(" (")?;
-    ["PASS", "SKIP"].contains(&outcome).then_some((name, outcome == "SKIP"))
+    ["PASS", "FAIL", "SKIP"].contains(&outcome).then_some((name, outcome == "SKIP"))
 }
 
 /// `ok  \tpool\t(cached)`: Go has only repeated the output of an earlier run.
@@ -179,10 +182,12 @@ fn single_count(output: &Output<'_>, at: usize) -> Option<TestTotals> {
     let line = output.lines[at];
     let (count, is_skipped) = match (line.chars().next()?, &words(line)[..]) {
         // Node
-        ('ℹ', [.., "pass", count]) => (*count, false),
+        ('ℹ', [.., "pass" | "fail" | "cancelled", count]) => (*count, false),
         ('ℹ', [.., "skipped", count]) => (*count, true),
         // JUnit 5, GoogleTest
-        ('[', [count, "tests", "successful"] | ["PASSED", count, "test" | "tests"]) => (*count, false),
+        ('[', [count, "tests", "successful" | "failed"] | ["PASSED", count, "test" | "tests"]) => {
+            (*count, false)
+        }
         ('[', [count, "tests", "skipped" | "aborted"] | ["SKIPPED", count, "test" | "tests", ..]) => {
             (*count, true)
         }
@@ -190,6 +195,11 @@ fn single_count(output: &Output<'_>, at: usize) -> Option<TestTotals> {
         (_, ["OK", count, "test" | "tests", ..]) if line.starts_with("OK (") => (*count, false),
         // Mocha
         (_, [count, "passing", _]) if line.ends_with(')') => (*count, false),
+        (_, [count, "failing"])
+            if output.lines[at.saturating_sub(2)..at].iter().any(|it| it.contains(" passing (")) =>
+        {
+            (*count, false)
+        }
         (_, [count, "pending"]) if at > 0 && output.lines[at - 1].contains(" passing (") => (*count, true),
         _ => return None,
     };
@@ -202,17 +212,18 @@ fn outcomes(output: &Output<'_>, at: usize) -> Option<TestTotals> {
     let line = output.lines[at];
     let is_dotnet = line.contains("! ") && line.contains("- Failed:");
     if is_dotnet {
-        return Some(TestTotals { ran: after(line, "Passed")?, skipped: after(line, "Skipped")? });
+        let ran = after(line, "Passed")?.saturating_add(after(line, "Failed")?);
+        return Some(TestTotals { ran, skipped: after(line, "Skipped")? });
     }
 
     let is_rust =
-        line.starts_with("test result: ok.") || line.starts_with("Summary [") && line.contains(" run: ");
+        line.starts_with("test result: ") || line.starts_with("Summary [") && line.contains(" run: ");
     let is_jest = line.starts_with("Tests: ") && line.ends_with(" total");
     let is_vitest = line.starts_with("Tests  ") && line.ends_with(')');
     if !(is_rust || is_jest || is_vitest) {
         return None;
     }
-    let ran = before(line, &["passed", "measured"]);
+    let ran = before(line, &["passed", "failed", "measured"]);
     let skipped = before(line, &["skipped", "ignored", "todo"]);
     ran.or(skipped).map(|_| TestTotals { ran: ran.unwrap_or(0), skipped: skipped.unwrap_or(0) })
 }
@@ -226,10 +237,12 @@ fn all_and_skipped(output: &Output<'_>, at: usize) -> Option<TestTotals> {
         | [.., "Tests", "run", _, "Failures", _, "Errors", _, "Skipped", _, "Flakes", _] => {
             (after(line, "run")?, after(line, "Skipped"))
         }
+        // JUnit 4
+        ["Tests", "run", all, "Failures", _] => (all.parse().ok()?, None),
         // PHPUnit
         ["Tests", _, "Assertions", ..] => (after(line, "Tests")?, after(line, "Skipped")),
         // RSpec, ExUnit, Minitest
-        [all, "example" | "examples" | "test" | "tests", "0", "failures", ..]
+        [all, "example" | "examples" | "test" | "tests", _, "failure" | "failures", ..]
         | [all, "runs", _, "assertions", ..] => {
             (all.parse().ok()?, before(line, &["pending", "skipped", "excluded", "skips"]))
         }
@@ -277,6 +290,13 @@ mod tests {
         ("test result: ok. 0 passed; 0 failed; 2 ignored; 0 measured; finished in 0.00s", 0, 2),
         ("test result: ok. 3 passed; 0 failed|running 0 tests|test result: ok. 0 passed; 0 failed", 3, 0),
         ("Summary [ 0.1s] 2 tests run: 2 passed, 1 skipped", 2, 1),
+        ("1 failed, 1 passed, 1 skipped in 0.02s", 2, 1),
+        ("Ran 3 tests in 0.000s|FAILED (failures=4, skipped=1)", 2, 1),
+        ("1..2|ok 1 a|not ok 2 b", 2, 0),
+        ("test result: FAILED. 1 passed; 1 failed; 1 ignored", 2, 1),
+        ("  1 passing (1ms)|  1 pending|  1 failing", 2, 1),
+        ("Tests run: 2,  Failures: 1", 2, 0),
+        ("3 examples, 1 failure, 1 pending", 2, 1),
         ("OK (0 tests)", 0, 0),
         ("[  1 tests skipped ]|[  1 tests aborted ]|[  0 tests successful ]", 0, 2),
         ("[WARNING] Tests run: 2, Failures: 0, Errors: 0, Skipped: 2", 0, 2),

@@ -3,6 +3,8 @@
 use super::failure::{Failure, QUOTED_LINES};
 use super::position::{Position, is_number, starts_with_any, tail, until};
 
+const NOT_FAILED: [&str; 3] = ["Passed", "Skipped", "Not Run (Disabled)"];
+
 /// `2/6 Test #2: gets ......***Failed    0.01 sec`
 struct TestResult<'a> {
     /// A later attempt lacks the count `2/6`.
@@ -26,7 +28,7 @@ fn test_result(line: &str) -> Option<TestResult<'_>> {
 /// With `--output-on-failure`, the output of the test follows. It may be that of another runner.
 pub(super) fn ctest(at: Position<'_>) -> Option<Failure<'_>> {
     let TestResult { name, outcome, .. } = test_result(at.line())?;
-    if ["Passed", "Skipped", "Not Run (Disabled)"].contains(&outcome) {
+    if NOT_FAILED.contains(&outcome) {
         return None;
     }
 
@@ -60,6 +62,12 @@ fn from_first_error<'a>(output: &'a [&'a str]) -> &'a [&'a str] {
         ["error", "fail", "assert", "sanitizer"].iter().any(|word| line.contains(word))
     };
     output.iter().position(is_error).map_or(tail(output, QUOTED_LINES), |error| &output[error..])
+}
+
+/// The name of a test that has not failed, and whether it has run.
+pub(super) fn ctest_passed(line: &str) -> Option<(&str, bool)> {
+    let TestResult { name, outcome, .. } = test_result(line)?;
+    NOT_FAILED.contains(&outcome).then_some((name, outcome == "Passed"))
 }
 
 pub(super) fn ctest_retry(at: Position<'_>) -> Option<String> {

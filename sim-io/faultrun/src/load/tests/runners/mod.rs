@@ -5,7 +5,7 @@
 //!
 //! Invariant: the lines keep their indentation. They are not empty, and have no colours or trailing spaces.
 //!
-//! Not here: the guess for unknown output (`report`), and the totals of a run that has passed (`totals`).
+//! Not here: the guess for unknown output (`report`), and the numbers of tests (`totals`).
 
 mod position;
 mod quotes;
@@ -21,13 +21,16 @@ mod ruby;
 mod rust;
 mod tap;
 mod summary;
+mod named;
 #[cfg(test)]
 mod tests;
 
 pub(super) use self::failure::Failure;
 pub(crate) use self::go::go_dump;
+pub(super) use self::named::named_results;
 use self::position::Position;
 use self::summary::Summary;
+pub(super) use self::summary::pytest_counts;
 
 /// Limits the time for any output, because a reader may search all lines for the reason of a failure.
 const MOST_FAILURES: usize = 2_000;
@@ -118,6 +121,11 @@ fn add<'a>(failures: &mut Vec<Failure<'a>>, failure: Failure<'a>) {
         None if !failure.name.is_empty() => failures.push(failure),
         _ => {}
     }
+}
+
+/// The lines without the output of tests that a runner quotes.
+pub(super) fn own_lines<'a>(lines: &'a [&'a str]) -> impl Iterator<Item = &'a str> {
+    quotes::unquoted(lines).map(|at| lines[at.index])
 }
 
 /// Whether a runner has come to its end, and has reported a failure there.

@@ -28,9 +28,12 @@ pub(super) fn libtest_progress(at: Position<'_>) -> Option<Failure<'_>> {
         start.strip_prefix("test ")?.strip_suffix(" ... ")?
     };
 
+    has_started().then(|| of_uncaptured(without_mode(test), at.before()))
+}
+
+pub(super) fn without_mode(test: &str) -> &str {
     let modes = [" - should panic", " - compile fail", " - compile"];
-    let name = modes.iter().find_map(|mode| test.strip_suffix(mode)).unwrap_or(test);
-    has_started().then(|| of_uncaptured(name, at.before()))
+    modes.iter().find_map(|mode| test.strip_suffix(mode)).unwrap_or(test)
 }
 
 pub(super) fn is_capture_title(line: &str) -> bool {
@@ -110,6 +113,12 @@ pub(super) fn nextest(at: Position<'_>) -> Option<Failure<'_>> {
     let stderr = section(output, |line| line.starts_with("  stderr ─") || line.contains(" STDERR: "));
     let failure = with_output(name, stderr);
     Some(if outcome == "FAIL" { failure } else { failure.message([outcome]) })
+}
+
+/// The name of a test that has not failed, and whether it has run.
+pub(super) fn nextest_passed(line: &str) -> Option<(&str, bool)> {
+    let Status { outcome, name, .. } = status(line)?;
+    ["PASS", "LEAK", "SKIP"].contains(&outcome).then_some((name, outcome != "SKIP"))
 }
 
 pub(super) fn nextest_retry(at: Position<'_>) -> Option<String> {

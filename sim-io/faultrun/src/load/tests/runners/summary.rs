@@ -52,7 +52,7 @@ fn count(line: &str, labels: &[&str]) -> u64 {
 }
 
 /// The counts in `== 1 failed, 2 passed in 0.12s ==`.
-pub(super) fn pytest_counts(line: &str) -> Option<&str> {
+pub(crate) fn pytest_counts(line: &str) -> Option<&str> {
     let line = line.trim_matches(['=', ' ']);
     let (counts, time) =
         line.split_once(" in ").filter(|_| line.starts_with(|it: char| it.is_ascii_digit()))?;

@@ -16,18 +16,31 @@ fn plain(line: &str) -> &str {
     line.trim_start_matches([' ', '#'])
 }
 
-/// A test without a description has only its number.
 fn failed_name(line: &str) -> Option<&str> {
-    let rest = line.strip_prefix("not ok ")?;
+    let (name, is_judged) = test(line.strip_prefix("not ok ")?)?;
+    is_judged.then_some(name)
+}
+
+/// The name of a test that has not failed, and whether it was judged.
+pub(super) fn passed(line: &str) -> Option<(&str, bool)> {
+    match plain(line).strip_prefix("not ok ") {
+        Some(rest) => test(rest).filter(|(_, is_judged)| !is_judged),
+        None => test(plain(line).strip_prefix("ok ")?),
+    }
+}
+
+/// Reads the `rest` of a line after `ok`. A test without a description has only its number.
+fn test(rest: &str) -> Option<(&str, bool)> {
     let (number, description) = rest.split_once(' ').unwrap_or((rest, rest));
-    let lower_case = description.to_lowercase();
-    let is_excused = lower_case.contains("# todo") || lower_case.contains("# skip");
+    let lower_case = description.to_ascii_lowercase();
+    let excuse = lower_case.find("# todo").or(lower_case.find("# skip"));
+    let description = excuse.map_or(description, |start| description[..start].trim_end());
 
     let name = description.trim_start_matches("- ").split(" # time=").next()?;
     // `bats --timing`
     let timed = name.strip_suffix("ms").and_then(|rest| rest.rsplit_once(" in "));
     let name = timed.filter(|(_, time)| is_number(time)).map_or(name, |(name, _)| name);
-    (is_number(number) && !is_excused).then_some(name)
+    is_number(number).then_some((name, excuse.is_none()))
 }
 
 /// `not ok 7 - gets`

@@ -57,6 +57,14 @@ fn failed_tests_and_their_reasons_are_found() {
 }
 
 #[test]
+fn totals_count_no_failure_that_was_repeated_or_quoted() {
+    for Sample { command, output, .. } in samples() {
+        let counts_failure = own_lines(&output).any(crate::load::tests::failed_totals::counts_failure);
+        assert!(!counts_failure || has_failed_summary(&output), "{command}");
+    }
+}
+
+#[test]
 fn a_runner_that_passes_hides_no_failure_of_another() {
     let names = |output: &[&str]| Vec::from_iter(failed_tests(output).into_iter().map(|test| test.name));
     let success = ["test result: ok. 1 passed; 0 failed"];
@@ -101,6 +109,7 @@ fn any_output_gives_names_and_short_reasons() {
             "{text}"
         );
         assert!(!have_all_failed(&output, 0) || have_all_failed(&output, tests.len()), "{text}");
+        assert!(named_results(&output).iter().all(|result| text.contains(&result.name)), "{text}");
         assert!(go_dump(&output).is_none_or(|dump| !dump.is_empty()), "{text}");
     }
 }

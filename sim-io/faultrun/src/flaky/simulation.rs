@@ -26,7 +26,7 @@ use super::builds::Step;
 use super::seeds::{Seeds, UNDISTURBED};
 use super::view;
 use crate::load::tests::runners::{FailedTest, failed_tests, go_dump, has_failed_summary, have_all_failed};
-use crate::load::tests::{CHECK, Success};
+use crate::load::tests::{CHECK, Success, results};
 use crate::model::prepared::TestTotals;
 use crate::services::devices::{usual_disk, usual_network};
 use crate::services::launch::explained;
@@ -106,7 +106,7 @@ impl TestCommand {
 
         let mut command = Command::new(&step.words[0]);
         command
-            .args(&step.words[1..])
+            .args(&results::with_names(&step.words)[1..])
             .envs(&step.environment)
             .env("PWD", &step.folder)
             .current_dir(&step.folder);
@@ -122,6 +122,7 @@ impl TestCommand {
 
         let mut verdicts = Vec::new();
         let mut of_passed_steps = Vec::new();
+        let mut of_all_steps = Vec::new();
         let mut has_passed_test = false;
         // A debugger still finds the processes of a command that does not end.
         let mut _endless = None;
@@ -138,6 +139,12 @@ impl TestCommand {
             let mut process = self.process(step, &rules);
             let ended = wait_for(&mut process, &output).await;
             let printed = output.lines.take();
+            // The totals must be the same for all seeds.
+            let is_in_every_run = !step.is_doc_tests || self.is_about_doc_test;
+            if is_in_every_run && results::is_wanted() {
+                of_all_steps.extend(printed.iter().cloned());
+            }
+
             let lines = Vec::from_iter(printed.iter().map(String::as_str));
             match ended {
                 Ok(Ok(())) => {
@@ -157,6 +164,7 @@ impl TestCommand {
             }
         }
 
+        results::record(CHECK, &of_all_steps, None);
         if verdicts.is_empty() {
             self.judge_success(&Success::of_output(&of_passed_steps));
         } else {

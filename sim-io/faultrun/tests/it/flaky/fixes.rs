@@ -138,6 +138,75 @@ fn a_timeline_has_no_variable_that_its_test_does_not_need() {
     assert_eq!(replayed.stderr, "");
 }
 
+/// Saves the failure of `command` as `failures/bug.json`, and as `old.json` in the form of an earlier release.
+fn with_failed_test(project: Project, command: &str) -> Project {
+    let search = format!("faultrun test --seeds 1 --faults none -- {command}");
+    let found = shell(&project, &search).expect(1, &[]);
+    shell(&project, &format!("mkdir failures; mv {} failures/bug.json", timeline(&found))).expect(0, &[]);
+
+    let old = crate::fixes::without_broken_check(&project.read("failures/bug.json"));
+    project.with("old.json", &old)
+}
+
+fn suite(output: &str, status: u8) -> String {
+    format!("printf '{output}\\n'; exit {status}")
+}
+
+#[test]
+fn a_test_that_is_skipped_renamed_or_deleted_is_not_fixed() {
+    let project = Project::empty().with("suite.sh", &suite("1..2\nok 1 - adds\nnot ok 2 - ids differ", 1));
+    let mut project = with_failed_test(project, "sh suite.sh");
+
+    for (output, status) in [
+        ("1..2\nok 1 - adds\nok 2 - ids differ # SKIP", 3),
+        ("1..2\nok 1 - adds\nok 2 - ids exist", 3),
+        ("1..1\nok 1 - adds", 3),
+        ("no runner", 3),
+        ("1..2\nok 1 - ids differ\nok 2 - adds # SKIP", 0),
+    ] {
+        project = project.with("suite.sh", &suite(output, 0));
+        let says =
+            if status == 0 { "not found" } else { "only 0 showed that the test `ids differ` was judged" };
+        for file in ["failures/bug.json", "old.json"] {
+            shell(&project, &format!("faultrun replay {file} --nearby 1")).expect(status, &[says]);
+        }
+    }
+
+    let project = project.with("suite.sh", &suite("1..1\nok 1 - adds", 0));
+    shell(&project, "faultrun test --seeds 1 --corpus failures sh suite.sh")
+        .expect(3, &["`ids differ`", "0 fixed"]);
+}
+
+#[test]
+fn totals_decide_about_a_test_without_a_name() {
+    let project = Project::empty().with("suite.sh", &suite("1 failed, 1 passed, 1 skipped in 0.1s", 1));
+    let mut project = with_failed_test(project, "sh suite.sh");
+
+    for (totals, status) in [
+        ("2 passed, 2 skipped", 3),
+        ("1 passed, 1 skipped", 3),
+        ("1 failed, 2 passed", 3),
+        ("2 passed, 1 skipped", 0),
+    ] {
+        project = project.with("suite.sh", &suite(&format!("{totals} in 0.1s"), 0));
+        shell(&project, "faultrun replay failures/bug.json --nearby 1").expect(status, &[]);
+    }
+}
+
+#[test]
+fn a_quiet_runner_is_asked_for_the_names_of_its_tests() {
+    let failing = suite("FAILED t.py::test_ids - assert 1\n1 failed in 0.1s", 1);
+    let mut project = with_failed_test(Project::empty().with("pytest", &failing), "sh pytest");
+
+    for (name, status) in [("test_other", 3), ("test_ids", 0)] {
+        let runner = format!("[ \"$1\" = --verbosity=1 ] && echo t.py::{name} PASSED; echo 1 passed in 0.1s");
+        project = project.with("pytest", &runner);
+        for file in ["failures/bug.json", "old.json"] {
+            shell(&project, &format!("faultrun replay {file} --nearby 1")).expect(status, &[]);
+        }
+    }
+}
+
 const PYTHON: &str = r#"
 import contextlib, threading
 stock, lock, start = [2], contextlib.nullcontext(), threading.Barrier(2)

@@ -19,8 +19,6 @@ use crate::handle::Handle;
 const MIN_BYTES: usize = 4;
 /// A shorter word or number is masked only where it is no part of a longer one.
 const DISTINCT_BYTES: usize = 7;
-/// Up to this many small letters may be an ordinary word, such as the name of the product.
-const LONGEST_WORD_BYTES: usize = 11;
 /// Two layers of escapes are usual, as for a URL in JSON. Each further one can triple the time of a search.
 const ESCAPE_LAYERS: usize = 2;
 
@@ -149,26 +147,11 @@ impl Secrets {
     }
 }
 
-/// Whether `secret` is only a part of another word, name or path here. A mask in `/app/***-server` would even give it away.
+/// Whether `secret` is only a part of another word or number here.
 fn is_coincidence(before: &[u8], secret: &[u8], after: &[u8]) -> bool {
     let is_plain = secret.iter().all(u8::is_ascii_alphabetic) || secret.iter().all(u8::is_ascii_digit);
     let is_in_word = before.last().into_iter().chain(after.first()).any(u8::is_ascii_alphanumeric);
-    if is_plain && secret.len() < DISTINCT_BYTES && is_in_word {
-        return true;
-    }
-    if secret.len() > LONGEST_WORD_BYTES || !secret.iter().all(u8::is_ascii_lowercase) {
-        return false;
-    }
-
-    let delimiter = before.iter().rfind(|byte| !byte.is_ascii_alphanumeric() && !b"-_.@".contains(byte));
-    match after {
-        [b'-', next, ..] if next.is_ascii_lowercase() && matches!(before.last(), None | Some(b' ')) => true,
-        // The end of a path stays masked, since URLs have their credentials there.
-        [b'/' | b'-' | b'_' | b'.', next, ..] | [next, ..] => {
-            delimiter == Some(&b'/') && next.is_ascii_alphanumeric()
-        }
-        [] => false,
-    }
+    is_plain && secret.len() < DISTINCT_BYTES && is_in_word
 }
 
 impl fmt::Debug for Secrets {

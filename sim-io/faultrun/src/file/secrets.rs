@@ -254,16 +254,6 @@ mod tests {
     }
 
     #[test]
-    fn a_password_that_is_a_word_leaves_paths_readable() {
-        let paths = "unleash-server at /unleash/node_modules/unleash-server/lib/unleash.js";
-        assert_eq!(masked("A_PASS=unleash", "", paths), paths);
-
-        let uses = "pg://me:unleash@db/x redis://unleash@db /a?p=unleash&b /in/unleash -punleash is unleash.";
-        assert_eq!(masked("A_PASS=unleash", "", uses), uses.replace("unleash", "***"));
-        assert_eq!(masked("A_PASS=unleash7", "", "/a/unleash7/b"), "/a/***/b");
-    }
-
-    #[test]
     fn an_encoded_secret_is_masked_wherever_it_is_cut() {
         let secrets = secrets_of(&[("A_PASS".to_owned(), "a!bc d&e".to_owned())].into());
         let text = b"p=a%21bc+d%26e";

@@ -314,7 +314,7 @@ async fn read_items(store: &Store<'_>, process: u64) -> Reading<Review> {
         Absence::Lost => return Ok(Review::Judged(suspects)),
         Absence::Expired => {
             // Expiry excuses a run, but not a campaign in which no item was ever judged.
-            scope::check_of_data(&store.collection).need(Need::Expected);
+            scope::check_of_data(&store.collection).need(Need::Requested);
             Review::Excused("its items have expired, as they do without faults")
         }
         Absence::Unclear => Review::Undecided(

@@ -17,20 +17,15 @@ fn documented(names: &[&str]) -> Project {
 
 #[needs(python3)]
 #[test]
-fn items_may_expire_as_in_the_pilot_run() {
+fn items_that_always_expire_are_no_failure_and_no_pass() {
     let project = with_data("", "expiring");
     campaign(&project, "").expect(
-        0,
+        3,
         &[
             "[not_applicable] data of /api/expiring: its items have expired, as they do without faults",
             "[not_applicable] old items of /api/expiring: ",
         ],
     );
-
-    // With this need, ten such runs are no pass.
-    let result: serde_json::Value = serde_json::from_str(&project.read("result.json")).unwrap();
-    let row = result["checks"].as_array().unwrap().iter().find(|row| row["name"] == "data of /api/expiring");
-    assert_eq!(row.unwrap()["need"], "expected");
 }
 
 #[needs(python3)]

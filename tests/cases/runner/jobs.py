@@ -8,7 +8,7 @@ from . import measured, software, timelines
 from .faultrun import FAILED, NOT_A_PASS, Faultrun, Outcome, matches
 from .hunt import hunt
 from .manifest import CASES, Case, CaseError
-from .speed import lap, speed
+from .speed import first_race, lap, speed
 
 USUAL_SEEDS = 30
 # A campaign of so many seeds has seven with pairs.
@@ -185,5 +185,6 @@ JOBS = [
     (hunt, lambda case: case.table in ("hunt", "clocks"), ["--faultrun", "--seconds", "--record"]),
     (data, lambda case: case.table in ("documents", "frameworks"), ["--faultrun", "--record"]),
     (races, lambda case: case.table in ("web", "documents", "frameworks"), ["--faultrun", "--seconds", "--record"]),
+    (first_race, lambda case: case.table in ("web", "documents", "frameworks"), ["--faultrun"]),
     (twice, lambda case: case.table == "twice", ["--faultrun", "--seeds", "--record"]),
 ]

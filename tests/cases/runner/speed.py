@@ -1,11 +1,12 @@
 """Benchmarks of the search, from an empty cache: the time to the first find, and to a fault of each family on each service."""
 
 import os
+import re
 from argparse import Namespace
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from . import measured, timelines
+from . import measured, stopwatch, timelines
 from .faultrun import Faultrun
 from .manifest import CaseError
 
@@ -13,6 +14,8 @@ from .manifest import CaseError
 FIRST_SEEDS = (1, 1002, 2003)
 # Half of the seeds have rounds, and no case has 30 hosts.
 LAST_SEED_OF_LAP = 64
+# Release 89ce7dbb prints this line without the requests. It counts all the same.
+RACE = r"^found in seed (\d+): .*(concurrent requests|race)"
 
 
 def from_empty_cache(faultrun: Faultrun, first_seed: int, limit_cpu_s: int) -> dict:
@@ -55,3 +58,18 @@ def lap(faultrun: Faultrun, _options: Namespace) -> dict:
     cells = [count for name, count in first.data["coverage"].items() if name.startswith("faults of service ")]
     times = {"pilot_cpu_s": round(pilot.cpu_s), "cpu_s": round(first.cpu_s)}
     return {"runs": seeds, "cells": f"{sum(map(bool, cells))} of {len(cells)}", **times}
+
+
+def first_race(faultrun: Faultrun, _options: Namespace) -> dict:
+    """The CPU time of a campaign until its first seed begins, and until it names a race."""
+    faultrun.folder.mkdir(parents=True)
+    words = [str(faultrun.executable), "campaign", *faultrun.flags, "--jobs=1", "--hung-after-s=120", "--seeds=20"]
+    with TemporaryDirectory() as cache:
+        os.environ["XDG_CACHE_HOME"] = cache
+        lines = stopwatch.lines_until(words, faultrun.folder, RACE)
+
+    found = re.search(RACE, lines[-1].text)
+    if not found:
+        raise CaseError(f"no race was found; see {faultrun.folder}")
+    announcement = next(line for line in lines if line.text.startswith("Testing "))
+    return {"start_cpu_s": round(announcement.cpu_s, 1), "seed": int(found[1]), "cpu_s": round(lines[-1].cpu_s)}

@@ -5,6 +5,7 @@ mod simulation;
 mod prepare;
 mod survey;
 mod installation;
+mod restart;
 mod pilot;
 mod settling;
 

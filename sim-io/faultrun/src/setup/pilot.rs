@@ -4,7 +4,7 @@
 //!   ready ──► survey ──► all hosts are killed ──► a write ──► one host is frozen ──► a write ──► .. the next host ──► idle ──► upgrade
 //! ```
 //!
-//! A load can need a second run for the steps after the survey: see [`starts_again`].
+//! A load can need a second run for the steps after the survey: see [`starts_again`]. A large application is not killed: see [`Restart`].
 //!
 //! Invariant: the pace is a function of the file and the programs, and a timeline holds all that follows from it.
 
@@ -22,6 +22,7 @@ use sim_process::time_shares::cpu_seconds;
 use sim_runtime::Handle;
 use sim_runtime::task::task;
 
+use super::restart::Restart;
 use super::saved::{Outcome, Runs};
 use super::survey::Outline;
 use super::{simulation, survey};
@@ -166,6 +167,7 @@ async fn pilot(context: Context, surveyed: Option<Pace>, measured: Measured) {
     deadlines::start(&context).await;
     let ready = since(0);
     measured.change(test, |pace| (pace.ready, pace.costs.boot) = (ready, effort_of_run()));
+    let restart = Restart::of_second_start(&context);
     let changes = count_changes(&world);
     let load = task("time of the load").spawn(time_of_load(context.clone()));
     if let Some(Pace { settled, lasting, .. }) = surveyed {
@@ -186,7 +188,10 @@ async fn pilot(context: Context, surveyed: Option<Pace>, measured: Measured) {
             return world.end_run();
         }
     }
-    measure_recovery(&context, load.await.ok().flatten(), &measured).await;
+    match restart {
+        Some(restart) => measured.change(test, |pace| restart.add_to(pace, test)),
+        None => measure_recovery(&context, load.await.ok().flatten(), &measured).await,
+    }
     measure_costs(&context, &measured).await;
     measured.change(test, |pace| pace.changes = repeated_changes(&context.cluster, &changes.borrow()));
     if context.cluster.has_deploys() {

@@ -125,8 +125,7 @@ fn http_bytes(stream: &[u8]) -> usize {
         fields.find(|(field, _)| *field == name).map(|(_, value)| value.trim().to_owned())
     };
     if header("transfer-encoding").is_some_and(|coding| coding.ends_with("chunked")) {
-        let end = find(&stream[head..], b"0\r\n\r\n").map(|end| head + end + 5);
-        return end.unwrap_or(stream.len());
+        return read_chunks(&stream[head..], &mut |_| {}).map_or(stream.len(), |len| head + len);
     }
     let status: Option<u16> = text.strip_prefix("http/1.").and_then(|rest| rest.get(2..5)?.parse().ok());
     match (header("content-length").and_then(|len| len.parse::<usize>().ok()), status) {
@@ -184,16 +183,28 @@ fn describe_http(head: &str, body: &[u8]) -> String {
 }
 
 /// The data of a chunked body.
-fn without_chunks(mut body: &[u8]) -> Vec<u8> {
+fn without_chunks(body: &[u8]) -> Vec<u8> {
     let mut data = Vec::new();
-    while let Some(line) = find(body, b"\r\n") {
-        let size =
-            std::str::from_utf8(&body[..line]).ok().and_then(|size| usize::from_str_radix(size, 16).ok());
-        let Some(chunk) = size.and_then(|size| body.get(line + 2..line + 2 + size)) else { break };
-        data.extend_from_slice(chunk);
-        body = body.get(line + 4 + chunk.len()..).unwrap_or_default();
-    }
+    read_chunks(body, &mut |chunk| data.extend_from_slice(chunk));
     data
+}
+
+/// Passes the data of each chunk to `visit` (RFC 9112, 7.1). Returns the length of the body with its trailers, unless it is
+/// incomplete or invalid.
+fn read_chunks(body: &[u8], visit: &mut dyn FnMut(&[u8])) -> Option<usize> {
+    let mut rest = body;
+    loop {
+        let line_end = find(rest, b"\r\n")?;
+        let digits = rest[..line_end].split(|byte| *byte == b';').next()?.trim_ascii_end();
+        let size = usize::from_str_radix(std::str::from_utf8(digits).ok()?, 16).ok()?;
+        if size == 0 {
+            return Some(body.len() - rest.len() + find(rest, b"\r\n\r\n")? + 4);
+        }
+
+        let (chunk, after) = rest[line_end + 2..].split_at_checked(size)?;
+        visit(chunk);
+        rest = after.strip_prefix(b"\r\n")?;
+    }
 }
 
 #[cfg(test)]
@@ -251,5 +262,16 @@ mod tests {
         assert_eq!(bodies(requests), ["POST /lock {\"client\":4}", "GET /lock"]);
         let responses = b"HTTP/1.1 204 No Content\r\n\r\nHTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nhi\r\n0\r\n\r\nHTTP/1.1 409 Conflict\r\ncontent-length: 4\r\n\r\nbusy";
         assert_eq!(bodies(responses), ["204 No Content", "200 OK hi", "409 Conflict busy"]);
+    }
+
+    #[test]
+    fn a_chunked_body_ends_after_its_last_chunk_and_its_trailers() {
+        let told = |body: &str| {
+            let head = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
+            bodies(format!("{head}{body}HTTP/1.1 204 No Content\r\n\r\n").as_bytes())
+        };
+        assert_eq!(told("7\r\n10\r\n\r\nb\r\n0\r\n\r\n"), ["200 OK 10 b", "204 No Content"]);
+        assert_eq!(told("2;a=b\r\nhi\r\n0;c\r\nSum: 7\r\n\r\n"), ["200 OK hi", "204 No Content"]);
+        assert_eq!(told("2\r\nhi\r\nffffffffffffffff\r\n"), ["200 OK hi"]);
     }
 }
